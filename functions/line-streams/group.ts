@@ -33,6 +33,11 @@ export interface Group extends GroupDefinition {
   readonly text: string;
 }
 
+export interface StoredGroup extends Group {
+  /** The highest revision that a caller gave with a definition. It is not in the text, which earlier versions write anew. */
+  readonly definitionRevision?: number;
+}
+
 const FORMAT = "1";
 
 export function groupText(definition: GroupDefinition): string {
@@ -55,6 +60,11 @@ export function parseGroup(text: string): Group {
     ordered: integer(ordered) === 1,
     text,
   };
+}
+
+/** @param definitionRevision 0 when there is none */
+export function storedGroup(group: Group, definitionRevision: number): StoredGroup {
+  return { ...group, ...(definitionRevision > 0 && { definitionRevision }) };
 }
 
 export interface Difference {

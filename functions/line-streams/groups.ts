@@ -1,19 +1,29 @@
 /**
  * @module
- * Creates consumer groups, and changes their settings.
+ * Creates and reads consumer groups, and changes their settings.
  */
-import { attemptWrite } from "../../shared/kernel/attempts.ts";
+import { attemptRead, attemptWrite } from "../../shared/kernel/attempts.ts";
 import { ANSWER_MARGIN_MS, workerOperationId } from "../../shared/kernel/operation.ts";
 import { rememberConfig } from "../../shared/redis/cached-config.ts";
+import { decodedRead, integer, list, nullable, text } from "../../shared/redis/reply.ts";
 import { groupConfig, keysOf, type StreamsAccess, tell } from "./access.ts";
-import { GROUPS_MAX, type Group, type GroupDefinition, groupText } from "./group.ts";
+import {
+  GROUPS_MAX,
+  type GroupDefinition,
+  groupText,
+  type StoredGroup,
+  storedGroup,
+} from "./group.ts";
 import { streamIdOf } from "./names/start.ts";
 import { runPutGroup } from "./redis/group-scripts.ts";
 import { partitionsOf } from "./topic.ts";
 import { withTopic } from "./topics.ts";
 
 export type GroupPut =
-  | { readonly kind: "created" | "changed" | "unchanged" | "differs"; readonly group: Group }
+  | {
+      readonly kind: "created" | "changed" | "unchanged" | "differs" | "same_revision";
+      readonly group: StoredGroup;
+    }
   | { readonly kind: "too_many_groups" }
   | { readonly kind: "too_many_topics" };
 
@@ -21,12 +31,16 @@ export type GroupPut =
  * Creates a group, and its topic if there is none; or changes the group's settings for the deliveries from then on. It keeps
  * its position and its pending messages. `differs` when the group begins elsewhere: then nothing has changed.
  * One round trip while the topic is cached, else two.
+ *
+ * @param definitionRevision from 1. With it, only a definition with a lower one or with none is replaced: a group with a higher
+ * one is `unchanged`, and other settings with an equal one are `same_revision`. Without it, the stored one stays
  */
 export async function putGroup(
   access: StreamsAccess,
   topic: string,
   name: string,
   definition: GroupDefinition,
+  definitionRevision?: number,
 ): Promise<GroupPut> {
   const keys = keysOf(access, topic);
   const operation = keys.operation(workerOperationId(access.newId()));
@@ -53,6 +67,7 @@ export async function putGroup(
           attempt.expiresAtMs,
           attempt.expiresAtMs + ANSWER_MARGIN_MS,
           GROUPS_MAX,
+          definitionRevision ?? 0,
         ],
         { timeoutMs: attempt.timeoutMs },
       ),
@@ -66,4 +81,21 @@ export async function putGroup(
     await tell(access, (monitor) => monitor.due(topic, name, 0));
   }
   return reply;
+}
+
+/** Reads the group from the store, not from the cache. One round trip. */
+export async function readGroup(
+  access: StreamsAccess,
+  topic: string,
+  name: string,
+): Promise<StoredGroup | null> {
+  const cached = groupConfig(access, topic, name);
+  return await attemptRead(access.attempts, (timeoutMs) =>
+    decodedRead(async () => {
+      const read = ["HMGET", cached.key, "config", "defined"] as const;
+      const [config, defined] = list(await access.redis.command(read, { timeoutMs }));
+      const group = rememberConfig(access, cached, nullable(config, text));
+      return group && storedGroup(group, integer(defined ?? 0));
+    }),
+  );
 }

@@ -19,22 +19,40 @@ import {
   parsePolicy,
 } from "./policy.ts";
 import { limitKeys } from "./redis/keys.ts";
-import { runDeletePolicy, runPutPolicy } from "./redis/policy-scripts.ts";
+import {
+  type PolicyRow,
+  runDeletePolicy,
+  runPutPolicy,
+  runReadPolicies,
+} from "./redis/policy-scripts.ts";
 
 /** Policies of one tenant. `listPolicies` reads them all in one reply. */
 export const POLICIES_MAX = 1_000;
 
+export interface StoredPolicy extends Policy {
+  /** The highest revision that a caller gave with a definition. No count depends on it. */
+  readonly definitionRevision?: number;
+}
+
 export type PutPolicy =
-  | { readonly kind: "created" | "changed" | "unchanged"; readonly policy: Policy }
+  | { readonly kind: "created" | "changed" | "unchanged"; readonly policy: StoredPolicy }
   /** A policy of this name exists, and what it has counted cannot be carried over (`continuityOf`). */
-  | { readonly kind: "differs"; readonly policy: Policy }
+  | { readonly kind: "differs"; readonly policy: StoredPolicy }
+  /** Another definition is stored with this `definitionRevision`. */
+  | { readonly kind: "same_revision"; readonly policy: StoredPolicy }
   | { readonly kind: "too_many" };
 
-/** Creates or changes a policy. One round trip. */
+/**
+ * Creates or changes a policy. One round trip.
+ *
+ * @param definitionRevision from 1. With it, only a definition with a lower one or with none is replaced, and a policy with a
+ * higher one is `unchanged`. Without it, the stored one stays
+ */
 export async function putPolicy(
   access: LimiterAccess,
   name: string,
   definition: PolicyDefinition,
+  definitionRevision?: number,
 ): Promise<PutPolicy> {
   const keys = limitKeys(access.space);
   const operation = keys.operation(workerOperationId(access.newId()));
@@ -42,7 +60,7 @@ export async function putPolicy(
   const { reply } = await attemptWrite("redis", access.attempts, ({ timeoutMs, expiresAtMs }) =>
     runPutPolicy(
       access.redis,
-      [operation, keys.policies, keys.revision, keys.former(name)],
+      [operation, keys.policies, keys.revision, keys.former(name), keys.defined],
       [
         name,
         definitionText(definition),
@@ -51,12 +69,13 @@ export async function putPolicy(
         expiresAtMs,
         expiresAtMs + ANSWER_MARGIN_MS,
         definition.timeZone ?? "",
+        definitionRevision ?? 0,
       ],
       { timeoutMs },
     ),
   );
   if (reply.kind === "too_many") return reply;
-  const policy = parsePolicy(name, reply.text);
+  const policy = storedPolicy(name, reply);
   remember(access, policy, sinceMs);
   return { kind: reply.kind, policy };
 }
@@ -68,7 +87,7 @@ export async function deletePolicy(access: LimiterAccess, name: string): Promise
   await attemptWrite("redis", access.attempts, ({ timeoutMs, expiresAtMs }) =>
     runDeletePolicy(
       access.redis,
-      [operation, keys.policies, keys.former(name)],
+      [operation, keys.policies, keys.former(name), keys.defined],
       [name, expiresAtMs, expiresAtMs + ANSWER_MARGIN_MS],
       { timeoutMs },
     ),
@@ -77,12 +96,15 @@ export async function deletePolicy(access: LimiterAccess, name: string): Promise
 }
 
 /** Reads the policy from the store, not from the cache. One round trip. */
-export async function readPolicy(access: LimiterAccess, name: string): Promise<Policy | null> {
-  return await attemptRead(access.attempts, async (timeoutMs) => {
-    const read = () => storedTexts(access, [name], { timeoutMs });
-    const [policy = null] = await fetchPolicies(access, [name], read);
-    return policy;
-  });
+export async function readPolicy(
+  access: LimiterAccess,
+  name: string,
+): Promise<StoredPolicy | null> {
+  const sinceMs = access.attempts.clock();
+  const [policy = null] = await storedPolicies(access, name);
+  if (policy === null) forget(access, name);
+  else remember(access, policy, sinceMs);
+  return policy;
 }
 
 /** Reads the policy from the cache, else from the store. */
@@ -94,18 +116,8 @@ export async function knownPolicy(access: LimiterAccess, name: string): Promise<
 }
 
 /** All policies of the tenant, sorted by name. One round trip. */
-export async function listPolicies(access: LimiterAccess): Promise<readonly Policy[]> {
-  const key = limitKeys(access.space).policies;
-  const pairs = await attemptRead(access.attempts, (timeoutMs) =>
-    decodedRead(async () => list(await access.redis.command(["HGETALL", key], { timeoutMs }))),
-  );
-  return await decodedRead(async () => {
-    const policies: Policy[] = [];
-    for (let i = 0; i + 1 < pairs.length; i += 2) {
-      policies.push(parsePolicy(text(pairs[i]), text(pairs[i + 1])));
-    }
-    return policies.sort((a, b) => (a.name < b.name ? -1 : 1));
-  });
+export async function listPolicies(access: LimiterAccess): Promise<readonly StoredPolicy[]> {
+  return (await storedPolicies(access, "")).sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
 /**
@@ -121,9 +133,7 @@ export async function knownPolicies(
   const known = names.map((name) => access.policies.get(cacheKey(access, name), nowMs));
   const unknown = names.filter((_, i) => known[i] === undefined);
   if (unknown.length === 0) return known.map((policy) => policy ?? null);
-  const fetched = await fetchPolicies(access, unknown, () =>
-    storedTextsSoon(access, unknown, timeoutMs),
-  );
+  const fetched = await fetchPolicies(access, unknown, timeoutMs);
   const byName = new Map(fetched.map((policy) => [policy?.name, policy]));
   return names.map((name, i) => known[i] ?? byName.get(name) ?? null);
 }
@@ -140,6 +150,20 @@ export function lastKnownPolicies(
 /** The next check reads the policy from the store. */
 export function doubtPolicy(access: LimiterAccess, name: string): void {
   access.policies.delete(cacheKey(access, name));
+}
+
+/** @param only the name of one policy, or "" for all */
+async function storedPolicies(access: LimiterAccess, only: string): Promise<StoredPolicy[]> {
+  const { policies, defined } = limitKeys(access.space);
+  const rows = await attemptRead(access.attempts, (timeoutMs) =>
+    decodedRead(() => runReadPolicies(access.redis, [policies, defined], [only], { timeoutMs })),
+  );
+  return await decodedRead(async () => [...rows].map(([name, row]) => storedPolicy(name, row)));
+}
+
+function storedPolicy(name: string, row: PolicyRow): StoredPolicy {
+  const { definitionRevision } = row;
+  return { ...parsePolicy(name, row.text), ...(definitionRevision > 0 && { definitionRevision }) };
 }
 
 async function storedTexts(
@@ -167,10 +191,10 @@ async function storedTextsSoon(
 async function fetchPolicies(
   access: LimiterAccess,
   names: readonly string[],
-  read: () => Promise<readonly RedisReply[]>,
+  timeoutMs: number,
 ): Promise<readonly (Policy | null)[]> {
   const sinceMs = access.attempts.clock();
-  const texts = await read();
+  const texts = await storedTextsSoon(access, names, timeoutMs);
   return await decodedRead(async () =>
     names.map((name, i) => {
       const policy = nullable(texts[i], (stored) => parsePolicy(name, text(stored)));

@@ -77,6 +77,19 @@ export function refusalOf(error: Told["error"]): string | null {
   throw new ServiceFailed(error);
 }
 
+/**
+ * Writes a policy or a group; returns what `refusalOf` does. The first call has no revision, because an import replaces what
+ * is there. The second one raises the stored revision.
+ */
+export async function putDefinition(
+  revision: number | undefined,
+  put: (query: { readonly revision?: number }) => Promise<Told>,
+): Promise<string | null> {
+  const refusal = refusalOf((await put({})).error);
+  if (refusal !== null || revision === undefined) return refusal;
+  return refusalOf((await put({ revision })).error);
+}
+
 const CALLS_MAX = 16;
 
 /** Writes entries that are independent of each other, several at once. Of those with one name the last counts. */

@@ -239,19 +239,21 @@ describe("a copy of", () => {
 
   it("policies and topics has their settings", async ({ expect }) => {
     const policies = [
-      '{"policy":"copied-a","algorithm":"gcra","limit":5,"onError":"closed","windowMs":1000,"burst":2}',
+      '{"policy":"copied-a","algorithm":"gcra","limit":5,"onError":"closed","windowMs":1000,"burst":2,"definitionRevision":3}',
       '{"policy":"copied-b","algorithm":"quota","limit":5,"onError":"open","period":"month","timeZone":"Europe/Berlin"}',
       '{"policy":"copied-c","algorithm":"fixed-window","limit":5,"onError":"open","windowMs":1000}',
     ];
+    await imported("rate-limiting", [(policies[0] ?? "").replace('"limit":5', '"limit":9')]);
     await imported("rate-limiting", policies);
-    await expectSame(expect, ["rate-limiting", "copied-"], async () => {
+    const [first] = await expectSame(expect, ["rate-limiting", "copied-"], async () => {
       for (const policy of ["copied-a", "copied-b", "copied-c"]) {
         await client.request("DELETE /rate-limiting/policies/{policy}", { path: { policy } });
       }
     });
+    expect(first).toMatch(/"limit":5,.*"definitionRevision":3/);
     const topics = [
       '{"topic":"copied","partitions":2,"retentionMs":3600000}',
-      '{"topic":"copied","group":"mails","from":"earliest","visibilityMs":1000,"maxDeliveries":3,"ordered":true}',
+      '{"topic":"copied","group":"mails","from":"earliest","visibilityMs":1000,"maxDeliveries":3,"ordered":true,"definitionRevision":2}',
     ];
     await imported("line-streams", topics);
     const lines = await expectSame(expect, ["line-streams", "copied"], () =>

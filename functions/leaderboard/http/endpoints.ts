@@ -2,6 +2,7 @@
  * @module
  * The endpoints of the leaderboard as data: what each accepts and what it answers.
  */
+import { revisionQuery } from "../../http/definition-revision.ts";
 import type { EndpointSpec } from "../../http/endpoint.ts";
 import { PAGE_END } from "../../http/key-value/until-found.ts";
 import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
@@ -60,6 +61,9 @@ export const PUT_BOARD = {
   scope: "write",
   mutates: true,
   params: BoardParams,
+  query: revisionQuery(
+    "Has no effect, because a board cannot be changed. Policies and groups have the same parameter",
+  ),
   body: BoardBody,
   example: { order: "desc", mode: "best", tie: "earliest", windows: ["daily"] },
   replies: {

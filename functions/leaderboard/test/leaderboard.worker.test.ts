@@ -35,6 +35,19 @@ describe("boards over HTTP", () => {
     });
   });
 
+  it("take a revision, which replaces nothing", async ({ expect }) => {
+    const board = newName();
+    const put = (revision: number, body: object) =>
+      call("PUT", `${board}?revision=${revision}`, { body });
+    const { status, body } = await put(1, DEFINITION);
+    expect(status).toBe(201);
+    expect(await put(2, DEFINITION)).toMatchObject({ status: 200, body });
+    expect(await put(3, { ...DEFINITION, tie: "latest" })).toMatchObject({
+      status: 409,
+      body: { code: "board_differs" },
+    });
+  });
+
   it("are listed by the beginning of their names, page by page", async ({ expect }) => {
     const prefix = `${newName()}:`;
     const names = ["a", "b", "c"].map((name) => `${prefix}${name}`);

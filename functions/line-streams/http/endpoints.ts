@@ -3,6 +3,7 @@
  * The endpoints of producers and consumers as data: what each accepts and what it answers. The OpenAPI document prints
  * these texts. Those of operators are in `manage-endpoints.ts`.
  */
+import { revisionQuery } from "../../http/definition-revision.ts";
 import type { EndpointSpec } from "../../http/endpoint.ts";
 import { IDEMPOTENCY_KEY, LAST_EVENT_ID } from "../../http/request/headers.ts";
 import { GroupBody, GroupReply } from "./group-schema.ts";
@@ -88,13 +89,17 @@ export const PUT_GROUP = {
   scope: "write",
   mutates: true,
   params: GroupParams,
+  query: revisionQuery(),
   body: GroupBody,
   example: { from: "earliest", visibilityMs: 60_000, maxDeliveries: 5 },
   replies: {
     200: { description: "The group existed before; it has these settings", schema: GroupReply },
     201: { description: "The group was created", schema: GroupReply },
   },
-  problems: { 409: ["group_differs", "too_many_groups", "too_many_topics"], ...STORE_PROBLEMS },
+  problems: {
+    409: ["group_differs", "same_revision", "too_many_groups", "too_many_topics"],
+    ...STORE_PROBLEMS,
+  },
 } as const satisfies EndpointSpec;
 
 export const GET_GROUP = {

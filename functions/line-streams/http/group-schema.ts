@@ -3,6 +3,7 @@
  * The body and the reply of a consumer group.
  */
 import * as z from "zod";
+import { DefinitionRevision } from "../../http/definition-revision.ts";
 import { Name } from "../../http/request/names.ts";
 import { DELIVERIES_MAX, VISIBILITY_MS_MAX, VISIBILITY_MS_MIN } from "../group.ts";
 import { isStart, START_PATTERN } from "../names/start.ts";
@@ -59,4 +60,5 @@ export const GroupReply = z.strictObject({
   ...definition,
   ordered: Ordered,
   createdAt: z.int(),
+  definitionRevision: DefinitionRevision,
 });

@@ -3,8 +3,10 @@ import {
   PENDING_MAX,
   WAITERS_MAX,
 } from "../../../shared/protocols/line-streams/bounds.ts";
+import { SAME_REVISION, sameRevision } from "../../http/definition-revision.ts";
 import { type ProblemDetails, problemsOf } from "../../http/problems/problem.ts";
 import type { FieldError } from "../../http/problems/problem-reply.ts";
+import type { GroupName } from "../access.ts";
 import { differences, GROUPS_MAX, type Group, type GroupDefinition } from "../group.ts";
 import { BACKLOG_RETRY_MS, DELAYED_MAX } from "../produce.ts";
 import { TOPICS_MAX } from "../topic.ts";
@@ -37,6 +39,7 @@ export const refuse = problemsOf({
     detail:
       "The group exists and starts elsewhere, and where a group starts cannot change. Nothing was changed. Send `from` as it is on the group, or use another name.",
   },
+  same_revision: SAME_REVISION,
   too_many_topics: {
     status: 409,
     title: "Too many topics",
@@ -130,6 +133,11 @@ export const LARGE_BATCH: ProblemDetails = {
     { at: "body.messages", message: "must have at most maxLength messages for each partition" },
   ],
 };
+
+/** Of `same_revision`. */
+export function otherGroup(of: GroupName, present: Group, wanted: GroupDefinition): ProblemDetails {
+  return sameRevision(`group "${of.group}" of the topic "${of.topic}"`, differing(present, wanted));
+}
 
 /** Each field in which the group differs from the wanted one. */
 export function differing(present: Group, wanted: GroupDefinition): FieldError[] {

@@ -14,8 +14,8 @@ import { IDEMPOTENCY_KEY, LAST_EVENT_ID } from "../../http/request/headers.ts";
 import { mayHaveGone, outliving, sendUnlessGone } from "../../http/waiting-client.ts";
 import { type GroupName, groupConfig } from "../access.ts";
 import { consume, giveBack } from "../consume.ts";
-import type { Group } from "../group.ts";
-import { putGroup } from "../groups.ts";
+import type { StoredGroup } from "../group.ts";
+import { putGroup, readGroup } from "../groups.ts";
 import { decodeReceipt, type Receipt } from "../names/receipt.ts";
 import { isTicketFor } from "../names/ticket.ts";
 import { produce } from "../produce.ts";
@@ -39,7 +39,7 @@ import { decodeEventId } from "./event-id.ts";
 import { manageRoutes } from "./manage-routes.ts";
 import { messagesText } from "./message-text.ts";
 import { delayedReply, newMessages, sentReply } from "./new-messages.ts";
-import { differing, LARGE_BATCH, largePayload, refuse } from "./problems.ts";
+import { differing, LARGE_BATCH, largePayload, otherGroup, refuse } from "./problems.ts";
 import { accessFor, accessOf } from "./request-access.ts";
 import { eventsOf, resume } from "./subscribe.ts";
 import { issueTicket, ticketOf } from "./tickets.ts";
@@ -99,7 +99,7 @@ export const lineStreamsRoutes = new Hono<AppEnv>()
   .put("/topics/:topic/groups/:group", endpoint(PUT_GROUP), async (c) => {
     const { topic, group } = c.req.valid("param");
     const wanted = c.req.valid("json");
-    const put = await putGroup(accessOf(c), topic, group, wanted);
+    const put = await putGroup(accessOf(c), topic, group, wanted, c.req.valid("query").revision);
     switch (put.kind) {
       case "created":
         return c.json(groupReply(topic, group, put.group), 201);
@@ -108,6 +108,8 @@ export const lineStreamsRoutes = new Hono<AppEnv>()
         return c.json(groupReply(topic, group, put.group), 200);
       case "differs":
         return refuse(c, "group_differs", { errors: differing(put.group, wanted) });
+      case "same_revision":
+        return refuse(c, put.kind, otherGroup({ topic, group }, put.group, wanted));
       case "too_many_groups":
       case "too_many_topics":
         return refuse(c, put.kind);
@@ -115,10 +117,7 @@ export const lineStreamsRoutes = new Hono<AppEnv>()
   })
   .get("/topics/:topic/groups/:group", endpoint(GET_GROUP), async (c) => {
     const { topic, group } = c.req.valid("param");
-    const access = accessOf(c);
-    const found = await attemptRead(access.attempts, (timeoutMs) =>
-      readConfig(access, groupConfig(access, topic, group), { timeoutMs }),
-    );
+    const found = await readGroup(accessOf(c), topic, group);
     return found === null
       ? refuse(c, "no_such_group")
       : c.json(groupReply(topic, group, found), 200);
@@ -211,7 +210,8 @@ function topicReply(topic: string, stored: Topic) {
   return { topic, partitions, maxLength, retentionMs, createdAt: createdAtMs };
 }
 
-function groupReply(topic: string, group: string, stored: Group) {
-  const { from, visibilityMs, maxDeliveries, ordered, createdAtMs } = stored;
-  return { topic, group, from, visibilityMs, maxDeliveries, ordered, createdAt: createdAtMs };
+function groupReply(topic: string, group: string, stored: StoredGroup) {
+  const { from, visibilityMs, maxDeliveries, ordered, createdAtMs, definitionRevision } = stored;
+  const settings = { from, visibilityMs, maxDeliveries, ordered };
+  return { topic, group, ...settings, createdAt: createdAtMs, definitionRevision };
 }

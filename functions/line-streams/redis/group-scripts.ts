@@ -2,7 +2,7 @@ import type { Expired } from "../../../shared/kernel/attempts.ts";
 import { type Stale, staleOrExpired } from "../../../shared/redis/cached-config.ts";
 import { integer, list, text } from "../../../shared/redis/reply.ts";
 import { defineScript, joinedSource } from "../../../shared/redis/script.ts";
-import { type Group, parseGroup } from "../group.ts";
+import { parseGroup, type StoredGroup, storedGroup } from "../group.ts";
 import appendDueSource from "./delayed/append-due.lua";
 import deleteSource from "./delete-group.lua";
 import putSource from "./put-group.lua";
@@ -28,13 +28,17 @@ export const runPutGroup = defineScript<
     expiresAtMs: number,
     answerUntilMs: number,
     groupsMax: number,
+    definitionRevision: number,
   ],
-  | { readonly kind: "created" | "changed" | "unchanged" | "differs"; readonly group: Group }
+  | {
+      readonly kind: "created" | "changed" | "unchanged" | "differs" | "same_revision";
+      readonly group: StoredGroup;
+    }
   | { readonly kind: "too_many_groups" }
   | Stale
   | Expired
 >(joinedSource(appendDueSource, putSource), (reply) => {
-  const [kind, config] = list(reply);
+  const [kind, defined, config] = list(reply);
   switch (kind) {
     case "too_many":
       return { kind: "too_many_groups" };
@@ -42,7 +46,8 @@ export const runPutGroup = defineScript<
     case "changed":
     case "unchanged":
     case "differs":
-      return { kind, group: parseGroup(text(config)) };
+    case "same_revision":
+      return { kind, group: storedGroup(parseGroup(text(config)), integer(defined)) };
     default:
       return staleOrExpired(reply);
   }

@@ -3,33 +3,41 @@
 --
 -- KEYS[1] operation   string: the answer to this call
 -- KEYS[2] topic       hash: `config` and, for each group, `g <group>`; no TTL
--- KEYS[3] group       hash: `config`, `consumers`; `c <consumer>`: how many messages it holds, `s <consumer>`: when it was seen; no TTL
+-- KEYS[3] group       hash: `config`, `defined`: the revision of the definition, `consumers`; `c <consumer>`: how many messages it holds, `s <consumer>`: when it was seen; no TTL
 -- KEYS[4] delayed  [5] messages: see delayed/append-due.lua, the part before this
 -- KEYS[6..] streams   one a partition; no TTL
 -- ARGV[1] topic as the Worker has cached it  [2] group's name  [3] revision, chosen by the caller  [4] partitions  [5] definition: `from`, then what may change
 -- ARGV[6] stream id to begin behind  [7] expires_at_ms  [8] answer_until_ms  [9] groups_max
+-- ARGV[10] revision of the definition, or 0: then the stored one is not compared, and stays
 --
--- Returns { 'created' | 'changed' | 'unchanged' | 'differs', config }, { 'too_many' } or, if nothing was done, { 'stale', topic },
---   { 'expired', now }.
+-- Returns { 'created' | 'changed' | 'unchanged' | 'differs' | 'same_revision', revision of its definition or 0, config }, { 'too_many' }
+--   or, if nothing was done, { 'stale', topic }, { 'expired', now }.
 --
 -- A repeat finds its operation and gets the first answer: it does not bring back a deleted group, and does not undo a later change.
 local known = redis.call('GET', KEYS[1])
-if known then return { string.match(known, '^(%S+) (.*)$') } end
+if known then return { string.match(known, '^(%S+) (%d+) (.*)$') } end
 local topic = redis.call('HGET', KEYS[2], 'config')
 if topic ~= ARGV[1] then return { 'stale', topic } end
 local time = redis.call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
 if now > tonumber(ARGV[7]) then return { 'expired', now } end
 
-local config, answer = redis.call('HGET', KEYS[3], 'config'), 'created'
+local group, answer = redis.call('HMGET', KEYS[3], 'config', 'defined'), 'created'
+local config, defined, wanted = group[1], group[1] and group[2] or '0', tonumber(ARGV[10])
+local is_newer = wanted > tonumber(defined)
+local highest = is_newer and ARGV[10] or defined
 if config then
   local head, from, settings = string.match(config, '^(1 %S+ %S+ %S+) (%S+) (.*)$')
-  if from ~= string.match(ARGV[5], '^%S+') then answer = 'differs'
-  elseif from .. ' ' .. settings == ARGV[5] then answer = 'unchanged'
+  if wanted > 0 and wanted < tonumber(defined) then answer = 'unchanged'
+  elseif from ~= string.match(ARGV[5], '^%S+') then answer, highest = 'differs', defined
+  elseif from .. ' ' .. settings == ARGV[5] then
+    answer = 'unchanged'
+    if is_newer then redis.call('HSET', KEYS[3], 'defined', highest) end
+  elseif wanted > 0 and not is_newer then answer = 'same_revision'
   else
     answer, config = 'changed', head .. ' ' .. ARGV[5]
     redis.call('HSET', KEYS[2], 'g ' .. ARGV[2], config)
-    redis.call('HSET', KEYS[3], 'config', config)
+    redis.call('HSET', KEYS[3], 'config', config, 'defined', highest)
     redis.call('HDEL', KEYS[3], 'quiet') -- with a shorter visibility, messages can be due earlier; see poll.lua
   end
 elseif redis.call('HLEN', KEYS[2]) > tonumber(ARGV[9]) then
@@ -50,7 +58,7 @@ else
     if string.find(made.err or '', 'BUSYGROUP', 1, true) then made = redis.pcall('XGROUP', 'SETID', KEYS[i], ARGV[2], ARGV[6]) end
     refusal = made.err and made
   end
-  local fields = { 'config', config, 'delayed', string.format('%.0f', delayed_ms) }
+  local fields = { 'config', config, 'defined', highest, 'delayed', string.format('%.0f', delayed_ms) }
   for i = 2, refusal and 0 or 3 do
     local stored = refusal or redis.pcall('HSET', KEYS[i], unpack(i == 2 and { 'g ' .. ARGV[2], config } or fields))
     refusal = type(stored) == 'table' and stored
@@ -61,5 +69,5 @@ else
     return redis.error_reply('OOM ' .. refusal.err)
   end
 end
-redis.pcall('SET', KEYS[1], answer .. ' ' .. config, 'PXAT', ARGV[8])
-return { answer, config }
+redis.pcall('SET', KEYS[1], answer .. ' ' .. highest .. ' ' .. config, 'PXAT', ARGV[8])
+return { answer, highest, config }

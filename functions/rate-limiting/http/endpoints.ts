@@ -2,6 +2,7 @@
  * @module
  * The endpoints of the limiter as data: what each accepts and what it answers.
  */
+import { revisionQuery } from "../../http/definition-revision.ts";
 import type { EndpointSpec } from "../../http/endpoint.ts";
 import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
 import {
@@ -46,13 +47,18 @@ export const PUT_POLICY = {
   scope: "write",
   mutates: true,
   params: PolicyParams,
+  query: revisionQuery(),
   body: PolicyBody,
   example: { algorithm: "gcra", limit: 5, windowMs: 10_000, onError: "closed" },
   replies: {
-    200: { description: "The policy is changed, or was the same already", schema: PolicyReply },
+    200: {
+      description:
+        "The policy is changed, was the same already, or has a higher `definitionRevision`",
+      schema: PolicyReply,
+    },
     201: { description: "The policy is created", schema: PolicyReply },
   },
-  problems: { 409: ["policy_differs", "too_many_policies"], ...STORE_PROBLEMS },
+  problems: { 409: ["policy_differs", "same_revision", "too_many_policies"], ...STORE_PROBLEMS },
 } as const satisfies EndpointSpec;
 
 export const GET_POLICY = {

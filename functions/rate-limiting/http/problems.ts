@@ -1,8 +1,9 @@
-import { problemsOf } from "../../http/problems/problem.ts";
+import { SAME_REVISION, sameRevision } from "../../http/definition-revision.ts";
+import { type ProblemDetails, problemsOf } from "../../http/problems/problem.ts";
 import type { FieldError } from "../../http/problems/problem-reply.ts";
 import { RATE_LIMITED } from "../middleware.ts";
 import { POLICIES_MAX } from "../policies.ts";
-import { type Policy, periodOf } from "../policy.ts";
+import { hasBurst, type Policy, type PolicyDefinition, periodOf } from "../policy.ts";
 
 /** Answers with a problem that only the limiter has. */
 export const refuse = problemsOf({
@@ -18,6 +19,7 @@ export const refuse = problemsOf({
     detail:
       "A policy of this name exists, and the fields listed in errors cannot be changed: what callers have used would be forgotten. Use another name, or delete the policy first.",
   },
+  same_revision: SAME_REVISION,
   too_many_policies: {
     status: 409,
     title: "Too many policies",
@@ -39,6 +41,15 @@ export const refuse = problemsOf({
   },
   rate_limited: RATE_LIMITED,
 });
+
+/** Of `same_revision`: the fields that could change, and differ. */
+export function otherPolicy(policy: Policy, wanted: PolicyDefinition): ProblemDetails {
+  const errors = (["limit", "windowMs", "burst", "onError"] as const)
+    .filter((field) => field !== "burst" || hasBurst(policy.algorithm))
+    .filter((field) => policy[field] !== wanted[field])
+    .map((field) => ({ at: `body.${field}`, message: `is ${policy[field]} in the policy` }));
+  return sameRevision(`policy "${policy.name}"`, errors);
+}
 
 /** The fields that cannot be changed, with what they are in the stored policy. */
 export function fixedFields(policy: Policy): FieldError[] {

@@ -13,7 +13,14 @@ import { BLOCKED, type Blocked } from "../blocked.ts";
 import { checkNamed, type Decision, type NamedCheck, type Undecidable } from "../check.ts";
 import type { InlinePolicy } from "../inline/inline-policies.ts";
 import { rateLimit } from "../middleware.ts";
-import { deletePolicy, knownPolicy, listPolicies, putPolicy, readPolicy } from "../policies.ts";
+import {
+  deletePolicy,
+  knownPolicy,
+  listPolicies,
+  putPolicy,
+  readPolicy,
+  type StoredPolicy,
+} from "../policies.ts";
 import { type Policy, periodOf } from "../policy.ts";
 import { settleUsage } from "../settle.ts";
 import { lookAtUsage, resetUsage } from "../usage.ts";
@@ -30,7 +37,7 @@ import {
   RESET_USAGE,
   SETTLE,
 } from "./endpoints.ts";
-import { fixedFields, refuse } from "./problems.ts";
+import { fixedFields, otherPolicy, refuse } from "./problems.ts";
 import { rateLimitHeaders } from "./rate-limit-headers.ts";
 
 type Ctx = Context<AppEnv>;
@@ -50,7 +57,8 @@ export const rateLimitingRoutes = new Hono<AppEnv>()
     c.json({ policies: (await listPolicies(accessOf(c))).map(policyReply) }, 200),
   )
   .put("/policies/:policy", endpoint(PUT_POLICY), async (c) => {
-    const put = await putPolicy(accessOf(c), c.req.valid("param").policy, c.req.valid("json"));
+    const [wanted, { revision }] = [c.req.valid("json"), c.req.valid("query")];
+    const put = await putPolicy(accessOf(c), c.req.valid("param").policy, wanted, revision);
     switch (put.kind) {
       case "created":
         return c.json(policyReply(put.policy), 201);
@@ -59,6 +67,8 @@ export const rateLimitingRoutes = new Hono<AppEnv>()
         return c.json(policyReply(put.policy), 200);
       case "differs":
         return refuse(c, "policy_differs", { errors: fixedFields(put.policy) });
+      case "same_revision":
+        return refuse(c, put.kind, otherPolicy(put.policy, wanted));
       case "too_many":
         return refuse(c, "too_many_policies");
     }
@@ -194,8 +204,9 @@ function verdictsOf(decision: Decision): readonly Verdict[] {
   }));
 }
 
-function policyReply(policy: Policy) {
+function policyReply(policy: StoredPolicy) {
   const { name, algorithm, limit, windowMs, burst, onError, revision, timeZone } = policy;
   const calendar = timeZone === undefined ? {} : { period: periodOf(policy), timeZone };
-  return { policy: name, algorithm, limit, windowMs, burst, onError, ...calendar, revision };
+  const revisions = { revision, definitionRevision: policy.definitionRevision };
+  return { policy: name, algorithm, limit, windowMs, burst, onError, ...calendar, ...revisions };
 }

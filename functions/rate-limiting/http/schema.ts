@@ -3,6 +3,7 @@
  * The shapes of requests and replies. `endpoints.ts` says which endpoint has which.
  */
 import * as z from "zod";
+import { DefinitionRevision } from "../../http/definition-revision.ts";
 import { alwaysHeld } from "../../http/openapi/always-held.ts";
 import { EXAMPLE, Name } from "../../http/request/names.ts";
 import { isUtf8Within } from "../../http/request/utf8-text.ts";
@@ -167,6 +168,7 @@ export const PolicyReply = z.strictObject({
   onError: OnError,
   ...calendar,
   revision: z.int().min(1).meta({ description: "Rises with each change of the policy" }),
+  definitionRevision: DefinitionRevision,
 });
 
 export const PoliciesReply = z.strictObject({ policies: z.array(PolicyReply) });

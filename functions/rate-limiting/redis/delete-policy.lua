@@ -4,6 +4,7 @@
 -- KEYS[1] operation  string: that this call was done
 -- KEYS[2] policies   hash: name to policy; no TTL
 -- KEYS[3] former     string: counters of this name may exist, unless they are gcra's; kept as long as the last of them
+-- KEYS[4] defined    hash: name to the revision of the definition; no TTL
 -- ARGV[1] name  [2] expires_at_ms  [3] answer_until_ms
 --
 -- Returns { 'deleted', 0 } also when there was none or, with nothing done, { 'expired', now }.
@@ -25,4 +26,5 @@ end
 -- Behind the other one, because a store that is full may refuse either.
 redis.call('SET', KEYS[1], '1', 'PXAT', ARGV[3])
 redis.call('HDEL', KEYS[2], ARGV[1])
+redis.call('HDEL', KEYS[4], ARGV[1])
 return { 'deleted', 0 }

@@ -12,6 +12,8 @@ export interface LimitKeys {
   readonly policies: string;
   /** string: the last revision given to a policy. */
   readonly revision: string;
+  /** hash: name of a policy to the revision of its definition, if a caller gave one. */
+  readonly defined: string;
   /** string: what one caller has used of a `gcra` policy, see level.lua. */
   level(policy: string, key: string): string;
   /** string: the same of a quota, in periods instead of milliseconds. */
@@ -36,6 +38,7 @@ export function limitKeys({ instance, tenant, isInline = false }: LimitSpace): L
   return {
     policies: key("policies"),
     revision: key("revision"),
+    defined: key("defined"),
     level: (policy, caller) => key(isInline ? "inline-level" : "level", policy, caller),
     quota: (policy, caller) => key(isInline ? "inline-quota" : "quota", policy, caller),
     former: (policy) => key("former", policy),

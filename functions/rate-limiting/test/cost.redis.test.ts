@@ -17,6 +17,7 @@ beforeAll(async () => {
   for (const algorithm of ALGORITHMS) await judged(algorithm);
   for (const algorithm of ALGORITHMS) await settled(algorithm);
   await managed();
+  await knownPolicy(stand.request(), "none");
 });
 
 /** Commands for the first check of a key, another one, one that does not pass, and a look at what is used. */
@@ -89,15 +90,15 @@ describe("the commands that Redis runs", () => {
 
   it("are as many as the README says for policies", async ({ expect }) => {
     expect(await managed()).toEqual({
-      creation: 8,
-      change: 7,
-      "no change": 5,
-      read: 2,
-      list: 2,
+      creation: 9,
+      change: 8,
+      "no change": 6,
+      read: 3,
+      list: 3,
       "read by an isolate that has not cached it": 1,
       "two checks as one decision": 5,
       reset: 4,
-      deletion: 6,
+      deletion: 7,
     });
   });
 });

@@ -68,6 +68,29 @@ describe("policies over HTTP", () => {
     });
   });
 
+  it("are replaced only with a higher revision", async ({ expect }) => {
+    const policy = newName();
+    const put = (revision: number, definition: object = {}) =>
+      call("PUT", `/policies/${policy}?revision=${revision}`, { ...HOURLY, ...definition });
+    const { status, body } = await put(2);
+    expect([status, body.definitionRevision]).toEqual([201, 2]);
+    expect(await put(1, { limit: 9 })).toMatchObject({ status: 200, body });
+    expect(await put(2, { limit: 9, burst: 2, onError: "open" })).toMatchObject({
+      status: 409,
+      body: {
+        code: "same_revision",
+        retryable: false,
+        outcome: "not_applied",
+        detail: `The policy "${policy}" is stored with the same revision, but differs in limit, onError. Nothing was changed. Raise \`revision\` to replace it.`,
+      },
+    });
+    expect(await put(0)).toMatchObject({ status: 400, body: { code: "bad_query" } });
+    await put(Number.MAX_SAFE_INTEGER, { limit: 9 });
+    expect(await call("GET", `/policies/${policy}`)).toMatchObject({
+      body: { limit: 9, definitionRevision: Number.MAX_SAFE_INTEGER },
+    });
+  });
+
   it("cannot change what their counters depend on", async ({ expect }) => {
     const policy = await newPolicy({ algorithm: "fixed-window" });
     const other = await call("PUT", `/policies/${policy}`, {

@@ -25,3 +25,7 @@ export const shapeOf = <Shape extends z.ZodRawShape>(shape: Shape) =>
 
 export const faultOf = (error: z.ZodError): string =>
   error.issues[0]?.message ?? "it is no such record";
+
+const REVISION = "definitionRevision must be an integer from 1 on";
+
+export const definitionRevision = z.int(REVISION).min(1, REVISION).optional();

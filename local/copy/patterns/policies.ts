@@ -5,13 +5,16 @@
  */
 import * as z from "zod";
 import type { Client, Operations } from "../../../shared/client/index.ts";
-import { type Copied, refusalOf, ServiceFailed, writeEach } from "../copied.ts";
-import { faultOf, name } from "./line-shape.ts";
+import { type Copied, putDefinition, ServiceFailed, writeEach } from "../copied.ts";
+import { definitionRevision, faultOf, name } from "./line-shape.ts";
 
 type Body = Operations["PUT /rate-limiting/policies/{policy}"]["input"]["body"];
 type Stored = Operations["GET /rate-limiting/policies"]["data"]["policies"][number];
 
-const shape = z.looseObject({ policy: name("policy") }, "it must be an object in braces");
+const shape = z.looseObject(
+  { policy: name("policy"), definitionRevision },
+  "it must be an object in braces",
+);
 
 type Policy = z.infer<typeof shape>;
 
@@ -37,9 +40,11 @@ export const policiesAt = (client: Client, prefix: string): Copied<Policy> => ({
     await writeEach(
       lines,
       ({ policy }) => policy,
-      async ({ policy, ...definition }) => {
+      ({ policy, definitionRevision: revision, ...definition }) => {
         const put = { path: { policy }, body: definition as unknown as Body };
-        return refusalOf((await client.request("PUT /rate-limiting/policies/{policy}", put)).error);
+        return putDefinition(revision, (query) =>
+          client.request("PUT /rate-limiting/policies/{policy}", { ...put, query }),
+        );
       },
     );
     return 0;

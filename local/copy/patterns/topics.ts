@@ -7,8 +7,8 @@
  */
 import * as z from "zod";
 import type { Client, Operations } from "../../../shared/client/index.ts";
-import { type Copied, EntryRefused, refusalOf, ServiceFailed } from "../copied.ts";
-import { faultOf, name } from "./line-shape.ts";
+import { type Copied, EntryRefused, putDefinition, refusalOf, ServiceFailed } from "../copied.ts";
+import { definitionRevision, faultOf, name } from "./line-shape.ts";
 
 const PAGE_TOPICS = 20;
 
@@ -17,7 +17,7 @@ type GroupBody = Operations["PUT /line-streams/topics/{topic}/groups/{group}"]["
 
 /** The service checks the rest. */
 const shape = z.looseObject(
-  { topic: name("topic"), group: name("group").optional() },
+  { topic: name("topic"), group: name("group").optional(), definitionRevision },
   "it must be an object in braces",
 );
 
@@ -74,9 +74,9 @@ async function put(client: Client, { topic, group, ...settings }: Entry): Promis
     });
     return refusalOf(written.error);
   }
-  const written = await client.request("PUT /line-streams/topics/{topic}/groups/{group}", {
-    path: { topic, group },
-    body: settings as unknown as GroupBody,
-  });
-  return refusalOf(written.error);
+  const { definitionRevision: revision, ...definition } = settings;
+  const input = { path: { topic, group }, body: definition as unknown as GroupBody };
+  return await putDefinition(revision, (query) =>
+    client.request("PUT /line-streams/topics/{topic}/groups/{group}", { ...input, query }),
+  );
 }

@@ -1,0 +1,41 @@
+/**
+ * @module
+ * `?revision=N` of a PUT. A program sends its definition of a policy, group or board whenever it starts, and the number keeps
+ * an old program from bringing an old definition back. Each pattern's script decides; here is what HTTP shows of it.
+ */
+import * as z from "zod";
+import type { ProblemDetails, ProblemEntry } from "./problems/problem.ts";
+import type { FieldError } from "./problems/problem-reply.ts";
+import { queryInteger } from "./request/names.ts";
+
+/** @param description what the number does at this endpoint */
+export function revisionQuery(
+  description = "The number of this definition in your code. It replaces only a definition with a lower number, or without one. If the stored number is higher, nothing changes. Without this parameter the definition is replaced, and the stored number stays",
+) {
+  const revision = queryInteger({ min: 1, max: Number.MAX_SAFE_INTEGER });
+  return z.strictObject({ revision: revision.optional().meta({ description }) });
+}
+
+/** The field `definitionRevision` of a reply. */
+export const DefinitionRevision = z.int().min(1).optional().meta({
+  description: "The highest `?revision` that was stored. Absent if there was none",
+});
+
+export const SAME_REVISION: ProblemEntry = {
+  status: 409,
+  title: "Same revision",
+  detail: "Another definition is stored with this revision. Raise `revision` to replace it.",
+  retryable: false,
+};
+
+/**
+ * Of `same_revision`.
+ *
+ * @param thing such as `policy "api"`
+ * @param errors the fields of the body that differ
+ */
+export function sameRevision(thing: string, errors: readonly FieldError[]): ProblemDetails {
+  const fields = errors.map(({ at }) => at.replace("body.", "")).join(", ");
+  const detail = `The ${thing} is stored with the same revision, but differs in ${fields}. Nothing was changed. Raise \`revision\` to replace it.`;
+  return { detail, errors };
+}

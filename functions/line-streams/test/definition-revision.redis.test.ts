@@ -1,0 +1,122 @@
+import { beforeEach, describe, inject, it } from "vitest";
+import { FaultyLink } from "../../../local/testing/faulty-link.ts";
+import { useDirectRedis } from "../../../local/testing/use-stores.ts";
+import { FAULTS, withFault } from "../../../local/testing/write-contract.ts";
+import type { GroupDefinition } from "../group.ts";
+import { putGroup, readGroup } from "../groups.ts";
+import { removeGroup } from "../removal.ts";
+import { ACK, createCalls, GROUP, told } from "./calls.ts";
+import { createStand, type Stand } from "./stand.ts";
+
+const port = useDirectRedis(inject("redis"));
+let stand: Stand;
+let topic: string;
+
+beforeEach(async () => {
+  stand = createStand(inject("redis"));
+  topic = await createCalls(stand).newTopic();
+});
+
+const USUAL = { from: "earliest", visibilityMs: 60_000, maxDeliveries: 3, ordered: false };
+
+const put = (definition: Partial<GroupDefinition>, revision?: number, name = GROUP) =>
+  putGroup(stand.request(), topic, name, { ...USUAL, ...definition }, revision);
+
+const read = (name = GROUP) => readGroup(stand.request(), topic, name);
+
+/** As texts, 9 would be the highest. */
+const ORDERS = [
+  [2, 9, 10],
+  [2, 10, 9],
+  [9, 2, 10],
+  [9, 10, 2],
+  [10, 2, 9],
+  [10, 9, 2],
+];
+
+describe("definitions of a group with revisions", () => {
+  it("leave the highest one, in every order", async ({ expect }) => {
+    for (const order of ORDERS) {
+      const name = order.join("-");
+      let highest = 0;
+      for (const revision of order) {
+        const later = revision > highest ? "changed" : "unchanged";
+        const kind = highest === 0 ? "created" : later;
+        highest = Math.max(highest, revision);
+        const group = { maxDeliveries: highest, definitionRevision: highest };
+        const answer = await put({ maxDeliveries: revision }, revision, name);
+        expect(answer).toMatchObject({ kind, group });
+        expect(await read(name)).toMatchObject(group);
+      }
+    }
+  });
+
+  it("leave the highest one when they come at once", async ({ expect }) => {
+    const puts = await Promise.all(ORDERS.flat().map((n) => put({ maxDeliveries: n }, n)));
+    expect(puts.filter(({ kind }) => kind === "created")).toHaveLength(1);
+    expect(puts.filter(({ kind }) => kind === "same_revision")).toEqual([]);
+    expect(await read()).toMatchObject({ maxDeliveries: 10, definitionRevision: 10 });
+  });
+
+  it("change nothing with the stored revision", async ({ expect }) => {
+    await put({}, 2);
+    const group = await read();
+    expect(await put({}, 2)).toEqual({ kind: "unchanged", group });
+    expect(await put({ ordered: true }, 2)).toEqual({ kind: "same_revision", group });
+    expect(await read()).toEqual(group);
+  });
+
+  it("are refused for another start, unless they are older", async ({ expect }) => {
+    await put({}, 2);
+    const group = await read();
+    expect(await put({ from: "latest" }, 1)).toEqual({ kind: "unchanged", group });
+    expect(await put({ from: "latest" }, 2)).toEqual({ kind: "differs", group });
+    expect(await put({ from: "latest" }, 3)).toEqual({ kind: "differs", group });
+    expect(await read()).toEqual(group);
+  });
+
+  it("do not undo a change that was made without a revision", async ({ expect }) => {
+    await put({}, 2);
+    const group = { maxDeliveries: 1, definitionRevision: 2 };
+    expect(await put({ maxDeliveries: 1 })).toMatchObject({ kind: "changed", group });
+    expect(await put({}, 2)).toMatchObject({ kind: "same_revision", group });
+    expect(await put({}, 3)).toMatchObject({ kind: "changed" });
+  });
+
+  it("get the first answer when they are repeated, and undo nothing when they are late", async ({
+    expect,
+  }) => {
+    const link = new FaultyLink();
+    stand = createStand(link.redis(port), link);
+    topic = await createCalls(stand).newTopic();
+    await put({ maxDeliveries: 1 }, 1);
+    for (const [i, fault] of Object.values(FAULTS).entries()) {
+      const [old, newer] = [2 * i + 2, 2 * i + 3];
+      expect(await withFault(link, fault, () => put({ maxDeliveries: old }, old))).toMatchObject({
+        kind: "changed",
+        group: { maxDeliveries: old, definitionRevision: old },
+      });
+      await removeGroup(stand.request(), topic, GROUP);
+      await put({ maxDeliveries: newer }, 1);
+      await link.deliverLate();
+      expect(await read()).toMatchObject({ maxDeliveries: newer, definitionRevision: 1 });
+    }
+  });
+});
+
+describe("a group of an earlier version", () => {
+  it("gets a revision, and keeps its text, its place and its receipts", async ({ expect }) => {
+    const [calls, key] = [createCalls(stand), stand.keys(topic).group(GROUP).group];
+    await put({});
+    await stand.request().redis.command(["HDEL", key, "defined"]);
+    await calls.produce(topic, ["a", "b"]);
+    const held = await calls.take(topic, { max: 1 });
+    const before = await read();
+    expect(before).not.toHaveProperty("definitionRevision");
+    expect(before?.text).toMatch(/^1 \S+ \d+ 1 earliest 60000 3 0$/);
+    expect(await put({}, 1)).toMatchObject({ kind: "unchanged" });
+    expect(await read()).toEqual({ ...before, definitionRevision: 1 });
+    expect(await calls.settle(topic, held, ACK)).toEqual(["ok"]);
+    expect(told(await calls.take(topic))).toEqual(["b 1"]);
+  });
+});
