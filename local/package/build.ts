@@ -15,9 +15,9 @@ const [PACKAGE = ROOT] = process.argv.slice(2);
 /** The sources of the entries in package.json: `./dist/functions/leaderboard/index.js` is made from the `.ts` file there. */
 async function entries(): Promise<string[]> {
   const { exports } = JSON.parse(await readFile(join(ROOT, "package.json"), "utf8"));
-  const files = Object.values<{ readonly default?: string }>(exports).flatMap(
-    (entry) => entry.default ?? [],
-  );
+  const files = Object.values<{ readonly default?: string; readonly browser?: string }>(
+    exports,
+  ).flatMap((entry) => [entry.default ?? [], entry.browser ?? []].flat());
   return files.map((file) => file.replace("./dist/", "").replace(/\.js$/, ".ts"));
 }
 

@@ -9,7 +9,7 @@ export interface ApiDocument {
   readonly paths?: Readonly<Record<string, Readonly<Record<string, Operation>>>>;
 }
 
-interface Operation {
+export interface Operation {
   readonly summary: string;
   readonly parameters?: readonly Parameter[];
   readonly requestBody?: Body & { readonly required?: boolean };
@@ -28,7 +28,7 @@ interface Body {
   readonly content?: Readonly<Record<string, { readonly schema?: Schema }>>;
 }
 
-interface Schema {
+export interface Schema {
   readonly type?: string | readonly string[];
   readonly description?: string;
   readonly const?: unknown;
@@ -42,7 +42,7 @@ interface Schema {
   readonly allOf?: readonly Schema[];
 }
 
-interface Field {
+export interface Field {
   readonly name: string;
   readonly type: string;
   readonly isRequired: boolean;
@@ -50,7 +50,7 @@ interface Field {
 }
 
 const PROBLEM = "application/problem+json";
-const JSON_TYPE = "application/json";
+export const JSON_TYPE = "application/json";
 /** The client has options of its own for them. */
 const OWN_HEADERS = new Set(["Idempotency-Key", "Kv-Deadline-Ms"]);
 const NO_CONTENT = new Set(["204", "304"]);
@@ -92,7 +92,7 @@ ${lines.join("\n")}
 `;
 }
 
-function codesOf({ responses }: Operation): string[] {
+export function codesOf({ responses }: Operation): string[] {
   const codes = Object.values(responses).flatMap(({ content }) => {
     const parts = content?.[PROBLEM]?.schema?.allOf ?? [];
     return parts.flatMap(({ properties }) => properties?.["code"]?.enum ?? []);
@@ -132,7 +132,7 @@ function inputType({ parameters = [], requestBody }: Operation): string {
 
 const CONTENT_TYPE = { name: "Content-Type", type: "string", isRequired: false };
 
-const IDEMPOTENCY_KEY: Field = {
+export const IDEMPOTENCY_KEY: Field = {
   name: "idempotencyKey",
   type: "string",
   isRequired: false,
@@ -158,10 +158,10 @@ interface Direction {
   readonly isInput: boolean;
 }
 
-const INPUT: Direction = { isInput: true };
-const OUTPUT: Direction = { isInput: false };
+export const INPUT: Direction = { isInput: true };
+export const OUTPUT: Direction = { isInput: false };
 
-function typeOf(schema: Schema, direction: Direction): string {
+export function typeOf(schema: Schema, direction: Direction): string {
   const inner = (part: Schema) => typeOf(part, direction);
   if ("const" in schema) return JSON.stringify(schema.const);
   if (schema.enum !== undefined) return union(schema.enum.map((value) => JSON.stringify(value)));
@@ -201,7 +201,7 @@ function recordType(schema: Schema, direction: Direction): string {
   return `Record<string, ${inner(typeof additionalProperties === "object" ? additionalProperties : {})}>`;
 }
 
-function objectType(fields: readonly Field[], { isInput }: Direction): string {
+export function objectType(fields: readonly Field[], { isInput }: Direction): string {
   const texts = fields.map(({ name, type, isRequired, description }) => {
     const shown = /^[A-Za-z]\w*$/.test(name) ? name : quoted(name);
     const optional = isInput ? `?: ${type} | undefined` : `?: ${type}`;
@@ -214,7 +214,7 @@ function union(types: readonly string[]): string {
   return types.length === 0 ? "never" : types.join(" | ");
 }
 
-function comment(text: string | undefined): string {
+export function comment(text: string | undefined): string {
   return text === undefined ? "" : `/** ${text.replaceAll("*/", "*\\/").replace(/\s+/g, " ")} */ `;
 }
 

@@ -83,10 +83,10 @@ function ownProblem({ url, isRead }: ApiRequest, problem: Problem<ClientCode>): 
   return { ...problem, detail, ...(!isRead && { outcome: "unknown" }) };
 }
 
-function parsed(text: string): unknown {
+export function parsed(text: string, otherwise?: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
-    return undefined;
+    return otherwise;
   }
 }

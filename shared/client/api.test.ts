@@ -2,6 +2,7 @@ import { describe, it } from "vitest";
 import { createApp } from "../../functions/app.ts";
 import { createDepsFor } from "../../functions/runtime/deps.ts";
 import { type ApiDocument, clientTypes } from "../../local/package/client-types.ts";
+import { objectTypes } from "../../local/package/object-types.ts";
 import { isRaw, isRead, isRepeatable, isStream, takesKey } from "./routes.ts";
 
 const RENEW = "npx vitest run shared/client/api.test.ts --update";
@@ -34,6 +35,12 @@ describe("what the client knows of the service", () => {
   it("has the types of today's OpenAPI document", async ({ expect }) => {
     const types = clientTypes(await published(), RENEW);
     await expect(types, `api.ts is outdated. Run: ${RENEW}`).toMatchFileSnapshot("./api.ts");
+  });
+
+  it("has the types of today's objects", async ({ expect }) => {
+    const types = objectTypes(await published(), RENEW);
+    const outdated = `methods.ts is outdated. Run: ${RENEW}`;
+    await expect(types, outdated).toMatchFileSnapshot("./objects/methods.ts");
   });
 
   it("knows which writes take an Idempotency-Key", async ({ expect }) => {

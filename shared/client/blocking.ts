@@ -24,7 +24,7 @@ export async function pauseHolding(
   if (lateMs > heldMs / 3 && !hasWarned) {
     hasWarned = true;
     console.warn(
-      `The event loop was blocked for ${Math.round(lateMs)} ms, so messages and locks may not be extended in time. Compute in a worker thread, or choose a longer visibilityMs or ttlMs.`,
+      `The event loop was blocked for ${Math.round(lateMs)} ms, so messages and locks may be lost. Compute in a worker thread, or raise visibilityMs or ttlMs.`,
     );
   }
   return lateMs;

@@ -24,6 +24,12 @@ export interface Service {
   readonly clock: () => number;
   /** Uniform in [0, 1). */
   readonly random: () => number;
+  /** Answers without HTTP, within `serviceMs` beside the wait of the request. */
+  readonly perform?: (
+    request: ApiRequest,
+    serviceMs: number,
+    signal?: AbortSignal,
+  ) => Promise<Answer>;
 }
 
 /** Every pattern remembers an idempotency key for a minute. By then, no copy may be on its way. */
@@ -40,7 +46,7 @@ const TRAVEL_MS = 250;
 export async function call(service: Service, route: Route, input: Input): Promise<Answer> {
   const { signal, deadlineMs = service.deadlineMs } = input;
   const request = requestOf(service, route, input);
-  if (request === null) return { error: badPath(route) };
+  if (request === null) return badPath(route);
   const endsAtMs = service.clock() + request.waitMs + Math.min(deadlineMs, DEADLINE_MS_MAX);
   let mayHaveActed = false;
   for (let attempt = 0; ; attempt += 1) {
@@ -59,7 +65,7 @@ export async function call(service: Service, route: Route, input: Input): Promis
     const neededMs = pauseMs + backoffMs(0);
     const isLast = attempt + 1 >= ATTEMPTS_MAX || neededMs >= endsAtMs - service.clock();
     if (isLast || isFinal(error, request)) {
-      return { ...answer, error: toldOf(error, { request, mayHaveActed }) };
+      return { ...answer, error: toldOf(error, request, mayHaveActed) };
     }
     await pause(pauseMs, signal);
   }
@@ -67,14 +73,17 @@ export async function call(service: Service, route: Route, input: Input): Promis
 
 /** Sends it once. @throws the reason of `patience.signal`, and what `passOn` passes on */
 export async function send(
-  service: Pick<Service, "fetch">,
+  service: Pick<Service, "fetch" | "perform">,
   request: ApiRequest,
   patience: Patience,
 ): Promise<Answer> {
   const { url, method, body = null, headers, waitMs } = request;
   const timeMs = patience.timeoutMs - waitMs;
-  const serviceMs = Math.min(SERVICE_MS_MAX, Math.max(timeMs - TRAVEL_MS, timeMs * 0.75));
-  const deadline = { "Kv-Deadline-Ms": `${Math.ceil(serviceMs)}` };
+  const serviceMs = Math.ceil(
+    Math.min(SERVICE_MS_MAX, Math.max(timeMs - TRAVEL_MS, timeMs * 0.75)),
+  );
+  if (service.perform) return service.perform(request, serviceMs, patience.signal);
+  const deadline = { "Kv-Deadline-Ms": `${serviceMs}` };
   const init = { method, body, headers: { ...headers, ...deadline }, redirect: "manual" } as const;
   const read = (response: Response) => readAnswer(request, response);
   try {
@@ -95,13 +104,8 @@ function isFinal(error: Problem, { isRepeatable, route }: ApiRequest): boolean {
   );
 }
 
-interface Told {
-  readonly request: ApiRequest;
-  readonly mayHaveActed: boolean;
-}
-
 /** The problem of the last attempt, with what is true of all of them together. */
-function toldOf(error: Problem, { request, mayHaveActed }: Told): Problem {
+function toldOf(error: Problem, request: ApiRequest, mayHaveActed: boolean): Problem {
   const { idempotencyKey, route, url } = request;
   const isUnknown = mayHaveActed && error.outcome !== "applied";
   const isOlder = error.code === "no_such_endpoint" || error.code === "method_not_allowed";
@@ -115,11 +119,7 @@ function toldOf(error: Problem, { request, mayHaveActed }: Told): Problem {
   };
 }
 
-function badPath(route: Route): Problem {
-  return {
-    code: "bad_path",
-    status: 0,
-    retryable: false,
-    detail: `A value for the path of "${route}" is missing, or is "." or "..".`,
-  };
+export function badPath(route: Route): Answer {
+  const detail = `A value for the path of "${route}" is missing, or is "." or "..".`;
+  return { error: { code: "bad_path", status: 0, retryable: false, detail } };
 }

@@ -38,13 +38,28 @@ export interface Problem<Code extends string = string> {
 /** Problems that the client finds itself. */
 export type ClientCode = "bad_path" | "no_answer" | "not_the_service";
 
-/** Thrown by `consume`, `cached` and `forget` when the service refuses what they need. */
-export class Refused extends Error {
-  override readonly name = "Refused";
-  readonly problem: Problem;
+/** What the objects throw when a call was refused or has failed. It has the fields of its problem. */
+export class KvError extends Error {
+  override readonly name: string = "KvError";
+  declare readonly code: string;
+  declare readonly detail: string;
+  declare readonly status: number;
+  declare readonly retryable: boolean;
+  /** Of a failed write. After `unknown`, make the same call with `idempotencyKey`: it counts once. */
+  declare readonly outcome?: Problem["outcome"];
+  declare readonly idempotencyKey?: string;
+  declare readonly retryAfterMs?: number;
+  declare readonly errors?: Problem["errors"];
+  /** All that the service has told, such as the `holder` of a lock. */
+  declare readonly problem: Problem;
 
   constructor(problem: Problem) {
     super(`${problem.code}: ${problem.detail}`);
-    this.problem = problem;
+    Object.assign(this, problem, { problem });
   }
+}
+
+/** The `KvError` of `consume`, `cached` and `forget`. */
+export class Refused extends KvError {
+  override readonly name = "Refused";
 }

@@ -21,6 +21,7 @@ export interface Input {
 
 export interface ApiRequest {
   readonly route: Route;
+  readonly input: Input;
   readonly url: string;
   readonly method: string;
   readonly headers: Readonly<Record<string, string>>;
@@ -61,6 +62,7 @@ export function requestOf(
     : undefined;
   return {
     route,
+    input,
     url: `${url.replace(/\/+$/, "")}${place}${search && `?${search}`}`,
     method,
     headers: given({

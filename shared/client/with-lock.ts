@@ -4,9 +4,9 @@
  */
 import type { Operations } from "./api.ts";
 import { pauseHolding } from "./blocking.ts";
-import { call, send } from "./call.ts";
+import { badPath, call, type Service, send } from "./call.ts";
 import { newId } from "./new-id.ts";
-import type { Problem } from "./problem.ts";
+import { KvError, type Problem } from "./problem.ts";
 import { type Input, requestOf } from "./request.ts";
 import type { Route } from "./routes.ts";
 import type { StandIn } from "./stand-in.ts";
@@ -23,6 +23,7 @@ import { backoffMs, type Fetch, onAbort, type Patience, pause } from "./waiting.
  * - `fence` is the fencing token. Each later holder gets a higher one. Send it with every change, and let the
  *   resource refuse a lower one: a holder that was paused may not notice that its lease is over.
  *
+ * @param limitMs of the whole wait. With it, `wish.signal` ends only the wait, and a service that is away is an error
  * @throws LockRefused, the reason of `wish.signal`, and whatever `work` throws
  *
  * @example
@@ -34,26 +35,26 @@ import { backoffMs, type Fetch, onAbort, type Patience, pause } from "./waiting.
  */
 export async function withLock<Result>(
   service: LockService,
-  wish: LockWish,
-  work: (held: HeldLock) => Promise<Result>,
+  wish: ClientLockWish,
+  work: (held: HeldLock) => Result | Promise<Result>,
+  limitMs?: number,
 ): Promise<Result> {
-  const granted = await take(service, wish);
+  const { owner = newId(), ttlMs = LEASE_MS } = wish;
+  const granted = await take(service, { ...wish, owner, ttlMs }, limitMs);
   const { lease, fence, redisKeys } = granted.data;
   const path = { space: wish.space, name: [wish.name].flat()[0] };
-  /** Aborted when there is nothing to extend any more. */
   const over = new AbortController();
   /** Its signal is that of the work. */
   const stop = new AbortController();
-  const unlisten = onAbort(wish.signal, () => stop.abort(wish.signal?.reason));
-  const beating = beat(service, {
-    granted,
-    ttlMs: wish.ttlMs,
-    heartbeat: [`POST ${LOCK}/heartbeat`, { path, body: { lease, ttlMs: wish.ttlMs } }],
-    over: over.signal,
-    lose: (why) => stop.abort(new LockLost(`The lock is lost: ${why}.`)),
-  });
+  const signal = limitMs === undefined ? wish.signal : undefined;
+  const unlisten = onAbort(signal, () => stop.abort(signal?.reason));
+  const body = { lease, ttlMs };
+  const beating = beat(service, granted, { path, body, signal: over.signal }, (why) =>
+    stop.abort(new LockLost(`The lock is lost: ${why}.`)),
+  );
   try {
-    return await work({ fence, redisKey: `${redisKeys[0]}`, signal: stop.signal });
+    const proof = `${path.space}/${path.name}/${fence}`;
+    return await work({ fence, proof, redisKey: `${redisKeys[0]}`, signal: stop.signal });
   } finally {
     over.abort();
     unlisten();
@@ -63,7 +64,7 @@ export async function withLock<Result>(
   }
 }
 
-export interface LockService {
+export interface LockService extends Pick<Service, "perform"> {
   /** Address of the service, without `/distributed-lock`. */
   readonly url: string;
   readonly key: string | undefined;
@@ -92,9 +93,18 @@ export interface LockWish {
   readonly signal?: AbortSignal | undefined;
 }
 
+export interface ClientLockWish extends Omit<LockWish, "owner" | "ttlMs"> {
+  /** Name of this task, and of no other. Default: a new one. */
+  readonly owner?: string | undefined;
+  /** How long the lock stays held if this process dies. Default: 10 s. */
+  readonly ttlMs?: number | undefined;
+}
+
 export interface HeldLock {
   /** Fencing token, the same for several locks: send it with every change. */
   readonly fence: number;
+  /** The header `Kv-Fence` for the first lock: `<space>/<lock>/<fence>`. */
+  readonly proof: string;
   /** The key of the first lock for other Redlock clients. */
   readonly redisKey: string;
   /** Aborted with a `LockLost` as soon as the lease may be over. */
@@ -106,72 +116,80 @@ export class LockLost extends Error {
   override readonly name = "LockLost";
 }
 
-/** The service refused the request, and would refuse it again. `code` says why (`deadlock`, `bad_name`, …). */
-export class LockRefused extends Error {
+/** The `KvError` of a lock that was not granted. `code` says why (`held`, `deadlock`, `bad_name`, …). */
+export class LockRefused extends KvError {
   override readonly name = "LockRefused";
-  readonly code: string;
 
-  constructor(code: string, detail = "") {
-    super(`The lock service refused the request: ${code}${detail && `. ${detail}`}`);
-    this.code = code;
+  constructor(code: string, detail = "", problem?: Partial<Problem>) {
+    super({ status: 0, retryable: false, ...problem, code, detail });
   }
 }
 
+const LEASE_MS = 10_000;
 /** The longest wait that the service allows. After it, the same request keeps its place in line. */
 const WAIT_MS = 30_000;
 /** How long to wait for an answer, beyond the wait in line. */
 const PATIENCE_MS = 10_000;
+/** Of requests in a row, in a wait that has a limit. */
+const FAILURES_MAX = 6;
 /** A heartbeat is sent after a third of the remaining lease, so two may be lost. */
 const BEATS_A_LEASE = 3;
 const BEAT_MS_MIN = 20;
 /** How long an answer may take although the lease may have ended: to a release, and to a heartbeat that comes late. */
 const ANSWER_MS_MIN = 1_000;
 
-const BAD_PATH = 'The space and the name of a lock must not be empty, "." or "..".';
-
 /** Stands for all locks of a lease, with the name of the first one. */
 const LOCK = "/distributed-lock/{space}/locks/{name}";
 
-async function take(service: LockService, wish: LockWish): Promise<Told> {
-  const { space, name, owner, ttlMs, waitMs = WAIT_MS, maxHoldMs, signal } = wish;
+async function take(service: LockService, wish: LockWish, limitMs?: number): Promise<Told> {
+  const { space, name, owner, ttlMs, maxHoldMs, signal } = wish;
+  const endsAtMs = service.clock() + (limitMs ?? Infinity);
+  const leftMs = () => endsAtMs - service.clock();
   const locks = [name].flat();
   // Stays the same, so that a repeated request gets the same lease after a lost answer, and its place after a wait.
   let requestId = newId();
   for (let failures = 0; ; ) {
     signal?.throwIfAborted();
+    const waitMs = wish.waitMs ?? Math.ceil(Math.max(0, Math.min(WAIT_MS, leftMs())));
     const body = { locks, owner, ttlMs, waitMs, maxHoldMs, requestId };
     const patience = { timeoutMs: waitMs + PATIENCE_MS, signal };
     const acquire: Asking = ["POST /distributed-lock/{space}/acquire", { path: { space }, body }];
     const told = await ask(service, acquire, patience);
     // An answer may arrive after the end of its lease.
     if (told.endsAtMs > service.clock()) return told;
-    const { code = "", detail, retryable = true, retryAfterMs = 0 } = told.error ?? {};
-    if (code === "request_finished") requestId = newId();
-    else if (!retryable) throw new LockRefused(code, detail);
+    const { code = "no_answer", detail, retryable = true, retryAfterMs = 0 } = told.error ?? {};
     failures = code === "held" ? 0 : failures + 1;
-    const pauseMs = failures === 0 ? 0 : service.random() * backoffMs(failures);
-    await pause(Math.max(retryAfterMs, pauseMs), signal);
+    // A lost answer may have granted the lock. So a failure is repeated also after the wait.
+    const mayMs = leftMs() + (failures && PATIENCE_MS);
+    const isOver = mayMs <= 0 || (limitMs !== undefined && failures >= FAILURES_MAX);
+    const isFinished = code === "request_finished";
+    if (isOver || !(retryable || isFinished)) throw new LockRefused(code, detail, told.error);
+    if (isFinished) requestId = newId();
+    const pauseMs = failures && service.random() * backoffMs(failures);
+    await pause(Math.min(mayMs, Math.max(retryAfterMs, pauseMs)), signal);
   }
 }
 
-interface Heart {
-  readonly granted: Told;
-  readonly ttlMs: number;
-  readonly heartbeat: Asking;
-  readonly over: AbortSignal;
-  readonly lose: (why: string) => void;
+interface Heartbeat extends Input {
+  readonly body: { readonly lease: string; readonly ttlMs: number };
+  /** Aborted when there is nothing to extend any more. */
+  readonly signal: AbortSignal;
 }
 
 /**
- * Sends heartbeats until `over`, or until the lease may have ended: then it calls `lose`. Returns when the lease ends. Never
+ * Sends heartbeats until their signal is aborted, or until the lease may have ended: then it calls `lose`. Returns when the lease ends. Never
  * rejects, because nobody waits for it until the work is over.
  */
 async function beat(
   service: LockService,
-  { granted, ttlMs, heartbeat, over, lose }: Heart,
+  granted: Told,
+  input: Heartbeat,
+  lose: (why: string) => void,
 ): Promise<number> {
   const { clock, standIn } = service;
-  const { lease } = granted.data;
+  const { lease, ttlMs } = input.body;
+  const over = input.signal;
+  const heartbeat: Asking = [`POST ${LOCK}/heartbeat`, input];
   let { data, endsAtMs } = granted;
   const leftMs = () => endsAtMs - clock();
   try {
@@ -224,8 +242,7 @@ async function ask(
 ): Promise<Told> {
   const sentAtMs = service.clock();
   const request = requestOf(service, route, input);
-  if (request === null) throw new LockRefused("bad_path", BAD_PATH);
-  const { data, error } = await send(service, request, patience);
+  const { data, error } = request ? await send(service, request, patience) : badPath(route);
   const { waitedMs = 0, expiresInMs = 0 } = Object(data);
   return { data: Object(data), error, endsAtMs: sentAtMs + waitedMs + expiresInMs };
 }

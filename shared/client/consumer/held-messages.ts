@@ -45,7 +45,7 @@ export class HeldMessages {
   readonly #group: ConsumerGroup;
   /** For the stand-in. Consumers of two groups may have the same name. */
   readonly #id = newId();
-  #blockedAtMs = Number.NEGATIVE_INFINITY;
+  #blockedAtMs = -Infinity;
 
   constructor(group: ConsumerGroup) {
     this.#group = group;

@@ -3,10 +3,12 @@ import { gzipSync } from "node:zlib";
 import { build } from "esbuild";
 import { it } from "vitest";
 
-const GZIPPED_BYTES_MAX = 7 * 1024;
+const GZIPPED_BYTES_MAX = 8 * 1024;
 
-it("the whole client is small, and needs nothing else", async ({ expect }) => {
-  const entry = fileURLToPath(new URL("../index.ts", import.meta.url));
+it("the whole client for browsers and Workers is small, and needs nothing else", async ({
+  expect,
+}) => {
+  const entry = fileURLToPath(new URL("../browser.ts", import.meta.url));
   const { outputFiles, metafile } = await build({
     entryPoints: [entry],
     ...{ bundle: true, minify: true, write: false, metafile: true },

@@ -1,0 +1,78 @@
+/**
+ * @module
+ * Makes the client of a running service: the objects, and `request` for every operation.
+ */
+import { call } from "./call.ts";
+import { type ConsumeWish, consume } from "./consumer/consume.ts";
+import type { Work } from "./consumer/consumer.ts";
+import { type Kv, kvOf } from "./objects/kv.ts";
+import { clock, fetch as globalFetch, random } from "./platform.ts";
+import type { newStandIn } from "./stand-in.ts";
+import type { TypedCall } from "./typed-call.ts";
+import type { Fetch } from "./waiting.ts";
+import { type ClientLockWish, type HeldLock, withLock } from "./with-lock.ts";
+
+export interface ClientOptions {
+  /** Address of the service, such as `https://kv.example.com`. */
+  readonly url: string | undefined;
+  /** An API key of the service. Leave it out in a browser that has only its session cookie. */
+  readonly key?: string | undefined;
+  /** How long a call may take, repeats included. Default: 10 s. At most 50 s. */
+  readonly deadlineMs?: number | undefined;
+  /** For a service binding: `(url, init) => env.KV.fetch(url, init)`. Default: the global `fetch`. */
+  readonly fetch?: Fetch | undefined;
+}
+
+export interface Client extends Kv {
+  /** Calls an operation. Never throws for an answer: a problem is a value. */
+  readonly request: TypedCall;
+  /** Runs `work` while holding a lock. See `withLock`. */
+  withLock<Result>(
+    wish: ClientLockWish,
+    work: (held: HeldLock) => Promise<Result>,
+  ): Promise<Result>;
+  /** Works on the messages of a consumer group until `wish.signal` is aborted. */
+  consume(wish: ConsumeWish, work: Work): Promise<void>;
+}
+
+const DEADLINE_MS = 10_000;
+
+/** @throws Error when the address or the key cannot be right */
+export function clientOf(options: ClientOptions, standInOf?: typeof newStandIn): Client {
+  const { deadlineMs = DEADLINE_MS, fetch = globalFetch } = options;
+  const url = addressOf(options.url);
+  const key = keyOf(options);
+  // Another thread cannot call the caller's own `fetch`.
+  const standIn = options.fetch ? undefined : standInOf?.({ url, key });
+  const service = { url, key, deadlineMs, fetch, clock, random, standIn };
+  const request = ((route, input = {}) => call(service, route, input)) as TypedCall;
+  return {
+    ...kvOf(service),
+    request,
+    withLock: (wish, work) => withLock(service, wish, work),
+    consume: (wish, work) => consume({ ...service, request }, wish, work),
+  };
+}
+
+function addressOf(url = ""): string {
+  if (/^https?:\/\/[^/?#]+[^?#]*$/.test(url) && isUrl(url)) return url;
+  throw new Error(
+    `url must be the address of the service, such as https://kv.example.com. It is ${JSON.stringify(url)}.`,
+  );
+}
+
+/** `URL.canParse` is too new for some of the browsers. */
+function isUrl(text: string): boolean {
+  try {
+    return new URL(text) !== null;
+  } catch {
+    return false;
+  }
+}
+
+function keyOf({ key }: ClientOptions): string | undefined {
+  if (key !== undefined && /^$|[^!-~]/.test(key)) {
+    throw new Error("key must be an API key of the service, without spaces and line breaks.");
+  }
+  return key;
+}

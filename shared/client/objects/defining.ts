@@ -1,0 +1,54 @@
+/**
+ * @module
+ * Stores the definition of a board, policy or group that stands in the caller's code: at its first use in this process, and
+ * again when it was deleted. The service decides by `revision` whether it replaces what is stored.
+ */
+import type { Answer } from "../answer.ts";
+import { call, type Service } from "../call.ts";
+import type { Input } from "../request.ts";
+import type { Route } from "../routes.ts";
+import type { Ask } from "./object-of.ts";
+import type { Surface } from "./surface.ts";
+
+/** What this process has stored, with the service and the key. No promises: a Worker ends them with their request. */
+const stored = new Set<string>();
+const STORED_MAX = 1_000;
+
+export interface Definition {
+  /** Raise it with each change: only a higher one replaces what is stored. Default: 1. */
+  readonly revision?: number | undefined;
+}
+
+/** Makes the calls of one object. */
+export function defining(
+  [base]: Surface,
+  service: Service,
+  path: Record<string, unknown>,
+  definition: Definition | undefined,
+): Ask {
+  const ask: Ask = (route, input) => call(service, route as Route, input);
+  if (!definition) return ask;
+  const { revision = 1, ...body } = definition;
+  const id = JSON.stringify([service.url, service.key, path, definition]);
+  /** Returns the failure, if there is one. */
+  const store = async ({ deadlineMs, signal }: Input): Promise<Answer | undefined> => {
+    const { error } = await ask(`PUT ${base}`, {
+      path,
+      query: { revision },
+      body,
+      deadlineMs,
+      signal,
+    });
+    if (error?.code === "same_revision") console.warn(error.detail);
+    // The caller asks about its own write, and that was not sent.
+    else if (error) return { error: { ...error, outcome: "not_applied" } };
+    if (stored.size >= STORED_MAX) stored.clear();
+    stored.add(id);
+    return undefined;
+  };
+  return async (route, input) => {
+    const answer = (!stored.has(id) && (await store(input))) || (await ask(route, input));
+    const isMissing = /no_such_(board|policy|group)/.test(`${answer.error?.code}`);
+    return isMissing ? ((await store(input)) ?? ask(route, input)) : answer;
+  };
+}

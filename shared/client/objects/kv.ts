@@ -1,0 +1,125 @@
+/**
+ * @module
+ * The ten patterns as objects. They are the same over HTTP and inside a Worker: only `service` differs.
+ */
+import { type CachedOptions, cached, forget } from "../cached.ts";
+import { call, type Service } from "../call.ts";
+import { type ConsumeWish, consume } from "../consumer/consume.ts";
+import type { Message, Work } from "../consumer/consumer.ts";
+import type { JsonOf } from "../json-of.ts";
+import type { Route } from "../routes.ts";
+import type { TypedCall } from "../typed-call.ts";
+import { type ClientLockWish, type HeldLock, type LockService, withLock } from "../with-lock.ts";
+import { defining } from "./defining.ts";
+import type * as methods from "./methods.ts";
+import { type Ask, objectOf } from "./object-of.ts";
+import { GROUP, LEADERBOARD, RATE_LIMIT, SESSIONS, TOPIC } from "./surface.ts";
+import { type KeyOptions, type ReplicaOptions, type Values, valuesOf } from "./values.ts";
+
+/** Every method throws a `KvError` when its call was refused or has failed. */
+export interface Kv {
+  /** A board of scores. With `definition`, it is created if it is missing. */
+  leaderboard(board: string, definition?: methods.LeaderboardDefinition): methods.Leaderboard;
+  /** A limit for each key. With `definition`, its policy is created if it is missing, or replaced by a higher `revision`. */
+  rateLimit(policy: string, definition?: methods.RateLimitDefinition): methods.RateLimit;
+  /** Runs `work` under a lock, or under all of several: waits for it, keeps it, releases it. Returns what `work` returns. */
+  lock<Result>(
+    name: string | readonly string[],
+    work: (held: HeldLock) => Result | Promise<Result>,
+    options?: LockOptions,
+  ): Promise<Result>;
+  /** A topic of messages. The first message or group creates it. */
+  topic<Payload = unknown>(topic: string): Topic<Payload>;
+  /** The sessions of a user, for a ban or a new password. `session()` and `signIn()` are for the visitor's own. */
+  sessions(userId: string): methods.Sessions;
+  /** What is cached under `id`, or what `load` returns, as JSON gives it back. That is then cached for a minute. */
+  cached<Value>(
+    id: string,
+    load: () => Promise<Value>,
+    options?: CachedOptions,
+  ): Promise<JsonOf<Value>>;
+  /** Call it after a change of what `load` reads: from then on nobody gets what was loaded before. */
+  forget(ids: string | readonly string[]): Promise<void>;
+  /** Values in Postgres, read through the cache (cache-aside). */
+  readonly items: Values<object>;
+  /** Keys that survive the loss of a database (coordinator-ring). */
+  readonly ring: Values;
+  /** The same, and nobody waits while a database is lost (quorum-consistency). */
+  readonly quorum: Values;
+  /** Many keys, spread over databases (sharding-replica). */
+  readonly shards: Values<KeyOptions, ReplicaOptions>;
+  /** Keys in a Durable Object, without Redis (bloom-sstable). */
+  store(store: string): Values;
+}
+
+export interface Topic<Payload = unknown> extends methods.Topic<Payload> {
+  /** A consumer group: each group gets every message. With `definition`, it is created if it is missing. */
+  group(group: string, definition?: methods.GroupDefinition): Group<Payload>;
+}
+
+export interface Group<Payload = unknown> extends methods.Group<Payload> {
+  /** Works on messages until `signal` is aborted. A message is acknowledged when `work` returns, and comes again when it throws. */
+  consume(
+    work: (message: Message & { payload: JsonOf<Payload> }, signal: AbortSignal) => unknown,
+    options?: Omit<ConsumeWish, "topic" | "group">,
+  ): Promise<void>;
+}
+
+export interface LockOptions extends Pick<ClientLockWish, "owner" | "ttlMs" | "maxHoldMs"> {
+  /** How long to wait for the lock in all. Then it throws `held`. 0 skips what already runs. Default: until it is free. */
+  readonly waitMs?: number | undefined;
+  /** Abort it to stop waiting. Work that has begun goes on: it has a signal of its own. */
+  readonly signal?: AbortSignal | undefined;
+  /** Only locks of one space can be held together. Default: `main`. */
+  readonly space?: string | undefined;
+}
+
+/** How long a limiter that lets requests pass on errors holds them up. */
+const OPEN_MS = 1_000;
+
+export function kvOf(service: Service & LockService): Kv {
+  const ask: Ask = (route, input) => call(service, route as Route, input);
+  const request = ask as unknown as TypedCall;
+  return {
+    leaderboard(board, definition) {
+      const path = { board };
+      return objectOf(LEADERBOARD, defining(LEADERBOARD, service, path, definition), path);
+    },
+    rateLimit(policy, definition) {
+      const path = { policy };
+      const asking = defining(RATE_LIMIT, service, path, definition);
+      // The service itself lets requests pass only if it is there, and has read the policy before.
+      const open: Ask = async (route, input) => {
+        if (definition?.onError !== "open" || !route.endsWith("check")) return asking(route, input);
+        const answer = await asking(route, { ...input, deadlineMs: input.deadlineMs ?? OPEN_MS });
+        const { limit } = definition;
+        const data = { allowed: true, limit, remaining: 0, resetMs: 0, retryAfterMs: 0 };
+        return answer.error?.retryable ? { data } : answer;
+      };
+      return objectOf(RATE_LIMIT, open, path);
+    },
+    lock: (name, work, { space = "main", waitMs = Infinity, ...wish } = {}) =>
+      withLock(service, { ...wish, space, name }, work, waitMs),
+    topic: <Payload>(topic: string): Topic<Payload> => ({
+      ...objectOf<methods.Topic<Payload>>(TOPIC, ask, { topic }),
+      group(group, definition) {
+        const path = { topic, group };
+        const asking = defining(GROUP, service, path, definition);
+        const request = asking as unknown as TypedCall;
+        return {
+          ...objectOf<methods.Group<Payload>>(GROUP, asking, path),
+          consume: (work, options) =>
+            consume({ ...service, request }, { ...options, ...path }, work as Work),
+        };
+      },
+    }),
+    sessions: (userId) => objectOf(SESSIONS, ask, { userId }),
+    cached: (id, load, options) => cached(request, id, load, options),
+    forget: (ids) => forget(request, ids),
+    items: valuesOf(ask, "/cache-aside/items/{id}"),
+    ring: valuesOf(ask, "/coordinator-ring/keys/{key}"),
+    quorum: valuesOf(ask, "/quorum-consistency/keys/{key}"),
+    shards: valuesOf(ask, "/sharding-replica/keys/{key}", "", { read: "primary" }),
+    store: (store) => valuesOf(ask, "/bloom-sstable/stores/{store}/keys/{key}", store),
+  };
+}

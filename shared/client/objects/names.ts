@@ -1,0 +1,23 @@
+/**
+ * @module
+ * What both `edge-kv-patterns` and `edge-kv-patterns/client` export.
+ */
+export type { CachedOptions } from "../cached.ts";
+export type { ConsumeWish } from "../consumer/consume.ts";
+export type { Message } from "../consumer/consumer.ts";
+export { MessageLost } from "../consumer/held-messages.ts";
+export type { JsonOf } from "../json-of.ts";
+export { KvError, type Problem, Refused } from "../problem.ts";
+export type { CallOptions } from "../typed-call.ts";
+export { type HeldLock, LockLost, LockRefused, type LockWish } from "../with-lock.ts";
+export type { Group, Kv, LockOptions, Topic } from "./kv.ts";
+export type {
+  GroupDefinition,
+  Leaderboard,
+  LeaderboardDefinition,
+  RateLimit,
+  RateLimitDefinition,
+  Sessions,
+} from "./methods.ts";
+export type { Pages } from "./object-of.ts";
+export type { Values } from "./values.ts";
