@@ -20,7 +20,8 @@ const asked = (
   costs: readonly number[],
   revisions: readonly number[] = [7, 3],
   algorithm: Algorithm = "gcra",
-) => costs.map((cost, i) => ({ cost, policy: { algorithm, revision: revisions[i] ?? 0 } }));
+) =>
+  costs.map((cost, i) => ({ cost, policy: { ...policy, algorithm, revision: revisions[i] ?? 0 } }));
 
 describe("a remembered refusal", () => {
   it("is repeated with the time that is left", ({ expect }) => {

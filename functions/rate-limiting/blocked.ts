@@ -4,7 +4,8 @@
  *
  * It refuses from memory only if the algorithm says exactly when the check may pass, only until then, and at most for
  * `BLOCKED_MS_MAX`, so that what other isolates do soon takes effect. A remembered refusal also holds for a higher cost, which
- * is told its own waiting time. It does not hold for a newer policy, nor after this isolate has changed what is used.
+ * is told its own waiting time. It does not hold for a newer policy, for other numbers of the same revision (another plan), or after
+ * this isolate has changed what is used.
  */
 import type { BoundedCache, BoundedCacheOptions } from "../../shared/kernel/bounded-cache.ts";
 import { shortHash } from "../../shared/kernel/short-hash.ts";
@@ -27,9 +28,11 @@ export interface Blocked {
   readonly toldAtMs: number;
 }
 
+const NUMBERS = ["limit", "windowMs", "burst"] as const;
+
 /** A check by the cached policy. */
 export interface Asked {
-  readonly policy: Pick<Policy, "algorithm" | "revision">;
+  readonly policy: Pick<Policy, "algorithm" | "revision" | (typeof NUMBERS)[number]>;
   readonly cost: number;
 }
 
@@ -87,7 +90,9 @@ export function stillBlocked(
 ): readonly Judged[] | null {
   const isOther = asked.some(({ policy, cost }, i) => {
     const isCheaper = cost < (costs[i] ?? Number.POSITIVE_INFINITY);
-    return isCheaper || policy.revision > (revisions[i] ?? 0);
+    const newerBy = policy.revision - (revisions[i] ?? 0);
+    const isOtherPlan = NUMBERS.some((number) => policy[number] !== judged[i]?.policy[number]);
+    return isCheaper || newerBy > 0 || (newerBy === 0 && isOtherPlan);
   });
   const goneMs = Math.floor(nowMs - toldAtMs);
   if (isOther || goneMs < 0 || nowMs - sentAtMs >= retryAfterMsOf(judged)) return null;

@@ -22,6 +22,10 @@ export function clientKey({ apiKey, user, address }: Client): string {
   return `ip:${address === undefined ? "-" : network(address)}`;
 }
 
+export function isUserKey(key: string): boolean {
+  return key.startsWith("user:");
+}
+
 const IPV4_IN_IPV6 = /^(?:0{0,4}:)*:?ffff:(\d{1,3}(?:\.\d{1,3}){3})$/i;
 
 /** The last address of a list, without the port that some proxies add: it changes with each connection. */

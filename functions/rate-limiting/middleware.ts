@@ -10,9 +10,13 @@ import { checkCallbacks } from "../http/any-app/check-callbacks.ts";
 import { problemReply } from "../http/problems/problem-reply.ts";
 import type { LimiterAccess } from "./access.ts";
 import { check, type Decision, type Undecidable } from "./check.ts";
-import { clientKey } from "./client-key.ts";
+import { clientKey, isUserKey } from "./client-key.ts";
 import { LISTS, policyHeader, rateLimitHeaders } from "./http/rate-limit-headers.ts";
-import { type InlinePolicy, type InlineQuota, inlinePolicies } from "./inline/inline-policies.ts";
+import {
+  type InlinePolicies,
+  inlinePolicies,
+  policiesOfRequest,
+} from "./inline/inline-policies.ts";
 import { limiterOf } from "./limiter.ts";
 import { LIMIT_MAX, type Policy } from "./policy.ts";
 import { settleUsage } from "./settle.ts";
@@ -27,11 +31,16 @@ export interface RateLimitOptions<E extends Env> {
    * `UPSTASH_REDIS_REST_TOKEN`. For another one, keep what `createLimiter` returns, and call its `access()` here.
    */
   readonly access?: ((c: Context<E>) => LimiterAccess) | undefined;
-  /** 1 to 8 policies. Several must all be `gcra` or `quota`; a request then counts for all of them or for none. */
-  readonly policies: readonly (InlinePolicy | InlineQuota)[];
+  /**
+   * 1 to 8 policies. Several must all be `gcra` or `quota`; a request then counts for all of them or for none.
+   *
+   * A function chooses them for each request, such as by the customer's plan. What a caller has used of a `name` stays used when
+   * `limit` or `burst` change, and with `gcra` also when `windowMs` does. It cannot choose `token-bucket`.
+   */
+  readonly policies: InlinePolicies | ((c: Context<E>) => InlinePolicies | Promise<InlinePolicies>);
   /** The id of the caller's API key. Return it only after the key is verified, or each guessed key gets its own limit. */
   readonly apiKey?: ((c: Context<E>) => CallerId | Promise<CallerId>) | undefined;
-  /** The id of the signed-in user. Return it only after the session is verified. */
+  /** The id of the signed-in user. Return it only after the session is verified. Before a sign-in: the account that is tried. */
   readonly user?: ((c: Context<E>) => CallerId | Promise<CallerId>) | undefined;
   /**
    * The address of the caller, for requests with neither of them. An IPv6 address counts by its first 64 bits. Default: what
@@ -70,6 +79,14 @@ export interface RateLimiter<E extends Env> extends MiddlewareHandler<E> {
    * });
    */
   settle(c: Context, units: number): Promise<boolean>;
+  /**
+   * Forgets all that the `user` of this request has used. Call it after the right password, and the limiter counts failures.
+   * If the request was counted by its address or API key, only its own cost is given back. Those are the same for many
+   * accounts, so whoever has one account could else go on guessing the passwords of the others.
+   *
+   * @returns false when Redis did not answer, now or when the request came: then the count may stand
+   */
+  reset(c: Context): Promise<boolean>;
 }
 
 /**
@@ -86,7 +103,7 @@ export interface RateLimiter<E extends Env> extends MiddlewareHandler<E> {
  *   reads the body or costs time.
  * - It runs in Node, too. There nobody but the caller sets `CF-Connecting-IP`: say `address`.
  *
- * @throws when an option is wrong; a `cost` that is no integer from 0 on makes that request a 500
+ * @throws when an option is wrong; a function that returns a wrong `cost` or wrong `policies` makes that request a 500
  * @example
  * import { Hono } from "hono";
  * import { rateLimit } from "edge-kv-patterns/rate-limiting";
@@ -104,7 +121,7 @@ export function rateLimit<E extends Env = AnyEnv>(options: RateLimitOptions<E>):
   const { access = (c) => limiterOf(c.env ?? {}).access(), cost = () => 1 } = options;
   const { address = (c) => c.req.header("CF-Connecting-IP") } = options;
   checkCallbacks(options, CALLBACKS);
-  const policies = inlinePolicies(options.policies, options.access === undefined ? "env" : "own");
+  const policiesOf = policySource(options);
   const charges = new WeakMap<Context, Charge>();
   const counted = new WeakSet<Context>();
   const inlineAccess = (c: Context<E>): LimiterAccess => {
@@ -119,6 +136,7 @@ export function rateLimit<E extends Env = AnyEnv>(options: RateLimitOptions<E>):
       user: idOf("user", await options.user?.(c)),
       address: address(c) || undefined,
     });
+    const policies = await policiesOf(c);
     // A table of costs need not have every route.
     const units = (await cost(c)) ?? 1;
     assert(
@@ -157,7 +175,24 @@ export function rateLimit<E extends Env = AnyEnv>(options: RateLimitOptions<E>):
     if (!isSettled) charges.delete(c);
     return isSettled;
   };
-  return Object.assign(limiter, { settle });
+  const reset: RateLimiter<E>["reset"] = (c) => {
+    const charge = charges.get(c);
+    // As if this request had been charged everything: nobody gets back more than is used.
+    if (charge && isUserKey(charge.key))
+      charges.set(c, { ...charge, units: Number.MAX_SAFE_INTEGER });
+    return settle(c, 0);
+  };
+  return Object.assign(limiter, { settle, reset });
+}
+
+/** A list is checked once, when the limiter is made. */
+function policySource<E extends Env>({
+  policies,
+  access,
+}: RateLimitOptions<E>): (c: Context<E>) => readonly Policy[] | Promise<readonly Policy[]> {
+  if (typeof policies === "function") return async (c) => policiesOfRequest(await policies(c));
+  const fixed = inlinePolicies(policies, access === undefined ? "env" : "own");
+  return () => fixed;
 }
 
 /** The policies that the reply to a request names already, because another limiter has run behind this one. */

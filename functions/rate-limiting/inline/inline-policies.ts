@@ -1,6 +1,7 @@
 /**
  * @module
- * Policies that an app hands to `rateLimit`. What is wrong with one is said when the limiter is made, and not to its callers.
+ * Policies that an app hands to `rateLimit`. What is wrong with one of a fixed list is said when the limiter is made, and not to its
+ * callers.
  */
 import { assert } from "../../../shared/kernel/assert.ts";
 import { CHECKS_MAX } from "../check.ts";
@@ -9,6 +10,7 @@ import {
   type Algorithm,
   hasBurst,
   hasLevels,
+  isGcra,
   ON_ERROR,
   type OnError,
   type Policy,
@@ -46,25 +48,48 @@ export interface InlineQuota
 interface Named {
   /**
    * Appears in the headers. 1 to 128 characters of `A-Z a-z 0-9 . _ ~ : @ -`. Limiters with the same name and numbers count
-   * together. With other numbers they count apart, and the log says so.
+   * together. With other numbers they count apart, and the log says so. Policies that a function chooses count together
+   * whatever their limits are, and apart from those of a list.
    */
   readonly name: string;
   /** Whether requests fail (`closed`) or pass (`open`) while Redis does not answer. Default `closed`. */
   readonly onError?: OnError | undefined;
   /**
    * Raise it with every deployment that changes the policy: while the old and the new version both run, the higher
-   * revision counts for both. Default 1.
+   * revision counts for both. Default 1. It has no effect in a policy that a function chooses.
    */
   readonly revision?: number | undefined;
 }
 
 const NAME = /^[A-Za-z0-9._~:@-]{1,128}$/;
 
+export type InlinePolicies = readonly (InlinePolicy | InlineQuota)[];
+
 /** @param store where they count, see `counterOf` */
-export function inlinePolicies(
-  given: readonly (InlinePolicy | InlineQuota)[],
-  store: string,
-): readonly Policy[] {
+export function inlinePolicies(given: InlinePolicies, store: string): readonly Policy[] {
+  return checked(given).map((policy) => ({ ...policy, ...counterOf(policy.name, policy, store) }));
+}
+
+/**
+ * Policies that were chosen for one request. The isolate keeps nothing of them.
+ *
+ * Their counters are named without limit and burst, so that a count outlasts a change of plan. Only `gcra` can convert a count to
+ * another window. All have one revision, or a plan with a higher one would go on judging after the customer has left it.
+ */
+export function policiesOfRequest(given: InlinePolicies): readonly Policy[] {
+  return checked(given).map((policy) => {
+    const { name, algorithm, windowMs } = policy;
+    // A bucket stores what is left of its burst, which says nothing under another one.
+    assert(
+      algorithm !== "token-bucket",
+      `the policy ${name} comes from a function, so it cannot be a token-bucket. Take gcra`,
+    );
+    const counter = `${name} ${algorithm}/${isGcra(policy) ? "" : windowMs}`;
+    return { ...policy, revision: 1, counter };
+  });
+}
+
+function checked(given: InlinePolicies): readonly Policy[] {
   assert(
     Array.isArray(given) && given.length >= 1 && given.length <= CHECKS_MAX,
     "`policies` must have 1 to 8 entries",
@@ -81,7 +106,7 @@ export function inlinePolicies(
   );
   return definitions.map((definition, i) => {
     const { name = "", revision = 1 } = given[i] ?? {};
-    return { ...definition, name, revision, ...counterOf(name, definition, store) };
+    return { ...definition, name, revision };
   });
 }
 

@@ -70,9 +70,13 @@ export function periodsAround(period: Period, timeZone: string, nowMs: number): 
   return { first, startsMs };
 }
 
+const zones = boundedCache<true>({ entriesMax: 1_000, ttlMs: DAY_MS });
+
+/** From memory after the first time, because policies that are chosen for each request are checked each time. */
 export function isTimeZone(name: string): boolean {
   try {
-    offsetsOf(name);
+    if (zones.get(name, 0) === undefined) offsetsOf(name);
+    zones.set(name, true, 0);
     return true;
   } catch (error) {
     if (error instanceof RangeError) return false;

@@ -35,7 +35,8 @@ local function read_level(text, now, revision, since, limit, window, burst, peri
   if kept[1] and now >= from then level, at, back = math.max(0, level - kept[4] * (now - from)), now, 0 end
   if kept[1] and kept[5] ~= found.window then level = math.ceil(level / kept[5] * found.window) end
   found.level, found.at, found.back, found.behind = level, at, back, math.max(0, from - now)
-  found.is_outdated = found.is_outdated or kept[1] and (kept[7] or 0) ~= back
+  -- It drains at the rate that it names. So also a refused check stores another rate, or its retry_ms would be wrong.
+  found.is_outdated = found.is_outdated or kept[1] and ((kept[7] or 0) ~= back or kept[4] ~= found.limit or kept[5] ~= found.window)
   return found
 end
 
