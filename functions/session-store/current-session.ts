@@ -1,4 +1,5 @@
 import type { SessionAccess } from "./access.ts";
+import { type Cart, SessionCart } from "./cart.ts";
 import type { Change } from "./changes.ts";
 import {
   type CookieContext,
@@ -12,15 +13,15 @@ import { fieldJson } from "./fields.ts";
 import { answeringFailures } from "./http/middleware-refusals.ts";
 import { lifeMsOf, type Session } from "./record.ts";
 import { type Rotated, type RotationReason, rotateSession } from "./rotate.ts";
-import { updateSession } from "./update.ts";
+import { type Updated, type UpdateWish, updateSession } from "./update.ts";
 
 /** Why changes of fields are not stored. */
 export type Unsaved = "no_session" | "too_large" | "too_many_fields";
 
 /**
  * The session of the current request, as `c.get("session")` returns it. `set` and `unset` change fields in memory;
- * the middleware stores all changes together after the route. `rotate` and `end` take effect at once, with one round
- * trip each.
+ * the middleware stores all changes together after the route. `rotate`, `end` and changes of the `cart` take effect at
+ * once, with one round trip each.
  */
 export class CurrentSession {
   readonly publicId: string;
@@ -29,23 +30,38 @@ export class CurrentSession {
   readonly isGuest: boolean;
   readonly createdAtMs: number;
   readonly absoluteExpiresAtMs: number;
-  #access: SessionAccess;
+  /** Asked for each write: the deadline of the first read may be over when a slow route has done its work. */
+  #access: () => SessionAccess;
+  readonly #cart: SessionCart;
   #fields: Map<string, string>;
   readonly #changed = new Set<string>();
   #cookie: SessionCookie;
   /** The cookie of the last rotation; null before one. */
   #next: string | null = null;
   #isEnded = false;
+  /** The cookie that a write has found to open nothing any more. */
+  #lost: SessionCookie | null = null;
 
-  constructor(access: SessionAccess, cookie: SessionCookie, found: { readonly session: Session }) {
+  constructor(
+    access: () => SessionAccess,
+    cookie: SessionCookie,
+    found: { readonly session: Session },
+  ) {
     this.#access = access;
     this.#cookie = cookie;
     this.#fields = new Map(found.session.data);
+    this.#cart = new SessionCart(found.session, (wish) =>
+      answeringFailures(() => this.#update(wish), "unknown"),
+    );
     this.publicId = found.session.publicId;
     this.userId = found.session.userId;
     this.isGuest = found.session.isGuest ?? false;
     this.createdAtMs = found.session.createdAtMs;
     this.absoluteExpiresAtMs = found.session.absoluteExpiresAtMs;
+  }
+
+  get cart(): Cart {
+    return this.#cart;
   }
 
   /**
@@ -79,11 +95,11 @@ export class CurrentSession {
    */
   async rotate(reason: RotationReason): Promise<Rotated["kind"]> {
     const rotated = await answeringFailures(() =>
-      rotateSession(this.#access, this.#cookie, reason),
+      rotateSession(this.#access(), this.#cookie, reason),
     );
     if (rotated.kind !== "rotated") return rotated.kind;
     this.#next = rotated.cookie;
-    this.#cookie = openCookie(rotated.cookie, this.#access) ?? this.#cookie;
+    this.#cookie = openCookie(rotated.cookie, this.#access()) ?? this.#cookie;
     return rotated.kind;
   }
 
@@ -92,7 +108,7 @@ export class CurrentSession {
    * has replaced its cookie since this request was sent.
    */
   async end(): Promise<Ended["kind"]> {
-    const { kind } = await answeringFailures(() => endSession(this.#access, this.#cookie));
+    const { kind } = await answeringFailures(() => endSession(this.#access(), this.#cookie));
     this.#isEnded = kind !== "left_behind";
     return kind;
   }
@@ -117,7 +133,7 @@ export class CurrentSession {
     const changes = this.changes();
     this.#changed.clear();
     if (changes.length === 0) return null;
-    const { kind } = await updateSession(this.#access, this.#cookie, { changes });
+    const { kind } = await this.#update({ changes });
     switch (kind) {
       case "done":
         return null;
@@ -130,12 +146,25 @@ export class CurrentSession {
     }
   }
 
+  async #update(wish: UpdateWish): Promise<Updated> {
+    const cookie = this.#cookie;
+    const updated = await updateSession(this.#access(), cookie, wish);
+    if (updated.kind === "no_session" && !this.#isEnded) this.#lost = cookie;
+    return updated;
+  }
+
+  /** Whether a write has found that another request has ended the session, or replaced its cookie. */
+  get isLost(): boolean {
+    return this.#lost === this.#cookie;
+  }
+
   /** From now on it is another session, because the request has signed in. */
   become(other: CurrentSession): void {
     Object.assign(this, other);
     this.#access = other.#access;
     this.#cookie = other.#cookie;
     this.#fields = other.#fields;
+    this.#cart.become(other.#cart);
     this.#changed.clear();
     this.#next = null;
     this.#isEnded = false;

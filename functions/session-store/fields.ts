@@ -28,6 +28,14 @@ export function encodeFields(values: readonly (readonly [string, unknown])[]): E
 
 const FIELD = /^(?!\.{1,2}$)[A-Za-z0-9._~:@-]{1,128}$/;
 
+export const NAME_RULE =
+  'must be 1 to 128 characters of A-Z a-z 0-9 . _ ~ : @ -, and not "." or ".."';
+
+/** Of a field or an article. In JavaScript it can be undefined, which would pass as its text. */
+export function isName(name: unknown): boolean {
+  return typeof name === "string" && FIELD.test(name);
+}
+
 /**
  * The JSON text of one field that an app sets.
  *
@@ -35,11 +43,7 @@ const FIELD = /^(?!\.{1,2}$)[A-Za-z0-9._~:@-]{1,128}$/;
  * value is not JSON
  */
 export function fieldJson(field: string, value: unknown): string {
-  if (!FIELD.test(field)) {
-    throw new TypeError(
-      `the field name "${field}" must be 1 to 128 characters of A-Z a-z 0-9 . _ ~ : @ -, and not "." or ".."`,
-    );
-  }
+  if (!FIELD.test(field)) throw new TypeError(`the field name "${field}" ${NAME_RULE}`);
   const json = jsonOf(field, value);
   if (json === undefined) throw new TypeError(`the value of the field "${field}" must be JSON`);
   return json;

@@ -9,6 +9,7 @@ import { sessionStoreRoutes } from "./http/routes.ts";
 
 export type { Caller, MountOptions } from "../http/request/caller.ts";
 export type { SessionAccess } from "./access.ts";
+export type { Cart } from "./cart.ts";
 export type { CurrentSession } from "./current-session.ts";
 export {
   type SessionOptions,

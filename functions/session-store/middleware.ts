@@ -30,7 +30,7 @@ export { type SignIn, signIn } from "./http/sign-in.ts";
 export interface SessionOptions<E extends SessionEnv> {
   /**
    * The stores, the secrets and the policy for this request. Default: what `env` names with `UPSTASH_REDIS_REST_URL`,
-   * `UPSTASH_REDIS_REST_TOKEN` and `SESSION_SECRETS`.
+   * `UPSTASH_REDIS_REST_TOKEN` and `SESSION_SECRETS`. It is called again for each write, which so gets its own deadline.
    */
   readonly access?: ((c: Context<E>) => SessionAccess) | undefined;
   /**
@@ -43,9 +43,6 @@ export interface SessionOptions<E extends SessionEnv> {
    * Answers a request without a session, for example with a redirect to the sign-in page. Default: 401. With `next` the routes
    * run all the same, and `c.get("session")` is undefined until `signIn` begins one.
    *
-   * @example
-   * // Pages that are open to everybody.
-   * app.use(session({ onNoSession: (_, next) => next() }));
    * @example
    * // Every visitor has a cart.
    * app.use(session({
@@ -67,9 +64,10 @@ export interface SessionVariables {
 
 /** Partial, for apps where some routes have no session. */
 type SessionEnv = Env & { Variables: Partial<SessionVariables> };
-type WithSession = Env & { Variables: SessionVariables };
 /** The types of the app, if the compiler knows them, and else those of the session for the routes behind it. */
-type Known<E extends Env> = 0 extends 1 & E ? WithSession : E;
+type Known<E extends Env, Variables extends object> = 0 extends 1 & E
+  ? Env & { Variables: Variables }
+  : E;
 
 /** With which stores the session of a request was read. */
 const readWith = new WeakMap<Context, unknown>();
@@ -90,7 +88,7 @@ const readWith = new WeakMap<Context, unknown>();
  *
  * | status, `code` | when |
  * |---|---|
- * | 401 `no_session` | there is no valid session (`onNoSession` can answer this), or it ended while the route ran |
+ * | 401 `no_session` | there is no valid session (but see `optional` and `onNoSession`), or it ended while the route ran |
  * | 403 `bad_origin` | the request may change something, and its `Origin` is not one of this app |
  * | 409 `too_many_fields`, 413 `too_large` | the changes exceed a limit of `policy.ts`; none is stored |
  * | 503 `store_unavailable` | Redis does not answer; nobody is signed out by that |
@@ -110,13 +108,29 @@ const readWith = new WeakMap<Context, unknown>();
  *   .get("/my/theme", (c) => c.text(String(c.get("session").get("theme"))));
  */
 export function session<E extends SessionEnv = AnyEnv>(
-  options?: SessionOptions<E>,
-): MiddlewareHandler<Known<E>>;
+  options?: SessionOptions<E> & { readonly optional?: false | undefined },
+): MiddlewareHandler<Known<E, SessionVariables>>;
+/**
+ * With `optional: true` the routes also run for a visitor without a valid session. `c.get("session")` is then undefined, until
+ * `signIn` begins one. An app that declares its own types says `Variables: Partial<SessionVariables>`.
+ *
+ * While Redis does not answer, a request with a cookie still gets 503, so that nobody is taken for signed out.
+ *
+ * @example
+ * const app = new Hono()
+ *   .use(session({ optional: true }))
+ *   .get("/", (c) => c.text(`Hello, ${c.get("session")?.userId ?? "visitor"}`));
+ */
+export function session<E extends SessionEnv = AnyEnv>(
+  options: SessionOptions<E> & { readonly optional?: boolean | undefined },
+): MiddlewareHandler<Known<E, Partial<SessionVariables>>>;
 export function session<E extends SessionEnv>(
-  options: SessionOptions<E> = {},
+  options: SessionOptions<E> & { readonly optional?: boolean | undefined } = {},
 ): MiddlewareHandler<E> {
   const accessOf: (c: Context<E>) => SessionAccess = options.access ?? envAccess;
-  const { origins = [], onNoSession } = options;
+  const { origins = [], optional } = options;
+  const letPass: SessionOptions<E>["onNoSession"] = (_, next) => next();
+  const onNoSession = options.onNoSession ?? (optional === true ? letPass : undefined);
   checkCallbacks(options, ["access", "onNoSession"]);
   const serve = async (c: Context<E>, next: Next): Promise<void> => {
     if (!isFromPageOf(c, origins)) return refuseBefore(c, "bad_origin");
@@ -128,7 +142,7 @@ export function session<E extends SessionEnv>(
     const found = cookie && (await orUnavailable(() => readSession(access, cookie)));
     if (found === "store_unavailable") return refuseBefore(c, found);
     if (cookie !== null && found?.kind === "session") {
-      setCurrent(c, new CurrentSession(access, cookie, found));
+      setCurrent(c, new CurrentSession(() => accessOf(c), cookie, found));
       await next();
       return await finish(c, found.cookie);
     }
@@ -161,7 +175,7 @@ async function finish(c: Context, successor: string | null): Promise<void> {
   const refused = c.error === undefined ? await orUnavailable(() => current.save()) : null;
   if (refused !== null) refuseAfter(c, refused);
   // The session has ended, and the browser may already have the cookie of a newer one: leave that alone.
-  if (refused === "no_session") return;
+  if (current.isLost) return;
   const context = cookieContext(c.req.url);
   const text = current.setCookie(context);
   if (text !== null) sendCookie(c, text);

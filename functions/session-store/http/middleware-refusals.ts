@@ -4,9 +4,10 @@
  * `problemReply` and not the table of `problems.ts`.
  */
 import type { Context } from "hono";
+import { HTTPException } from "hono/http-exception";
 import { type Outcome, UpstreamError } from "../../../shared/kernel/errors.ts";
-import { problemParts, problemReply } from "../../http/problems/problem-reply.ts";
-import { FIELDS_MAX, SESSION_BYTES_MAX } from "../policy.ts";
+import { type Problem, problemParts, problemReply } from "../../http/problems/problem-reply.ts";
+import { FIELDS_MAX, QUANTITY_MAX, SESSION_BYTES_MAX, SKUS_MAX } from "../policy.ts";
 import { isSafe } from "./origin.ts";
 
 /** Why the middleware answers instead of the route. */
@@ -34,6 +35,22 @@ export const REFUSALS = {
     status: 409,
     title: "Too many fields",
     detail: `A session can have at most ${FIELDS_MAX} fields. Remove some first.`,
+  },
+  cart_full: {
+    status: 409,
+    title: "Cart full",
+    detail: `A cart can have at most ${SKUS_MAX} different articles. Remove one first.`,
+  },
+  quantity_range: {
+    status: 422,
+    title: "Quantity out of range",
+    detail: `The cart can have at most ${QUANTITY_MAX} of one article. Add fewer.`,
+  },
+  idempotency_mismatch: {
+    status: 422,
+    title: "Idempotency key reused",
+    detail:
+      "This idempotency key was used before with another quantity. Use a new key for each new request.",
   },
   store_unavailable: {
     status: 503,
@@ -72,14 +89,42 @@ function answer(c: Context, code: Refusal, outcome: Outcome | undefined): void {
   c.header("Cache-Control", "no-store");
 }
 
-/** A failure of the store in a route is 503 `store_unavailable`, where the app has no `onError` of its own: Hono asks the error. */
-export async function answeringFailures<Result>(work: () => Promise<Result>): Promise<Result> {
+/** What a route's call throws when the store has refused it. */
+export function refusalError(code: Refusal): Error {
+  return problemError({ code, ...REFUSALS[code] });
+}
+
+/** The same for a wrong argument, which a route has usually taken from its request. */
+export function invalidError(code: "bad_name" | "bad_body" | "bad_header", fault: string): Error {
+  return problemError({ code, status: 400, title: "Invalid request", detail: `${fault}.` });
+}
+
+/** The call has changed nothing. The reply cannot say that of the request: the route may have placed an order before. */
+function problemError(problem: Problem): Error {
+  const { status, code, detail: message } = problem;
+  const { body, headers } = problemParts({ ...problem, outcome: "unknown" });
+  const res = new Response(body, { status, headers });
+  return Object.assign(new HTTPException(status, { res, message }), {
+    code,
+    outcome: "not_applied",
+  });
+}
+
+/**
+ * A failure of the store in a route is 503 `store_unavailable`, where the app has no `onError` of its own: Hono asks the error.
+ *
+ * @param ofRequest the outcome that the reply names. Default: that of `work`
+ */
+export async function answeringFailures<Result>(
+  work: () => Promise<Result>,
+  ofRequest?: Outcome,
+): Promise<Result> {
   try {
     return await work();
   } catch (error) {
     if (!(error instanceof UpstreamError)) throw error;
     const getResponse = () => {
-      const { outcome } = error;
+      const outcome = ofRequest ?? error.outcome;
       const problem = { code: "store_unavailable", ...REFUSALS.store_unavailable, outcome };
       const { body, headers } = problemParts(problem);
       return new Response(body, { status: problem.status, headers });

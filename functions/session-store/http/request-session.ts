@@ -15,8 +15,9 @@ import { isTrusted } from "./origin.ts";
 export const currentSessions = new WeakMap<Context, CurrentSession | null>();
 
 export function setCurrent(c: Context, current: CurrentSession | null): void {
+  // Without one, routes must not see the session that a `session()` with other stores has found.
+  if (current !== null || currentSessions.get(c)) c.set("session", current ?? undefined);
   currentSessions.set(c, current);
-  if (current !== null) c.set("session", current);
 }
 
 /** The cookie of the session that `signIn` has begun in a request, as the browser will send it. */

@@ -90,7 +90,8 @@ export async function signIn(
   c: Context,
   ...given: readonly [SignIn] | readonly [SessionAccess, SessionWish & Adoption]
 ): Promise<SignedIn> {
-  const [access, asked] = given.length === 2 ? given : [envAccess(c), wishOf(given[0])];
+  const accessOf = () => withoutLateErrors(given.length === 2 ? given[0] : envAccess(c));
+  const [access, asked] = [accessOf(), given.length === 2 ? given[1] : wishOf(given[0])];
   const { adopt = false, origins = [], ...wish } = asked;
   // Of whoever has no tenant, so that they do not all share one called "null".
   if (wish.tenant === null || !TENANT.test(wish.tenant)) {
@@ -107,15 +108,16 @@ export async function signIn(
   // Browsers send no cookie with the form of an identity provider, and then there is nothing to adopt.
   const isRisky = adopt && presentedCookie(c, access) !== null;
   if (isRisky && !isFromPageOf(c, origins)) return { kind: "bad_origin" };
-  return await answeringFailures(() => begin(c, withoutLateErrors(access), wish, adopt));
+  return await answeringFailures(() => begin(c, accessOf, wish, adopt));
 }
 
 async function begin(
   c: Context,
-  access: SessionAccess,
+  accessOf: () => SessionAccess,
   wish: SessionWish,
   isAdopting: boolean,
 ): Promise<Created> {
+  const access = accessOf();
   const current = currentSessions.get(c);
   // What the route has changed belongs to the session until now, and may be adopted with it.
   const refused = (await current?.save()) ?? null;
@@ -134,7 +136,7 @@ async function begin(
   // Without `session()` around the route nobody would store its changes.
   const found = current === undefined ? null : await readSession(access, cookie);
   if (found?.kind !== "session") return created;
-  const next = new CurrentSession(access, cookie, found);
+  const next = new CurrentSession(accessOf, cookie, found);
   if (current) current.become(next);
   else setCurrent(c, next);
   return created;

@@ -1,5 +1,5 @@
 import { type Context, Hono } from "hono";
-import { describe, inject, it } from "vitest";
+import { beforeEach, describe, inject, it, vi } from "vitest";
 import { createTap } from "../../../../local/testing/tap.ts";
 import type { InlinePolicies } from "../../inline/inline-policies.ts";
 import { rateLimit } from "../../middleware.ts";
@@ -8,17 +8,23 @@ import { createStand } from "../stand.ts";
 
 const LOGIN = { name: "login", algorithm: "gcra", limit: 3, windowMs: WINDOW_MS_MAX } as const;
 
+// The sites of these tests have one name and other numbers, of which the limiter warns.
+beforeEach(() => {
+  vi.spyOn(console, "warn").mockImplementation(() => {});
+  return () => vi.restoreAllMocks();
+});
+
 /** The login of the page: 3 failures for an account, and `addressLimit` for the one address that all requests have. */
 function site({ policies = [LOGIN] as InlinePolicies, addressLimit = 1_000 } = {}) {
   const tap = createTap(() => stand.request().redis);
   const stand = createStand(inject("redis"), { wrap: tap.wrap });
   const access = () => stand.request();
-  const user = async (c: Context) => String((await c.req.parseBody()).email);
+  const user = async (c: Context) => String((await c.req.parseBody())["email"]);
   const ofAddress = [{ ...LOGIN, name: "address", limit: addressLimit }];
   const perAddress = rateLimit({ access, policies: ofAddress });
   const perAccount = rateLimit({ access, policies, user, apiKey: (c) => c.req.query("key") });
   const app = new Hono().post("/", perAddress, perAccount, async (c) => {
-    if ((await c.req.parseBody()).password !== "right") return c.text("wrong", 401);
+    if ((await c.req.parseBody())["password"] !== "right") return c.text("wrong", 401);
     await perAddress.reset(c);
     return c.json(await perAccount.reset(c));
   });

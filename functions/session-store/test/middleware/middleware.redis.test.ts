@@ -229,7 +229,7 @@ describe("the session middleware", () => {
     const cookie = await begin();
     const found = await read(cookie);
     if (found.kind !== "session") throw new Error("ended");
-    const current = new CurrentSession(stand.request(), opened(cookie), found);
+    const current = new CurrentSession(() => stand.request(), opened(cookie), found);
     for (const name of ["", ".", "..", "a b", "a/b", "x".repeat(129)]) {
       expect(() => current.set(name, 1), name).toThrow(TypeError);
     }

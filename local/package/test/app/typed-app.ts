@@ -28,8 +28,17 @@ const app = new Hono<AppEnv>()
   // @ts-expect-error: the types of the app are known here, and it has no such variable
   .use(rateLimit<AppEnv>({ policies, cost: (c) => costOf(c.get("plam")) }))
   .use(rateLimit({ policies, cost: (c: Context<AppEnv>) => costOf(c.get("plan")) }))
+  .use(
+    rateLimit<AppEnv>({
+      policies: async (c) => [
+        { name: "plan", algorithm: "quota", limit: costOf(c.get("plan")), period: "day" },
+      ],
+    }),
+  )
+  .use(rateLimit({ policies: (c) => [{ ...policies[0], limit: costOf(c.get("plan")) }] }))
   .post("/my/:id", tokens, async (c) => {
     await tokens.settle(c, costOf(c.get("plan")));
+    await tokens.reset(c);
     await signIn(c, { userId: c.get("session").userId });
     // @ts-expect-error: the path has no such part
     c.req.param("name") satisfies string;
@@ -43,5 +52,28 @@ app.route("/b", leaderboard({ caller: (c: Context<AppEnv>) => ({ tenant: c.get("
 export const untyped = new Hono()
   .use("/my/*", session(), tokens)
   .get("/my/name", (c) => c.text(c.get("session").userId));
+
+/** With `optional` the session may be missing, also when the compiler does not know the value. */
+export const open = [true as const, Math.random() < 0.5].map((optional) =>
+  new Hono().use(session({ optional })).get("/", (c) => {
+    // @ts-expect-error: a visitor has none
+    c.get("session").userId;
+    return c.json(c.get("session")?.cart.items ?? {});
+  }),
+);
+
+export const shop = new Hono()
+  .get("/", session({ optional: true }), (c) => {
+    // @ts-expect-error: a visitor has none
+    return c.text(c.get("session").userId);
+  })
+  .post("/cart/:sku", session({ optional: undefined }), async (c) => {
+    const idempotencyKey = c.req.header("Idempotency-Key");
+    return c.json(await c.get("session").cart.add(c.req.param("sku"), 1, { idempotencyKey }));
+  });
+
+export const partial = new Hono<{ Variables: Partial<SessionVariables> }>()
+  .use(session({ optional: true }))
+  .get("/my", session(), (c) => c.text(c.get("session").userId));
 
 export default app;

@@ -1,0 +1,119 @@
+import type { CallerOperation } from "../../shared/kernel/operation.ts";
+import { IDEMPOTENCY_KEY } from "../http/request/headers.ts";
+import type { Change } from "./changes.ts";
+import { isName, NAME_RULE } from "./fields.ts";
+import { invalidError, refusalError } from "./http/middleware-refusals.ts";
+import { QUANTITY_MAX } from "./policy.ts";
+import type { Session } from "./record.ts";
+import type { Updated, UpdateWish } from "./update.ts";
+
+/** The quantity of each article, by its SKU. */
+type Items = Readonly<Record<string, number>>;
+
+/**
+ * The cart of a session, as `c.get("session").cart`. A change is stored at once, in one round trip, and counts once also when a
+ * response of Redis is lost. It returns the whole cart.
+ *
+ * A change that is refused throws an `HTTPException` of Hono, with the status and the `code` that the HTTP routes of the cart
+ * answer: 400 `bad_name`, `bad_body` or `bad_header`, 401 `no_session`, 409 `cart_full`, 413 `too_large`, 422 `quantity_range` or
+ * `idempotency_mismatch`.
+ */
+export interface Cart {
+  /** As the request has read it, or as its last change has left it. Takes no round trip. */
+  readonly items: Items;
+  /**
+   * Adds 1 to 999 (default 1), or takes away with a minus. At zero the article leaves the cart. A repeat with the same
+   * `idempotencyKey` adds nothing, and returns the first answer.
+   */
+  add(
+    sku: string,
+    quantity?: number,
+    options?: { readonly idempotencyKey?: string | undefined },
+  ): Promise<Items>;
+  /** Sets the quantity, 1 to 999. */
+  set(sku: string, quantity: number): Promise<Items>;
+  remove(sku: string): Promise<Items>;
+  /** Takes out all that `items` has. What another tab has added meanwhile stays, because it is not in your order. */
+  clear(): Promise<Items>;
+}
+
+type Stored = Pick<Session, "cart" | "version">;
+
+export class SessionCart implements Cart {
+  readonly #update: (wish: UpdateWish) => Promise<Updated>;
+  #known: Stored;
+
+  constructor(known: Stored, update: (wish: UpdateWish) => Promise<Updated>) {
+    this.#known = known;
+    this.#update = update;
+  }
+
+  get items(): Items {
+    return Object.fromEntries(this.#known.cart);
+  }
+
+  async add(...[sku, quantity = 1, options]: Parameters<Cart["add"]>): Promise<Items> {
+    const name = nameOf(sku);
+    if (!Number.isInteger(quantity) || !isQuantity(Math.abs(quantity))) {
+      const rule = `must be an integer between -${QUANTITY_MAX} and ${QUANTITY_MAX}, and not 0`;
+      throw invalidError("bad_body", `quantity ${rule}`);
+    }
+    const caller = callerOf(sku, options?.idempotencyKey);
+    return await this.#change([{ kind: "add", name, value: quantity }], caller);
+  }
+
+  async set(sku: string, quantity: number): Promise<Items> {
+    const name = nameOf(sku);
+    if (!isQuantity(quantity)) {
+      throw invalidError("bad_body", `quantity must be an integer between 1 and ${QUANTITY_MAX}`);
+    }
+    return await this.#change([{ kind: "set", name, value: String(quantity) }]);
+  }
+
+  async remove(sku: string): Promise<Items> {
+    return await this.#change([{ kind: "unset", name: nameOf(sku) }]);
+  }
+
+  async clear(): Promise<Items> {
+    return await this.#change(
+      this.#known.cart.map(([sku, quantity]) => ({
+        kind: "add",
+        name: `c:${sku}`,
+        value: -quantity,
+      })),
+    );
+  }
+
+  /** From now on it is the cart of another session. */
+  become(other: SessionCart): void {
+    this.#known = other.#known;
+  }
+
+  async #change(changes: readonly Change[], caller: CallerOperation | null = null): Promise<Items> {
+    const updated = await this.#update({ changes, caller, needsCart: true });
+    if (updated.kind === "version") throw new TypeError("a change of the cart asks for no version");
+    if (updated.kind !== "done") throw refusalError(updated.kind);
+    // The answer to a repeat is an old one, and answers to parallel changes come in any order.
+    if (Number(updated.version) > Number(this.#known.version)) this.#known = updated;
+    return Object.fromEntries(updated.cart);
+  }
+}
+
+function nameOf(sku: string): Change["name"] {
+  if (!isName(sku)) throw invalidError("bad_name", `sku ${NAME_RULE}`);
+  return `c:${sku}`;
+}
+
+function isQuantity(quantity: number): boolean {
+  return Number.isInteger(quantity) && quantity >= 1 && quantity <= QUANTITY_MAX;
+}
+
+/** The scope is that of the HTTP route, so a key counts once in both. */
+function callerOf(sku: string, idempotencyKey: string | undefined): CallerOperation | null {
+  if (idempotencyKey === undefined) return null;
+  // In JavaScript a missing key can be null, which would pass as one text for all clicks.
+  if (typeof idempotencyKey !== "string" || !IDEMPOTENCY_KEY.pattern.test(idempotencyKey)) {
+    throw invalidError("bad_header", `The idempotency key ${IDEMPOTENCY_KEY.rule}`);
+  }
+  return { idempotencyKey, scope: `cart/${sku}/add` };
+}
