@@ -1,7 +1,7 @@
 import type { WorkerEnv } from "../shared/config/setting.ts";
 import { createApp } from "./app.ts";
 import { pageOr } from "./http/pages.ts";
-import { createDepsFor } from "./runtime/deps.ts";
+import { depsFor } from "./runtime/deps.ts";
 
 // By name: `wrangler types` does not follow `export *`.
 export {
@@ -16,7 +16,7 @@ export {
 
 type Handlers = ExportedHandler<WorkerEnv>;
 
-const app = createApp(createDepsFor());
+const app = createApp(depsFor);
 
 const service: Required<Pick<Handlers, "fetch" | "scheduled">> = {
   fetch: (request, env, context) => pageOr(() => app.fetch(request, env, context), request, env),

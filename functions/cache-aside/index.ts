@@ -1,4 +1,5 @@
 import type { Hono } from "hono";
+import { honoOf } from "../http/hono-routes.ts";
 import { mounted } from "../http/mounted.ts";
 import type { MountOptions } from "../http/request/caller.ts";
 import { cacheAsideRoutes } from "./http/routes.ts";
@@ -12,5 +13,5 @@ export type { Caller, MountOptions } from "../http/request/caller.ts";
  * app.route("/cache-aside", cacheAside());
  */
 export function cacheAside(options?: MountOptions): Hono {
-  return mounted(cacheAsideRoutes(), options);
+  return mounted(honoOf(cacheAsideRoutes), options);
 }

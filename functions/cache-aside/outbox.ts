@@ -10,10 +10,10 @@
  */
 import { attemptRead } from "../../shared/kernel/attempts.ts";
 import type { PostgresPort } from "../../shared/postgres/port.ts";
-import type { Stores } from "../runtime/deps.ts";
 import { SETTLING_MS, TOMBSTONE_KEPT_MS } from "./postgres/items.ts";
 import { invalidateItems } from "./redis/cache.ts";
 import type { ItemRef } from "./redis/keys.ts";
+import type { CacheStores } from "./stores.ts";
 
 /** How many rows of other writes are settled at once. */
 const OTHERS_MAX = 200;
@@ -35,7 +35,7 @@ export interface Pending {
   readonly version: string;
 }
 
-type OutboxStores = Pick<Stores, "redis" | "postgres" | "attempts">;
+type OutboxStores = Pick<CacheStores, "redis" | "postgres" | "attempts">;
 
 /** A row that a write has locked stays: it gets a newer version. */
 const SETTLE = `WITH done AS (

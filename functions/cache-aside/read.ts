@@ -14,7 +14,7 @@
  */
 import { attemptRead } from "../../shared/kernel/attempts.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
-import type { AfterReply, Deps, Stores } from "../runtime/deps.ts";
+import type { Deps } from "../runtime/deps.ts";
 import type { Entry } from "./entry.ts";
 import { freshnessOf, lifetimeOf } from "./freshness.ts";
 import type { Gate } from "./gate.ts";
@@ -32,6 +32,7 @@ import {
 import type { ItemRef } from "./redis/keys.ts";
 import type { Settler } from "./settler.ts";
 import type { Count } from "./stats.ts";
+import type { AfterReply, CacheStores } from "./stores.ts";
 
 /** How many reads of an isolate may go to Postgres at once while Redis does not answer. */
 export const DIRECT_READS_MAX = 32;
@@ -58,7 +59,7 @@ export interface Reading extends Pick<Deps, "clock" | "random" | "newId">, ReadS
   readonly settler?: Settler;
 }
 
-export type ReadStores = Pick<Stores, "redis" | "postgres" | "attempts">;
+export type ReadStores = Pick<CacheStores, "redis" | "postgres" | "attempts">;
 
 /**
  * - `hit`: from the cache, fresh.

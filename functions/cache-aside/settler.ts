@@ -6,8 +6,8 @@
  * There are three reasons to settle: a write was confirmed, a write has left a tombstone, or a read that asked Postgres has
  * seen rows that other writes have left. Two runs may overlap, because all that they do may be done twice.
  */
-import type { AfterReply, Stores } from "../runtime/deps.ts";
 import { type Pending, settle } from "./outbox.ts";
+import type { AfterReply, CacheStores } from "./stores.ts";
 
 /** How long further writes can join. */
 const GATHER_MS = 20;
@@ -22,7 +22,7 @@ const PAUSE_MS = 5_000;
 const CONFIRMED_MAX = 2_000;
 
 /** What a settler needs of the request after which it runs. */
-interface Host extends Pick<Stores, "attempts"> {
+interface Host extends Pick<CacheStores, "attempts"> {
   readonly afterReply: AfterReply;
 }
 

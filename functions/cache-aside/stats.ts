@@ -1,7 +1,8 @@
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { metricsTotals } from "../http/metrics/read.ts";
-import type { Deps, Stores } from "../runtime/deps.ts";
+import type { Deps } from "../runtime/deps.ts";
 import { countPending } from "./outbox.ts";
+import type { CacheStores } from "./stores.ts";
 
 /** The events that the pattern counts in the metrics, under `SUBJECT`. */
 export const COUNTS = ["hits", "misses", "stale", "fills", "coalesced", "databaseQueries"] as const;
@@ -18,7 +19,7 @@ export interface Stats extends Readonly<Record<Count, number>> {
 /** Counts what the cache did in this deployment. Does not ask Redis: people need these numbers while Redis is down. */
 export async function readStats(
   { isolate, config }: Pick<Deps, "isolate" | "config">,
-  stores: Stores,
+  stores: CacheStores,
 ): Promise<Stats> {
   const [totals, outboxPending] = await Promise.all([
     metricsTotals(isolate, stores),
@@ -37,7 +38,7 @@ export async function readStats(
   };
 }
 
-async function pendingOrNull({ postgres }: Stores, instance: string): Promise<number | null> {
+async function pendingOrNull({ postgres }: CacheStores, instance: string): Promise<number | null> {
   try {
     return await countPending(postgres, instance);
   } catch (error) {

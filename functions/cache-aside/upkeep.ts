@@ -3,13 +3,13 @@
  * For projects that have copied this folder and run `cacheAsideJobs` on a schedule. No promise needs a job: requests finish
  * what others have left (`settler.ts`). Each run wakes Postgres.
  */
-import type { Stores } from "../runtime/deps.ts";
 import { drainOutbox } from "./outbox.ts";
 import { installed, installState } from "./postgres/installed.ts";
+import type { CacheStores } from "./stores.ts";
 
 interface Job {
   readonly operation: string;
-  readonly run: (stores: Stores, config: { readonly instance: string }) => Promise<unknown>;
+  readonly run: (stores: CacheStores, config: { readonly instance: string }) => Promise<unknown>;
 }
 
 export const cacheAsideJobs: readonly Job[] = [

@@ -14,11 +14,11 @@
 import { attemptRead, attemptWrite } from "../../shared/kernel/attempts.ts";
 import { OPEN_MS } from "../../shared/kernel/breaker.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
-import type { AfterReply, Stores } from "../runtime/deps.ts";
 import { type ItemWrite, type ItemWritten, writeItem } from "./postgres/items.ts";
 import { invalidateItems } from "./redis/cache.ts";
 import type { ItemRef } from "./redis/keys.ts";
 import { createSettler, type Settler } from "./settler.ts";
+import type { AfterReply, CacheStores } from "./stores.ts";
 
 export interface Writing extends WriteStores {
   readonly afterReply: AfterReply;
@@ -26,7 +26,7 @@ export interface Writing extends WriteStores {
   readonly settler?: Settler;
 }
 
-type WriteStores = Pick<Stores, "redis" | "postgres" | "attempts">;
+type WriteStores = Pick<CacheStores, "redis" | "postgres" | "attempts">;
 
 /** `strict`: the reply waits for Redis. `async`: it does not, so later reads can return the old value. */
 export type Invalidation = "strict" | "async";
@@ -101,7 +101,7 @@ async function applyWrite(
   }
 }
 
-function invalidate({ redis, attempts }: Pick<Stores, "redis" | "attempts">, item: ItemRef) {
+function invalidate({ redis, attempts }: Pick<CacheStores, "redis" | "attempts">, item: ItemRef) {
   return attemptRead(attempts, (timeoutMs) => invalidateItems(redis, [item], timeoutMs));
 }
 

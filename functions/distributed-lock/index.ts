@@ -1,4 +1,5 @@
 import type { Hono } from "hono";
+import { honoOf } from "../http/hono-routes.ts";
 import { mounted } from "../http/mounted.ts";
 import type { MountOptions } from "../http/request/caller.ts";
 import { distributedLockRoutes } from "./http/routes.ts";
@@ -12,5 +13,5 @@ export type { Caller, MountOptions } from "../http/request/caller.ts";
  * app.route("/distributed-lock", distributedLock());
  */
 export function distributedLock(options?: MountOptions): Hono {
-  return mounted(distributedLockRoutes, options);
+  return mounted(honoOf(distributedLockRoutes), options);
 }

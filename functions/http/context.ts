@@ -10,10 +10,11 @@ import type { Spent } from "../../shared/kernel/traffic.ts";
 import type { Deps, DepsFor } from "../runtime/deps.ts";
 import type { AppEnv } from "./app-env.ts";
 import { applyCors, applySessionCors } from "./cors.ts";
-import { logFailure } from "./log.ts";
 import { UNMATCHED } from "./metrics/registry.ts";
+import { account } from "./perform.ts";
 import { badHeader, uriTooLong } from "./problems/problems.ts";
 import { DEADLINE, DEADLINE_MS_DEFAULT } from "./request/headers.ts";
+import { refused, respond } from "./respond.ts";
 
 /** Half of the platform's limit (Workers limits, "URL size"), so that this service answers and not the platform. */
 const URL_CHARACTERS_MAX = 8_192;
@@ -31,14 +32,16 @@ export function requestFrame(depsFor: DepsFor): MiddlewareHandler<AppEnv> {
     const { url } = c.req;
     c.set("deps", deps);
     c.set("url", url);
-    if (url.length > URL_CHARACTERS_MAX) c.res = uriTooLong(c, URL_CHARACTERS_MAX);
-    else if (!isDeadlineValid) {
-      c.res = badHeader(c, { at: `header.${DEADLINE.name}`, message: DEADLINE.rule });
+    if (url.length > URL_CHARACTERS_MAX) {
+      c.res = respond(c, refused(c, uriTooLong(URL_CHARACTERS_MAX)));
+    } else if (!isDeadlineValid) {
+      const refusal = badHeader({ at: `header.${DEADLINE.name}`, message: DEADLINE.rule });
+      c.res = respond(c, refused(c, refusal));
     } else await next();
 
-    const spent = deps.traffic.spent();
-    setHeaders(c, deps, spent);
-    account(c, deps, spent, performance.now() - startedAtMs);
+    setHeaders(c, deps, deps.traffic.spent());
+    const ending = c.get("performed") ?? { status: c.res.status, code: null, error: c.error };
+    account(deps, operationOf(c), ending, performance.now() - startedAtMs);
   };
 }
 
@@ -66,17 +69,4 @@ function serverTiming({ durationMs }: Spent): string {
 
 function tenths(ms: number): number {
   return Math.round(ms * 10) / 10;
-}
-
-function account(c: Context<AppEnv>, deps: Deps, spent: Spent, durationMs: number): void {
-  const operation = operationOf(c);
-  const { status } = c.res;
-  const code = c.get("problemCode") ?? null;
-  const { trips, requests } = spent;
-  deps.isolate.metrics.countReply(operation, { status, code, durationMs, trips, requests });
-  deps.isolate.flush?.plan((work) => c.executionCtx.waitUntil(work));
-  if (status >= 500) {
-    const { requestId } = deps;
-    logFailure({ requestId, operation, status, code: code ?? "none", error: c.error });
-  }
 }

@@ -1,40 +1,129 @@
 /**
  * @module
- * Declares an endpoint as data: what it accepts and what it answers. The same declaration is checked here before the
- * handler runs, names the operation in the metrics, and is printed in the OpenAPI document.
- *
- * The order of the checks is fixed: path encoding, credentials, scope, path, query, headers, body. So a caller without a
- * key learns nothing about what would be valid.
+ * An endpoint is plain data: where it is, what it accepts and answers, and its handler. The declaration is checked before
+ * the handler runs (`perform.ts`), names the operation in the metrics, and is printed in the OpenAPI document.
  */
-import type { Context, MiddlewareHandler } from "hono";
-import type { RouterRoute } from "hono/types";
-import * as z from "zod";
+import type * as z from "zod";
 import type { Scope } from "../../shared/config/callers.ts";
-import type { Config } from "../../shared/config/config.ts";
-import { parseJson } from "../../shared/kernel/json/parse-json.ts";
-import type { AppEnv } from "./app-env.ts";
-import { NotConfigured } from "./problems/not-configured.ts";
-import type { FieldError } from "./problems/problem-reply.ts";
-import {
-  badHeader,
-  invalid,
-  malformedJson,
-  missingScope,
-  tooLarge,
-  unauthorized,
-  unsupportedEncoding,
-  unsupportedMediaType,
-} from "./problems/problems.ts";
-import { type Authentication, authenticate, type Principal } from "./request/auth.ts";
-import { JSON_BODY_BYTES_MAX, readBytes, readText } from "./request/body.ts";
-import { decodedRequest } from "./request/content-encoding.ts";
-import { KV_FENCE, type RequestHeader } from "./request/headers.ts";
-import { isTooDeep, JSON_DEPTH_MAX } from "./request/json-depth.ts";
-import { jsonTypeFault } from "./request/media-type.ts";
-import { RequestMemory } from "./request/memory.ts";
-import { isBadName } from "./request/names.ts";
-import { plainMessage } from "./request/plain-message.ts";
-import { isDecodable, parseQuery } from "./request/query.ts";
+import type { Deps } from "../runtime/deps.ts";
+import type { Refusal } from "./problems/problem.ts";
+import type { JsonReply, OtherReply, Reply } from "./reply.ts";
+import type { Principal } from "./request/auth.ts";
+import type { HasRoomFor } from "./request/body.ts";
+import type { RequestHeader } from "./request/headers.ts";
+
+export type Method = "GET" | "PUT" | "POST" | "PATCH" | "DELETE";
+
+export interface Endpoint {
+  readonly method: Method;
+  /** Below the path of its pattern, with `{name}` for each parameter. */
+  readonly path: string;
+  readonly spec: EndpointSpec;
+  /** Takes only a call that was checked against `spec`. */
+  readonly handle: (call: Call) => Reply | Promise<Reply>;
+  /** The problem for an error that only its pattern knows; null for any other. */
+  readonly explain?: (error: unknown, spec: EndpointSpec) => Refusal | null;
+}
+
+/**
+ * Joins a declaration and its handler. The compiler checks the handler's JSON against the schemas of `spec.replies`.
+ *
+ * @example
+ * endpoint("GET /boards/{board}", GET_BOARD, async (call) => {
+ *   const found = await find(accessOf(call), call.params.board);
+ *   return found === null ? refuse("no_such_board") : json(found, 200);
+ * });
+ */
+export function endpoint<const Spec extends EndpointSpec>(
+  route: `${Method} /${string}`,
+  spec: Spec,
+  handle: (call: CallOf<Spec>) => NoInfer<ReplyOf<Spec> | Promise<ReplyOf<Spec>>>,
+): Endpoint {
+  const [method, path] = route.split(" ") as [Method, string];
+  return { method, path, spec, handle: handle as Endpoint["handle"] };
+}
+
+/** The same endpoints below a path. */
+export function below(path: `/${string}`, endpoints: readonly Endpoint[]): Endpoint[] {
+  return endpoints.map((one) => ({ ...one, path: `${path}${one.path}` }));
+}
+
+/** The same endpoints, which also answer errors that only their pattern knows. */
+export function explaining(
+  explain: NonNullable<Endpoint["explain"]>,
+  endpoints: readonly Endpoint[],
+): Endpoint[] {
+  return endpoints.map((one) => ({ ...one, explain }));
+}
+
+/** A call as its transport hands it over. Nothing of it is checked yet. */
+export interface Arrival {
+  readonly deps: Deps;
+  /** Only the session cookie needs these two. */
+  readonly method: string;
+  readonly url: string;
+  readonly params: Readonly<Record<string, string>>;
+  /** A refusal if it cannot be read. */
+  readonly query: Readonly<Record<string, string>> | Refusal;
+  /** Whether an API key says who calls, and not the app around the endpoints. */
+  readonly isByKey: boolean;
+  /** Who calls. Asked only if the endpoint needs a scope. */
+  caller(): Principal | Refusal;
+  /** @param name as the declarations write it: `Idempotency-Key` */
+  header(name: string): string | undefined;
+  /** Asked after all else is checked: bytes if the endpoint `takesBytes`, else JSON as text. */
+  body(bytesMax: number, hasRoomFor: HasRoomFor): ArrivedBody | Promise<ArrivedBody>;
+  /** Is aborted when the caller has gone. A method, because the signal of a request is costly to touch. */
+  signal(): AbortSignal;
+}
+
+export type ArrivedBody = string | Uint8Array<ArrayBuffer> | Refusal;
+
+/** What a handler gets: a call that was checked against its declaration. */
+export interface Call<Params = unknown, Query = unknown, Body = unknown>
+  extends Pick<Arrival, "deps" | "method" | "url" | "header" | "signal"> {
+  readonly spec: EndpointSpec;
+  /** Who calls. Where the endpoint has no scope: nobody, with an empty tenant. */
+  readonly principal: Principal;
+  /** What a credential other than an API key has said; its pattern knows the form. */
+  readonly credential: object | null;
+  readonly params: Params;
+  readonly query: Query;
+  readonly body: Body;
+  /** The JSON body as it was sent, or empty. */
+  readonly bodyText: string;
+  /** The body of an endpoint that `takesBytes`, or empty. */
+  readonly bodyBytes: Uint8Array<ArrayBuffer>;
+  /** Sets a header of the reply, also if that is a problem. */
+  setHeader(name: string, value: string): void;
+  /** Adds a `Set-Cookie` in the same way. */
+  addCookie(cookie: string): void;
+}
+
+type Checked<Schema> = Schema extends z.ZodType ? z.output<Schema> : unknown;
+
+export type CallOf<Spec extends EndpointSpec> = Call<
+  Checked<Spec["params"]>,
+  Checked<Spec["query"]>,
+  Checked<Spec["body"]>
+>;
+
+/** What the handler of a declaration may return. */
+export type ReplyOf<Spec extends EndpointSpec> = OtherReply | OrAny<DeclaredJson<Spec["replies"]>>;
+
+/** Without a schema there is nothing to check. */
+type OrAny<Json> = [Json] extends [never] ? JsonReply : Json;
+
+type DeclaredJson<Replies> = {
+  [Status in keyof Replies & number]: Replies[Status] extends { readonly schema: infer Schema }
+    ? JsonReply<Frozen<Checked<Schema>>, Status>
+    : never;
+}[keyof Replies & number];
+
+/** Nobody changes the data of a reply, so its lists may be read-only. */
+type Frozen<Data> = Data extends object
+  ? { readonly [Key in keyof Data]: Frozen<Data[Key]> }
+  : Data;
 
 export interface ReplySpec {
   readonly description: string;
@@ -49,8 +138,8 @@ export interface ReplySpec {
 export interface CredentialSpec {
   /** Its name among the OpenAPI document's security schemes. */
   readonly scheme: "sessionCookie";
-  /** Refuses the caller, or leaves what it found in the context. Asks no store. */
-  readonly refuse: (c: Context<AppEnv>) => Response | null;
+  /** What it has found, for `call.credential`, or a refusal. Asks no store. */
+  readonly admit: (arrival: Arrival) => object | Refusal;
 }
 
 /** A credential that opens one endpoint to callers without an API key. */
@@ -58,7 +147,7 @@ export interface GuestSpec {
   /** Its name among the OpenAPI document's security schemes. */
   readonly scheme: "ticket";
   /** Who calls, or a refusal. Null if the request has no such credential: then it needs an API key. Asks no store. */
-  readonly admit: (c: Context<AppEnv>) => Principal | Response | null;
+  readonly admit: (arrival: Arrival) => Pick<Call, "principal" | "credential"> | Refusal | null;
 }
 
 export interface EndpointSpec {
@@ -95,191 +184,4 @@ export interface EndpointSpec {
   readonly replies: Readonly<Record<number, ReplySpec>>;
   /** Problem codes by status, beyond the ones every endpoint may answer. */
   readonly problems?: Readonly<Record<number, readonly string[]>>;
-}
-
-type Part<Name extends string, Schema> = Schema extends z.ZodType
-  ? { [Key in Name]: z.output<Schema> }
-  : object;
-
-type PartIn<Name extends string, Schema> = Schema extends z.ZodType
-  ? { [Key in Name]: z.input<Schema> }
-  : object;
-
-/** The validated parts, in the form Hono's typed client reads. */
-export interface EndpointInput<Spec extends EndpointSpec> {
-  in: PartIn<"param", Spec["params"]> &
-    PartIn<"query", Spec["query"]> &
-    PartIn<"json", Spec["body"]>;
-  out: Part<"param", Spec["params"]> & Part<"query", Spec["query"]> & Part<"json", Spec["body"]>;
-}
-
-/** Under which a middleware has its declaration, for the OpenAPI document. */
-const ENDPOINT: unique symbol = Symbol("endpoint");
-
-export type EndpointHandler<Spec extends EndpointSpec> = MiddlewareHandler<
-  AppEnv,
-  string,
-  EndpointInput<Spec>
-> & { readonly [ENDPOINT]: EndpointSpec };
-
-/** The declaration that a route carries; null for the handler behind it and for plain middleware. */
-export function endpointOf(route: Pick<RouterRoute, "handler">): EndpointSpec | null {
-  return (route.handler as { readonly [ENDPOINT]?: EndpointSpec })[ENDPOINT] ?? null;
-}
-
-/** Enforces a declaration; the handler after it reads `c.req.valid("param" | "query" | "json")`. */
-export function endpoint<const Spec extends EndpointSpec>(spec: Spec): EndpointHandler<Spec> {
-  const handler: MiddlewareHandler<AppEnv> = async (c, next) => {
-    c.set("endpoint", spec);
-    const refusal =
-      refusePath(c) ??
-      refuseCaller(c, spec) ??
-      refuseParams(c, spec) ??
-      refuseQuery(c, spec) ??
-      refuseHeaders(c, spec);
-    if (refusal !== null) return refusal;
-    if (!spec.takesBytes && spec.body === undefined) return await next();
-    const memory = new RequestMemory(c);
-    try {
-      const refusedBody =
-        (spec.takesBytes ? await refuseBytes(c, spec, memory) : null) ??
-        (spec.body === undefined ? null : await refuseBody(c, spec, spec.body, memory));
-      return refusedBody ?? (await next());
-    } finally {
-      memory.release();
-    }
-  };
-  return Object.assign(handler, { [ENDPOINT]: spec }) as EndpointHandler<Spec>;
-}
-
-/** Hono has decoded the path. A `%` that is left is an encoded separator, or cannot be decoded. */
-function refusePath(c: Context<AppEnv>): Response | null {
-  if (!c.req.path.includes("%") || isDecodable(new URL(c.get("url")).pathname)) return null;
-  const errors = [
-    { at: "path", message: "has a % that does not encode UTF-8. Write a literal % as %25" },
-  ];
-  return invalid(c, codeOfBadPath(c), errors);
-}
-
-function codeOfBadPath(c: Context<AppEnv>): "bad_key" | "bad_name" {
-  return "key" in c.req.param() ? "bad_key" : "bad_name";
-}
-
-function refuseCaller(c: Context<AppEnv>, spec: EndpointSpec): Response | null {
-  if (spec.scope === null) return spec.credential?.refuse(c) ?? null;
-  const guest = spec.guest?.admit(c) ?? null;
-  if (guest instanceof Response) return guest;
-  if (guest !== null) {
-    c.set("principal", guest);
-    return null;
-  }
-  const found = c.get("caller") ?? callerByKey(c);
-  if (found.kind !== "known") return unauthorized(c, found.kind);
-  if (!found.principal.scopes.has(spec.scope)) return missingScope(c, spec.scope);
-  c.set("principal", found.principal);
-  return null;
-}
-
-/** @throws NotConfigured without usable API keys */
-function callerByKey(c: Context<AppEnv>): Authentication {
-  const { config, keyring, clock } = c.get("deps");
-  if (keyring === null) throw new NotConfigured(refusalOf(config));
-  return authenticate(keyring, c.req.header("Authorization"), clock());
-}
-
-function refusalOf({ faults }: Config): string {
-  return faults.instance ?? faults.apiKeys ?? "API_KEYS is not usable.";
-}
-
-const PLAIN = { error: plainMessage };
-
-function refuseParams(c: Context<AppEnv>, spec: EndpointSpec): Response | null {
-  if (spec.params === undefined) return null;
-  const params = spec.params.safeParse(c.req.param(), PLAIN);
-  if (!params.success) return invalid(c, codeOfBadPath(c), fieldErrors("path", params.error));
-  c.req.addValidatedData("param", params.data as object);
-  return null;
-}
-
-const NO_PARAMETERS = z.strictObject({});
-
-function refuseQuery(c: Context<AppEnv>, spec: EndpointSpec): Response | null {
-  const url = c.get("url");
-  if (spec.query === undefined && !url.includes("?")) return null;
-  const given = parseQuery(url);
-  if (given.kind === "malformed") return invalid(c, "bad_query", [given.error]);
-  const query = (spec.query ?? NO_PARAMETERS).safeParse(given.values, PLAIN);
-  if (!query.success) return invalid(c, "bad_query", fieldErrors("query", query.error));
-  c.req.addValidatedData("query", query.data as object);
-  return null;
-}
-
-function refuseHeaders(c: Context<AppEnv>, spec: EndpointSpec): Response | null {
-  for (const header of spec.headers ?? []) {
-    const value = c.req.header(header.name);
-    if (value === undefined) continue;
-    if (!header.pattern.test(value)) {
-      return badHeader(c, { at: `header.${header.name}`, message: header.rule });
-    }
-  }
-  const { name } = KV_FENCE;
-  // A write must not look as if its fencing token had been checked.
-  if (spec.mutates && c.req.header(name) !== undefined && !spec.headers?.includes(KV_FENCE)) {
-    const message = "is not supported by this call. Only writes of single keys check it";
-    return badHeader(c, { at: `header.${name}`, message });
-  }
-  return null;
-}
-
-async function refuseBytes(
-  c: Context<AppEnv>,
-  spec: EndpointSpec,
-  { hasRoomFor }: RequestMemory,
-): Promise<Response | null> {
-  const request = decodedRequest(c.req.raw);
-  if (request === null) return unsupportedEncoding(c);
-  const bytesMax = spec.bodyBytesMax ?? JSON_BODY_BYTES_MAX;
-  const bytes = await readBytes(request, bytesMax, hasRoomFor);
-  if (bytes === null) return tooLarge(c, { what: "body", bytesMax });
-  c.set("bodyBytes", bytes);
-  return null;
-}
-
-const NO_FIELDS = { kind: "json", value: {} } as const;
-
-async function refuseBody(
-  c: Context<AppEnv>,
-  spec: EndpointSpec,
-  schema: z.ZodType,
-  { hasRoomFor }: RequestMemory,
-): Promise<Response | null> {
-  const contentType = c.req.header("Content-Type");
-  const typeFault = contentType === undefined ? null : jsonTypeFault(contentType);
-  if (typeFault !== null) return unsupportedMediaType(c, typeFault);
-  const request = decodedRequest(c.req.raw);
-  if (request === null) return unsupportedEncoding(c);
-  const bytesMax = spec.bodyBytesMax ?? JSON_BODY_BYTES_MAX;
-  const body = await readText(request, bytesMax, hasRoomFor);
-  if (body.kind === "too_large") return tooLarge(c, { what: "body", bytesMax });
-  if (body.kind === "not_utf8") return malformedJson(c, body.fault);
-  const parsed = spec.isBodyOptional && body.text === "" ? NO_FIELDS : parseJson(body.text);
-  if (parsed.kind === "malformed") return malformedJson(c, parsed.fault);
-  if (isTooDeep(body.text, parsed.value))
-    return malformedJson(c, `has arrays or objects nested more than ${JSON_DEPTH_MAX} deep`);
-  const checked = schema.safeParse(parsed.value, PLAIN);
-  if (!checked.success) {
-    const code = isBadName(checked.error) ? "bad_name" : "bad_body";
-    return invalid(c, code, fieldErrors("body", checked.error));
-  }
-  c.req.addValidatedData("json", checked.data as object);
-  c.set("bodyText", body.text);
-  return null;
-}
-
-const FIELD_ERRORS_MAX = 20;
-
-function fieldErrors(part: string, error: z.ZodError): FieldError[] {
-  return error.issues
-    .slice(0, FIELD_ERRORS_MAX)
-    .map(({ path, message }) => ({ at: [part, ...path.map(String)].join("."), message }));
 }

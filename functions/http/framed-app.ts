@@ -5,6 +5,7 @@ import type { AppEnv } from "./app-env.ts";
 import { requestFrame } from "./context.ts";
 import { servedPath } from "./paths/served-path.ts";
 import { problemOf } from "./problems/problems.ts";
+import { refused, respond } from "./respond.ts";
 import { unmatched } from "./unmatched.ts";
 
 /**
@@ -21,6 +22,6 @@ export function framedApp(
   });
   return app
     .use(requestFrame(depsFor))
-    .onError((error, c) => problemOf(c, error))
+    .onError((error, c) => respond(c, refused(c, problemOf(error, c.get("deps")))))
     .notFound((c) => unmatched(c, app.router, app.routes));
 }

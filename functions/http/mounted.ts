@@ -5,7 +5,7 @@
  */
 import { Hono, type HonoRequest } from "hono";
 import { basePath } from "hono/route";
-import { createDepsFor } from "../runtime/deps.ts";
+import { depsFor } from "../runtime/deps.ts";
 import { checkCallbacks } from "./any-app/check-callbacks.ts";
 import { executionContextOf } from "./any-app/execution-context.ts";
 import { joinHeaders } from "./any-app/own-response.ts";
@@ -20,9 +20,6 @@ interface Arrival {
   readonly path: string;
   readonly caller: Authentication | undefined;
 }
-
-/** Shared by all patterns of a Worker, so that they have one connection to each store. */
-const depsFor = /* @__PURE__ */ createDepsFor();
 
 export function mounted(routes: Hono<AppEnv>, options: MountOptions = {}): Hono {
   const { caller } = options;

@@ -3,11 +3,10 @@
  * Long-running operations on nodes. The call that starts one answers 202 with an id; `GET …/operations/{operation}` shows
  * the progress.
  */
-import type { Context } from "hono";
 import * as z from "zod";
-import type { AppEnv } from "./app-env.ts";
 import type { EndpointSpec } from "./endpoint.ts";
-import { problem } from "./problems/problem.ts";
+import { Refusal } from "./problems/problem.ts";
+import { json } from "./reply.ts";
 import { Name } from "./request/names.ts";
 
 type Problems = Readonly<Record<number, readonly string[]>>;
@@ -60,12 +59,12 @@ const Progress = z.object({
 });
 
 /** @param found null when no operation has the id */
-export function operationReply(c: Context<AppEnv>, found: z.output<typeof Progress> | null) {
+export function operationReply(found: z.output<typeof Progress> | null) {
   if (found === null) {
     const detail = "There is no operation with this id. Only the last 100 are kept.";
     const title = "No such operation";
-    return problem(c, { status: 404, code: "no_such_operation", title, detail });
+    return new Refusal({ status: 404, code: "no_such_operation", title, detail });
   }
   const { state, moved, total, detail } = found;
-  return c.json({ state, moved, total, detail }, 200);
+  return json({ state, moved, total, detail }, 200);
 }

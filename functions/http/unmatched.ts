@@ -5,10 +5,12 @@
 import type { Context } from "hono";
 import type { RouterRoute } from "hono/types";
 import type { AppEnv } from "./app-env.ts";
-import { type EndpointSpec, endpointOf } from "./endpoint.ts";
+import type { EndpointSpec } from "./endpoint.ts";
+import { endpointOf } from "./hono-routes.ts";
 import { type MethodTable, routeFor } from "./paths/method-table.ts";
 import { pathAdvice } from "./paths/path-advice.ts";
 import { methodNotAllowed, notFound } from "./problems/problems.ts";
+import { refused, respond } from "./respond.ts";
 
 const METHODS = ["GET", "PUT", "POST", "PATCH", "DELETE"] as const;
 
@@ -20,10 +22,10 @@ export function unmatched(
 ): Response {
   const specs = METHODS.map((method) => specFor(router, method, c.req.path));
   const taken = METHODS.filter((_, place) => specs[place] !== null);
-  if (taken.length === 0) return notFound(c, pathAdvice(c.req.path, routes));
+  if (taken.length === 0) return respond(c, refused(c, notFound(pathAdvice(c.req.path, routes))));
   if (takesCookie(c, specs)) c.set("isCookiePreflight", true);
   const allowed = [...taken, ...(taken.includes("GET") ? ["HEAD"] : []), "OPTIONS"];
-  if (c.req.method !== "OPTIONS") return methodNotAllowed(c, allowed);
+  if (c.req.method !== "OPTIONS") return respond(c, refused(c, methodNotAllowed(allowed)));
   return c.body(null, 204, { Allow: allowed.join(", ") });
 }
 

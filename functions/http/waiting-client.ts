@@ -7,9 +7,9 @@
  * waited begins with bytes that mean nothing, and what it waited for follows a moment later. There are several, because who
  * leaves after one of them is noticed with the next.
  */
-import type { Context } from "hono";
 import { sleep } from "../../shared/kernel/time.ts";
-import type { AppEnv } from "./app-env.ts";
+import type { Deps } from "../runtime/deps.ts";
+import type { LateReply } from "./reply.ts";
 
 /** For a caller who is ready to wait, an answer that took so long counts as a wait, whatever the time was spent on. */
 const SLOW_MS = 100;
@@ -40,30 +40,30 @@ export async function isStillThere(signal: AbortSignal): Promise<boolean> {
 }
 
 /** Work that goes on when the client leaves. The platform ends all other work of the request at once. */
-export function outliving<Result>(c: Context<AppEnv>, work: Promise<Result>): Promise<Result> {
-  c.executionCtx.waitUntil(work.catch(() => undefined));
+export function outliving<Result>(
+  { waitUntil }: Pick<Deps, "waitUntil">,
+  work: Promise<Result>,
+): Promise<Result> {
+  waitUntil(work.catch(() => undefined));
   return work;
 }
 
 const ENCODER = new TextEncoder();
 const SPACE = 0x20;
 
-export interface LateReply {
-  /** The text of the reply. It is asked for again when it is sent, and must not be longer then. */
-  readonly json: () => string;
-  /** Called if the client has gone before any of the text was sent. */
-  readonly giveBack: () => void;
-}
-
-/** Answers with JSON after some spaces, unless the client has gone. */
-export function sendUnlessGone(c: Context<AppEnv>, { json, giveBack }: LateReply): Response {
+/** The body of a late reply: JSON after some spaces, unless the client has gone. */
+export function sendUnlessGone(
+  { json, giveBack }: LateReply,
+  signal: AbortSignal,
+  { waitUntil }: Pick<Deps, "waitUntil">,
+): ReadableStream {
   const announced = json();
   const bytes = ENCODER.encode(" ".repeat(PROBES) + announced);
   const { readable, writable } = new FixedLengthStream(bytes.length);
   const writer = writable.getWriter();
   const isThere = (probe: number) =>
     writer.write(bytes.subarray(probe, probe + 1)).then(
-      () => isStillThere(c.req.raw.signal),
+      () => isStillThere(signal),
       () => false,
     );
   const send = async () => {
@@ -78,6 +78,6 @@ export function sendUnlessGone(c: Context<AppEnv>, { json, giveBack }: LateReply
     await writer.write(rest);
     await writer.close();
   };
-  c.executionCtx.waitUntil(send().catch(() => undefined));
-  return c.body(readable, 200, { "Content-Type": "application/json" });
+  waitUntil(send().catch(() => undefined));
+  return readable;
 }

@@ -1,4 +1,5 @@
 import type { Hono } from "hono";
+import { honoOf } from "../http/hono-routes.ts";
 import { mounted } from "../http/mounted.ts";
 import type { MountOptions } from "../http/request/caller.ts";
 import { leaderboardRoutes } from "./http/routes.ts";
@@ -12,5 +13,5 @@ export type { Caller, MountOptions } from "../http/request/caller.ts";
  * app.route("/leaderboard", leaderboard());
  */
 export function leaderboard(options?: MountOptions): Hono {
-  return mounted(leaderboardRoutes, options);
+  return mounted(honoOf(leaderboardRoutes), options);
 }

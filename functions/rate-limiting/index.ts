@@ -5,7 +5,7 @@
 import type { Hono } from "hono";
 import { mounted } from "../http/mounted.ts";
 import type { MountOptions } from "../http/request/caller.ts";
-import { rateLimitingRoutes } from "./http/routes.ts";
+import { routesWithProtected } from "./http/protected.ts";
 
 export type { Caller, MountOptions } from "../http/request/caller.ts";
 export type { InlinePolicy, InlineQuota } from "./inline/inline-policies.ts";
@@ -19,5 +19,5 @@ export { type RateLimiter, type RateLimitOptions, rateLimit } from "./middleware
  * app.route("/rate-limiting", rateLimiting());
  */
 export function rateLimiting(options?: MountOptions): Hono {
-  return mounted(rateLimitingRoutes, options);
+  return mounted(routesWithProtected(), options);
 }

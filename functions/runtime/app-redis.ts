@@ -10,7 +10,11 @@ import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { type Clock, type Random, type Sleep, sleep } from "../../shared/kernel/time.ts";
 import { storeTraffic } from "../../shared/kernel/traffic.ts";
 import type { RedisPort } from "../../shared/redis/port.ts";
-import { type RedisDatabase, upstashDatabase } from "../../shared/redis/upstash.ts";
+import {
+  type RedisDatabase,
+  type UpstashDatabase,
+  upstashDatabase,
+} from "../../shared/redis/upstash.ts";
 import { NotConfigured } from "../http/problems/not-configured.ts";
 
 export interface AppRedis {
@@ -54,7 +58,7 @@ function connect(env: WorkerEnv): AppRedis {
   const fault = faults.instance ?? faults.redis;
   if (fault !== null || redis === null) throw logged(new NotConfigured(fault ?? ""));
   const { clock } = PLATFORM;
-  const database: RedisDatabase = upstashDatabase(redis, clock);
+  const database = mainDatabase(env, redis);
   return {
     instance,
     forWork(deadlineMs) {
@@ -65,6 +69,15 @@ function connect(env: WorkerEnv): AppRedis {
       };
     },
   };
+}
+
+const databases = new WeakMap<WorkerEnv, RedisDatabase>();
+
+/** Middlewares and endpoints with the same `env` share its client and its circuit breaker. */
+export function mainDatabase(env: WorkerEnv, address: UpstashDatabase): RedisDatabase {
+  const database = databases.get(env) ?? upstashDatabase(address, PLATFORM.clock);
+  databases.set(env, database);
+  return database;
 }
 
 /** The app that catches the error may not log it. */

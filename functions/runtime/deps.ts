@@ -13,7 +13,6 @@ import type { Attempts } from "../../shared/kernel/attempts.ts";
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { type Clock, type Random, type Sleep, sleep } from "../../shared/kernel/time.ts";
 import { type StoreTraffic, storeTraffic } from "../../shared/kernel/traffic.ts";
-import type { PostgresPort } from "../../shared/postgres/port.ts";
 import type { RedisPort } from "../../shared/redis/port.ts";
 import { logFailure } from "../http/log.ts";
 import { UNMATCHED } from "../http/metrics/registry.ts";
@@ -30,7 +29,6 @@ const AFTER_REPLY_MS = 10_000;
 /** The stores for one piece of work, with its deadline and its count of calls. */
 export interface Stores {
   readonly redis: RedisPort;
-  readonly postgres: PostgresPort;
   readonly attempts: Attempts;
   readonly traffic: StoreTraffic;
 }
@@ -55,6 +53,8 @@ export interface Deps extends AllStores {
   readonly requestId: string;
   readonly caches: Caches;
   readonly isolate: Isolate;
+  /** Keeps the Worker running until the work has ended, also after the reply. */
+  readonly waitUntil: (work: Promise<unknown>) => void;
   /** Runs work after the reply has left, with stores and a deadline of its own. Failures are counted and logged. */
   readonly afterReply: AfterReply<AllStores>;
   /** Adds the time that a call may wait to its deadline; stores taken after this have it. */
@@ -77,7 +77,10 @@ export type DepsFor = (env: WorkerEnv, request: RequestScope) => Deps;
 const clock: Clock = () => Date.now();
 const stopwatch: Clock = () => performance.now();
 
-/** `depsFor` of the deployed Worker. Tests shorten the pauses before an isolate delivers its counts. */
+/** Of the whole isolate: all that runs in it with the same `env` shares connections, caches and circuit breakers. */
+export const depsFor: DepsFor = /* @__PURE__ */ createDepsFor();
+
+/** Another one, as of another isolate. Tests shorten the pauses before it delivers its counts. */
 export function createDepsFor(flushSleep: Sleep = sleep): DepsFor {
   const isolates = new WeakMap<WorkerEnv, Isolate>();
   return (env, request) => {
@@ -105,25 +108,20 @@ class IsolateStores implements AllStores {
 
   get redis(): RedisPort {
     const { redis, config } = this.isolate;
-    if (redis === null) throw new NotConfigured(sentenceFor(config, "redis"));
+    if (redis === null) throw missingStore(config, "redis");
     return redis.port({ traffic: this.traffic, deadline: this.attempts.deadline });
   }
 
   redisNamed(name: string): RedisPort {
     const database = this.isolate.redisByName.get(name);
-    if (database === undefined) throw new NotConfigured(sentenceFor(this.isolate.config, "redis"));
+    if (database === undefined) throw missingStore(this.isolate.config, "redis");
     return database.port({ traffic: this.traffic, deadline: this.attempts.deadline });
-  }
-
-  get postgres(): PostgresPort {
-    const { postgres, config } = this.isolate;
-    if (postgres === null) throw new NotConfigured(sentenceFor(config, "postgres"));
-    return postgres.port({ traffic: this.traffic, deadline: this.attempts.deadline });
   }
 }
 
 class RequestDeps extends IsolateStores implements Deps {
   readonly requestId: string;
+  readonly waitUntil: Deps["waitUntil"];
   readonly clock = clock;
   readonly random = Math.random;
   readonly newId = newId;
@@ -132,6 +130,7 @@ class RequestDeps extends IsolateStores implements Deps {
   constructor(isolate: Isolate, request: RequestScope) {
     super(isolate, request.deadlineMs);
     this.requestId = isolate.nextRequestId();
+    this.waitUntil = request.waitUntil;
     this.#request = request;
   }
 
@@ -181,6 +180,7 @@ async function runAfterReply(
   isolate.metrics.countBackground(operation(), outcome, stores.traffic.spent().requests);
 }
 
-function sentenceFor({ faults }: Config, store: "redis" | "postgres"): string {
-  return faults.instance ?? faults[store] ?? `${store} is not configured.`;
+/** Says why a store cannot be used. */
+export function missingStore({ faults }: Config, store: "redis" | "postgres"): NotConfigured {
+  return new NotConfigured(faults.instance ?? faults[store] ?? `${store} is not configured.`);
 }

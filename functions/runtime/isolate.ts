@@ -9,14 +9,14 @@ import { redisDatabases } from "../../shared/config/databases.ts";
 import type { WorkerEnv } from "../../shared/config/setting.ts";
 import { type BoundedCache, boundedCache } from "../../shared/kernel/bounded-cache.ts";
 import type { Clock, Random, Sleep } from "../../shared/kernel/time.ts";
-import { neonDatabase, type PostgresDatabase } from "../../shared/postgres/neon.ts";
-import { type RedisDatabase, upstashDatabases } from "../../shared/redis/upstash.ts";
+import { type RedisDatabase, upstashDatabase } from "../../shared/redis/upstash.ts";
 import { delivery } from "../http/metrics/delivery.ts";
 import { type MetricsFlush, metricsFlush } from "../http/metrics/flush.ts";
 import { type MetricsHubStub, metricsHubOf } from "../http/metrics/hub.ts";
 import { type MetricsRegistry, metricsRegistry } from "../http/metrics/registry.ts";
 import { type Keyring, VERIFIED_KEYS_MAX, VERIFIED_TTL_MS } from "../http/request/auth.ts";
 import { requestIds } from "../http/request-id.ts";
+import { mainDatabase } from "./app-redis.ts";
 import { type ObjectLookup, objectsOf } from "./object-call.ts";
 
 export interface Isolate {
@@ -26,7 +26,6 @@ export interface Isolate {
   readonly redis: RedisDatabase | null;
   /** Every configured Redis database by its name (`databases.ts`), each with a breaker of its own. */
   readonly redisByName: ReadonlyMap<string, RedisDatabase>;
-  readonly postgres: PostgresDatabase | null;
   readonly caches: Caches;
   readonly metrics: MetricsRegistry;
   /** Null without the binding METRICS_HUB: counts then stay where they are. */
@@ -56,7 +55,12 @@ export interface IsolateParts {
 export function isolateOf(env: WorkerEnv, { clock, sleep, random, newId }: IsolateParts): Isolate {
   const config = readConfig({ ...env });
   const canServe = config.faults.instance === null;
-  const redisByName = upstashDatabases(canServe ? redisDatabases(config) : [], clock);
+  const redisByName = new Map(
+    (canServe ? redisDatabases(config) : []).map(({ name, ...address }) => [
+      name,
+      name === "redis" ? mainDatabase(env, address) : upstashDatabase(address, clock),
+    ]),
+  );
   const metrics = metricsRegistry();
   const objects = objectsOf(env);
   const metricsHub = metricsHubOf(objects);
@@ -65,8 +69,6 @@ export function isolateOf(env: WorkerEnv, { clock, sleep, random, newId }: Isola
     keyring: canServe ? keyringOf(config) : null,
     redis: redisByName.get("redis") ?? null,
     redisByName,
-    postgres:
-      canServe && config.databaseUrl !== null ? neonDatabase(config.databaseUrl, clock) : null,
     caches: cachesOf(),
     metrics,
     metricsHub,

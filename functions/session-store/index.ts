@@ -3,6 +3,7 @@
  * Sessions for your own Hono app: a middleware, and the routes of the service.
  */
 import type { Hono } from "hono";
+import { honoOf } from "../http/hono-routes.ts";
 import { mounted } from "../http/mounted.ts";
 import type { MountOptions } from "../http/request/caller.ts";
 import { sessionStoreRoutes } from "./http/routes.ts";
@@ -26,5 +27,5 @@ export {
  * app.route("/session-store", sessionStore());
  */
 export function sessionStore(options?: MountOptions): Hono {
-  return mounted(sessionStoreRoutes, options);
+  return mounted(honoOf(sessionStoreRoutes), options);
 }

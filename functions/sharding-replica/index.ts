@@ -1,4 +1,5 @@
 import type { Hono } from "hono";
+import { honoOf } from "../http/hono-routes.ts";
 import { mounted } from "../http/mounted.ts";
 import type { MountOptions } from "../http/request/caller.ts";
 import { shardingReplicaRoutes } from "./http/routes.ts";
@@ -12,5 +13,5 @@ export type { Caller, MountOptions } from "../http/request/caller.ts";
  * app.route("/sharding-replica", shardingReplica());
  */
 export function shardingReplica(options?: MountOptions): Hono {
-  return mounted(shardingReplicaRoutes, options);
+  return mounted(honoOf(shardingReplicaRoutes), options);
 }

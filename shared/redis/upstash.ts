@@ -69,14 +69,6 @@ export interface RedisDatabase {
   port(request: { readonly traffic: StoreTraffic; readonly deadline: Deadline }): RedisPort;
 }
 
-/** Clients of several databases by their names, each with a breaker of its own. */
-export function upstashDatabases(
-  databases: readonly (UpstashDatabase & { readonly name: string })[],
-  clock: Clock,
-): ReadonlyMap<string, RedisDatabase> {
-  return new Map(databases.map((database) => [database.name, upstashDatabase(database, clock)]));
-}
-
 export function upstashDatabase(
   { url, token, isReplica = false }: UpstashDatabase,
   clock: Clock,

@@ -1,20 +1,21 @@
-import type { Context } from "hono";
 import type { OrDamaged } from "../../../durable-objects/bloom-sstable/sstable-store.ts";
-import type { AppEnv } from "../../http/app-env.ts";
+import type { Call } from "../../http/endpoint.ts";
 import { askStore, type SstableStoreStub, type StoreRef } from "../stores.ts";
 
+export type StoreCall = Call<{ readonly store: string }>;
+
 /** The store in the path of a request. */
-export function storeOf(c: Context<AppEnv>): StoreRef {
-  return { tenant: c.get("principal").tenant, store: c.req.param("store") ?? "" };
+export function storeOf(call: StoreCall): StoreRef {
+  return { tenant: call.principal.tenant, store: call.params.store };
 }
 
 /** Makes one call to that store. @throws CorruptStore, UpstreamError */
 export function ask<Answer>(
-  c: Context<AppEnv>,
-  call: (stub: SstableStoreStub) => Promise<OrDamaged<Answer>>,
+  call: StoreCall,
+  send: (stub: SstableStoreStub) => Promise<OrDamaged<Answer>>,
   { timeoutMs }: { readonly timeoutMs?: number } = {},
 ): Promise<Answer> {
-  const outcome = c.get("endpoint")?.mutates ? "unknown" : "not_applied";
+  const outcome = call.spec.mutates ? "unknown" : "not_applied";
   const bound = timeoutMs === undefined ? {} : { timeoutMs };
-  return askStore(c.get("deps"), storeOf(c), { outcome, ...bound }, call);
+  return askStore(call.deps, storeOf(call), { outcome, ...bound }, send);
 }

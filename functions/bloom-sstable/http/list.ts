@@ -1,11 +1,10 @@
-import type { Context } from "hono";
 import type * as z from "zod";
 import type { Listed, ListQuery } from "../../../durable-objects/bloom-sstable/sstable-store.ts";
 import { attemptRead } from "../../../shared/kernel/attempts.ts";
-import type { AppEnv } from "../../http/app-env.ts";
 import { untilFound } from "../../http/key-value/until-found.ts";
+import { json } from "../../http/reply.ts";
 import { type ReplySize, withReplyMemory } from "../../http/request/reply-memory.ts";
-import { ask, storeOf } from "./ask.ts";
+import { ask, type StoreCall, storeOf } from "./ask.ts";
 import { type Cursor, decodeCursor, encodeCursor } from "./cursor.ts";
 import { inJson } from "./in-json.ts";
 import { refuse } from "./problems.ts";
@@ -15,16 +14,13 @@ import type { LIST } from "./schema.ts";
 const BAD_CURSOR: Listed = { items: [], next: null };
 
 /** Answers one page of the keys of a store. */
-export async function listKeys(
-  c: Context<AppEnv>,
-  asked: z.output<typeof LIST.query>,
-): Promise<Response> {
+export async function listKeys(call: StoreCall, asked: z.output<typeof LIST.query>) {
   const { cursor, start, end = null, prefix, limit } = asked;
   const isReversed = asked.reverse === "true";
-  const list = { ...storeOf(c), isReversed };
+  const list = { ...storeOf(call), isReversed };
   const last = cursor === "" ? null : decodeCursor(list, cursor);
-  if (last !== null && !last.key.startsWith(prefix)) return refuse(c, "bad_cursor");
-  const { attempts } = c.get("deps");
+  if (last !== null && !last.key.startsWith(prefix)) return refuse("bad_cursor");
+  const { attempts } = call.deps;
   const page = await untilFound(attempts.deadline, async (from: string | null) => {
     const behind = from === null ? last : { key: from, isEarlier: false };
     const query: ListQuery = {
@@ -34,16 +30,18 @@ export async function listKeys(
       hasValues: asked.values === "true",
       ...(behind === null ? { start, end } : restOf({ start, end, isReversed }, behind)),
     };
-    const listed = await withReplyMemory(c, PAGE_SIZE, () =>
+    const listed = await withReplyMemory(call, PAGE_SIZE, () =>
       attemptRead(attempts, (timeoutMs) =>
-        ask(c, (stub) => (isReversed ? stub.listReversed(query) : stub.list(query)), { timeoutMs }),
+        ask(call, (stub) => (isReversed ? stub.listReversed(query) : stub.list(query)), {
+          timeoutMs,
+        }),
       ),
     );
     return listed ?? BAD_CURSOR;
   });
-  if (page === BAD_CURSOR) return refuse(c, "bad_cursor");
+  if (page === BAD_CURSOR) return refuse("bad_cursor");
   const items = page.items.map(({ key, ...value }) => ({ key, ...inJson(value) }));
-  return c.json({ items, cursor: page.next === null ? null : encodeCursor(list, page.next) }, 200);
+  return json({ items, cursor: page.next === null ? null : encodeCursor(list, page.next) }, 200);
 }
 
 /** What is left of a list behind the last key of the previous page. */

@@ -1,22 +1,21 @@
-import type { Context } from "hono";
 import type { ReadValue } from "../../../durable-objects/bloom-sstable/stored-value.ts";
 import { attemptRead } from "../../../shared/kernel/attempts.ts";
-import type { AppEnv } from "../../http/app-env.ts";
 import { type ReadItem, withinReply } from "../../http/key-value/many-keys.ts";
+import { json } from "../../http/reply.ts";
 import { type ReplySize, withReplyMemory } from "../../http/request/reply-memory.ts";
-import { ask } from "./ask.ts";
+import { ask, type StoreCall } from "./ask.ts";
 import { inJson } from "./in-json.ts";
 
 /** Answers the values of several keys. A key that is asked for twice is read once. */
-export async function readKeys(c: Context<AppEnv>, keys: readonly string[]): Promise<Response> {
+export async function readKeys(call: StoreCall, keys: readonly string[]) {
   const asked = [...new Set(keys)];
-  const read = await withReplyMemory(c, READ_SIZE, () =>
-    attemptRead(c.get("deps").attempts, (timeoutMs) =>
-      ask(c, (stub) => stub.mget(asked), { timeoutMs }),
+  const read = await withReplyMemory(call, READ_SIZE, () =>
+    attemptRead(call.deps.attempts, (timeoutMs) =>
+      ask(call, (stub) => stub.mget(asked), { timeoutMs }),
     ),
   );
   const items = new Map(asked.map((key, place) => [key, itemOf(key, read[place] ?? null)]));
-  return c.json({ items: withinReply(keys.flatMap((key) => items.get(key) ?? [])) }, 200);
+  return json({ items: withinReply(keys.flatMap((key) => items.get(key) ?? [])) }, 200);
 }
 
 function itemOf(key: string, read: ReadValue | null): ReadItem {

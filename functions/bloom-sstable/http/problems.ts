@@ -1,11 +1,7 @@
-import type { Context, MiddlewareHandler } from "hono";
 import type { Stalled } from "../../../durable-objects/bloom-sstable/store-write.ts";
 import { OPS_MAX } from "../../../durable-objects/bloom-sstable/write/recent-writes.ts";
-import type { AppEnv } from "../../http/app-env.ts";
-import { problemsOf } from "../../http/problems/problem.ts";
+import { problemsOf, type Refusal } from "../../http/problems/problem.ts";
 import { CorruptStore } from "../stores.ts";
-
-type Ctx = Context<AppEnv>;
 
 /** The problems that only this pattern answers. */
 export const refuse = problemsOf({
@@ -47,26 +43,24 @@ export const refuse = problemsOf({
 });
 
 /** Answers a `CorruptStore` that a handler has thrown. */
-export const answerCorruptStore: MiddlewareHandler<AppEnv> = async (c, next) => {
-  await next();
-  if (c.error instanceof CorruptStore) c.res = corrupt(c, c.error);
-};
-
-function corrupt(c: Ctx, { place: { table, block, detail }, isClosed }: CorruptStore): Response {
+export function explainCorruptStore(error: unknown): Refusal | null {
+  if (!(error instanceof CorruptStore)) return null;
+  const { table, block, detail } = error.place;
+  const { isClosed } = error;
   const where = block === null ? table : `${table}, block ${block}`;
   const whatToDo = isClosed
     ? 'The store serves no key until POST …/compact with {"dropDamage":true} has left the damaged part out.'
     : "Keys stored elsewhere are served. POST …/verify lists all damage.";
   // The reply to a batch is stored only once the batch was applied.
-  const isOfBatch = c.get("endpoint")?.mutates && table === "batches";
-  return refuse(c, "corrupt", {
+  const isOfBatch = table === "batches";
+  return refuse("corrupt", {
     detail: `Damage in ${where}: ${detail}. ${whatToDo}`,
     ...(isOfBatch ? { outcome: "unknown" } : {}),
   });
 }
 
-export function stalled(c: Ctx, { retryAfterMs, damage }: Stalled): Response {
-  if (damage === null) return refuse(c, "stalled", { retryAfterMs });
+export function stalled({ retryAfterMs, damage }: Stalled): Refusal {
+  if (damage === null) return refuse("stalled", { retryAfterMs });
   const detail = `Compactions have stopped because ${damage.table} is damaged. POST …/compact with {"dropDamage":true} leaves the damaged part out. Nothing of this request was applied.`;
-  return refuse(c, "stalled", { retryAfterMs, detail });
+  return refuse("stalled", { retryAfterMs, detail });
 }

@@ -1,6 +1,7 @@
 import { describe, it } from "vitest";
 import type { Damaged, OrDamaged } from "../../../durable-objects/bloom-sstable/sstable-store.ts";
 import type { StoreWritten } from "../../../durable-objects/bloom-sstable/store-write.ts";
+import { honoOf } from "../../http/hono-routes.ts";
 import { mounted } from "../../http/mounted.ts";
 import { bloomSstableRoutes } from "./routes.ts";
 
@@ -13,7 +14,7 @@ function serviceThatAnswers(answers: readonly (StoreWritten | Damaged | null)[])
     return answer.kind === "corrupt" ? answer : { kind: "answered", answer };
   };
   const env = { SSTABLE_STORE: { getByName: () => ({ write }) } };
-  const app = mounted(bloomSstableRoutes, { caller: () => ({ tenant: "test" }) });
+  const app = mounted(honoOf(bloomSstableRoutes), { caller: () => ({ tenant: "test" }) });
   return async () => {
     const reply = await app.request("/stores/s/keys/a", { method: "PUT", body: "1" }, env);
     return { status: reply.status, body: await reply.json() };
@@ -53,7 +54,7 @@ describe("several keys", () => {
       return { kind: "answered", answer: keys.map(() => null) };
     };
     const env = { SSTABLE_STORE: { getByName: () => ({ mget }) } };
-    const app = mounted(bloomSstableRoutes, { caller: () => ({ tenant: "test" }) });
+    const app = mounted(honoOf(bloomSstableRoutes), { caller: () => ({ tenant: "test" }) });
     const body = JSON.stringify({ keys: ["a", "b", "a"] });
     const sent = { method: "POST", headers: { "Content-Type": "application/json" }, body };
     const reply = await app.request("/stores/s/mget", sent, env);

@@ -4,8 +4,7 @@ import { bloomSstableRoutes } from "../http/routes.ts";
 /** A store that nobody has used. All its values must be JSON. */
 export function newStore(worker: CalledWorker, key: string) {
   const name = `s-${crypto.randomUUID()}`;
-  const { routes } = bloomSstableRoutes;
-  const send = jsonCalls({ worker, key, pattern: "bloom-sstable", routes });
+  const send = jsonCalls({ worker, key, pattern: "bloom-sstable", routes: bloomSstableRoutes });
   const call = (method: string, path: string, options?: CallOptions) =>
     send(method, `/stores/${name}${path}`, options);
   return { name, call };

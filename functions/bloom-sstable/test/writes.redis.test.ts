@@ -6,6 +6,7 @@ import { TestStore } from "../../../durable-objects/bloom-sstable/test/store.ts"
 import { nodeSql } from "../../../local/testing/node-sql.ts";
 import { describeWrites, firstWrite } from "../../../local/testing/write-contract.ts";
 import type { AppEnv } from "../../http/app-env.ts";
+import { honoOf } from "../../http/hono-routes.ts";
 import { mounted } from "../../http/mounted.ts";
 import { bloomSstableRoutes } from "../http/routes.ts";
 
@@ -32,7 +33,7 @@ describeWrites("a write of a key", {
         Object.defineProperty(c.get("deps"), "attempts", { get: () => attempts, set() {} });
         await next();
       })
-      .route("/", bloomSstableRoutes);
+      .route("/", honoOf(bloomSstableRoutes));
     const app = mounted(routes, { caller: () => ({ tenant: "test" }) });
     const next = async () => {
       const key = crypto.randomUUID();

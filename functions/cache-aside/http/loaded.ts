@@ -2,11 +2,10 @@
  * @module
  * The routes for values that callers load from somewhere else. Postgres has no part in them.
  */
-import { type Context, Hono } from "hono";
 import * as z from "zod";
-import type { AppEnv } from "../../http/app-env.ts";
-import { type EndpointSpec, endpoint } from "../../http/endpoint.ts";
+import { type Call, type EndpointSpec, endpoint } from "../../http/endpoint.ts";
 import { TTL_MS_MAX } from "../../http/key-value/expiry.ts";
+import { json, jsonText } from "../../http/reply.ts";
 import { VALUE_BYTES_MAX } from "../../http/request/body.ts";
 import { ForeignId, queryInteger } from "../../http/request/names.ts";
 import { readLoaded, storeLoaded } from "../loaded.ts";
@@ -87,34 +86,33 @@ const PUT_LOADED = {
   problems: { 503: ["redis_unavailable"], 504: ["deadline"] },
 } as const satisfies EndpointSpec;
 
-export function loadedRoutes() {
-  return new Hono<AppEnv>()
-    .get("/:id", endpoint(GET_LOADED), async (c) => {
-      const item = loadedOf(c, c.req.valid("param").id);
-      const mayStore = c.get("principal").scopes.has("write");
-      const found = await readLoaded(readingOf(c.get("deps")), item, { mayStore });
-      switch (found.kind) {
-        case "value":
-          return new Response(found.text, { headers: { "Content-Type": "application/json" } });
-        case "granted":
-          return c.json({ grant: `${found.grant.token}.${found.grant.grant}` }, 200);
-        case "none":
-          return c.json({ grant: null }, 200);
-        case "waited":
-          return refuse(c, "deadline");
-      }
-    })
-    .put("/:id", endpoint(PUT_LOADED), async (c) => {
-      const item = loadedOf(c, c.req.valid("param").id);
-      const { grant, ttlMs } = c.req.valid("query");
-      const value = { grant: grantOf(grant), text: c.get("bodyText"), ttlMs };
-      return c.json({ stored: await storeLoaded(readingOf(c.get("deps")), item, value) }, 200);
-    });
-}
+export const loadedRoutes = [
+  endpoint("GET /{id}", GET_LOADED, async (call) => {
+    const item = loadedOf(call, call.params.id);
+    const mayStore = call.principal.scopes.has("write");
+    const found = await readLoaded(readingOf(call.deps), item, { mayStore });
+    switch (found.kind) {
+      case "value":
+        return jsonText(found.text);
+      case "granted":
+        return json({ grant: `${found.grant.token}.${found.grant.grant}` }, 200);
+      case "none":
+        return json({ grant: null }, 200);
+      case "waited":
+        return refuse("deadline");
+    }
+  }),
+  endpoint("PUT /{id}", PUT_LOADED, async (call) => {
+    const item = loadedOf(call, call.params.id);
+    const { grant, ttlMs } = call.query;
+    const value = { grant: grantOf(grant), text: call.bodyText, ttlMs };
+    return json({ stored: await storeLoaded(readingOf(call.deps), item, value) }, 200);
+  }),
+];
 
-function loadedOf(c: Context<AppEnv>, id: string): ItemRef {
-  const { config } = c.get("deps");
-  return { instance: config.instance, tenant: c.get("principal").tenant, id, kind: "loaded" };
+function loadedOf(call: Call, id: string): ItemRef {
+  const { config } = call.deps;
+  return { instance: config.instance, tenant: call.principal.tenant, id, kind: "loaded" };
 }
 
 function grantOf(text: string): Grant {

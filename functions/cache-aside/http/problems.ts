@@ -1,6 +1,5 @@
-import type { Context, MiddlewareHandler } from "hono";
-import type { AppEnv } from "../../http/app-env.ts";
-import { problemsOf } from "../../http/problems/problem.ts";
+import type { Call } from "../../http/endpoint.ts";
+import { problemsOf, type Refusal } from "../../http/problems/problem.ts";
 import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
 import { isSchemaMissing } from "../postgres/installed.ts";
 import { OPS_MAX } from "../postgres/items.ts";
@@ -54,17 +53,16 @@ export const refuse = problemsOf({
 });
 
 /** Says what to do when the tables lack something that a request needs, and could not be changed. */
-export const answerOutdatedTables: MiddlewareHandler<AppEnv> = async (c, next) => {
-  await next();
-  if (isSchemaMissing(c.error)) c.res = refuse(c, "postgres_unavailable");
-};
+export function explainOutdatedTables(error: unknown): Refusal | null {
+  return isSchemaMissing(error) ? refuse("postgres_unavailable") : null;
+}
 
 /** @param version of the item that the write made; null when there was nothing to delete */
-export function invalidationPending(c: Context<AppEnv>, version: string | null): Response {
+export function invalidationPending(call: Call, version: string | null): Refusal {
   const headers = version === null ? {} : { ETag: `"${version}"` };
-  if (c.req.header(IDEMPOTENCY_KEY.name) === undefined) {
-    return refuse(c, "invalidation_pending", { headers });
+  if (call.header(IDEMPOTENCY_KEY.name) === undefined) {
+    return refuse("invalidation_pending", { headers });
   }
   const detail = `${PENDING} To learn when this is done, repeat the request with the same Idempotency-Key within a minute.`;
-  return refuse(c, "invalidation_pending", { headers, detail });
+  return refuse("invalidation_pending", { headers, detail });
 }

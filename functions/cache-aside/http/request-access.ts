@@ -1,11 +1,13 @@
 import type { Config } from "../../../shared/config/config.ts";
 import type { PostgresPort } from "../../../shared/postgres/port.ts";
-import type { AfterReply, Deps, Stores } from "../../runtime/deps.ts";
+import type { Deps, Stores } from "../../runtime/deps.ts";
+import { postgresPort } from "../../runtime/postgres.ts";
 import { createGate } from "../gate.ts";
 import { installed, installState } from "../postgres/installed.ts";
 import { DIRECT_READS_MAX, type Reading } from "../read.ts";
 import { createSettler } from "../settler.ts";
 import { SUBJECT } from "../stats.ts";
+import type { AfterReply, CacheStores } from "../stores.ts";
 
 /** What the requests of an isolate share. No promise of the pattern depends on it. */
 type Shared = ReturnType<typeof createShared>;
@@ -30,16 +32,15 @@ export function sharedOf({ config }: Pick<Deps, "config">): Shared {
 }
 
 /** The stores of a request. Postgres creates the tables of the pattern when they are missing. */
-export function storesOf(
-  { attempts, traffic, redis, postgres }: Stores,
-  { schema }: Shared,
-): Stores {
-  return { attempts, traffic, redis, postgres: installed(postgres, schema, attempts) };
+export function storesOf(deps: Deps, stores: Stores = deps): CacheStores {
+  const { attempts, traffic, redis } = stores;
+  const postgres = installed(postgresPort(deps.isolate, stores), sharedOf(deps).schema, attempts);
+  return { attempts, traffic, redis, postgres };
 }
 
 /** Gives such stores to work after the reply, too. */
-export function afterReplyOf(deps: Deps, shared: Shared): AfterReply {
-  return (work) => deps.afterReply((stores) => work(storesOf(stores, shared)));
+export function afterReplyOf(deps: Deps): AfterReply {
+  return (work) => deps.afterReply((stores) => work(storesOf(deps, stores)));
 }
 
 export function readingOf(deps: Deps): Reading {
@@ -71,7 +72,7 @@ class RequestReading implements Reading {
     this.clock = deps.clock;
     this.random = deps.random;
     this.newId = deps.newId;
-    this.afterReply = afterReplyOf(deps, shared);
+    this.afterReply = afterReplyOf(deps);
     this.gate = shared.gate;
     this.settler = shared.settler;
     this.count = (what) => deps.countEvent(SUBJECT, what);
@@ -79,6 +80,7 @@ class RequestReading implements Reading {
 
   /** Made when it is first used: a hit does not need it. */
   get postgres(): PostgresPort {
-    return installed(this.#deps.postgres, this.#shared.schema, this.attempts);
+    const postgres = postgresPort(this.#deps.isolate, this.#deps);
+    return installed(postgres, this.#shared.schema, this.attempts);
   }
 }

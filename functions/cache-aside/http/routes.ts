@@ -1,13 +1,12 @@
-import { type Context, Hono } from "hono";
 import { attemptRead } from "../../../shared/kernel/attempts.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
-import type { AppEnv } from "../../http/app-env.ts";
-import { endpoint } from "../../http/endpoint.ts";
+import { below, type Call, endpoint, explaining } from "../../http/endpoint.ts";
 import {
   badHeader,
   idempotencyMismatch,
   preconditionFailed,
 } from "../../http/problems/problems.ts";
+import { empty, json, jsonText } from "../../http/reply.ts";
 import { NAME } from "../../http/request/names.ts";
 import { isUnchanged, preconditionOf } from "../../http/request/precondition.ts";
 import { withReplyMemory } from "../../http/request/reply-memory.ts";
@@ -24,66 +23,61 @@ import { readStats } from "../stats.ts";
 import { type Invalidation, type WriteOutcome, write } from "../write.ts";
 import { loadedRoutes } from "./loaded.ts";
 import { MGET_SIZE, manyItemsText, PAGE_SIZE, pageText } from "./many-items.ts";
-import { answerOutdatedTables, invalidationPending, refuse } from "./problems.ts";
+import { explainOutdatedTables, invalidationPending, refuse } from "./problems.ts";
 import { afterReplyOf, readingOf, sharedOf, storesOf } from "./request-access.ts";
 import { DELETE_ITEM, GET_ITEM, INVALIDATE, LIST_ITEMS, MGET, PUT_ITEM, STATS } from "./schema.ts";
 
-type Ctx = Context<AppEnv>;
+export const cacheAsideRoutes = explaining(explainOutdatedTables, [
+  endpoint("GET /items", LIST_ITEMS, async (call) => {
+    const { cursor: after, ...query } = call.query;
+    const { deps } = call;
+    const { attempts, postgres } = storesOf(deps);
+    const { instance, tenant } = itemOf(call, "");
+    const listing = { instance, tenant, after, ids: NAME.source, ...query };
+    const page = await withReplyMemory(call, PAGE_SIZE, () =>
+      attemptRead(attempts, (timeoutMs) => listItems(postgres, listing, timeoutMs)),
+    );
+    return jsonText(pageText(page));
+  }),
+  endpoint("PUT /items/{id}", PUT_ITEM, (call) => {
+    const { id } = call.params;
+    const { invalidate = "strict" } = call.query;
+    return writeFor(call, { method: "PUT", id, value: call.bodyText, invalidate });
+  }),
+  endpoint("DELETE /items/{id}", DELETE_ITEM, (call) => {
+    const { id } = call.params;
+    const { invalidate = "strict" } = call.query;
+    return writeFor(call, { method: "DELETE", id, value: null, invalidate });
+  }),
+  endpoint("GET /items/{id}", GET_ITEM, (call) => read(call, call.params.id)),
+  ...below("/loaded", loadedRoutes),
+  endpoint("POST /mget", MGET, async (call) => {
+    const { ids } = call.body;
+    const items = [...new Set(ids)].map((id) => itemOf(call, id));
+    const found = await withReplyMemory(call, MGET_SIZE, () =>
+      readItems(readingOf(call.deps), items),
+    );
+    return jsonText(manyItemsText(ids, found));
+  }),
+  endpoint("POST /invalidate", INVALIDATE, async (call) => {
+    const { redis, attempts } = call.deps;
+    const ids = new Set(call.body.ids);
+    const items = [...ids].map((id) => itemOf(call, id));
+    const invalidated = await attemptRead(attempts, (timeoutMs) =>
+      invalidateAndCount(redis, items, timeoutMs),
+    );
+    return json({ invalidated }, 200);
+  }),
+  endpoint("GET /stats", STATS, async (call) => {
+    const { deps } = call;
+    const stats = await readStats(deps, storesOf(deps));
+    const breaker = deps.isolate.redis?.breaker.state(deps.clock()) ?? "closed";
+    return json({ ...stats, breaker }, 200);
+  }),
+]);
 
-export function cacheAsideRoutes() {
-  return new Hono<AppEnv>()
-    .use(answerOutdatedTables)
-    .get("/items", endpoint(LIST_ITEMS), async (c) => {
-      const { cursor: after, ...query } = c.req.valid("query");
-      const deps = c.get("deps");
-      const { attempts, postgres } = storesOf(deps, sharedOf(deps));
-      const { instance, tenant } = itemOf(c, "");
-      const listing = { instance, tenant, after, ids: NAME.source, ...query };
-      const page = await withReplyMemory(c, PAGE_SIZE, () =>
-        attemptRead(attempts, (timeoutMs) => listItems(postgres, listing, timeoutMs)),
-      );
-      return new Response(pageText(page), { headers: { "Content-Type": "application/json" } });
-    })
-    .put("/items/:id", endpoint(PUT_ITEM), (c) => {
-      const { id } = c.req.valid("param");
-      const { invalidate = "strict" } = c.req.valid("query");
-      return writeFor(c, { method: "PUT", id, value: c.get("bodyText"), invalidate });
-    })
-    .delete("/items/:id", endpoint(DELETE_ITEM), (c) => {
-      const { id } = c.req.valid("param");
-      const { invalidate = "strict" } = c.req.valid("query");
-      return writeFor(c, { method: "DELETE", id, value: null, invalidate });
-    })
-    .get("/items/:id", endpoint(GET_ITEM), (c) => read(c, c.req.valid("param").id))
-    .route("/loaded", loadedRoutes())
-    .post("/mget", endpoint(MGET), async (c) => {
-      const { ids } = c.req.valid("json");
-      const items = [...new Set(ids)].map((id) => itemOf(c, id));
-      const found = await withReplyMemory(c, MGET_SIZE, () =>
-        readItems(readingOf(c.get("deps")), items),
-      );
-      const headers = { "Content-Type": "application/json" };
-      return new Response(manyItemsText(ids, found), { headers });
-    })
-    .post("/invalidate", endpoint(INVALIDATE), async (c) => {
-      const { redis, attempts } = c.get("deps");
-      const ids = new Set(c.req.valid("json").ids);
-      const items = [...ids].map((id) => itemOf(c, id));
-      const invalidated = await attemptRead(attempts, (timeoutMs) =>
-        invalidateAndCount(redis, items, timeoutMs),
-      );
-      return c.json({ invalidated }, 200);
-    })
-    .get("/stats", endpoint(STATS), async (c) => {
-      const deps = c.get("deps");
-      const stats = await readStats(deps, storesOf(deps, sharedOf(deps)));
-      const breaker = deps.isolate.redis?.breaker.state(deps.clock()) ?? "closed";
-      return c.json({ ...stats, breaker }, 200);
-    });
-}
-
-function itemOf(c: Ctx, id: string): ItemRef {
-  return { instance: c.get("deps").config.instance, tenant: c.get("principal").tenant, id };
+function itemOf(call: Call, id: string): ItemRef {
+  return { instance: call.deps.config.instance, tenant: call.principal.tenant, id };
 }
 
 interface WriteCall {
@@ -93,60 +87,59 @@ interface WriteCall {
   readonly invalidate: Invalidation;
 }
 
-async function writeFor(c: Ctx, { method, id, value, invalidate }: WriteCall) {
-  const condition = preconditionOf(c);
+async function writeFor(call: Call, { method, id, value, invalidate }: WriteCall) {
+  const condition = preconditionOf(call);
   if (condition === null) {
     const message = "must be * on a write, and cannot be combined with If-Match";
-    return badHeader(c, { at: "header.If-None-Match", message });
+    return badHeader({ at: "header.If-None-Match", message });
   }
-  const deps = c.get("deps");
-  const idempotencyKey = c.req.header("Idempotency-Key");
+  const { deps } = call;
+  const idempotencyKey = call.header("Idempotency-Key");
   const op = opOf({ method, idempotencyKey, body: value ?? "" }, deps.newId);
-  const shared = sharedOf(deps);
-  const { settler } = shared;
-  const afterReply = afterReplyOf(deps, shared);
-  const writing = { ...storesOf(deps, shared), afterReply, settler };
-  const change = { item: itemOf(c, id), value, op, condition };
+  const { settler } = sharedOf(deps);
+  const afterReply = afterReplyOf(deps);
+  const writing = { ...storesOf(deps), afterReply, settler };
+  const change = { item: itemOf(call, id), value, op, condition };
   try {
-    return writeReply(c, id, await outliving(c, write(writing, change, invalidate)));
+    return writeReply(call, id, await outliving(call.deps, write(writing, change, invalidate)));
   } catch (error) {
     if (!(error instanceof UpstreamError) || error.storeCode !== TOO_MANY_OPS) throw error;
-    return refuse(c, "too_many_ops", { outcome: error.outcome });
+    return refuse("too_many_ops", { outcome: error.outcome });
   }
 }
 
-function writeReply(c: Ctx, id: string, outcome: WriteOutcome) {
-  if ("isReplayed" in outcome && outcome.isReplayed) c.header("Idempotency-Replayed", "true");
+function writeReply(call: Call, id: string, outcome: WriteOutcome) {
+  if ("isReplayed" in outcome && outcome.isReplayed) call.setHeader("Idempotency-Replayed", "true");
   switch (outcome.kind) {
     case "refused":
-      return preconditionFailed(c, "item", outcome.version);
+      return preconditionFailed(call, "item", outcome.version);
     case "mismatch":
-      return idempotencyMismatch(c);
+      return idempotencyMismatch();
     case "invalidation_pending":
-      return invalidationPending(c, outcome.version);
+      return invalidationPending(call, outcome.version);
     case "written":
     case "deleted":
       break;
   }
-  if (outcome.invalidation === "pending") c.header("Kv-Invalidation", "pending");
-  if (outcome.kind === "deleted") return c.body(null, 204);
+  if (outcome.invalidation === "pending") call.setHeader("Kv-Invalidation", "pending");
+  if (outcome.kind === "deleted") return empty(204);
   const { version, isCreated } = outcome;
-  c.header("ETag", `"${version}"`);
-  return c.json({ id, version }, isCreated ? 201 : 200);
+  call.setHeader("ETag", `"${version}"`);
+  return json({ id, version }, isCreated ? 201 : 200);
 }
 
-async function read(c: Ctx, id: string): Promise<Response> {
-  const found = await readItem(readingOf(c.get("deps")), itemOf(c, id));
+async function read(call: Call, id: string) {
+  const found = await readItem(readingOf(call.deps), itemOf(call, id));
   switch (found.kind) {
     case "overloaded":
-      return refuse(c, "overloaded");
+      return refuse("overloaded");
     case "waited":
-      return refuse(c, "deadline");
+      return refuse("deadline");
     case "item":
       return itemReply(
-        c,
+        call,
         found.entry,
-        cachingHeaders(found.entry, found.source, c.get("deps").clock()),
+        cachingHeaders(found.entry, found.source, call.deps.clock()),
       );
   }
 }
@@ -166,11 +159,9 @@ function cachingHeaders(entry: Entry, source: Source, nowMs: number): Record<str
   return { Age: String(ageS), "Cache-Status": `edge-kv; ${STATUS[source]}; ttl=${ttlS}` };
 }
 
-function itemReply(c: Ctx, { version, value }: Entry, headers: Record<string, string>): Response {
-  if (version === null) return refuse(c, "not_found", { headers });
+function itemReply(call: Call, { version, value }: Entry, headers: Record<string, string>) {
+  if (version === null) return refuse("not_found", { headers });
   headers["ETag"] = `"${version}"`;
-  if (isUnchanged(c, version)) return c.body(null, 304, headers);
-  headers["Content-Type"] = "application/json";
-  // Directly, because Hono would copy the headers one by one.
-  return new Response(value, { headers });
+  if (isUnchanged(call, version)) return empty(304, headers);
+  return jsonText(value, headers);
 }

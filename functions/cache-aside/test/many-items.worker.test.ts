@@ -9,7 +9,7 @@ const call = jsonCalls({
   worker: exports.default,
   key: inject("apiKey"),
   pattern: "cache-aside",
-  routes: cacheAsideRoutes().routes,
+  routes: cacheAsideRoutes,
 });
 
 const newId = () => `many-${crypto.randomUUID()}`;

@@ -10,7 +10,6 @@ import { neonDatabase } from "../../../shared/postgres/neon.ts";
 import type { Precondition } from "../../../shared/protocols/records/write.ts";
 import { upstashDatabase } from "../../../shared/redis/upstash.ts";
 import { opOf } from "../../http/request/write-op.ts";
-import type { Stores } from "../../runtime/deps.ts";
 import { createGate, type Gate } from "../gate.ts";
 import { installed, installState } from "../postgres/installed.ts";
 import { DIRECT_READS_MAX, type Found, type Reading, readItem } from "../read.ts";
@@ -18,6 +17,7 @@ import { type FoundItems, readItems } from "../read-many.ts";
 import type { ItemRef } from "../redis/keys.ts";
 import { createSettler } from "../settler.ts";
 import type { Count } from "../stats.ts";
+import type { CacheStores } from "../stores.ts";
 import { type Invalidation, type WriteOutcome, write } from "../write.ts";
 
 export interface Addresses {
@@ -90,7 +90,7 @@ function createIsolate(addresses: Addresses, options: ServiceOptions) {
   const schema = installState();
   const failures: unknown[] = [];
 
-  const stores = (deadlineMs = 10_000): Stores => {
+  const stores = (deadlineMs = 10_000): CacheStores => {
     const deadline = deadlineAfter(real, deadlineMs);
     const traffic = storeTraffic(real);
     const attempts = { deadline, clock: real, random, sleep };
@@ -117,7 +117,7 @@ function createIsolate(addresses: Addresses, options: ServiceOptions) {
     setAhead(ms: number) {
       aheadMs = ms;
     },
-    afterReply(work: (stores: Stores) => Promise<unknown>) {
+    afterReply(work: (stores: CacheStores) => Promise<unknown>) {
       after.push(work(stores()).catch((error) => failures.push(error)));
     },
     /** Resolves when no work after a reply is left. */

@@ -1,8 +1,7 @@
-import type { Context } from "hono";
 import { describe, it } from "vitest";
 import { readConfig } from "../../../shared/config/config.ts";
-import type { AppEnv } from "../../http/app-env.ts";
-import { ringAccess } from "./access.ts";
+import type { Call } from "../../http/endpoint.ts";
+import { ringOf } from "./access.ts";
 
 describe("a node that was taken out of REDIS_NODES before it left the ring", () => {
   it("counts as a node that does not answer, so the others serve its keys", async ({ expect }) => {
@@ -14,7 +13,7 @@ describe("a node that was taken out of REDIS_NODES before it left the ring", () 
     }));
     const config = readConfig({ REDIS_NODES: JSON.stringify(named) });
     const deps = { config, clock: () => 0, attempts: {} };
-    const { nodes } = ringAccess()({ get: () => deps } as unknown as Context<AppEnv>);
+    const { nodes } = ringOf({ deps, spec: {}, bodyBytes: [] } as unknown as Call);
     const ask = { partition: 0, epoch: 1, keys: [], isWhole: true };
     const answer = (async () => await nodes.read("gone", ask))();
     await expect(answer).rejects.toMatchObject({ fault: "unreachable", outcome: "not_applied" });

@@ -2,7 +2,6 @@
  * @module
  * Connects a request to the ring: its nodes, the cached map and the coordinator.
  */
-import type { Context } from "hono";
 import type { RingCoordinator } from "../../../durable-objects/coordinator-ring/ring-coordinator.ts";
 import type { Config } from "../../../shared/config/config.ts";
 import { storeNodes } from "../../../shared/config/databases.ts";
@@ -18,7 +17,7 @@ import {
   nodeGone,
   redisNodes,
 } from "../../../shared/protocols/coordinator-ring/redis/redis-nodes.ts";
-import type { AppEnv } from "../../http/app-env.ts";
+import type { Call } from "../../http/endpoint.ts";
 import { firstTimeoutMs } from "../../http/key-value/patience.ts";
 import { NotConfigured } from "../../http/problems/not-configured.ts";
 import type { Deps } from "../../runtime/deps.ts";
@@ -51,36 +50,33 @@ interface IsolateRing {
   readonly databases: ReadonlyMap<string, string>;
 }
 
-/** `bytesMax`: how many bytes of values a node may return to one call. Default: as many as lately. */
-export type RingAccess = (c: Context<AppEnv>, bytesMax?: number) => RingClient;
+const rings = new WeakMap<Config, IsolateRing>();
 
-export function ringAccess(): RingAccess {
-  const rings = new WeakMap<Config, IsolateRing>();
-  return (c, bytesMax) => {
-    const deps = c.get("deps");
-    const { config, clock, attempts } = deps;
-    let ring = rings.get(config);
-    if (ring === undefined) {
-      ring = isolateRing(config);
-      rings.set(config, ring);
-    }
-    const { known, keysOf, databases } = ring;
-    const redisOf = (node: string) => {
-      const database = databases.get(node);
-      if (database === undefined) throw nodeGone();
-      return deps.redisNamed(database);
-    };
-    const timeoutMs = growingTimeout(clock, firstTimeoutMs(c, NODE_TIMEOUT_MS, bytesMax));
-    return {
-      nodes: redisNodes({ keysOf, redisOf, timeoutMs }),
-      map: known.mapFor(mapSource(deps), clock),
-      attempts,
-      afterReply: (work) => c.executionCtx.waitUntil(work),
-      isUsedUp: (node) => {
-        const database = deps.isolate.redisByName.get(databases.get(node) ?? "");
-        return database?.isUsedUp() ?? false;
-      },
-    };
+/** @param bytesMax how many bytes of values a node may return to one call. Default: as many as lately. */
+export function ringOf(call: Call, bytesMax?: number): RingClient {
+  const { deps } = call;
+  const { config, clock, attempts } = deps;
+  let ring = rings.get(config);
+  if (ring === undefined) {
+    ring = isolateRing(config);
+    rings.set(config, ring);
+  }
+  const { known, keysOf, databases } = ring;
+  const redisOf = (node: string) => {
+    const database = databases.get(node);
+    if (database === undefined) throw nodeGone();
+    return deps.redisNamed(database);
+  };
+  const timeoutMs = growingTimeout(clock, firstTimeoutMs(call, NODE_TIMEOUT_MS, bytesMax));
+  return {
+    nodes: redisNodes({ keysOf, redisOf, timeoutMs }),
+    map: known.mapFor(mapSource(deps), clock),
+    attempts,
+    afterReply: deps.waitUntil,
+    isUsedUp: (node) => {
+      const database = deps.isolate.redisByName.get(databases.get(node) ?? "");
+      return database?.isUsedUp() ?? false;
+    },
   };
 }
 
@@ -123,7 +119,7 @@ export function coordinatorOf<Reply>(
   { config, isolate, traffic, attempts: { deadline } }: Asking,
   ask: (stub: CoordinatorStub) => Promise<Reply>,
   timeoutMs = CALL_MS,
-): Promise<Reply> {
+) {
   const coordinator = {
     of: RING_COORDINATOR,
     objects: isolate.objects,

@@ -2,7 +2,6 @@
  * @module
  * The HTTP routes that read several keys at once, or list them.
  */
-import { type Context, Hono } from "hono";
 import type * as z from "zod";
 import { assert } from "../../../shared/kernel/assert.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
@@ -13,73 +12,58 @@ import {
   type FoundMany,
   readRecords,
 } from "../../../shared/protocols/coordinator-ring/read-many.ts";
-import type { AppEnv } from "../../http/app-env.ts";
-import { endpoint } from "../../http/endpoint.ts";
+import { type Call, endpoint } from "../../http/endpoint.ts";
 import { keyCursor, keyIn } from "../../http/key-value/key-cursor.ts";
 import { type ListReply, type ReadItem, withinReply } from "../../http/key-value/many-keys.ts";
 import { refuseKey } from "../../http/key-value/problems.ts";
 import { keysUntilFound, type Look, type NamesAsked } from "../../http/key-value/until-found.ts";
+import { json } from "../../http/reply.ts";
 import { JSON_BODY_BYTES_MAX } from "../../http/request/body.ts";
 import { type ReplySize, withReplyMemory } from "../../http/request/reply-memory.ts";
-import type { RingAccess } from "./access.ts";
-import { ringProblem } from "./problems.ts";
+import { ringOf } from "./access.ts";
 import { LIST, MGET } from "./schema.ts";
-
-type Ctx = Context<AppEnv>;
 
 /** How many bytes of base64 values one node returns. */
 const REPLY_BYTES_MAX = JSON_BODY_BYTES_MAX;
 /** Not even the first value. */
 const NO_VALUES = -1;
 
-export function manyKeyRoutes(access: RingAccess) {
-  return new Hono<AppEnv>()
-    .post("/mget", endpoint(MGET), async (c) => {
-      const { keys } = c.req.valid("json");
-      const places = new Map(keys.map((key) => [key, placeOf(c, key)]));
-      try {
-        const found = await withReplyMemory(c, FOUND_SIZE, () =>
-          readRecords(access(c, REPLY_BYTES_MAX), [...places.values()], REPLY_BYTES_MAX),
-        );
-        const items = keys.map((key) => itemOf(key, found.get(places.get(key) as InRing)));
-        return c.json({ items: withinReply(items) }, 200);
-      } catch (error) {
-        return ringProblem(c, error);
-      }
-    })
-    .get("/keys", endpoint(LIST), async (c) => {
-      const { prefix, limit, cursor, values } = c.req.valid("query");
-      const { tenant } = c.get("principal");
-      const list = `coordinator-ring/${tenant}`;
-      const after = cursor === "" ? null : keyIn(list, cursor);
-      if (cursor !== "" && !after?.startsWith(prefix)) return refuseKey(c, "bad_cursor");
-      const asked = { after, limit, valueBytes: values === "true" ? REPLY_BYTES_MAX : 0 };
-      try {
-        const { items, next } = await keysUntilFound(
-          c.get("deps").attempts.deadline,
-          asked,
-          (names) => lookAtKeys(c, access, { tenant, prefix, ...names }),
-        );
-        return c.json({ items, cursor: next === null ? null : keyCursor(list, next) }, 200);
-      } catch (error) {
-        return ringProblem(c, error);
-      }
-    });
-}
+export const manyKeyRoutes = [
+  endpoint("POST /mget", MGET, async (call) => {
+    const { keys } = call.body;
+    const places = new Map(keys.map((key) => [key, placeOf(call, key)]));
+    const found = await withReplyMemory(call, FOUND_SIZE, () =>
+      readRecords(ringOf(call, REPLY_BYTES_MAX), [...places.values()], REPLY_BYTES_MAX),
+    );
+    const items = keys.map((key) => itemOf(key, found.get(places.get(key) as InRing)));
+    return json({ items: withinReply(items) }, 200);
+  }),
+  endpoint("GET /keys", LIST, async (call) => {
+    const { prefix, limit, cursor, values } = call.query;
+    const { tenant } = call.principal;
+    const list = `coordinator-ring/${tenant}`;
+    const after = cursor === "" ? null : keyIn(list, cursor);
+    if (cursor !== "" && !after?.startsWith(prefix)) return refuseKey("bad_cursor");
+    const asked = { after, limit, valueBytes: values === "true" ? REPLY_BYTES_MAX : 0 };
+    const { items, next } = await keysUntilFound(call.deps.attempts.deadline, asked, (names) =>
+      lookAtKeys(call, { tenant, prefix, ...names }),
+    );
+    return json({ items, cursor: next === null ? null : keyCursor(list, next) }, 200);
+  }),
+];
 
 type ListItem = z.output<typeof ListReply>["items"][number];
 
 /** Reads what exists under the next names. */
 async function lookAtKeys(
-  c: Ctx,
-  access: RingAccess,
+  call: Call,
   { valueBytes, ...range }: KeyRange & NamesAsked,
 ): Promise<Look<ListItem, string>> {
   const hasValues = valueBytes > 0;
   const bytesMax = hasValues ? valueBytes : NO_VALUES;
-  const { places, isLast } = await listKeys(access(c), range);
-  const found = await withReplyMemory(c, FOUND_SIZE, () =>
-    readRecords(access(c, bytesMax), places, bytesMax),
+  const { places, isLast } = await listKeys(ringOf(call), range);
+  const found = await withReplyMemory(call, FOUND_SIZE, () =>
+    readRecords(ringOf(call, bytesMax), places, bytesMax),
   );
   const { items, looked } = pageOf(places, found, hasValues);
   assert(looked > 0 || places.length === 0, "the first value of a page is never left out");
@@ -96,8 +80,8 @@ const FOUND_SIZE: ReplySize<FoundMany> = {
   },
 };
 
-export function placeOf(c: Ctx, key: string): InRing {
-  const place = { tenant: c.get("principal").tenant, key };
+export function placeOf(call: Call, key: string): InRing {
+  const place = { tenant: call.principal.tenant, key };
   return { partition: partitionOf(place), key: place };
 }
 

@@ -2,14 +2,10 @@
  * @module
  * The problems that only the ring answers.
  */
-import type { Context } from "hono";
 import type { Refused } from "../../../durable-objects/coordinator-ring/operations.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import type { RingFault } from "../../../shared/protocols/coordinator-ring/client.ts";
-import type { AppEnv } from "../../http/app-env.ts";
-import { problem, problemsOf } from "../../http/problems/problem.ts";
-
-type Ctx = Context<AppEnv>;
+import { problemsOf, Refusal } from "../../http/problems/problem.ts";
 
 const refuse = problemsOf({
   no_leader: {
@@ -47,15 +43,15 @@ const CODES = {
   TOO_MANY_OPS: "too_many_ops",
 } as const satisfies Record<RingFault, string>;
 
-/** Answers a failure of the ring itself. Any other error is thrown on. */
-export function ringProblem(c: Ctx, error: unknown): Response {
+/** Answers a failure of the ring itself. */
+export function explainRingFault(error: unknown): Refusal | null {
   const code = error instanceof UpstreamError ? CODES[error.storeCode as RingFault] : undefined;
-  if (!(error instanceof UpstreamError) || code === undefined) throw error;
-  return refuse(c, code, c.get("endpoint")?.mutates ? { outcome: error.outcome } : {});
+  if (!(error instanceof UpstreamError) || code === undefined) return null;
+  return refuse(code, { outcome: error.outcome });
 }
 
-export function noRingYet(c: Ctx): Response {
-  return refuse(c, "no_leader", {
+export function noRingYet(): Refusal {
+  return refuse("no_leader", {
     detail:
       "The ring is being created. Try again in a moment. If this lasts, GET /coordinator-ring/ring/events says what the ring waits for.",
   });
@@ -68,7 +64,7 @@ const REFUSALS = {
   would_lose_quorum: { status: 422, title: "Too few working nodes" },
 } as const;
 
-export function refusedOperation(c: Ctx, { code, detail }: Refused): Response {
-  if (code === "not_started") return noRingYet(c);
-  return problem(c, { ...REFUSALS[code], code, detail, outcome: "not_applied" });
+export function refusedOperation({ code, detail }: Refused): Refusal {
+  if (code === "not_started") return noRingYet();
+  return new Refusal({ ...REFUSALS[code], code, detail, outcome: "not_applied" });
 }

@@ -2,19 +2,18 @@
  * @module
  * The HTTP routes of the ring.
  */
-import { type Context, Hono } from "hono";
 import type { Begun, Refused } from "../../../durable-objects/coordinator-ring/operations.ts";
 import type { Recovered } from "../../../durable-objects/coordinator-ring/recovery.ts";
 import type { Configuration } from "../../../shared/protocols/coordinator-ring/configuration.ts";
 import { readRecord } from "../../../shared/protocols/coordinator-ring/read.ts";
 import { writeRecord } from "../../../shared/protocols/coordinator-ring/write.ts";
-import type { AppEnv } from "../../http/app-env.ts";
-import { endpoint } from "../../http/endpoint.ts";
+import { type Call, endpoint, explaining } from "../../http/endpoint.ts";
 import { keyValueRoutes } from "../../http/key-value/routes.ts";
 import { operationReply } from "../../http/operations.ts";
-import { coordinatorOf, ringAccess } from "./access.ts";
+import { json } from "../../http/reply.ts";
+import { coordinatorOf, ringOf } from "./access.ts";
 import { manyKeyRoutes, placeOf } from "./many-keys.ts";
-import { noRingYet, refusedOperation, ringProblem } from "./problems.ts";
+import { explainRingFault, noRingYet, refusedOperation } from "./problems.ts";
 import {
   BOOTSTRAP,
   EVENTS,
@@ -28,104 +27,89 @@ import {
   RING,
 } from "./schema.ts";
 
-type Ctx = Context<AppEnv>;
-
 /** A recovery asks each node some times, and has all partitions in each message. */
 const RECOVERY_MS = 20_000;
 
-export function coordinatorRingRoutes() {
-  const access = ringAccess();
-  return new Hono<AppEnv>()
-    .route(
-      "/",
-      keyValueRoutes(KEYS, {
-        async read(c, key) {
-          try {
-            const found = await readRecord(access(c), placeOf(c, key));
-            served(c, found.configuration, found.node);
-            return found.record.value;
-          } catch (error) {
-            return ringProblem(c, error);
-          }
-        },
-        async write(c, { key, ...write }) {
-          try {
-            const done = await writeRecord(access(c), { ...placeOf(c, key), ...write });
-            served(c, done.configuration, done.configuration.leader);
-            return done.written;
-          } catch (error) {
-            return ringProblem(c, error);
-          }
-        },
-      }),
-    )
-    .route("/", manyKeyRoutes(access))
-    .route("/", ringRoutes);
-}
+const keyRoutes = keyValueRoutes(KEYS, {
+  async read(call, key) {
+    const found = await readRecord(ringOf(call), placeOf(call, key));
+    served(call, found.configuration, found.node);
+    return found.record.value;
+  },
+  async write(call, { key, ...write }) {
+    const done = await writeRecord(ringOf(call), { ...placeOf(call, key), ...write });
+    served(call, done.configuration, done.configuration.leader);
+    return done.written;
+  },
+});
 
-const ringRoutes = new Hono<AppEnv>()
-  .get("/ring", endpoint(RING), async (c) =>
-    c.json(await coordinatorOf(c.get("deps"), (stub) => stub.state()), 200),
-  )
-  .get("/ring/locate", endpoint(LOCATE), async (c) => {
-    const { partition } = placeOf(c, c.req.valid("query").key);
-    const location = await coordinatorOf(c.get("deps"), (stub) => stub.locate(partition));
-    return location === null ? noRingYet(c) : c.json({ partition, ...location }, 200);
-  })
-  .get("/ring/partitions", endpoint(PARTITION_LEADERS), async (c) => {
-    const found = await coordinatorOf(c.get("deps"), (stub) => stub.partitions());
-    return found === null ? noRingYet(c) : c.json(found, 200);
-  })
-  .get("/ring/events", endpoint(EVENTS), async (c) => {
-    const { after, limit } = c.req.valid("query");
-    const found = await coordinatorOf(c.get("deps"), (stub) => stub.events(after, limit));
+const ringRoutes = [
+  endpoint("GET /ring", RING, async (call) =>
+    json(await coordinatorOf(call.deps, (stub) => stub.state()), 200),
+  ),
+  endpoint("GET /ring/locate", LOCATE, async (call) => {
+    const { partition } = placeOf(call, call.query.key);
+    const location = await coordinatorOf(call.deps, (stub) => stub.locate(partition));
+    return location === null ? noRingYet() : json({ partition, ...location }, 200);
+  }),
+  endpoint("GET /ring/partitions", PARTITION_LEADERS, async (call) => {
+    const found = await coordinatorOf(call.deps, (stub) => stub.partitions());
+    return found === null ? noRingYet() : json(found, 200);
+  }),
+  endpoint("GET /ring/events", EVENTS, async (call) => {
+    const { after, limit } = call.query;
+    const found = await coordinatorOf(call.deps, (stub) => stub.events(after, limit));
     const events = found.map(({ node, partition, ...event }) => ({
       ...event,
       ...(node === null ? {} : { node }),
       ...(partition === null ? {} : { partition }),
     }));
-    return c.json({ events, next: events.at(-1)?.seq ?? after }, 200);
-  })
-  .post("/nodes", endpoint(JOIN), async (c) => {
-    const { id } = c.req.valid("json");
+    return json({ events, next: events.at(-1)?.seq ?? after }, 200);
+  }),
+  endpoint("POST /nodes", JOIN, async (call) => {
+    const { id } = call.body;
     return begun(
-      c,
-      await coordinatorOf(c.get("deps"), async (stub): Promise<Begun> => await stub.join(id)),
+      await coordinatorOf(call.deps, async (stub): Promise<Begun> => await stub.join(id)),
     );
-  })
-  .delete("/nodes/:id", endpoint(LEAVE), async (c) => {
-    const { id } = c.req.valid("param");
+  }),
+  endpoint("DELETE /nodes/{id}", LEAVE, async (call) => {
+    const { id } = call.params;
     return begun(
-      c,
-      await coordinatorOf(c.get("deps"), async (stub): Promise<Begun> => await stub.leave(id)),
+      await coordinatorOf(call.deps, async (stub): Promise<Begun> => await stub.leave(id)),
     );
-  })
-  .post("/bootstrap", endpoint(BOOTSTRAP), async (c) => {
-    const operation = await coordinatorOf(c.get("deps"), (stub) => stub.discard());
-    return c.json({ operation }, 202);
-  })
-  .post("/recover", endpoint(RECOVER), async (c) => {
-    const deps = c.get("deps");
+  }),
+  endpoint("POST /bootstrap", BOOTSTRAP, async (call) => {
+    const operation = await coordinatorOf(call.deps, (stub) => stub.discard());
+    return json({ operation }, 202);
+  }),
+  endpoint("POST /recover", RECOVER, async (call) => {
+    const { deps } = call;
     const reply = await coordinatorOf(
       deps,
       async (stub): Promise<Recovered | Refused> => await stub.recover(),
       RECOVERY_MS,
     );
-    if (reply.kind === "refused") return refusedOperation(c, reply);
-    return c.json({ recovered: reply.recovered, lost: reply.lost }, 200);
-  })
-  .get("/operations/:operation", endpoint(OPERATION), async (c) => {
-    const { operation } = c.req.valid("param");
-    const found = await coordinatorOf(c.get("deps"), (stub) => stub.operation(operation));
-    return operationReply(c, found);
-  });
+    if (reply.kind === "refused") return refusedOperation(reply);
+    return json({ recovered: reply.recovered, lost: reply.lost }, 200);
+  }),
+  endpoint("GET /operations/{operation}", OPERATION, async (call) => {
+    const { operation } = call.params;
+    const found = await coordinatorOf(call.deps, (stub) => stub.operation(operation));
+    return operationReply(found);
+  }),
+];
 
-function served(c: Ctx, { epoch }: Configuration, node: string): void {
-  c.header("Kv-Epoch", String(epoch));
-  c.header("Kv-Node", node);
+export const coordinatorRingRoutes = [
+  ...explaining(explainRingFault, [...keyRoutes, ...manyKeyRoutes]),
+  ...ringRoutes,
+];
+
+function served(call: Call, { epoch }: Configuration, node: string): void {
+  call.setHeader("Kv-Epoch", String(epoch));
+  call.setHeader("Kv-Node", node);
 }
 
-function begun(c: Ctx, reply: Begun): Response {
-  if (reply.kind === "refused") return refusedOperation(c, reply);
-  return c.json({ operation: reply.operation }, 202);
+function begun(reply: Begun) {
+  if (reply.kind === "refused") return refusedOperation(reply);
+  return json({ operation: reply.operation }, 202);
 }

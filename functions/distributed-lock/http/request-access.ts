@@ -1,10 +1,9 @@
-import type { Context } from "hono";
 import { storeNodes } from "../../../shared/config/databases.ts";
 import type { Attempts } from "../../../shared/kernel/attempts.ts";
 import { after } from "../../../shared/kernel/time.ts";
 import type { StoreTraffic } from "../../../shared/kernel/traffic.ts";
 import { lockVoters } from "../../../shared/protocols/distributed-lock/places.ts";
-import type { AppEnv } from "../../http/app-env.ts";
+import type { Call } from "../../http/endpoint.ts";
 import { NotConfigured } from "../../http/problems/not-configured.ts";
 import type { Deps } from "../../runtime/deps.ts";
 import { askObject, objectBinding } from "../../runtime/object-call.ts";
@@ -12,31 +11,33 @@ import type { AskSpace, LockAccess, LockServerStub } from "../locks.ts";
 
 const LOCK_SERVER = objectBinding<LockServerStub>("LOCK_SERVER");
 
+export type SpaceCall = Call<{ readonly space: string }>;
+
 export interface RequestAccess extends LockAccess {
   /** Ids of the nodes that vote. */
   readonly redisNodes: readonly string[];
 }
 
 /**
- * What a request needs to use the locks. Requires a path with a `:space`.
+ * What a request needs to use the locks.
  *
  * @throws NotConfigured without usable nodes
  */
-export function accessOf(c: Context<AppEnv>): RequestAccess {
-  const deps = c.get("deps");
+export function accessOf(call: SpaceCall): RequestAccess {
+  const { deps } = call;
   const { instance } = deps.config;
-  const { tenant } = c.get("principal");
-  const space = { instance, tenant, space: c.req.param("space") ?? "" };
+  const { tenant } = call.principal;
+  const space = { instance, tenant, space: call.params.space };
   const redisNodes = votersOf(deps);
   const name = `${instance}/${tenant}/${space.space}`;
   const object = { of: LOCK_SERVER, objects: deps.isolate.objects, name };
-  const outcome = c.get("endpoint")?.mutates ? "unknown" : "not_applied";
+  const outcome = call.spec.mutates ? "unknown" : "not_applied";
   const askWith =
     (stores: { readonly attempts: Attempts; readonly traffic: StoreTraffic }): AskSpace =>
-    (call, options = {}) => {
+    (send, options = {}) => {
       const { deadline } = stores.attempts;
       const scope = { traffic: stores.traffic, deadline, after };
-      return askObject(scope, object, { outcome, ...options }, call);
+      return askObject(scope, object, { outcome, ...options }, send);
     };
   return {
     space,

@@ -1,5 +1,6 @@
 import { describe, it, onTestFinished, vi } from "vitest";
 import type { Acquired } from "../../../durable-objects/distributed-lock/line/lock-queue.ts";
+import { honoOf } from "../../http/hono-routes.ts";
 import { mounted } from "../../http/mounted.ts";
 import type { LockServerStub } from "../locks.ts";
 import { distributedLockRoutes } from "./routes.ts";
@@ -14,7 +15,7 @@ const EFFORT = { trips: 0, tookMs: 0 };
 /** The routes over an object that answers like this. */
 function serviceOver(object: Partial<LockServerStub>) {
   const env = { ...ENV, LOCK_SERVER: { getByName: () => object } };
-  const app = mounted(distributedLockRoutes, { caller: () => CALLER });
+  const app = mounted(honoOf(distributedLockRoutes), { caller: () => CALLER });
   const works: Promise<unknown>[] = [];
   const context = { waitUntil: (work: Promise<unknown>) => works.push(work) };
   const ask = async (method: string, path: string, body?: object) => {

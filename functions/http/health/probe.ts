@@ -13,6 +13,7 @@ import {
   type ObjectCallScope,
   objectBinding,
 } from "../../runtime/object-call.ts";
+import { postgresOf } from "../../runtime/postgres.ts";
 import { METRICS_HUB } from "../metrics/hub.ts";
 import { STORE_LIMITS } from "../problems/store-limits.ts";
 import type { DependencyState } from "./readiness.ts";
@@ -30,17 +31,18 @@ export async function probeAll({ isolate, traffic, clock }: Deps): Promise<Depen
   const redis = [...isolate.redisByName].map(([name, database]) =>
     probe(name, () => database.port(scope).command(["PING"], timeout)),
   );
+  const postgres = postgresOf(isolate);
   const missing = [
     isolate.redis === null ? unusable("redis", faults.redis) : null,
     faults.redisNodes === null ? null : unusable("node/*", faults.redisNodes),
     faults.redisShards === null ? null : unusable("shard/*", faults.redisShards),
-    isolate.postgres === null ? unusable("postgres", faults.postgres) : null,
+    postgres === null ? unusable("postgres", faults.postgres) : null,
     isolate.metricsHub === null ? unusable("metrics-hub", notBound(METRICS_HUB).message) : null,
     ...GUARDS.map(({ name, of }) =>
       isolate.objects(of) === null ? unusable(name, notBound(of).message) : null,
     ),
   ].filter((state) => state !== null);
-  const { postgres, metricsHub } = isolate;
+  const { metricsHub } = isolate;
   const others = [
     ...(postgres === null
       ? []

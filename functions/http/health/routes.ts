@@ -1,7 +1,6 @@
-import { Hono } from "hono";
 import * as z from "zod";
-import type { AppEnv } from "../app-env.ts";
 import { endpoint } from "../endpoint.ts";
+import { json } from "../reply.ts";
 import { recentReadiness } from "./recent.ts";
 
 const LIVE = {
@@ -49,12 +48,15 @@ const READY = {
   },
 } as const;
 
-export const healthRoutes = new Hono<AppEnv>()
-  .get("/live", endpoint(LIVE), (c) => c.json({ status: "live" as const }))
-  .get("/ready", endpoint(READY), async (c) => {
-    const readiness = await recentReadiness(c.get("deps"));
-    if (readiness.status === "ready") return c.json(readiness, 200);
-    c.set("problemCode", "not_ready");
+export const healthRoutes = [
+  endpoint("GET /live", LIVE, () => json({ status: "live" }, 200)),
+  endpoint("GET /ready", READY, async (call) => {
+    const readiness = await recentReadiness(call.deps);
+    if (readiness.status === "ready") return json(readiness, 200);
     const headers = { "Retry-After": String(RETRY_AFTER_MS / 1_000) };
-    return c.json({ ...readiness, retryAfterMs: RETRY_AFTER_MS }, 503, headers);
-  });
+    return {
+      ...json({ ...readiness, retryAfterMs: RETRY_AFTER_MS }, 503, headers),
+      code: "not_ready",
+    };
+  }),
+];

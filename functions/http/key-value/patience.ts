@@ -1,5 +1,4 @@
-import type { Context } from "hono";
-import type { AppEnv } from "../app-env.ts";
+import type { Call } from "../endpoint.ts";
 import { expectedReplyBytes } from "../request/reply-memory.ts";
 
 /** Values from this size on take a node longer than it takes to answer at all. */
@@ -13,8 +12,8 @@ const LARGE_PART = 1 / 2;
  *
  * @param bytesMax So much may come, although recent replies were small.
  */
-export function firstTimeoutMs(c: Context<AppEnv>, nodeTimeoutMs: number, bytesMax = 0): number {
-  const bytes = Math.max(expectedReplyBytes(c), c.get("bodyBytes")?.length ?? 0, bytesMax);
+export function firstTimeoutMs(call: Call, nodeTimeoutMs: number, bytesMax = 0): number {
+  const bytes = Math.max(expectedReplyBytes(call), call.bodyBytes.length, bytesMax);
   if (bytes < LARGE_BYTES) return nodeTimeoutMs;
-  return Math.max(nodeTimeoutMs, LARGE_PART * c.get("deps").attempts.deadline.remainingMs());
+  return Math.max(nodeTimeoutMs, LARGE_PART * call.deps.attempts.deadline.remainingMs());
 }

@@ -3,32 +3,31 @@
  * The HTTP routes that all key-value patterns share. A route parses the request, makes one call into the pattern, and
  * chooses a status.
  *
- * A pattern sets its own reply headers in the context. Where only the pattern knows the reply, its call returns a
- * Response.
+ * A pattern sets its own reply headers with `call.setHeader`. Where only the pattern knows the problem, its call returns a
+ * `Refusal`.
  */
-import { type Context, Hono } from "hono";
+import type { ZodType } from "zod";
 import { fromBase64, toBase64 } from "../../../shared/kernel/base64.ts";
 import type {
   RecordWrite,
   RecordWritten,
   StoredRecord,
 } from "../../../shared/protocols/records/write.ts";
-import type { AppEnv } from "../app-env.ts";
-import { endpoint } from "../endpoint.ts";
+import { type Call, endpoint } from "../endpoint.ts";
+import { Refusal } from "../problems/problem.ts";
 import {
   badHeader,
   idempotencyMismatch,
   preconditionFailed,
   staleFence,
 } from "../problems/problems.ts";
+import { empty, json, typed } from "../reply.ts";
 import { fenceOf, isUnchanged, preconditionOf } from "../request/precondition.ts";
 import { withReplyMemory } from "../request/reply-memory.ts";
 import { opOf } from "../request/write-op.ts";
 import { EXPIRES_IN } from "./expiry.ts";
 import { refuseKey } from "./problems.ts";
 import type { keyValueSpecs } from "./schema.ts";
-
-type Ctx = Context<AppEnv>;
 
 /**
  * The result of a write. `ambiguous`: it was refused, perhaps because an earlier attempt of the same write succeeded.
@@ -43,16 +42,16 @@ export interface StoredBytes {
   readonly expiresInMs?: number;
 }
 
-export interface KeyValuePattern<ReadQuery> {
+export interface KeyValuePattern<ReadQuery, Params> {
   /** How often a value is in memory while it is read. Default: 4, for a value in base64 from one node. */
   readonly readCopies?: number;
   /** Null when the key does not exist. */
   readonly read: (
-    c: Ctx,
+    call: Call<Params>,
     key: string,
     query: ReadQuery,
-  ) => Promise<StoredRecord | StoredBytes | null | Response>;
-  readonly write: (c: Ctx, write: RecordWrite) => Promise<WriteOutcome | Response>;
+  ) => Promise<StoredRecord | StoredBytes | null | Refusal>;
+  readonly write: (call: Call<Params>, write: RecordWrite) => Promise<WriteOutcome | Refusal>;
 }
 
 const DEFAULT_TYPE = "application/octet-stream";
@@ -60,77 +59,76 @@ const DEFAULT_TYPE = "application/octet-stream";
 /** Every copy of a value carries its type. */
 const TYPE_CHARACTERS_MAX = 255;
 
-/** `GET`, `HEAD`, `PUT` and `DELETE /keys/:key`, to be mounted under the path of the pattern. */
-export function keyValueRoutes<Specs extends ReturnType<typeof keyValueSpecs>>(
-  specs: Specs,
-  pattern: KeyValuePattern<Specs["get"]["query"]["_zod"]["output"]>,
+/** `GET`, `HEAD`, `PUT` and `DELETE /keys/{key}`, to be mounted under the path of the pattern. */
+export function keyValueRoutes<ReadQuery, Param extends string>(
+  specs: ReturnType<typeof keyValueSpecs<ZodType<ReadQuery>, Param>>,
+  pattern: KeyValuePattern<ReadQuery, Record<Param | "key", string>>,
 ) {
-  return new Hono<AppEnv>()
-    .put("/keys/:key", endpoint(specs.put), (c) => {
-      const contentType = c.req.header("Content-Type") || DEFAULT_TYPE;
+  return [
+    endpoint("PUT /keys/{key}", specs.put, (call) => {
+      const contentType = call.header("Content-Type") || DEFAULT_TYPE;
       if (contentType.length > TYPE_CHARACTERS_MAX) {
         const message = `must have at most ${TYPE_CHARACTERS_MAX} characters`;
-        return badHeader(c, { at: "header.Content-Type", message });
+        return badHeader({ at: "header.Content-Type", message });
       }
-      const content = { valueBase64: toBase64(c.get("bodyBytes")), contentType };
-      const { ttlMs } = c.req.valid("query");
+      const content = { valueBase64: toBase64(call.bodyBytes), contentType };
+      const { ttlMs } = call.query;
       const expiry = ttlMs === undefined ? {} : { ttlMs };
-      const { key } = c.req.valid("param");
-      return write(c, pattern.write, { method: "PUT", key, content, ...expiry });
-    })
-    .get("/keys/:key", endpoint(specs.get), async (c) => {
-      const { key } = c.req.valid("param");
+      const { key } = call.params;
+      return write(call, pattern.write, { method: "PUT", key, content, ...expiry });
+    }),
+    endpoint("GET /keys/{key}", specs.get, async (call) => {
+      const { key } = call.params;
       const size = { copies: pattern.readCopies ?? READ_COPIES, sizeOf: bytesOf };
-      const found = await withReplyMemory(c, size, () =>
-        pattern.read(c, key, c.req.valid("query")),
-      );
-      return found instanceof Response ? found : readReply(c, found);
-    })
-    .delete("/keys/:key", endpoint(specs.delete), (c) =>
-      write(c, pattern.write, {
+      const found = await withReplyMemory(call, size, () => pattern.read(call, key, call.query));
+      return found instanceof Refusal ? found : readReply(call, found);
+    }),
+    endpoint("DELETE /keys/{key}", specs.delete, (call) =>
+      write(call, pattern.write, {
         method: "DELETE",
-        key: c.req.valid("param").key,
+        key: call.params.key,
         content: null,
       }),
-    );
+    ),
+  ];
 }
 
 /** The text of the store's reply, its parsed value, and the bytes of the reply. */
 const READ_COPIES = 4;
 
-function bytesOf(found: StoredRecord | StoredBytes | null | Response): number {
-  if (found === null || found instanceof Response) return 0;
+function bytesOf(found: StoredRecord | StoredBytes | null | Refusal): number {
+  if (found === null || found instanceof Refusal) return 0;
   return "value" in found ? found.value.length : found.valueBase64.length;
 }
 
-function readReply(c: Ctx, found: StoredRecord | StoredBytes | null): Response {
-  if (found === null) return refuseKey(c, "not_found");
+function readReply(call: Call, found: StoredRecord | StoredBytes | null) {
+  if (found === null) return refuseKey("not_found");
   const headers = { ETag: `"${found.version}"` };
-  if (found.expiresInMs !== undefined) c.header(EXPIRES_IN, String(found.expiresInMs));
-  if (isUnchanged(c, found.version)) return c.body(null, 304, headers);
+  if (found.expiresInMs !== undefined) call.setHeader(EXPIRES_IN, String(found.expiresInMs));
+  if (isUnchanged(call, found.version)) return empty(304, headers);
   const bytes = "value" in found ? found.value : fromBase64(found.valueBase64);
-  return c.body(bytes, 200, { ...headers, "Content-Type": found.contentType });
+  return typed(bytes, found.contentType, headers);
 }
 
-async function write(
-  c: Ctx,
-  send: KeyValuePattern<never>["write"],
+async function write<Params>(
+  call: Call<Params>,
+  send: KeyValuePattern<never, Params>["write"],
   asked: Pick<RecordWrite, "key" | "content" | "ttlMs"> & { method: "PUT" | "DELETE" },
-): Promise<Response> {
+) {
   const { method, ...record } = asked;
-  const condition = preconditionOf(c);
+  const condition = preconditionOf(call);
   if (condition === null) {
     const message = "must be * on a write, and cannot be combined with If-Match";
-    return badHeader(c, { at: "header.If-None-Match", message });
+    return badHeader({ at: "header.If-None-Match", message });
   }
-  const idempotencyKey = c.req.header("Idempotency-Key");
+  const idempotencyKey = call.header("Idempotency-Key");
   const body = textOf(asked);
   const wanted = condition.kind === "none" ? "" : Object.values(condition).join(" ");
-  const op = opOf({ method, idempotencyKey, body, condition: wanted }, c.get("deps").newId);
-  const fence = fenceOf(c);
+  const op = opOf({ method, idempotencyKey, body, condition: wanted }, call.deps.newId);
+  const fence = fenceOf(call);
   const fenced = fence === null ? condition : { ...condition, fence };
-  const written = await send(c, { ...record, op, condition: fenced });
-  return written instanceof Response ? written : writeReply(c, written);
+  const written = await send(call, { ...record, op, condition: fenced });
+  return written instanceof Refusal ? written : writeReply(call, written);
 }
 
 /** A repeat with the same Idempotency-Key must have the same. Base64 contains no space. */
@@ -140,23 +138,23 @@ function textOf({ content, ttlMs }: Pick<RecordWrite, "content" | "ttlMs">): str
   return ttlMs === undefined ? text : `${text} ${ttlMs}`;
 }
 
-function writeReply(c: Ctx, written: WriteOutcome): Response {
-  if ("isReplayed" in written && written.isReplayed) c.header("Idempotency-Replayed", "true");
+function writeReply(call: Call, written: WriteOutcome) {
+  if ("isReplayed" in written && written.isReplayed) call.setHeader("Idempotency-Replayed", "true");
   switch (written.kind) {
     case "written":
-      c.header("ETag", `"${written.version}"`);
-      return c.json({ version: written.version }, written.isCreated ? 201 : 200);
+      call.setHeader("ETag", `"${written.version}"`);
+      return json({ version: written.version }, written.isCreated ? 201 : 200);
     case "deleted":
-      return c.body(null, 204);
+      return empty(204);
     case "refused":
-      return preconditionFailed(c, "key", written.version);
+      return preconditionFailed(call, "key", written.version);
     case "mismatch":
-      return idempotencyMismatch(c);
+      return idempotencyMismatch();
     case "stale_fence":
-      return staleFence(c, written.highest);
+      return staleFence(written.highest);
     case "too_many_ops":
     case "too_many_fences":
     case "ambiguous":
-      return refuseKey(c, written.kind);
+      return refuseKey(written.kind);
   }
 }

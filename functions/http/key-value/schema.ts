@@ -72,13 +72,13 @@ const REPLAYED = {
 type Problems = Readonly<Record<number, readonly string[]>>;
 
 /** What one pattern adds to the endpoints that all share. */
-export interface KeyValueSpecs<ReadQuery extends z.ZodType> {
+export interface KeyValueSpecs<ReadQuery extends z.ZodType, Param extends string = never> {
   /** Operations are `<pattern>.get`, `.put` and `.delete`. */
   readonly pattern: string;
   /** The store that a problem names when it is unavailable. Default: `redis`. */
   readonly store?: "redis" | "durable_object";
   /** Path parameters before the key. */
-  readonly params?: Readonly<Record<string, typeof Name>>;
+  readonly params?: Readonly<Record<Param, typeof Name>>;
   readonly readQuery: ReadQuery;
   /** Request headers that only this pattern has. */
   readonly headers?: EndpointSpec["headers"];
@@ -91,9 +91,13 @@ export interface KeyValueSpecs<ReadQuery extends z.ZodType> {
 
 export const NO_QUERY = z.strictObject({});
 
-export function keyValueSpecs<ReadQuery extends z.ZodType>(specs: KeyValueSpecs<ReadQuery>) {
+export function keyValueSpecs<ReadQuery extends z.ZodType, Param extends string = never>(
+  specs: KeyValueSpecs<ReadQuery, Param>,
+) {
   const { pattern, store = "redis", readQuery, headers = [], replyHeaders } = specs;
-  const params = z.strictObject({ ...specs.params, key: Key });
+  const params = z.strictObject({ ...specs.params, key: Key }) as z.ZodType as z.ZodType<
+    Record<Param | "key", string>
+  >;
   const unavailable = { 503: [`${store}_unavailable`] };
   const write = {
     scope: "write",

@@ -1,6 +1,5 @@
 import { evictDurableObject, runInDurableObject } from "cloudflare:test";
 import { env } from "cloudflare:workers";
-import { Hono } from "hono";
 import { describe, inject, it, vi } from "vitest";
 import {
   COUNTERS_MAX,
@@ -8,31 +7,32 @@ import {
   SUBJECTS_MAX,
   type Totals,
 } from "../../../shared/protocols/metrics/totals.ts";
-import type { AppEnv } from "../app-env.ts";
 import { endpoint } from "../endpoint.ts";
+import { json } from "../reply.ts";
 import { startShell } from "../test/shell.ts";
 
 const spec = { summary: "", scope: null, mutates: false, replies: {} } as const;
 
 /** A shell whose operations are named after the test, because all tests of the file share a hub. */
 function shellFor(pattern: string) {
-  const routes = new Hono<AppEnv>()
-    .get("/ok", endpoint({ ...spec, operation: `${pattern}.ok` }), async (c) => {
-      await c.get("deps").redis.command(["PING"]);
-      return c.json({});
-    })
-    .get("/bug", endpoint({ ...spec, operation: `${pattern}.bug` }), () => {
+  const routes = [
+    endpoint("GET /ok", { ...spec, operation: `${pattern}.ok` }, async (call) => {
+      await call.deps.redis.command(["PING"]);
+      return json({}, 200);
+    }),
+    endpoint("GET /bug", { ...spec, operation: `${pattern}.bug` }, () => {
       throw new Error("bug");
-    })
-    .get("/secret", endpoint({ ...spec, operation: `${pattern}.secret`, scope: "read" }), (c) =>
-      c.json({}),
-    )
-    .get("/later", endpoint({ ...spec, operation: `${pattern}.later` }), (c) => {
-      const deps = c.get("deps");
+    }),
+    endpoint("GET /secret", { ...spec, operation: `${pattern}.secret`, scope: "read" }, () =>
+      json({}, 200),
+    ),
+    endpoint("GET /later", { ...spec, operation: `${pattern}.later` }, (call) => {
+      const { deps } = call;
       deps.countEvent(pattern, "seen", 2);
       deps.afterReply(async ({ redis }) => redis.command(["PING"]));
-      return c.json({});
-    });
+      return json({}, 200);
+    }),
+  ];
   return startShell({ env, key: inject("apiKey"), routes });
 }
 

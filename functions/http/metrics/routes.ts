@@ -1,7 +1,6 @@
-import { Hono } from "hono";
 import * as z from "zod";
-import type { AppEnv } from "../app-env.ts";
 import { endpoint } from "../endpoint.ts";
+import { typed } from "../reply.ts";
 import { PROMETHEUS_TYPE, prometheusText } from "./prometheus.ts";
 import { metricsTotals } from "./read.ts";
 
@@ -16,8 +15,10 @@ const METRICS = {
   problems: { 503: ["durable_object_unavailable"], 504: ["deadline"] },
 } as const;
 
-export const metricsRoutes = new Hono<AppEnv>().get("/metrics", endpoint(METRICS), async (c) => {
-  const deps = c.get("deps");
-  const totals = await metricsTotals(deps.isolate, deps);
-  return c.body(prometheusText(totals), 200, { "Content-Type": PROMETHEUS_TYPE });
-});
+export const metricsRoutes = [
+  endpoint("GET /metrics", METRICS, async (call) => {
+    const { deps } = call;
+    const totals = await metricsTotals(deps.isolate, deps);
+    return typed(prometheusText(totals), PROMETHEUS_TYPE);
+  }),
+];

@@ -5,6 +5,8 @@ import * as z from "zod";
 import { createApp } from "../../app.ts";
 import { createDepsFor } from "../../runtime/deps.ts";
 import { endpoint } from "../endpoint.ts";
+import { honoOf } from "../hono-routes.ts";
+import { empty } from "../reply.ts";
 import { IDEMPOTENCY_KEY } from "../request/headers.ts";
 import { Name, queryInteger } from "../request/names.ts";
 import { API_VERSION, mountedEndpoints, openApiDocument } from "./document.ts";
@@ -90,7 +92,7 @@ describe("the OpenAPI document", () => {
   });
 
   it("has the texts and codes of each declaration", ({ expect }) => {
-    const declared = endpoint({
+    const spec = {
       operation: "leaderboard.submit",
       summary: "Submit",
       scope: "write",
@@ -107,9 +109,9 @@ describe("the OpenAPI document", () => {
         },
       },
       problems: { 409: ["board_differs"], 422: ["score_range"] },
-    });
-    const route = { method: "POST", path: "/b/:board/scores", basePath: "/", handler: declared };
-    const document = openApiDocument(mountedEndpoints([route]));
+    } as const;
+    const { routes } = honoOf([endpoint("POST /b/{board}/scores", spec, () => empty(204))]);
+    const document = openApiDocument(mountedEndpoints(routes));
     const post = document.paths["/b/{board}/scores"]?.["post"];
     expect(post).toMatchObject({
       operationId: "leaderboard.submit",

@@ -5,7 +5,8 @@
 import type { RouterRoute } from "hono/types";
 import { ENOUGH_FOR_ONE_TENANT } from "../../../shared/config/callers.ts";
 import { PATTERNS } from "../../../shared/patterns.ts";
-import { type EndpointSpec, endpointOf } from "../endpoint.ts";
+import type { EndpointSpec } from "../endpoint.ts";
+import { endpointOf } from "../hono-routes.ts";
 import { jsonSchemaOf, type OpenApiDocument, type Operation } from "./format.ts";
 import { parametersOf } from "./parameters.ts";
 import { COMMON_HEADERS, ProblemSchema, repliesOf } from "./replies.ts";

@@ -1,10 +1,9 @@
 import { sha256 } from "@noble/hashes/sha2.js";
 import { utf8ToBytes } from "@noble/hashes/utils.js";
-import { Hono } from "hono";
 import type { RouterRoute } from "hono/types";
 import * as z from "zod";
-import type { AppEnv } from "../app-env.ts";
 import { endpoint } from "../endpoint.ts";
+import { jsonText, typed } from "../reply.ts";
 import { DOCS_STYLE, docsPage } from "./docs-page.ts";
 import { mountedEndpoints, openApiDocument } from "./document.ts";
 import type { OpenApiDocument } from "./format.ts";
@@ -33,29 +32,28 @@ const CACHE_CONTROL = "public, max-age=60";
 /** `routes` is called at the first request: by then all routes are there. */
 export function openApiRoutes(routes: () => readonly RouterRoute[]) {
   let document: OpenApiDocument | null = null;
-  let json: string | null = null;
+  let text: string | null = null;
   let page: string | null = null;
   const made = () => {
     document ??= openApiDocument(mountedEndpoints(routes()));
     return document;
   };
-  return new Hono<AppEnv>()
-    .get("/openapi.json", endpoint(OPENAPI), (c) => {
-      json ??= JSON.stringify(made());
-      return c.body(json, 200, {
-        "Content-Type": "application/json",
+  return [
+    endpoint("GET /openapi.json", OPENAPI, () => {
+      text ??= JSON.stringify(made());
+      return jsonText(text, {
         "Cache-Control": CACHE_CONTROL,
       });
-    })
-    .get("/docs", endpoint(DOCS), async (c) => {
+    }),
+    endpoint("GET /docs", DOCS, async () => {
       page ??= String(await docsPage(made()));
-      return c.body(page, 200, {
-        "Content-Type": "text/html; charset=utf-8",
+      return typed(page, "text/html; charset=utf-8", {
         "Cache-Control": CACHE_CONTROL,
         "Content-Security-Policy": contentSecurityPolicy(),
         "Referrer-Policy": "no-referrer",
       });
-    });
+    }),
+  ];
 }
 
 /** The page has a style and nothing else, and no other page may frame it. */

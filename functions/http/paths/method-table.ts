@@ -1,5 +1,5 @@
 import type { RouterRoute } from "hono/types";
-import { endpointOf } from "../endpoint.ts";
+import { endpointOf } from "../hono-routes.ts";
 
 /** The part of Hono's router that is asked which methods a path has. */
 export interface MethodTable {

@@ -5,7 +5,7 @@
  */
 import type { RouterRoute } from "hono/types";
 import * as z from "zod";
-import { endpointOf } from "../endpoint.ts";
+import { endpointOf } from "../hono-routes.ts";
 
 const DOCS = "/docs";
 

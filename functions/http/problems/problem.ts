@@ -1,27 +1,61 @@
 /**
  * @module
- * The errors of this service's routes. All are made here, so that each has its `code`, each failed write has its
+ * The errors of this service's endpoints. All are completed here, so that each has its `code`, each failed write has its
  * `outcome`, and none shows a stack, a command or a value.
  */
-import type { Context } from "hono";
 import type { Outcome } from "../../../shared/kernel/errors.ts";
-import type { AppEnv } from "../app-env.ts";
-import { type Problem, problemReply } from "./problem-reply.ts";
+import type { Deps } from "../../runtime/deps.ts";
+import type { Problem } from "./problem-reply.ts";
 import { USED_UP } from "./store-limits.ts";
+
+/** The reply that is a problem. A class, so that `instanceof` tells it from any result. */
+export class Refusal {
+  readonly kind = "problem";
+  readonly problem: Problem;
+  readonly status: Problem["status"];
+  readonly code: string;
+  readonly headers: Problem["headers"];
+
+  constructor(problem: Problem) {
+    this.problem = problem;
+    this.status = problem.status;
+    this.code = problem.code;
+    this.headers = problem.headers;
+  }
+}
+
+/** What is known of the call that a problem answers. */
+interface Refused {
+  readonly deps: Deps;
+  readonly spec: { readonly mutates: boolean } | undefined;
+  readonly principal?: { readonly tenant: string };
+}
+
+/**
+ * Adds what only the call knows. Only a mutating call has an `outcome`: by default `not_applied` when it is refused, and
+ * `unknown` when it fails.
+ */
+export function completed({ problem }: Refusal, call: Refused): Refusal {
+  const outcome = call.spec?.mutates ? (problem.outcome ?? defaultOutcome(problem)) : undefined;
+  return new Refusal({
+    ...problem,
+    ...reasonOf(call, problem),
+    ...placeOf(call, problem),
+    outcome,
+  });
+}
 
 const REFUSALS: ReadonlySet<number> = new Set([409, 412, 421, 423]);
 
-/** `outcome` defaults to `not_applied` for a refusal of a mutating call, and to `unknown` for its failure. */
-export function problem(c: Context<AppEnv>, init: Problem): Response {
-  c.set("problemCode", init.code);
-  const outcome = init.outcome ?? defaultOutcome(c, init.status);
-  return problemReply(c, { ...init, ...reasonOf(c, init), ...placeOf(c, init), outcome });
+function defaultOutcome({ status }: Problem): Outcome | undefined {
+  if (REFUSALS.has(status)) return "not_applied";
+  return status >= 500 ? "unknown" : undefined;
 }
 
 /** Patterns with several nodes see only that these do not answer. Here the caller learns why, if it is the plan. */
-function reasonOf(c: Context<AppEnv>, { status, detail }: Problem): Partial<Problem> {
+function reasonOf({ deps }: Refused, { status, detail }: Problem): Partial<Problem> {
   if (status !== 503 || detail === USED_UP.detail) return {};
-  const databases = [...c.get("deps").isolate.redisByName.values()];
+  const databases = [...deps.isolate.redisByName.values()];
   if (!databases.some((database) => database.isUsedUp())) return {};
   return { detail: `${detail} ${USED_UP.detail}` };
 }
@@ -36,10 +70,10 @@ const OF_TENANT: ReadonlySet<string> = new Set([
 ]);
 
 /** Who misses something that another program has stored may look in the wrong place: here the caller learns which it is. */
-function placeOf(c: Context<AppEnv>, { code, detail }: Problem): Partial<Problem> {
-  if (!OF_TENANT.has(code)) return {};
-  const { instance } = c.get("deps").config;
-  const { tenant } = c.get("principal");
+function placeOf({ deps, principal }: Refused, { code, detail }: Problem): Partial<Problem> {
+  if (principal === undefined || !OF_TENANT.has(code)) return {};
+  const { instance } = deps.config;
+  const { tenant } = principal;
   return { detail: `${detail} This is the tenant "${tenant}" of INSTANCE "${instance}".` };
 }
 
@@ -58,18 +92,10 @@ export type ProblemDetails = Partial<Omit<Problem, "code">>;
  *
  * @example
  * const refuse = problemsOf({ board_full: { status: 409, title: "Board full", detail: "Remove some members first." } });
- * return refuse(c, "board_full");
+ * return refuse("board_full");
  */
 export function problemsOf<Code extends string>(table: Readonly<Record<Code, ProblemEntry>>) {
-  return function refuse(c: Context<AppEnv>, code: Code, details: ProblemDetails = {}): Response {
-    const { outcome, ...entry } = table[code];
-    const told = c.get("endpoint")?.mutates ? { outcome } : {};
-    return problem(c, { ...entry, ...told, ...details, code });
+  return function refuse(code: Code, details: ProblemDetails = {}): Refusal {
+    return new Refusal({ ...table[code], ...details, code });
   };
-}
-
-function defaultOutcome(c: Context<AppEnv>, status: number): Outcome | undefined {
-  if (!c.get("endpoint")?.mutates) return undefined;
-  if (REFUSALS.has(status)) return "not_applied";
-  return status >= 500 ? "unknown" : undefined;
 }

@@ -2,59 +2,64 @@
  * @module
  * The problems that any endpoint may answer. Those of a pattern stand in its own `http/problems.ts`.
  */
-import type { Context } from "hono";
 import { ENOUGH_FOR_ONE_TENANT, type Scope } from "../../../shared/config/callers.ts";
 import { RETRY_TIME_MIN_MS } from "../../../shared/kernel/attempts.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
-import type { AppEnv } from "../app-env.ts";
+import type { Deps } from "../../runtime/deps.ts";
+import type { Arrival, Call } from "../endpoint.ts";
 import { type Authentication, credentialFault } from "../request/auth.ts";
 import { ACCEPT_ENCODING, BrokenEncoding } from "../request/content-encoding.ts";
 import { Overloaded } from "../request/overloaded.ts";
 import { NotConfigured } from "./not-configured.ts";
-import { problem } from "./problem.ts";
+import { Refusal } from "./problem.ts";
 import type { FieldError } from "./problem-reply.ts";
 import { STORE_LIMITS } from "./store-limits.ts";
 
-type Ctx = Context<AppEnv>;
-
-export function invalid(c: Ctx, code: string, errors: readonly FieldError[]): Response {
+export function invalid(code: string, errors: readonly FieldError[]): Refusal {
   const [first] = errors;
   const detail =
     first === undefined ? "The request is not valid." : `${first.at} ${first.message}.`;
-  return problem(c, { status: 400, code, title: "Invalid request", detail, errors });
+  return new Refusal({ status: 400, code, title: "Invalid request", detail, errors });
 }
 
-export function badHeader(c: Ctx, error: FieldError): Response {
-  return invalid(c, "bad_header", [error]);
+export function badPath(params: Arrival["params"], errors: readonly FieldError[]): Refusal {
+  return invalid("key" in params ? "bad_key" : "bad_name", errors);
+}
+
+export function badHeader(error: FieldError): Refusal {
+  return invalid("bad_header", [error]);
 }
 
 /** @param fault of the body, as the end of a sentence */
-export function malformedJson(c: Ctx, fault: string): Response {
+export function malformedJson(fault: string): Refusal {
   const detail = `The body ${fault}.`;
-  return problem(c, { status: 400, code: "malformed_json", title: "Malformed JSON", detail });
+  return new Refusal({ status: 400, code: "malformed_json", title: "Malformed JSON", detail });
 }
 
-export function tooLarge(
-  c: Ctx,
-  { what, bytesMax }: { readonly what: string; readonly bytesMax: number },
-): Response {
+export function tooLarge({
+  what,
+  bytesMax,
+}: {
+  readonly what: string;
+  readonly bytesMax: number;
+}): Refusal {
   const detail = `The ${what} must have at most ${bytesMax} bytes.`;
-  return problem(c, { status: 413, code: "too_large", title: "Too large", detail });
+  return new Refusal({ status: 413, code: "too_large", title: "Too large", detail });
 }
 
-export function uriTooLong(c: Ctx, charactersMax: number): Response {
+export function uriTooLong(charactersMax: number): Refusal {
   const detail = `The URL must have at most ${charactersMax} characters.`;
-  return problem(c, { status: 414, code: "uri_too_long", title: "URL too long", detail });
+  return new Refusal({ status: 414, code: "uri_too_long", title: "URL too long", detail });
 }
 
 /** @param detail what to do */
-export function unsupportedMediaType(c: Ctx, detail: string): Response {
+export function unsupportedMediaType(detail: string): Refusal {
   const title = "Unsupported media type";
-  return problem(c, { status: 415, code: "unsupported_media_type", title, detail });
+  return new Refusal({ status: 415, code: "unsupported_media_type", title, detail });
 }
 
-export function unsupportedEncoding(c: Ctx): Response {
-  return problem(c, {
+export function unsupportedEncoding(): Refusal {
+  return new Refusal({
     status: 415,
     code: "unsupported_encoding",
     title: "Unsupported content encoding",
@@ -64,10 +69,10 @@ export function unsupportedEncoding(c: Ctx): Response {
   });
 }
 
-function brokenEncoding(c: Ctx): Response {
+function brokenEncoding(): Refusal {
   const detail =
     "The body is not what its Content-Encoding says, or its end is missing. Compress it again, or send it as it is, without this header.";
-  return problem(c, {
+  return new Refusal({
     status: 400,
     code: "bad_encoding",
     title: "Broken content encoding",
@@ -75,20 +80,23 @@ function brokenEncoding(c: Ctx): Response {
   });
 }
 
-export function unauthorized(c: Ctx, kind: Exclude<Authentication["kind"], "known">): Response {
+export function unauthorized(
+  kind: Exclude<Authentication["kind"], "known">,
+  authorization = "",
+): Refusal {
   const detail = {
     missing: "Send an API key: `Authorization: Bearer <key>`.",
-    malformed: `The Authorization header must be \`Bearer <key>\`. ${credentialFault(c.req.header("Authorization") ?? "")}`,
+    malformed: `The Authorization header must be \`Bearer <key>\`. ${credentialFault(authorization)}`,
     unknown:
       "This deployment does not know this API key. Check the URL and the key; the local stack prints both when it starts.",
     stranger: "This app does not know who calls. Sign in first.",
   }[kind];
   const headers = { "WWW-Authenticate": 'Bearer realm="edge-kv-patterns"' };
-  return problem(c, { status: 401, code: "unauthorized", title: "Unauthorized", detail, headers });
+  return new Refusal({ status: 401, code: "unauthorized", title: "Unauthorized", detail, headers });
 }
 
-export function missingScope(c: Ctx, scope: Scope): Response {
-  const isMounted = c.get("caller") !== undefined;
+export function missingScope(scope: Scope, { isByKey }: Pick<Arrival, "isByKey">): Refusal {
+  const isMounted = !isByKey;
   const toDo = isMounted
     ? "The app around these routes can give it to you: `caller` returns the scopes."
     : "Add it to the entry of your key in API_KEYS, or use another key.";
@@ -96,18 +104,18 @@ export function missingScope(c: Ctx, scope: Scope): Response {
   const enough = ENOUGH_FOR_ONE_TENANT.get(scope);
   const why = enough && `It concerns all tenants: "${enough}" is enough only while there is one. `;
   const detail = `This call needs ${needed} "${scope}". ${why ?? ""}${toDo}`;
-  return problem(c, { status: 403, code: "missing_scope", title: "Missing scope", detail });
+  return new Refusal({ status: 403, code: "missing_scope", title: "Missing scope", detail });
 }
 
 /** @param advice what to change, or where to look */
-export function notFound(c: Ctx, advice: string): Response {
+export function notFound(advice: string): Refusal {
   const detail = `No endpoint has this path. ${advice}`;
-  return problem(c, { status: 404, code: "no_such_endpoint", title: "Not found", detail });
+  return new Refusal({ status: 404, code: "no_such_endpoint", title: "Not found", detail });
 }
 
-export function methodNotAllowed(c: Ctx, allowed: readonly string[]): Response {
+export function methodNotAllowed(allowed: readonly string[]): Refusal {
   const allow = allowed.join(", ");
-  return problem(c, {
+  return new Refusal({
     status: 405,
     code: "method_not_allowed",
     title: "Method not allowed",
@@ -118,12 +126,12 @@ export function methodNotAllowed(c: Ctx, allowed: readonly string[]): Response {
 
 /** @param version of the thing as it is stored; null when there is none */
 export function preconditionFailed(
-  c: Ctx,
+  call: Pick<Call, "header">,
   thing: "item" | "key" | "session",
   version: string | null,
-): Response {
-  const present = c.req.header("If-None-Match") === "*" ? "exists already" : "has another version";
-  return problem(c, {
+): Refusal {
+  const present = call.header("If-None-Match") === "*" ? "exists already" : "has another version";
+  return new Refusal({
     status: 412,
     code: "precondition_failed",
     title: "Precondition failed",
@@ -136,8 +144,8 @@ export function preconditionFailed(
 }
 
 /** @param highest fencing token that was used */
-export function staleFence(c: Ctx, highest: number): Response {
-  return problem(c, {
+export function staleFence(highest: number): Refusal {
+  return new Refusal({
     status: 409,
     code: "stale_fence",
     title: "Stale fencing token",
@@ -147,8 +155,8 @@ export function staleFence(c: Ctx, highest: number): Response {
   });
 }
 
-export function idempotencyMismatch(c: Ctx): Response {
-  return problem(c, {
+export function idempotencyMismatch(): Refusal {
+  return new Refusal({
     status: 422,
     code: "idempotency_mismatch",
     title: "Idempotency key reused",
@@ -159,56 +167,54 @@ export function idempotencyMismatch(c: Ctx): Response {
   });
 }
 
-function notConfigured(c: Ctx, { problem: missing }: NotConfigured): Response {
-  const outcome = c.get("endpoint")?.mutates ? "not_applied" : undefined;
-  return problem(c, { ...missing, outcome });
+function notConfigured({ problem: missing }: NotConfigured): Refusal {
+  return new Refusal({ ...missing, outcome: "not_applied" });
 }
 
-function overloaded(c: Ctx): Response {
-  return problem(c, {
+function overloaded(): Refusal {
+  return new Refusal({
     status: 503,
     code: "overloaded",
     title: "Too many large requests",
     detail:
       "Other large requests use all the memory of this isolate. Wait as Retry-After says, and send fewer of them at the same time, or smaller ones.",
-    ...(c.get("endpoint")?.mutates ? { outcome: "not_applied" } : {}),
+    outcome: "not_applied",
   });
 }
 
 /**
  * A dependency has failed: 504 when it did not answer and the caller's deadline leaves no time to ask again, else 503.
  */
-function upstreamProblem(c: Ctx, error: UpstreamError): Response {
-  const mutates = c.get("endpoint")?.mutates ?? false;
-  const outcome = mutates ? { outcome: error.outcome } : {};
-  const leftMs = c.get("deps").attempts.deadline.remainingMs();
+function upstreamProblem(error: UpstreamError, { attempts }: Deps): Refusal {
+  const { outcome } = error;
+  const leftMs = attempts.deadline.remainingMs();
   if (error.fault === "timeout" && leftMs <= RETRY_TIME_MIN_MS) {
     const detail = `${error.dependency} did not answer before the deadline. Allow more time with the header Kv-Deadline-Ms.`;
-    return problem(c, {
+    return new Refusal({
       status: 504,
       code: "deadline",
       title: "Deadline exceeded",
       detail,
-      ...outcome,
+      outcome,
     });
   }
-  return problem(c, {
+  return new Refusal({
     status: 503,
     code: `${error.dependency.replace("-", "_")}_unavailable`,
     title: "Dependency unavailable",
     detail: `${error.dependency} is not available (${error.fault}). Try again later.`,
     ...STORE_LIMITS.get(error.storeCode),
-    ...outcome,
+    outcome,
   });
 }
 
 /** Answers whatever a handler has thrown. The reply never has the text of an error: it may hold a value. */
-export function problemOf(c: Ctx, error: Error): Response {
-  if (error instanceof UpstreamError) return upstreamProblem(c, error);
-  if (error instanceof NotConfigured) return notConfigured(c, error);
-  if (error instanceof Overloaded) return overloaded(c);
-  if (error instanceof BrokenEncoding) return brokenEncoding(c);
+export function problemOf(error: unknown, deps: Deps): Refusal {
+  if (error instanceof UpstreamError) return upstreamProblem(error, deps);
+  if (error instanceof NotConfigured) return notConfigured(error);
+  if (error instanceof Overloaded) return overloaded();
+  if (error instanceof BrokenEncoding) return brokenEncoding();
   const detail =
     "This is a bug of the service. Please report it with the Kv-Request-Id of this response.";
-  return problem(c, { status: 500, code: "internal", title: "Internal error", detail });
+  return new Refusal({ status: 500, code: "internal", title: "Internal error", detail });
 }

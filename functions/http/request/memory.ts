@@ -3,9 +3,8 @@
  * What requests with large bodies or replies use of the isolate's memory. One that finds no room is refused before its body
  * is kept.
  */
-import type { Context } from "hono";
 import { MemoryBudget, type MemoryClaim } from "../../../shared/kernel/memory-budget.ts";
-import type { AppEnv } from "../app-env.ts";
+import type { Deps } from "../../runtime/deps.ts";
 
 const MIB = 1024 * 1024;
 
@@ -30,18 +29,18 @@ const COUNTED_BYTES_MIN = 40 * 1024;
 
 /** The memory of one request. */
 export class RequestMemory {
-  readonly #c: Context<AppEnv>;
+  readonly #deps: Deps;
   #claim: MemoryClaim | null = null;
   #end = () => {};
 
-  constructor(c: Context<AppEnv>) {
-    this.#c = c;
+  constructor(deps: Deps) {
+    this.#deps = deps;
   }
 
   /** Claims so many bytes in all. Returns false when there is no room. */
   take(bytes: number): boolean {
     if (bytes < COUNTED_BYTES_MIN) return true;
-    const nowMs = this.#c.get("deps").clock();
+    const nowMs = this.#deps.clock();
     const claim = this.#claim ?? BUDGET.begin(nowMs);
     if (!BUDGET.resize(claim, bytes, nowMs)) {
       BUDGET.release(claim);
@@ -67,7 +66,7 @@ export class RequestMemory {
     const ended = new Promise<void>((resolve) => {
       this.#end = resolve;
     });
-    this.#c.executionCtx.waitUntil(ended);
+    this.#deps.waitUntil(ended);
     this.#claim = claim;
   }
 }

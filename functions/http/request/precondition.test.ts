@@ -1,13 +1,8 @@
-import { Hono } from "hono";
 import { describe, it } from "vitest";
-import type { AppEnv } from "../app-env.ts";
 import { IF_MATCH, IF_NONE_MATCH } from "./headers.ts";
 import { isUnchanged, preconditionOf, versionOfTag } from "./precondition.ts";
 
-async function readFrom(headers: Record<string, string>): Promise<unknown> {
-  const app = new Hono<AppEnv>().put("/", (c) => c.json(preconditionOf(c)));
-  return (await app.request("/", { method: "PUT", headers })).json();
-}
+const callWith = (headers: Record<string, string>) => ({ header: (name: string) => headers[name] });
 
 describe("a precondition", () => {
   const cases: readonly [headers: Record<string, string>, precondition: unknown][] = [
@@ -21,8 +16,8 @@ describe("a precondition", () => {
     [{ "If-Match": '"7"', "If-None-Match": "*" }, null],
   ];
   for (const [headers, precondition] of cases) {
-    it(`of ${JSON.stringify(headers)} is ${JSON.stringify(precondition)}`, async ({ expect }) => {
-      expect(await readFrom(headers)).toEqual(precondition);
+    it(`of ${JSON.stringify(headers)} is ${JSON.stringify(precondition)}`, ({ expect }) => {
+      expect(preconditionOf(callWith(headers))).toEqual(precondition);
     });
   }
 
@@ -41,12 +36,9 @@ describe("a precondition", () => {
 });
 
 describe("a read with If-None-Match", () => {
-  const isKnown = async (header: string) => {
-    const app = new Hono<AppEnv>().get("/", (c) => c.json(isUnchanged(c, "7")));
-    return (await app.request("/", { headers: { "If-None-Match": header } })).json();
-  };
+  const isKnown = (header: string) => isUnchanged(callWith({ "If-None-Match": header }), "7");
 
-  it("is answered with 304 if one of the tags has the version, weak or not", async ({ expect }) => {
+  it("is answered with 304 if one of the tags has the version, weak or not", ({ expect }) => {
     for (const known of [
       "*",
       '"7"',
@@ -57,11 +49,11 @@ describe("a read with If-None-Match", () => {
       '"6,", "7"',
     ]) {
       expect([known, IF_NONE_MATCH.pattern.test(known)]).toEqual([known, true]);
-      expect([known, await isKnown(known)]).toEqual([known, true]);
+      expect([known, isKnown(known)]).toEqual([known, true]);
     }
     for (const other of ["", " , ", '"6"', '"6", "8"', '"77"', '"6,7"', '""']) {
       expect([other, IF_NONE_MATCH.pattern.test(other)]).toEqual([other, true]);
-      expect([other, await isKnown(other)]).toEqual([other, false]);
+      expect([other, isKnown(other)]).toEqual([other, false]);
     }
   });
 

@@ -6,8 +6,7 @@
  * Nobody knows the size of a reply before it is there. So each read claims what the recent replies of its operation needed.
  * While these are small, nothing is claimed and nobody waits. Until the first reply, each counts as large.
  */
-import type { Context } from "hono";
-import type { AppEnv } from "../app-env.ts";
+import type { Call } from "../endpoint.ts";
 import { VALUE_BYTES_MAX } from "./body.ts";
 import { RequestMemory } from "./memory.ts";
 import { Overloaded } from "./overloaded.ts";
@@ -24,8 +23,8 @@ const UNKNOWN_BYTES = Math.ceil((4 * VALUE_BYTES_MAX) / 3);
 const expectedBytes = new Map<string, number>();
 
 /** The size of a recent large reply to the same call; 0 for calls without `withReplyMemory`. */
-export function expectedReplyBytes(c: Context<AppEnv>): number {
-  return expectedBytes.get(c.get("endpoint")?.operation ?? "") ?? 0;
+export function expectedReplyBytes(call: Call): number {
+  return expectedBytes.get(call.spec.operation) ?? 0;
 }
 
 export interface ReplySize<Reply> {
@@ -36,17 +35,17 @@ export interface ReplySize<Reply> {
 
 /** @throws Overloaded when half of the request's time has passed and there is no room yet */
 export async function withReplyMemory<Reply>(
-  c: Context<AppEnv>,
+  call: Call,
   { copies, sizeOf }: ReplySize<Reply>,
   read: () => Promise<Reply>,
-): Promise<Reply> {
-  const operation = c.get("endpoint")?.operation ?? "";
-  const memory = new RequestMemory(c);
+) {
+  const operation = call.spec.operation;
+  const memory = new RequestMemory(call.deps);
   if (!expectedBytes.has(operation)) expectedBytes.set(operation, UNKNOWN_BYTES);
-  await claim(c, memory, copies);
+  await claim(call, memory, copies);
   try {
     const reply = await read();
-    const expected = expectedReplyBytes(c);
+    const expected = expectedReplyBytes(call);
     const rememberedBytes = expected === UNKNOWN_BYTES ? 0 : Math.floor(REMEMBERED_PART * expected);
     expectedBytes.set(operation, Math.max(sizeOf(reply), rememberedBytes));
     return reply;
@@ -55,10 +54,10 @@ export async function withReplyMemory<Reply>(
   }
 }
 
-async function claim(c: Context<AppEnv>, memory: RequestMemory, copies: number): Promise<void> {
-  const { deadline, sleep } = c.get("deps").attempts;
+async function claim(call: Call, memory: RequestMemory, copies: number): Promise<void> {
+  const { deadline, sleep } = call.deps.attempts;
   const lastMs = deadline.remainingMs() / 2;
-  while (!memory.take(copies * expectedReplyBytes(c))) {
+  while (!memory.take(copies * expectedReplyBytes(call))) {
     if (deadline.remainingMs() <= lastMs) throw new Overloaded();
     await sleep(LOOK_MS);
   }

@@ -1,7 +1,8 @@
-import type { RouterRoute } from "hono/types";
 import * as z from "zod";
-import { type EndpointSpec, endpointOf } from "../endpoint.ts";
+import type { Endpoint, EndpointSpec } from "../endpoint.ts";
 import { problemCodes } from "../openapi/replies.ts";
+
+export type Declared = Pick<Endpoint, "method" | "path" | "spec">;
 
 interface Exchange {
   readonly method: string;
@@ -12,7 +13,7 @@ interface Exchange {
 }
 
 /** Throws when a reply is not one that the endpoint declares. */
-export function checkDeclared(routes: readonly RouterRoute[], exchange: Exchange): void {
+export function checkDeclared(routes: readonly Declared[], exchange: Exchange): void {
   const { method, path, status, body } = exchange;
   const spec = specOf(routes, method, path.replace(/\?.*/, ""));
   const reply = spec.replies[status];
@@ -27,11 +28,10 @@ export function checkDeclared(routes: readonly RouterRoute[], exchange: Exchange
   }
 }
 
-function specOf(routes: readonly RouterRoute[], method: string, path: string): EndpointSpec {
+function specOf(routes: readonly Declared[], method: string, path: string): EndpointSpec {
   for (const route of routes) {
-    const pattern = new RegExp(`^${route.path.replace(/:[a-z]+/gi, "[^/]+")}$`);
-    const spec = endpointOf(route);
-    if (spec !== null && route.method === method && pattern.test(path)) return spec;
+    const pattern = new RegExp(`^${route.path.replace(/\{\w+\}/g, "[^/]+")}$`);
+    if (route.method === method && pattern.test(path)) return route.spec;
   }
   throw new Error(`no endpoint for ${method} ${path}`);
 }

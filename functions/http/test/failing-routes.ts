@@ -2,11 +2,11 @@
  * @module
  * For tests of the HTTP shell: endpoints of each kind, and endpoints that fail in the way that their name says.
  */
-import { Hono } from "hono";
 import * as z from "zod";
 import { type Outcome, UpstreamError, type UpstreamFault } from "../../../shared/kernel/errors.ts";
-import type { AppEnv } from "../app-env.ts";
+import { postgresPort } from "../../runtime/postgres.ts";
 import { endpoint } from "../endpoint.ts";
+import { empty, json } from "../reply.ts";
 import { Name } from "../request/names.ts";
 
 /** Part of the text and the cause of every unexpected error. It must never get out. */
@@ -35,27 +35,24 @@ function raise(name: string): never {
   throw new RangeError(CANARY, { cause: CANARY });
 }
 
-export const failingRoutes = new Hono<AppEnv>()
-  .get("/things/:name", endpoint(spec), (c) => c.json(c.req.valid("param")))
-  .put("/things/:name", endpoint({ ...spec, scope: "write", mutates: true }), (c) =>
-    c.json({}, 201, { "Cache-Control": "private, max-age=5" }),
-  )
-  .delete("/things/:name", endpoint({ ...spec, scope: "admin", mutates: true }), (c) =>
-    c.body(null, 204),
-  )
-  .get("/tenant/:name", endpoint(spec), (c) => c.json(c.get("principal").tenant))
-  .get("/raised/:name", endpoint(spec), (c) => raise(c.req.valid("param").name))
-  .post("/raised/:name", endpoint({ ...spec, mutates: true }), (c) =>
-    raise(c.req.valid("param").name),
-  )
-  .get("/redis/:name", endpoint(spec), async (c) => {
-    const { redis } = c.get("deps");
-    return c.json(await redis.command(["ECHO", c.req.valid("param").name]));
-  })
-  .get("/postgres/:name", endpoint(spec), async (c) =>
-    c.json(await c.get("deps").postgres.query("SELECT 1 AS one", [])),
-  )
-  .get("/later/:name", endpoint(spec), (c) => {
-    c.get("deps").afterReply(async () => raise(c.req.valid("param").name));
-    return c.json({});
-  });
+export const failingRoutes = [
+  endpoint("GET /things/{name}", spec, (call) => json(call.params, 200)),
+  endpoint("PUT /things/{name}", { ...spec, scope: "write", mutates: true }, () =>
+    json({}, 201, { "Cache-Control": "private, max-age=5" }),
+  ),
+  endpoint("DELETE /things/{name}", { ...spec, scope: "admin", mutates: true }, () => empty(204)),
+  endpoint("GET /tenant/{name}", spec, (call) => json(call.principal.tenant, 200)),
+  endpoint("GET /raised/{name}", spec, (call) => raise(call.params.name)),
+  endpoint("POST /raised/{name}", { ...spec, mutates: true }, (call) => raise(call.params.name)),
+  endpoint("GET /redis/{name}", spec, async (call) => {
+    const { redis } = call.deps;
+    return json(await redis.command(["ECHO", call.params.name]), 200);
+  }),
+  endpoint("GET /postgres/{name}", spec, async (call) =>
+    json(await postgresPort(call.deps.isolate, call.deps).query("SELECT 1 AS one", []), 200),
+  ),
+  endpoint("GET /later/{name}", spec, (call) => {
+    call.deps.afterReply(async () => raise(call.params.name));
+    return json({}, 200);
+  }),
+];

@@ -2,19 +2,18 @@
  * @module
  * For tests of invalid requests: endpoints that use every part of a declaration.
  */
-import { Hono } from "hono";
 import * as z from "zod";
-import type { AppEnv } from "../app-env.ts";
 import { endpoint } from "../endpoint.ts";
+import { json } from "../reply.ts";
 import { IDEMPOTENCY_KEY, IF_MATCH, IF_NONE_MATCH } from "../request/headers.ts";
 import { ForeignId, Name, queryInteger } from "../request/names.ts";
 
 export const BODY_BYTES_MAX = 1_000;
 
-export const inputRoutes = new Hono<AppEnv>()
-  .get(
-    "/names/:name",
-    endpoint({
+export const inputRoutes = [
+  endpoint(
+    "GET /names/{name}",
+    {
       operation: "test.get",
       summary: "",
       scope: "read",
@@ -23,29 +22,32 @@ export const inputRoutes = new Hono<AppEnv>()
       query: z.strictObject({ limit: queryInteger({ min: 1, max: 10 }).optional() }),
       headers: [IF_NONE_MATCH],
       replies: {},
-    }),
-    (c) =>
-      c.json({
-        ...c.req.valid("param"),
-        ...c.req.valid("query"),
-        remainingMs: c.get("deps").attempts.deadline.remainingMs(),
-      }),
-  )
-  .get(
-    "/keys/:key",
-    endpoint({
+    },
+    (call) =>
+      json(
+        {
+          ...call.params,
+          ...call.query,
+          remainingMs: call.deps.attempts.deadline.remainingMs(),
+        },
+        200,
+      ),
+  ),
+  endpoint(
+    "GET /keys/{key}",
+    {
       operation: "test.key",
       summary: "",
       scope: "read",
       mutates: false,
       params: z.strictObject({ key: z.string() }),
       replies: {},
-    }),
-    (c) => c.json(c.req.valid("param")),
-  )
-  .get(
-    "/people/:person",
-    endpoint({
+    },
+    (call) => json(call.params, 200),
+  ),
+  endpoint(
+    "GET /people/{person}",
+    {
       operation: "test.person",
       summary: "",
       scope: "read",
@@ -53,12 +55,12 @@ export const inputRoutes = new Hono<AppEnv>()
       params: z.strictObject({ person: ForeignId }),
       query: z.strictObject({ friend: ForeignId.optional() }),
       replies: {},
-    }),
-    (c) => c.json({ ...c.req.valid("param"), ...c.req.valid("query") }),
-  )
-  .post(
-    "/bodies",
-    endpoint({
+    },
+    (call) => json({ ...call.params, ...call.query }, 200),
+  ),
+  endpoint(
+    "POST /bodies",
+    {
       operation: "test.post",
       summary: "",
       scope: "write",
@@ -67,6 +69,7 @@ export const inputRoutes = new Hono<AppEnv>()
       bodyBytesMax: BODY_BYTES_MAX,
       headers: [IDEMPOTENCY_KEY, IF_MATCH],
       replies: {},
-    }),
-    (c) => c.json({ json: c.req.valid("json"), text: c.get("bodyText") }),
-  );
+    },
+    (call) => json({ json: call.body, text: call.bodyText }, 200),
+  ),
+];

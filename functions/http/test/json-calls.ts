@@ -2,8 +2,7 @@
  * @module
  * Calls the routes of a pattern with JSON, and checks that each endpoint has declared its reply.
  */
-import type { RouterRoute } from "hono/types";
-import { checkDeclared } from "./declared.ts";
+import { checkDeclared, type Declared } from "./declared.ts";
 
 export interface CallOptions {
   /** JSON text as it is, anything else as JSON. */
@@ -20,7 +19,7 @@ export interface CalledRoutes {
   readonly key: string;
   /** Id of the pattern. */
   readonly pattern: string;
-  readonly routes: readonly RouterRoute[];
+  readonly routes: readonly Declared[];
 }
 
 /** `path`: without the pattern. */

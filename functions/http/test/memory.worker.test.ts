@@ -1,9 +1,8 @@
 import { env } from "cloudflare:workers";
-import { Hono } from "hono";
 import { describe, inject, it } from "vitest";
 import * as z from "zod";
-import type { AppEnv } from "../app-env.ts";
 import { endpoint } from "../endpoint.ts";
+import { json } from "../reply.ts";
 import { withReplyMemory } from "../request/reply-memory.ts";
 import { type Answer, startShell } from "./shell.ts";
 
@@ -12,43 +11,44 @@ const spec = { summary: "", replies: {} } as const;
 /** Reads of large replies that have begun. They end when `open` does. */
 const reads = { now: 0, most: 0, open: Promise.resolve() };
 
-const routes = new Hono<AppEnv>()
-  .post(
-    "/texts",
-    endpoint({
+const routes = [
+  endpoint(
+    "POST /texts",
+    {
       ...spec,
       operation: "test.text",
       scope: "write",
       mutates: true,
       body: z.strictObject({ text: z.string(), isBroken: z.boolean().optional() }),
-    }),
-    (c) => {
-      const { text, isBroken } = c.req.valid("json");
-      if (isBroken) throw new Error("broken");
-      return c.json({ length: text.length });
     },
-  )
-  .get(
-    "/replies/:size",
-    endpoint({
+    (call) => {
+      const { text, isBroken } = call.body;
+      if (isBroken) throw new Error("broken");
+      return json({ length: text.length }, 200);
+    },
+  ),
+  endpoint(
+    "GET /replies/{size}",
+    {
       ...spec,
       operation: "test.reply",
       scope: "read",
       mutates: false,
       params: z.strictObject({ size: z.coerce.number() }),
-    }),
-    async (c) => {
-      const { size } = c.req.valid("param");
-      const reply = await withReplyMemory(c, { copies: 2, sizeOf: () => size }, async () => {
+    },
+    async (call) => {
+      const { size } = call.params;
+      const reply = await withReplyMemory(call, { copies: 2, sizeOf: () => size }, async () => {
         reads.now += 1;
         reads.most = Math.max(reads.most, reads.now);
         await reads.open;
         reads.now -= 1;
         return { size };
       });
-      return c.json(reply);
+      return json(reply, 200);
     },
-  );
+  ),
+];
 
 const { call, works } = startShell({ env, key: inject("apiKey"), routes });
 

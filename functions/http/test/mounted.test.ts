@@ -4,7 +4,9 @@ import { describe, it } from "vitest";
 import * as z from "zod";
 import type { AppEnv } from "../app-env.ts";
 import { endpoint } from "../endpoint.ts";
+import { honoOf } from "../hono-routes.ts";
 import { mounted } from "../mounted.ts";
+import { typed } from "../reply.ts";
 import type { Caller } from "../request/caller.ts";
 
 const STORE = {
@@ -24,11 +26,12 @@ const EMPTY = {
   replies: { 200: { description: "All is gone" } },
 } as const;
 
-const routes = new Hono<AppEnv>()
-  .post("/scores", endpoint(STORE), (c) =>
-    c.text(`${c.get("principal").tenant} ${c.get("bodyText")}`),
-  )
-  .post("/empty", endpoint(EMPTY), (c) => c.text(c.get("principal").tenant));
+const routes = honoOf([
+  endpoint("POST /scores", STORE, (call) =>
+    typed(`${call.principal.tenant} ${call.bodyText}`, "text/plain"),
+  ),
+  endpoint("POST /empty", EMPTY, (call) => typed(call.principal.tenant, "text/plain")),
+]);
 
 const SCORE = '{"score": 9007199254740993}';
 const post = { method: "POST", body: SCORE, headers: { "Content-Type": "application/json" } };

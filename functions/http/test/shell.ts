@@ -2,11 +2,11 @@
  * @module
  * The whole app with the routes of a test, called without a socket.
  */
-import type { Hono } from "hono";
 import { type Sleep, sleep } from "../../../shared/kernel/time.ts";
 import { createApp } from "../../app.ts";
 import { createDepsFor } from "../../runtime/deps.ts";
-import type { AppEnv } from "../app-env.ts";
+import type { Endpoint } from "../endpoint.ts";
+import { honoOf } from "../hono-routes.ts";
 import { ProblemSchema } from "../openapi/replies.ts";
 
 /** So that tests need not wait long until counts are delivered and stored. */
@@ -31,7 +31,7 @@ export interface Shell {
 export interface ShellOptions {
   readonly env: Env;
   readonly key: string;
-  readonly routes?: Hono<AppEnv>;
+  readonly routes?: readonly Endpoint[];
   /** Bindings that differ from those of the test Worker. An empty one counts as not set. */
   readonly bindings?: Readonly<Record<string, string>>;
 }
@@ -39,7 +39,7 @@ export interface ShellOptions {
 /** `routes` are mounted at `/t`. */
 export function startShell({ env, key, routes, bindings = {} }: ShellOptions): Shell {
   const app = createApp(createDepsFor(briefSleep));
-  if (routes !== undefined) app.route("/t", routes);
+  if (routes !== undefined) app.route("/t", honoOf(routes));
   const bound: Env = { ...env, ...bindings };
   const works: Promise<unknown>[] = [];
   const context = {

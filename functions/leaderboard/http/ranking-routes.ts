@@ -2,10 +2,11 @@
  * @module
  * The routes that read a ranking.
  */
-import { type Context, Hono } from "hono";
+
 import { parseExactly } from "../../../shared/kernel/json/kept-numbers.ts";
-import type { AppEnv } from "../../http/app-env.ts";
 import { endpoint } from "../../http/endpoint.ts";
+import type { Refusal } from "../../http/problems/problem.ts";
+import { json } from "../../http/reply.ts";
 import { rankAmong } from "../among.ts";
 import type { Entry } from "../entries.ts";
 import { type Page, readAround, readRange, readRank, readRanks, readTop } from "../ranking.ts";
@@ -18,61 +19,60 @@ import { refuse } from "./problems.ts";
 import { accessOf } from "./request-access.ts";
 import { RANGE_DEFAULT } from "./schema.ts";
 
-type Ctx = Context<AppEnv>;
-
-export const rankingRoutes = new Hono<AppEnv>()
-  .get("/boards/:board/top", endpoint(TOP), async (c) => {
-    const { limit, cursor: given, ...query } = c.req.valid("query");
+export const rankingRoutes = [
+  endpoint("GET /boards/{board}/top", TOP, async (call) => {
+    const { limit, cursor: given, ...query } = call.query;
     const cursor = given === undefined ? null : decodeCursor(given);
-    if (given !== undefined && cursor === null) return refuse(c, "bad_cursor");
-    const { board } = c.req.valid("param");
-    const page = await readTop(accessOf(c), board, choiceOf(query), { limit, cursor });
-    if (page.kind === "stale_cursor") return refuse(c, "stale_cursor");
-    if (page.kind !== "page") return notReadable(c, page);
-    return c.json({ ...pageReply(page), cursor: page.cursor }, 200);
-  })
-  .get("/boards/:board/range", endpoint(RANGE), async (c) => {
-    const { from, to = from + RANGE_DEFAULT - 1, ...query } = c.req.valid("query");
-    const { board } = c.req.valid("param");
-    const page = await readRange(accessOf(c), board, choiceOf(query), { from, to });
-    if (page.kind !== "page") return notReadable(c, page);
-    return c.json(pageReply(page), 200);
-  })
-  .get("/boards/:board/members/:member", endpoint(RANK), async (c) => {
-    const { board, member } = c.req.valid("param");
-    const choice = choiceOf(c.req.valid("query"));
-    const found = await readRank(accessOf(c), board, choice, member);
-    if (found.kind === "no_such_member") return refuse(c, "no_such_member");
-    if (found.kind !== "rank") return notReadable(c, found);
+    if (given !== undefined && cursor === null) return refuse("bad_cursor");
+    const { board } = call.params;
+    const page = await readTop(accessOf(call), board, choiceOf(query), { limit, cursor });
+    if (page.kind === "stale_cursor") return refuse("stale_cursor");
+    if (page.kind !== "page") return notReadable(page);
+    return json({ ...pageReply(page), cursor: page.cursor }, 200);
+  }),
+  endpoint("GET /boards/{board}/range", RANGE, async (call) => {
+    const { from, to = from + RANGE_DEFAULT - 1, ...query } = call.query;
+    const { board } = call.params;
+    const page = await readRange(accessOf(call), board, choiceOf(query), { from, to });
+    if (page.kind !== "page") return notReadable(page);
+    return json(pageReply(page), 200);
+  }),
+  endpoint("GET /boards/{board}/members/{member}", RANK, async (call) => {
+    const { board, member } = call.params;
+    const choice = choiceOf(call.query);
+    const found = await readRank(accessOf(call), board, choice, member);
+    if (found.kind === "no_such_member") return refuse("no_such_member");
+    if (found.kind !== "rank") return notReadable(found);
     const { rank, score, total } = found;
-    return c.json({ rank, member, score, total, ...endingReply(found) }, 200);
-  })
-  .get("/boards/:board/members/:member/around", endpoint(AROUND), async (c) => {
-    const { board, member } = c.req.valid("param");
-    const { radius, ...query } = c.req.valid("query");
-    const page = await readAround(accessOf(c), board, choiceOf(query), { member, radius });
-    if (page.kind === "no_such_member") return refuse(c, "no_such_member");
-    if (page.kind !== "page") return notReadable(c, page);
-    return c.json(pageReply(page), 200);
-  })
-  .post("/boards/:board/members/ranks", endpoint(RANKS), async (c) => {
-    const { members } = c.req.valid("json");
-    const choice = choiceOf(c.req.valid("query"));
-    const ranks = await readRanks(accessOf(c), c.req.valid("param").board, choice, members);
-    if (ranks.kind !== "ranks") return notReadable(c, ranks);
-    return c.json({ entries: ranks.entries, ...endingReply(ranks) }, 200);
-  })
-  .post("/boards/:board/rank-among", endpoint(AMONG), async (c) => {
-    const { members } = c.req.valid("json");
-    const choice = choiceOf(c.req.valid("query"));
-    const among = await rankAmong(accessOf(c), c.req.valid("param").board, choice, members);
-    if (among.kind !== "among") return notReadable(c, among);
+    return json({ rank, member, score, total, ...endingReply(found) }, 200);
+  }),
+  endpoint("GET /boards/{board}/members/{member}/around", AROUND, async (call) => {
+    const { board, member } = call.params;
+    const { radius, ...query } = call.query;
+    const page = await readAround(accessOf(call), board, choiceOf(query), { member, radius });
+    if (page.kind === "no_such_member") return refuse("no_such_member");
+    if (page.kind !== "page") return notReadable(page);
+    return json(pageReply(page), 200);
+  }),
+  endpoint("POST /boards/{board}/members/ranks", RANKS, async (call) => {
+    const { members } = call.body;
+    const choice = choiceOf(call.query);
+    const ranks = await readRanks(accessOf(call), call.params.board, choice, members);
+    if (ranks.kind !== "ranks") return notReadable(ranks);
+    return json({ entries: ranks.entries, ...endingReply(ranks) }, 200);
+  }),
+  endpoint("POST /boards/{board}/rank-among", AMONG, async (call) => {
+    const { members } = call.body;
+    const choice = choiceOf(call.query);
+    const among = await rankAmong(accessOf(call), call.params.board, choice, members);
+    if (among.kind !== "among") return notReadable(among);
     const { entries, unknown } = among;
-    return c.json({ entries: entries.map(entryReply), unknown, ...endingReply(among) }, 200);
-  });
+    return json({ entries: entries.map(entryReply), unknown, ...endingReply(among) }, 200);
+  }),
+];
 
-function notReadable(c: Ctx, { kind }: NotReadable): Response {
-  return refuse(c, kind);
+function notReadable({ kind }: NotReadable): Refusal {
+  return refuse(kind);
 }
 
 function choiceOf(query: {

@@ -11,7 +11,7 @@ export function createHttpCalls(worker: CalledWorker, key: string) {
     boards += 1;
     return `worker-test-${Date.now()}-${boards}`;
   };
-  const send = jsonCalls({ worker, key, pattern: "leaderboard", routes: leaderboardRoutes.routes });
+  const send = jsonCalls({ worker, key, pattern: "leaderboard", routes: leaderboardRoutes });
   const call = (method: string, path: string, options?: CallOptions) =>
     send(method, `/boards/${path}`.replace("/?", "?"), options);
   return {

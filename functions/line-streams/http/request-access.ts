@@ -1,8 +1,7 @@
-import type { Context } from "hono";
 import type { BoundedCache } from "../../../shared/kernel/bounded-cache.ts";
 import { after } from "../../../shared/kernel/time.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
-import type { AppEnv } from "../../http/app-env.ts";
+import type { Call } from "../../http/endpoint.ts";
 import type { Deps, Stores } from "../../runtime/deps.ts";
 import { KNOWN_GROUPS, KNOWN_TOPICS, type StreamsAccess } from "../access.ts";
 import type { Group } from "../group.ts";
@@ -11,15 +10,18 @@ import { streamMonitor } from "../stream-monitors.ts";
 import type { Topic } from "../topic.ts";
 
 /** What a request gives to the pattern. */
-export function accessOf(c: Context<AppEnv>): StreamsAccess {
-  const deps = c.get("deps");
-  return new RequestAccess(deps, deps, c.get("principal").tenant);
+export function accessOf(call: Pick<Call, "deps" | "principal">): StreamsAccess {
+  const { deps } = call;
+  return new RequestAccess(deps, deps, call.principal.tenant);
 }
 
 /** The same with a deadline of its own, for work that outlives the deadline of the request. */
-export function accessFor(c: Context<AppEnv>, deadlineMs: number): StreamsAccess {
-  const deps = c.get("deps");
-  return new RequestAccess(deps, deps.storesFor(deadlineMs), c.get("principal").tenant);
+export function accessFor(
+  call: Pick<Call, "deps" | "principal">,
+  deadlineMs: number,
+): StreamsAccess {
+  const { deps } = call;
+  return new RequestAccess(deps, deps.storesFor(deadlineMs), call.principal.tenant);
 }
 
 /** A class with getters, so that each request creates only what it uses. */

@@ -3,15 +3,14 @@
  * The routes of line-streams for producers and consumers. A route parses, makes one call into the pattern, and chooses
  * a status.
  */
-import { type Context, Hono } from "hono";
+import { assert } from "../../../shared/kernel/assert.ts";
 import { attemptRead } from "../../../shared/kernel/attempts.ts";
 import { readConfig } from "../../../shared/redis/cached-config.ts";
-import type { AppEnv } from "../../http/app-env.ts";
-import { endpoint } from "../../http/endpoint.ts";
-import { eventStream } from "../../http/event-stream.ts";
+import { type Call, endpoint } from "../../http/endpoint.ts";
 import { badHeader, idempotencyMismatch, invalid } from "../../http/problems/problems.ts";
+import { eventStream, json, jsonText, unlessGone } from "../../http/reply.ts";
 import { IDEMPOTENCY_KEY, LAST_EVENT_ID } from "../../http/request/headers.ts";
-import { mayHaveGone, outliving, sendUnlessGone } from "../../http/waiting-client.ts";
+import { mayHaveGone, outliving } from "../../http/waiting-client.ts";
 import { type GroupName, groupConfig } from "../access.ts";
 import { consume, giveBack } from "../consume.ts";
 import type { StoredGroup } from "../group.ts";
@@ -44,141 +43,146 @@ import { accessFor, accessOf } from "./request-access.ts";
 import { eventsOf, resume } from "./subscribe.ts";
 import { issueTicket, ticketOf } from "./tickets.ts";
 
-type Ctx = Context<AppEnv>;
-
-export const lineStreamsRoutes = new Hono<AppEnv>()
-  .put("/topics/:topic", endpoint(PUT_TOPIC), async (c) => {
-    const { topic } = c.req.valid("param");
-    const { partitions, maxLength = null, retentionMs = null } = c.req.valid("json");
-    const put = await putTopic(accessOf(c), topic, { partitions, maxLength, retentionMs });
+export const lineStreamsRoutes = [
+  endpoint("PUT /topics/{topic}", PUT_TOPIC, async (call) => {
+    const { topic } = call.params;
+    const { partitions, maxLength = null, retentionMs = null } = call.body;
+    const put = await putTopic(accessOf(call), topic, { partitions, maxLength, retentionMs });
     switch (put.kind) {
       case "created":
-        return c.json(topicReply(topic, put.topic), 201);
+        return json(topicReply(topic, put.topic), 201);
       case "changed":
       case "unchanged":
-        return c.json(topicReply(topic, put.topic), 200);
+        return json(topicReply(topic, put.topic), 200);
       case "differs":
-        return refuse(c, "topic_differs", {
+        return refuse("topic_differs", {
           errors: [{ at: "body.partitions", message: `is ${put.topic.partitions} on the topic` }],
         });
       case "too_many_topics":
-        return refuse(c, put.kind);
+        return refuse(put.kind);
     }
-  })
-  .get("/topics/:topic", endpoint(GET_TOPIC), async (c) => {
-    const { topic } = c.req.valid("param");
-    const found = await readTopic(accessOf(c), topic);
-    if (found === null) return refuse(c, "no_such_topic");
-    return c.json({ ...topicReply(topic, found.topic), delayed: found.delayed }, 200);
-  })
-  .post("/topics/:topic/messages", endpoint(PRODUCE), async (c) => {
-    const { topic } = c.req.valid("param");
-    const body = c.req.valid("json");
-    const read = newMessages(body, c.get("bodyText"));
-    if (read.kind === "too_large") return refuse(c, "too_large", largePayload(read.at));
-    const idempotencyKey = c.req.header(IDEMPOTENCY_KEY.name) ?? null;
-    const produced = await produce(accessOf(c), topic, read.messages, idempotencyKey);
+  }),
+  endpoint("GET /topics/{topic}", GET_TOPIC, async (call) => {
+    const { topic } = call.params;
+    const found = await readTopic(accessOf(call), topic);
+    if (found === null) return refuse("no_such_topic");
+    return json({ ...topicReply(topic, found.topic), delayed: found.delayed }, 200);
+  }),
+  endpoint("POST /topics/{topic}/messages", PRODUCE, async (call) => {
+    const { topic } = call.params;
+    const { body } = call;
+    const read = newMessages(body, call.bodyText);
+    if (read.kind === "too_large") return refuse("too_large", largePayload(read.at));
+    const idempotencyKey = call.header(IDEMPOTENCY_KEY.name) ?? null;
+    const produced = await produce(accessOf(call), topic, read.messages, idempotencyKey);
     switch (produced.kind) {
       case "appended":
       case "delayed": {
-        if (produced.isReplay) c.header("Idempotency-Replayed", "true");
+        if (produced.isReplay) call.setHeader("Idempotency-Replayed", "true");
         const results = produced.places.map(produced.kind === "delayed" ? delayedReply : sentReply);
-        return c.json(body.messages === undefined ? results[0] : { results }, 201);
+        if (body.messages !== undefined) return json({ results }, 201);
+        const [result] = results;
+        assert(result !== undefined, "each message has a place");
+        return json(result, 201);
       }
       case "beyond_length":
-        return refuse(c, "too_large", LARGE_BATCH);
+        return refuse("too_large", LARGE_BATCH);
       case "idempotency_mismatch":
-        return idempotencyMismatch(c);
+        return idempotencyMismatch();
       case "backlog_full":
       case "delayed_full":
       case "partition_full":
       case "too_many_topics":
-        return refuse(c, produced.kind);
+        return refuse(produced.kind);
     }
-  })
-  .put("/topics/:topic/groups/:group", endpoint(PUT_GROUP), async (c) => {
-    const { topic, group } = c.req.valid("param");
-    const wanted = c.req.valid("json");
-    const put = await putGroup(accessOf(c), topic, group, wanted, c.req.valid("query").revision);
+  }),
+  endpoint("PUT /topics/{topic}/groups/{group}", PUT_GROUP, async (call) => {
+    const { topic, group } = call.params;
+    const wanted = call.body;
+    const put = await putGroup(accessOf(call), topic, group, wanted, call.query.revision);
     switch (put.kind) {
       case "created":
-        return c.json(groupReply(topic, group, put.group), 201);
+        return json(groupReply(topic, group, put.group), 201);
       case "changed":
       case "unchanged":
-        return c.json(groupReply(topic, group, put.group), 200);
+        return json(groupReply(topic, group, put.group), 200);
       case "differs":
-        return refuse(c, "group_differs", { errors: differing(put.group, wanted) });
+        return refuse("group_differs", { errors: differing(put.group, wanted) });
       case "same_revision":
-        return refuse(c, put.kind, otherGroup({ topic, group }, put.group, wanted));
+        return refuse(put.kind, otherGroup({ topic, group }, put.group, wanted));
       case "too_many_groups":
       case "too_many_topics":
-        return refuse(c, put.kind);
+        return refuse(put.kind);
     }
-  })
-  .get("/topics/:topic/groups/:group", endpoint(GET_GROUP), async (c) => {
-    const { topic, group } = c.req.valid("param");
-    const found = await readGroup(accessOf(c), topic, group);
-    return found === null
-      ? refuse(c, "no_such_group")
-      : c.json(groupReply(topic, group, found), 200);
-  })
-  .post("/topics/:topic/groups/:group/poll", endpoint(POLL), async (c) => {
-    const { topic, group } = c.req.valid("param");
-    const { consumer, max, waitMs } = c.req.valid("json");
-    const deps = c.get("deps");
+  }),
+  endpoint("GET /topics/{topic}/groups/{group}", GET_GROUP, async (call) => {
+    const { topic, group } = call.params;
+    const found = await readGroup(accessOf(call), topic, group);
+    return found === null ? refuse("no_such_group") : json(groupReply(topic, group, found), 200);
+  }),
+  endpoint("POST /topics/{topic}/groups/{group}/poll", POLL, async (call) => {
+    const { topic, group } = call.params;
+    const { consumer, max, waitMs } = call.body;
+    const { deps } = call;
     const startedAtMs = deps.clock();
     deps.extendDeadline(waitMs);
-    const access = accessOf(c);
+    const access = accessOf(call);
     const look = { topic, group, consumer, max, waitMs };
-    const polled = await outliving(c, consume(access, look, c.req.raw.signal));
-    if (polled.kind !== "messages") return refuse(c, polled.kind);
+    const polled = await outliving(call.deps, consume(access, look, call.signal()));
+    if (polled.kind !== "messages") return refuse(polled.kind);
     const { messages, hasWaited = false } = polled;
-    const json = `{"messages":${messagesText(messages)}}`;
+    const text = `{"messages":${messagesText(messages)}}`;
     const tookMs = deps.clock() - startedAtMs;
     return messages.length > 0 && waitMs > 0 && mayHaveGone({ hasWaited, tookMs })
-      ? sendUnlessGone(c, { json: () => json, giveBack: () => giveBack(access, look, messages) })
-      : c.body(json, 200, { "Content-Type": "application/json" });
-  })
-  .post("/topics/:topic/groups/:group/ack", endpoint(ACK), (c) =>
-    settled(c, c.req.valid("param"), c.req.valid("json").receipts, { kind: "ack" }),
-  )
-  .post("/topics/:topic/groups/:group/nack", endpoint(NACK), (c) => {
-    const { receipts, delayMs } = c.req.valid("json");
-    return settled(c, c.req.valid("param"), receipts, { kind: "nack", delayMs });
-  })
-  .post("/topics/:topic/groups/:group/extend", endpoint(EXTEND), (c) => {
-    const { receipts, visibilityMs } = c.req.valid("json");
-    return settled(c, c.req.valid("param"), receipts, { kind: "extend", visibilityMs });
-  })
-  .post("/topics/:topic/groups/:group/tickets", endpoint(CREATE_TICKET), async (c) =>
-    c.json(await issueTicket(c, c.req.valid("param"), c.req.valid("json")), 200),
-  )
-  .get("/topics/:topic/groups/:group/subscribe", endpoint(SUBSCRIBE), async (c) => {
-    const { topic, group } = c.req.valid("param");
-    const ticket = ticketOf(c);
-    const consumer = ticket?.consumer ?? c.req.valid("query").consumer ?? "";
+      ? unlessGone({ json: () => text, giveBack: () => giveBack(access, look, messages) })
+      : jsonText(text);
+  }),
+  endpoint("POST /topics/{topic}/groups/{group}/ack", ACK, (call) =>
+    settled(call, call.params, call.body.receipts, { kind: "ack" }),
+  ),
+  endpoint("POST /topics/{topic}/groups/{group}/nack", NACK, (call) => {
+    const { receipts, delayMs } = call.body;
+    return settled(call, call.params, receipts, { kind: "nack", delayMs });
+  }),
+  endpoint("POST /topics/{topic}/groups/{group}/extend", EXTEND, (call) => {
+    const { receipts, visibilityMs } = call.body;
+    return settled(call, call.params, receipts, { kind: "extend", visibilityMs });
+  }),
+  endpoint("POST /topics/{topic}/groups/{group}/tickets", CREATE_TICKET, async (call) =>
+    json(await issueTicket(call, call.params, call.body), 200),
+  ),
+  endpoint("GET /topics/{topic}/groups/{group}/subscribe", SUBSCRIBE, async (call) => {
+    const { topic, group } = call.params;
+    const ticket = ticketOf(call);
+    const consumer = ticket?.consumer ?? call.query.consumer ?? "";
     const subscriber = { topic, group, consumer };
-    const access = accessOf(c);
+    const access = accessOf(call);
     const known = await attemptRead(access.attempts, (timeoutMs) =>
       readConfig(access, groupConfig(access, topic, group), { timeoutMs }),
     );
-    if (known === null) return refuse(c, "no_such_group");
-    if (ticket !== null && !isTicketFor(known, ticket)) return refuse(c, "bad_ticket");
-    const last = c.req.header(LAST_EVENT_ID.name);
+    if (known === null) return refuse("no_such_group");
+    if (ticket !== null && !isTicketFor(known, ticket)) return refuse("bad_ticket");
+    const last = call.header(LAST_EVENT_ID.name);
     const heard = last === undefined ? null : decodeEventId(last);
     if (last !== undefined && heard === null) {
-      return badHeader(c, { at: `header.${LAST_EVENT_ID.name}`, message: LAST_EVENT_ID.rule });
+      return badHeader({ at: `header.${LAST_EVENT_ID.name}`, message: LAST_EVENT_ID.rule });
     }
     if (heard !== null) await resume(access, subscriber, heard);
     const endsAtMs = ticket?.expiresAtMs ?? Number.POSITIVE_INFINITY;
     const subscription = { ...subscriber, revision: known.revision, endsAtMs };
-    return eventStream(c, (signal) =>
-      eventsOf(subscription, (deadlineMs) => accessFor(c, deadlineMs), signal),
+    return eventStream((signal) =>
+      eventsOf(subscription, (deadlineMs) => accessFor(call, deadlineMs), signal),
     );
-  })
-  .route("/", manageRoutes);
+  }),
+  ...manageRoutes,
+];
 
-async function settled(c: Ctx, of: GroupName, given: readonly string[], settlement: Settlement) {
+async function settled(
+  call: Call,
+  of: GroupName,
+  given: readonly string[],
+  settlement: Settlement,
+) {
   const receipts: Receipt[] = [];
   for (const [which, text] of given.entries()) {
     const receipt = decodeReceipt(text);
@@ -187,22 +191,22 @@ async function settled(c: Ctx, of: GroupName, given: readonly string[], settleme
         at: `body.receipts.${which}`,
         message: "must be a receipt, exactly as you received it",
       };
-      return invalid(c, "bad_receipt", [error]);
+      return invalid("bad_receipt", [error]);
     }
     receipts.push(receipt);
   }
-  const reply = await settle(accessOf(c), of, receipts, settlement);
-  if (reply.kind === "no_such_group") return refuse(c, "no_such_group");
+  const reply = await settle(accessOf(call), of, receipts, settlement);
+  if (reply.kind === "no_such_group") return refuse("no_such_group");
   const { statuses } = reply;
   if (!statuses.includes("ok")) {
     const errors = statuses.map((status, which) => ({
       at: `body.receipts.${which}`,
       message: status,
     }));
-    return refuse(c, "stale_receipt", { errors });
+    return refuse("stale_receipt", { errors });
   }
-  const results = given.map((receipt, which) => ({ receipt, status: statuses[which] }));
-  return c.json({ results }, 200);
+  const results = statuses.map((status, which) => ({ receipt: given[which] ?? "", status }));
+  return json({ results }, 200);
 }
 
 function topicReply(topic: string, stored: Topic) {

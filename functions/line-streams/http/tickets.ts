@@ -6,11 +6,9 @@
  * A ticket that has ended is refused with 403. After any answer but 200 an `EventSource` stops for good; after a stream that
  * ends it comes back (WHATWG HTML, "Server-sent events", "announce the connection").
  */
-import type { Context } from "hono";
 import { attemptRead } from "../../../shared/kernel/attempts.ts";
-import type { AppEnv } from "../../http/app-env.ts";
-import type { GuestSpec } from "../../http/endpoint.ts";
-import { parseQuery } from "../../http/request/query.ts";
+import type { Call, GuestSpec } from "../../http/endpoint.ts";
+import { Refusal } from "../../http/problems/problem.ts";
 import { signingSecretsOf } from "../../runtime/signing-secrets.ts";
 import { type GroupName, withGroup } from "../access.ts";
 import { openTicket, sealTicket, type Ticket } from "../names/ticket.ts";
@@ -19,16 +17,16 @@ import { accessOf } from "./request-access.ts";
 
 /** A ticket for this caller's subscription to the group, which may not exist yet. No round trip while the group is cached. */
 export async function issueTicket(
-  c: Context<AppEnv>,
+  call: Call,
   { topic, group }: GroupName,
   { consumer, ttlMs }: { readonly consumer: string; readonly ttlMs: number },
 ): Promise<{ readonly ticket: string; readonly expiresAt: number }> {
-  const { config, clock } = c.get("deps");
+  const { config, clock } = call.deps;
   const [newest] = signingSecretsOf(config);
   const expiresAt = clock() + ttlMs;
-  const { tenant } = c.get("principal");
+  const { tenant } = call.principal;
   const scope = { instance: config.instance, topic, group };
-  const access = accessOf(c);
+  const access = accessOf(call);
   const known = await attemptRead(access.attempts, (timeoutMs) =>
     withGroup(access, topic, group, { timeoutMs }, async ({ revision }) => ({
       kind: "known" as const,
@@ -43,24 +41,23 @@ export async function issueTicket(
 /** Lets in whoever has a ticket for the subscription in the path. */
 export const TICKET: GuestSpec = {
   scheme: "ticket",
-  admit(c) {
-    const query = parseQuery(c.get("url"));
-    const text = query.kind === "parsed" ? query.values["ticket"] : undefined;
+  admit({ deps, params, query }) {
+    const text = query instanceof Refusal ? undefined : query["ticket"];
     if (text === undefined) return null;
-    const { config, clock } = c.get("deps");
-    const { topic = "", group = "" } = c.req.param();
+    const { config, clock } = deps;
+    const { topic = "", group = "" } = params;
     const scope = { instance: config.instance, topic, group };
     const ticket = openTicket(text, scope, signingSecretsOf(config));
-    if (ticket === null) return refuse(c, "bad_ticket");
-    if (clock() >= ticket.expiresAtMs) return refuse(c, "ticket_expired");
-    c.set("credential", new Admitted(ticket));
-    return { keyId: "ticket", tenant: ticket.tenant, scopes: new Set() };
+    if (ticket === null) return refuse("bad_ticket");
+    if (clock() >= ticket.expiresAtMs) return refuse("ticket_expired");
+    const principal = { keyId: "ticket", tenant: ticket.tenant, scopes: new Set<never>() };
+    return { principal, credential: new Admitted(ticket) };
   },
 };
 
 /** The ticket with which the caller was let in; null for an API key. */
-export function ticketOf(c: Context<AppEnv>): Ticket | null {
-  const admitted = c.get("credential");
+export function ticketOf(call: Call): Ticket | null {
+  const admitted = call.credential;
   return admitted instanceof Admitted ? admitted.ticket : null;
 }
 

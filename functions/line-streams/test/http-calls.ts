@@ -15,7 +15,7 @@ export function createHttpCalls(worker: CalledWorker, key: string) {
     worker,
     key,
     pattern: "line-streams",
-    routes: lineStreamsRoutes.routes,
+    routes: lineStreamsRoutes,
   });
   const call = (method: string, path: string, options?: CallOptions) =>
     send(method, `/topics/${path}`.replace("/?", "?"), options);

@@ -2,7 +2,6 @@
  * @module
  * What a request needs: the three voters, within the request's deadline, and a way to call the keeper.
  */
-import type { Context } from "hono";
 import type { QuorumKeeper } from "../../../durable-objects/quorum-consistency/quorum-keeper.ts";
 import type { Config } from "../../../shared/config/config.ts";
 import { storeNodes } from "../../../shared/config/databases.ts";
@@ -20,7 +19,7 @@ import {
   VOTERS,
   votersOf,
 } from "../../../shared/protocols/quorum-consistency/voters.ts";
-import type { AppEnv } from "../../http/app-env.ts";
+import type { Call } from "../../http/endpoint.ts";
 import { firstTimeoutMs } from "../../http/key-value/patience.ts";
 import { NotConfigured } from "../../http/problems/not-configured.ts";
 import type { AllStores, Deps } from "../../runtime/deps.ts";
@@ -72,11 +71,11 @@ export function inTurn<Result>(
 /** A round sends each node two requests. A slow node may still owe both answers when the next round begins. */
 const OPEN_MAX = 2;
 
-export function quorumOf(c: Context<AppEnv>): KeepingQuorum {
-  const deps = c.get("deps");
+export function quorumOf(call: Call): KeepingQuorum {
+  const { deps } = call;
   // A call that is cut off with its request closes the connection, which the next call would have to open again.
-  const outlast = (work: Promise<unknown>) => c.executionCtx.waitUntil(work);
-  return quorumWith(deps, deps, { outlast, timeoutMs: firstTimeoutMs(c, NODE_TIMEOUT_MS) });
+  const outlast = (work: Promise<unknown>) => call.deps.waitUntil(work);
+  return quorumWith(deps, deps, { outlast, timeoutMs: firstTimeoutMs(call, NODE_TIMEOUT_MS) });
 }
 
 /**
@@ -185,7 +184,7 @@ export function keeperOf<Reply>(
   { config, isolate }: Pick<Deps, "config" | "isolate">,
   { traffic, attempts }: Pick<AllStores, "traffic" | "attempts">,
   ask: (stub: KeeperStub) => Promise<Reply>,
-): Promise<Reply> {
+) {
   const scope = { traffic, deadline: attempts.deadline, after };
   const keeper = { of: QUORUM_KEEPER, objects: isolate.objects, name: config.instance };
   return askObject(scope, keeper, CALL, ask);

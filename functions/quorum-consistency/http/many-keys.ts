@@ -2,7 +2,6 @@
  * @module
  * The HTTP routes that read several keys at once, or list them.
  */
-import { type Context, Hono } from "hono";
 import {
   type FoundValue,
   type ManyNames,
@@ -11,12 +10,12 @@ import {
   readManyAny,
 } from "../../../shared/protocols/quorum-consistency/read-many.ts";
 import { tenantKey } from "../../../shared/redis/keys.ts";
-import type { AppEnv } from "../../http/app-env.ts";
-import { endpoint } from "../../http/endpoint.ts";
+import { type Call, endpoint } from "../../http/endpoint.ts";
 import { keyCursor, keyIn } from "../../http/key-value/key-cursor.ts";
 import { type ReadItem, withinReply } from "../../http/key-value/many-keys.ts";
 import { refuseKey } from "../../http/key-value/problems.ts";
 import { keysUntilFound } from "../../http/key-value/until-found.ts";
+import { json } from "../../http/reply.ts";
 import { JSON_BODY_BYTES_MAX } from "../../http/request/body.ts";
 import { type ReplySize, withReplyMemory } from "../../http/request/reply-memory.ts";
 import { type KeysPage, listKeys } from "../list.ts";
@@ -39,37 +38,40 @@ const PAGE_SIZE: ReplySize<KeysPage> = {
   sizeOf: ({ items }) => bytesIn(items),
 };
 
-export const manyKeysRoutes = new Hono<AppEnv>()
-  .post("/mget", endpoint(MGET), async (c) => {
-    const { keys } = c.req.valid("json");
-    const { level } = c.req.valid("query");
-    const { tenant } = c.get("principal");
-    c.header("Kv-Consistency", level === "one" ? "eventual" : "linearizable");
+export const manyKeysRoutes = [
+  endpoint("POST /mget", MGET, async (call) => {
+    const { keys } = call.body;
+    const { level } = call.query;
+    const { tenant } = call.principal;
+    call.setHeader("Kv-Consistency", level === "one" ? "eventual" : "linearizable");
     const names = [...new Set(keys.map((key) => tenantKey(tenant, key)))];
     const asked = { names, valueBytes: JSON_BODY_BYTES_MAX };
-    const values = await withReplyMemory(c, MGET_SIZE, () =>
-      level === "one" ? readManyAny(quorumOf(c), asked) : readNewest(c, asked),
+    const values = await withReplyMemory(call, MGET_SIZE, () =>
+      level === "one" ? readManyAny(quorumOf(call), asked) : readNewest(call, asked),
     );
     const items = keys.map((key) => itemOf(key, values.get(tenantKey(tenant, key))));
-    return c.json({ items: withinReply(items) }, 200);
-  })
-  .get("/keys", endpoint(LIST), async (c) => {
-    const { prefix, limit, cursor, values } = c.req.valid("query");
-    const { tenant } = c.get("principal");
+    return json({ items: withinReply(items) }, 200);
+  }),
+  endpoint("GET /keys", LIST, async (call) => {
+    const { prefix, limit, cursor, values } = call.query;
+    const { tenant } = call.principal;
     const list = `quorum-consistency/${tenant}`;
     const after = cursor === "" ? null : keyIn(list, cursor);
-    if (cursor !== "" && !after?.startsWith(prefix)) return refuseKey(c, "bad_cursor");
+    if (cursor !== "" && !after?.startsWith(prefix)) return refuseKey("bad_cursor");
     const asked = { after, limit, valueBytes: values === "true" ? JSON_BODY_BYTES_MAX : 0 };
-    const page = await keysUntilFound(c.get("deps").attempts.deadline, asked, (names) =>
-      withReplyMemory(c, PAGE_SIZE, () => listKeys(quorumOf(c), { tenant, prefix, ...names })),
+    const page = await keysUntilFound(call.deps.attempts.deadline, asked, (names) =>
+      withReplyMemory(call, PAGE_SIZE, () =>
+        listKeys(quorumOf(call), { tenant, prefix, ...names }),
+      ),
     );
     const items = page.items.map(({ key, ...value }) => ({ key, ...inJson(value) }));
-    return c.json({ items, cursor: page.next === null ? null : keyCursor(list, page.next) }, 200);
-  });
+    return json({ items, cursor: page.next === null ? null : keyCursor(list, page.next) }, 200);
+  }),
+];
 
-async function readNewest(c: Context<AppEnv>, asked: ManyNames): Promise<ManyRead["values"]> {
-  const { values, differing } = await readMany(quorumOf(c), asked);
-  tellDiffering(c.get("deps"), differing);
+async function readNewest(call: Call, asked: ManyNames): Promise<ManyRead["values"]> {
+  const { values, differing } = await readMany(quorumOf(call), asked);
+  tellDiffering(call.deps, differing);
   return values;
 }
 

@@ -1,7 +1,6 @@
-import type { Context, MiddlewareHandler } from "hono";
 import { NoAgreement } from "../../../shared/protocols/quorum-consistency/setback.ts";
-import type { AppEnv } from "../../http/app-env.ts";
-import { problemsOf } from "../../http/problems/problem.ts";
+import type { EndpointSpec } from "../../http/endpoint.ts";
+import { problemsOf, type Refusal } from "../../http/problems/problem.ts";
 
 /** The problems that only this pattern answers. The first four are the reasons of `NoAgreement`. */
 export const refuse = problemsOf({
@@ -41,13 +40,10 @@ export const refuse = problemsOf({
 });
 
 /** Answers a `NoAgreement` that any route of the pattern has thrown. */
-export const answerNoAgreement: MiddlewareHandler<AppEnv> = async (c, next) => {
-  await next();
-  if (c.error instanceof NoAgreement) c.res = noAgreement(c, c.error);
-};
-
-function noAgreement(c: Context<AppEnv>, { reason, outcome }: NoAgreement): Response {
-  if (c.get("endpoint")?.mutates) return refuse(c, reason, { outcome });
+export function explainNoAgreement(error: unknown, { mutates }: EndpointSpec): Refusal | null {
+  if (!(error instanceof NoAgreement)) return null;
+  const { reason, outcome } = error;
+  if (mutates) return refuse(reason, { outcome });
   // A read conflicts with nothing, so 409 would be wrong.
-  return refuse(c, reason, reason === "contended" ? { status: 503 } : {});
+  return refuse(reason, reason === "contended" ? { status: 503 } : {});
 }

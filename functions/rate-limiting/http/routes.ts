@@ -2,17 +2,16 @@
  * @module
  * The routes of the limiter. Each parses the request, makes one call into the pattern and chooses a status.
  */
-import { type Context, Hono } from "hono";
+
 import { assert } from "../../../shared/kernel/assert.ts";
-import type { AppEnv } from "../../http/app-env.ts";
-import { endpoint } from "../../http/endpoint.ts";
+import { type Call, endpoint } from "../../http/endpoint.ts";
+import type { Refusal } from "../../http/problems/problem.ts";
 import { idempotencyMismatch } from "../../http/problems/problems.ts";
+import { empty, json } from "../../http/reply.ts";
 import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
 import { LAST_KNOWN, type LimiterAccess, POLICIES } from "../access.ts";
 import { BLOCKED, type Blocked } from "../blocked.ts";
 import { checkNamed, type Decision, type NamedCheck, type Undecidable } from "../check.ts";
-import type { InlinePolicy } from "../inline/inline-policies.ts";
-import { rateLimit } from "../middleware.ts";
 import {
   deletePolicy,
   knownPolicy,
@@ -32,7 +31,6 @@ import {
   GET_POLICY,
   GET_USAGE,
   LIST_POLICIES,
-  PROTECTED,
   PUT_POLICY,
   RESET_USAGE,
   SETTLE,
@@ -40,61 +38,49 @@ import {
 import { fixedFields, otherPolicy, refuse } from "./problems.ts";
 import { rateLimitHeaders } from "./rate-limit-headers.ts";
 
-type Ctx = Context<AppEnv>;
-
-/** The policy of `/protected`. */
-const PROTECTED_POLICY: InlinePolicy = {
-  name: "protected",
-  algorithm: "gcra",
-  limit: 100,
-  windowMs: 60_000,
-  burst: 100,
-  onError: "closed",
-};
-
-export const rateLimitingRoutes = new Hono<AppEnv>()
-  .get("/policies", endpoint(LIST_POLICIES), async (c) =>
-    c.json({ policies: (await listPolicies(accessOf(c))).map(policyReply) }, 200),
-  )
-  .put("/policies/:policy", endpoint(PUT_POLICY), async (c) => {
-    const [wanted, { revision }] = [c.req.valid("json"), c.req.valid("query")];
-    const put = await putPolicy(accessOf(c), c.req.valid("param").policy, wanted, revision);
+export const rateLimitingRoutes = [
+  endpoint("GET /policies", LIST_POLICIES, async (call) =>
+    json({ policies: (await listPolicies(accessOf(call))).map(policyReply) }, 200),
+  ),
+  endpoint("PUT /policies/{policy}", PUT_POLICY, async (call) => {
+    const { params, body: wanted, query } = call;
+    const put = await putPolicy(accessOf(call), params.policy, wanted, query.revision);
     switch (put.kind) {
       case "created":
-        return c.json(policyReply(put.policy), 201);
+        return json(policyReply(put.policy), 201);
       case "changed":
       case "unchanged":
-        return c.json(policyReply(put.policy), 200);
+        return json(policyReply(put.policy), 200);
       case "differs":
-        return refuse(c, "policy_differs", { errors: fixedFields(put.policy) });
+        return refuse("policy_differs", { errors: fixedFields(put.policy) });
       case "same_revision":
-        return refuse(c, put.kind, otherPolicy(put.policy, wanted));
+        return refuse(put.kind, otherPolicy(put.policy, wanted));
       case "too_many":
-        return refuse(c, "too_many_policies");
+        return refuse("too_many_policies");
     }
-  })
-  .get("/policies/:policy", endpoint(GET_POLICY), async (c) => {
-    const { policy: name } = c.req.valid("param");
-    const policy = await readPolicy(accessOf(c), name);
-    return policy === null ? noSuchPolicy(c, name) : c.json(policyReply(policy), 200);
-  })
-  .post("/policies/:policy/check", endpoint(CHECK), async (c) => {
-    const { policy } = c.req.valid("param");
-    const decision = await checkNamed(accessOf(c), [{ policy, ...c.req.valid("json") }]);
+  }),
+  endpoint("GET /policies/{policy}", GET_POLICY, async (call) => {
+    const { policy: name } = call.params;
+    const policy = await readPolicy(accessOf(call), name);
+    return policy === null ? noSuchPolicy(name) : json(policyReply(policy), 200);
+  }),
+  endpoint("POST /policies/{policy}/check", CHECK, async (call) => {
+    const { policy } = call.params;
+    const decision = await checkNamed(accessOf(call), [{ policy, ...call.body }]);
     if (isUndecidable(decision)) {
       const paths = { policy: () => "path.policy", cost: () => "body.cost" };
-      return undecidable(c, decision, { checks: [{ policy }], ...paths });
+      return undecidable(decision, { checks: [{ policy }], ...paths });
     }
     const [verdict] = verdictsOf(decision);
     assert(verdict !== undefined, "a decision has a verdict for each check");
-    return c.json(verdict, verdict.allowed ? 200 : 429, rateLimitHeaders(decision));
-  })
-  .post("/check", endpoint(CHECK_ALL), async (c) => {
-    const { checks } = c.req.valid("json");
-    const decision = await checkNamed(accessOf(c), checks);
+    return json(verdict, verdict.allowed ? 200 : 429, rateLimitHeaders(decision));
+  }),
+  endpoint("POST /check", CHECK_ALL, async (call) => {
+    const { checks } = call.body;
+    const decision = await checkNamed(accessOf(call), checks);
     if (isUndecidable(decision)) {
       const at = (which: number) => `body.checks.${which}`;
-      return undecidable(c, decision, {
+      return undecidable(decision, {
         checks,
         policy: (which) => `${at(which)}.policy`,
         cost: (which) => `${at(which)}.cost`,
@@ -102,52 +88,43 @@ export const rateLimitingRoutes = new Hono<AppEnv>()
     }
     const allowed = decision.kind === "let_pass" || decision.allowed;
     const body = { allowed, results: verdictsOf(decision) };
-    return c.json(body, allowed ? 200 : 429, rateLimitHeaders(decision));
-  })
-  .post("/policies/:policy/settle", endpoint(SETTLE), async (c) => {
-    const { policy: name } = c.req.valid("param");
-    const access = accessOf(c);
+    return json(body, allowed ? 200 : 429, rateLimitHeaders(decision));
+  }),
+  endpoint("POST /policies/{policy}/settle", SETTLE, async (call) => {
+    const { policy: name } = call.params;
+    const access = accessOf(call);
     const policy = await knownPolicy(access, name);
-    if (policy === null) return noSuchPolicy(c, name);
-    const idempotencyKey = c.req.header(IDEMPOTENCY_KEY.name) ?? null;
-    const settled = await settleUsage(access, { policy, ...c.req.valid("json") }, idempotencyKey);
-    if (settled.kind === "idempotency_mismatch") return idempotencyMismatch(c);
-    if (settled.isReplay) c.header("Idempotency-Replayed", "true");
-    return c.json({ settled: settled.units, ...settled.facts }, 200);
-  })
-  .get("/policies/:policy/keys/:key", endpoint(GET_USAGE), async (c) => {
-    const { policy: name, key } = c.req.valid("param");
-    const access = accessOf(c);
+    if (policy === null) return noSuchPolicy(name);
+    const idempotencyKey = call.header(IDEMPOTENCY_KEY.name) ?? null;
+    const settled = await settleUsage(access, { policy, ...call.body }, idempotencyKey);
+    if (settled.kind === "idempotency_mismatch") return idempotencyMismatch();
+    if (settled.isReplay) call.setHeader("Idempotency-Replayed", "true");
+    return json({ settled: settled.units, ...settled.facts }, 200);
+  }),
+  endpoint("GET /policies/{policy}/keys/{key}", GET_USAGE, async (call) => {
+    const { policy: name, key } = call.params;
+    const access = accessOf(call);
     const policy = await knownPolicy(access, name);
-    if (policy === null) return noSuchPolicy(c, name);
-    return c.json(await lookAtUsage(access, policy, key), 200);
-  })
-  .delete("/policies/:policy/keys/:key", endpoint(RESET_USAGE), async (c) => {
-    const { policy: name, key } = c.req.valid("param");
-    const access = accessOf(c);
+    if (policy === null) return noSuchPolicy(name);
+    return json(await lookAtUsage(access, policy, key), 200);
+  }),
+  endpoint("DELETE /policies/{policy}/keys/{key}", RESET_USAGE, async (call) => {
+    const { policy: name, key } = call.params;
+    const access = accessOf(call);
     const policy = await knownPolicy(access, name);
-    if (policy === null) return noSuchPolicy(c, name);
+    if (policy === null) return noSuchPolicy(name);
     await resetUsage(access, policy, key);
-    return c.body(null, 204);
-  })
-  .delete("/policies/:policy", endpoint(DELETE_POLICY), async (c) => {
-    await deletePolicy(accessOf(c), c.req.valid("param").policy);
-    return c.body(null, 204);
-  })
-  .get(
-    "/protected",
-    endpoint(PROTECTED),
-    rateLimit<AppEnv>({
-      access: accessOf,
-      policies: [PROTECTED_POLICY],
-      apiKey: (c) => c.get("principal").keyId,
-      onLimited: (c, retryAfterMs) => refuse(c, "rate_limited", { retryAfterMs }),
-    }),
-    (c) => c.json({ ok: true as const }, 200),
-  );
+    return empty(204);
+  }),
+  endpoint("DELETE /policies/{policy}", DELETE_POLICY, async (call) => {
+    await deletePolicy(accessOf(call), call.params.policy);
+    return empty(204);
+  }),
+];
 
-function accessOf(c: Ctx): LimiterAccess {
-  const { redis, attempts, newId, caches, config } = c.get("deps");
+/** What the operations need for this call. */
+export function accessOf(call: Pick<Call, "deps" | "principal">): LimiterAccess {
+  const { redis, attempts, newId, caches, config } = call.deps;
   return {
     redis,
     attempts,
@@ -155,7 +132,7 @@ function accessOf(c: Ctx): LimiterAccess {
     policies: caches.named<Policy>("rate-limiting.policies", POLICIES),
     lastKnown: caches.named<Policy>("rate-limiting.last-known", LAST_KNOWN),
     blocked: caches.named<Blocked>("rate-limiting.blocked", BLOCKED),
-    space: { instance: config.instance, tenant: c.get("principal").tenant },
+    space: { instance: config.instance, tenant: call.principal.tenant },
   };
 }
 
@@ -170,24 +147,24 @@ interface Places {
   readonly cost: (which: number) => string;
 }
 
-function undecidable(c: Ctx, decision: Undecidable, places: Places): Response {
+function undecidable(decision: Undecidable, places: Places): Refusal {
   const { which } = decision;
   switch (decision.kind) {
     case "no_such_policy":
-      return noSuchPolicy(c, places.checks[which]?.policy ?? "", places.policy(which));
+      return noSuchPolicy(places.checks[which]?.policy ?? "", places.policy(which));
     case "not_combinable":
-      return refuse(c, decision.kind, {
+      return refuse(decision.kind, {
         errors: [{ at: places.policy(which), message: "is a policy with another algorithm" }],
       });
     case "cost_too_high":
-      return refuse(c, decision.kind, {
+      return refuse(decision.kind, {
         errors: [{ at: places.cost(which), message: `must be at most ${decision.costMax}` }],
       });
   }
 }
 
-function noSuchPolicy(c: Ctx, name: string, at = "path.policy"): Response {
-  return refuse(c, "no_such_policy", {
+function noSuchPolicy(name: string, at = "path.policy"): Refusal {
+  return refuse("no_such_policy", {
     errors: [{ at, message: `is ${name}, and there is no such policy` }],
   });
 }

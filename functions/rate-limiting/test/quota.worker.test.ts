@@ -9,7 +9,7 @@ const call = jsonCalls({
   worker: exports.default,
   key: inject("apiKey"),
   pattern: "rate-limiting",
-  routes: rateLimitingRoutes.routes,
+  routes: rateLimitingRoutes,
 });
 
 const newName = () => `quota-${crypto.randomUUID()}`;

@@ -1,6 +1,7 @@
 import { exports } from "cloudflare:workers";
 import { describe, inject, it } from "vitest";
 import { checkDeclared } from "../../http/test/declared.ts";
+import { PROTECTED } from "../http/endpoints.ts";
 import { rateLimitingRoutes } from "../http/routes.ts";
 
 const KEY = inject("apiKey");
@@ -27,7 +28,10 @@ async function call(method: string, path: string, body?: unknown, idempotencyKey
   const text = await reply.text();
   const said = text === "" ? null : JSON.parse(text);
   const exchange = { method, path, status: reply.status, body: said };
-  checkDeclared(rateLimitingRoutes.routes, exchange);
+  checkDeclared(
+    [...rateLimitingRoutes, { method: "GET", path: "/protected", spec: PROTECTED }],
+    exchange,
+  );
   return { status: reply.status, body: said, headers: reply.headers };
 }
 

@@ -2,26 +2,21 @@
  * @module
  * Checks the session cookie of a request before anything else of it is read, without a call to a store.
  */
-import type { Context } from "hono";
 import type { SessionSecret } from "../../../shared/config/session-secrets.ts";
 import type { BoundedCacheOptions } from "../../../shared/kernel/bounded-cache.ts";
-import type { AppEnv } from "../../http/app-env.ts";
-import type { CredentialSpec } from "../../http/endpoint.ts";
+import type { Call, CredentialSpec } from "../../http/endpoint.ts";
 import { signingSecretsOf } from "../../runtime/signing-secrets.ts";
 import { cookieContext, cookieIn, openCookie, type SessionCookie } from "../cookie.ts";
 import { isTrusted } from "./origin.ts";
 import { refuse } from "./problems.ts";
 
-type Ctx = Context<AppEnv>;
-
 export const SESSION_COOKIE: CredentialSpec = {
   scheme: "sessionCookie",
-  refuse(c) {
-    const cookie = presentedCookie(c);
-    if (cookie === "bad_origin") return refuse(c, cookie);
-    if (cookie === null) return refuse(c, "no_session");
-    c.set("credential", new Admitted(cookie));
-    return null;
+  admit(arrival) {
+    const cookie = presentedCookie(arrival);
+    if (cookie === "bad_origin") return refuse(cookie);
+    if (cookie === null) return refuse("no_session");
+    return new Admitted(cookie);
   },
 };
 
@@ -29,22 +24,27 @@ export const SESSION_COOKIE: CredentialSpec = {
  * The checked cookie of any request; null when it has none that is valid. `bad_origin`: the page that sent the request may
  * not use the cookie.
  */
-export function presentedCookie(c: Ctx): SessionCookie | null | "bad_origin" {
-  const { sessionOrigins } = c.get("deps").config;
-  const secrets = signingSecretsOf(c.get("deps").config);
-  const url = c.get("url");
-  const header = (name: string) => c.req.header(name);
-  if (!isTrusted({ method: c.req.method, url, header }, sessionOrigins)) return "bad_origin";
-  return cookieIn(c.req.header("Cookie"), cookieContext(url).name, (text) =>
-    opened(c, text, secrets),
+export function presentedCookie(
+  call: Pick<Call, "deps" | "method" | "url" | "header">,
+): SessionCookie | null | "bad_origin" {
+  const { sessionOrigins } = call.deps.config;
+  const secrets = signingSecretsOf(call.deps.config);
+  const { method, url } = call;
+  const header = (name: string) => call.header(name);
+  if (!isTrusted({ method, url, header }, sessionOrigins)) return "bad_origin";
+  return cookieIn(call.header("Cookie"), cookieContext(url).name, (text) =>
+    opened(call.deps, text, secrets),
   );
 }
 
 /** Caches checked cookies, so that a busy session costs one HMAC a minute. */
 const OPENED_COOKIES: BoundedCacheOptions = { entriesMax: 1_000, ttlMs: 60_000 };
 
-function opened(c: Ctx, text: string, secrets: readonly SessionSecret[]): SessionCookie | null {
-  const { caches, clock, config } = c.get("deps");
+function opened(
+  { caches, clock, config }: Call["deps"],
+  text: string,
+  secrets: readonly SessionSecret[],
+): SessionCookie | null {
   const known = caches.named<SessionCookie>("session-store.cookies", OPENED_COOKIES);
   const nowMs = clock();
   const remembered = known.get(text, nowMs);
@@ -55,8 +55,8 @@ function opened(c: Ctx, text: string, secrets: readonly SessionSecret[]): Sessio
 }
 
 /** The checked cookie of the request. */
-export function cookieOf(c: Ctx): SessionCookie {
-  const admitted = c.get("credential");
+export function cookieOf(call: Call): SessionCookie {
+  const admitted = call.credential;
   if (!(admitted instanceof Admitted))
     throw new TypeError("this endpoint does not declare SESSION_COOKIE as its credential");
   return admitted.cookie;

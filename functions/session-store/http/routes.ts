@@ -1,14 +1,14 @@
-import { type Context, Hono } from "hono";
 import { parseExactly } from "../../../shared/kernel/json/kept-numbers.ts";
 import type { CallerOperation } from "../../../shared/kernel/operation.ts";
-import type { AppEnv } from "../../http/app-env.ts";
-import { endpoint } from "../../http/endpoint.ts";
+import { below, type Call, endpoint } from "../../http/endpoint.ts";
+import { Refusal } from "../../http/problems/problem.ts";
 import {
   badHeader,
   idempotencyMismatch,
   invalid,
   preconditionFailed,
 } from "../../http/problems/problems.ts";
+import { empty, json, jsonText } from "../../http/reply.ts";
 import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
 import { preconditionOf } from "../../http/request/precondition.ts";
 import type { NoSession, Successor, UnknownSecret } from "../access.ts";
@@ -41,18 +41,16 @@ import { refuse, SECRET_REMOVED } from "./problems.ts";
 import { accessOf } from "./request-access.ts";
 import { userSessionRoutes } from "./user-session-routes.ts";
 
-type Ctx = Context<AppEnv>;
-
-export const sessionStoreRoutes = new Hono<AppEnv>()
-  .post("/sessions", endpoint(CREATE), async (c) => {
-    const { data: given = [], device = null, guest, adopt = false, ...body } = c.req.valid("json");
-    const data = fieldsOf(c, "data", given);
-    if (data instanceof Response) return data;
-    const { tenant } = c.get("principal");
-    const idempotencyKey = c.req.header(IDEMPOTENCY_KEY.name) ?? null;
-    const adopts = adopt ? presentedCookie(c) : undefined;
-    if (adopts === "bad_origin") return refuse(c, adopts);
-    const created = await createSession(accessOf(c), {
+export const sessionStoreRoutes = [
+  endpoint("POST /sessions", CREATE, async (call) => {
+    const { data: given = [], device = null, guest, adopt = false, ...body } = call.body;
+    const data = fieldsOf(call, "data", given);
+    if (data instanceof Refusal) return data;
+    const { tenant } = call.principal;
+    const idempotencyKey = call.header(IDEMPOTENCY_KEY.name) ?? null;
+    const adopts = adopt ? presentedCookie(call) : undefined;
+    if (adopts === "bad_origin") return refuse(adopts);
+    const created = await createSession(accessOf(call), {
       ...body,
       tenant,
       data,
@@ -61,11 +59,11 @@ export const sessionStoreRoutes = new Hono<AppEnv>()
       ...(adopts === undefined ? {} : { adopts }),
       idempotencyKey,
     });
-    if ("isReplay" in created && created.isReplay) c.header("Idempotency-Replayed", "true");
+    if ("isReplay" in created && created.isReplay) call.setHeader("Idempotency-Replayed", "true");
     switch (created.kind) {
       case "created":
-        sendCookie(c, { cookie: created.cookie, lifeMs: lifeMsOf(created) });
-        return c.json(
+        sendCookie(call, { cookie: created.cookie, lifeMs: lifeMsOf(created) });
+        return json(
           { ...lifetimeReply(created), ...(adopt ? { adopted: created.isAdopted } : {}) },
           201,
         );
@@ -74,119 +72,119 @@ export const sessionStoreRoutes = new Hono<AppEnv>()
       case "other_user":
       case "too_large":
       case "too_many_fields":
-        return refuse(c, created.kind);
+        return refuse(created.kind);
       case "idempotency_mismatch":
-        return idempotencyMismatch(c);
+        return idempotencyMismatch();
       case "unknown_secret":
-        return unknownSecret(c, created);
+        return unknownSecret(created);
     }
-  })
-  .get("/sessions", endpoint(LIST), async (c) => {
-    const found = await listSessions(accessOf(c), cookieOf(c));
-    if (found.kind === "no_session") return noSession(c, found);
-    sendCookie(c, found);
-    return c.json({ sessions: found.devices.map(deviceReply) }, 200);
-  })
-  .delete("/sessions", endpoint(END_OTHERS), async (c) => {
-    const others = await endOtherSessions(accessOf(c), cookieOf(c));
-    if (others.kind === "no_session") return noSession(c, others);
-    sendCookie(c, others);
-    return c.json({ ended: others.ended }, 200);
-  })
-  .delete("/sessions/:publicId", endpoint(END_ONE), async (c) => {
-    const { publicId } = c.req.valid("param");
-    const cookie = cookieOf(c);
-    if (publicId === cookie.publicId) return await signOut(c);
-    const ended = await endSession(accessOf(c), cookie, publicId);
-    if (ended.kind === "no_session") return noSession(c, ended);
-    return ended.kind === "left_behind" ? refuse(c, "no_session") : c.body(null, 204);
-  })
-  .get("/session", endpoint(READ), async (c) => {
-    const found = await readSession(accessOf(c), cookieOf(c));
-    if (found.kind === "no_session") return noSession(c, found);
-    sendCookie(c, found);
-    return c.body(sessionJson(found.session), 200, {
-      "Content-Type": "application/json",
+  }),
+  endpoint("GET /sessions", LIST, async (call) => {
+    const found = await listSessions(accessOf(call), cookieOf(call));
+    if (found.kind === "no_session") return noSession(found);
+    sendCookie(call, found);
+    return json({ sessions: found.devices.map(deviceReply) }, 200);
+  }),
+  endpoint("DELETE /sessions", END_OTHERS, async (call) => {
+    const others = await endOtherSessions(accessOf(call), cookieOf(call));
+    if (others.kind === "no_session") return noSession(others);
+    sendCookie(call, others);
+    return json({ ended: others.ended }, 200);
+  }),
+  endpoint("DELETE /sessions/{publicId}", END_ONE, async (call) => {
+    const { publicId } = call.params;
+    const cookie = cookieOf(call);
+    if (publicId === cookie.publicId) return await signOut(call);
+    const ended = await endSession(accessOf(call), cookie, publicId);
+    if (ended.kind === "no_session") return noSession(ended);
+    return ended.kind === "left_behind" ? refuse("no_session") : empty(204);
+  }),
+  endpoint("GET /session", READ, async (call) => {
+    const found = await readSession(accessOf(call), cookieOf(call));
+    if (found.kind === "no_session") return noSession(found);
+    sendCookie(call, found);
+    return jsonText(sessionJson(found.session), {
       ETag: `"${entityTag(found.session)}"`,
     });
-  })
-  .patch("/session", endpoint(PATCH), async (c) => {
-    const { set: given = [], unset = [] } = c.req.valid("json");
-    const set = fieldsOf(c, "set", given);
-    if (set instanceof Response) return set;
-    const updated = await update(c, { changes: fieldChanges(set, unset) });
-    return updated instanceof Response ? updated : c.json({ version: updated.version }, 200);
-  })
-  .post("/session/rotate", endpoint(ROTATE), async (c) => {
-    const rotated = await rotateSession(accessOf(c), cookieOf(c), c.req.valid("json").reason);
-    if (rotated.kind === "no_session") return noSession(c, rotated);
-    if (rotated.kind === "unknown_secret") return unknownSecret(c, rotated);
-    sendCookie(c, { cookie: rotated.cookie, lifeMs: lifeMsOf(rotated) });
-    return c.json(lifetimeReply(rotated), 200);
-  })
-  .put("/session/cart/:sku", endpoint(PUT_ARTICLE), async (c) => {
-    const { quantity } = c.req.valid("json");
-    const { sku } = c.req.valid("param");
+  }),
+  endpoint("PATCH /session", PATCH, async (call) => {
+    const { set: given = [], unset = [] } = call.body;
+    const set = fieldsOf(call, "set", given);
+    if (set instanceof Refusal) return set;
+    const updated = await update(call, { changes: fieldChanges(set, unset) });
+    return updated instanceof Refusal ? updated : json({ version: updated.version }, 200);
+  }),
+  endpoint("POST /session/rotate", ROTATE, async (call) => {
+    const rotated = await rotateSession(accessOf(call), cookieOf(call), call.body.reason);
+    if (rotated.kind === "no_session") return noSession(rotated);
+    if (rotated.kind === "unknown_secret") return unknownSecret(rotated);
+    sendCookie(call, { cookie: rotated.cookie, lifeMs: lifeMsOf(rotated) });
+    return json(lifetimeReply(rotated), 200);
+  }),
+  endpoint("PUT /session/cart/{sku}", PUT_ARTICLE, async (call) => {
+    const { quantity } = call.body;
+    const { sku } = call.params;
     const changes: Change[] = [{ kind: "set", name: `c:${sku}`, value: String(quantity) }];
-    const updated = await update(c, { changes, needsCart: true });
-    return updated instanceof Response ? updated : c.json({ cart: cartReply(updated.cart) }, 200);
-  })
-  .post("/session/cart/:sku/add", endpoint(ADD_ARTICLE), async (c) => {
-    const { quantity } = c.req.valid("json");
-    const { sku } = c.req.valid("param");
+    const updated = await update(call, { changes, needsCart: true });
+    return updated instanceof Refusal ? updated : json({ cart: cartReply(updated.cart) }, 200);
+  }),
+  endpoint("POST /session/cart/{sku}/add", ADD_ARTICLE, async (call) => {
+    const { quantity } = call.body;
+    const { sku } = call.params;
     const changes: Change[] = [{ kind: "add", name: `c:${sku}`, value: quantity }];
-    const idempotencyKey = c.req.header(IDEMPOTENCY_KEY.name);
+    const idempotencyKey = call.header(IDEMPOTENCY_KEY.name);
     const caller =
       idempotencyKey === undefined ? null : { idempotencyKey, scope: `cart/${sku}/add` };
-    const updated = await update(c, { changes, needsCart: true, caller });
-    return updated instanceof Response ? updated : c.json({ cart: cartReply(updated.cart) }, 200);
-  })
-  .delete("/session/cart/:sku", endpoint(REMOVE_ARTICLE), async (c) => {
-    const changes: Change[] = [{ kind: "unset", name: `c:${c.req.valid("param").sku}` }];
-    const updated = await update(c, { changes });
-    return updated instanceof Response ? updated : c.body(null, 204);
-  })
-  .delete("/session", endpoint(END), signOut)
-  .route("/users", userSessionRoutes);
+    const updated = await update(call, { changes, needsCart: true, caller });
+    return updated instanceof Refusal ? updated : json({ cart: cartReply(updated.cart) }, 200);
+  }),
+  endpoint("DELETE /session/cart/{sku}", REMOVE_ARTICLE, async (call) => {
+    const changes: Change[] = [{ kind: "unset", name: `c:${call.params.sku}` }];
+    const updated = await update(call, { changes });
+    return updated instanceof Refusal ? updated : empty(204);
+  }),
+  endpoint("DELETE /session", END, signOut),
+  ...below("/users", userSessionRoutes),
+];
 
 /** `outcome` is `unknown` when an earlier attempt of the call got no response: it may have taken effect. */
-function noSession(c: Ctx, { isAmbiguous = false }: NoSession): Response {
-  return refuse(c, "no_session", isAmbiguous ? { outcome: "unknown" } : {});
+function noSession({ isAmbiguous = false }: NoSession): Refusal {
+  return refuse("no_session", isAmbiguous ? { outcome: "unknown" } : {});
 }
 
-function unknownSecret(c: Ctx, { isRemoved = false }: UnknownSecret): Response {
-  return refuse(c, "signing_secret_unknown", isRemoved ? SECRET_REMOVED : {});
+function unknownSecret({ isRemoved = false }: UnknownSecret): Refusal {
+  return refuse("signing_secret_unknown", isRemoved ? SECRET_REMOVED : {});
 }
 
 /** Adds the cookie to the reply, if there is one. */
-function sendCookie(c: Ctx, next: Successor): void {
+function sendCookie(call: Call, next: Successor): void {
   if (next.cookie === null) return;
-  const text = setCookie(cookieContext(c.get("url")), next.cookie, next.lifeMs);
-  c.header("Set-Cookie", text, { append: true });
+  const text = setCookie(cookieContext(call.url), next.cookie, next.lifeMs);
+  call.addCookie(text);
 }
 
 /** Also 204 when the session had ended before. Not for a session that is open under a newer cookie. */
-async function signOut(c: Ctx): Promise<Response> {
-  const ended = await endSession(accessOf(c), cookieOf(c));
-  if (ended.kind === "left_behind") return refuse(c, "no_session");
-  c.header("Set-Cookie", forgetCookie(cookieContext(c.get("url"))), { append: true });
-  return c.body(null, 204);
+async function signOut(call: Call) {
+  const ended = await endSession(accessOf(call), cookieOf(call));
+  if (ended.kind === "left_behind") return refuse("no_session");
+  call.addCookie(forgetCookie(cookieContext(call.url)));
+  return empty(204);
 }
 
 /** The fields as JSON texts, with their numbers as they stand in the body, or the reply that refuses them. */
 function fieldsOf(
-  c: Ctx,
+  call: Call,
   part: "data" | "set",
   given: readonly [string, unknown][],
-): Fields | Response {
+): Fields | Refusal {
   if (given.length === 0) return [];
-  const body = parseExactly(c.get("bodyText"), Number.isFinite) as Readonly<
+  const body = parseExactly(call.bodyText, Number.isFinite) as Readonly<
     Record<string, object | undefined>
   >;
   const encoded = encodeFields(Object.entries(body[part] ?? {}));
   if (encoded.kind === "fields") return encoded.fields;
   const message = "must not contain a number that is too large for a double (about 1.8e308)";
-  return invalid(c, "bad_body", [{ at: `body.${part}.${encoded.field}`, message }]);
+  return invalid("bad_body", [{ at: `body.${part}.${encoded.field}`, message }]);
 }
 
 interface UpdateCall {
@@ -197,38 +195,38 @@ interface UpdateCall {
 
 /** Makes the changes and sets the headers of the reply. Returns what is stored, or the reply that refuses. */
 async function update(
-  c: Ctx,
-  call: UpdateCall,
-): Promise<{ readonly version: string; readonly cart: readonly CartLine[] } | Response> {
-  const condition = preconditionOf(c);
+  call: Call,
+  wanted: UpdateCall,
+): Promise<{ readonly version: string; readonly cart: readonly CartLine[] } | Refusal> {
+  const condition = preconditionOf(call);
   if (condition === null || condition.kind === "absent") {
-    return badHeader(c, {
+    return badHeader({
       at: "header.If-None-Match",
       message: "cannot be used here; use If-Match",
     });
   }
-  const cookie = cookieOf(c);
+  const cookie = cookieOf(call);
   const { publicId } = cookie;
   const version = condition.kind === "version" ? versionOf(condition.version, publicId) : null;
-  const updated = await updateSession(accessOf(c), cookie, { ...call, version });
+  const updated = await updateSession(accessOf(call), cookie, { ...wanted, version });
   if ("isReplay" in updated) {
-    sendCookie(c, updated);
-    if (updated.isReplay) c.header("Idempotency-Replayed", "true");
+    sendCookie(call, updated);
+    if (updated.isReplay) call.setHeader("Idempotency-Replayed", "true");
   }
   switch (updated.kind) {
     case "done":
-      c.header("ETag", `"${entityTag({ publicId, version: updated.version })}"`);
+      call.setHeader("ETag", `"${entityTag({ publicId, version: updated.version })}"`);
       return updated;
     case "version":
-      return preconditionFailed(c, "session", entityTag({ publicId, version: updated.version }));
+      return preconditionFailed(call, "session", entityTag({ publicId, version: updated.version }));
     case "idempotency_mismatch":
-      return idempotencyMismatch(c);
+      return idempotencyMismatch();
     case "no_session":
     case "too_large":
     case "too_many_fields":
     case "cart_full":
     case "quantity_range":
-      return refuse(c, updated.kind);
+      return refuse(updated.kind);
   }
 }
 

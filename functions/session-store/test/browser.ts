@@ -51,7 +51,7 @@ export function openBrowser({ fetch, origin, key }: Service): Browser {
       const text = await reply.text();
       const said: unknown = text === "" ? null : JSON.parse(text);
       const { status } = reply;
-      checkDeclared(sessionStoreRoutes.routes, { method, path, status, body: said });
+      checkDeclared(sessionStoreRoutes, { method, path, status, body: said });
       checkOutcome(method, status, said);
       const [cookie] = reply.headers.getSetCookie();
       if (cookie !== undefined) browser.cookie = keptOf(cookie);

@@ -1,6 +1,4 @@
-import type { MiddlewareHandler } from "hono";
-import type { AppEnv } from "../../http/app-env.ts";
-import { problemsOf } from "../../http/problems/problem.ts";
+import { problemsOf, type Refusal } from "../../http/problems/problem.ts";
 import { DataLost } from "../directory.ts";
 
 /** The problems that only this pattern answers. */
@@ -75,8 +73,6 @@ export const refuse = problemsOf({
 });
 
 /** Answers a `DataLost` that a handler has thrown. */
-export const answerDataLost: MiddlewareHandler<AppEnv> = async (c, next) => {
-  await next();
-  if (!(c.error instanceof DataLost)) return;
-  c.res = refuse(c, "data_lost", c.get("endpoint")?.mutates ? { outcome: c.error.outcome } : {});
-};
+export function explainDataLost(error: unknown): Refusal | null {
+  return error instanceof DataLost ? refuse("data_lost", { outcome: error.outcome }) : null;
+}

@@ -1,17 +1,16 @@
-import type { Context } from "hono";
 import type { BoundedCache } from "../../../shared/kernel/bounded-cache.ts";
 import { after } from "../../../shared/kernel/time.ts";
 import type { ShardMap } from "../../../shared/protocols/sharding-replica/shard-map.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
-import type { AppEnv } from "../../http/app-env.ts";
+import type { Call } from "../../http/endpoint.ts";
 import { NotConfigured } from "../../http/problems/not-configured.ts";
 import type { AllStores, Deps } from "../../runtime/deps.ts";
 import { KNOWN_LOADS, KNOWN_MAP, type KnownMap, type ShardingAccess } from "../access.ts";
 import { type DirectoryScope, fetchMap } from "../directory.ts";
 
 /** The stores and caches of one request. */
-export function accessOf(c: Context<AppEnv>): RequestAccess {
-  return new RequestAccess(c.get("deps"), c.get("principal").tenant);
+export function accessOf(call: Pick<Call, "deps" | "principal">): RequestAccess {
+  return new RequestAccess(call.deps, call.principal.tenant);
 }
 
 /** One is made for every request, so its parts are created only when they are used. */

@@ -2,14 +2,15 @@
  * @module
  * The HTTP routes for keys, one by one and many at a time.
  */
-import { type Context, Hono } from "hono";
+
 import { tenantKey } from "../../../shared/redis/keys.ts";
-import type { AppEnv } from "../../http/app-env.ts";
-import { endpoint } from "../../http/endpoint.ts";
+import { type Call, endpoint, explaining } from "../../http/endpoint.ts";
 import { withinReply } from "../../http/key-value/many-keys.ts";
 import { refuseKey } from "../../http/key-value/problems.ts";
 import { keyValueRoutes } from "../../http/key-value/routes.ts";
 import { type Look, untilFound } from "../../http/key-value/until-found.ts";
+import type { Refusal } from "../../http/problems/problem.ts";
+import { json } from "../../http/reply.ts";
 import { type ReplySize, withReplyMemory } from "../../http/request/reply-memory.ts";
 import { opOf } from "../../http/request/write-op.ts";
 import type { Unanswered } from "../ask-shards.ts";
@@ -23,36 +24,34 @@ import { type Written, writeAll } from "../write.ts";
 import { decodeCursor, encodeCursor } from "./cursor.ts";
 import { KEY_SPECS, LIST, MGET, MSET } from "./endpoints.ts";
 import { itemRead, itemsListed, itemWritten, type ListItem } from "./items.ts";
-import { answerDataLost, refuse } from "./problems.ts";
+import { explainDataLost, refuse } from "./problems.ts";
 import { accessOf } from "./request-access.ts";
 import { shardRoutes } from "./shard-routes.ts";
 
-type Ctx = Context<AppEnv>;
-
 const keyRoutes = keyValueRoutes(KEY_SPECS, {
-  async read(c, key, { read: from }) {
-    const session = sessionOf(c);
-    if (session === null) return refuse(c, "bad_session");
-    const access = accessOf(c);
+  async read(call, key, { read: from }) {
+    const session = sessionOf(call);
+    if (session === null) return refuse("bad_session");
+    const access = accessOf(call);
     const member = memberNamed(access.tenant, key);
     const { reads, isReset } = await readAll(access, session, [member], from);
     const read = reads.get(member.member);
-    tellSession(c, session, servedBy([read]));
-    if (isReset) c.header("Kv-Session-Reset", "true");
-    if (read?.kind !== "read") return refuseRead(c, read);
+    tellSession(call, session, servedBy([read]));
+    if (isReset) call.setHeader("Kv-Session-Reset", "true");
+    if (read?.kind !== "read") return refuseRead(read);
     if (read.found === null || read.found.valueBase64 === null) return null;
     return { ...read.found, valueBase64: read.found.valueBase64 };
   },
-  async write(c, { key, content, ttlMs, op, condition }) {
-    const session = sessionOf(c);
-    if (session === null) return refuse(c, "bad_session");
-    const access = accessOf(c);
+  async write(call, { key, content, ttlMs, op, condition }) {
+    const session = sessionOf(call);
+    if (session === null) return refuse("bad_session");
+    const access = accessOf(call);
     const member = memberNamed(access.tenant, key);
     const writes = [{ ...member, content, ttlMs }];
     const written = (await writeAll(access, session, { writes, op, condition })).get(member.member);
-    tellSession(c, session, servedBy([written]));
+    tellSession(call, session, servedBy([written]));
     if (written === undefined || written.kind === "moving") {
-      return refuse(c, "stale_epoch", { outcome: written?.outcome });
+      return refuse("stale_epoch", { outcome: written?.outcome });
     }
     if (written.kind === "lost") throw new DataLost(written.outcome);
     if (written.kind === "failed") throw written.error;
@@ -60,66 +59,66 @@ const keyRoutes = keyValueRoutes(KEY_SPECS, {
   },
 });
 
-export const shardingReplicaRoutes = new Hono<AppEnv>()
-  .use(answerDataLost)
-  .route("/", keyRoutes)
-  .get("/keys", endpoint(LIST), async (c) => {
-    const session = sessionOf(c);
-    if (session === null) return refuse(c, "bad_session");
-    const access = accessOf(c);
-    const { cursor, limit, read: from, values, ...query } = c.req.valid("query");
+export const shardingReplicaRoutes = explaining(explainDataLost, [
+  ...keyRoutes,
+  endpoint("GET /keys", LIST, async (call) => {
+    const session = sessionOf(call);
+    if (session === null) return refuse("bad_session");
+    const access = accessOf(call);
+    const { cursor, limit, read: from, values, ...query } = call.query;
     const prefix = tenantKey(access.tenant, query.prefix);
     const place = cursor === "" ? BEGIN : decodeCursor(prefix, cursor);
-    if (place === null) return refuseKey(c, "bad_cursor");
+    if (place === null) return refuseKey("bad_cursor");
     const hasValues = values === "true";
     try {
       const { items, next } = await untilFound(access.attempts.deadline, (later: Place | null) =>
-        lookAtKeys(c, session, { prefix, from, limit, place: later ?? place, hasValues }),
+        lookAtKeys(call, session, { prefix, from, limit, place: later ?? place, hasValues }),
       );
-      return c.json({ items, cursor: next === null ? null : encodeCursor(prefix, next) }, 200);
+      return json({ items, cursor: next === null ? null : encodeCursor(prefix, next) }, 200);
     } catch (error) {
-      if (error instanceof Unserved) return refuseRead(c, error.answer);
+      if (error instanceof Unserved) return refuseRead(error.answer);
       throw error;
     }
-  })
-  .post("/mget", endpoint(MGET), async (c) => {
-    const session = sessionOf(c);
-    if (session === null) return refuse(c, "bad_session");
-    const access = accessOf(c);
-    const { keys } = c.req.valid("json");
+  }),
+  endpoint("POST /mget", MGET, async (call) => {
+    const session = sessionOf(call);
+    if (session === null) return refuse("bad_session");
+    const access = accessOf(call);
+    const { keys } = call.body;
     const members = new Map(keys.map((key) => [key, memberNamed(access.tenant, key)]));
-    const from = c.req.valid("query").read;
-    const { reads, isReset } = await withReplyMemory(c, MGET_SIZE, () =>
+    const from = call.query.read;
+    const { reads, isReset } = await withReplyMemory(call, MGET_SIZE, () =>
       readAll(access, session, [...members.values()], from),
     );
-    tellSession(c, session, servedBy([...reads.values()]));
-    if (isReset) c.header("Kv-Session-Reset", "true");
+    tellSession(call, session, servedBy([...reads.values()]));
+    if (isReset) call.setHeader("Kv-Session-Reset", "true");
     const readOf = (key: string) => reads.get(members.get(key)?.member ?? "");
-    return c.json({ items: withinReply(keys.map((key) => itemRead(key, readOf(key)))) }, 200);
-  })
-  .post("/mset", endpoint(MSET), async (c) => {
-    const session = sessionOf(c);
-    if (session === null) return refuse(c, "bad_session");
-    const access = accessOf(c);
-    const { items } = c.req.valid("json");
+    return json({ items: withinReply(keys.map((key) => itemRead(key, readOf(key)))) }, 200);
+  }),
+  endpoint("POST /mset", MSET, async (call) => {
+    const session = sessionOf(call);
+    if (session === null) return refuse("bad_session");
+    const access = accessOf(call);
+    const { items } = call.body;
     const writes = items.map(({ key, ttlMs, ...content }) => ({
       ...memberNamed(access.tenant, key),
       content,
       ttlMs,
     }));
-    const callersKey = c.req.header("Idempotency-Key");
+    const callersKey = call.header("Idempotency-Key");
     // A caller may use the same Idempotency-Key for a write of one of these keys, which is another operation. The space
     // keeps the two apart: a caller's key cannot contain one.
     const idempotencyKey = callersKey === undefined ? undefined : `mset ${callersKey}`;
-    const body = c.get("bodyText");
-    const op = opOf({ method: "PUT", idempotencyKey, body }, c.get("deps").newId);
+    const body = call.bodyText;
+    const op = opOf({ method: "PUT", idempotencyKey, body }, call.deps.newId);
     const written = await writeAll(access, session, { writes, op, condition: { kind: "none" } });
-    tellSession(c, session, servedBy([...written.values()]));
+    tellSession(call, session, servedBy([...written.values()]));
     const itemOf = ({ key }: { key: string }, index: number) =>
       itemWritten(key, written.get(writes[index]?.member ?? ""));
-    return c.json({ items: items.map(itemOf) }, 200);
-  })
-  .route("/", shardRoutes);
+    return json({ items: items.map(itemOf) }, 200);
+  }),
+  ...shardRoutes,
+]);
 
 /** Thrown where shards did not answer for all keys of a page. */
 class Unserved extends Error {
@@ -134,18 +133,18 @@ class Unserved extends Error {
 
 /** Looks for the next keys, and reads them. */
 async function lookAtKeys(
-  c: Ctx,
+  call: Call,
   session: Session,
   { hasValues, ...asked }: PageAsked & { readonly hasValues: boolean },
 ): Promise<Look<ListItem, Place>> {
-  const access = accessOf(c);
+  const access = accessOf(call);
   const page = await findPage(access, session, asked);
   if (page.kind !== "page") throw new Unserved(page);
-  const { reads, isReset } = await withReplyMemory(c, MGET_SIZE, () =>
+  const { reads, isReset } = await withReplyMemory(call, MGET_SIZE, () =>
     readAll(access, session, page.members, asked.from, hasValues ? PAGE_BYTES : NO_VALUES),
   );
-  tellSession(c, session, servedBy([...reads.values()]));
-  if (isReset || page.isReset) c.header("Kv-Session-Reset", "true");
+  tellSession(call, session, servedBy([...reads.values()]));
+  if (isReset || page.isReset) call.setHeader("Kv-Session-Reset", "true");
   for (const read of reads.values()) if (read.kind !== "read") throw new Unserved(read);
   return itemsListed(page, reads, hasValues);
 }
@@ -154,8 +153,8 @@ async function lookAtKeys(
 const PAGE_BYTES = 512 * 1024;
 
 /** Answers for a key or slot that no shard has served. */
-function refuseRead(c: Ctx, read: Unanswered | undefined): Response {
-  if (read === undefined || read.kind === "moving") return refuse(c, "stale_epoch");
+function refuseRead(read: Unanswered | undefined): Refusal {
+  if (read === undefined || read.kind === "moving") return refuse("stale_epoch");
   if (read.kind === "lost") throw new DataLost();
   throw read.error;
 }
@@ -171,14 +170,14 @@ const MGET_SIZE: ReplySize<Reading> = {
 };
 
 /** Null when the header is not a valid session. */
-function sessionOf(c: Ctx): Session | null {
-  const text = c.req.header("Kv-Session");
+function sessionOf(call: Call): Session | null {
+  const text = call.header("Kv-Session");
   return text === undefined ? new Session() : parseSession(text);
 }
 
-function tellSession(c: Ctx, session: Session, servedBy: string): void {
-  c.header("Kv-Session", session.toString());
-  if (servedBy !== "") c.header("Kv-Served-By", servedBy);
+function tellSession(call: Call, session: Session, servedBy: string): void {
+  call.setHeader("Kv-Session", session.toString());
+  if (servedBy !== "") call.setHeader("Kv-Served-By", servedBy);
 }
 
 function servedBy(answers: readonly (Found | Written | undefined)[]): string {

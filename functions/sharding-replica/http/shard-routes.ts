@@ -2,11 +2,10 @@
  * @module
  * The HTTP routes for the shards themselves: which shard has which slots, and how an operator changes that.
  */
-import { type Context, Hono } from "hono";
 import type { Overview } from "../../../durable-objects/sharding-replica/directory.ts";
 import { placeOf } from "../../../shared/protocols/sharding-replica/shard-map.ts";
-import type { AppEnv } from "../../http/app-env.ts";
-import { endpoint } from "../../http/endpoint.ts";
+import { type Call, endpoint } from "../../http/endpoint.ts";
+import { json } from "../../http/reply.ts";
 import { askDirectory, DataLost } from "../directory.ts";
 import { memberNamed } from "../member.ts";
 import { shardStates } from "../shard-states.ts";
@@ -23,17 +22,15 @@ import {
 import { refuse } from "./problems.ts";
 import { accessOf, type RequestAccess } from "./request-access.ts";
 
-type Ctx = Context<AppEnv>;
-
 /** When the old primary does not answer, a promotion waits until no Worker uses an old shard map any more. */
 const FAIL_OVER_MS = 15_000;
 
 const READ = { outcome: "not_applied" } as const;
 const WRITE = { outcome: "unknown" } as const;
 
-export const shardRoutes = new Hono<AppEnv>()
-  .get("/shards", endpoint(GET_SHARDS), async (c) => {
-    const access = accessOf(c);
+export const shardRoutes = [
+  endpoint("GET /shards", GET_SHARDS, async (call) => {
+    const access = accessOf(call);
     const overview = await overviewOf(access);
     const states = await shardStates(access, overview.map);
     const shards = states.map(({ replicas, ...shard }) => ({
@@ -41,53 +38,54 @@ export const shardRoutes = new Hono<AppEnv>()
       state: stateOf(overview, shard.id, shard.slots),
       replicas: replicas.map(({ database, ...state }) => ({ id: idOf(database), ...state })),
     }));
-    return c.json({ epoch: overview.map.epoch, slots: overview.map.owners.length, shards }, 200);
-  })
-  .get("/shards/locate", endpoint(LOCATE), async (c) => {
-    const access = accessOf(c);
+    return json({ epoch: overview.map.epoch, slots: overview.map.owners.length, shards }, 200);
+  }),
+  endpoint("GET /shards/locate", LOCATE, async (call) => {
+    const access = accessOf(call);
     const { map, moving } = await overviewOf(access);
-    const { slot } = memberNamed(access.tenant, c.req.valid("query").key);
+    const { slot } = memberNamed(access.tenant, call.query.key);
     const target = moving.find((move) => move.slot === slot)?.target;
     const shard = placeOf(map, slot).shard.id;
-    return c.json({ slot, shard, ...(target === undefined ? {} : { migratingTo: target }) }, 200);
-  })
-  .post("/shards", endpoint(ADD_SHARD), (c) => start(c, "join", c.req.valid("json").id))
-  .delete("/shards/:id", endpoint(REMOVE_SHARD), (c) => start(c, "leave", c.req.valid("param").id))
-  .get("/migrations/:migration", endpoint(GET_MIGRATION), async (c) => {
-    const { migration: id } = c.req.valid("param");
-    const { directory } = accessOf(c);
+    return json({ slot, shard, ...(target === undefined ? {} : { migratingTo: target }) }, 200);
+  }),
+  endpoint("POST /shards", ADD_SHARD, (call) => start(call, "join", call.body.id)),
+  endpoint("DELETE /shards/{id}", REMOVE_SHARD, (call) => start(call, "leave", call.params.id)),
+  endpoint("GET /migrations/{migration}", GET_MIGRATION, async (call) => {
+    const { migration: id } = call.params;
+    const { directory } = accessOf(call);
     const migration = await askDirectory(directory, READ, (stub) => stub.migration(id));
-    return migration === null ? refuse(c, "no_such_migration") : c.json({ ...migration }, 200);
-  })
-  .post("/migrations/:migration/rollback", endpoint(ROLL_BACK), async (c) => {
-    const { migration } = c.req.valid("param");
-    const { directory } = accessOf(c);
+    return migration === null ? refuse("no_such_migration") : json({ ...migration }, 200);
+  }),
+  endpoint("POST /migrations/{migration}/rollback", ROLL_BACK, async (call) => {
+    const { migration } = call.params;
+    const { directory } = accessOf(call);
     const reply = await askDirectory(directory, WRITE, (stub) => stub.rollBack(migration));
-    if (reply.kind === "rolling_back") return c.json({ migration: reply.migration }, 202);
-    return refuse(c, reply.kind === "too_late" ? "too_late" : "no_such_migration");
-  })
-  .post("/shards/:id/failover", endpoint(FAIL_OVER), async (c) => {
-    c.get("deps").extendDeadline(FAIL_OVER_MS);
-    const { id } = c.req.valid("param");
+    if (reply.kind === "rolling_back") return json({ migration: reply.migration }, 202);
+    return refuse(reply.kind === "too_late" ? "too_late" : "no_such_migration");
+  }),
+  endpoint("POST /shards/{id}/failover", FAIL_OVER, async (call) => {
+    call.deps.extendDeadline(FAIL_OVER_MS);
+    const { id } = call.params;
     const options = { ...WRITE, timeoutMs: FAIL_OVER_MS };
-    const { directory } = accessOf(c);
+    const { directory } = accessOf(call);
     const reply = await askDirectory(directory, options, (stub) => stub.failOver(id));
     if (reply.kind === "data_lost") throw new DataLost();
-    if (reply.kind !== "promoted") return refuse(c, reply.kind);
-    return c.json({ promoted: reply.replica, lostAtMost: { ...reply.lostAtMost } }, 202);
-  })
-  .post("/bootstrap", endpoint(BOOTSTRAP), async (c) => {
-    const { directory } = accessOf(c);
+    if (reply.kind !== "promoted") return refuse(reply.kind);
+    return json({ promoted: reply.replica, lostAtMost: { ...reply.lostAtMost } }, 202);
+  }),
+  endpoint("POST /bootstrap", BOOTSTRAP, async (call) => {
+    const { directory } = accessOf(call);
     const emptySlots = await askDirectory(directory, WRITE, (stub) => stub.acceptLoss());
-    return c.json({ emptySlots }, 202);
-  });
+    return json({ emptySlots }, 202);
+  }),
+];
 
-async function start(c: Ctx, kind: "join" | "leave", shard: string): Promise<Response> {
-  const { directory } = accessOf(c);
+async function start(call: Call, kind: "join" | "leave", shard: string) {
+  const { directory } = accessOf(call);
   const reply = await askDirectory(directory, WRITE, (stub) => stub.start(kind, shard));
   if (reply.kind === "data_lost") throw new DataLost();
-  if (reply.kind !== "started") return refuse(c, reply.kind);
-  return c.json({ migration: reply.migration }, 202);
+  if (reply.kind !== "started") return refuse(reply.kind);
+  return json({ migration: reply.migration }, 202);
 }
 
 async function overviewOf({ directory }: RequestAccess): Promise<Overview> {
@@ -96,7 +94,9 @@ async function overviewOf({ directory }: RequestAccess): Promise<Overview> {
   return overview;
 }
 
-function stateOf({ migration }: Overview, shard: string, slots: number) {
+type ShardState = "active" | "joining" | "leaving" | "out";
+
+function stateOf({ migration }: Overview, shard: string, slots: number): ShardState {
   if (migration?.shard === shard) return migration.kind === "join" ? "joining" : "leaving";
   return slots > 0 ? "active" : "out";
 }

@@ -34,7 +34,7 @@ export function createHttpCalls(worker: Fetcher, key: string) {
     const said = isJson ? JSON.parse(text) : null;
     const { status } = reply;
     const [pathname = path] = path.split("?");
-    checkDeclared(shardingReplicaRoutes.routes, { method, path: pathname, status, body: said });
+    checkDeclared(shardingReplicaRoutes, { method, path: pathname, status, body: said });
     return { status, text, body: said, headers: reply.headers };
   };
   return {

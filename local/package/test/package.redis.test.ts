@@ -93,6 +93,12 @@ describe("the installed package", () => {
     expect(packages).toEqual(["@noble/hashes", "edge-kv-patterns", "hono", ...ofUpstash].sort());
     expect(gzipSync(code).length).toBeLessThan(60_000);
   });
+
+  it("adds the driver of Postgres only to a Worker that has cache-aside", async ({ expect }) => {
+    const { packages } = await installed.bundle("without-postgres.ts");
+    expect(packages).toContain("@upstash/redis");
+    expect(packages).not.toContain("@neondatabase/serverless");
+  });
 });
 
 describe("a Worker with the installed package", () => {

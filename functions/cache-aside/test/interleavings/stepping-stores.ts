@@ -2,9 +2,9 @@ import { UpstreamError } from "../../../../shared/kernel/errors.ts";
 import { storeTraffic } from "../../../../shared/kernel/traffic.ts";
 import type { PostgresPort, PostgresRow } from "../../../../shared/postgres/port.ts";
 import type { RedisArgument, RedisPort } from "../../../../shared/redis/port.ts";
-import type { Stores } from "../../../runtime/deps.ts";
 import fillSource from "../../redis/fill.lua";
 import leaseSource from "../../redis/lease.lua";
+import type { CacheStores } from "../../stores.ts";
 import type { Fate, Schedule } from "./schedule.ts";
 
 export interface RealStores {
@@ -33,7 +33,7 @@ export interface Stepping {
 export function steppingStores(
   { real, schedule, onCall, onWrite, onGrant }: Stepping,
   actor: string,
-): Stores {
+): CacheStores {
   const startedMs = Date.now();
   const step = <Result>(label: string, call: () => Promise<Result>) =>
     schedule.step(actor, label, () => {

@@ -46,8 +46,8 @@ export function registerRoutes() {
     return { kind: "written", version, isCreated: record === null, isReplayed: false };
   };
   return keyValueRoutes(specs, {
-    async read(c, key, { level = "all" }) {
-      c.header("Kv-Level", level);
+    async read(call, key, { level = "all" }) {
+      call.setHeader("Kv-Level", level);
       const record = registers.get(key)?.record ?? null;
       if (record === null || record.expiresAtMs === null) return record;
       const expiresInMs = record.expiresAtMs - Date.now();

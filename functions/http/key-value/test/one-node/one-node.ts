@@ -61,9 +61,9 @@ const writeScript = defineScript<[string], (string | number)[], RecordWritten | 
 export function oneNodeRoutes(node: OneNode) {
   const specs = keyValueSpecs({ pattern: node.pattern, readQuery: NO_QUERY, replyHeaders: {} });
   return keyValueRoutes(specs, {
-    read: (c, key) => read(c.get("deps"), node, key),
-    write: async (c, asked) => {
-      const deps = c.get("deps");
+    read: (call, key) => read(call.deps, node, key),
+    write: async (call, asked) => {
+      const { deps } = call;
       if (node.flaw !== "acknowledges before it writes") return write(deps, node, asked);
       const version = deps.newId();
       const { config } = deps;

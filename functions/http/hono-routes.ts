@@ -1,0 +1,142 @@
+/**
+ * @module
+ * Endpoints over HTTP. Here is what only HTTP has: the encoding of path and query, API keys, and reading the body. All else
+ * is in `perform.ts`.
+ */
+import { type Context, Hono, type MiddlewareHandler } from "hono";
+import type { RouterRoute } from "hono/types";
+import type { Config } from "../../shared/config/config.ts";
+import type { Deps } from "../runtime/deps.ts";
+import type { AppEnv } from "./app-env.ts";
+import type { Arrival, ArrivedBody, Call, Endpoint, EndpointSpec } from "./endpoint.ts";
+import { type Performable, type Performed, perform } from "./perform.ts";
+import { NotConfigured } from "./problems/not-configured.ts";
+import { Refusal } from "./problems/problem.ts";
+import {
+  badPath,
+  invalid,
+  malformedJson,
+  tooLarge,
+  unauthorized,
+  unsupportedEncoding,
+  unsupportedMediaType,
+} from "./problems/problems.ts";
+import { empty } from "./reply.ts";
+import { type Authentication, authenticate, type Principal } from "./request/auth.ts";
+import { type HasRoomFor, readBytes, readText } from "./request/body.ts";
+import { decodedRequest } from "./request/content-encoding.ts";
+import { jsonTypeFault } from "./request/media-type.ts";
+import { isDecodable, parseQuery } from "./request/query.ts";
+import { refused, respond } from "./respond.ts";
+
+/** The endpoints as routes of Hono, for an app that `framedApp` has made. */
+export function honoOf(endpoints: readonly Endpoint[]): Hono<AppEnv> {
+  const app = new Hono<AppEnv>();
+  for (const endpoint of endpoints) {
+    const { method, path, spec } = endpoint;
+    const handler = declared(spec, async (c) => respond(c, await performOver(c, endpoint)));
+    app.on(method, path.replace(/\{(\w+)\}/g, ":$1"), handler);
+  }
+  return app;
+}
+
+/** Only the checks of a declaration without a body, before middlewares of Hono. These read `c.get("call")`. */
+export function checksOf(spec: EndpointSpec): MiddlewareHandler<AppEnv> {
+  return declared(spec, async (c, next) => {
+    const handle = (call: Call) => {
+      c.set("call", call);
+      return empty(204);
+    };
+    const checked = await performOver(c, { spec, handle });
+    return checked.reply instanceof Refusal ? respond(c, checked) : await next();
+  });
+}
+
+/** Under which a handler of Hono has its declaration, for the OpenAPI document. */
+const ENDPOINT: unique symbol = Symbol("endpoint");
+
+function declared(
+  spec: EndpointSpec,
+  handler: MiddlewareHandler<AppEnv>,
+): MiddlewareHandler<AppEnv> {
+  return Object.assign(handler, { [ENDPOINT]: spec });
+}
+
+/** The declaration that a route carries; null for plain middleware. */
+export function endpointOf(route: Pick<RouterRoute, "handler">): EndpointSpec | null {
+  return (route.handler as { readonly [ENDPOINT]?: EndpointSpec })[ENDPOINT] ?? null;
+}
+
+function performOver(c: Context<AppEnv>, endpoint: Performable): Performed | Promise<Performed> {
+  c.set("endpoint", endpoint.spec);
+  // Hono has decoded the path. A `%` that is left is an encoded separator, or cannot be decoded.
+  if (!c.req.path.includes("%") || isDecodable(new URL(c.get("url")).pathname)) {
+    return perform(endpoint, new HttpArrival(c, endpoint.spec));
+  }
+  const message = "has a % that does not encode UTF-8. Write a literal % as %25";
+  return refused(c, badPath(c.req.param(), [{ at: "path", message }]));
+}
+
+class HttpArrival implements Arrival {
+  readonly deps: Deps;
+  readonly method: string;
+  readonly url: string;
+  readonly params: Arrival["params"];
+  readonly query: Arrival["query"];
+  readonly isByKey: boolean;
+  readonly #c: Context<AppEnv>;
+  readonly #spec: EndpointSpec;
+
+  constructor(c: Context<AppEnv>, spec: EndpointSpec) {
+    this.deps = c.get("deps");
+    this.method = c.req.method;
+    this.url = c.get("url");
+    this.params = c.req.param();
+    const query = parseQuery(this.url);
+    this.query = query.kind === "parsed" ? query.values : invalid("bad_query", [query.error]);
+    this.isByKey = c.get("caller") === undefined;
+    this.#c = c;
+    this.#spec = spec;
+  }
+
+  caller(): Principal | Refusal {
+    const found = this.#c.get("caller") ?? this.#callerByKey();
+    if (found.kind === "known") return found.principal;
+    return unauthorized(found.kind, this.header("Authorization"));
+  }
+
+  /** @throws NotConfigured without usable API keys */
+  #callerByKey(): Authentication {
+    const { config, keyring, clock } = this.deps;
+    if (keyring === null) throw new NotConfigured(refusalOf(config));
+    return authenticate(keyring, this.header("Authorization"), clock());
+  }
+
+  header(name: string): string | undefined {
+    return this.#c.req.header(name);
+  }
+
+  signal(): AbortSignal {
+    return this.#c.req.raw.signal;
+  }
+
+  async body(bytesMax: number, hasRoomFor: HasRoomFor): Promise<ArrivedBody> {
+    const { takesBytes } = this.#spec;
+    const contentType = takesBytes ? undefined : this.header("Content-Type");
+    const typeFault = contentType === undefined ? null : jsonTypeFault(contentType);
+    if (typeFault !== null) return unsupportedMediaType(typeFault);
+    const request = decodedRequest(this.#c.req.raw);
+    if (request === null) return unsupportedEncoding();
+    if (takesBytes) {
+      const bytes = await readBytes(request, bytesMax, hasRoomFor);
+      return bytes ?? tooLarge({ what: "body", bytesMax });
+    }
+    const body = await readText(request, bytesMax, hasRoomFor);
+    if (body.kind === "too_large") return tooLarge({ what: "body", bytesMax });
+    return body.kind === "not_utf8" ? malformedJson(body.fault) : body.text;
+  }
+}
+
+function refusalOf({ faults }: Config): string {
+  return faults.instance ?? faults.apiKeys ?? "API_KEYS is not usable.";
+}

@@ -1,0 +1,232 @@
+/**
+ * @module
+ * Runs one call of an endpoint, whichever way it has come: checks it against the declaration, calls the handler, and turns
+ * what that throws into a problem.
+ *
+ * The order of the checks is fixed: credentials, scope, path, query, headers, body. So a caller without a key learns nothing
+ * about what would be valid.
+ */
+import * as z from "zod";
+import { parseJson } from "../../shared/kernel/json/parse-json.ts";
+import type { Deps } from "../runtime/deps.ts";
+import type { Arrival, Call, Endpoint, EndpointSpec } from "./endpoint.ts";
+import { logFailure } from "./log.ts";
+import { completed, Refusal } from "./problems/problem.ts";
+import type { FieldError } from "./problems/problem-reply.ts";
+import {
+  badHeader,
+  badPath,
+  invalid,
+  malformedJson,
+  missingScope,
+  problemOf,
+} from "./problems/problems.ts";
+import type { Reply, ReplyHeaders } from "./reply.ts";
+import type { Principal } from "./request/auth.ts";
+import { JSON_BODY_BYTES_MAX } from "./request/body.ts";
+import { KV_FENCE } from "./request/headers.ts";
+import { isTooDeep, JSON_DEPTH_MAX } from "./request/json-depth.ts";
+import { RequestMemory } from "./request/memory.ts";
+import { isBadName } from "./request/names.ts";
+import { plainMessage } from "./request/plain-message.ts";
+
+/** How a call has ended, for metrics and the log. */
+export interface Ending {
+  readonly status: number;
+  /** Of a problem. */
+  readonly code: string | null;
+  /** What was thrown, if anything was. */
+  readonly error: unknown;
+}
+
+export interface Performed extends Ending {
+  /** A problem in it is complete. */
+  readonly reply: Reply;
+  /** Those of the reply and those that the handler has set. */
+  readonly headers: ReplyHeaders;
+  readonly cookies: readonly string[];
+}
+
+export type Performable = Pick<Endpoint, "spec" | "handle" | "explain">;
+
+/** Never throws. The transport sends the reply, and then calls `account`. */
+export async function perform(endpoint: Performable, arrival: Arrival): Promise<Performed> {
+  const { spec } = endpoint;
+  const call = new CheckedCall(spec, arrival);
+  let memory: RequestMemory | undefined;
+  try {
+    const refusal =
+      refuseCaller(call, arrival) ??
+      refuseParams(call, arrival) ??
+      refuseQuery(call, arrival) ??
+      refuseHeaders(call);
+    if (refusal !== null) return performed(call, refusal);
+    if (spec.takesBytes || spec.body !== undefined) {
+      memory = new RequestMemory(arrival.deps);
+      const body = await arrival.body(spec.bodyBytesMax ?? JSON_BODY_BYTES_MAX, memory.hasRoomFor);
+      const refusedBody = body instanceof Refusal ? body : refuseBody(call, body);
+      if (refusedBody !== null) return performed(call, refusedBody);
+    }
+    return performed(call, await endpoint.handle(call));
+  } catch (error) {
+    return performed(call, endpoint.explain?.(error, spec) ?? problemOf(error, call.deps), error);
+  } finally {
+    memory?.release();
+  }
+}
+
+/** Counts a call, and logs it if the service has failed. */
+export function account(
+  { isolate, traffic, requestId, waitUntil }: Deps,
+  operation: string,
+  { status, code, error }: Ending,
+  durationMs: number,
+): void {
+  const { trips, requests } = traffic.spent();
+  isolate.metrics.countReply(operation, { status, code, durationMs, trips, requests });
+  isolate.flush?.plan(waitUntil);
+  if (status >= 500) logFailure({ requestId, operation, status, code: code ?? "none", error });
+}
+
+function performed(call: CheckedCall, given: Reply, error?: unknown): Performed {
+  const reply = given instanceof Refusal ? completed(given, call) : given;
+  const code = "code" in reply ? (reply.code ?? null) : null;
+  const headers = Object.assign(call.replyHeaders, reply.headers);
+  return { reply, status: reply.status, code, error, headers, cookies: call.cookies };
+}
+
+const NOBODY: Principal = { keyId: "", tenant: "", scopes: new Set() };
+const NO_BYTES = new Uint8Array();
+
+/** Each check fills in its part. */
+class CheckedCall implements Call {
+  readonly spec: EndpointSpec;
+  readonly deps: Deps;
+  readonly method: string;
+  readonly url: string;
+  principal = NOBODY;
+  credential: object | null = null;
+  params: unknown;
+  query: unknown;
+  body: unknown;
+  bodyText = "";
+  bodyBytes = NO_BYTES;
+  readonly replyHeaders: Record<string, string> = {};
+  readonly cookies: string[] = [];
+  readonly #arrival: Arrival;
+
+  constructor(spec: EndpointSpec, arrival: Arrival) {
+    this.spec = spec;
+    this.deps = arrival.deps;
+    this.method = arrival.method;
+    this.url = arrival.url;
+    this.#arrival = arrival;
+  }
+
+  header(name: string): string | undefined {
+    return this.#arrival.header(name);
+  }
+
+  signal(): AbortSignal {
+    return this.#arrival.signal();
+  }
+
+  setHeader(name: string, value: string): void {
+    this.replyHeaders[name] = value;
+  }
+
+  addCookie(cookie: string): void {
+    this.cookies.push(cookie);
+  }
+}
+
+function refuseCaller(call: CheckedCall, arrival: Arrival): Refusal | null {
+  const { scope, credential, guest } = call.spec;
+  if (scope === null) {
+    const admitted = credential?.admit(arrival) ?? null;
+    if (admitted instanceof Refusal) return admitted;
+    call.credential = admitted;
+    return null;
+  }
+  const asGuest = guest?.admit(arrival) ?? null;
+  if (asGuest instanceof Refusal) return asGuest;
+  if (asGuest !== null) {
+    call.principal = asGuest.principal;
+    call.credential = asGuest.credential;
+    return null;
+  }
+  const principal = arrival.caller();
+  if (principal instanceof Refusal) return principal;
+  if (!principal.scopes.has(scope)) return missingScope(scope, arrival);
+  call.principal = principal;
+  return null;
+}
+
+const PLAIN = { error: plainMessage };
+
+function refuseParams(call: CheckedCall, { params }: Arrival): Refusal | null {
+  const checked = call.spec.params?.safeParse(params, PLAIN);
+  if (checked?.error) return badPath(params, fieldErrors("path", checked.error));
+  call.params = checked?.data;
+  return null;
+}
+
+const NO_PARAMETERS = z.strictObject({});
+
+function refuseQuery(call: CheckedCall, { query }: Arrival): Refusal | null {
+  if (query instanceof Refusal) return query;
+  if (call.spec.query === undefined && Object.keys(query).length === 0) return null;
+  const checked = (call.spec.query ?? NO_PARAMETERS).safeParse(query, PLAIN);
+  if (!checked.success) return invalid("bad_query", fieldErrors("query", checked.error));
+  call.query = checked.data;
+  return null;
+}
+
+function refuseHeaders(call: Call): Refusal | null {
+  const { spec } = call;
+  for (const header of spec.headers ?? []) {
+    const value = call.header(header.name);
+    if (value === undefined) continue;
+    if (!header.pattern.test(value)) {
+      return badHeader({ at: `header.${header.name}`, message: header.rule });
+    }
+  }
+  const { name } = KV_FENCE;
+  // A write must not look as if its fencing token had been checked.
+  if (spec.mutates && call.header(name) !== undefined && !spec.headers?.includes(KV_FENCE)) {
+    const message = "is not supported by this call. Only writes of single keys check it";
+    return badHeader({ at: `header.${name}`, message });
+  }
+  return null;
+}
+
+const NO_FIELDS = { kind: "json", value: {} } as const;
+
+function refuseBody(call: CheckedCall, body: string | Uint8Array<ArrayBuffer>): Refusal | null {
+  if (typeof body !== "string") {
+    call.bodyBytes = body;
+    return null;
+  }
+  const { spec } = call;
+  const parsed = spec.isBodyOptional && body === "" ? NO_FIELDS : parseJson(body);
+  if (parsed.kind === "malformed") return malformedJson(parsed.fault);
+  if (isTooDeep(body, parsed.value)) {
+    return malformedJson(`has arrays or objects nested more than ${JSON_DEPTH_MAX} deep`);
+  }
+  const checked = spec.body?.safeParse(parsed.value, PLAIN);
+  if (checked?.error) {
+    const code = isBadName(checked.error) ? "bad_name" : "bad_body";
+    return invalid(code, fieldErrors("body", checked.error));
+  }
+  call.body = checked?.data;
+  call.bodyText = body;
+  return null;
+}
+
+const FIELD_ERRORS_MAX = 20;
+
+function fieldErrors(part: string, error: z.ZodError): FieldError[] {
+  return error.issues
+    .slice(0, FIELD_ERRORS_MAX)
+    .map(({ path, message }) => ({ at: [part, ...path.map(String)].join("."), message }));
+}

@@ -1,0 +1,39 @@
+/**
+ * @module
+ * `/protected` shows the middleware at work. So it is a route of Hono, and exists only over HTTP.
+ */
+import type { Hono } from "hono";
+import type { AppEnv } from "../../http/app-env.ts";
+import { checksOf, honoOf } from "../../http/hono-routes.ts";
+import { refused, respond } from "../../http/respond.ts";
+import type { InlinePolicy } from "../inline/inline-policies.ts";
+import { rateLimit } from "../middleware.ts";
+import { PROTECTED } from "./endpoints.ts";
+import { refuse } from "./problems.ts";
+import { accessOf, rateLimitingRoutes } from "./routes.ts";
+
+/** The policy of `/protected`. */
+const PROTECTED_POLICY: InlinePolicy = {
+  name: "protected",
+  algorithm: "gcra",
+  limit: 100,
+  windowMs: 60_000,
+  burst: 100,
+  onError: "closed",
+};
+
+/** All routes of the limiter, and `/protected`. */
+export function routesWithProtected(): Hono<AppEnv> {
+  return honoOf(rateLimitingRoutes).get(
+    "/protected",
+    checksOf(PROTECTED),
+    rateLimit<AppEnv>({
+      access: (c) => accessOf(c.get("call")),
+      policies: [PROTECTED_POLICY],
+      apiKey: (c) => c.get("call").principal.keyId,
+      onLimited: (c, retryAfterMs) =>
+        respond(c, refused(c, refuse("rate_limited", { retryAfterMs }))),
+    }),
+    (c) => c.json({ ok: true }, 200),
+  );
+}

@@ -1,0 +1,26 @@
+/**
+ * @module
+ * The Postgres of an isolate. It is not in `isolate.ts`, so that only a Worker that uses it has its driver (48 KB gzipped).
+ */
+import { neonDatabase, type PostgresDatabase } from "../../shared/postgres/neon.ts";
+import type { PostgresPort } from "../../shared/postgres/port.ts";
+import { PLATFORM } from "./app-redis.ts";
+import { type Isolate, missingStore, type Stores } from "./deps.ts";
+
+const databases = new WeakMap<Isolate, PostgresDatabase>();
+
+/** Null when it is not configured. */
+export function postgresOf(isolate: Isolate): PostgresDatabase | null {
+  const { faults, databaseUrl } = isolate.config;
+  if (faults.instance !== null || databaseUrl === null) return null;
+  const database = databases.get(isolate) ?? neonDatabase(databaseUrl, PLATFORM.clock);
+  databases.set(isolate, database);
+  return database;
+}
+
+/** Postgres with the deadline and the count of these stores. @throws NotConfigured */
+export function postgresPort(isolate: Isolate, { traffic, attempts }: Stores): PostgresPort {
+  const database = postgresOf(isolate);
+  if (database === null) throw missingStore(isolate.config, "postgres");
+  return database.port({ traffic, deadline: attempts.deadline });
+}
