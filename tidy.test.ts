@@ -105,7 +105,8 @@ const RULES: readonly Rule[] = [
     reason:
       "whoever imports one pattern gets nothing of the others; what two of them need is in shared/",
     broken: perFile(
-      (path) => isCode(path) && patternOf(path) !== undefined,
+      // `functions/direct/` joins them all.
+      (path) => isCode(path) && (patternOf(path) ?? "direct") !== "direct",
       ({ path, text }) => {
         const others = PATTERN_IDS.filter((id) => id !== patternOf(path));
         return others.find((id) => new RegExp(`from "[^"]*/${id}/`).test(text)) ?? null;

@@ -1,7 +1,5 @@
-import type { Hono } from "hono";
-import { honoOf } from "../http/hono-routes.ts";
-import { mounted } from "../http/mounted.ts";
-import type { MountOptions } from "../http/request/caller.ts";
+import type { Pattern } from "../http/any-app/pattern.ts";
+import { pattern } from "../http/mounted.ts";
 import { cacheAsideRoutes } from "./http/routes.ts";
 
 export type { Caller, MountOptions } from "../http/request/caller.ts";
@@ -12,6 +10,7 @@ export type { Caller, MountOptions } from "../http/request/caller.ts";
  * @example
  * app.route("/cache-aside", cacheAside());
  */
-export function cacheAside(options?: MountOptions): Hono {
-  return mounted(honoOf(cacheAsideRoutes), options);
-}
+export const cacheAside: Pattern<"cache-aside"> = /* @__PURE__ */ pattern(
+  "cache-aside",
+  cacheAsideRoutes,
+);

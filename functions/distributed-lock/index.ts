@@ -1,7 +1,5 @@
-import type { Hono } from "hono";
-import { honoOf } from "../http/hono-routes.ts";
-import { mounted } from "../http/mounted.ts";
-import type { MountOptions } from "../http/request/caller.ts";
+import type { Pattern } from "../http/any-app/pattern.ts";
+import { pattern } from "../http/mounted.ts";
 import { distributedLockRoutes } from "./http/routes.ts";
 
 export type { Caller, MountOptions } from "../http/request/caller.ts";
@@ -12,6 +10,7 @@ export type { Caller, MountOptions } from "../http/request/caller.ts";
  * @example
  * app.route("/distributed-lock", distributedLock());
  */
-export function distributedLock(options?: MountOptions): Hono {
-  return mounted(honoOf(distributedLockRoutes), options);
-}
+export const distributedLock: Pattern<"distributed-lock"> = /* @__PURE__ */ pattern(
+  "distributed-lock",
+  distributedLockRoutes,
+);

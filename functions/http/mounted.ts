@@ -9,8 +9,11 @@ import { depsFor } from "../runtime/deps.ts";
 import { checkCallbacks } from "./any-app/check-callbacks.ts";
 import { executionContextOf } from "./any-app/execution-context.ts";
 import { joinHeaders } from "./any-app/own-response.ts";
+import type { Pattern } from "./any-app/pattern.ts";
 import type { AppEnv } from "./app-env.ts";
+import type { Endpoint } from "./endpoint.ts";
 import { framedApp } from "./framed-app.ts";
+import { honoOf } from "./hono-routes.ts";
 import type { Authentication } from "./request/auth.ts";
 import { authenticationOf, type MountOptions } from "./request/caller.ts";
 
@@ -19,6 +22,15 @@ interface Arrival {
   /** Without the prefix. */
   readonly path: string;
   readonly caller: Authentication | undefined;
+}
+
+/** @param routes if there are more than those of the endpoints */
+export function pattern<Id extends string>(
+  id: Id,
+  endpoints: readonly Endpoint[],
+  routes: () => Hono<AppEnv> = () => honoOf(endpoints),
+): Pattern<Id> {
+  return Object.assign((options?: MountOptions) => mounted(routes(), options), { id, endpoints });
 }
 
 export function mounted(routes: Hono<AppEnv>, options: MountOptions = {}): Hono {

@@ -14,6 +14,9 @@ async function answer(path: string, env: object, method = "GET"): Promise<string
 describe("the pages of the console", () => {
   it("stand before the API, which answers all else", async ({ expect }) => {
     expect(await answer("/", { ASSETS })).toBe("page");
+    expect(await answer("/llms.txt", { ASSETS: { fetch: async () => new Response("text") } })).toBe(
+      "text",
+    );
     expect(await answer("/", { ASSETS }, "POST")).toBe("API");
     expect(await answer("/leaderboard/", { ASSETS })).toBe("API");
   });

@@ -1,6 +1,6 @@
 /**
  * @module
- * The console's pages are files that the platform serves (`[assets]` in `wrangler.toml`). A Worker without the binding has
+ * The console's pages and `llms.txt` are files that the platform serves (`[assets]` in `wrangler.toml`). A Worker without the binding has
  * the API alone.
  */
 
@@ -10,7 +10,7 @@ interface Assets {
 
 type Answer = Response | Promise<Response>;
 
-const PAGE = /^\/(?:console\/|(?:docs)?(?:\?|$))/;
+const PAGE = /^\/(?:console\/|llms\.txt$|(?:docs)?(?:\?|$))/;
 
 /** Answers with the page that a request asks for, else with `api`: also if ASSETS is the user's own and has no such page. */
 export function pageOr(api: () => Answer, request: Request, env: object): Answer {

@@ -1,7 +1,5 @@
-import type { Hono } from "hono";
-import { honoOf } from "../http/hono-routes.ts";
-import { mounted } from "../http/mounted.ts";
-import type { MountOptions } from "../http/request/caller.ts";
+import type { Pattern } from "../http/any-app/pattern.ts";
+import { pattern } from "../http/mounted.ts";
 import { leaderboardRoutes } from "./http/routes.ts";
 
 export type { Caller, MountOptions } from "../http/request/caller.ts";
@@ -12,6 +10,7 @@ export type { Caller, MountOptions } from "../http/request/caller.ts";
  * @example
  * app.route("/leaderboard", leaderboard());
  */
-export function leaderboard(options?: MountOptions): Hono {
-  return mounted(honoOf(leaderboardRoutes), options);
-}
+export const leaderboard: Pattern<"leaderboard"> = /* @__PURE__ */ pattern(
+  "leaderboard",
+  leaderboardRoutes,
+);

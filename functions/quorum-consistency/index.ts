@@ -1,7 +1,5 @@
-import type { Hono } from "hono";
-import { honoOf } from "../http/hono-routes.ts";
-import { mounted } from "../http/mounted.ts";
-import type { MountOptions } from "../http/request/caller.ts";
+import type { Pattern } from "../http/any-app/pattern.ts";
+import { pattern } from "../http/mounted.ts";
 import { quorumConsistencyRoutes } from "./http/routes.ts";
 
 export type { Caller, MountOptions } from "../http/request/caller.ts";
@@ -12,6 +10,7 @@ export type { Caller, MountOptions } from "../http/request/caller.ts";
  * @example
  * app.route("/quorum-consistency", quorumConsistency());
  */
-export function quorumConsistency(options?: MountOptions): Hono {
-  return mounted(honoOf(quorumConsistencyRoutes), options);
-}
+export const quorumConsistency: Pattern<"quorum-consistency"> = /* @__PURE__ */ pattern(
+  "quorum-consistency",
+  quorumConsistencyRoutes,
+);

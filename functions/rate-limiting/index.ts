@@ -2,10 +2,11 @@
  * @module
  * The limiter for your own Hono app: a middleware, and the routes of the service.
  */
-import type { Hono } from "hono";
-import { mounted } from "../http/mounted.ts";
-import type { MountOptions } from "../http/request/caller.ts";
+
+import type { Pattern } from "../http/any-app/pattern.ts";
+import { pattern } from "../http/mounted.ts";
 import { routesWithProtected } from "./http/protected.ts";
+import { rateLimitingRoutes } from "./http/routes.ts";
 
 export type { Caller, MountOptions } from "../http/request/caller.ts";
 export type { InlinePolicy, InlineQuota } from "./inline/inline-policies.ts";
@@ -18,6 +19,8 @@ export { type RateLimiter, type RateLimitOptions, rateLimit } from "./middleware
  * @example
  * app.route("/rate-limiting", rateLimiting());
  */
-export function rateLimiting(options?: MountOptions): Hono {
-  return mounted(routesWithProtected(), options);
-}
+export const rateLimiting: Pattern<"rate-limiting"> = /* @__PURE__ */ pattern(
+  "rate-limiting",
+  rateLimitingRoutes,
+  routesWithProtected,
+);

@@ -2,10 +2,9 @@
  * @module
  * Sessions for your own Hono app: a middleware, and the routes of the service.
  */
-import type { Hono } from "hono";
-import { honoOf } from "../http/hono-routes.ts";
-import { mounted } from "../http/mounted.ts";
-import type { MountOptions } from "../http/request/caller.ts";
+
+import type { Pattern } from "../http/any-app/pattern.ts";
+import { pattern } from "../http/mounted.ts";
 import { sessionStoreRoutes } from "./http/routes.ts";
 
 export type { Caller, MountOptions } from "../http/request/caller.ts";
@@ -26,6 +25,7 @@ export {
  * @example
  * app.route("/session-store", sessionStore());
  */
-export function sessionStore(options?: MountOptions): Hono {
-  return mounted(honoOf(sessionStoreRoutes), options);
-}
+export const sessionStore: Pattern<"session-store"> = /* @__PURE__ */ pattern(
+  "session-store",
+  sessionStoreRoutes,
+);

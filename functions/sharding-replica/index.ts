@@ -1,7 +1,5 @@
-import type { Hono } from "hono";
-import { honoOf } from "../http/hono-routes.ts";
-import { mounted } from "../http/mounted.ts";
-import type { MountOptions } from "../http/request/caller.ts";
+import type { Pattern } from "../http/any-app/pattern.ts";
+import { pattern } from "../http/mounted.ts";
 import { shardingReplicaRoutes } from "./http/routes.ts";
 
 export type { Caller, MountOptions } from "../http/request/caller.ts";
@@ -12,6 +10,7 @@ export type { Caller, MountOptions } from "../http/request/caller.ts";
  * @example
  * app.route("/sharding-replica", shardingReplica());
  */
-export function shardingReplica(options?: MountOptions): Hono {
-  return mounted(honoOf(shardingReplicaRoutes), options);
-}
+export const shardingReplica: Pattern<"sharding-replica"> = /* @__PURE__ */ pattern(
+  "sharding-replica",
+  shardingReplicaRoutes,
+);

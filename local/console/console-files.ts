@@ -5,6 +5,7 @@
  * | file | |
  * |---|---|
  * | `index.html`, `docs.html`, `_headers` | the console, the API reference, and the security policy of both |
+ * | `llms.txt` | the objects on one page |
  * | `console/` | scripts, style and icon; a panel is loaded when it is opened |
  */
 import { execFile } from "node:child_process";
@@ -62,6 +63,7 @@ export async function buildConsole(root: string, { dir, isLocal }: ConsoleFiles)
     [join(source, "static"), "icon.svg", "console"],
     [join(source, "static"), "index.html", ""],
     [join(source, "static"), "docs.html", ""],
+    [root, "llms.txt", ""],
     [swaggerUi, "swagger-ui-bundle.js", SWAGGER_UI],
     [swaggerUi, "swagger-ui.css", SWAGGER_UI],
   ] as const) {

@@ -28,7 +28,7 @@ import {
 } from "./client-types.ts";
 
 /** By the name of their type. */
-export const OBJECTS: Readonly<Record<string, Surface>> = {
+const OBJECTS: Readonly<Record<string, Surface>> = {
   Leaderboard: LEADERBOARD,
   RateLimit: RATE_LIMIT,
   Topic: TOPIC,
@@ -39,7 +39,7 @@ export const OBJECTS: Readonly<Record<string, Surface>> = {
 /** Those that take a definition: the body of their `PUT`. */
 const DEFINED = ["Leaderboard", "RateLimit", "Group"];
 
-export interface Method {
+interface Method {
   readonly name: string;
   readonly summary: string;
   readonly args: readonly Field[];
@@ -76,7 +76,7 @@ ${[...objects, ...definitions].join("\n\n")}
 }
 
 /** @throws Error when a line names what its endpoint does not have */
-export function methodsOf(document: ApiDocument, [base, lines]: Surface): Method[] {
+function methodsOf(document: ApiDocument, [base, lines]: Surface): Method[] {
   const parts = Object.entries(lines).map(([name, line]) => {
     const [, method = "", below = "", words = "", mark = "", marked = ""] = line.match(LINE) ?? [];
     return { name, method, below, inBody: words.split(" ").filter(Boolean), mark, marked };

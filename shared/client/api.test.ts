@@ -2,6 +2,7 @@ import { describe, it } from "vitest";
 import { createApp } from "../../functions/app.ts";
 import { createDepsFor } from "../../functions/runtime/deps.ts";
 import { type ApiDocument, clientTypes } from "../../local/package/client-types.ts";
+import { llmsText } from "../../local/package/llms-text.ts";
 import { objectTypes } from "../../local/package/object-types.ts";
 import { isRaw, isRead, isRepeatable, isStream, takesKey } from "./routes.ts";
 
@@ -41,6 +42,14 @@ describe("what the client knows of the service", () => {
     const types = objectTypes(await published(), RENEW);
     const outdated = `methods.ts is outdated. Run: ${RENEW}`;
     await expect(types, outdated).toMatchFileSnapshot("./objects/methods.ts");
+  });
+
+  it("has today's objects in llms.txt, which is short enough to be read whole", async ({
+    expect,
+  }) => {
+    const text = llmsText(await published());
+    await expect(text, `llms.txt is outdated. Run: ${RENEW}`).toMatchFileSnapshot("../../llms.txt");
+    expect(text.length).toBeLessThan(20_000);
   });
 
   it("knows which writes take an Idempotency-Key", async ({ expect }) => {

@@ -32,6 +32,8 @@ export interface Service {
   ) => Promise<Answer>;
 }
 
+/** Of a call, with its repeats, if nobody says otherwise. */
+export const DEADLINE_MS = 10_000;
 /** Every pattern remembers an idempotency key for a minute. By then, no copy may be on its way. */
 const DEADLINE_MS_MAX = 50_000;
 const ATTEMPTS_MAX = 6;

@@ -2,7 +2,7 @@
  * @module
  * Makes the client of a running service: the objects, and `request` for every operation.
  */
-import { call } from "./call.ts";
+import { call, DEADLINE_MS } from "./call.ts";
 import { type ConsumeWish, consume } from "./consumer/consume.ts";
 import type { Work } from "./consumer/consumer.ts";
 import { type Kv, kvOf } from "./objects/kv.ts";
@@ -34,8 +34,6 @@ export interface Client extends Kv {
   /** Works on the messages of a consumer group until `wish.signal` is aborted. */
   consume(wish: ConsumeWish, work: Work): Promise<void>;
 }
-
-const DEADLINE_MS = 10_000;
 
 /** @throws Error when the address or the key cannot be right */
 export function clientOf(options: ClientOptions, standInOf?: typeof newStandIn): Client {

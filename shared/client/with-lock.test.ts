@@ -55,6 +55,34 @@ const FAILURES: readonly (readonly [name: string, Answer])[] = [
 beforeEach(() => void vi.useFakeTimers().setTimerTickMode("nextTimerAsync"));
 afterEach(() => void vi.useRealTimers());
 
+describe("a wait with a limit", () => {
+  const held = (ms: number) => async () => {
+    await new Promise((resolve) => setTimeout(resolve, ms));
+    return json({ code: "held", retryable: true, retryAfterMs: 0 }, 423);
+  };
+  const lost = () => Promise.reject(new TypeError("fetch failed"));
+
+  it("asks for no more than is left of it", async ({ expect }) => {
+    const { service, asked } = serviceWith({ acquire: [held(30_000), held(15_000)] });
+    await expect(withLock(service, WISH, () => {}, 45_000)).rejects.toMatchObject({ code: "held" });
+    expect(asked.map(({ body }) => body["waitMs"])).toEqual([30_000, 15_000]);
+  });
+
+  it("of 0 still learns of a lock whose answer was lost", async ({ expect }) => {
+    const { service, asked } = serviceWith({ acquire: [lost, () => json(GRANT)] });
+    expect(await withLock(service, WISH, ({ proof }) => proof, 0)).toBe("garden/hose/7");
+    expect(asked[1]?.body).toEqual(asked[0]?.body);
+  });
+
+  it("ends when the service stays away, however long it is", async ({ expect }) => {
+    const { service, asked } = serviceWith({ acquire: [lost] });
+    await expect(withLock(service, WISH, () => {}, Infinity)).rejects.toMatchObject({
+      code: "no_answer",
+    });
+    expect(asked).toHaveLength(6);
+  });
+});
+
 describe("`withLock`", () => {
   for (const [name, fails] of FAILURES) {
     it(`tells the work that the lease is lost when \`fetch\` ${name}`, async ({ expect }) => {

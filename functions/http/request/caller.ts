@@ -10,7 +10,7 @@ import {
   type Scope,
   withIncluded,
 } from "../../../shared/config/callers.ts";
-import type { Authentication } from "./auth.ts";
+import type { Authentication, Principal } from "./auth.ts";
 
 export interface Caller {
   /**
@@ -41,6 +41,11 @@ export function authenticationOf(caller: Caller | null): Authentication {
   if (typeof caller !== "object") {
     throw new TypeError(`\`caller\` must return { tenant, scopes } or null, and not ${caller}`);
   }
+  return { kind: "known", principal: principalOf(caller) };
+}
+
+/** @throws TypeError for a tenant or a scope that cannot be right */
+export function principalOf(caller: Caller): Principal {
   const isOnlyTenant = !("tenant" in caller);
   const tenant = isOnlyTenant ? MAIN_TENANT : caller.tenant;
   // Variables of an app often have the type `any`. Whoever has no tenant must not get the data of `main`, or of "undefined".
@@ -55,6 +60,5 @@ export function authenticationOf(caller: Caller | null): Authentication {
       `the scopes must be a list of ${SCOPES.join(", ")}, and not ${JSON.stringify(scopes)}`,
     );
   }
-  const principal = { keyId: tenant, tenant, scopes: withIncluded(scopes, { isOnlyTenant }) };
-  return { kind: "known", principal };
+  return { keyId: tenant, tenant, scopes: withIncluded(scopes, { isOnlyTenant }) };
 }

@@ -10,7 +10,8 @@ export const refuse = problemsOf({
   no_such_board: {
     status: 404,
     title: "No such board",
-    detail: "Create the board first: PUT /leaderboard/boards/{board}.",
+    detail:
+      "Create the board first: PUT /leaderboard/boards/{board}, or give kv.leaderboard its definition.",
     outcome: "not_applied",
   },
   no_such_member: {

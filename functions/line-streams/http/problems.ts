@@ -24,7 +24,8 @@ export const refuse = problemsOf({
   no_such_group: {
     status: 404,
     title: "No such group",
-    detail: "Create the group first: PUT /line-streams/topics/{topic}/groups/{group}.",
+    detail:
+      "Create the group first: PUT /line-streams/topics/{topic}/groups/{group}, or give topic.group its definition.",
     outcome: "not_applied",
   },
   topic_differs: {

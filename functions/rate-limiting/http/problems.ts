@@ -10,7 +10,8 @@ export const refuse = problemsOf({
   no_such_policy: {
     status: 404,
     title: "No such policy",
-    detail: "Create the policy first: PUT /rate-limiting/policies/{policy}.",
+    detail:
+      "Create the policy first: PUT /rate-limiting/policies/{policy}, or give kv.rateLimit its definition.",
     outcome: "not_applied",
   },
   policy_differs: {

@@ -101,6 +101,25 @@ describe("the installed package", () => {
   });
 });
 
+describe("a Worker with one pattern as objects", () => {
+  it("has no other pattern", async ({ expect }) => {
+    const { code, packages } = await installed.bundle("objects.ts");
+    expect(packages).not.toContain("@neondatabase/serverless");
+    const carried = PATTERNS.filter(
+      ({ id }) => code.includes(`"${id}.`) || code.includes(`"${id}"`),
+    );
+    expect(carried.map(({ id }) => id)).toEqual(["leaderboard"]);
+    expect(gzipSync(code).length).toBeLessThan(115_000);
+  });
+
+  it("calls it, and catches its errors", async ({ expect }) => {
+    const bindings = { ...inject("workerBindings"), INSTANCE: `one-${crypto.randomUUID()}` };
+    const origin = await start("objects.ts", bindings);
+    expect(await (await fetch(`${origin}?score=7`)).json()).toMatchObject({ score: 7, rank: 1 });
+    expect(await (await fetch(`${origin}?score=0.5`)).text()).toBe("score_range");
+  });
+});
+
 describe("a Worker with the installed package", () => {
   let origin: string;
   let redis: TestRedis;

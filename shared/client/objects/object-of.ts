@@ -25,7 +25,7 @@ export function objectOf<Methods>([base, lines]: Surface, ask: Ask, path: Fields
 }
 
 /** The parts of a line: method, path, arguments, mark, and the name behind the mark. */
-export const LINE = /(\w+) ?(\/\S*|)([\w ]*)(.?)(.*)/;
+export const LINE: RegExp = /(\w+) ?(\/\S*|)([\w ]*)(.?)(.*)/;
 
 function invoke(ask: Ask, base: string, line: string, path: Fields, given: unknown[]) {
   const [, method, below, , mark, marked = ""] = line.match(LINE) ?? [];

@@ -1,0 +1,7 @@
+/**
+ * @module
+ * The ten patterns as objects, inside your own Worker.
+ */
+export * from "../../shared/client/objects/names.ts";
+export { patterns } from "./patterns.ts";
+export { type PatternsOptions, patternsOf } from "./patterns-of.ts";

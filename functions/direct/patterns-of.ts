@@ -1,0 +1,68 @@
+/**
+ * @module
+ * The objects of the client, on a service that calls the endpoints of this isolate. So checks, repeats and errors are the same
+ * code as over HTTP.
+ */
+import { DEADLINE_MS } from "../../shared/client/call.ts";
+import { type Kv, kvOf } from "../../shared/client/objects/kv.ts";
+import { clock, fetch, random } from "../../shared/client/platform.ts";
+import type { WorkerEnv } from "../../shared/config/setting.ts";
+import type { Pattern } from "../http/any-app/pattern.ts";
+import type { Endpoint } from "../http/endpoint.ts";
+import { type Caller, principalOf } from "../http/request/caller.ts";
+import { answerOf } from "./answer.ts";
+
+export interface PatternsOptions extends Pick<Caller, "tenant"> {
+  /** How long a call may take, repeats included. Default: 10 s. At most 50 s. */
+  readonly deadlineMs?: number | undefined;
+}
+
+/** The part of `Kv` that each pattern brings. */
+interface Objects {
+  "bloom-sstable": "store";
+  "cache-aside": "cached" | "forget" | "items";
+  "coordinator-ring": "ring";
+  "distributed-lock": "lock";
+  leaderboard: "leaderboard";
+  "line-streams": "topic";
+  "quorum-consistency": "quorum";
+  "rate-limiting": "rateLimit";
+  "session-store": "sessions";
+  "sharding-replica": "shards";
+}
+
+/**
+ * Makes a `patterns` with only these patterns, so that your Worker does not carry the others.
+ *
+ * @example
+ * import { leaderboard } from "edge-kv-patterns/leaderboard";
+ * const patterns = patternsOf(leaderboard);
+ */
+export function patternsOf<Id extends keyof Objects>(
+  ...given: readonly Pattern<Id>[]
+): (env: object, options?: PatternsOptions) => Pick<Kv, Objects[Id]> {
+  const endpoints = new Map(given.flatMap(byRoute));
+  return (env, options = {}) => {
+    // Who has `env` has the databases anyway.
+    const principal = principalOf({ ...options, scopes: ["read", "write", "admin"] });
+    const place = { endpoints, env: (env ?? {}) as WorkerEnv, principal };
+    return kvOf({
+      // Names the data, for the definitions that were stored in it.
+      url: `kv://${Reflect.get(place.env, "INSTANCE")}/${principal.tenant}`,
+      key: undefined,
+      deadlineMs: options.deadlineMs ?? DEADLINE_MS,
+      fetch,
+      clock,
+      random,
+      perform: (request, deadlineMs, signal) => answerOf(place, request, deadlineMs, signal),
+    });
+  };
+}
+
+function byRoute(pattern: Pattern<string>): [route: string, Endpoint][] {
+  if (pattern?.endpoints === undefined) {
+    throw new TypeError("patternsOf takes patterns without a call: patternsOf(leaderboard)");
+  }
+  const endpoints = pattern.endpoints as readonly Endpoint[];
+  return endpoints.map((one) => [`${one.method} /${pattern.id}${one.path}`, one]);
+}

@@ -1,0 +1,199 @@
+import { env, waitUntil } from "cloudflare:workers";
+import { afterEach, describe, it, vi } from "vitest";
+import { leaderboard } from "../../leaderboard/index.ts";
+import { depsFor } from "../../runtime/deps.ts";
+import { patterns, patternsOf } from "../index.ts";
+import { BOARD, clientOf, envOf, GROUP, newName, POLICY, TRANSPORTS } from "./transports.ts";
+
+const kv = TRANSPORTS["in a Worker"]();
+const client = clientOf();
+
+afterEach(() => void vi.restoreAllMocks());
+
+describe("`patterns`", () => {
+  it("has the data of the API keys of its tenant, and no other", async ({ expect }) => {
+    const name = newName();
+    await kv.leaderboard(name, BOARD).submit("ada", 7);
+    expect(await client.leaderboard(name).rank("ada")).toMatchObject({ score: 7 });
+    await expect(patterns(env).leaderboard(name).top()).rejects.toThrow('the tenant "main"');
+    expect(await patterns(env).leaderboard(name, BOARD).rank("ada")).toBeNull();
+  });
+
+  it("refuses a tenant that is unknown", ({ expect }) => {
+    for (const tenant of [undefined, "", "a/b"]) {
+      expect(() => patterns(env, { tenant } as never)).toThrow(/^the tenant must be/);
+    }
+  });
+
+  it("says which secret is missing", async ({ expect }) => {
+    vi.spyOn(console, "error").mockImplementation(() => {});
+    await expect(patterns({}).leaderboard("a").top()).rejects.toThrow(
+      /^not_configured: UPSTASH_REDIS_REST_URL is not set/,
+    );
+  });
+
+  it("shares its caches with the routes", async ({ expect }) => {
+    const [own, board] = [{ ...env }, newName()];
+    await client.leaderboard(board, BOARD).top();
+    await TRANSPORTS["in a Worker"](own).leaderboard(board).top();
+    const { response } = await clientOf(own).request("GET /leaderboard/boards/{board}/top", {
+      path: { board },
+    });
+    expect(response?.headers.get("Kv-Cost")).toBe("trips=1, requests=1");
+  });
+
+  it("counts its calls in the metrics, and keeps the request alive to deliver them", async ({
+    expect,
+  }) => {
+    const own = { ...env };
+    const { metrics, flush } = depsFor(own, { deadlineMs: 1, waitUntil() {} }).isolate;
+    const counted = vi.spyOn(metrics, "countReply");
+    const planned = flush && vi.spyOn(flush, "plan");
+    await patterns(own).ring.get(newName());
+    expect(counted.mock.lastCall).toMatchObject(["coordinator-ring.get", { code: "not_found" }]);
+    expect(planned).toHaveBeenLastCalledWith(waitUntil);
+  });
+});
+
+describe("`patternsOf`", () => {
+  it("has only the patterns that it is given", async ({ expect }) => {
+    const few = patternsOf(leaderboard)(env);
+    expect(await few.leaderboard(newName(), BOARD).submit("ada", 1)).toMatchObject({ rank: 1 });
+    // @ts-expect-error it has no topics
+    await expect(few.topic("a").send(1)).rejects.toThrow(
+      "Give the pattern line-streams to patternsOf.",
+    );
+    expect(() => patternsOf(leaderboard() as never)).toThrow(/without a call/);
+  });
+});
+
+describe("a definition in the code", () => {
+  it("is sent at its first use alone", async ({ expect }) => {
+    const name = newName();
+    const fetch = vi.spyOn(globalThis, "fetch");
+    const sent = () => fetch.mock.calls.filter(([, init]) => `${init?.body}`.includes(name)).length;
+    await kv.leaderboard(name, BOARD).submit("ada", 1);
+    const before = sent();
+    await TRANSPORTS["in a Worker"]().leaderboard(name, BOARD).submit("ada", 1);
+    expect(sent()).toBe(before + 1);
+  });
+
+  it("is stored again after a deletion", async ({ expect }) => {
+    const name = newName();
+    const [board, limit, group] = [
+      kv.leaderboard(name, BOARD),
+      kv.rateLimit(name, POLICY),
+      kv.topic(name).group("g", GROUP),
+    ];
+    const use = () =>
+      Promise.all([board.submit("ada", 1), limit.check("ada"), group.deadLetters()]);
+    const first = [{ score: 1 }, { remaining: 2 }, { deadLetters: [] }];
+    expect(await use()).toMatchObject(first);
+    await client.request("DELETE /leaderboard/boards/{board}", { path: { board: name } });
+    await client.request("DELETE /rate-limiting/policies/{policy}", { path: { policy: name } });
+    await client.request("DELETE /line-streams/topics/{topic}/groups/{group}", {
+      path: { topic: name, group: "g" },
+    });
+    expect(await use()).toMatchObject(first);
+  });
+
+  it("replaces only one with a lower revision, and warns when that was forgotten", async ({
+    expect,
+  }) => {
+    const name = newName();
+    const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
+    const limitOf = async (limit: number, revision?: number) =>
+      (await kv.rateLimit(name, { ...POLICY, limit, revision }).usage("ada")).limit;
+    expect([await limitOf(10), await limitOf(20, 2), await limitOf(11)]).toEqual([10, 20, 20]);
+    expect(warn).not.toHaveBeenCalled();
+    expect([await limitOf(30, 2), await limitOf(30, 2)]).toEqual([20, 20]);
+    expect(warn.mock.calls).toEqual([[expect.stringContaining("Raise `revision`")]]);
+  });
+});
+
+describe.for(Object.entries(TRANSPORTS))("%s", ([, transport]) => {
+  const kv = transport();
+
+  it("a limiter without Redis does what `onError` says, also at its first use", async ({
+    expect,
+  }) => {
+    vi.spyOn(console, "error").mockImplementation(() => {});
+    const real = globalThis.fetch;
+    vi.spyOn(globalThis, "fetch").mockImplementation((url, init) =>
+      `${url}`.includes("/~away")
+        ? Promise.reject(new TypeError("Network connection lost."))
+        : real(url, init),
+    );
+    const away = transport(envOf("away"));
+    const check = (onError: "open" | "closed") =>
+      away.rateLimit(newName(), { ...POLICY, onError }).check("ada", { deadlineMs: 300 });
+    expect(await check("open")).toMatchObject({ allowed: true, remaining: 0 });
+    await expect(check("closed")).rejects.toMatchObject({
+      retryable: true,
+      outcome: "not_applied",
+    });
+  });
+
+  it("updates at the same time all count", async ({ expect }) => {
+    const [keys, key] = [kv.store("objects"), newName()];
+    await Promise.all(
+      Array.from({ length: 10 }, () => keys.update<number>(key, (n) => (n ?? 0) + 1)),
+    );
+    expect(await keys.get(key)).toBe(10);
+  });
+
+  it("a key refuses who has held the lock before its last writer", async ({ expect }) => {
+    const name = newName();
+    const late = await kv.lock(name, (held) => held);
+    await kv.lock(name, (held) => kv.ring.set(name, "new", { held }));
+    await expect(kv.ring.update(name, () => "old", { held: late })).rejects.toMatchObject({
+      code: "stale_fence",
+    });
+  });
+
+  it("a key expires, and one that is no JSON is text", async ({ expect }) => {
+    const key = newName();
+    await kv.shards.set(key, 1, { ttlMs: 60_000 });
+    const { data } = await client.request("POST /sharding-replica/mget", { body: { keys: [key] } });
+    expect(data?.items[0]?.expiresInMs).toBeLessThanOrEqual(60_000);
+    await client.request("PUT /sharding-replica/keys/{key}", { path: { key }, body: "hello" });
+    expect(await kv.shards.get(key, { read: "any" })).toBe("hello");
+  });
+
+  const untilWaiting = (name: string) =>
+    vi.waitUntil(
+      async () => {
+        const path = { space: "main", name };
+        return (await client.request("GET /distributed-lock/{space}/locks/{name}", { path })).data
+          ?.waiting;
+      },
+      { timeout: 30_000 },
+    );
+
+  it("`waitMs` ends the wait for a lock, and the signal of a wait does not end the work", async ({
+    expect,
+  }) => {
+    const name = newName();
+    const wait = new AbortController();
+    const work = async ({ signal }: { signal: AbortSignal }) => {
+      wait.abort();
+      await expect(kv.lock(name, () => {}, { waitMs: 50 })).rejects.toMatchObject({ code: "held" });
+      return signal.aborted;
+    };
+    expect(await kv.lock(name, work, { signal: wait.signal })).toBe(false);
+  });
+
+  it("who stops waiting for a lock does not get it", async ({ expect }) => {
+    const name = newName();
+    const work = vi.fn();
+    await kv.lock(name, async () => {
+      const wait = new AbortController();
+      const waiting = kv.lock(name, work, { signal: wait.signal, ttlMs: 60_000 });
+      await untilWaiting(name);
+      wait.abort(new Error("no more"));
+      await expect(waiting).rejects.toThrow("no more");
+    });
+    expect(await kv.lock(name, () => "free", { waitMs: 30_000 })).toBe("free");
+    expect(work).not.toHaveBeenCalled();
+  });
+});

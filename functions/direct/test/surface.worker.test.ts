@@ -1,0 +1,216 @@
+/**
+ * @module
+ * Each method of the objects, in a Worker and over HTTP. A story says what it expects, and all that its calls have returned and
+ * thrown must be the same in both.
+ */
+import { describe, expect, it } from "vitest";
+import { type Kv, KvError, type Values } from "../index.ts";
+import { all, BOARD, clientOf, GROUP, newName, POLICY, TRANSPORTS } from "./transports.ts";
+
+type Story = (kv: Kv, name: string) => Promise<void>;
+
+const refused = (call: Promise<unknown>, problem: object) =>
+  expect(call).rejects.toMatchObject(problem);
+
+const leaderboard: Story = async (kv, name) => {
+  await refused(kv.leaderboard(name).submit("ada", 1), {
+    code: "no_such_board",
+    outcome: "not_applied",
+  });
+  const board = kv.leaderboard(name, { ...BOARD, windows: ["monthly"] });
+  const once = { idempotencyKey: "match-1", metadata: { since: new Date(0) } };
+  expect(await board.submit("ada", 5, once)).toMatchObject({ score: 5, rank: 1 });
+  expect(await board.submit("ada", 5, once)).toMatchObject({ score: 5 });
+  const scores = ["bo", "cy", "di"].map((member, score) => ({ member, score }));
+  expect(await board.submitAll(scores)).toHaveLength(3);
+  const ada = { member: "ada", metadata: { since: "1970-01-01T00:00:00.000Z" } };
+  expect(await board.top({ limit: 1 })).toMatchObject({ entries: [ada], total: 4 });
+  expect((await all(board.top({ limit: 3 }))).map(({ member }) => member)).toEqual([
+    "ada",
+    "di",
+    "cy",
+    "bo",
+  ]);
+  expect(await board.rank("cy")).toMatchObject({ rank: 3, score: 1 });
+  expect((await board.around("di", { radius: 1 }))?.entries).toHaveLength(3);
+  expect(await board.among(["bo", "x"], { window: "monthly" })).toMatchObject({
+    unknown: ["x"],
+    endsAt: expect.any(Number),
+  });
+  expect(await board.remove("cy")).toBeUndefined();
+  expect([await board.rank("cy"), await board.around("cy")]).toEqual([null, null]);
+  await refused(board.submit("ada", 6, once), {
+    code: "idempotency_mismatch",
+    idempotencyKey: "match-1",
+  });
+  await refused(board.submit("ada", 0.5), { code: "score_range" });
+  await refused(board.submit("ada", 1, { tag: 1 } as never), { code: "bad_body" });
+  await refused(board.submit("ada", 1, { idempotencyKey: "a b" }), { code: "bad_header" });
+  await refused(board.top({ limit: 0 }), { code: "bad_query", errors: [{ at: "query.limit" }] });
+  await refused(all(board.top({ window: "daily" })), { code: "no_such_window" });
+  await refused(board.rank(""), { code: "bad_path" });
+  await refused(kv.leaderboard("a/b").top(), { code: "bad_name" });
+  await refused(kv.leaderboard(name, BOARD).top(), { code: "board_differs" });
+};
+
+const rateLimit: Story = async (kv, name) => {
+  await refused(kv.rateLimit(name).check("ada"), { code: "no_such_policy" });
+  const limit = kv.rateLimit(name, POLICY);
+  expect(await limit.check("ada", { cost: 2 })).toMatchObject({ allowed: true, remaining: 1 });
+  expect(await limit.check("ada", { cost: 2 })).toMatchObject({ allowed: false });
+  expect(await limit.settle("ada", 1)).toMatchObject({ settled: 1, remaining: 0 });
+  expect(await limit.reset("ada")).toBeUndefined();
+  expect(await limit.usage("ada")).toMatchObject({ remaining: 3 });
+  await refused(limit.check("ada", { cost: 4 }), { code: "cost_too_high" });
+};
+
+const lock: Story = async (kv, name) => {
+  const fence = await kv.lock(name, async ({ fence }) => {
+    await refused(
+      kv.lock(name, () => "twice", { waitMs: 0 }),
+      { code: "held" },
+    );
+    return fence;
+  });
+  expect(await kv.lock([name, `${name}-2`], (held) => held.fence > fence)).toBe(true);
+  await refused(
+    kv.lock("a b", () => 1),
+    { code: "bad_name" },
+  );
+};
+
+const topic: Story = async (kv, name) => {
+  const orders = kv.topic<{ order: number }>(name);
+  await refused(
+    orders.group("mails").consume(() => {}),
+    { code: "no_such_group" },
+  );
+  const mails = orders.group("mails", { ...GROUP, ordered: true });
+  await orders.send({ order: 1 }, { key: "a" });
+  const sent = await orders.sendAll([2, 3].map((order) => ({ key: "a", payload: { order } })));
+  expect(sent).toHaveLength(2);
+  const stop = new AbortController();
+  const got: number[] = [];
+  const work = ({ payload }: { payload: { order: number } }) => {
+    got.push(payload.order);
+    if (payload.order < 3) throw new Error("cannot");
+    stop.abort();
+  };
+  await mails.consume(work, { signal: stop.signal, retryMs: 0, onError() {} });
+  expect(got).toEqual([1, 2, 3]);
+  const dead = await all(mails.deadLetters({ limit: 1 }));
+  expect(dead.map(({ payload }) => payload.order)).toEqual([1, 2]);
+  expect(await mails.redrive({ ids: [`${dead[0]?.id}`] })).toEqual({ redriven: 1 });
+  expect((await orders.stats()).groups).toMatchObject([{ group: "mails", dead: 1 }]);
+  await refused(kv.topic(name).send("x".repeat(5 * 1024 * 1024)), { code: "too_large" });
+};
+
+const sessions: Story = async (kv, userId) => {
+  for (const device of ["phone", "desk", "tv"]) {
+    await clientOf().request("POST /session-store/sessions", { body: { userId, device } });
+  }
+  const open = kv.sessions(userId);
+  const [first] = await open.list();
+  expect(await open.end(`${first?.publicId}`)).toBeUndefined();
+  expect(await open.endAll()).toEqual({ ended: 2 });
+  expect(await open.list()).toEqual([]);
+};
+
+const cached: Story = async (kv, id) => {
+  let loads = 0;
+  const read = () => kv.cached(id, async () => ++loads);
+  expect([await read(), await read()]).toEqual([1, 1]);
+  await kv.forget(id);
+  expect(await read()).toBe(2);
+  await refused(
+    kv.cached("x".repeat(600), async () => 1),
+    { code: "bad_name" },
+  );
+};
+
+function values(of: (kv: Kv) => Values<object>): Story {
+  return async (kv, key) => {
+    const keys = of(kv);
+    expect([await keys.get(key), await keys.entry(key)]).toEqual([null, null]);
+    const { version } = await keys.set(key, { n: "ä" }, { ifAbsent: true });
+    expect(await keys.entry(key)).toEqual({ value: { n: "ä" }, version });
+    await refused(keys.set(key, 1, { ifAbsent: true }), { code: "precondition_failed" });
+    await keys.set(key, 0, { ifVersion: version });
+    await refused(keys.delete(key, { ifVersion: version }), { code: "precondition_failed" });
+    expect(await keys.update<number>(key, (count) => (count ?? -5) + 1)).toBe(1);
+    await keys.set(key, "1");
+    expect(await keys.get(key)).toBe("1");
+    expect(await keys.delete(key)).toBeUndefined();
+    expect(await keys.get(key)).toBeNull();
+    await refused(keys.set(key, "ä".repeat(200_000)), { code: "too_large" });
+  };
+}
+
+const STORIES = {
+  ...{ leaderboard, rateLimit, lock, topic, sessions, cached },
+  items: values((kv) => kv.items),
+  ring: values((kv) => kv.ring),
+  quorum: values((kv) => kv.quorum),
+  shards: values((kv) => kv.shards),
+  store: values((kv) => kv.store("objects")),
+};
+
+/** Differ from run to run. Only their type is compared. */
+const BY_CHANCE =
+  /^(id|publicId|version|cursor|fence|holder|consumer|device|idempotencyKey|\w+(At|Ms))$/;
+
+/** Runs a story. Returns what each call has given, and the names of the methods that there are and that were called. */
+async function heard(story: Story, kv: Kv) {
+  const name = newName();
+  const [told, offered, called] = [[] as string[], new Set<string>(), new Set<string>()];
+  const tell = (method: string, what: unknown) => {
+    const text = JSON.stringify(what, (key, value) => (BY_CHANCE.test(key) ? typeof value : value));
+    told.push(
+      `${method}: ${method === "lock" && typeof what === "number" ? "" : text}`.replaceAll(
+        name,
+        "NAME",
+      ),
+    );
+  };
+  const watched = (object: object, place: string): object =>
+    Object.fromEntries(
+      Object.entries(object).map(([key, member]) => {
+        if (typeof member !== "function") return [key, watched(member, `${key}.`)];
+        offered.add(place + key);
+        const method = (...given: unknown[]) => {
+          called.add(place + key);
+          const result = member(...given);
+          if (!(result instanceof Promise)) return watched(result, `${key}.`);
+          result.then(
+            (data) => tell(place + key, data),
+            (error) => tell(place + key, { isOurs: error instanceof KvError, ...error }),
+          );
+          return result;
+        };
+        return [key, method];
+      }),
+    );
+  await story(watched(kv, "") as Kv, name);
+  return { told, offered, called };
+}
+
+describe("the objects", () => {
+  const [offered, called] = [new Set<string>(), new Set<string>()];
+
+  it.for(Object.entries(STORIES))(
+    "give the same results and errors in a Worker and over HTTP: %s",
+    async ([, story]) => {
+      const inside = await heard(story, TRANSPORTS["in a Worker"]());
+      const outside = await heard(story, TRANSPORTS["over HTTP"]());
+      expect(inside.told).toEqual(outside.told);
+      expect(inside.told.join()).not.toContain('"isOurs":false');
+      for (const method of inside.offered) offered.add(method);
+      for (const method of inside.called) called.add(method);
+    },
+  );
+
+  it("have no method that these stories leave out", () => {
+    expect(offered.size).toBeGreaterThan(45);
+    expect([...offered].filter((method) => !called.has(method))).toEqual([]);
+  });
+});

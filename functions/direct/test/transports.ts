@@ -1,0 +1,46 @@
+/**
+ * @module
+ * The objects over both transports, on the same data.
+ */
+import { env, waitUntil } from "cloudflare:workers";
+import { inject } from "vitest";
+import { createClient } from "../../../shared/client/index.ts";
+import service from "../../index.ts";
+import { type Kv, patterns } from "../index.ts";
+
+const CONTEXT = { waitUntil, passThroughOnException() {}, props: {} } as ExecutionContext;
+
+export const TRANSPORTS = {
+  "in a Worker": (own: object = env): Kv => patterns(own, { tenant: "test" }),
+  "over HTTP": (own: object = env): Kv => clientOf(own),
+};
+
+export function clientOf(own: object = env) {
+  const fetch = async (url: string, init: RequestInit) =>
+    await service.fetch(new Request(url, init) as never, own as never, CONTEXT);
+  return createClient({ url: "http://x", key: inject("apiKey"), fetch });
+}
+
+/** An `env` whose requests to Redis name this client. It has a circuit breaker of its own. */
+export function envOf(client: string): object {
+  const { UPSTASH_REDIS_REST_URL: url } = inject("workerBindings");
+  return { ...env, UPSTASH_REDIS_REST_URL: `${url}/~${client}` };
+}
+
+export const newName = () => `o-${crypto.randomUUID()}`;
+
+export const BOARD = { order: "desc", mode: "increment", tie: "earliest" } as const;
+export const POLICY = {
+  algorithm: "gcra",
+  limit: 3,
+  windowMs: 86_400_000,
+  burst: 3,
+  onError: "closed",
+} as const;
+export const GROUP = { from: "earliest", visibilityMs: 30_000, maxDeliveries: 1 } as const;
+
+export async function all<Entry>(entries: AsyncIterable<Entry>): Promise<Entry[]> {
+  const found: Entry[] = [];
+  for await (const entry of entries) found.push(entry);
+  return found;
+}
