@@ -3,6 +3,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { beforeAll, describe, it } from "vitest";
 import type { FaultSpec } from "../../local/faults/fault.ts";
+import { inTime } from "../../local/testing/in-time.ts";
 import { useTestStores } from "../../local/testing/use-stores.ts";
 import { FAILURES_TO_OPEN, OPEN_AFTER_MS } from "../kernel/breaker.ts";
 import { deadlineAfter } from "../kernel/deadline.ts";
@@ -116,15 +117,13 @@ describe("the Neon adapter", () => {
       it(`calls ${name} ${fault}, outcome unknown`, async ({ expect }) => {
         const { port } = connect();
         inject({ ...injected, count: 1 });
-        const started = performance.now();
-        const error = await errorOf(raise(port, name, GIVEN_MS));
+        const error = await inTime(LATE_MS, errorOf(raise(port, name, GIVEN_MS)));
         expect(error).toMatchObject({
           fault,
           outcome: "unknown",
           storeCode: null,
           dependency: "postgres",
         });
-        expect(performance.now() - started).toBeLessThan(LATE_MS);
         if (isApplied) await expect.poll(() => countOf(name), { timeout: 10_000 }).toBe("1");
       });
     }

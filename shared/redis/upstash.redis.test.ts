@@ -3,6 +3,7 @@ import { createServer, type RequestListener } from "node:http";
 import type { AddressInfo } from "node:net";
 import { describe, it, onTestFinished } from "vitest";
 import type { FaultSpec } from "../../local/faults/fault.ts";
+import { inTime } from "../../local/testing/in-time.ts";
 import { useTestStores } from "../../local/testing/use-stores.ts";
 import { FAILURES_TO_OPEN, OPEN_AFTER_MS } from "../kernel/breaker.ts";
 import { deadlineAfter } from "../kernel/deadline.ts";
@@ -139,10 +140,9 @@ describe("the Upstash adapter", () => {
         const key = `fault:${injected.kind}`;
         await direct.del(key);
         inject({ ...injected, count: 1 });
-        const started = performance.now();
-        const error = await errorOf(port.command(["INCR", key], { timeoutMs: LATE_MS / 2 }));
+        const sent = port.command(["INCR", key], { timeoutMs: LATE_MS / 2 });
+        const error = await inTime(LATE_MS, errorOf(sent));
         expect(error).toMatchObject({ fault, ...unanswered });
-        expect(performance.now() - started).toBeLessThan(LATE_MS);
         if (isApplied) await expect.poll(() => direct.get(key), { timeout: 10_000 }).toBe("1");
       });
     }
@@ -218,12 +218,10 @@ describe("the Upstash adapter", () => {
     const { portFor } = connect({ clock: () => nowMs });
     const { port } = portFor(100);
     inject({ kind: "delay", delayMs: LATE_MS, count: 1 });
-    const started = performance.now();
-    expect(await errorOf(incr(port, "late"))).toMatchObject({
+    expect(await inTime(LATE_MS, errorOf(incr(port, "late")))).toMatchObject({
       fault: "timeout",
       outcome: "unknown",
     });
-    expect(performance.now() - started).toBeLessThan(LATE_MS);
     nowMs = 100;
     const before = requests();
     expect(await errorOf(incr(port, "late"))).toMatchObject({

@@ -5,11 +5,11 @@ import { dataKey } from "../redis/keys.ts";
 import { createWholeWorker, READER } from "./whole-worker.ts";
 
 const { redis, direct } = useTestStores("redis");
-let call: ReturnType<ReturnType<typeof createWholeWorker>["isolate"]>["call"];
+let call: ReturnType<typeof createWholeWorker>["call"];
 
 beforeAll(async () => {
   // There is no Postgres.
-  ({ call } = createWholeWorker({ redis }).isolate());
+  ({ call } = createWholeWorker({ redis }));
 });
 
 const get = (id: string, headers = {}) => call("GET", `loaded/${id}`, undefined, headers);

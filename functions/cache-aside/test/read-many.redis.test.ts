@@ -1,4 +1,5 @@
 import { describe, it } from "vitest";
+import { inTime } from "../../../local/testing/in-time.ts";
 import { useTestStores } from "../../../local/testing/use-stores.ts";
 import { FRESH_MS, REVALIDATE_MS } from "../freshness.ts";
 import { readItems } from "../read-many.ts";
@@ -160,8 +161,6 @@ describe("a read of many items while a store does not answer", () => {
     await service.read(first);
     await service.settled();
     stores.postgres.faults.add({ target: "postgres", kind: "delay", delayMs: 5_000 });
-    const startedMs = performance.now();
-    expect(await seenBy(service, items, 1_000)).toEqual(["hit 0", "failed"]);
-    expect(performance.now() - startedMs).toBeLessThan(1_000);
+    expect(await inTime(1_000, seenBy(service, items, 1_000))).toEqual(["hit 0", "failed"]);
   });
 });

@@ -1,4 +1,5 @@
 import { describe, it } from "vitest";
+import { inTime } from "../../../local/testing/in-time.ts";
 import { useTestStores } from "../../../local/testing/use-stores.ts";
 import { encodeEntry } from "../entry.ts";
 import { FRESH_MS, REVALIDATE_MS, STALE_IF_ERROR_MS } from "../freshness.ts";
@@ -172,9 +173,7 @@ describe("an entry past its freshness", () => {
     const { item, service } = await cached("stale-if-slow");
     service.setAhead(FRESH_MS + REVALIDATE_MS + 1_000);
     stores.postgres.faults.add({ target: "postgres", kind: "delay", delayMs: 5_000, count: 1 });
-    const startedMs = performance.now();
-    expect(seen(await service.read(item, 2_000))).toBe('stale "v"');
-    expect(performance.now() - startedMs).toBeLessThan(1_700);
+    expect(seen(await inTime(1_700, service.read(item, 2_000)))).toBe('stale "v"');
   });
 
   it("is not served if it is too old", async ({ expect }) => {

@@ -13,18 +13,15 @@ describe("after the last request", () => {
   it("no command and no statement is sent for ten minutes", async ({ expect }) => {
     vi.useFakeTimers({ shouldAdvanceTime: true, toFake: ["setTimeout", "setInterval", "Date"] });
     try {
-      const { isolate, settled } = createWholeWorker(stores);
-      const { call, put, get } = isolate();
+      const { call, put, get } = createWholeWorker(stores);
       for (const id of ["rest-1", "rest-2"]) {
         await put(id, "1");
         await get(id);
         await get(id);
       }
       await call("DELETE", "items/rest-1");
-      await settled();
       const before = asked();
       await vi.advanceTimersByTimeAsync(600_000);
-      await settled();
       expect(asked()).toEqual(before);
     } finally {
       vi.useRealTimers();
@@ -37,14 +34,11 @@ describe("a write whose client goes", () => {
     expect,
   }) => {
     const seen: unknown[] = [];
-    const { isolate, settled } = createWholeWorker(stores, () => seen.push(asked()));
-    const { call, put } = isolate();
+    const { call, put } = createWholeWorker(stores, () => seen.push(asked()));
     await put("gone", '"v"');
-    await settled();
     seen.length = 0;
     const before = asked();
     await call("DELETE", "items/gone");
-    await settled();
     expect(seen[0]).toEqual(before);
   });
 });

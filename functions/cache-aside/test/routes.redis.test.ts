@@ -10,7 +10,7 @@ const PATIENT = { "Kv-Deadline-Ms": "10000" };
 
 const stores = useTestStores("redis", "postgres");
 
-const { isolate, settled } = createWholeWorker(stores);
+const isolate = () => createWholeWorker(stores);
 
 /** Postgres without the Worker. */
 const directly = () =>
@@ -36,7 +36,6 @@ describe("a fresh database", () => {
     ]);
     expect(reads.map(({ status }) => status)).toEqual(ids.map(() => 404));
     expect(writes.map(({ status }) => status)).toEqual(ids.map(() => 201));
-    await settled();
   });
 });
 
@@ -63,12 +62,10 @@ describe("many misses at once through the whole Worker", () => {
   it("make one database query for each lease", async ({ expect }) => {
     const { put, get } = isolate();
     await put("herd", '"v"');
-    await settled();
     stores.postgres.http.resetCounters();
     const startedMs = performance.now();
     // Not more: this process must read the answers of Redis in time, or the reads go to Postgres.
     const replies = await Promise.all(Array.from({ length: 50 }, () => get("herd", PATIENT)));
-    await settled();
     // On a busy machine the first read may take longer than its lease. Then the next one loads the item too.
     const leases = 1 + Math.floor((performance.now() - startedMs) / LEASE_MS);
     expect(stores.postgres.http.counters().requests).toBeGreaterThan(0);
@@ -90,7 +87,6 @@ describe("while Redis is down", () => {
       expect(sourceOf(reply)).toBe("edge-kv; fwd=bypass; detail=redis_unavailable; ttl=0");
     }
     expect((await get("nothing-here")).status).toBe(404);
-    await settled();
   });
 
   it("writes are applied, and answer that reads can still return the old value", async ({
@@ -98,7 +94,6 @@ describe("while Redis is down", () => {
   }) => {
     const { put, get, call } = isolate();
     await put("pending", '"v"');
-    await settled();
     stores.redis.faults.add({ target: "main", kind: "refuse" });
     const pending = await put("pending", '"w"');
     expect(problemOf(pending)).toEqual({
@@ -120,7 +115,6 @@ describe("while Redis is down", () => {
       outcome: expect.stringMatching(/^(unknown|not_applied)$/),
     });
     stores.redis.faults.clear();
-    await settled();
     expect((await isolate().get("pending")).status).toBe(404);
   });
 
@@ -128,19 +122,17 @@ describe("while Redis is down", () => {
     const { put } = isolate();
     stores.redis.faults.add({ target: "main", kind: "delay", delayMs: 1_500 });
     const headers = { "Idempotency-Key": "create", "If-None-Match": "*", "Kv-Deadline-Ms": "600" };
-    const pending = await put("repeated", '"v"', headers);
+    const [pending, keyless] = await Promise.all([
+      put("repeated", '"v"', headers),
+      put("keyless", "1", { "Kv-Deadline-Ms": "600" }),
+    ]);
     expect(problemOf(pending)).toMatchObject({ code: "invalidation_pending", outcome: "applied" });
     expect(JSON.parse(pending.text).detail).toContain(
       "repeat the request with the same Idempotency-Key",
     );
-    expect(
-      JSON.parse((await put("keyless", "1", { "Kv-Deadline-Ms": "600" })).text).detail,
-    ).toContain("Send an Idempotency-Key with a write");
+    expect(JSON.parse(keyless.text).detail).toContain("Send an Idempotency-Key with a write");
     stores.redis.faults.clear();
-    // Past the expiry of the write.
-    await new Promise((resolve) =>
-      setTimeout(resolve, Number(pending.headers.get("Retry-After")) * 1_000),
-    );
+    // The write has expired while its work after the reply waited for Redis.
     const repeated = await isolate().put("repeated", '"v"', headers);
     expect(repeated.status).toBe(201);
     expect(repeated.headers.get("Idempotency-Replayed")).toBe("true");
@@ -150,13 +142,11 @@ describe("while Redis is down", () => {
     expect(refusals.map(({ status }) => status)).toEqual([412, 412]);
     const replayed = refusals.map((reply) => reply.headers.get("Idempotency-Replayed"));
     expect(replayed).toEqual([null, "true"]);
-    await settled();
   });
 
   it("reads beyond the limit for Postgres get 503", async ({ expect }) => {
     const { put, get } = isolate();
     await put("crowd", '"v"');
-    await settled();
     stores.redis.faults.add({ target: "main", kind: "refuse" });
     stores.postgres.faults.add({ target: "postgres", kind: "delay", delayMs: 2_000 });
     const replies = await Promise.all(Array.from({ length: 40 }, () => get("crowd", PATIENT)));
@@ -166,7 +156,6 @@ describe("while Redis is down", () => {
       Array(8).fill({ status: 503, code: "overloaded", retryable: true }),
     );
     expect(refused[0]?.headers.get("Retry-After")).toBe("1");
-    await settled();
   });
 });
 
@@ -177,7 +166,6 @@ describe("while Postgres is down", () => {
     const { put, get } = isolate();
     await put("cached", '"v"');
     await get("cached");
-    await settled();
     stores.postgres.faults.add({ target: "postgres", kind: "refuse" });
     const hit = await get("cached");
     expect(hit).toMatchObject({ status: 200, text: '"v"' });
@@ -191,7 +179,6 @@ describe("while Postgres is down", () => {
       status: 503,
       outcome: expect.stringMatching(/^(unknown|not_applied)$/),
     });
-    await settled();
   });
 });
 
@@ -199,7 +186,6 @@ describe("a slow database", () => {
   it("gives 504 to reads that wait for another one to load the item", async ({ expect }) => {
     const { put, get } = isolate();
     await put("slow", '"v"');
-    await settled();
     stores.postgres.faults.add({ target: "postgres", kind: "delay", delayMs: 1_000, count: 1 });
     const first = get("slow");
     await new Promise((resolve) => setTimeout(resolve, 100));
@@ -208,7 +194,6 @@ describe("a slow database", () => {
       code: "deadline",
     });
     expect((await first).status).toBe(200);
-    await settled();
   });
 });
 
@@ -223,17 +208,14 @@ describe("an item with too many writes", () => {
       retryable: true,
       outcome: "not_applied",
     });
-    await settled();
   });
 
   it("reports the outcome as unknown if an attempt got no response", async ({ expect }) => {
     const { put } = isolate();
     await put("hot-and-lost", "1");
-    await settled();
     await crowdWithOps(directly(), { instance: "routes", tenant: "test", id: "hot-and-lost" });
     stores.postgres.faults.add({ target: "postgres", kind: "drop-request", count: 1 });
     const refused = await put("hot-and-lost", "2", { "Kv-Deadline-Ms": "1000" });
     expect(problemOf(refused)).toMatchObject({ code: "too_many_ops", outcome: "unknown" });
-    await settled();
   });
 });

@@ -14,48 +14,38 @@ interface StoreAddresses {
   readonly postgres?: { readonly databaseUrl: string };
 }
 
-/** `onAfter` is called each time that a request hands work to the platform, which lets it outlive the reply. */
+/**
+ * Starts an isolate of its own. A call resolves when the work that follows its reply is done too, so that this work cannot
+ * run into the next step of a test.
+ *
+ * @param onAfter called each time that a request hands work to the platform, which lets it outlive the reply
+ */
 export function createWholeWorker(stores: StoreAddresses, onAfter: () => void = () => {}) {
-  let after: Promise<unknown>[] = [];
-  const context = {
-    waitUntil: (work: Promise<unknown>) => {
+  const app = createApp(createDepsFor());
+  const env = envOf(stores);
+  const call = async (method: string, path: string, body?: string, headers = {}) => {
+    const after: Promise<unknown>[] = [];
+    const waitUntil = (work: Promise<unknown>) => {
       onAfter();
       after.push(work);
-    },
-    passThroughOnException: () => {},
-    props: {},
-  };
-
-  /** Starts an isolate of its own. */
-  const isolate = () => {
-    const app = createApp(createDepsFor());
-    const env = envOf(stores);
-    const call = async (method: string, path: string, body?: string, headers = {}) => {
-      const json = body === undefined ? {} : { "Content-Type": "application/json" };
-      const init = {
-        method,
-        headers: { Authorization: `Bearer ${KEY}`, ...json, ...headers },
-        ...(body === undefined ? {} : { body }),
-      };
-      const reply = await app.request(`/cache-aside/${path}`, init, env, context as never);
-      return { status: reply.status, text: await reply.text(), headers: reply.headers };
     };
-    return {
-      call,
-      put: (id: string, body: string, headers = {}) => call("PUT", `items/${id}`, body, headers),
-      get: (id: string, headers = {}) => call("GET", `items/${id}`, undefined, headers),
+    const json = body === undefined ? {} : { "Content-Type": "application/json" };
+    const init = {
+      method,
+      headers: { Authorization: `Bearer ${KEY}`, ...json, ...headers },
+      ...(body === undefined ? {} : { body }),
     };
+    const reply = await app.request(`/cache-aside/${path}`, init, env, { waitUntil } as never);
+    const text = await reply.text();
+    // The loop also sees what is added while it waits.
+    for (const work of after) await work;
+    return { status: reply.status, text, headers: reply.headers };
   };
-
-  /** Resolves when no work after a reply is left. */
-  const settled = async () => {
-    while (after.length > 0) {
-      const running = after;
-      after = [];
-      await Promise.all(running);
-    }
+  return {
+    call,
+    put: (id: string, body: string, headers = {}) => call("PUT", `items/${id}`, body, headers),
+    get: (id: string, headers = {}) => call("GET", `items/${id}`, undefined, headers),
   };
-  return { isolate, settled };
 }
 
 export function envOf({ redis, postgres }: StoreAddresses) {

@@ -227,7 +227,8 @@ describe("waiting without messages", () => {
     await calls.take(topic);
     stand.forgetWaiters();
     await link.run(() => calls.take(topic, { waitMs: WAIT_MS }));
-    expect(link.spent.requests).toBe(2);
+    expect(link.spent).toEqual({ roundTrips: 2, requests: 2 });
+    expect(link.tookMs).toBe(WAIT_MS);
   });
 
   it("takes no round trip between the looks and little memory, for 200 polls", async ({

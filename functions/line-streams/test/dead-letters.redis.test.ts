@@ -78,10 +78,11 @@ describe("the messages that one group redrives", () => {
     const add = `for i = 1, ARGV[1] do redis.call('XADD', KEYS[1], '*', 'p', '1', 'k', '', 'g', 'group') end`;
     await redis.command(["EVAL", add, 1, stand.keys(topic).stream(0), 1_500]);
     await calls.produce(topic, ["a"]);
+    // A poll that sat out its wait would find it too, with its last look.
     const startedAtMs = Date.now();
-    const found = await calls.take(topic, { group: "other", max: 1, waitMs: 3_000 });
+    const found = await calls.take(topic, { group: "other", max: 1, waitMs: 20_000 });
     expect(payloadsOf(found)).toEqual(["a"]);
-    expect(Date.now() - startedAtMs).toBeLessThan(1_000);
+    expect(Date.now() - startedAtMs).toBeLessThan(10_000);
   });
 });
 

@@ -2,7 +2,7 @@ import { beforeEach, describe, inject, it } from "vitest";
 import { withStoreClock } from "../../../local/testing/store-clock.ts";
 import { putGroup } from "../groups.ts";
 import { ACK, type Calls, createCalls, extend, GROUP, nack, payloadsOf, told } from "./calls.ts";
-import { createStand, type Stand } from "./stand.ts";
+import { createStand, NEVER, type Stand } from "./stand.ts";
 
 let stand: Stand;
 let calls: Calls;
@@ -12,6 +12,7 @@ let aheadMs = 0;
 beforeEach(() => {
   aheadMs = 0;
   stand = createStand(inject("redis"), {
+    after: NEVER,
     clock: () => Date.now() + aheadMs,
     wrap: (port) => withStoreClock(port, () => aheadMs),
   });
@@ -224,10 +225,8 @@ describe("the changed settings of a group", () => {
     await calls.take(topic, { max: 1 });
     const waiting = calls.take(topic, { consumer: "bob", waitMs: 5_000 });
     await new Promise((resolve) => setTimeout(resolve, 300));
-    const startedAtMs = Date.now();
     expect(await change(topic, { visibilityMs: 60_000 })).toBe("changed");
     expect(told(await waiting)).toEqual(["b 1"]);
-    expect(Date.now() - startedAtMs).toBeLessThan(2_000);
   });
 
   it("never include where it begins", async ({ expect }) => {

@@ -36,6 +36,9 @@ export interface StandOptions extends IsolateOptions {
   readonly registersLate?: boolean;
 }
 
+/** Timers for waiting polls that never fire: such a poll ends by a wake-up, or not at all. */
+export const NEVER: After = () => ({ cancel: () => {} });
+
 export function createStand(database: IsolateDatabase, options: StandOptions = {}): Stand {
   const { rooms = createRooms(options), random = Math.random, registersLate = false } = options;
   const isolate = createIsolate(database, { ...options, random });

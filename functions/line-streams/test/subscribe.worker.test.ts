@@ -80,7 +80,8 @@ describe("a subscription", () => {
     const startedAtMs = performance.now();
     await call("POST", `${topic}/messages`, { body: `{"payload": {"x":\n\r\n1}}` });
     const second = await waiting;
-    expect(performance.now() - startedAtMs).toBeLessThan(1_000);
+    // It was woken: the last look of its wait comes after 8 s.
+    expect(performance.now() - startedAtMs).toBeLessThan(6_000);
     expect(second.data.payload).toEqual({ x: 1 });
     const receipts = [first.data.receipt, second.data.receipt];
     const acked = await call("POST", `${topic}/groups/g/ack`, { body: { receipts } });
@@ -152,7 +153,8 @@ describe("a subscription", () => {
     expect(await block()).toBe("retry: 1000");
     const startedAtMs = performance.now();
     expect(await block()).toBe(": still here");
-    expect(performance.now() - startedAtMs).toBeLessThan(11_000);
+    // It is due after 10 s.
+    expect(performance.now() - startedAtMs).toBeLessThan(15_000);
     await hangUp();
   });
 

@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from "node:timers/promises";
 import { describe, it, onTestFinished } from "vitest";
 import { startRedisServer } from "../../testing/redis-server.ts";
 import { startRedisHttp } from "../server.ts";
@@ -53,9 +54,10 @@ describe("redis-http without its Redis", () => {
     expect((await command("PING")).status).toBe(503);
     const again = await startRedisServer({ port: server.port });
     onTestFinished(() => again.stop());
-    const backMs = performance.now();
-    while ((await command("PING")).status !== 200) {
-      expect(performance.now() - backMs).toBeLessThan(1_000);
+    // Counted, not timed: the timer that reconnects is in this process, and is held up when this loop is.
+    for (let pauses = 0; (await command("PING")).status !== 200; pauses += 1) {
+      expect(pauses).toBeLessThan(10);
+      await sleep(100);
     }
   });
 

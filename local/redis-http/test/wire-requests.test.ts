@@ -1,5 +1,5 @@
 import { connect } from "node:net";
-import { afterAll, beforeAll, beforeEach, describe, it } from "vitest";
+import { afterAll, beforeAll, beforeEach, describe, it, vi } from "vitest";
 import { type Fixture, startFixture } from "./fixture.ts";
 
 describe("requests to redis-http", () => {
@@ -126,10 +126,13 @@ describe("requests to redis-http", () => {
     });
 
     it("does not let WAIT hold up the others", async ({ expect }) => {
-      const waiting = fixture.command("WAIT", 1, 400);
-      const startedMs = performance.now();
+      const waiting = fixture.command("WAIT", 1, 20_000);
+      const blocked = async () =>
+        /^id=(\d+) .* cmd=wait /m.exec(`${await fixture.redis.client("LIST")}`);
+      const [, id = ""] = await vi.waitUntil(blocked, 10_000);
       expect((await fixture.command("PING")).json()).toEqual({ result: "PONG" });
-      expect(performance.now() - startedMs).toBeLessThan(300);
+      // 1: it was still waiting.
+      expect(await fixture.redis.client("UNBLOCK", id)).toBe(1);
       expect((await waiting).json()).toEqual({ result: 0 });
     });
 

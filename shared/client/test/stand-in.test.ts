@@ -13,15 +13,18 @@ const STAND_IN = new URL("../stand-in.ts", import.meta.url).href;
 let server: Server;
 let origin: string;
 let seen: string[] = [];
+let onSeen = () => {};
 
 beforeAll(async () => {
   server = createServer((request, response) => {
     seen.push(`${request.method} ${request.url}`);
+    onSeen();
     response.writeHead(307, { Location: "/elsewhere" }).end();
   });
   // What the thread sends through a proxy arrives here, too.
   server.on("connect", (request, socket) => {
     seen.push(`CONNECT ${request.url}`);
+    onSeen();
     socket.end("HTTP/1.1 403 Forbidden\r\n\r\n");
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
@@ -37,18 +40,21 @@ interface Program {
   readonly env?: Readonly<Record<string, string>>;
   /** What it does before it holds something. */
   readonly before?: string;
+  /** What it does then. Default: it is blocked until a request has arrived here. */
+  readonly after?: string;
 }
 
-/** Holds something for a second, computes for another one, and says whether there was a thread. */
-async function run({ options = [], env = {}, before = "" }: Program) {
+const BLOCKED = 'process.getBuiltinModule("node:fs").readFileSync(0);';
+
+/** Holds something, and says whether there was a thread. */
+async function run({ options = [], env = {}, before = "", after = BLOCKED }: Program) {
   const program = `
     ${before}
     import(${JSON.stringify(STAND_IN)}).then(async ({ newStandIn }) => {
       const standIn = newStandIn({ url: ${JSON.stringify(origin)}, key: "key" });
       const input = { path: { space: "s", name: "n" }, body: { lease: "l" } };
       const isThere = standIn("a", 1_000, "POST /distributed-lock/{space}/locks/{name}/heartbeat", input);
-      await new Promise((resolve) => setTimeout(resolve, 300));
-      for (const end = Date.now() + 1_000; Date.now() < end; );
+      ${after}
       console.log(isThere);
     });
   `;
@@ -56,6 +62,7 @@ async function run({ options = [], env = {}, before = "" }: Program) {
     env: { ...process.env, NODE_OPTIONS: "", ...env },
     timeout: 30_000,
   });
+  onSeen = () => void child.stdin.end();
   const [printed, errors, [code]] = await Promise.all([
     text(child.stdout),
     text(child.stderr),
@@ -90,13 +97,14 @@ describe("the thread that extends what a blocked program holds", () => {
     const fails = `if (!require("node:worker_threads").isMainThread) throw new Error("only once");`;
     await writeFile(file, fails);
     const env = { NODE_OPTIONS: `--require=${file}` };
-    expect(await run({ env })).toEqual({ printed: "true", errors: "", code: 0 });
+    const after = `await new Promise((ended) => process.on("worker", (thread) => thread.on("exit", ended).ref()));`;
+    expect(await run({ env, after })).toEqual({ printed: "true", errors: "", code: 0 });
     await rm(folder, { recursive: true });
   });
 
   it("is missing in an older Node, which is no error", async ({ expect }) => {
     const before = "delete process.getBuiltinModule;";
-    expect(await run({ before })).toEqual({ printed: "false", errors: "", code: 0 });
+    expect(await run({ before, after: "" })).toEqual({ printed: "false", errors: "", code: 0 });
     expect(seen).toEqual([]);
   });
 });

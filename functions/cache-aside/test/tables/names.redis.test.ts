@@ -1,5 +1,5 @@
 import { readFile } from "node:fs/promises";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { beforeEach, describe, expect, it } from "vitest";
 import { useTestStores } from "../../../../local/testing/use-stores.ts";
 import { neonDatabase } from "../../../../shared/postgres/neon.ts";
 import schema from "../../postgres/schema.sql";
@@ -20,10 +20,7 @@ function sql(text: string) {
     .query(text, []);
 }
 
-const { isolate: worker, settled } = createWholeWorker(stores);
-
-// Work that follows a reply would make tables in the database of the next test.
-afterEach(settled);
+const worker = () => createWholeWorker(stores);
 
 const tables = async () => {
   const made = "relkind = 'r' AND relnamespace = 'public'::regnamespace";
@@ -80,7 +77,6 @@ describe("the tables that an earlier version has made", () => {
     await sql(REFUSE_CHANGES);
     const { get, put, call } = worker();
     expect((await get("a")).text).toBe("1");
-    await settled();
     // The isolate knows the names now.
     const before = stores.postgres.http.counters().requests;
     expect((await get("b")).status).toBe(404);
@@ -114,7 +110,6 @@ describe("the tables that an earlier version has made", () => {
     const { get, put } = worker();
     expect((await get("a")).text).toBe("1");
     expect((await put("a", "2")).status).toBe(200);
-    await settled();
     await sql("DROP TABLE items");
     await sql(back);
     await sql(EARLIER_SCHEMA);

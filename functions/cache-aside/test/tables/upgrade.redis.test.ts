@@ -18,6 +18,7 @@ beforeAll(async () => {
 
 /** A new isolate: one that has just made the tables does not try again for a while. */
 const isolate = () => createArrivals({ redis: inject("redis"), databaseUrl: stores.databaseUrl });
+const worker = () => createWholeWorker({ redis: inject("redis"), postgres: stores });
 
 const versionOf = async (item: ItemRef) =>
   (await loadItem(isolate().postgres, item, 10_000))?.version;
@@ -61,12 +62,7 @@ describe("tables that an earlier version has made", () => {
   );
 
   it("serve reads while nothing can be added, and writes say what to do", async () => {
-    const { isolate: worker, settled } = createWholeWorker({
-      redis: inject("redis"),
-      postgres: stores,
-    });
     await worker().put("refused", "1");
-    await settled();
     const { postgres } = isolate();
     await postgres.query(FORMAT_1, []);
     await postgres.query(REFUSE_CHANGES, []);
@@ -87,14 +83,10 @@ describe("tables that an earlier version has made", () => {
       }),
     ]);
     expect((await worker().put("refused", "2")).status).toBe(200);
-    await settled();
   });
 
   it("serve reads while another transaction has locked them", async () => {
-    const redis = inject("redis");
-    const { isolate: worker, settled } = createWholeWorker({ redis, postgres: stores });
     await worker().put("locked", "1");
-    await settled();
     const { postgres } = isolate();
     await postgres.query(FORMAT_1, []);
     const locking = postgres.query(LOCK, []).catch(() => {});
@@ -103,14 +95,10 @@ describe("tables that an earlier version has made", () => {
     await postgres.query(`SELECT pg_cancel_backend(pid) ${LOCKING}`, []);
     await locking;
     expect([status, text]).toEqual([200, "1"]);
-    await settled();
   });
 
   it("get what is missing also from a read that renews a cached item after its reply", async () => {
-    const redis = inject("redis");
-    const { isolate: worker, settled } = createWholeWorker({ redis, postgres: stores });
     await worker().put("renewed", "1");
-    await settled();
     const { postgres, stores: direct } = isolate();
     const loadedAtMs = Date.now() - 70_000;
     const stale = { version: "1", value: "1", loadedAtMs, freshUntilMs: Date.now() - 1, loadMs: 1 };
@@ -118,7 +106,6 @@ describe("tables that an earlier version has made", () => {
     await direct.redis.command(["SET", key, encodeEntry(stale)]);
     await postgres.query(FORMAT_1, []);
     expect((await worker().get("renewed")).headers.get("Cache-Status")).toContain("fwd=stale");
-    await settled();
     const [row] = await postgres.query(
       "SELECT to_regprocedure('edge_kv_items_new_version()') IS NOT NULL AS made",
       [],

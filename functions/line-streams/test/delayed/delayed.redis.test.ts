@@ -189,14 +189,15 @@ describe("a poll that waits", () => {
   }) => {
     const topic = await calls.newTopic();
     for (const name of ["one", "two"]) await calls.newGroup(topic, { name });
-    const waits = ["one", "two"].map((group) => calls.take(topic, { group, waitMs: 8_000 }));
+    const waits = ["one", "two"].map((group) => calls.take(topic, { group, waitMs: 20_000 }));
     await new Promise((resolve) => setTimeout(resolve, 300));
     const startedAtMs = Date.now();
     await send(topic, { later: MINUTE_MS });
     await send(topic, { soon: 1_000 });
     for (const messages of await Promise.all(waits)) expect(payloadsOf(messages)).toEqual(["soon"]);
     expect(Date.now() - startedAtMs).toBeGreaterThan(900);
-    expect(Date.now() - startedAtMs).toBeLessThan(4_000);
+    // Long before the last look of the wait.
+    expect(Date.now() - startedAtMs).toBeLessThan(10_000);
   });
 });
 

@@ -19,7 +19,8 @@ describe("a message for later", () => {
     const sent = await send();
     const { id, partition, deliverAt } = sent.body;
     expect([sent.status, id]).toEqual([201, `delayed-1-${partition}`]);
-    expect(Math.abs(deliverAt - sentAtMs - 1_500)).toBeLessThan(1_000);
+    expect(deliverAt).toBeGreaterThanOrEqual(sentAtMs + 1_500);
+    expect(deliverAt).toBeLessThanOrEqual(Date.now() + 1_500);
     const again = await send();
     expect(again).toMatchObject({ status: 201, body: sent.body });
     expect(again.headers.get("Idempotency-Replayed")).toBe("true");

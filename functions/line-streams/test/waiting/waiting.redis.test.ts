@@ -1,12 +1,12 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { beforeEach, describe, inject, it } from "vitest";
+import { beforeEach, describe, inject, it, vi } from "vitest";
 import { UpstreamError } from "../../../../shared/kernel/errors.ts";
 import type { StreamsAccess } from "../../access.ts";
 import { type Consumed, consume } from "../../consume.ts";
 import type { Monitor } from "../../monitor.ts";
 import { produce } from "../../produce.ts";
 import { type Calls, createCalls, GROUP, payloadsOf } from "../calls.ts";
-import { createStand, type Stand } from "../stand.ts";
+import { createStand, NEVER, type Stand } from "../stand.ts";
 
 let stand: Stand;
 let calls: Calls;
@@ -28,18 +28,19 @@ async function newTopic(): Promise<string> {
   return topic;
 }
 
-/** A poll of 3 s whose monitor is as the test makes it; a message is produced after a while. */
+/** A poll whose monitor is as the test makes it. A message is produced when it waits for the second time. */
 async function pollWith(change: (monitor: Monitor) => Partial<Monitor>) {
+  stand = createStand(inject("redis"), { after: NEVER });
+  calls = createCalls(stand);
   const topic = await newTopic();
   const access = stand.request();
   const monitor = { ...access.monitor, ...change(access.monitor) };
+  const next = vi.spyOn(monitor, "next");
   const look = { topic, group: GROUP, consumer: "ann", max: 1, waitMs: 3_000 };
   const waiting = consume({ ...access, monitor }, look, new AbortController().signal);
-  await sleep(400);
-  const startedAtMs = performance.now();
+  await vi.waitUntil(() => next.mock.calls.length === 2, 10_000);
   await calls.produce(topic, ["a"]);
-  const found = await waiting;
-  return { found: payloadsIn(found), tookMs: performance.now() - startedAtMs };
+  return payloadsIn(await waiting);
 }
 
 function payloadsIn(found: Consumed): string[] {
@@ -50,22 +51,20 @@ function payloadsIn(found: Consumed): string[] {
 describe("a waiting poll", () => {
   it("registers again when the monitor restarts, and is woken", async ({ expect }) => {
     let restarts = 0;
-    const { found, tookMs } = await pollWith((monitor) => ({
+    const found = await pollWith((monitor) => ({
       async next(waiter, waitMs, dueInMs) {
         if (restarts > 0) return await monitor.next(waiter, waitMs, dueInMs);
         restarts += 1;
-        await sleep(100);
         stand.forgetWaiters();
         throw unreachable;
       },
     }));
     expect([found, restarts]).toEqual([["a"], 1]);
-    expect(tookMs).toBeLessThan(1_000);
   });
 
   it("registers again when the monitor has forgotten it", async ({ expect }) => {
     let registrations = 0;
-    const { found, tookMs } = await pollWith((monitor) => ({
+    const found = await pollWith((monitor) => ({
       async register(waiter) {
         const registered = await monitor.register(waiter);
         registrations += 1;
@@ -74,7 +73,6 @@ describe("a waiting poll", () => {
       },
     }));
     expect([found, registrations]).toEqual([["a"], 2]);
-    expect(tookMs).toBeLessThan(1_000);
   });
 
   it("tells when the monitor is full or cannot be reached", async ({ expect }) => {
@@ -126,15 +124,14 @@ describe("a produce", () => {
 
 describe("a topic of many partitions", () => {
   it("is polled in parts, and a poll waits for all of them", async ({ expect }) => {
+    calls = createCalls(createStand(inject("redis"), { after: NEVER }));
     const topic = await calls.newTopic({ partitions: 64 });
     await calls.newGroup(topic, { visibilityMs: 60_000 });
     const keys = Array.from({ length: 100 }, (_, i) => [`key-${i}`, `${i}`] as const);
     const waiting = calls.take(topic, { consumer: "bob", waitMs: 3_000 });
     await sleep(300);
-    const startedAtMs = performance.now();
     await calls.produce(topic, keys.slice(0, 1));
     expect(payloadsOf(await waiting)).toEqual(["0"]);
-    expect(performance.now() - startedAtMs).toBeLessThan(1_000);
     await calls.produce(topic, keys.slice(1));
     const rest: string[] = [];
     for (let polls = 0; polls < 20 && rest.length < 99; polls += 1) {
