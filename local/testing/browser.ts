@@ -10,6 +10,8 @@ const DISABLED = [
   // Chromium draws the suggestions of an address bar that nobody sees: a second of CPU time for each page.
   "WebUIOmniboxPopup",
   "WebUIOmniboxAimPopup",
+  // It would start a process for a next page that seldom comes.
+  "SpareRendererForSitePerProcess",
   // This list replaces that of Playwright, which has these.
   "DestroyProfileOnBrowserClose",
   "MediaRouter",
@@ -26,6 +28,11 @@ export function launchBrowser(): Promise<Browser> {
     args: [
       "--no-sandbox",
       "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost",
+      // Pictures are drawn without an emulated graphics card, and two processes fewer pass messages.
+      "--disable-gpu",
+      "--disable-software-rasterizer",
+      "--in-process-gpu",
+      "--enable-features=NetworkServiceInProcess2",
       `--disable-features=${DISABLED.join(",")}`,
     ],
   });

@@ -2,6 +2,8 @@
  * @module
  * Shards of real redis-servers, each with a primary and a replica. A test can keep a replica behind its primary.
  */
+
+import { setTimeout as sleep } from "node:timers/promises";
 import type { StoreShard } from "../../shared/config/databases.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import type { RedisPort } from "../../shared/redis/port.ts";
@@ -44,7 +46,8 @@ export async function startReplicatedShards(ids: readonly string[]): Promise<Rep
       const mark = crypto.randomUUID();
       for (const id of ids) {
         await redisNamed(`${id}/primary`).command(["SET", "mark", mark]);
-        while ((await redisNamed(`${id}/replica`).command(["GET", "mark"])) !== mark);
+        while ((await redisNamed(`${id}/replica`).command(["GET", "mark"])) !== mark)
+          await sleep(1);
       }
     },
     killPrimary: async (shard) => await pairs[ids.indexOf(shard)]?.kill(),
@@ -55,7 +58,8 @@ export async function startReplicatedShards(ids: readonly string[]): Promise<Rep
 }
 
 async function startPair(id: string, delayMs: () => number) {
-  const primary = await startRedisServer({ args: ["--repl-diskless-sync-delay", "0"] });
+  // After a snapshot without a file, the first write would reach the replica up to a second late.
+  const primary = await startRedisServer({ args: ["--repl-diskless-sync", "no"] });
   const host = "127.0.0.1";
   const relay = await startReplicationRelay({
     port: 0,

@@ -5,12 +5,11 @@
  */
 import { createHash } from "node:crypto";
 import { once } from "node:events";
-import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
-import axe from "axe-core";
-import type { Browser, Page } from "playwright-core";
+import type { Browser, BrowserContext, Page } from "playwright-core";
 import { afterAll, beforeAll, describe, it } from "vitest";
 import { HAS_BROWSER, launchBrowser } from "../../../local/testing/browser.ts";
 import { prepareDataDir } from "../../../local/testing/prepared-data.ts";
@@ -27,6 +26,7 @@ const HIDE = 'Object.defineProperty(document, "hidden", { value: true, configura
 const SHOW =
   'Object.defineProperty(document, "hidden", { value: false }); document.dispatchEvent(new Event("visibilitychange"))';
 
+const AXE = readFileSync(new URL(import.meta.resolve("axe-core/axe.min.js")), "utf8");
 /** What is right is not described: that would take most of the time. */
 const AXE_RUN = 'axe.run({ resultTypes: ["violations"] }).then(({ violations }) => violations)';
 
@@ -66,6 +66,11 @@ describe.runIf(HAS_BROWSER)("the console", () => {
   const dataDir = mkdtempSync(join(tmpdir(), "console-"));
   let started: StartedStack;
   let browser: Browser;
+  /** Each keeps its files and their compiled code from page to page. Two, because one has only six connections to a host. */
+  let profiles: readonly [BrowserContext, BrowserContext];
+
+  /** Parts of drawings jump to their places: to move them would take much of the CPU time. */
+  const newProfile = () => browser.newContext({ reducedMotion: "reduce" });
 
   beforeAll(async () => {
     await prepareDataDir(dataDir);
@@ -73,6 +78,7 @@ describe.runIf(HAS_BROWSER)("the console", () => {
       startStack({ bases: await freeBases(), dataDir }),
       launchBrowser(),
     ]);
+    profiles = [await newProfile(), await newProfile()];
   });
   afterAll(async () => {
     // Either is missing if the start has failed.
@@ -82,11 +88,10 @@ describe.runIf(HAS_BROWSER)("the console", () => {
     rmSync(dataDir, { recursive: true, force: true });
   });
 
-  /** Parts of drawings jump to their places: to move them would take much of the CPU time. */
-  const newPage = () => browser.newPage({ reducedMotion: "reduce" });
+  const newPage = () => profiles[0].newPage();
 
-  const open = async (place = "") => {
-    const page = await newPage();
+  const open = async (place = "", profile = profiles[0]) => {
+    const page = await profile.newPage();
     page.setDefaultTimeout(WAIT_MS);
     const { url, key } = started.stack;
     await page.goto(`${url}/#key=${key}`);
@@ -127,7 +132,7 @@ describe.runIf(HAS_BROWSER)("the console", () => {
   });
 
   it("loads less than 100 KB for the first view", async ({ expect }) => {
-    const page = await newPage();
+    const page = await (await newProfile()).newPage();
     const files: Promise<Buffer>[] = [];
     page.on("response", (response) => {
       if (/\/$|\/console\//.test(response.url())) files.push(response.body());
@@ -253,7 +258,7 @@ describe.runIf(HAS_BROWSER)("the console", () => {
       it.concurrent.for(PATTERNS.filter(({ id }) => ids.includes(id)))(
         "$title: the main button shows the promise, and the page of the data works",
         async ({ id }, { expect }) => {
-          const page = await open(id);
+          const page = await open(id, profiles[ids.indexOf(id)]);
           const errors: string[] = [];
           page.on("pageerror", ({ message }) => errors.push(message));
           const { seePromise }: PromiseModule = await import(
@@ -277,7 +282,7 @@ describe.runIf(HAS_BROWSER)("the console", () => {
 
 /** What is wrong for people who use a keyboard or a screen reader. */
 async function violations(page: Page): Promise<readonly string[]> {
-  if (!(await page.evaluate("'axe' in window"))) await page.evaluate(axe.source);
+  if (!(await page.evaluate("'axe' in window"))) await page.evaluate(AXE);
   const found: { readonly id: string; readonly nodes: readonly { readonly html: string }[] }[] =
     await page.evaluate(AXE_RUN);
   return found.map(({ id, nodes }) => `${id}: ${nodes[0]?.html}`);
