@@ -33,10 +33,10 @@ async function pollWith(change: (monitor: Monitor) => Partial<Monitor>) {
   stand = createStand(inject("redis"), { after: NEVER });
   calls = createCalls(stand);
   const topic = await newTopic();
-  const access = stand.request();
+  const access = stand.request({ deadlineMs: 30_000 });
   const monitor = { ...access.monitor, ...change(access.monitor) };
   const next = vi.spyOn(monitor, "next");
-  const look = { topic, group: GROUP, consumer: "ann", max: 1, waitMs: 3_000 };
+  const look = { topic, group: GROUP, consumer: "ann", max: 1, waitMs: 20_000 };
   const waiting = consume({ ...access, monitor }, look, new AbortController().signal);
   await vi.waitUntil(() => next.mock.calls.length === 2, 10_000);
   await calls.produce(topic, ["a"]);
