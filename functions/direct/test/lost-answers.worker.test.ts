@@ -110,14 +110,16 @@ describe.concurrent.for(Object.entries(TRANSPORTS))(
       await scores(kv, name);
       // Redis answers again as soon as the endpoint has given up.
       const { metrics } = depsFor(own, { deadlineMs: 1, waitUntil() {} }).isolate;
-      const ended = vi
-        .spyOn(metrics, "countReply")
-        .mockImplementation(() => void losing.delete(name));
+      const statuses: number[] = [];
+      vi.spyOn(metrics, "countReply").mockImplementation((_, { status }) => {
+        statuses.push(status);
+        losing.delete(name);
+      });
       losing.set(name, 0);
       expect(await kv.leaderboard(name).submit("ada", 1, { deadlineMs: 50_000 })).toMatchObject({
         score: 1,
       });
-      expect(ended.mock.calls[0]?.[1].status).toBeGreaterThan(500);
+      expect(statuses[0]).toBeGreaterThan(500);
       expect(await scores(kv, name)).toBe(1);
     });
   },

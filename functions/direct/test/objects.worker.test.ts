@@ -8,6 +8,16 @@ import { BOARD, clientOf, envOf, GROUP, newName, POLICY, TRANSPORTS } from "./tr
 const kv = TRANSPORTS["in a Worker"]();
 const client = clientOf();
 
+const untilWaiting = (name: string) =>
+  vi.waitUntil(
+    async () => {
+      const path = { space: "main", name };
+      return (await client.request("GET /distributed-lock/{space}/locks/{name}", { path })).data
+        ?.waiting;
+    },
+    { timeout: 30_000 },
+  );
+
 afterEach(() => void vi.restoreAllMocks());
 
 describe("`patterns`", () => {
@@ -52,6 +62,24 @@ describe("`patterns`", () => {
     await patterns(own).ring.get(newName());
     expect(counted.mock.lastCall).toMatchObject(["coordinator-ring.get", { code: "not_found" }]);
     expect(planned).toHaveBeenLastCalledWith(waitUntil);
+  });
+});
+
+describe("a caller in a Worker who stops waiting as the lock is granted", () => {
+  it("gives it back", async ({ expect }) => {
+    const [own, name, wait] = [{ ...env }, newName(), new AbortController()];
+    const { metrics } = depsFor(own, { deadlineMs: 1, waitUntil() {} }).isolate;
+    vi.spyOn(metrics, "countReply").mockImplementation(() => wait.abort(new Error("no more")));
+    const options = { signal: wait.signal, ttlMs: 60_000 };
+    const [waiting] = await kv.lock(name, async () => {
+      const waiting = TRANSPORTS["in a Worker"](own)
+        .lock(name, () => "worked", options)
+        .catch(String);
+      await untilWaiting(name);
+      return [waiting];
+    });
+    expect(await waiting).toBe("Error: no more");
+    expect(await kv.lock(name, () => "free", { waitMs: 30_000 })).toBe("free");
   });
 });
 
@@ -159,16 +187,6 @@ describe.for(Object.entries(TRANSPORTS))("%s", ([, transport]) => {
     await client.request("PUT /sharding-replica/keys/{key}", { path: { key }, body: "hello" });
     expect(await kv.shards.get(key, { read: "any" })).toBe("hello");
   });
-
-  const untilWaiting = (name: string) =>
-    vi.waitUntil(
-      async () => {
-        const path = { space: "main", name };
-        return (await client.request("GET /distributed-lock/{space}/locks/{name}", { path })).data
-          ?.waiting;
-      },
-      { timeout: 30_000 },
-    );
 
   it("`waitMs` ends the wait for a lock, and the signal of a wait does not end the work", async ({
     expect,
