@@ -44,3 +44,11 @@ export interface LockNode {
   /** Does not send the step after `endsAtMs`. @throws UpstreamError */
   readonly ask: (step: Step, endsAtMs: number) => Promise<Stepped>;
 }
+
+/**
+ * The nodes of a deployment without Redis. Nodes only keep other Redlock clients out: the rows of a space keep its own callers
+ * apart, with nodes or without. So this one agrees to every step, and Redis can be added or removed while locks are held.
+ */
+export const WITHOUT_REDIS: readonly LockNode[] = [
+  { id: "none", ask: async () => ({ isDone: true, leftMs: null, highest: 0 }) },
+];

@@ -20,7 +20,7 @@ import { SharedTurn } from "./batches/shared-turn.ts";
 import { type Forced, ForceLog } from "./force-log.ts";
 import type { Acquired, AcquireRequest, CallRef, Effort } from "./line/lock-queue.ts";
 import type { WaitEdge } from "./line/lock-queues.ts";
-import type { SendSteps } from "./lock-node.ts";
+import { type LockNode, type SendSteps, WITHOUT_REDIS } from "./lock-node.ts";
 import { type LockPage, LockRows } from "./lock-rows.ts";
 import { type Forcing, type Kept, LockSpace, type Released } from "./lock-space.ts";
 import type { HeldLocks, LockState } from "./lock-state.ts";
@@ -124,8 +124,9 @@ export class LockServer extends DurableObject<WorkerEnv> {
   }
 }
 
-function nodesOf(env: WorkerEnv, of: SpaceRef, object: string): readonly StepQueue[] {
+function nodesOf(env: WorkerEnv, of: SpaceRef, object: string): readonly LockNode[] {
   const { config, redisNamed } = objectStores(env, clock);
+  if (config.isWithoutRedis) return WITHOUT_REDIS;
   const keys = spaceKeys(of);
   const gate = new SendGate(after);
   return lockVoters(storeNodes(config) ?? []).map(({ id, database }) => {

@@ -56,7 +56,9 @@ function setHeaders(c: Context<AppEnv>, { requestId, config }: Deps, spent: Spen
   headers.set("Server-Timing", serverTiming(spent));
   headers.set("X-Content-Type-Options", "nosniff");
   if (!headers.has("Cache-Control")) headers.set("Cache-Control", "no-store");
-  if (config.durability === "single-database") headers.set("Kv-Durability", "single-database");
+  if (config.durability === "single-database" && !config.isWithoutRedis) {
+    headers.set("Kv-Durability", "single-database");
+  }
   if (c.get("endpoint")?.credential !== undefined || c.get("isCookiePreflight")) {
     applySessionCors(c, config.sessionOrigins);
   } else if (config.corsOrigins.length > 0) applyCors(c, config.corsOrigins);

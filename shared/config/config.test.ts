@@ -48,6 +48,7 @@ describe("the configuration", () => {
       ],
       sessionOrigins: ["https://app.example"],
       durability: "replicated",
+      isWithoutRedis: false,
       faults: NO_FAULTS,
     });
   });
@@ -64,6 +65,7 @@ describe("the configuration", () => {
       sessionSecrets: null,
       sessionOrigins: [],
       durability: "single-database",
+      isWithoutRedis: true,
       faults: {
         ...NO_FAULTS,
         apiKeys: "API_KEYS is not set.",

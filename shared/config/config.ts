@@ -22,12 +22,12 @@ import {
   textListSetting,
   textSetting,
 } from "./setting.ts";
-import { readStores, type StoresConfig, type StoresFaults } from "./stores.ts";
+import { type ReadStores, readStores, type StoresConfig, type StoresFaults } from "./stores.ts";
 
 /** Whether a deployment survives the loss of a Redis database: `replicated` needs both REDIS_NODES and REDIS_SHARDS. */
 export type Durability = "replicated" | "single-database";
 
-export interface Config extends StoresConfig {
+export interface Config extends StoresConfig, Pick<ReadStores, "isWithoutRedis"> {
   readonly apiKeys: z.output<typeof ApiKeys> | null;
   readonly databaseUrl: string | null;
   /** Origins of browsers that may call; `*` is any. */

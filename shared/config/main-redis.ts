@@ -35,6 +35,8 @@ export interface MainRedis {
   /** Prefix of every store key. */
   readonly instance: string;
   readonly redis: { readonly url: string; readonly token: string } | null;
+  /** Its URL or its token is set, well-formed or not. */
+  readonly isNamed: boolean;
   /** For each part a sentence that says why it cannot be used, or null. */
   readonly faults: { readonly instance: string | null; readonly redis: string | null };
 }
@@ -47,6 +49,7 @@ export function readMainRedis(env: Bindings): MainRedis {
   return {
     instance: given(instance) ?? INSTANCE_DEFAULT,
     redis: url === null || token === null ? null : { url: plainUrl(url), token },
+    isNamed: redisUrl.kind !== "unset" || redisToken.kind !== "unset",
     faults: {
       instance: optional(instance),
       redis: required(redisUrl) ?? required(redisToken),

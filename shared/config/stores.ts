@@ -72,10 +72,12 @@ export interface ReadStores extends StoresConfig {
   readonly faults: StoresFaults;
   /** Both REDIS_NODES and REDIS_SHARDS are set, well-formed or not. */
   readonly isSpread: boolean;
+  /** No setting of Redis is there at all. One that is malformed, or half of a pair, is there. */
+  readonly isWithoutRedis: boolean;
 }
 
 export function readStores(env: Bindings): ReadStores {
-  const { instance, redis, faults } = readMainRedis(env);
+  const { instance, redis, isNamed, faults } = readMainRedis(env);
   const redisNodes = jsonListSetting(env, "REDIS_NODES", RedisNodes);
   const redisShards = jsonListSetting(env, "REDIS_SHARDS", RedisShards);
   const isSet = (setting: Setting<unknown>) => setting.kind !== "unset";
@@ -90,6 +92,7 @@ export function readStores(env: Bindings): ReadStores {
       redisShards: optional(redisShards),
     },
     isSpread: isSet(redisNodes) && isSet(redisShards),
+    isWithoutRedis: !isNamed && !isSet(redisNodes) && !isSet(redisShards),
   };
 }
 

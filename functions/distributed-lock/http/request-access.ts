@@ -14,14 +14,14 @@ const LOCK_SERVER = objectBinding<LockServerStub>("LOCK_SERVER");
 export type SpaceCall = Call<{ readonly space: string }>;
 
 export interface RequestAccess extends LockAccess {
-  /** Ids of the nodes that vote. */
+  /** Ids of the nodes that vote; none in a deployment without Redis. */
   readonly redisNodes: readonly string[];
 }
 
 /**
  * What a request needs to use the locks.
  *
- * @throws NotConfigured without usable nodes
+ * @throws NotConfigured when a setting of Redis or INSTANCE is there and cannot be used
  */
 export function accessOf(call: SpaceCall): RequestAccess {
   const { deps } = call;
@@ -42,7 +42,9 @@ export function accessOf(call: SpaceCall): RequestAccess {
   return {
     space,
     redisNodes,
-    countTrips: (trips) => deps.traffic.add({ trips, requests: trips * redisNodes.length }),
+    countTrips(trips) {
+      if (redisNodes.length > 0) deps.traffic.add({ trips, requests: trips * redisNodes.length });
+    },
     ask: askWith(deps),
     attempts: deps.attempts,
     newId: deps.newId,
@@ -56,8 +58,11 @@ const VOTERS = new WeakMap<Deps["config"], readonly string[]>();
 function votersOf(deps: Deps): readonly string[] {
   const known = VOTERS.get(deps.config);
   if (known !== undefined) return known;
-  const nodes = storeNodes(deps.config);
-  if (nodes === null) throw new NotConfigured(deps.config.faults.redisNodes ?? "");
+  const { faults, isWithoutRedis } = deps.config;
+  // INSTANCE is in the name of the object. With the default in its place, a held lock would look free.
+  if (faults.instance !== null) throw new NotConfigured(faults.instance);
+  const nodes = isWithoutRedis ? [] : storeNodes(deps.config);
+  if (nodes === null) throw new NotConfigured(faults.redisNodes ?? "");
   const voters = lockVoters(nodes);
   // Throws when one is not configured. The object uses the same databases, but could not tell the caller which one.
   for (const { database } of voters) deps.redisNamed(database);

@@ -13,8 +13,8 @@ const CALLER = { tenant: "test", scopes: ["read", "write", "admin"] } as const;
 const EFFORT = { trips: 0, tookMs: 0 };
 
 /** The routes over an object that answers like this. */
-function serviceOver(object: Partial<LockServerStub>) {
-  const env = { ...ENV, LOCK_SERVER: { getByName: () => object } };
+function serviceOver(object: Partial<LockServerStub>, settings: object = ENV) {
+  const env = { ...settings, LOCK_SERVER: { getByName: () => object } };
   const app = mounted(honoOf(distributedLockRoutes), { caller: () => CALLER });
   const works: Promise<unknown>[] = [];
   const context = { waitUntil: (work: Promise<unknown>) => works.push(work) };
@@ -29,6 +29,32 @@ function serviceOver(object: Partial<LockServerStub>) {
   };
   return { ask, call, works };
 }
+
+describe("a setting that cannot be used", () => {
+  const { UPSTASH_REDIS_REST_URL, UPSTASH_REDIS_REST_TOKEN } = ENV;
+  const database = { url: UPSTASH_REDIS_REST_URL, token: UPSTASH_REDIS_REST_TOKEN };
+  const shards = [{ id: "s", primary: database, replicas: [] }];
+
+  it.for([
+    [{ UPSTASH_REDIS_REST_URL }, "UPSTASH_REDIS_REST_TOKEN is not set"],
+    [{ UPSTASH_REDIS_REST_TOKEN }, "UPSTASH_REDIS_REST_URL is not set"],
+    [{ UPSTASH_REDIS_REST_URL: "redis://x" }, "UPSTASH_REDIS_REST_URL is malformed"],
+    [{ UPSTASH_REDIS_REST_TOKEN: "a b" }, "UPSTASH_REDIS_REST_URL is not set"],
+    [{ REDIS_NODES: "[]" }, "REDIS_NODES is malformed"],
+    [{ REDIS_NODES_2: "[" }, "REDIS_NODES_2 is not valid JSON"],
+    [{ REDIS_SHARDS: shards }, "UPSTASH_REDIS_REST_URL is not set"],
+    [{ INSTANCE: "a b" }, "INSTANCE is malformed"],
+  ] as const)(
+    "is named, and gives no lock without Redis: %j",
+    async ([settings, said], { expect }) => {
+      const logged = vi.spyOn(console, "error").mockImplementation(() => {});
+      onTestFinished(() => logged.mockRestore());
+      const { call } = serviceOver({}, settings);
+      const { body } = await call("POST", "/s/locks/a/acquire", { owner: "ann", ttlMs: 1_000 });
+      expect(body).toMatchObject({ code: "not_configured", detail: expect.stringContaining(said) });
+    },
+  );
+});
 
 describe("too few nodes", () => {
   it("have no outcome for a read, and a true one for a lease that is ended by force", async ({

@@ -33,7 +33,7 @@ export const STATE = {
         ...redisPlaces,
         redisNodes: z
           .array(z.string())
-          .meta({ description: "The Redis nodes that vote on this lock" }),
+          .meta({ description: "The Redis nodes that vote on this lock; none without Redis" }),
       }),
     },
   },

@@ -2,7 +2,8 @@
  * @module
  * One simulated run. Some owners take locks, work, sleep beyond the end of their leases and wait for each other.
  * Meanwhile nodes fail, messages are lost and the object is restarted. In some runs its clock is changed. In others
- * nodes lose their data; those have no other Redlock clients, as nothing would keep two of them apart.
+ * nodes lose their data; those have no other Redlock clients, as nothing would keep two of them apart. Nor has a
+ * space that is without Redis at any time.
  */
 import { validityMs } from "../../../durable-objects/distributed-lock/lease.ts";
 import { deadlineAfter } from "../../../shared/kernel/deadline.ts";
@@ -19,7 +20,7 @@ import {
   release,
 } from "../locks.ts";
 import { SeveralWitness } from "./several-witness.ts";
-import { NODES, SimulatedSpace, type SimulatedSpaceOptions } from "./simulated-space.ts";
+import { type Form, NODES, SimulatedSpace, type SimulatedSpaceOptions } from "./simulated-space.ts";
 import { Witness } from "./witness.ts";
 
 const OWNERS = ["ann", "bob", "cid", "dan", "eve"] as const;
@@ -58,11 +59,13 @@ class LockStory {
   readonly #space: SimulatedSpace;
   readonly #kept: Promises;
   readonly #several: SeveralWitness;
+  readonly #form: Form;
   #isOver = false;
 
   constructor(world: Simulation, options: SimulatedSpaceOptions, kept: Promises) {
     this.#world = world;
     this.#kept = kept;
+    this.#form = options.form ?? "with Redis";
     this.witness = new Witness(world.clock, kept.areClocksTrue);
     const objectClock = () => world.clock() + this.#space.clockStepMs;
     this.#several = new SeveralWitness(options.sql, objectClock, this.witness);
@@ -80,7 +83,8 @@ class LockStory {
 
   async run(): Promise<void> {
     const troubles = [this.#trouble(), this.#lookOut()];
-    const foreigners = this.#kept.isDataKept ? [this.#foreigner()] : [];
+    const isShared = this.#kept.isDataKept && this.#form === "with Redis";
+    const foreigners = isShared ? [this.#foreigner()] : [];
     await Promise.all([...OWNERS.map((owner) => this.#owner(owner)), ...foreigners]);
     this.#isOver = true;
     await Promise.all(troubles);
@@ -239,7 +243,8 @@ class LockStory {
     while (!this.#isOver) {
       await world.sleep(world.between(100, 2_000));
       const node = world.pick(NODES);
-      switch (world.between(0, 3)) {
+      // Without nodes that could fail, the object is restarted more often.
+      switch (world.between(this.#form === "without Redis" ? 2 : 0, 3)) {
         case 0:
           this.#network.stop(node);
           await world.sleep(world.between(50, 1_500));

@@ -7,7 +7,10 @@
 import { SendGate } from "../../../durable-objects/distributed-lock/batches/send-gate.ts";
 import { SharedTurn } from "../../../durable-objects/distributed-lock/batches/shared-turn.ts";
 import { ForceLog } from "../../../durable-objects/distributed-lock/force-log.ts";
-import type { SendSteps } from "../../../durable-objects/distributed-lock/lock-node.ts";
+import {
+  type SendSteps,
+  WITHOUT_REDIS,
+} from "../../../durable-objects/distributed-lock/lock-node.ts";
 import { LockRows } from "../../../durable-objects/distributed-lock/lock-rows.ts";
 import { LockSpace } from "../../../durable-objects/distributed-lock/lock-space.ts";
 import { StepQueue } from "../../../durable-objects/distributed-lock/step-queue.ts";
@@ -22,6 +25,10 @@ import type { AskSpace, LockServerStub } from "../locks.ts";
 
 export const NODES = ["n1", "n2", "n3"] as const;
 
+export const FORMS = ["with Redis", "without Redis"] as const;
+/** The last one begins without Redis, and each restart adds or removes it. */
+export type Form = (typeof FORMS)[number] | "while Redis is added and removed";
+
 interface Life {
   isOver: boolean;
   readonly stub: LockServerStub;
@@ -34,6 +41,8 @@ const NEVER = new Promise<never>(() => {});
 export interface SimulatedSpaceOptions {
   /** Survives restarts. */
   readonly sql: Sql;
+  /** Default: with Redis. */
+  readonly form?: Form;
   /** Replaces the object that callers reach, to plant a fault. */
   readonly disguise?: (stub: LockServerStub, space: LockSpace) => LockServerStub;
   readonly rowsOf?: (sql: Sql, newId: () => string) => LockRows;
@@ -53,12 +62,14 @@ export class SimulatedSpace {
   readonly #network: Network;
   readonly #options: SimulatedSpaceOptions;
   #life: Life | null = null;
+  #hasRedis: boolean;
   #ids = 0;
 
   constructor(world: Simulation, network: Network, options: SimulatedSpaceOptions) {
     this.#world = world;
     this.#network = network;
     this.#options = options;
+    this.#hasRedis = (options.form ?? "with Redis") === "with Redis";
     this.nodes = new Map(NODES.map((id) => [id, new ModelNode(world.clock)]));
   }
 
@@ -69,6 +80,7 @@ export class SimulatedSpace {
     const life = this.#life;
     this.#life = null;
     if (life === null) return;
+    if (this.#options.form === "while Redis is added and removed") this.#hasRedis = !this.#hasRedis;
     life.isOver = true;
     for (const fail of life.open) fail();
   }
@@ -125,7 +137,7 @@ export class SimulatedSpace {
       clock,
       random: world.random,
       newId: this.newId,
-      nodes: NODES.map(nodeOf),
+      nodes: this.#hasRedis ? NODES.map(nodeOf) : WITHOUT_REDIS,
       after,
       turn: turn.next,
     });

@@ -4,42 +4,34 @@ import { findingSeeds } from "../../../local/testing/finding-seeds.ts";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import type { LockServerStub } from "../locks.ts";
 import { lockStory } from "./lock-story.ts";
-import type { SimulatedSpaceOptions } from "./simulated-space.ts";
+import { FORMS, type Form, type SimulatedSpaceOptions } from "./simulated-space.ts";
 
 /** Simulated runs. `SEEDS=1000` for the long test. */
 const SEEDS = Number(process.env["SEEDS"] ?? 100);
 const LONG_MS = 3_600_000;
 
-describe("locks in a simulated world", () => {
+/** What the callers of every form must have been told at least once. */
+const ANSWERS = [
+  ...["granted", "held", "held and asked again", "deadlock", "left", "all granted", "all held"],
+  ...["kept", "not_held", "hold_limit", "accepted", "stale_fence", "released"],
+];
+const ANSWERS_OF_NODES: readonly (readonly [Form, readonly string[]])[] = [
+  ["with Redis", ["too_few_nodes", "foreign"]],
+  ["without Redis", []],
+  ["while Redis is added and removed", []],
+];
+
+describe.for(ANSWERS_OF_NODES)("locks in a simulated world, %s,", ([form, ofNodes]) => {
   it("never have two holders, lose no waiter, and get rising fencing tokens", {
     timeout: LONG_MS,
   }, async ({ expect }) => {
     const seen = new Set<string>();
     for (let seed = 1; seed <= SEEDS; seed += 1) {
-      const { wrongs, answers } = await lockStory(seed, { sql: memorySql() });
+      const { wrongs, answers } = await lockStory(seed, { sql: memorySql(), form });
       expect(wrongs, `seed ${seed}`).toEqual([]);
       for (const answer of answers) seen.add(answer);
     }
-    const wanted = [
-      "granted",
-      "held",
-      "held and asked again",
-      "deadlock",
-      "left",
-      "too_few_nodes",
-      "kept",
-      "not_held",
-    ];
-    wanted.push(
-      "hold_limit",
-      "accepted",
-      "stale_fence",
-      "released",
-      "foreign",
-      "all granted",
-      "all held",
-    );
-    expect([...seen]).toEqual(expect.arrayContaining(wanted));
+    expect([...seen]).toEqual(expect.arrayContaining([...ANSWERS, ...ofNodes]));
   });
 });
 
@@ -78,6 +70,27 @@ const PLANTED: readonly (readonly [
             return Math.max(super.nextFence() % 2, 1);
           }
         })(sql, newId),
+    },
+  ],
+  [
+    "a fencing token that a restart forgets",
+    "fence",
+    {
+      rowsOf(sql, newId) {
+        const rows = new LockRows(sql, newId);
+        sql.exec("UPDATE server SET fence = 1");
+        return rows.fence === null ? rows : new LockRows(sql, newId);
+      },
+    },
+  ],
+  [
+    "a lease that a restart forgets",
+    "overlap",
+    {
+      rowsOf(sql, newId) {
+        sql.exec("DROP TABLE IF EXISTS leases");
+        return new LockRows(sql, newId);
+      },
     },
   ],
   [
@@ -160,11 +173,11 @@ const PLANTED: readonly (readonly [
   ],
 ];
 
-describe("the simulation finds", () => {
+describe.for(FORMS)("%s, the simulation finds", (form) => {
   for (const [name, says, options] of PLANTED) {
     it(name, { timeout: LONG_MS }, async ({ expect }) => {
-      const found = await findingSeeds(name, async (seed) => {
-        const { wrongs } = await lockStory(seed, { sql: memorySql(), ...options });
+      const found = await findingSeeds(`${name}, ${form}`, async (seed) => {
+        const { wrongs } = await lockStory(seed, { sql: memorySql(), form, ...options });
         return wrongs.some((wrong) => wrong.startsWith(says));
       });
       expect(found.first).not.toBeNull();

@@ -31,6 +31,10 @@ const SINGLE_DATABASE = [
   "To get what these patterns promise, set REDIS_NODES and REDIS_SHARDS: see docs/operations.md.",
 ];
 
+const WITHOUT_REDIS = [
+  "distributed-lock keeps its locks in Durable Objects alone, because no Redis is configured. It does not keep other Redlock clients out.",
+];
+
 export function readinessOf(
   config: Config,
   dependencies: readonly DependencyState[],
@@ -40,11 +44,12 @@ export function readinessOf(
   const { instance, apiKeys } = config.faults;
   const isReady =
     instance === null && apiKeys === null && dependencies.every(({ state }) => state === "up");
+  const ofRedis = config.durability === "single-database" ? SINGLE_DATABASE : [];
   return {
     status: isReady ? "ready" : "not_ready",
     checkedAt: checkedAtMs,
     durability: config.durability,
-    notPromised: config.durability === "single-database" ? SINGLE_DATABASE : [],
+    notPromised: config.isWithoutRedis ? WITHOUT_REDIS : ofRedis,
     configuration,
     dependencies,
   };
