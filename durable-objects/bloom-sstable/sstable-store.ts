@@ -12,6 +12,7 @@ import { storeTraffic } from "../../shared/kernel/traffic.ts";
 import { storeKey } from "../../shared/redis/keys.ts";
 import { upstashDatabase } from "../../shared/redis/upstash.ts";
 import { GatherTime } from "../gather-time.ts";
+import { needsNoBinding } from "../no-binding.ts";
 import { Corrupt, type CorruptPlace } from "./corruption.ts";
 import { LsmStore } from "./lsm-store.ts";
 import { leaveOutDamagedRows } from "./rows/damaged-rows.ts";
@@ -85,6 +86,8 @@ interface StoreBindings {
   readonly SSTABLE_STORE: DurableObjectNamespace<SstableStore>;
   readonly SSTABLES?: R2Bucket;
 }
+
+needsNoBinding("SstableStore");
 
 export class SstableStore extends DurableObject<WorkerEnv> {
   /** The engine. If the log or the manifest is damaged so badly that no key can be served: the place of the damage. */

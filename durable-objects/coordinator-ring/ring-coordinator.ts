@@ -13,6 +13,7 @@ import { nodeKeys } from "../../shared/protocols/coordinator-ring/redis/node-key
 import { nodeGone } from "../../shared/protocols/coordinator-ring/redis/redis-nodes.ts";
 import { redisUpkeep } from "../../shared/protocols/coordinator-ring/redis/redis-upkeep.ts";
 import { wakeBy } from "../alarm.ts";
+import { needsNoBinding } from "../no-binding.ts";
 import { objectStores } from "../stores.ts";
 import { Coordinator } from "./coordinator.ts";
 import type { Begun, Operation, Refused } from "./operations.ts";
@@ -52,6 +53,8 @@ export interface FailureReport {
   /** The key of a `deleted` record still exists for so long. */
   readonly inMs?: number;
 }
+
+needsNoBinding("RingCoordinator");
 
 export class RingCoordinator extends DurableObject<WorkerEnv> {
   readonly #rows: RingRows;

@@ -14,6 +14,7 @@ import {
   spaceKeys,
 } from "../../shared/protocols/distributed-lock/places.ts";
 import { GatherTime } from "../gather-time.ts";
+import { needsNoBinding } from "../no-binding.ts";
 import { objectStores } from "../stores.ts";
 import { SendGate } from "./batches/send-gate.ts";
 import { SharedTurn } from "./batches/shared-turn.ts";
@@ -30,6 +31,8 @@ import { StepQueue } from "./step-queue.ts";
 
 const clock = () => Date.now();
 const newId = () => crypto.randomUUID().replaceAll("-", "");
+
+needsNoBinding("LockServer");
 
 export class LockServer extends DurableObject<WorkerEnv> {
   readonly #rows: LockRows;

@@ -13,6 +13,7 @@ import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { after, sleep } from "../../shared/kernel/time.ts";
 import { UPKEEP_MS_MIN } from "../../shared/protocols/line-streams/bounds.ts";
 import { wakeBy } from "../alarm.ts";
+import { needsNoBinding } from "../no-binding.ts";
 import { type ObjectStores, objectStores } from "../stores.ts";
 import { type Upkeep, upkeep, type WatchedTopic } from "./upkeep.ts";
 import { WaitRoom, type Wake } from "./wait-room.ts";
@@ -31,6 +32,8 @@ const SCHEMA = `
 type Row = { instance: string; tenant: string; topic: string; everyMs: number };
 
 const clock = () => Date.now();
+
+needsNoBinding("StreamMonitor");
 
 export class StreamMonitor extends DurableObject<WorkerEnv> {
   readonly #room = new WaitRoom({ clock, after });

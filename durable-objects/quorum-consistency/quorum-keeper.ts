@@ -13,6 +13,7 @@ import { Peers } from "../../shared/protocols/quorum-consistency/peers.ts";
 import { NoAgreement } from "../../shared/protocols/quorum-consistency/setback.ts";
 import { votersOf } from "../../shared/protocols/quorum-consistency/voters.ts";
 import { wakeBy } from "../alarm.ts";
+import { needsNoBinding } from "../no-binding.ts";
 import { objectStores } from "../stores.ts";
 import { Keeper, type News, type Next } from "./keeper.ts";
 import { KeeperRows, type Operation } from "./keeper-rows.ts";
@@ -25,6 +26,8 @@ const RETRY: Next = { inMs: 500, isBlocked: true };
 const WATCHDOG_MS = 60_000;
 
 const clock = () => Date.now();
+
+needsNoBinding("QuorumKeeper");
 
 export class QuorumKeeper extends DurableObject<WorkerEnv> {
   readonly #rows: KeeperRows;

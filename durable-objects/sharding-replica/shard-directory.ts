@@ -11,6 +11,7 @@ import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { sleep } from "../../shared/kernel/time.ts";
 import type { RedisPort } from "../../shared/redis/port.ts";
+import { needsNoBinding } from "../no-binding.ts";
 import { type ObjectStores, objectStores } from "../stores.ts";
 import {
   Directory,
@@ -34,6 +35,8 @@ const RETRY_MS_MAX = 60_000;
 const BLOCKED_SINCE = "blockedSinceMs";
 
 const clock = () => Date.now();
+
+needsNoBinding("ShardDirectory");
 
 export class ShardDirectory extends DurableObject<WorkerEnv> {
   readonly #directory: Directory;

@@ -5,7 +5,7 @@ import { bloomSstableRoutes } from "./http/routes.ts";
 export type { Caller, MountOptions } from "../http/request/caller.ts";
 
 /**
- * The routes of bloom-sstable, for your own Hono app. They need the object `SSTABLE_STORE`.
+ * The routes of bloom-sstable, for your own Hono app. They need the object `SstableStore`.
  *
  * @example
  * app.route("/bloom-sstable", bloomSstable());

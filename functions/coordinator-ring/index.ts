@@ -5,7 +5,7 @@ import { coordinatorRingRoutes } from "./http/routes.ts";
 export type { Caller, MountOptions } from "../http/request/caller.ts";
 
 /**
- * The routes of coordinator-ring, for your own Hono app. They need the object `RING_COORDINATOR`.
+ * The routes of coordinator-ring, for your own Hono app. They need the object `RingCoordinator`.
  *
  * @example
  * app.route("/coordinator-ring", coordinatorRing());

@@ -5,7 +5,7 @@ import { distributedLockRoutes } from "./http/routes.ts";
 export type { Caller, MountOptions } from "../http/request/caller.ts";
 
 /**
- * The routes of the locks, for your own Hono app. They need the object `LOCK_SERVER`.
+ * The routes of the locks, for your own Hono app. They need the object `LockServer`.
  *
  * @example
  * app.route("/distributed-lock", distributedLock());

@@ -5,7 +5,7 @@ import { lineStreamsRoutes } from "./http/routes.ts";
 export type { Caller, MountOptions } from "../http/request/caller.ts";
 
 /**
- * The routes of line-streams, for your own Hono app. Polls can wait for messages where `STREAM_MONITOR` is bound.
+ * The routes of line-streams, for your own Hono app. Polls can wait for messages where the Worker has the object `StreamMonitor`.
  *
  * @example
  * app.route("/line-streams", lineStreams());

@@ -5,7 +5,7 @@ import { quorumConsistencyRoutes } from "./http/routes.ts";
 export type { Caller, MountOptions } from "../http/request/caller.ts";
 
 /**
- * The routes of quorum-consistency, for your own Hono app. They need the object `QUORUM_KEEPER`.
+ * The routes of quorum-consistency, for your own Hono app. They need the object `QuorumKeeper`.
  *
  * @example
  * app.route("/quorum-consistency", quorumConsistency());

@@ -1,8 +1,9 @@
 /**
  * @module
- * Finds Durable Objects by their binding and calls them like any other dependency: the call is timed, ends with the
- * deadline, and fails with an UpstreamError that holds nothing of what the object has thrown.
+ * Finds Durable Objects by their binding, else among the Worker's exports, and calls them like any other dependency: the
+ * call is timed, ends with the deadline, and fails with an UpstreamError that holds nothing of what the object has thrown.
  */
+import { exportedNamespace } from "../../shared/config/exported-objects.ts";
 import type { Deadline } from "../../shared/kernel/deadline.ts";
 import {
   isSubrequestLimit,
@@ -49,7 +50,7 @@ export type ObjectLookup = <Stub>(binding: ObjectBinding<Stub>) => Stubs<Stub> |
 export function objectsOf(env: object): ObjectLookup {
   const namespaces = env as Readonly<Record<string, DurableObjectNamespace | undefined>>;
   return <Stub>({ binding }: ObjectBinding<Stub>) => {
-    const namespace = namespaces[binding];
+    const namespace = namespaces[binding] ?? exportedNamespace<DurableObjectNamespace>(binding);
     return namespace === undefined ? null : (name) => namespace.getByName(name) as Stub;
   };
 }

@@ -5,7 +5,7 @@ import { shardingReplicaRoutes } from "./http/routes.ts";
 export type { Caller, MountOptions } from "../http/request/caller.ts";
 
 /**
- * The routes of sharding-replica, for your own Hono app. They need the object `SHARD_DIRECTORY`.
+ * The routes of sharding-replica, for your own Hono app. They need the object `ShardDirectory`.
  *
  * @example
  * app.route("/sharding-replica", shardingReplica());

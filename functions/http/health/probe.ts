@@ -14,7 +14,7 @@ import {
   objectBinding,
 } from "../../runtime/object-call.ts";
 import { postgresOf } from "../../runtime/postgres.ts";
-import { METRICS_HUB } from "../metrics/hub.ts";
+import { NO_HUB } from "../metrics/hub.ts";
 import { STORE_LIMITS } from "../problems/store-limits.ts";
 import type { DependencyState } from "./readiness.ts";
 
@@ -37,7 +37,7 @@ export async function probeAll({ isolate, traffic, clock }: Deps): Promise<Depen
     faults.redisNodes === null ? null : unusable("node/*", faults.redisNodes),
     faults.redisShards === null ? null : unusable("shard/*", faults.redisShards),
     postgres === null ? unusable("postgres", faults.postgres) : null,
-    isolate.metricsHub === null ? unusable("metrics-hub", notBound(METRICS_HUB).message) : null,
+    isolate.metricsHub === null ? unusable("metrics-hub", NO_HUB) : null,
     ...GUARDS.map(({ name, of }) =>
       isolate.objects(of) === null ? unusable(name, notBound(of).message) : null,
     ),

@@ -4,7 +4,11 @@ import { type ObjectLookup, objectBinding } from "../../runtime/object-call.ts";
 
 export type MetricsHubStub = Pick<DurableObjectStub<MetricsHub>, "add" | "read" | "ping">;
 
-export const METRICS_HUB = objectBinding<MetricsHubStub>("METRICS_HUB");
+const METRICS_HUB = objectBinding<MetricsHubStub>("METRICS_HUB");
+
+/** The hub is the one object that needs its binding: a deployment turns metrics off by leaving it out. */
+export const NO_HUB =
+  "METRICS_HUB is not bound. Export and declare the class MetricsHub, and bind it in wrangler.toml.";
 
 /** A way to a fresh stub of the one hub (one that threw may stay broken), or null without the binding. */
 export function metricsHubOf(objects: ObjectLookup): (() => MetricsHubStub) | null {

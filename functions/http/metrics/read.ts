@@ -2,8 +2,9 @@ import { after } from "../../../shared/kernel/time.ts";
 import type { Totals } from "../../../shared/protocols/metrics/totals.ts";
 import type { Stores } from "../../runtime/deps.ts";
 import type { Isolate } from "../../runtime/isolate.ts";
-import { callObject, notBound } from "../../runtime/object-call.ts";
-import { METRICS_HUB } from "./hub.ts";
+import { callObject } from "../../runtime/object-call.ts";
+import { NotConfigured } from "../problems/not-configured.ts";
+import { NO_HUB } from "./hub.ts";
 
 /** Bound of one call to the hub. */
 const HUB_CALL_MS = 1_000;
@@ -13,7 +14,7 @@ export async function metricsTotals(
   { metricsHub, flush }: Pick<Isolate, "metricsHub" | "flush">,
   { traffic, attempts: { deadline } }: Stores,
 ): Promise<Totals> {
-  if (metricsHub === null || flush === null) throw notBound(METRICS_HUB);
+  if (metricsHub === null || flush === null) throw new NotConfigured(NO_HUB);
   const scope = { traffic, deadline, after };
   const options = { timeoutMs: HUB_CALL_MS, outcome: "not_applied" } as const;
   await callObject(scope, options, () => flush.now());

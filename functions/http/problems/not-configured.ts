@@ -1,3 +1,4 @@
+import { classOf } from "../../../shared/config/exported-objects.ts";
 import { type Problem, problemParts } from "./problem-reply.ts";
 
 /**
@@ -41,19 +42,9 @@ function remedyFor(sentence: string): string {
   }
   if (how !== "bound") return "";
   const object = classOf(name);
-  return ` Export ${object} from the Worker, and add to wrangler.toml:
-[[durable_objects.bindings]]
-name = "${name}"
-class_name = "${object}"
-
+  return ` Export ${object} from the Worker, and add to wrangler.toml (compatibility_date 2025-11-17 or later):
 [exports.${object}]
 type = "durable-object"
-storage = "sqlite"`;
-}
-
-/** `LOCK_SERVER` binds the class `LockServer`. */
-function classOf(binding: string): string {
-  return binding
-    .toLowerCase()
-    .replace(/(?:^|_)([a-z])/g, (_, letter: string) => letter.toUpperCase());
+storage = "sqlite"
+If the file has [[migrations]], add one with new_sqlite_classes = ["${object}"] instead.`;
 }

@@ -15,15 +15,16 @@ const PAGES = [
   "docs/your-worker.md",
 ];
 
-const OBJECTS = {
-  LOCK_SERVER: "LockServer",
-  METRICS_HUB: "MetricsHub",
-  QUORUM_KEEPER: "QuorumKeeper",
-  RING_COORDINATOR: "RingCoordinator",
-  SHARD_DIRECTORY: "ShardDirectory",
-  SSTABLE_STORE: "SstableStore",
-  STREAM_MONITOR: "StreamMonitor",
-};
+/** Declared, and not bound. */
+const OBJECTS = [
+  "LockServer",
+  "QuorumKeeper",
+  "RingCoordinator",
+  "ShardDirectory",
+  "SstableStore",
+  "StreamMonitor",
+];
+const HUB = { METRICS_HUB: { className: "MetricsHub", useSQLite: true } };
 
 let installed: InstalledPackage;
 const workers: Miniflare[] = [];
@@ -54,12 +55,9 @@ async function writeExamples(folder: string): Promise<number> {
 async function start(
   file: string,
   bindings: Readonly<Record<string, string>>,
-  objects: Readonly<Record<string, string>> = {},
+  objects: readonly string[] = [],
 ): Promise<string> {
   const { code } = await installed.bundle(file);
-  const durableObjects = Object.fromEntries(
-    Object.entries(objects).map(([name, className]) => [name, { className, useSQLite: true }]),
-  );
   const options = convertV4MiniflareOptions({
     workers: [
       {
@@ -68,7 +66,11 @@ async function start(
         compatibilityDate: "2026-10-23",
         compatibilityFlags: ["enable_request_signal"],
         bindings,
-        durableObjects,
+        durableObjects: objects === OBJECTS ? HUB : {},
+        additionalUnboundDurableObjects: objects.map((className) => ({
+          className,
+          useSQLite: true,
+        })),
       },
     ],
     cf: false,
@@ -278,6 +280,12 @@ describe("a Worker that lacks a binding", () => {
     expect(reply.status).toBe(503);
     const { detail } = (await reply.json()) as { readonly detail: string };
     expect(detail).toContain("LOCK_SERVER is not bound. Export LockServer from the Worker");
-    expect(detail).toContain('[[durable_objects.bindings]]\nname = "LOCK_SERVER"\n');
+    expect(detail).toContain('[exports.LockServer]\ntype = "durable-object"\n');
+    expect(detail).toContain('new_sqlite_classes = ["LockServer"]');
+  });
+
+  it("does not take a class of its own for ours", async ({ expect }) => {
+    const origin = await start("own-class.ts", inject("workerBindings"), ["LockServer"]);
+    expect(await (await fetch(origin)).text()).toBe("not_configured");
   });
 });
