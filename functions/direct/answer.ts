@@ -59,6 +59,14 @@ export async function answerOf(
   });
 }
 
+/** Work that goes on when the visitor leaves. The platform ends all other work of the request at once. */
+export async function outliving<Result>(work: () => Promise<Result>): Promise<Result> {
+  waitUntil ??= await findWaitUntil();
+  const result = work();
+  waitUntil(result.catch(() => undefined));
+  return await result;
+}
+
 /** Keeps the request alive in which it is called. */
 let waitUntil: Deps["waitUntil"] | undefined;
 
@@ -135,7 +143,8 @@ class DirectArrival implements Arrival {
   }
 
   header(name: string): string | undefined {
-    return this.#request.headers[name];
+    // A key may be a number, in JavaScript.
+    return this.#request.headers[name]?.toString();
   }
 
   signal(): AbortSignal {

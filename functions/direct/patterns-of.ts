@@ -10,7 +10,7 @@ import type { WorkerEnv } from "../../shared/config/setting.ts";
 import type { Pattern } from "../http/any-app/pattern.ts";
 import type { Endpoint } from "../http/endpoint.ts";
 import { type Caller, principalOf } from "../http/request/caller.ts";
-import { answerOf } from "./answer.ts";
+import { answerOf, outliving } from "./answer.ts";
 
 export interface PatternsOptions extends Pick<Caller, "tenant"> {
   /** How long a call may take, repeats included. Default: 10 s. At most 50 s. */
@@ -46,7 +46,7 @@ export function patternsOf<Id extends keyof Objects>(
     // Who has `env` has the databases anyway.
     const principal = principalOf({ ...options, scopes: ["read", "write", "admin"] });
     const place = { endpoints, env: (env ?? {}) as WorkerEnv, principal };
-    return kvOf({
+    const kv = kvOf({
       // Names the data, for the definitions that were stored in it.
       url: `kv://${Reflect.get(place.env, "INSTANCE")}/${principal.tenant}`,
       key: undefined,
@@ -56,6 +56,9 @@ export function patternsOf<Id extends keyof Objects>(
       random,
       perform: (request, deadlineMs, signal) => answerOf(place, request, deadlineMs, signal),
     });
+    // Else the work would stop half-way, and the lock would stay held.
+    const lock: Kv["lock"] = (...given) => outliving(() => kv.lock(...given));
+    return { ...kv, lock };
   };
 }
 

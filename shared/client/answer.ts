@@ -4,7 +4,7 @@
  */
 import type { ClientCode, Problem } from "./problem.ts";
 import type { ApiRequest } from "./request.ts";
-import { isRaw, isStream } from "./routes.ts";
+import { isRaw, isRead, isStream } from "./routes.ts";
 
 export interface Answer {
   readonly data?: unknown;
@@ -78,9 +78,9 @@ function foreign(request: ApiRequest, { status, headers, type }: Response, text:
 }
 
 /** @param problem its detail goes on after the address */
-function ownProblem({ url, isRead }: ApiRequest, problem: Problem<ClientCode>): Problem {
+function ownProblem({ url, route }: ApiRequest, problem: Problem<ClientCode>): Problem {
   const detail = `${new URL(url).origin} ${problem.detail}`;
-  return { ...problem, detail, ...(!isRead && { outcome: "unknown" }) };
+  return { ...problem, detail, ...(!isRead(route) && { outcome: "unknown" }) };
 }
 
 export function parsed(text: string, otherwise?: string): unknown {

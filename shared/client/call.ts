@@ -11,7 +11,7 @@
 import { type Answer, noAnswer, readAnswer } from "./answer.ts";
 import type { Problem } from "./problem.ts";
 import { type ApiRequest, type Input, requestOf } from "./request.ts";
-import { isOptional, isStream, type Route } from "./routes.ts";
+import { isOptional, isRepeatable, isStream, type Route } from "./routes.ts";
 import { backoffMs, exchange, type Fetch, type Patience, passOn, pause } from "./waiting.ts";
 
 export interface Service {
@@ -50,12 +50,13 @@ export async function call(service: Service, route: Route, input: Input): Promis
   const request = requestOf(service, route, input);
   if (request === null) return badPath(route);
   const endsAtMs = service.clock() + request.waitMs + Math.min(deadlineMs, DEADLINE_MS_MAX);
+  const mayRepeat = isRepeatable(route, input.body);
   let mayHaveActed = false;
   for (let attempt = 0; ; attempt += 1) {
     signal?.throwIfAborted();
     const leftMs = endsAtMs - service.clock();
     const growingMs = request.waitMs + ATTEMPT_MS_FIRST * 2 ** attempt;
-    const timeoutMs = request.isRepeatable ? Math.min(leftMs, growingMs) : leftMs;
+    const timeoutMs = mayRepeat ? Math.min(leftMs, growingMs) : leftMs;
     const answer = await send(service, request, { timeoutMs, signal });
     const { error } = answer;
     if (error === undefined) return answer;
@@ -66,7 +67,7 @@ export async function call(service: Service, route: Route, input: Input): Promis
     // An attempt without time would only say so, and not what is wrong.
     const neededMs = pauseMs + backoffMs(0);
     const isLast = attempt + 1 >= ATTEMPTS_MAX || neededMs >= endsAtMs - service.clock();
-    if (isLast || isFinal(error, request)) {
+    if (isLast || isFinal(error, route, mayRepeat)) {
       return { ...answer, error: toldOf(error, request, mayHaveActed) };
     }
     await pause(pauseMs, signal);
@@ -98,12 +99,10 @@ export async function send(
   }
 }
 
-function isFinal(error: Problem, { isRepeatable, route }: ApiRequest): boolean {
+function isFinal(error: Problem, route: Route, mayRepeat: boolean): boolean {
   const { retryable, outcome, code } = error;
   const isUseless = isOptional(route) && code !== "deadline";
-  return (
-    !retryable || isUseless || outcome === "applied" || (outcome === "unknown" && !isRepeatable)
-  );
+  return !retryable || isUseless || outcome === "applied" || (outcome === "unknown" && !mayRepeat);
 }
 
 /** The problem of the last attempt, with what is true of all of them together. */

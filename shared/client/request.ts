@@ -3,7 +3,7 @@
  * Makes the HTTP request of a call.
  */
 import { newId } from "./new-id.ts";
-import { isRaw, isRead, isRepeatable, type Route, takesKey } from "./routes.ts";
+import { isRaw, type Route, takesKey } from "./routes.ts";
 
 /** Those that are undefined are left out. */
 type Values = Readonly<Record<string, unknown>>;
@@ -29,9 +29,6 @@ export interface ApiRequest {
   readonly idempotencyKey: string | undefined;
   /** How long the service may wait for messages or for a lock, beside its work. */
   readonly waitMs: number;
-  readonly isRead: boolean;
-  /** Whether it may be sent again although it may have taken effect. */
-  readonly isRepeatable: boolean;
 }
 
 /** URL parsers remove such a part of a path, and then it is the path of something else. */
@@ -75,8 +72,6 @@ export function requestOf(
     idempotencyKey,
     // An operation with a key has no wait, but its body may be the caller's own.
     waitMs: idempotencyKey === undefined ? Number(Object(body).waitMs) || 0 : 0,
-    isRead: isRead(route),
-    isRepeatable: isRepeatable(route, body),
   };
 }
 

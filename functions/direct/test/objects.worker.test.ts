@@ -1,5 +1,6 @@
-import { env, waitUntil } from "cloudflare:workers";
-import { afterEach, describe, it, vi } from "vitest";
+import { env, exports, waitUntil } from "cloudflare:workers";
+import { afterEach, describe, inject, it, vi } from "vitest";
+import { createClient } from "../../../shared/client/index.ts";
 import { leaderboard } from "../../leaderboard/index.ts";
 import { depsFor } from "../../runtime/deps.ts";
 import { patterns, patternsOf } from "../index.ts";
@@ -35,6 +36,12 @@ describe("`patterns`", () => {
     }
   });
 
+  it("takes a number as an idempotency key, as HTTP does", async ({ expect }) => {
+    const board = kv.leaderboard(newName(), BOARD);
+    await board.submit("ada", 1, { idempotencyKey: 7 as never });
+    expect(await board.submit("ada", 1, { idempotencyKey: "7" })).toMatchObject({ score: 1 });
+  });
+
   it("says which secret is missing", async ({ expect }) => {
     vi.spyOn(console, "error").mockImplementation(() => {});
     await expect(patterns({}).leaderboard("a").top()).rejects.toThrow(
@@ -44,12 +51,13 @@ describe("`patterns`", () => {
 
   it("shares its caches with the routes", async ({ expect }) => {
     const [own, board] = [{ ...env }, newName()];
-    await client.leaderboard(board, BOARD).top();
-    await TRANSPORTS["in a Worker"](own).leaderboard(board).top();
-    const { response } = await clientOf(own).request("GET /leaderboard/boards/{board}/top", {
-      path: { board },
-    });
-    expect(response?.headers.get("Kv-Cost")).toBe("trips=1, requests=1");
+    const { caches } = depsFor(own, { deadlineMs: 1, waitUntil() {} }).isolate;
+    const asked = vi.spyOn(caches, "named");
+    for (const transport of Object.values(TRANSPORTS)) {
+      asked.mockClear();
+      await transport(own).leaderboard(board, BOARD).top();
+      expect(asked).toHaveBeenCalledWith("leaderboard.boards", expect.anything());
+    }
   });
 
   it("counts its calls in the metrics, and keeps the request alive to deliver them", async ({
@@ -98,12 +106,29 @@ describe("`patternsOf`", () => {
 describe("a definition in the code", () => {
   it("is sent at its first use alone", async ({ expect }) => {
     const name = newName();
-    const fetch = vi.spyOn(globalThis, "fetch");
-    const sent = () => fetch.mock.calls.filter(([, init]) => `${init?.body}`.includes(name)).length;
-    await kv.leaderboard(name, BOARD).submit("ada", 1);
-    const before = sent();
-    await TRANSPORTS["in a Worker"]().leaderboard(name, BOARD).submit("ada", 1);
-    expect(sent()).toBe(before + 1);
+    const own = { ...env };
+    const { metrics } = depsFor(own, { deadlineMs: 1, waitUntil() {} }).isolate;
+    const counted = vi.spyOn(metrics, "countReply");
+    for (const score of [1, 2]) await patterns(own).leaderboard(name, BOARD).submit("ada", score);
+    const done = counted.mock.calls.filter(([, { status }]) => status < 300);
+    expect(done.map(([operation]) => operation.split(".")[1])).toEqual([
+      "put-board",
+      "submit",
+      "submit",
+    ]);
+  });
+
+  it("replaces within a minute what an old isolate has stored after a deletion", async ({
+    expect,
+  }) => {
+    const policy = newName();
+    const limit = kv.rateLimit(policy, { ...POLICY, limit: 10, revision: 2 });
+    await limit.usage("ada");
+    await client.request("DELETE /rate-limiting/policies/{policy}", { path: { policy } });
+    await kv.rateLimit(policy, POLICY).usage("ada");
+    const now = performance.now.bind(performance);
+    vi.spyOn(performance, "now").mockImplementation(() => now() + 60_000);
+    expect(await limit.usage("ada")).toMatchObject({ limit: 10 });
   });
 
   it("is stored again after a deletion", async ({ expect }) => {
@@ -155,7 +180,9 @@ describe.for(Object.entries(TRANSPORTS))("%s", ([, transport]) => {
     const away = transport(envOf("away"));
     const check = (onError: "open" | "closed") =>
       away.rateLimit(newName(), { ...POLICY, onError }).check("ada", { deadlineMs: 300 });
+    const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
     expect(await check("open")).toMatchObject({ allowed: true, remaining: 0 });
+    expect(warn).toHaveBeenCalledOnce();
     await expect(check("closed")).rejects.toMatchObject({
       retryable: true,
       outcome: "not_applied",
@@ -214,4 +241,19 @@ describe.for(Object.entries(TRANSPORTS))("%s", ([, transport]) => {
     expect(await kv.lock(name, () => "free", { waitMs: 30_000 })).toBe("free");
     expect(work).not.toHaveBeenCalled();
   });
+});
+
+it("`update` writes nothing if the version is lost on the way", async ({ expect }) => {
+  const key = newName();
+  await kv.ring.set(key, 1);
+  const stripping = createClient({
+    url: "http://x",
+    key: inject("apiKey"),
+    fetch: async (url, init) => {
+      const { body, status } = await exports.default.fetch(url, init);
+      return new Response(body, { status });
+    },
+  });
+  await expect(stripping.ring.update(key, () => 2)).rejects.toMatchObject({ code: "bad_header" });
+  expect(await kv.ring.get(key)).toBe(1);
 });

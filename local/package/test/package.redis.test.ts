@@ -122,6 +122,15 @@ describe("a Worker with one pattern as objects", () => {
   });
 });
 
+describe("work under a lock in a Worker", () => {
+  it("is finished also when its request has ended", async ({ expect }) => {
+    const bindings = { ...inject("workerBindings"), INSTANCE: `left-${crypto.randomUUID()}` };
+    const origin = await start("left-lock.ts", bindings, ["LockServer"]);
+    await (await fetch(origin, { method: "POST" })).text();
+    expect(await (await fetch(origin)).json()).toBe(true);
+  });
+});
+
 describe("a Worker with the installed package", () => {
   let origin: string;
   let redis: TestRedis;

@@ -1,7 +1,7 @@
 /**
  * @module
- * Stores the definition of a board, policy or group that stands in the caller's code: at its first use in this process, and
- * again when it was deleted. The service decides by `revision` whether it replaces what is stored.
+ * Stores the definition of a board, policy or group that stands in the caller's code: at its first use in this process, once
+ * a minute while it is used, and when it was deleted. The service decides by `revision` whether it replaces what is stored.
  */
 import type { Answer } from "../answer.ts";
 import { call, type Service } from "../call.ts";
@@ -10,8 +10,10 @@ import type { Route } from "../routes.ts";
 import type { Ask } from "./object-of.ts";
 import type { Surface } from "./surface.ts";
 
-/** What this process has stored, with the service and the key. No promises: a Worker ends them with their request. */
-const stored = new Set<string>();
+/** What this process has stored, and until when it trusts that. No promises: a Worker ends them with their request. */
+const stored = new Map<string, number>();
+/** After a deletion, an old isolate may have stored its own definition first. */
+const TRUSTED_MS = 60_000;
 const STORED_MAX = 1_000;
 
 export interface Definition {
@@ -43,11 +45,12 @@ export function defining(
     // The caller asks about its own write, and that was not sent.
     else if (error) return { error: { ...error, outcome: "not_applied" } };
     if (stored.size >= STORED_MAX) stored.clear();
-    stored.add(id);
+    stored.set(id, service.clock() + TRUSTED_MS);
     return undefined;
   };
   return async (route, input) => {
-    const answer = (!stored.has(id) && (await store(input))) || (await ask(route, input));
+    const isTrusted = service.clock() < (stored.get(id) ?? 0);
+    const answer = (!isTrusted && (await store(input))) || (await ask(route, input));
     const isMissing = /no_such_(board|policy|group)/.test(`${answer.error?.code}`);
     return isMissing ? ((await store(input)) ?? ask(route, input)) : answer;
   };

@@ -92,9 +92,10 @@ export function kvOf(service: Service & LockService): Kv {
       const open: Ask = async (route, input) => {
         if (definition?.onError !== "open" || !route.endsWith("check")) return asking(route, input);
         const answer = await asking(route, { ...input, deadlineMs: input.deadlineMs ?? OPEN_MS });
+        if (!answer.error?.retryable) return answer;
+        console.warn(answer.error.detail);
         const { limit } = definition;
-        const data = { allowed: true, limit, remaining: 0, resetMs: 0, retryAfterMs: 0 };
-        return answer.error?.retryable ? { data } : answer;
+        return { data: { allowed: true, limit, remaining: 0, resetMs: 0, retryAfterMs: 0 } };
       };
       return objectOf(RATE_LIMIT, open, path);
     },

@@ -20,7 +20,7 @@ export interface Values<Options = KeyOptions, ReadOptions = object> {
   ): Promise<Entry<Value> | null>;
   /** Stores the value as JSON. If a condition does not hold, it throws `precondition_failed`. */
   set(key: string, value: unknown, options?: Options & SetOptions): Promise<{ version: string }>;
-  /** Stores and returns what `change` makes of the value. If somebody else was faster, `change` is called again. */
+  /** Stores and returns what `change` makes of the value. If somebody else was faster, `change` is called again. After the outcome `unknown`, read the key: do not repeat the call. */
   update<Value>(
     key: string,
     change: (value: Value | null) => Value | Promise<Value>,
@@ -95,8 +95,8 @@ export function valuesOf(
     const data = dataOf(answer, "not_found");
     if (answer.error) return null;
     const text = isBytes ? await (data as Response).text() : "";
-    // An edge that compresses a reply puts `W/` before the quotes.
-    const version = answer.response?.headers.get("ETag")?.split('"')[1];
+    // An edge that compresses a reply puts `W/` before the quotes. Without a version, the service refuses a condition.
+    const version = answer.response?.headers.get("ETag")?.split('"')[1] ?? "";
     return { value: isBytes ? parsed(text, text) : data, version };
   };
   const set = async (key: string, value: unknown = null, options?: AnyOptions) =>
