@@ -28,16 +28,17 @@ const IN_WORKERD = "**/*.worker.test.ts";
 const TIMEOUTS = { testTimeout: 60_000, hookTimeout: 120_000 };
 
 export default defineConfig({
+  // Here and not in the projects: without plugins of their own they share a server, which transforms each file once.
+  plugins: [scriptAsText],
   test: {
-    // Most tests wait for a store or a process, so that three at once fit on two cores.
-    maxWorkers: Math.max(3, availableParallelism()),
+    // Most tests wait for a store or a process, so that it takes four at once to keep two cores busy.
+    maxWorkers: Math.max(4, availableParallelism()),
     // Of the root: under the Worker's import conditions the stores' own libraries do not load.
     globalSetup: ["./local/testing/global-setup.ts"],
     // To start a process for each file takes longer than most of them. Files with stores share theirs with no simulation,
     // whose pauses would look like a slow store.
     projects: [
       {
-        plugins: [scriptAsText],
         test: {
           ...TIMEOUTS,
           name: "node",
@@ -47,7 +48,6 @@ export default defineConfig({
         },
       },
       {
-        plugins: [scriptAsText],
         test: {
           ...TIMEOUTS,
           name: "stores",
@@ -57,7 +57,6 @@ export default defineConfig({
         },
       },
       {
-        plugins: [scriptAsText],
         test: { ...TIMEOUTS, name: "alone", include: ALONE, exclude: NOT_OURS },
       },
       {

@@ -4,13 +4,15 @@
  * says what it prints, with `…` for any value and `[…]` for any list.
  */
 import { execFile } from "node:child_process";
-import { readFile } from "node:fs/promises";
+import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { promisify } from "node:util";
 import type { ExpectStatic } from "vitest";
 
 const ROOT = resolve(import.meta.dirname, "../..");
+/** Ends a line that asks again and again, which would outlive its test. */
+const LINE_TIMEOUT_MS = 50_000;
 
 const run = promisify(execFile);
 
@@ -31,13 +33,19 @@ export async function expectLinesWork(
   { url, key, control, times }: PageRun,
 ): Promise<void> {
   const lines = await linesOf(page);
-  // Not in the repository: a line must work in any folder.
-  const options = { cwd: tmpdir(), env: { ...process.env, URL: url, KEY: key, CONTROL: control } };
-  for (let time = 1; time <= times; time += 1) {
-    for (const { command, printed } of lines) {
-      const { stdout } = await run("bash", ["-c", command], options);
-      expect(stdout.trim(), `${page}, time ${time}: ${command}`).toMatch(printed);
+  // For the files that a page keeps in /tmp: another test may run the same page at this moment.
+  const cwd = await mkdtemp(join(tmpdir(), "page-"));
+  const env = { ...process.env, URL: url, KEY: key, CONTROL: control };
+  try {
+    for (let time = 1; time <= times; time += 1) {
+      for (const { command, printed } of lines) {
+        const own = command.replaceAll(" /tmp/", " ./");
+        const { stdout } = await run("bash", ["-c", own], { cwd, env, timeout: LINE_TIMEOUT_MS });
+        expect(stdout.trim(), `${page}, time ${time}: ${command}`).toMatch(printed);
+      }
     }
+  } finally {
+    await rm(cwd, { recursive: true });
   }
 }
 

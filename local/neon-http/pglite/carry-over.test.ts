@@ -1,4 +1,5 @@
-import { cp, mkdtemp, readdir, readFile, realpath, rm, writeFile } from "node:fs/promises";
+import { cpSync } from "node:fs";
+import { mkdtemp, readdir, readFile, realpath, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { PGlite } from "@electric-sql/pglite";
@@ -56,7 +57,7 @@ describe("data of earlier versions, which PGlite has written", () => {
 
   it("are carried over whole, and the next start finds them", async ({ expect }) => {
     const folder = join(parent, "postgres");
-    await cp(original, folder, { recursive: true });
+    cpSync(original, folder, { recursive: true });
     await writeFile(join(folder, "backup.sql"), "somebody's own file");
     const said: string[] = [];
     const first = await openBuiltIn({ folder, main, say: (line) => said.push(line) });
@@ -101,13 +102,13 @@ describe("data of earlier versions, which PGlite has written", () => {
     expect,
   }) => {
     const folder = join(parent, "postgres");
-    await cp(original, join(folder, "pglite"), { recursive: true });
+    cpSync(original, join(folder, "pglite"), { recursive: true });
     // Half of the files are still where they were, and a load was interrupted.
     for (const name of ["base", "global", "PG_VERSION"]) {
-      await cp(join(original, name), join(folder, name), { recursive: true });
+      cpSync(join(original, name), join(folder, name), { recursive: true });
       await rm(join(folder, "pglite", name), { recursive: true });
     }
-    await cp(original, join(folder, "cluster"), { recursive: true });
+    cpSync(original, join(folder, "cluster"), { recursive: true });
     await writeFile(join(parent, "sync"), `#!/bin/sh\nls "$2" > ${parent}/synced`, { mode: 0o755 });
     onTestFinished(() => void vi.unstubAllEnvs());
     vi.stubEnv("PATH", `${parent}:${process.env["PATH"]}`);
