@@ -9,6 +9,7 @@ import {
   type MockInstance,
   vi,
 } from "vitest";
+import { inTime } from "../../../local/testing/in-time.ts";
 import { startShell } from "../test/shell.ts";
 import { PROBE_MS } from "./probe.ts";
 import type { Readiness } from "./readiness.ts";
@@ -141,9 +142,8 @@ describe("/health/ready", () => {
           signal?.addEventListener("abort", () => reject(signal.reason as Error));
         }),
     );
-    const startedAtMs = Date.now();
-    const { dependencies } = (await shell().call("/health/ready")).json() as Readiness;
-    expect(Date.now() - startedAtMs).toBeLessThan(2 * PROBE_MS);
+    const answer = await inTime(2 * PROBE_MS, shell().call("/health/ready"));
+    const { dependencies } = answer.json() as Readiness;
     expect(dependencies.map(({ name, state, detail }) => [name, state, detail])).toEqual([
       ["redis", "down", "timeout"],
       ["postgres", "down", "timeout"],

@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
 import { afterAll, beforeAll, describe, inject, it } from "vitest";
+import { inTime } from "../../../local/testing/in-time.ts";
 import { useTestNodes } from "../../../local/testing/use-stores.ts";
 import {
   startWorkerProcesses,
@@ -126,16 +127,14 @@ describe("the whole Worker on three nodes", () => {
     await until(() => service.isWhole("first"));
     refuse("node-2");
     refuse("node-3");
-    const startedAtMs = Date.now();
-    const written = await service.put("first", "2", 1_000);
+    const written = await inTime(1_250, service.put("first", "2", 1_000));
     expect([written.status, written.code, written.outcome]).toEqual([
       503,
       "too_few_nodes",
       "not_applied",
     ]);
-    const read = await service.get("first", 1_000);
+    const read = await inTime(1_250, service.get("first", 1_000));
     expect([read.status, read.code]).toEqual([503, "too_few_nodes"]);
-    expect(Date.now() - startedAtMs).toBeLessThan(2_500);
     nodes.faults.clear();
     await until(async () => (await service.get("first")).text === "1");
     await until(async () => (await service.put("first", "3")).status === 200);

@@ -1,4 +1,5 @@
 import { afterEach, beforeAll, describe, it } from "vitest";
+import { inTime } from "../../../local/testing/in-time.ts";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { startTestNodes } from "../../../local/testing/stores.ts";
 import { useTestNodes } from "../../../local/testing/use-stores.ts";
@@ -83,11 +84,11 @@ describe("while nodes fail", () => {
   }) => {
     await stand.put("few", "1");
     refuse("node-2", "node-3");
-    const startedMs = Date.now();
-    const put = stand.put("few", "2", { deadlineMs: 1_000 });
+    const put = inTime(1_250, stand.put("few", "2", { deadlineMs: 1_000 }));
     await expect(put).rejects.toMatchObject({ reason: "too_few_nodes", outcome: "not_applied" });
-    await expect(stand.get("few")).rejects.toMatchObject({ reason: "too_few_nodes" });
-    expect(Date.now() - startedMs).toBeLessThan(3_500);
+    await expect(inTime(2_250, stand.get("few"))).rejects.toMatchObject({
+      reason: "too_few_nodes",
+    });
     nodes.faults.clear();
     await stand.reached();
     expect(await stand.get("few")).toBe("1");

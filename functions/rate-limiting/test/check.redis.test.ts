@@ -1,5 +1,6 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { beforeEach, describe, it } from "vitest";
+import { inTime } from "../../../local/testing/in-time.ts";
 import { useTestStores } from "../../../local/testing/use-stores.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { checkNamed, OPEN_BUDGET_MS, REFUSAL_MS } from "../check.ts";
@@ -232,14 +233,12 @@ describe("a store that does not answer", () => {
       );
       return { kind, tookMs: Date.now() - startedAtMs };
     };
-    const first = await decide([open]);
+    const first = await inTime(OPEN_BUDGET_MS + 250, decide([open]));
     expect(first.kind).toBe("let_pass");
     expect(first.tookMs).toBeGreaterThanOrEqual(OPEN_BUDGET_MS - 5);
-    expect(first.tookMs).toBeLessThan(OPEN_BUDGET_MS + 250);
-    const second = await decide([open, closed]);
+    const second = await inTime(deadlineMs, decide([open, closed]));
     expect(second.kind).toBe("timeout");
     expect(second.tookMs).toBeGreaterThanOrEqual(deadlineMs - REFUSAL_MS - 5);
-    expect(second.tookMs).toBeLessThan(deadlineMs);
   });
 
   it("is replaced by the last known policies for ten minutes", async ({ expect }) => {

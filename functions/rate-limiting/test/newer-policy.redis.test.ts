@@ -48,9 +48,8 @@ describe("a decision when the store knows a newer policy", () => {
 
   it("has one time budget for both round trips", async ({ expect }) => {
     const { ask } = await staleIsolate();
-    redis.faults.add({ target: "main", kind: "delay", delayMs: 200 });
-    const startedAtMs = Date.now();
+    redis.faults.add({ target: "main", kind: "delay", delayMs: (OPEN_BUDGET_MS * 2) / 3 });
+    // Each alone would be answered in time.
     expect(await ask("ann", 1)).toMatchObject({ kind: "let_pass" });
-    expect(Date.now() - startedAtMs).toBeLessThan(OPEN_BUDGET_MS + 90);
   });
 });

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { beforeEach, describe, it } from "vitest";
+import { inTime } from "../../../../local/testing/in-time.ts";
 import { startTestRedis } from "../../../../local/testing/stores.ts";
 import { useTestStores } from "../../../../local/testing/use-stores.ts";
 import { UpstreamError } from "../../../../shared/kernel/errors.ts";
@@ -92,14 +93,12 @@ describe("a store that dies while a poll waits", () => {
     const mortal = createCalls(createStand(own));
     const topic = await mortal.newTopic();
     await mortal.newGroup(topic);
-    const startedAtMs = Date.now();
-    const waiting = mortal.poll(topic, { waitMs: 3_000 }).then(
+    const waiting = inTime(3_800, mortal.poll(topic, { waitMs: 3_000 })).then(
       () => null,
       (error: unknown) => error,
     );
     await sleep(500);
     await own.server.kill();
     expect(await waiting).toBeInstanceOf(UpstreamError);
-    expect(Date.now() - startedAtMs).toBeLessThan(3_800);
   });
 });
