@@ -12,4 +12,5 @@ export { LockServer } from "./distributed-lock/lock-server.ts";
 export { StreamMonitor } from "./line-streams/stream-monitor.ts";
 export { MetricsHub } from "./metrics/metrics-hub.ts";
 export { QuorumKeeper } from "./quorum-consistency/quorum-keeper.ts";
+export { LimitCounter } from "./rate-limiting/limit-counter.ts";
 export { ShardDirectory } from "./sharding-replica/shard-directory.ts";

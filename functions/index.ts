@@ -5,6 +5,7 @@ import { depsFor } from "./runtime/deps.ts";
 
 // By name: `wrangler types` does not follow `export *`.
 export {
+  LimitCounter,
   LockServer,
   MetricsHub,
   QuorumKeeper,

@@ -11,9 +11,8 @@
  *    `closed`, the store has until shortly before the deadline, and then the check fails.
  */
 import { UpstreamError } from "../../shared/kernel/errors.ts";
-import type { LimiterAccess } from "./access.ts";
+import { type LimiterAccess, timeLeft } from "./access.ts";
 import { memoryKey, noteChange, recall } from "./blocked.ts";
-import { timeLeft } from "./budget.ts";
 import { type GcraCheck, judgeGcra, levelOf } from "./gcra.ts";
 import { doubtPolicy, knownPolicies, lastKnownPolicies } from "./policies.ts";
 import { costMax, hasLevels, isGcra, type Policy } from "./policy.ts";
@@ -156,7 +155,7 @@ async function judge(
     const verdict = await judgeWindow(windowPort(access, leftMs), first);
     return [{ policy: first.policy, verdict }];
   }
-  const reply = await judgeGcra(access.redis, asked, { leftMs, charges: true });
+  const reply = await judgeGcra(access.store, asked, { leftMs, charges: true });
   if (reply.wasStale) for (const { policy } of checks) doubtPolicy(access, policy.name);
   return checks.flatMap(({ policy }, i) => {
     const verdict = reply.verdicts[i];

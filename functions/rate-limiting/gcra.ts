@@ -1,7 +1,7 @@
 /**
  * @module
  * The algorithm `gcra`: the generic cell rate algorithm (ITU-T I.371). Each key has a level that rises with what it
- * uses and drains steadily. That of a quota is empty when a new period begins. One script judges both, by the clock of the store.
+ * uses and drains steadily. That of a quota is empty when a new period begins. One step judges both, by the clock of the store.
  *
  * Invariants:
  *
@@ -12,21 +12,23 @@
  *    than the larger burst plus what the faster rate of the two lets pass in that time.
  * 4. A level that only knows policies from before `since` belongs to a deleted policy of the same name. It counts as empty.
  */
+
 import { UpstreamError } from "../../shared/kernel/errors.ts";
-import type { RedisPort } from "../../shared/redis/port.ts";
-import type { LimiterAccess } from "./access.ts";
+import { shortHash } from "../../shared/kernel/short-hash.ts";
+import type { Hold, LevelRules, Rate } from "../../shared/protocols/rate-limiting/steps.ts";
+import type { LimiterAccess, LimitStore } from "./access.ts";
 import { type Policy, periodOf } from "./policy.ts";
 import { knownPeriods } from "./quota/periods.ts";
-import { type Rate, runGcra } from "./redis/gcra-script.ts";
 import { limitKeys } from "./redis/keys.ts";
 import type { Verdict } from "./verdict.ts";
 
 /** What a key has used of a policy: where the store has it, and by which rules it counts. */
 export interface Level {
+  readonly key: string;
   readonly level: string;
   readonly rate: Rate;
   /** Only of a quota: its periods around now, or around the time by the clock of the store. */
-  readonly periods?: (storeNowMs?: number) => string;
+  readonly periods?: (storeNowMs?: number) => readonly number[];
   /** Numbers by which other policies of the same name count (`counter-names.ts`). */
   readonly others?: ReadonlySet<string> | undefined;
 }
@@ -35,13 +37,13 @@ export interface Level {
 export function levelOf({ space, attempts }: LimiterAccess, policy: Policy, key: string): Level {
   const { name, counter = name, others, timeZone } = policy;
   const keys = limitKeys(space);
-  if (timeZone === undefined) return { level: keys.level(counter, key), rate: policy, others };
+  if (timeZone === undefined) return { key, level: keys.level(counter, key), rate: policy, others };
   const periods = (storeNowMs?: number) => {
     const nowMs = storeNowMs ?? attempts.clock();
     const { first, startsMs } = knownPeriods(periodOf(policy), timeZone, nowMs);
-    return [first, ...startsMs].join(" ");
+    return [first, ...startsMs];
   };
-  return { level: keys.quota(counter, key), rate: policy, periods };
+  return { key, level: keys.quota(counter, key), rate: policy, periods };
 }
 
 export interface GcraCheck extends Level {
@@ -60,17 +62,14 @@ export interface GcraVerdicts {
   readonly wasStale: boolean;
 }
 
-/** A level is kept at least until every isolate knows the newest policy (`POLICY_TTL_MS` in `access.ts`). */
-export const KEEP_MS_MIN = 6_000;
-
 /** How often one call may be corrected. */
-const CORRECTIONS_MAX = 3;
+export const CORRECTIONS_MAX = 3;
 
 export interface GcraOptions {
   /** Milliseconds that are left for all round trips together. */
   readonly leftMs?: () => number;
-  /** False to look only: then nothing changes. */
-  readonly charges: boolean;
+  /** False to look only: then nothing changes. A hold reserves the costs. */
+  readonly charges: boolean | Hold;
 }
 
 /**
@@ -80,7 +79,7 @@ export interface GcraOptions {
  * @throws UpstreamError also when the policies change with every attempt
  */
 export async function judgeGcra(
-  redis: RedisPort,
+  store: LimitStore,
   given: readonly GcraCheck[],
   { charges, leftMs }: GcraOptions,
 ): Promise<GcraVerdicts> {
@@ -88,12 +87,8 @@ export async function judgeGcra(
   let wasStale = false;
   for (let corrections = 0; corrections <= CORRECTIONS_MAX; corrections += 1) {
     const rates = checks.map(({ rate }) => rate);
-    const reply = await runGcra(
-      redis,
-      checks.map(({ level }) => level),
-      [...checks.flatMap((check) => [...rulesOf(check), check.cost]), KEEP_MS_MIN, charges ? 1 : 0],
-      leftMs === undefined ? {} : { timeoutMs: leftMs() },
-    );
+    const asked = checks.map((check) => ({ ...rulesOf(check), cost: check.cost }));
+    const reply = await store.run("judgeLevels", { checks: asked, charges }, leftMs?.());
     if (reply.kind === "judged") {
       const verdicts = reply.verdicts.map(({ allowed, ...rest }, i) => {
         return { allowed, limit: rates[i]?.limit ?? 0, ...rest };
@@ -107,20 +102,30 @@ export async function judgeGcra(
       checks = checks.map((check, i) => ({ ...check, rate: reply.newer[i] ?? check.rate }));
     }
   }
-  throw new UpstreamError({ dependency: "redis", fault: "refused", outcome: "not_applied" });
+  throw neverAgreed(store);
+}
+
+/** Each answer of the store has corrected the call. */
+export function neverAgreed({ dependency }: LimitStore): UpstreamError {
+  return new UpstreamError({ dependency, fault: "refused", outcome: "not_applied" });
+}
+
+/** What the store is told of a policy. */
+export function rulesOf({ key, level, rate, periods, others = NONE }: Level): LevelRules {
+  const { revision, since = 0, limit, windowMs, burst } = rate;
+  const numbers = { revision, since, limit, windowMs, burst };
+  return { key, level, rate: numbers, periods: periods?.() ?? null, others: [...others] };
 }
 
 const NONE: ReadonlySet<string> = new Set();
-
-/** What the scripts are told of a policy. */
-export function rulesOf({ rate, periods, others = NONE }: Level) {
-  const { revision, since = 0, limit, windowMs, burst } = rate;
-  const numbers = [...others].map((one) => ` ${one} `).join("");
-  return [revision, since, limit, windowMs, burst, periods?.() ?? "", numbers] as const;
-}
 
 /** The same level, with its periods around the time by the clock of the store. */
 export function byClock<Given extends Level>(level: Given, storeNowMs: number): Given {
   const { periods } = level;
   return periods === undefined ? level : { ...level, periods: () => periods(storeNowMs) };
+}
+
+/** A level names its holds by numbers above 0. */
+export function holdIdOf(reservation: string): number {
+  return 1 + Number.parseInt(shortHash(reservation).slice(0, 13), 16);
 }

@@ -1,4 +1,5 @@
-import { plainUrl, TOKEN_FORM, URL_FORM } from "../../shared/config/main-redis.ts";
+import { readLimitStore } from "../../shared/config/limit-store.ts";
+import { plainUrl, readMainRedis, TOKEN_FORM, URL_FORM } from "../../shared/config/main-redis.ts";
 import {
   given,
   required,
@@ -8,24 +9,30 @@ import {
 } from "../../shared/config/setting.ts";
 import { boundedCache } from "../../shared/kernel/bounded-cache.ts";
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
-import type { Clock, Random, Sleep } from "../../shared/kernel/time.ts";
+import { after, type Clock, type Random, type Sleep } from "../../shared/kernel/time.ts";
 import { storeTraffic } from "../../shared/kernel/traffic.ts";
-import { upstashDatabase } from "../../shared/redis/upstash.ts";
-import { APP_TENANT, appRedis, PLATFORM } from "../runtime/app-redis.ts";
+import { type RedisDatabase, upstashDatabase } from "../../shared/redis/upstash.ts";
+import { NotConfigured } from "../http/problems/not-configured.ts";
+import { APP_TENANT, logged, mainDatabase, PLATFORM } from "../runtime/app-redis.ts";
 import { newId } from "../runtime/new-id.ts";
+import { type ObjectLookup, objectsOf } from "../runtime/object-call.ts";
 import { LAST_KNOWN, type LimiterAccess, POLICIES } from "./access.ts";
 import { BLOCKED, type Blocked } from "./blocked.ts";
+import { countsInObjects, objectStore } from "./objects/object-store.ts";
 import type { Policy } from "./policy.ts";
 import type { LimitSpace } from "./redis/keys.ts";
+import { redisStore } from "./redis/redis-store.ts";
 
 /** The longest time that a request waits for the limiter. */
 const DEADLINE_MS = 2_000;
 
 export interface LimiterOptions {
   /** The REST URL of an Upstash Redis database. */
-  readonly url: string | undefined;
-  readonly token: string | undefined;
-  /** Keeps apart the applications that share a database. Default: the instance `main` and the tenant `app`. */
+  readonly url?: string | undefined;
+  readonly token?: string | undefined;
+  /** Instead of `url` and `token`: the `env` of a Worker. The limiter then counts where `rateLimit` does, in Redis or in Durable Objects. */
+  readonly env?: WorkerEnv | undefined;
+  /** Keeps apart the applications that share a database. Default: the instance `main`, or the `INSTANCE` of `env`, and the tenant `app`. */
   readonly space?: LimitSpace | undefined;
   /** These four are the platform's own, unless a test replays something. */
   readonly clock?: Clock | undefined;
@@ -39,13 +46,11 @@ export interface Limiter {
   access(): LimiterAccess;
 }
 
-const SPACE_DEFAULT: LimitSpace = { instance: "main", tenant: APP_TENANT };
-
 /**
  * Makes a limiter for `rateLimit` where the default does not fit: for another database, or in Node. Make one for each isolate
  * or process and keep it, because it remembers who cannot pass yet.
  *
- * @throws when `url` or `token` is missing or malformed
+ * @throws when `url` or `token` is missing or malformed, or `env` has no store
  * @example
  * const limiter = createLimiter({
  *   url: process.env.UPSTASH_REDIS_REST_URL,
@@ -55,22 +60,43 @@ const SPACE_DEFAULT: LimitSpace = { instance: "main", tenant: APP_TENANT };
  * app.use("/api/*", rateLimit({ access: () => limiter.access(), policies }));
  */
 export function createLimiter(options: LimiterOptions): Limiter {
-  const { space = SPACE_DEFAULT, newId: id = newId } = options;
+  const { env, newId: id = newId } = options;
   const { clock = PLATFORM.clock, random = PLATFORM.random, sleep = PLATFORM.sleep } = options;
-  const database = upstashDatabase(databaseOf(options), clock);
+  const place: Place =
+    env === undefined
+      ? { instance: "main", database: upstashDatabase(databaseOf(options), clock) }
+      : placeOf(env);
+  const { space = { instance: place.instance, tenant: APP_TENANT } } = options;
   const memory = limiterMemory();
   return {
     access() {
-      const deadline = deadlineAfter(clock, DEADLINE_MS);
-      return {
-        redis: database.port({ traffic: storeTraffic(clock), deadline }),
-        attempts: { deadline, clock, random, sleep },
-        space,
-        newId: id,
-        ...memory,
-      };
+      const [deadline, traffic] = [deadlineAfter(clock, DEADLINE_MS), storeTraffic(clock)];
+      const attempts = { deadline, clock, random, sleep };
+      const store =
+        "objects" in place
+          ? objectStore({ objects: place.objects, traffic, attempts, newId: id, after }, space)
+          : redisStore(place.database.port({ traffic, deadline }), space);
+      return { store, attempts, space, newId: id, ...memory };
     },
   };
+}
+
+type Place = { readonly instance: string } & (
+  | { readonly database: RedisDatabase }
+  | { readonly objects: ObjectLookup }
+);
+
+function placeOf(env: WorkerEnv): Place {
+  const { instance, redis, faults } = readMainRedis({ ...env });
+  const objects = objectsOf(env);
+  try {
+    if (faults.instance !== null) throw new NotConfigured(faults.instance);
+    if (countsInObjects(readLimitStore({ ...env }), objects)) return { instance, objects };
+    if (redis === null) throw new NotConfigured(faults.redis ?? "");
+    return { instance, database: mainDatabase(env, redis) };
+  } catch (error) {
+    throw error instanceof NotConfigured ? logged(error) : error;
+  }
 }
 
 /** Without them every check would fail, and a limiter that is `open` would let everybody pass. */
@@ -100,17 +126,12 @@ function limiterMemory(): Pick<LimiterAccess, "policies" | "lastKnown" | "blocke
 const limiters = new WeakMap<WorkerEnv, Limiter>();
 
 /**
- * The limiter of a Worker, from the bindings that it has in its `env`: `UPSTASH_REDIS_REST_URL`, `UPSTASH_REDIS_REST_TOKEN`
- * and, if several apps share the database, `INSTANCE`.
+ * The limiter of a Worker, made once for each isolate.
  *
  * @throws NotConfigured
  */
 export function limiterOf(env: WorkerEnv): Limiter {
-  const known = limiters.get(env);
-  if (known !== undefined) return known;
-  const { instance, forWork } = appRedis(env);
-  const [space, memory] = [{ instance, tenant: APP_TENANT }, limiterMemory()];
-  const limiter = { access: () => ({ ...forWork(DEADLINE_MS), space, newId, ...memory }) };
+  const limiter = limiters.get(env) ?? createLimiter({ env });
   limiters.set(env, limiter);
   return limiter;
 }

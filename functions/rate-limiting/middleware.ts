@@ -28,7 +28,7 @@ type CallerId = string | null | undefined;
 export interface RateLimitOptions<E extends Env> {
   /**
    * The store for this request. Default: the Redis database that `env` names with `UPSTASH_REDIS_REST_URL` and
-   * `UPSTASH_REDIS_REST_TOKEN`. For another one, keep what `createLimiter` returns, and call its `access()` here.
+   * `UPSTASH_REDIS_REST_TOKEN`, and without Redis the Durable Objects `LimitCounter`. For another one, keep what `createLimiter` returns, and call its `access()` here.
    */
   readonly access?: ((c: Context<E>) => LimiterAccess) | undefined;
   /**
@@ -68,7 +68,7 @@ export interface RateLimiter<E extends Env> extends MiddlewareHandler<E> {
    * `cost` is charged even if it is not left: the next requests are then refused until it has come back.
    *
    * @param units all that the request took: an integer from 0 to 1,000,000
-   * @returns false when Redis did not answer, now or when the request came: then the `cost` may stand
+   * @returns false when the store did not answer, now or when the request came: then the `cost` may stand
    * @example
    * const tokens = rateLimit({ policies, cost: () => 1_000 });
    *
@@ -84,7 +84,7 @@ export interface RateLimiter<E extends Env> extends MiddlewareHandler<E> {
    * If the request was counted by its address or API key, only its own cost is given back. Those are the same for many
    * accounts, so whoever has one account could else go on guessing the passwords of the others.
    *
-   * @returns false when Redis did not answer, now or when the request came: then the count may stand
+   * @returns false when the store did not answer, now or when the request came: then the count may stand
    */
   reset(c: Context): Promise<boolean>;
 }
@@ -94,9 +94,9 @@ export interface RateLimiter<E extends Env> extends MiddlewareHandler<E> {
  *
  * - It counts by the first that is there: `apiKey`, `user`, the address in `CF-Connecting-IP` (IPv6 by its first 64 bits).
  *   It never reads `X-Forwarded-For`, which any caller can write.
- * - While Redis does not answer, `onError` decides. `open`: the request passes after at most 300 ms, with the header
+ * - While the store does not answer, `onError` decides. `open`: the request passes after at most 300 ms, with the header
  *   `Kv-Limiter: fail-open`. `closed`: 503 `limiter_unavailable`. One `closed` policy is enough for a 503.
- * - It takes one round trip to Redis, and none for a caller who is known to be over the limit.
+ * - It takes one round trip to the store, and none for a caller who is known to be over the limit.
  * - A request counts once, also if the same limiter stands before the app and before the route.
  * - Replies carry `RateLimit-Policy` and `RateLimit`. A limiter inside another one adds its policies to these lists.
  * - Put it after `cors()`, which answers the browsers' preflight requests, and after what verifies credentials. Put it before what

@@ -1,16 +1,14 @@
 /**
  * @module
- * The policies of a tenant: stored in one hash, and cached by each isolate for `POLICY_TTL_MS`.
+ * The policies of a tenant: cached by each isolate for `POLICY_TTL_MS`.
  *
  * Every change has an operation id. The store keeps it until the call has expired, so that a copy of the call that
  * comes late undoes no newer change.
  */
-import { attemptRead, attemptWrite } from "../../shared/kernel/attempts.ts";
-import { ANSWER_MARGIN_MS, workerOperationId } from "../../shared/kernel/operation.ts";
-import type { RedisCallOptions, RedisReply } from "../../shared/redis/port.ts";
-import { decodedRead, list, nullable, text } from "../../shared/redis/reply.ts";
-import type { LimiterAccess } from "./access.ts";
-import { timeLeft } from "./budget.ts";
+import { attemptRead } from "../../shared/kernel/attempts.ts";
+import type { PolicyRow } from "../../shared/protocols/rate-limiting/steps.ts";
+import { decodedRead } from "../../shared/redis/reply.ts";
+import { type LimiterAccess, timeLeft, writeOnce } from "./access.ts";
 import {
   continuityOf,
   definitionText,
@@ -18,13 +16,6 @@ import {
   type PolicyDefinition,
   parsePolicy,
 } from "./policy.ts";
-import { limitKeys } from "./redis/keys.ts";
-import {
-  type PolicyRow,
-  runDeletePolicy,
-  runPutPolicy,
-  runReadPolicies,
-} from "./redis/policy-scripts.ts";
 
 /** Policies of one tenant. `listPolicies` reads them all in one reply. */
 export const POLICIES_MAX = 1_000;
@@ -54,25 +45,17 @@ export async function putPolicy(
   definition: PolicyDefinition,
   definitionRevision?: number,
 ): Promise<PutPolicy> {
-  const keys = limitKeys(access.space);
-  const operation = keys.operation(workerOperationId(access.newId()));
+  const wanted = {
+    name,
+    definition: definitionText(definition),
+    continuity: continuityOf(definition),
+    timeZone: definition.timeZone ?? "",
+    definitionRevision: definitionRevision ?? 0,
+    policiesMax: POLICIES_MAX,
+  };
   const sinceMs = access.attempts.clock();
-  const { reply } = await attemptWrite("redis", access.attempts, ({ timeoutMs, expiresAtMs }) =>
-    runPutPolicy(
-      access.redis,
-      [operation, keys.policies, keys.revision, keys.former(name), keys.defined],
-      [
-        name,
-        definitionText(definition),
-        continuityOf(definition),
-        POLICIES_MAX,
-        expiresAtMs,
-        expiresAtMs + ANSWER_MARGIN_MS,
-        definition.timeZone ?? "",
-        definitionRevision ?? 0,
-      ],
-      { timeoutMs },
-    ),
+  const reply = await writeOnce(access, (once, timeoutMs) =>
+    access.store.run("putPolicy", { ...once, ...wanted }, timeoutMs),
   );
   if (reply.kind === "too_many") return reply;
   const policy = storedPolicy(name, reply);
@@ -82,15 +65,8 @@ export async function putPolicy(
 
 /** Deletes a policy, if there is one. Other isolates use it for up to `POLICY_TTL_MS` more. One round trip. */
 export async function deletePolicy(access: LimiterAccess, name: string): Promise<void> {
-  const keys = limitKeys(access.space);
-  const operation = keys.operation(workerOperationId(access.newId()));
-  await attemptWrite("redis", access.attempts, ({ timeoutMs, expiresAtMs }) =>
-    runDeletePolicy(
-      access.redis,
-      [operation, keys.policies, keys.former(name), keys.defined],
-      [name, expiresAtMs, expiresAtMs + ANSWER_MARGIN_MS],
-      { timeoutMs },
-    ),
+  await writeOnce(access, (once, timeoutMs) =>
+    access.store.run("deletePolicy", { ...once, name }, timeoutMs),
   );
   forget(access, name);
 }
@@ -154,11 +130,10 @@ export function doubtPolicy(access: LimiterAccess, name: string): void {
 
 /** @param only the name of one policy, or "" for all */
 async function storedPolicies(access: LimiterAccess, only: string): Promise<StoredPolicy[]> {
-  const { policies, defined } = limitKeys(access.space);
   const rows = await attemptRead(access.attempts, (timeoutMs) =>
-    decodedRead(() => runReadPolicies(access.redis, [policies, defined], [only], { timeoutMs })),
+    access.store.run("readPolicies", { name: only }, timeoutMs),
   );
-  return await decodedRead(async () => [...rows].map(([name, row]) => storedPolicy(name, row)));
+  return await decodedRead(async () => rows.map((row) => storedPolicy(row.name, row)));
 }
 
 function storedPolicy(name: string, row: PolicyRow): StoredPolicy {
@@ -166,26 +141,17 @@ function storedPolicy(name: string, row: PolicyRow): StoredPolicy {
   return { ...parsePolicy(name, row.text), ...(definitionRevision > 0 && { definitionRevision }) };
 }
 
+/** A replica that is behind may answer, which saves a command. So the primary is asked before a policy is missing. */
 async function storedTexts(
-  { redis, space }: LimiterAccess,
-  names: readonly string[],
-  options: RedisCallOptions,
-): Promise<readonly RedisReply[]> {
-  const key = limitKeys(space).policies;
-  return await decodedRead(async () =>
-    list(await redis.command(["HMGET", key, ...names], options)),
-  );
-}
-
-/** The same with one command less. A replica that is behind may answer, so the primary is asked before a policy is missing. */
-async function storedTextsSoon(
-  access: LimiterAccess,
+  { store, attempts }: LimiterAccess,
   names: readonly string[],
   timeoutMs: number,
-): Promise<readonly RedisReply[]> {
-  const leftMs = timeLeft(access.attempts.clock, timeoutMs);
-  const texts = await storedTexts(access, names, { timeoutMs, mayBeBehind: true });
-  return texts.includes(null) ? await storedTexts(access, names, { timeoutMs: leftMs() }) : texts;
+): Promise<readonly (string | null)[]> {
+  const leftMs = timeLeft(attempts.clock, timeoutMs);
+  const read = (mayBeBehind: boolean) =>
+    decodedRead(() => store.run("policyTexts", { names, mayBeBehind }, leftMs()));
+  const texts = await read(true);
+  return texts.includes(null) && store.dependency === "redis" ? await read(false) : texts;
 }
 
 async function fetchPolicies(
@@ -194,10 +160,11 @@ async function fetchPolicies(
   timeoutMs: number,
 ): Promise<readonly (Policy | null)[]> {
   const sinceMs = access.attempts.clock();
-  const texts = await storedTextsSoon(access, names, timeoutMs);
+  const texts = await storedTexts(access, names, timeoutMs);
   return await decodedRead(async () =>
     names.map((name, i) => {
-      const policy = nullable(texts[i], (stored) => parsePolicy(name, text(stored)));
+      const text = texts[i] ?? null;
+      const policy = text === null ? null : parsePolicy(name, text);
       if (policy === null) forget(access, name);
       else remember(access, policy, sinceMs);
       return policy;

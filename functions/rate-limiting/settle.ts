@@ -13,22 +13,18 @@
 import { attemptWrite, type Expired, type WriteAttempt } from "../../shared/kernel/attempts.ts";
 import { type Operation, operationOf } from "../../shared/kernel/operation.ts";
 import { shortHash } from "../../shared/kernel/short-hash.ts";
-import { CORRECTIONS_MAX, neverAgreed } from "../../shared/redis/cached-config.ts";
+import {
+  type Answered,
+  type Settle,
+  weighted,
+} from "../../shared/protocols/rate-limiting/steps.ts";
 import type { LimiterAccess } from "./access.ts";
 import { noteChange } from "./blocked.ts";
-import { byClock, KEEP_MS_MIN, levelOf, rulesOf } from "./gcra.ts";
+import { byClock, CORRECTIONS_MAX, levelOf, neverAgreed, rulesOf } from "./gcra.ts";
 import { doubtPolicy } from "./policies.ts";
 import { hasLevels, type Policy } from "./policy.ts";
 import { limitKeys } from "./redis/keys.ts";
-import {
-  type Answered,
-  type Once,
-  runSettleBucket,
-  runSettleCounter,
-  runSettleLevel,
-} from "./redis/settle-scripts.ts";
 import type { Verdict } from "./verdict.ts";
-import { weighted } from "./windows/sliding-window.ts";
 import { bucketVerdict, fixedVerdict, slidingVerdict } from "./windows/verdict.ts";
 import { windowKeys } from "./windows/windows.ts";
 
@@ -58,7 +54,7 @@ export async function settleUsage(
   const caller = idempotencyKey === null ? null : { idempotencyKey, scope };
   const operation = operationOf(access.newId(), caller, () => shortHash(`${units} ${key}`));
   const settle = hasLevels(policy) ? settleLevel : settleWindow;
-  const { reply } = await attemptWrite("redis", access.attempts, (attempt) =>
+  const { reply } = await attemptWrite(access.store.dependency, access.attempts, (attempt) =>
     settle(access, callOf(access, settlement, operation, attempt)),
   );
   const { level } = levelOf(access, policy, key);
@@ -66,79 +62,75 @@ export async function settleUsage(
   return reply;
 }
 
-interface Call extends Settlement {
-  /** The key under which the store remembers the call. */
-  readonly operation: string;
-  readonly once: Once;
+interface Call {
+  readonly policy: Policy;
+  readonly settle: Settle;
   readonly timeoutMs: number;
 }
 
 function callOf(
   { space }: LimiterAccess,
-  settlement: Settlement,
+  { policy, key, units }: Settlement,
   { id, answerMs, fingerprint, nonce }: Operation,
   attempt: WriteAttempt,
 ): Call {
   // A clock may have fractions of a millisecond, which Redis refuses.
   const expiresAtMs = Math.floor(attempt.expiresAtMs);
-  return {
-    ...settlement,
-    operation: limitKeys(space).operation(id),
-    once: [expiresAtMs, expiresAtMs + answerMs, fingerprint, nonce],
-    timeoutMs: attempt.timeoutMs,
+  const operation = limitKeys(space).operation(id);
+  const once = {
+    operation,
+    expiresAtMs,
+    answerUntilMs: expiresAtMs + answerMs,
+    fingerprint,
+    nonce,
   };
+  return { policy, settle: { ...once, key, units }, timeoutMs: attempt.timeoutMs };
 }
 
 /** Up to `CORRECTIONS_MAX` more round trips, as a check has (`gcra.ts`). */
 async function settleLevel(
   access: LimiterAccess,
-  { policy, key, units, operation, once, timeoutMs }: Call,
+  { policy, settle, timeoutMs }: Call,
 ): Promise<Settled | Expired> {
-  let level = levelOf(access, policy, key);
+  let level = levelOf(access, policy, settle.key);
   for (let corrections = 0; corrections <= CORRECTIONS_MAX; corrections += 1) {
-    const reply = await runSettleLevel(
-      access.redis,
-      [operation, level.level],
-      [...once, KEEP_MS_MIN, ...rulesOf(level), units],
-      { timeoutMs },
-    );
+    const call = { ...settle, ...rulesOf(level), ends: 0 };
+    const reply = await access.store.run("settleLevel", call, timeoutMs);
     if (reply.kind === "clock") level = byClock(level, reply.storeNowMs);
     else if (reply.kind !== "stale") return reply;
     else {
       doubtPolicy(access, policy.name);
-      level = { ...level, rate: reply.newer ?? level.rate };
+      level = { ...level, rate: reply.newer[0] ?? level.rate };
     }
   }
-  throw neverAgreed();
+  throw neverAgreed(access.store);
 }
 
 async function settleWindow(
   access: LimiterAccess,
-  { policy, key, units, operation, once, timeoutMs }: Call,
+  { policy, settle, timeoutMs }: Call,
 ): Promise<Settled | Expired> {
-  const { redis, space, attempts } = access;
+  const { store, space, attempts } = access;
   const { algorithm, limit, windowMs, burst } = policy;
   const nowMs = Math.floor(attempts.clock());
   const port = { keys: limitKeys(space), clock: () => nowMs };
-  const [first = "", current = ""] = windowKeys(port, { policy, key });
-  const options = { timeoutMs };
+  const [first = "", counter = ""] = windowKeys(port, { policy, key: settle.key });
+  const call = { ...settle, limit, windowMs, nowMs };
   if (algorithm === "token-bucket") {
-    const args = [...once, limit, windowMs, burst, nowMs, units] as const;
-    const reply = await runSettleBucket(redis, [operation, first], [...args], options);
+    const reply = await store.run("settleBucket", { ...call, bucket: first, burst }, timeoutMs);
     return withVerdict(reply, (bucket) =>
       bucketVerdict({ ...bucket, windowMs }, { ...bucket, cost: 1, allowed: bucket.tokens > 0 }),
     );
   }
-  const args = [...once, limit, windowMs, nowMs, units] as const;
   if (algorithm === "fixed-window") {
-    const reply = await runSettleCounter(redis, [operation, current], [...args], options);
+    const reply = await store.run("settleCounter", { ...call, counter }, timeoutMs);
     return withVerdict(reply, (counted) =>
       fixedVerdict({ ...counted, windowMs }, { ...counted, allowed: counted.used < counted.limit }),
     );
   }
   // A new algorithm does not compile here until it has its case. Those with levels never come here.
   algorithm satisfies "sliding-window" | "gcra" | "quota";
-  const reply = await runSettleCounter(redis, [operation, current, first], [...args], options);
+  const reply = await store.run("settleCounter", { ...call, counter, previous: first }, timeoutMs);
   return withVerdict(reply, (counted) => {
     const { used, usedBefore } = counted;
     const before = weighted(usedBefore, counted.nowMs % windowMs, windowMs);

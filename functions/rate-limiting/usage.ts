@@ -2,16 +2,13 @@
  * @module
  * Reading and resetting what one key has used of a policy.
  */
-import { attemptRead, attemptWrite } from "../../shared/kernel/attempts.ts";
-import { ANSWER_MARGIN_MS, workerOperationId } from "../../shared/kernel/operation.ts";
+import { attemptRead } from "../../shared/kernel/attempts.ts";
 import { MalformedReply } from "../../shared/redis/reply.ts";
-import type { LimiterAccess } from "./access.ts";
+import { type LimiterAccess, timeLeft, writeOnce } from "./access.ts";
 import { noteChange } from "./blocked.ts";
-import { timeLeft } from "./budget.ts";
 import { judgeGcra, levelOf } from "./gcra.ts";
 import { hasLevels, type Policy } from "./policy.ts";
 import { limitKeys } from "./redis/keys.ts";
-import { runReset } from "./redis/reset-script.ts";
 import type { Verdict } from "./verdict.ts";
 import { lookAtWindow, windowKeys, windowPort } from "./windows/windows.ts";
 
@@ -25,7 +22,7 @@ export async function lookAtUsage(
     const leftMs = timeLeft(access.attempts.clock, timeoutMs);
     if (!hasLevels(policy)) return await lookAtWindow(windowPort(access, leftMs), { policy, key });
     const check = { ...levelOf(access, policy, key), cost: 1 };
-    const { verdicts } = await judgeGcra(access.redis, [check], {
+    const { verdicts } = await judgeGcra(access.store, [check], {
       leftMs,
       charges: false,
     });
@@ -41,22 +38,11 @@ export async function resetUsage(
   policy: Policy,
   key: string,
 ): Promise<void> {
-  const keys = limitKeys(access.space);
   const { level } = levelOf(access, policy, key);
-  const operation = keys.operation(workerOperationId(access.newId()));
-  await attemptWrite("redis", access.attempts, ({ timeoutMs, expiresAtMs }) => {
-    const counters = hasLevels(policy)
-      ? []
-      : windowKeys(
-          windowPort(access, () => timeoutMs),
-          { policy, key },
-        );
-    return runReset(
-      access.redis,
-      [operation, level, ...counters],
-      [expiresAtMs, expiresAtMs + ANSWER_MARGIN_MS],
-      { timeoutMs },
-    );
+  const port = { keys: limitKeys(access.space), clock: access.attempts.clock };
+  await writeOnce(access, (once, timeoutMs) => {
+    const counters = hasLevels(policy) ? [] : windowKeys(port, { policy, key });
+    return access.store.run("reset", { ...once, key, counts: [level, ...counters] }, timeoutMs);
   });
   noteChange(access.blocked, [level], access.attempts.clock());
 }

@@ -1,17 +1,7 @@
+import type { Verdict } from "../../shared/protocols/rate-limiting/steps.ts";
 import type { PolicyDefinition } from "./policy.ts";
 
-/** The result of one check. */
-export interface Verdict {
-  readonly allowed: boolean;
-  /** Units per window. */
-  readonly limit: number;
-  /** Units that may pass now. */
-  readonly remaining: number;
-  /** Until all units are back, if nothing more is used. With an algorithm other than `gcra`: until the window ends. */
-  readonly resetMs: number;
-  /** Until the same check may pass, if nothing else passes before. 0 when it has passed. */
-  readonly retryAfterMs: number;
-}
+export type { Verdict };
 
 /** A policy and its verdict: what headers and bodies are made of. */
 export interface Judged {

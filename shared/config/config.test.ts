@@ -49,6 +49,7 @@ describe("the configuration", () => {
       sessionOrigins: ["https://app.example"],
       durability: "replicated",
       isWithoutRedis: false,
+      limitStore: { kind: "redis" },
       faults: NO_FAULTS,
     });
   });
@@ -66,6 +67,7 @@ describe("the configuration", () => {
       sessionOrigins: [],
       durability: "single-database",
       isWithoutRedis: true,
+      limitStore: { kind: "objects", isSaid: false },
       faults: {
         ...NO_FAULTS,
         apiKeys: "API_KEYS is not set.",

@@ -11,6 +11,7 @@
  */
 import type * as z from "zod";
 import { ApiKeys, DatabaseUrl, Origins, SessionOrigins } from "./config-schema.ts";
+import { type LimitStoreChoice, readLimitStore } from "./limit-store.ts";
 import { SESSION_SECRETS, type SessionSecret } from "./session-secrets.ts";
 import {
   type Bindings,
@@ -36,6 +37,7 @@ export interface Config extends StoresConfig, Pick<ReadStores, "isWithoutRedis">
   readonly sessionSecrets: readonly [SessionSecret, ...SessionSecret[]] | null;
   /** Origins of browsers that may call with a session cookie, beside the service's own. */
   readonly sessionOrigins: readonly string[];
+  readonly limitStore: LimitStoreChoice;
   readonly durability: Durability;
   readonly faults: ConfigFaults;
 }
@@ -63,6 +65,7 @@ export function readConfig(env: Bindings): Config {
     corsOrigins: given(corsOrigins) ?? [],
     sessionSecrets: given(sessionSecrets),
     sessionOrigins: given(sessionOrigins) ?? [],
+    limitStore: readLimitStore(env),
     durability: isSpread ? "replicated" : "single-database",
     faults: {
       ...faults,

@@ -20,14 +20,17 @@ import {
   VerdictsReply,
 } from "./schema.ts";
 
-const STORE_PROBLEMS = { 503: ["redis_unavailable"], 504: ["deadline"] } as const;
+const STORE_PROBLEMS = {
+  503: ["redis_unavailable", "durable_object_unavailable"],
+  504: ["deadline"],
+} as const;
 
 const LIMIT_HEADERS = {
   "RateLimit-Policy": "For each policy: its name, the limit `q` and the window `w` in seconds",
   RateLimit:
     "For each policy: its name, the units that are left (`r` and `a`), and the seconds until more may pass, or until a refused check may (`t` and `w`)",
   "Kv-Limiter":
-    "`fail-open` when Redis did not answer and the request passed because all its policies have `onError: open`",
+    "`fail-open` when the store did not answer and the request passed because all its policies have `onError: open`",
 };
 
 const REFUSED_HEADERS = {

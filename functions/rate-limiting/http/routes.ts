@@ -4,14 +4,17 @@
  */
 
 import { assert } from "../../../shared/kernel/assert.ts";
+import { after } from "../../../shared/kernel/time.ts";
 import { type Call, endpoint } from "../../http/endpoint.ts";
+import { NotConfigured } from "../../http/problems/not-configured.ts";
 import type { Refusal } from "../../http/problems/problem.ts";
 import { idempotencyMismatch } from "../../http/problems/problems.ts";
 import { empty, json } from "../../http/reply.ts";
 import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
-import { LAST_KNOWN, type LimiterAccess, POLICIES } from "../access.ts";
+import { LAST_KNOWN, type LimiterAccess, type LimitStore, POLICIES } from "../access.ts";
 import { BLOCKED, type Blocked } from "../blocked.ts";
 import { checkNamed, type Decision, type NamedCheck, type Undecidable } from "../check.ts";
+import { countsInObjects, objectStore } from "../objects/object-store.ts";
 import {
   deletePolicy,
   knownPolicy,
@@ -21,6 +24,7 @@ import {
   type StoredPolicy,
 } from "../policies.ts";
 import { type Policy, periodOf } from "../policy.ts";
+import { redisStore } from "../redis/redis-store.ts";
 import { settleUsage } from "../settle.ts";
 import { lookAtUsage, resetUsage } from "../usage.ts";
 import type { Verdict } from "../verdict.ts";
@@ -124,16 +128,27 @@ export const rateLimitingRoutes = [
 
 /** What the operations need for this call. */
 export function accessOf(call: Pick<Call, "deps" | "principal">): LimiterAccess {
-  const { redis, attempts, newId, caches, config } = call.deps;
+  const { deps } = call;
+  const { attempts, newId, caches, config } = deps;
+  const space = { instance: config.instance, tenant: call.principal.tenant };
   return {
-    redis,
+    store: storeOf(deps, space),
     attempts,
     newId,
     policies: caches.named<Policy>("rate-limiting.policies", POLICIES),
     lastKnown: caches.named<Policy>("rate-limiting.last-known", LAST_KNOWN),
     blocked: caches.named<Blocked>("rate-limiting.blocked", BLOCKED),
-    space: { instance: config.instance, tenant: call.principal.tenant },
+    space,
   };
+}
+
+function storeOf(deps: Call["deps"], space: LimiterAccess["space"]): LimitStore {
+  const { config, isolate, traffic, attempts, newId } = deps;
+  const { objects } = isolate;
+  if (config.faults.instance !== null) throw new NotConfigured(config.faults.instance);
+  return countsInObjects(config.limitStore, objects)
+    ? objectStore({ objects, traffic, attempts, newId, after }, space)
+    : redisStore(deps.redis, space);
 }
 
 function isUndecidable(decision: Decision | Undecidable): decision is Undecidable {

@@ -49,7 +49,7 @@ const Units = z.int().min(1).max(LIMIT_MAX);
 const definition = {
   algorithm: z.enum([...ALGORITHMS, "quota"]).meta({
     description:
-      "`gcra` is exact: units come back one by one. `quota` starts anew with each day, week or month. Both go by the clock of Redis, and only they can be combined in one check. The others go by the clock of the Worker",
+      "`gcra` is exact: units come back one by one. `quota` starts anew with each day, week or month. Both go by the clock of the store, and only they can be combined in one check. The others go by the clock of the Worker",
   }),
   limit: Units.meta({ description: "How many units may pass in each window or period" }),
 };
@@ -60,7 +60,7 @@ const WindowMs = z.int().min(1).max(WINDOW_MS_MAX).meta({
 
 const OnError = z.enum(ON_ERROR).meta({
   description:
-    "What happens while Redis does not answer. `closed`: checks fail with 503 shortly before the deadline. `open`: checks pass after 300 ms",
+    "What happens while the store does not answer. `closed`: checks fail with 503 shortly before the deadline. `open`: checks pass after 300 ms",
 });
 
 const Burst = Units.meta({

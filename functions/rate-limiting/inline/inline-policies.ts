@@ -52,7 +52,7 @@ interface Named {
    * whatever their limits are, and apart from those of a list.
    */
   readonly name: string;
-  /** Whether requests fail (`closed`) or pass (`open`) while Redis does not answer. Default `closed`. */
+  /** Whether requests fail (`closed`) or pass (`open`) while the store does not answer. Default `closed`. */
   readonly onError?: OnError | undefined;
   /**
    * Raise it with every deployment that changes the policy: while the old and the new version both run, the higher

@@ -2,6 +2,8 @@
 -- The first part of gcra.lua and settle-level.lua: what a caller has used of a policy, at this moment. Goes on where quota.lua ends.
 --
 -- A level is a string: `<level> <at_ms> <revision> <limit> <window_ms> <burst> <back_ms>`; absent: nothing is used.
+-- Then comes ` <id> <units> <until_ms>` of each hold, the one that ends first at the front. Its units are reserved: they count as
+-- used and do not drain. The hold with the id `ends` is left out. Earlier versions ignore the holds.
 --
 -- `since` is the revision with which the policy was created, or 0. A level with a lower one belongs to a deleted policy of the
 -- same name, and counts as absent.
@@ -16,7 +18,7 @@
 --
 -- `newer` is the newer policy that the level names: revision, limit, window_ms, burst. Whoever finds one must do nothing, and
 -- also whoever gets no level, because `periods` does not have the present one (quota.lua).
-local function read_level(text, now, revision, since, limit, window, burst, periods, others)
+local function read_level(text, now, revision, since, limit, window, burst, periods, others, ends)
   local found = { revision = tonumber(revision), limit = tonumber(limit), window = tonumber(window), burst = tonumber(burst) }
   local kept = {}
   for part in string.gmatch(text or '', '%d+') do kept[#kept + 1] = tonumber(part) end
@@ -24,6 +26,13 @@ local function read_level(text, now, revision, since, limit, window, burst, peri
   if kept[1] and string.find(others, ' ' .. table.concat(kept, ' ', 4, 6) .. ' ', 1, true) then kept = {} end
   found.newer = kept[1] and kept[3] > found.revision and { unpack(kept, 3, 6) }
   found.is_outdated = kept[1] and kept[3] < found.revision
+  found.now, found.holds, found.held = now, {}, 0
+  for i = 8, #kept, 3 do
+    if kept[i + 2] > now and kept[i] == tonumber(ends or 0) then found.was_held = true
+    elseif kept[i + 2] > now then
+      found.holds[#found.holds + 1], found.held = { unpack(kept, i, i + 2) }, found.held + kept[i + 1]
+    end
+  end
   if periods ~= '' then
     found.level, found.at, found.left = read_quota(kept[1] or 0, kept[2] or 0, now, periods)
     found.back, found.behind = 0, 0
@@ -38,26 +47,4 @@ local function read_level(text, now, revision, since, limit, window, burst, peri
   -- It drains at the rate that it names. So also a refused check stores another rate, or its retry_ms would be wrong.
   found.is_outdated = found.is_outdated or kept[1] and ((kept[7] or 0) ~= back or kept[4] ~= found.limit or kept[5] ~= found.window)
   return found
-end
-
-local function reset_ms(found)
-  return found.left or found.level > 0 and math.ceil(found.level / found.limit) + found.behind or 0
-end
-
--- By how much a cost would raise the level above the burst.
-local function excess(found, cost)
-  return found.level + (cost - found.burst) * found.window
-end
-
--- The command that stores the level. It is kept while it counts, and at least for keep_ms_min.
-local function storing(key, found, keep_ms_min)
-  local text = string.format('%.0f %.0f %.0f %.0f %.0f %.0f %.0f', found.level, found.at, found.revision, found.limit, found.window, found.burst, found.back)
-  return { 'SET', key, text, 'PX', math.max(reset_ms(found), tonumber(keep_ms_min)) + (found.left and 3600000 or 0) }
-end
-
--- 1 if a check with this excess passes, remaining, reset_ms, retry_ms
-local function verdict(found, over)
-  local remaining = math.max(0, math.floor(found.burst - found.level / found.window))
-  local retry = over > 0 and (found.left or math.ceil(over / found.limit) + found.behind) or 0
-  return over <= 0 and 1 or 0, remaining, reset_ms(found), retry
 end

@@ -9,6 +9,7 @@ import type { Algorithm } from "../policy.ts";
 import { lookAtUsage, resetUsage } from "../usage.ts";
 import { createCalls } from "./calls.ts";
 import { createStand, type Stand } from "./stand.ts";
+import { itOnBoth, roundTrips } from "./stores/both-stores.ts";
 
 const HOUR_MS = 3_600_000;
 
@@ -21,14 +22,7 @@ beforeEach(() => {
   calls = createCalls(stand);
 });
 
-/** Counts the requests that reached the store, and not those that the app says it has sent. */
-async function trips(work: () => Promise<unknown>): Promise<number> {
-  const count = () =>
-    Object.values(redis.http.counters()).reduce((sum, { requests }) => sum + requests, 0);
-  const before = count();
-  await work();
-  return count() - before;
-}
+const trips = (work: () => Promise<unknown>) => roundTrips(redis, work);
 
 const ask = (policies: readonly string[], key = "ann", cost = 1) =>
   checkNamed(
@@ -43,7 +37,7 @@ async function usage(policy: string, key = "ann") {
 }
 
 describe("a decision", () => {
-  it("takes one round trip with cached policies, and two without", async ({ expect }) => {
+  itOnBoth("takes one round trip with cached policies, and two without", async ({ expect }) => {
     const [a, b] = [await calls.newPolicy(), await calls.newPolicy()];
     await ask([a, b]);
     expect(await trips(() => ask([a]))).toBe(1);
@@ -52,23 +46,24 @@ describe("a decision", () => {
     expect(await trips(() => ask([a, b]))).toBe(2);
   });
 
-  it("is refused when a policy is missing, when algorithms do not combine, and when the cost can never pass", async ({
-    expect,
-  }) => {
-    const gcra = await calls.newPolicy({ limit: 10, burst: 5 });
-    const fixed = await calls.newPolicy({ algorithm: "fixed-window", limit: 10, burst: 10 });
-    expect(await ask(["no-such"])).toEqual({ kind: "no_such_policy", which: 0 });
-    expect(await ask([gcra, "no-such"])).toEqual({ kind: "no_such_policy", which: 1 });
-    expect(await ask([gcra, fixed])).toEqual({ kind: "not_combinable", which: 1 });
-    expect(await ask([gcra], "ann", 6)).toEqual({ kind: "cost_too_high", which: 0, costMax: 5 });
-    expect(await ask([gcra], "ann", 5)).toMatchObject({ allowed: true });
-    expect(await ask([fixed], "ann", 11)).toMatchObject({ kind: "cost_too_high", costMax: 10 });
-    expect(await ask([fixed], "ann", 10)).toMatchObject({ allowed: true });
-  });
+  itOnBoth(
+    "is refused when a policy is missing, when algorithms do not combine, and when the cost can never pass",
+    async ({ expect }) => {
+      const gcra = await calls.newPolicy({ limit: 10, burst: 5 });
+      const fixed = await calls.newPolicy({ algorithm: "fixed-window", limit: 10, burst: 10 });
+      expect(await ask(["no-such"])).toEqual({ kind: "no_such_policy", which: 0 });
+      expect(await ask([gcra, "no-such"])).toEqual({ kind: "no_such_policy", which: 1 });
+      expect(await ask([gcra, fixed])).toEqual({ kind: "not_combinable", which: 1 });
+      expect(await ask([gcra], "ann", 6)).toEqual({ kind: "cost_too_high", which: 0, costMax: 5 });
+      expect(await ask([gcra], "ann", 5)).toMatchObject({ allowed: true });
+      expect(await ask([fixed], "ann", 11)).toMatchObject({ kind: "cost_too_high", costMax: 10 });
+      expect(await ask([fixed], "ann", 10)).toMatchObject({ allowed: true });
+    },
+  );
 });
 
 describe("a check that cannot pass yet", () => {
-  it("is refused without a round trip, with the time that is left", async ({ expect }) => {
+  itOnBoth("is refused without a round trip, with the time that is left", async ({ expect }) => {
     const policy = await calls.newPolicy({ limit: 2, windowMs: HOUR_MS });
     await calls.check(policy, "ann", 2);
     const first = await calls.check(policy);
@@ -89,7 +84,7 @@ describe("a check that cannot pass yet", () => {
     expect(await trips(() => calls.check(policy))).toBe(1);
   });
 
-  it("asks the store again at a lower cost, and when it may pass", async ({ expect }) => {
+  itOnBoth("asks the store again at a lower cost, and when it may pass", async ({ expect }) => {
     const policy = await calls.newPolicy({ limit: 10, windowMs: 2_000 });
     await calls.check(policy, "ann", 9);
     expect(await calls.check(policy, "ann", 3)).toMatchObject({ allowed: false });
@@ -105,7 +100,7 @@ describe("a check that cannot pass yet", () => {
     expect(await trips(() => calls.check(policy, "ann", 3))).toBe(1);
   });
 
-  it("is remembered for the same policies and key only", async ({ expect }) => {
+  itOnBoth("is remembered for the same policies and key only", async ({ expect }) => {
     const wide = await calls.newPolicy({ limit: 100, windowMs: HOUR_MS });
     const narrow = await calls.newPolicy({ limit: 1, windowMs: HOUR_MS });
     await ask([wide, narrow]);
@@ -115,16 +110,19 @@ describe("a check that cannot pass yet", () => {
     expect(await trips(() => ask([wide, narrow], "bob"))).toBe(1);
   });
 
-  it("always asks the store when the algorithm cannot say when it may pass", async ({ expect }) => {
-    const trip = async (algorithm: Algorithm) => {
-      const policy = await calls.newPolicy({ algorithm, limit: 1, windowMs: HOUR_MS });
-      await calls.passes(policy, 2);
-      return await trips(() => calls.check(policy));
-    };
-    expect(await trip("sliding-window")).toBe(1);
-    expect(await trip("token-bucket")).toBe(1);
-    expect(await trip("fixed-window")).toBe(0);
-  });
+  itOnBoth(
+    "always asks the store when the algorithm cannot say when it may pass",
+    async ({ expect }) => {
+      const trip = async (algorithm: Algorithm) => {
+        const policy = await calls.newPolicy({ algorithm, limit: 1, windowMs: HOUR_MS });
+        await calls.passes(policy, 2);
+        return await trips(() => calls.check(policy));
+      };
+      expect(await trip("sliding-window")).toBe(1);
+      expect(await trip("token-bucket")).toBe(1);
+      expect(await trip("fixed-window")).toBe(0);
+    },
+  );
 
   it("never gets a time from memory that is too short, however slow the store was", async ({
     expect,
@@ -140,7 +138,7 @@ describe("a check that cannot pass yet", () => {
     expect(again.resetMs).toBeGreaterThanOrEqual(retryAfterMs);
   });
 
-  it("passes at once in this isolate when the limit was raised", async ({ expect }) => {
+  itOnBoth("passes at once in this isolate when the limit was raised", async ({ expect }) => {
     const policy = await calls.newPolicy({ limit: 1, windowMs: HOUR_MS });
     const other = createCalls(stand.another());
     expect(await calls.passes(policy, 2)).toBe(1);
@@ -151,7 +149,7 @@ describe("a check that cannot pass yet", () => {
     expect(await trips(() => calls.check(policy))).toBe(0);
   });
 
-  it("passes at once in this isolate after a reset", async ({ expect }) => {
+  itOnBoth("passes at once in this isolate after a reset", async ({ expect }) => {
     for (const algorithm of ["gcra", "fixed-window", "sliding-window", "token-bucket"] as const) {
       const policy = await calls.newPolicy({ algorithm, limit: 2, windowMs: HOUR_MS });
       expect(await calls.passes(policy, 3)).toBe(2);

@@ -6,6 +6,7 @@ import { deletePolicy, listPolicies, putPolicy, readPolicy } from "../policies.t
 import { type PolicyDefinition, quotaOf, WINDOW_MS_MAX } from "../policy.ts";
 import { createCalls } from "./calls.ts";
 import { createStand, definitionOf, type Stand } from "./stand.ts";
+import { itOnBoth } from "./stores/both-stores.ts";
 
 const { redis, direct } = useTestStores("redis");
 const port = useDirectRedis(redis);
@@ -31,7 +32,7 @@ const ORDERS = [
 ];
 
 describe("definitions of a policy with revisions", () => {
-  it("leave the highest one, in every order", async ({ expect }) => {
+  itOnBoth("leave the highest one, in every order", async ({ expect }) => {
     for (const order of ORDERS) {
       const name = order.join("-");
       let highest = 0;
@@ -46,7 +47,7 @@ describe("definitions of a policy with revisions", () => {
     }
   });
 
-  it("leave the highest one when they come at once", async ({ expect }) => {
+  itOnBoth("leave the highest one when they come at once", async ({ expect }) => {
     const puts = await Promise.all(ORDERS.flat().map((n) => put({ limit: n }, n)));
     expect(puts.filter(({ kind }) => kind === "created")).toHaveLength(1);
     expect(puts.filter(({ kind }) => kind === "same_revision")).toEqual([]);
@@ -55,7 +56,7 @@ describe("definitions of a policy with revisions", () => {
     ]);
   });
 
-  it("change nothing with the stored revision", async ({ expect }) => {
+  itOnBoth("change nothing with the stored revision", async ({ expect }) => {
     await put({ limit: 5 }, 2);
     const policy = await read();
     expect(await put({ limit: 5 }, 2)).toEqual({ kind: "unchanged", policy });
@@ -63,7 +64,7 @@ describe("definitions of a policy with revisions", () => {
     expect(await read()).toEqual(policy);
   });
 
-  it("are refused for another algorithm, unless they are older", async ({ expect }) => {
+  itOnBoth("are refused for another algorithm, unless they are older", async ({ expect }) => {
     await put({}, 2);
     const [policy, other] = [await read(), { algorithm: "fixed-window" } as const];
     expect(await put(other, 1)).toEqual({ kind: "unchanged", policy });
@@ -72,7 +73,7 @@ describe("definitions of a policy with revisions", () => {
     expect(await read()).toEqual(policy);
   });
 
-  it("do not undo a change that was made without a revision", async ({ expect }) => {
+  itOnBoth("do not undo a change that was made without a revision", async ({ expect }) => {
     await put({ limit: 5 }, 2);
     const policy = { limit: 1, definitionRevision: 2 };
     expect(await put({ limit: 1 })).toMatchObject({ kind: "changed", policy });
@@ -80,7 +81,7 @@ describe("definitions of a policy with revisions", () => {
     expect(await put({ limit: 5 }, 3)).toMatchObject({ kind: "changed" });
   });
 
-  it("keep what callers have used", async ({ expect }) => {
+  itOnBoth("keep what callers have used", async ({ expect }) => {
     const definition = { limit: 10, windowMs: WINDOW_MS_MAX };
     const { check } = createCalls(stand);
     await put(definition, 1);
@@ -90,31 +91,32 @@ describe("definitions of a policy with revisions", () => {
     expect(await check("api")).toMatchObject({ remaining: 6 });
   });
 
-  it("begin anew after the policy was deleted", async ({ expect }) => {
+  itOnBoth("begin anew after the policy was deleted", async ({ expect }) => {
     await put({}, 5);
     await deletePolicy(stand.request(), "api");
     expect(await direct.exists(stand.keys.defined)).toBe(0);
     expect(await put({}, 1)).toMatchObject({ kind: "created", policy: { definitionRevision: 1 } });
   });
 
-  it("get the first answer when they are repeated, and undo nothing when they are late", async ({
-    expect,
-  }) => {
-    const link = new FaultyLink();
-    stand = createStand(link.redis(port), link);
-    await put({ limit: 1 }, 1);
-    for (const [i, fault] of Object.values(FAULTS).entries()) {
-      const [old, newer] = [2 * i + 2, 2 * i + 3];
-      expect(await withFault(link, fault, () => put({ limit: old }, old))).toMatchObject({
-        kind: "changed",
-        policy: { limit: old, definitionRevision: old },
-      });
-      await deletePolicy(stand.request(), "api");
-      await put({ limit: newer }, 1);
-      await link.deliverLate();
-      expect(await read()).toMatchObject({ limit: newer, definitionRevision: 1 });
-    }
-  });
+  itOnBoth(
+    "get the first answer when they are repeated, and undo nothing when they are late",
+    async ({ expect }) => {
+      const link = new FaultyLink();
+      stand = createStand(link.redis(port), link);
+      await put({ limit: 1 }, 1);
+      for (const [i, fault] of Object.values(FAULTS).entries()) {
+        const [old, newer] = [2 * i + 2, 2 * i + 3];
+        expect(await withFault(link, fault, () => put({ limit: old }, old))).toMatchObject({
+          kind: "changed",
+          policy: { limit: old, definitionRevision: old },
+        });
+        await deletePolicy(stand.request(), "api");
+        await put({ limit: newer }, 1);
+        await link.deliverLate();
+        expect(await read()).toMatchObject({ limit: newer, definitionRevision: 1 });
+      }
+    },
+  );
 });
 
 describe("a policy of an earlier version", () => {

@@ -6,6 +6,7 @@ import type { RedisPort } from "../../../shared/redis/port.ts";
 import { checkNamed } from "../check.ts";
 import { deletePolicy, putPolicy, readPolicy } from "../policies.ts";
 import { ALGORITHMS, WINDOW_MS_MAX } from "../policy.ts";
+import { redisStore } from "../redis/redis-store.ts";
 import { settleUsage } from "../settle.ts";
 import { lookAtUsage, resetUsage } from "../usage.ts";
 import { createCalls } from "./calls.ts";
@@ -42,7 +43,7 @@ describe("a store that is full", () => {
     const stand = createStand(redis);
     const name = await createCalls(stand).newPolicy({ algorithm: "fixed-window" });
     const hurried = stand.request({ deadlineMs: 1_000 });
-    const full = { ...hurried, redis: fullAfterOneSet(hurried.redis) };
+    const full = { ...hurried, store: redisStore(fullAfterOneSet(hurried.redis), stand.space) };
     await expect(deletePolicy(full, name)).rejects.toMatchObject({ fault: "refused" });
     expect(await readPolicy(stand.request(), name)).not.toBeNull();
   });
@@ -55,7 +56,7 @@ describe("a store that is full", () => {
     const policy = await readPolicy(stand.request(), name);
     if (policy === null) throw new Error("no policy");
     const hurried = stand.request({ deadlineMs: 1_000 });
-    const full = { ...hurried, redis: fullAfterOneSet(hurried.redis) };
+    const full = { ...hurried, store: redisStore(fullAfterOneSet(hurried.redis), stand.space) };
     const settlement = { policy, key: "ann", units: -4 };
     await expect(settleUsage(full, settlement, "job-1")).rejects.toMatchObject({
       fault: "refused",

@@ -1,13 +1,13 @@
 import { beforeEach, describe, it } from "vitest";
 import { useTestStores } from "../../../local/testing/use-stores.ts";
 import { dice } from "../../../shared/kernel/dice.ts";
+import type { Rate } from "../../../shared/protocols/rate-limiting/steps.ts";
 import { checkNamed } from "../check.ts";
 import { judgeGcra } from "../gcra.ts";
-import type { Rate } from "../redis/gcra-script.ts";
 import { lookAtUsage } from "../usage.ts";
 import { createCalls } from "./calls.ts";
-import { withFrozenClock } from "./frozen-clock.ts";
 import { createStand, type Stand } from "./stand.ts";
+import { itOnBoth } from "./stores/both-stores.ts";
 
 const HOUR_MS = 3_600_000;
 const NOW_MS = 1_800_000_000_000;
@@ -24,7 +24,7 @@ beforeEach(() => {
 /** One level of a limiter whose clock the test sets. */
 function frozenLevel(start = NOW_MS) {
   let nowMs = start;
-  const frozen = createStand(redis, { wrap: (port) => withFrozenClock(port, () => nowMs) });
+  const frozen = createStand(redis, { storeClock: () => nowMs });
   const level = frozen.keys.level("p", crypto.randomUUID());
   return {
     at(ms: number) {
@@ -32,8 +32,8 @@ function frozenLevel(start = NOW_MS) {
       return this;
     },
     async check(rate: Rate, cost = 1) {
-      const { redis: port } = frozen.request();
-      const reply = await judgeGcra(port, [{ level, rate, cost }], { charges: true });
+      const { store } = frozen.request();
+      const reply = await judgeGcra(store, [{ key: "ann", level, rate, cost }], { charges: true });
       return { ...reply.verdicts[0], wasStale: reply.wasStale };
     },
   };
@@ -47,16 +47,19 @@ const rate = (revision: number, limit: number, windowMs: number, burst = limit):
 });
 
 describe("a limit of 100 in an hour", () => {
-  it("lets exactly 100 of 200 concurrent checks pass, five times in a row", async ({ expect }) => {
-    const passed: number[] = [];
-    for (let round = 0; round < 5; round += 1) {
-      const policy = await calls.newPolicy({ limit: 100, windowMs: HOUR_MS });
-      passed.push(await calls.passes(policy, 200));
-    }
-    expect(passed).toEqual(Array.from({ length: 5 }, () => 100));
-  });
+  itOnBoth(
+    "lets exactly 100 of 200 concurrent checks pass, five times in a row",
+    async ({ expect }) => {
+      const passed: number[] = [];
+      for (let round = 0; round < 5; round += 1) {
+        const policy = await calls.newPolicy({ limit: 100, windowMs: HOUR_MS });
+        passed.push(await calls.passes(policy, 200));
+      }
+      expect(passed).toEqual(Array.from({ length: 5 }, () => 100));
+    },
+  );
 
-  it("is one limit for isolates whose clocks are five seconds apart", async ({ expect }) => {
+  itOnBoth("is one limit for isolates whose clocks are five seconds apart", async ({ expect }) => {
     const other = stand.another();
     stand.setAhead(5_000);
     other.setAhead(-5_000);
@@ -74,7 +77,7 @@ describe("a limit of 100 in an hour", () => {
 });
 
 describe("a check", () => {
-  it("passes exactly when it was told, and not a millisecond before", async ({ expect }) => {
+  itOnBoth("passes exactly when it was told, and not a millisecond before", async ({ expect }) => {
     const level = frozenLevel();
     const five = rate(1, 5, 1_000);
     for (let n = 4; n >= 0; n -= 1) {
@@ -90,7 +93,7 @@ describe("a check", () => {
     expect(await level.at(200).check(five)).toMatchObject({ allowed: true, retryAfterMs: 0 });
   });
 
-  it("that does not pass uses nothing, whatever it costs", async ({ expect }) => {
+  itOnBoth("that does not pass uses nothing, whatever it costs", async ({ expect }) => {
     const level = frozenLevel();
     const ten = rate(1, 10, 1_000);
     await level.check(ten, 9);
@@ -100,58 +103,72 @@ describe("a check", () => {
     expect(await level.check(ten, 1)).toMatchObject({ allowed: true, remaining: 0 });
   });
 
-  it("gains nothing when the clock of the store steps back, and loses at most one window", async ({
-    expect,
-  }) => {
-    const level = frozenLevel();
-    const ten = rate(1, 10, 1_000);
-    await level.check(ten, 10);
-    expect(await level.at(-60_000).check(ten)).toMatchObject({
-      allowed: false,
-      retryAfterMs: 1_100,
-    });
-    expect(await level.at(0).check(ten)).toMatchObject({ allowed: false });
-    const jumped = frozenLevel();
-    await jumped.at(HOUR_MS).check(ten, 10);
-    await jumped.at(0).check(ten, 1);
-    expect(await jumped.at(1).check(ten, 1)).toMatchObject({ allowed: false, retryAfterMs: 1_099 });
-    expect(await jumped.at(1_099).check(ten, 1)).toMatchObject({ allowed: false, retryAfterMs: 1 });
-    expect(await jumped.at(1_100).check(ten, 1)).toMatchObject({ allowed: true, remaining: 0 });
-    const twice = frozenLevel();
-    await twice.at(HOUR_MS).check(ten, 10);
-    await twice.at(1_000).check(ten);
-    expect(await twice.at(0).check(ten)).toMatchObject({ allowed: false, retryAfterMs: 1_100 });
-    await twice.at(HOUR_MS).check(ten);
-    expect(await twice.at(9_000).check(ten)).toMatchObject({ allowed: false, retryAfterMs: 1_100 });
-    expect(await twice.at(10_100).check(ten)).toMatchObject({ allowed: true });
-    expect(await twice.at(10_200).check(ten)).toMatchObject({ allowed: true, remaining: 0 });
-    expect(await twice.at(10_200).check(ten)).toMatchObject({ allowed: false, retryAfterMs: 100 });
-  });
+  itOnBoth(
+    "gains nothing when the clock of the store steps back, and loses at most one window",
+    async ({ expect }) => {
+      const level = frozenLevel();
+      const ten = rate(1, 10, 1_000);
+      await level.check(ten, 10);
+      expect(await level.at(-60_000).check(ten)).toMatchObject({
+        allowed: false,
+        retryAfterMs: 1_100,
+      });
+      expect(await level.at(0).check(ten)).toMatchObject({ allowed: false });
+      const jumped = frozenLevel();
+      await jumped.at(HOUR_MS).check(ten, 10);
+      await jumped.at(0).check(ten, 1);
+      expect(await jumped.at(1).check(ten, 1)).toMatchObject({
+        allowed: false,
+        retryAfterMs: 1_099,
+      });
+      expect(await jumped.at(1_099).check(ten, 1)).toMatchObject({
+        allowed: false,
+        retryAfterMs: 1,
+      });
+      expect(await jumped.at(1_100).check(ten, 1)).toMatchObject({ allowed: true, remaining: 0 });
+      const twice = frozenLevel();
+      await twice.at(HOUR_MS).check(ten, 10);
+      await twice.at(1_000).check(ten);
+      expect(await twice.at(0).check(ten)).toMatchObject({ allowed: false, retryAfterMs: 1_100 });
+      await twice.at(HOUR_MS).check(ten);
+      expect(await twice.at(9_000).check(ten)).toMatchObject({
+        allowed: false,
+        retryAfterMs: 1_100,
+      });
+      expect(await twice.at(10_100).check(ten)).toMatchObject({ allowed: true });
+      expect(await twice.at(10_200).check(ten)).toMatchObject({ allowed: true, remaining: 0 });
+      expect(await twice.at(10_200).check(ten)).toMatchObject({
+        allowed: false,
+        retryAfterMs: 100,
+      });
+    },
+  );
 
-  it("of cost 1 gets the answer that reading the usage gives, and reading changes nothing", async ({
-    expect,
-  }) => {
-    const policy = await calls.newPolicy({ limit: 2, windowMs: HOUR_MS });
-    const [known] = await Promise.all([
-      checkNamed(stand.request(), [{ policy, key: "ann", cost: 1 }]),
-    ]);
-    const found = known.kind === "judged" ? known.judged[0]?.policy : undefined;
-    if (!found) throw new Error("no policy");
-    const look = () => lookAtUsage(stand.request(), { ...found, ...definition(2) }, "ann");
-    expect(await look()).toMatchObject({ allowed: true, limit: 2, remaining: 1 });
-    expect(await look()).toMatchObject({ allowed: true, limit: 2, remaining: 1 });
-    await calls.check(policy);
-    expect(await look()).toMatchObject({ allowed: false, remaining: 0 });
-    const untouched = await lookAtUsage(stand.request(), { ...found, ...definition(2) }, "bob");
-    expect(untouched).toEqual({
-      allowed: true,
-      limit: 2,
-      remaining: 2,
-      resetMs: 0,
-      retryAfterMs: 0,
-    });
-    expect(await direct.exists(stand.keys.level(policy, "bob"))).toBe(0);
-  });
+  itOnBoth(
+    "of cost 1 gets the answer that reading the usage gives, and reading changes nothing",
+    async ({ expect }) => {
+      const policy = await calls.newPolicy({ limit: 2, windowMs: HOUR_MS });
+      const [known] = await Promise.all([
+        checkNamed(stand.request(), [{ policy, key: "ann", cost: 1 }]),
+      ]);
+      const found = known.kind === "judged" ? known.judged[0]?.policy : undefined;
+      if (!found) throw new Error("no policy");
+      const look = () => lookAtUsage(stand.request(), { ...found, ...definition(2) }, "ann");
+      expect(await look()).toMatchObject({ allowed: true, limit: 2, remaining: 1 });
+      expect(await look()).toMatchObject({ allowed: true, limit: 2, remaining: 1 });
+      await calls.check(policy);
+      expect(await look()).toMatchObject({ allowed: false, remaining: 0 });
+      const untouched = await lookAtUsage(stand.request(), { ...found, ...definition(2) }, "bob");
+      expect(untouched).toEqual({
+        allowed: true,
+        limit: 2,
+        remaining: 2,
+        resetMs: 0,
+        retryAfterMs: 0,
+      });
+      expect(await direct.exists(stand.keys.level(policy, "bob"))).toBe(0);
+    },
+  );
 });
 
 const definition = (limit: number) => ({
@@ -164,7 +181,7 @@ const definition = (limit: number) => ({
 });
 
 describe("checks by several policies", () => {
-  it("are all charged or none, and each has its own verdict", async ({ expect }) => {
+  itOnBoth("are all charged or none, and each has its own verdict", async ({ expect }) => {
     const wide = await calls.newPolicy({ limit: 100, windowMs: HOUR_MS });
     const narrow = await calls.newPolicy({ limit: 2, windowMs: HOUR_MS });
     const both = () =>
@@ -191,7 +208,7 @@ describe("checks by several policies", () => {
 });
 
 describe("a policy that changes", () => {
-  it("keeps what was used, also with another window", async ({ expect }) => {
+  itOnBoth("keeps what was used, also with another window", async ({ expect }) => {
     const level = frozenLevel();
     await level.check(rate(1, 100, 1_000), 60);
     expect(await level.check(rate(2, 100, HOUR_MS), 40)).toMatchObject({
@@ -205,47 +222,53 @@ describe("a policy that changes", () => {
     expect(await level.check(rate(4, 10, HOUR_MS))).toMatchObject({ allowed: false, remaining: 0 });
   });
 
-  it("applies to older isolates as soon as one check was judged by it", async ({ expect }) => {
-    for (const limit of [5, 1]) {
-      const level = frozenLevel();
-      await level.check(rate(1, 10, HOUR_MS), 3);
-      await level.check(rate(2, limit, HOUR_MS));
-      const late = await level.check(rate(1, 10, HOUR_MS), 4);
-      expect(late).toMatchObject({ allowed: false, limit, wasStale: true });
-    }
-  });
-
-  it("never lets more pass than the larger burst and the faster rate allow, in any order of checks", async ({
-    expect,
-  }) => {
-    for (let seed = 0; seed < 15; seed += 1) {
-      const random = dice(seed);
-      const upTo = (n: number) => Math.floor(random() * n);
-      const policies = [1, 2, 3].map((revision) =>
-        rate(revision, 1 + upTo(20), [100, 1_000, 3_000][upTo(3)] ?? 1, 1 + upTo(20)),
-      );
-      const level = frozenLevel();
-      const passed: { atMs: number; cost: number }[] = [];
-      let atMs = 0;
-      for (let n = 0; n < 60; n += 1) {
-        atMs += upTo(60);
-        const newest = Math.floor((n / 60) * 3);
-        const used = policies[Math.max(0, newest - upTo(2))] ?? rate(1, 1, 1);
-        const cost = 1 + upTo(Math.min(3, used.burst));
-        const { allowed } = await level.at(atMs).check(used, cost);
-        if (allowed) passed.push({ atMs, cost });
+  itOnBoth(
+    "applies to older isolates as soon as one check was judged by it",
+    async ({ expect }) => {
+      for (const limit of [5, 1]) {
+        const level = frozenLevel();
+        await level.check(rate(1, 10, HOUR_MS), 3);
+        await level.check(rate(2, limit, HOUR_MS));
+        const late = await level.check(rate(1, 10, HOUR_MS), 4);
+        expect(late).toMatchObject({ allowed: false, limit, wasStale: true });
       }
-      const burst = Math.max(...policies.map((policy) => policy.burst));
-      const perMs = Math.max(...policies.map(({ limit, windowMs }) => limit / windowMs));
-      for (const [i, first] of passed.entries()) {
-        let sum = 0;
-        for (const { atMs: at, cost } of passed.slice(i)) {
-          sum += cost;
-          expect(sum, `seed ${seed}`).toBeLessThanOrEqual(burst + (at - first.atMs) * perMs + 1e-6);
+    },
+  );
+
+  itOnBoth(
+    "never lets more pass than the larger burst and the faster rate allow, in any order of checks",
+    async ({ expect }) => {
+      for (let seed = 0; seed < 15; seed += 1) {
+        const random = dice(seed);
+        const upTo = (n: number) => Math.floor(random() * n);
+        const policies = [1, 2, 3].map((revision) =>
+          rate(revision, 1 + upTo(20), [100, 1_000, 3_000][upTo(3)] ?? 1, 1 + upTo(20)),
+        );
+        const level = frozenLevel();
+        const passed: { atMs: number; cost: number }[] = [];
+        let atMs = 0;
+        for (let n = 0; n < 60; n += 1) {
+          atMs += upTo(60);
+          const newest = Math.floor((n / 60) * 3);
+          const used = policies[Math.max(0, newest - upTo(2))] ?? rate(1, 1, 1);
+          const cost = 1 + upTo(Math.min(3, used.burst));
+          const { allowed } = await level.at(atMs).check(used, cost);
+          if (allowed) passed.push({ atMs, cost });
+        }
+        const burst = Math.max(...policies.map((policy) => policy.burst));
+        const perMs = Math.max(...policies.map(({ limit, windowMs }) => limit / windowMs));
+        for (const [i, first] of passed.entries()) {
+          let sum = 0;
+          for (const { atMs: at, cost } of passed.slice(i)) {
+            sum += cost;
+            expect(sum, `seed ${seed}`).toBeLessThanOrEqual(
+              burst + (at - first.atMs) * perMs + 1e-6,
+            );
+          }
         }
       }
-    }
-  });
+    },
+  );
 });
 
 describe("what is left in the store", () => {

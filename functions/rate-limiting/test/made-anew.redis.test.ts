@@ -4,6 +4,7 @@ import { deletePolicy, putPolicy, readPolicy } from "../policies.ts";
 import { ALGORITHMS, definitionText, type PolicyDefinition, WINDOW_MS_MAX } from "../policy.ts";
 import { createCalls } from "./calls.ts";
 import { createStand, definitionOf } from "./stand.ts";
+import { itOnBoth } from "./stores/both-stores.ts";
 
 /** Windows end by the clock: shorter ones would end during some runs. */
 const HOURLY = { limit: 3, windowMs: WINDOW_MS_MAX } as const;
@@ -21,7 +22,7 @@ function limiter() {
 
 describe("a policy that is deleted and created again", () => {
   for (const algorithm of ALGORITHMS) {
-    it(`begins with nothing used, each time (${algorithm})`, async ({ expect }) => {
+    itOnBoth(`begins with nothing used, each time (${algorithm})`, async ({ expect }) => {
       const { stand, calls, put, remove } = limiter();
       await put("p", { algorithm });
       for (let time = 0; time < 3; time += 1) {
@@ -36,16 +37,17 @@ describe("a policy that is deleted and created again", () => {
     });
   }
 
-  it("begins with nothing used when another algorithm had the name in between", async ({
-    expect,
-  }) => {
-    const { calls, put, remove } = limiter();
-    for (const algorithm of [...ALGORITHMS, ...ALGORITHMS]) {
-      await put("p", { algorithm });
-      expect(await calls.passes("p", 5), algorithm).toBe(3);
-      await remove("p");
-    }
-  });
+  itOnBoth(
+    "begins with nothing used when another algorithm had the name in between",
+    async ({ expect }) => {
+      const { calls, put, remove } = limiter();
+      for (const algorithm of [...ALGORITHMS, ...ALGORITHMS]) {
+        await put("p", { algorithm });
+        expect(await calls.passes("p", 5), algorithm).toBe(3);
+        await remove("p");
+      }
+    },
+  );
 
   it("leaves a mark for as long as its counters may live", async ({ expect }) => {
     const { stand, put, remove } = limiter();

@@ -3,6 +3,7 @@ import { useTestStores } from "../../../local/testing/use-stores.ts";
 import { checkNamed, OPEN_BUDGET_MS } from "../check.ts";
 import { createCalls } from "./calls.ts";
 import { createStand } from "./stand.ts";
+import { itOnBoth, roundTrips } from "./stores/both-stores.ts";
 
 const HOUR_MS = 3_600_000;
 
@@ -24,22 +25,16 @@ describe("a decision when the store knows a newer policy", () => {
     return { policy, ask };
   }
 
-  const requests = () =>
-    Object.values(redis.http.counters()).reduce((sum, counter) => sum + counter.requests, 0);
-
-  it("names the newer policy, also from memory", async ({ expect }) => {
+  itOnBoth("names the newer policy, also from memory", async ({ expect }) => {
     const { policy, ask } = await staleIsolate();
     const named = { name: policy, limit: 5, windowMs: 2 * HOUR_MS };
     const refused = { allowed: false, judged: [{ policy: named, verdict: { limit: 5 } }] };
     expect(await ask("ann", 5)).toMatchObject(refused);
-    const before = requests();
-    for (const trips of [1, 1]) {
-      expect(await ask("ann", 5)).toMatchObject(refused);
-      expect(requests() - before).toBe(trips);
-    }
+    const again = async () => expect(await ask("ann", 5)).toMatchObject(refused);
+    expect([await roundTrips(redis, again), await roundTrips(redis, again)]).toEqual([1, 0]);
   });
 
-  it("refuses a cost that can never pass by the newer policy", async ({ expect }) => {
+  itOnBoth("refuses a cost that can never pass by the newer policy", async ({ expect }) => {
     const { ask } = await staleIsolate();
     const never = { kind: "cost_too_high", which: 0, costMax: 5 };
     expect(await ask("ann", 6)).toEqual(never);

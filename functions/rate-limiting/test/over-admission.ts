@@ -6,8 +6,8 @@ import type { Random } from "../../../shared/kernel/time.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { check } from "../check.ts";
 import type { Algorithm } from "../policy.ts";
-import { withFrozenClock } from "./frozen-clock.ts";
 import { createStand, definitionOf } from "./stand.ts";
+import { withFrozenClock } from "./stores/frozen-clock.ts";
 
 const LIMIT = 100;
 const WINDOW_MS = 60_000;

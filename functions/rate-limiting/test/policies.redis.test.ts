@@ -7,6 +7,7 @@ import { checkNamed } from "../check.ts";
 import { deletePolicy, listPolicies, POLICIES_MAX, putPolicy, readPolicy } from "../policies.ts";
 import { createCalls } from "./calls.ts";
 import { createStand, definitionOf, type Stand } from "./stand.ts";
+import { itOnBoth } from "./stores/both-stores.ts";
 
 const { redis, direct } = useTestStores("redis");
 const port = useDirectRedis(redis);
@@ -20,18 +21,21 @@ const put = (name: string, definition = {}) =>
   putPolicy(stand.request(), name, definitionOf(definition));
 
 describe("a policy", () => {
-  it("gets a new revision when it is created or changed, and only then", async ({ expect }) => {
-    expect(await put("a")).toMatchObject({ kind: "created", policy: { name: "a", revision: 1 } });
-    expect(await put("a")).toMatchObject({ kind: "unchanged", policy: { revision: 1 } });
-    expect(await put("b")).toMatchObject({ kind: "created", policy: { revision: 2 } });
-    const changed = { limit: 5, windowMs: 7, burst: 9, onError: "open" } as const;
-    expect(await put("a", changed)).toEqual({
-      kind: "changed",
-      policy: { name: "a", algorithm: "gcra", revision: 3, since: 1, ...changed },
-    });
-    expect(await readPolicy(stand.request(), "a")).toMatchObject({ ...changed, revision: 3 });
-    expect(await readPolicy(stand.request(), "c")).toBeNull();
-  });
+  itOnBoth(
+    "gets a new revision when it is created or changed, and only then",
+    async ({ expect }) => {
+      expect(await put("a")).toMatchObject({ kind: "created", policy: { name: "a", revision: 1 } });
+      expect(await put("a")).toMatchObject({ kind: "unchanged", policy: { revision: 1 } });
+      expect(await put("b")).toMatchObject({ kind: "created", policy: { revision: 2 } });
+      const changed = { limit: 5, windowMs: 7, burst: 9, onError: "open" } as const;
+      expect(await put("a", changed)).toEqual({
+        kind: "changed",
+        policy: { name: "a", algorithm: "gcra", revision: 3, since: 1, ...changed },
+      });
+      expect(await readPolicy(stand.request(), "a")).toMatchObject({ ...changed, revision: 3 });
+      expect(await readPolicy(stand.request(), "c")).toBeNull();
+    },
+  );
 
   it("is found also while a replica that can answer plain reads does not have it", async ({
     expect,
@@ -47,7 +51,7 @@ describe("a policy", () => {
     expect(await listPolicies(world.request())).toHaveLength(1);
   });
 
-  it("has a higher revision after it was deleted and created again", async ({ expect }) => {
+  itOnBoth("has a higher revision after it was deleted and created again", async ({ expect }) => {
     await put("a");
     await put("a", { limit: 3 });
     await deletePolicy(stand.request(), "a");
@@ -56,7 +60,7 @@ describe("a policy", () => {
     expect(await put("a")).toMatchObject({ kind: "created", policy: { revision: 3 } });
   });
 
-  it("cannot change its algorithm, nor what its counters depend on", async ({ expect }) => {
+  itOnBoth("cannot change its algorithm, nor what its counters depend on", async ({ expect }) => {
     await put("exact", { windowMs: 1_000 });
     expect(await put("exact", { windowMs: 2_000 })).toMatchObject({ kind: "changed" });
     expect(await put("exact", { algorithm: "token-bucket" })).toMatchObject({
@@ -116,7 +120,7 @@ describe("a change of a policy under faults", () => {
   });
 
   for (const [what, fault] of Object.entries(FAULTS)) {
-    it(`takes effect once when its first attempt ${what}`, async ({ expect }) => {
+    itOnBoth(`takes effect once when its first attempt ${what}`, async ({ expect }) => {
       await put("a");
       const changed = await withFault(link, fault, () => put("a", { limit: 3 }));
       expect(changed).toMatchObject({ kind: "changed", policy: { revision: 2, limit: 3 } });
@@ -126,7 +130,7 @@ describe("a change of a policy under faults", () => {
     });
   }
 
-  it("does not undo a newer one when it arrives late", async ({ expect }) => {
+  itOnBoth("does not undo a newer one when it arrives late", async ({ expect }) => {
     await put("a", { limit: 1 });
     const changed = await withFault(link, LATE, () => put("a", { limit: 2 }));
     expect(changed).toMatchObject({ kind: "changed" });
@@ -135,15 +139,18 @@ describe("a change of a policy under faults", () => {
     expect(await readPolicy(stand.request(), "a")).toMatchObject({ limit: 3 });
   });
 
-  it("does not delete a newer policy when a deletion arrives again late", async ({ expect }) => {
-    await put("a");
-    await withFault(link, LATE, () => deletePolicy(stand.request(), "a"));
-    await put("a");
-    await link.deliverLate();
-    expect(await readPolicy(stand.request(), "a")).not.toBeNull();
-  });
+  itOnBoth(
+    "does not delete a newer policy when a deletion arrives again late",
+    async ({ expect }) => {
+      await put("a");
+      await withFault(link, LATE, () => deletePolicy(stand.request(), "a"));
+      await put("a");
+      await link.deliverLate();
+      expect(await readPolicy(stand.request(), "a")).not.toBeNull();
+    },
+  );
 
-  it("has no effect when it arrives after its deadline", async ({ expect }) => {
+  itOnBoth("has no effect when it arrives after its deadline", async ({ expect }) => {
     await put("a");
     link.faults.add({ target: "*", ...LATE });
     const late = () => stand.request({ deadlineMs: 400 });
@@ -171,7 +178,7 @@ describe("a change of a policy", () => {
 });
 
 describe("an isolate", () => {
-  it("uses its cached policy until a key was judged by a newer one", async ({ expect }) => {
+  itOnBoth("uses its cached policy until a key was judged by a newer one", async ({ expect }) => {
     const calls = createCalls(stand);
     const other = stand.another();
     const policy = await calls.newPolicy({ limit: 10, windowMs: 3_600_000 });
@@ -207,7 +214,7 @@ describe("an isolate", () => {
     expect(await limit()).toBe(7);
   });
 
-  it("caches a policy for five seconds", async ({ expect }) => {
+  itOnBoth("caches a policy for five seconds", async ({ expect }) => {
     const calls = createCalls(stand);
     const other = stand.another();
     const policy = await calls.newPolicy({ limit: 10 });

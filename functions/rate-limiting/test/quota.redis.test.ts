@@ -7,8 +7,8 @@ import { putPolicy, readPolicy } from "../policies.ts";
 import { type PolicyDefinition, type QuotaDefinition, quotaOf } from "../policy.ts";
 import { lookAtUsage, resetUsage } from "../usage.ts";
 import { createCalls } from "./calls.ts";
-import { withFrozenClock } from "./frozen-clock.ts";
 import { createStand, definitionOf } from "./stand.ts";
+import { itOnBoth } from "./stores/both-stores.ts";
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
@@ -30,7 +30,7 @@ const quota = (definition: Partial<QuotaDefinition> = {}) =>
 /** A service and a store whose clocks the test sets, in milliseconds after midnight. */
 function frozen() {
   let [nowMs, workerMs] = [MIDNIGHT_MS, MIDNIGHT_MS];
-  const stand = createStand(redis, { wrap: (port) => withFrozenClock(port, () => nowMs) });
+  const stand = createStand(redis, { storeClock: () => nowMs });
   /** An isolate that remembers nothing. */
   const isolate = () => {
     const fresh = stand.another();
@@ -53,25 +53,28 @@ function frozen() {
 }
 
 describe("a quota", () => {
-  it("starts anew at midnight of its time zone, also on a day of 23 hours", async ({ expect }) => {
-    const { at, newPolicy, check } = frozen();
-    at(-1_000);
-    const policy = await newPolicy(quota());
-    expect(await check(policy, 3)).toMatchObject({ allowed: true, resetMs: 1_000 });
-    const used = { allowed: false, limit: 3, remaining: 0 };
-    expect(await check(policy)).toEqual({ ...used, resetMs: 1_000, retryAfterMs: 1_000 });
-    at(-1);
-    expect(await check(policy)).toEqual({ ...used, resetMs: 1, retryAfterMs: 1 });
-    at(0);
-    const first = { allowed: true, remaining: 2, resetMs: 23 * HOUR_MS };
-    expect(await check(policy)).toMatchObject(first);
-    at(23 * HOUR_MS - 1);
-    expect(await check(policy, 3)).toMatchObject({ allowed: false, remaining: 2 });
-    at(23 * HOUR_MS);
-    expect(await check(policy, 3)).toMatchObject({ allowed: true, resetMs: DAY_MS });
-  });
+  itOnBoth(
+    "starts anew at midnight of its time zone, also on a day of 23 hours",
+    async ({ expect }) => {
+      const { at, newPolicy, check } = frozen();
+      at(-1_000);
+      const policy = await newPolicy(quota());
+      expect(await check(policy, 3)).toMatchObject({ allowed: true, resetMs: 1_000 });
+      const used = { allowed: false, limit: 3, remaining: 0 };
+      expect(await check(policy)).toEqual({ ...used, resetMs: 1_000, retryAfterMs: 1_000 });
+      at(-1);
+      expect(await check(policy)).toEqual({ ...used, resetMs: 1, retryAfterMs: 1 });
+      at(0);
+      const first = { allowed: true, remaining: 2, resetMs: 23 * HOUR_MS };
+      expect(await check(policy)).toMatchObject(first);
+      at(23 * HOUR_MS - 1);
+      expect(await check(policy, 3)).toMatchObject({ allowed: false, remaining: 2 });
+      at(23 * HOUR_MS);
+      expect(await check(policy, 3)).toMatchObject({ allowed: true, resetMs: DAY_MS });
+    },
+  );
 
-  it("can be one of a week or of a month", async ({ expect }) => {
+  itOnBoth("can be one of a week or of a month", async ({ expect }) => {
     const { at, newPolicy, check } = frozen();
     const week = await newPolicy(quota({ period: "week" }));
     const month = await newPolicy(quota({ period: "month" }));
@@ -87,7 +90,7 @@ describe("a quota", () => {
     expect(await check(month)).toMatchObject({ allowed: false, retryAfterMs: DAY_MS });
   });
 
-  it("goes by the clock of the store, whatever the Worker's says", async ({ expect }) => {
+  itOnBoth("goes by the clock of the store, whatever the Worker's says", async ({ expect }) => {
     const { at, newPolicy, check } = frozen();
     const policy = await newPolicy(quota());
     for (const aheadMs of [60_000, -60_000, 3 * DAY_MS, -40 * DAY_MS]) {
@@ -101,51 +104,55 @@ describe("a quota", () => {
     }
   });
 
-  it("begins each period once, though the clock of the store steps back", async ({ expect }) => {
-    const { at, newPolicy, check } = frozen();
-    const policy = await newPolicy(quota());
-    const allowedAt = async (ms: number, cost: number) => {
-      at(ms);
-      return (await check(policy, cost)).allowed;
-    };
-    expect(await allowedAt(-10, 3)).toBe(true);
-    // Midnight has passed, and nobody came.
-    expect(await allowedAt(-5, 1)).toBe(false);
-    expect(await allowedAt(10, 2)).toBe(true);
-    // What passes before midnight comes again counts for the period that has begun.
-    expect(await allowedAt(-5, 1)).toBe(true);
-    expect(await allowedAt(-5, 1)).toBe(false);
-    expect(await allowedAt(20, 1)).toBe(false);
-    expect(await allowedAt(23 * HOUR_MS, 3)).toBe(true);
-  });
+  itOnBoth(
+    "begins each period once, though the clock of the store steps back",
+    async ({ expect }) => {
+      const { at, newPolicy, check } = frozen();
+      const policy = await newPolicy(quota());
+      const allowedAt = async (ms: number, cost: number) => {
+        at(ms);
+        return (await check(policy, cost)).allowed;
+      };
+      expect(await allowedAt(-10, 3)).toBe(true);
+      // Midnight has passed, and nobody came.
+      expect(await allowedAt(-5, 1)).toBe(false);
+      expect(await allowedAt(10, 2)).toBe(true);
+      // What passes before midnight comes again counts for the period that has begun.
+      expect(await allowedAt(-5, 1)).toBe(true);
+      expect(await allowedAt(-5, 1)).toBe(false);
+      expect(await allowedAt(20, 1)).toBe(false);
+      expect(await allowedAt(23 * HOUR_MS, 3)).toBe(true);
+    },
+  );
 
-  it("begins once, though two Workers know different rules of its time zone", async ({
-    expect,
-  }) => {
-    const { at, keys, isolate } = frozen();
-    const level = keys.quota("p", "ann");
-    const rate = { revision: 1, limit: 3, windowMs: DAY_MS, burst: 3 };
-    /** One of them begins each day so much later. */
-    const check = async (laterMs: number, cost: number) => {
-      const startsMs = [-2, -1, 0, 1, 2].map((day) => MIDNIGHT_MS + laterMs + day * DAY_MS);
-      const periods = () => [100, ...startsMs].join(" ");
-      const asked = [{ level, rate, cost, periods }];
-      const { allowed } = await judgeGcra(isolate().request().redis, asked, { charges: true });
-      return allowed;
-    };
-    at(-1);
-    expect(await check(0, 3)).toBe(true);
-    at(0);
-    expect([await check(HOUR_MS, 1), await check(0, 3), await check(HOUR_MS, 1)]).toEqual([
-      false,
-      true,
-      false,
-    ]);
-    at(HOUR_MS);
-    expect([await check(HOUR_MS, 1), await check(0, 1)]).toEqual([false, false]);
-  });
+  itOnBoth(
+    "begins once, though two Workers know different rules of its time zone",
+    async ({ expect }) => {
+      const { at, keys, isolate } = frozen();
+      const level = keys.quota("p", "ann");
+      const rate = { revision: 1, limit: 3, windowMs: DAY_MS, burst: 3 };
+      /** One of them begins each day so much later. */
+      const check = async (laterMs: number, cost: number) => {
+        const startsMs = [-2, -1, 0, 1, 2].map((day) => MIDNIGHT_MS + laterMs + day * DAY_MS);
+        const periods = () => [100, ...startsMs];
+        const asked = [{ key: "ann", level, rate, cost, periods }];
+        const { allowed } = await judgeGcra(isolate().request().store, asked, { charges: true });
+        return allowed;
+      };
+      at(-1);
+      expect(await check(0, 3)).toBe(true);
+      at(0);
+      expect([await check(HOUR_MS, 1), await check(0, 3), await check(HOUR_MS, 1)]).toEqual([
+        false,
+        true,
+        false,
+      ]);
+      at(HOUR_MS);
+      expect([await check(HOUR_MS, 1), await check(0, 1)]).toEqual([false, false]);
+    },
+  );
 
-  it("and gcra are one decision: both count a check, or none", async ({ expect }) => {
+  itOnBoth("and gcra are one decision: both count a check, or none", async ({ expect }) => {
     const { at, isolate, newPolicy, check } = frozen();
     at(0);
     const day = await newPolicy(quota({ limit: 10 }));
@@ -173,24 +180,27 @@ describe("a quota", () => {
     expect(await check(burst, 1, "bob")).toMatchObject({ allowed: true });
   });
 
-  it("can be read, settled and reset, and owes nothing in the next period", async ({ expect }) => {
-    const { at, isolate, newPolicy, check, settle } = frozen();
-    at(0);
-    const policy = await newPolicy(quota({ limit: 10 }));
-    const found = await readPolicy(isolate().request(), policy);
-    if (found === null) throw new Error("no policy");
-    const left = async () => (await lookAtUsage(isolate().request(), found, "ann")).remaining;
-    await check(policy, 8);
-    expect(await settle(policy, -5)).toMatchObject({ units: -5, facts: { remaining: 7 } });
-    expect(await settle(policy, 900)).toMatchObject({ units: 17 });
-    expect(await check(policy)).toMatchObject({ allowed: false });
-    await resetUsage(isolate().request(), found, "ann");
-    expect(await left()).toBe(10);
-    await settle(policy, 900);
-    expect(await left()).toBe(0);
-    at(23 * HOUR_MS);
-    expect(await left()).toBe(10);
-  });
+  itOnBoth(
+    "can be read, settled and reset, and owes nothing in the next period",
+    async ({ expect }) => {
+      const { at, isolate, newPolicy, check, settle } = frozen();
+      at(0);
+      const policy = await newPolicy(quota({ limit: 10 }));
+      const found = await readPolicy(isolate().request(), policy);
+      if (found === null) throw new Error("no policy");
+      const left = async () => (await lookAtUsage(isolate().request(), found, "ann")).remaining;
+      await check(policy, 8);
+      expect(await settle(policy, -5)).toMatchObject({ units: -5, facts: { remaining: 7 } });
+      expect(await settle(policy, 900)).toMatchObject({ units: 17 });
+      expect(await check(policy)).toMatchObject({ allowed: false });
+      await resetUsage(isolate().request(), found, "ann");
+      expect(await left()).toBe(10);
+      await settle(policy, 900);
+      expect(await left()).toBe(0);
+      at(23 * HOUR_MS);
+      expect(await left()).toBe(10);
+    },
+  );
 
   it("costs one round trip, and as many commands as gcra", async ({ expect }) => {
     const stand = createStand(redis);
@@ -207,28 +217,29 @@ describe("a quota", () => {
 });
 
 describe("the policy of a quota", () => {
-  it("can change its limit and keeps what is used, but not its period or time zone", async ({
-    expect,
-  }) => {
-    const { at, isolate, newPolicy, check } = frozen();
-    at(0);
-    const policy = await newPolicy(quota());
-    await check(policy, 2);
-    const put = (definition: PolicyDefinition) =>
-      putPolicy(isolate().request(), policy, definition);
-    expect(await put(quota())).toMatchObject({ kind: "unchanged" });
-    const changed = { kind: "changed", policy: { limit: 9 } };
-    expect(await put(quota({ limit: 9 }))).toMatchObject(changed);
-    expect(await check(policy, 7)).toMatchObject({ allowed: true, remaining: 0 });
-    for (const other of [
-      quota({ limit: 9, period: "week" }),
-      quota({ limit: 9, timeZone: "UTC" }),
-      definitionOf({ algorithm: "fixed-window", limit: 9, windowMs: DAY_MS }),
-      definitionOf({ limit: 9 }),
-    ]) {
-      expect(await put(other)).toMatchObject({ kind: "differs", policy: { algorithm: "quota" } });
-    }
-  });
+  itOnBoth(
+    "can change its limit and keeps what is used, but not its period or time zone",
+    async ({ expect }) => {
+      const { at, isolate, newPolicy, check } = frozen();
+      at(0);
+      const policy = await newPolicy(quota());
+      await check(policy, 2);
+      const put = (definition: PolicyDefinition) =>
+        putPolicy(isolate().request(), policy, definition);
+      expect(await put(quota())).toMatchObject({ kind: "unchanged" });
+      const changed = { kind: "changed", policy: { limit: 9 } };
+      expect(await put(quota({ limit: 9 }))).toMatchObject(changed);
+      expect(await check(policy, 7)).toMatchObject({ allowed: true, remaining: 0 });
+      for (const other of [
+        quota({ limit: 9, period: "week" }),
+        quota({ limit: 9, timeZone: "UTC" }),
+        definitionOf({ algorithm: "fixed-window", limit: 9, windowMs: DAY_MS }),
+        definitionOf({ limit: 9 }),
+      ]) {
+        expect(await put(other)).toMatchObject({ kind: "differs", policy: { algorithm: "quota" } });
+      }
+    },
+  );
 
   it("is a fixed window for versions that know no quotas", async ({ expect }) => {
     const stand = createStand(redis);

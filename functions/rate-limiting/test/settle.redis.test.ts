@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, describe, it, vi } from "vitest";
-import { tripsOf } from "../../../local/testing/measured.ts";
 import { useTestStores } from "../../../local/testing/use-stores.ts";
 import { ALGORITHMS, WINDOW_MS_MAX } from "../policy.ts";
 import { createCalls } from "./calls.ts";
-import { createStand, type Stand } from "./stand.ts";
+import { createStand, present, type Stand } from "./stand.ts";
+import { itOnBoth, roundTrips } from "./stores/both-stores.ts";
 
 const HOUR_MS = 3_600_000;
 /** Windows end by the clock: shorter ones would end during some runs. */
@@ -24,28 +24,37 @@ afterEach(() => {
 
 for (const algorithm of ALGORITHMS) {
   describe(`a key that settles what it has used (${algorithm})`, () => {
-    it("gets back what it did not need, and pays for what it took beyond", async ({ expect }) => {
-      const policy = await calls.newPolicy({ ...TEN, algorithm });
-      await calls.check(policy, "ann", 8);
-      expect(await calls.settle(policy, -5)).toMatchObject({
-        kind: "settled",
-        units: -5,
-        facts: { allowed: true, limit: 10, remaining: 7, retryAfterMs: 0 },
-        isReplay: false,
-      });
-      expect(await calls.check(policy, "ann", 7)).toMatchObject({ allowed: true, remaining: 0 });
-      const owing = await calls.settle(policy, 3);
-      expect(owing).toMatchObject({ units: 3, facts: { allowed: false, remaining: 0 } });
-      const refused = await calls.check(policy);
-      expect(refused).toMatchObject({ allowed: false, remaining: 0 });
-      expect(refused.retryAfterMs).toBeGreaterThan(0);
-      expect(await calls.settle(policy, -4)).toMatchObject({ units: -4, facts: { remaining: 1 } });
-      expect(await calls.passes(policy, 3)).toBe(1);
-      expect(await calls.settle(policy, 0)).toMatchObject({ units: 0, facts: { allowed: false } });
-      expect(await calls.check(policy, "bob", 10)).toMatchObject({ allowed: true });
-    });
+    itOnBoth(
+      "gets back what it did not need, and pays for what it took beyond",
+      async ({ expect }) => {
+        const policy = await calls.newPolicy({ ...TEN, algorithm });
+        await calls.check(policy, "ann", 8);
+        expect(await calls.settle(policy, -5)).toMatchObject({
+          kind: "settled",
+          units: -5,
+          facts: { allowed: true, limit: 10, remaining: 7, retryAfterMs: 0 },
+          isReplay: false,
+        });
+        expect(await calls.check(policy, "ann", 7)).toMatchObject({ allowed: true, remaining: 0 });
+        const owing = await calls.settle(policy, 3);
+        expect(owing).toMatchObject({ units: 3, facts: { allowed: false, remaining: 0 } });
+        const refused = await calls.check(policy);
+        expect(refused).toMatchObject({ allowed: false, remaining: 0 });
+        expect(refused.retryAfterMs).toBeGreaterThan(0);
+        expect(await calls.settle(policy, -4)).toMatchObject({
+          units: -4,
+          facts: { remaining: 1 },
+        });
+        expect(await calls.passes(policy, 3)).toBe(1);
+        expect(await calls.settle(policy, 0)).toMatchObject({
+          units: 0,
+          facts: { allowed: false },
+        });
+        expect(await calls.check(policy, "bob", 10)).toMatchObject({ allowed: true });
+      },
+    );
 
-    it("never gets back more than it has used", async ({ expect }) => {
+    itOnBoth("never gets back more than it has used", async ({ expect }) => {
       const policy = await calls.newPolicy({ ...TEN, algorithm });
       expect(await calls.settle(policy, -5)).toMatchObject({ units: 0, facts: { remaining: 10 } });
       await calls.check(policy, "ann", 3);
@@ -53,7 +62,7 @@ for (const algorithm of ALGORITHMS) {
       expect(await calls.passes(policy, 12)).toBe(10);
     });
 
-    it("owes at most the limit", async ({ expect }) => {
+    itOnBoth("owes at most the limit", async ({ expect }) => {
       const policy = await calls.newPolicy({ ...TEN, algorithm });
       expect(await calls.settle(policy, 4)).toMatchObject({ units: 4, facts: { remaining: 6 } });
       expect(await calls.settle(policy, 1_000_000)).toMatchObject({ units: 16 });
@@ -73,18 +82,23 @@ for (const algorithm of ALGORITHMS) {
       expect(await calls.settle(policy, -3)).toMatchObject(settled);
     });
 
-    it("gets the first answer again when it repeats its idempotency key", async ({ expect }) => {
-      const policy = await calls.newPolicy({ ...TEN, algorithm });
-      const again = { idempotencyKey: "job 1" };
-      await calls.check(policy, "ann", 8);
-      const first = await calls.settle(policy, -3, again);
-      await calls.check(policy, "ann", 5);
-      expect(await calls.settle(policy, -3, again)).toEqual({ ...first, isReplay: true });
-      const mismatch = { kind: "idempotency_mismatch" };
-      expect(await calls.settle(policy, -4, again)).toEqual(mismatch);
-      expect(await calls.settle(policy, -3, { ...again, key: "bob" })).toEqual(mismatch);
-      expect(await calls.check(policy)).toMatchObject({ allowed: false });
-    });
+    itOnBoth(
+      "gets the first answer again when it repeats its idempotency key",
+      async ({ expect }) => {
+        const policy = await calls.newPolicy({ ...TEN, algorithm });
+        const again = { idempotencyKey: "job 1" };
+        await calls.check(policy, "ann", 8);
+        const first = await calls.settle(policy, -3, again);
+        await calls.check(policy, "ann", 5);
+        expect(await calls.settle(policy, -3, again)).toEqual({ ...first, isReplay: true });
+        const mismatch = { kind: "idempotency_mismatch" };
+        expect(await calls.settle(policy, -4, again)).toEqual(mismatch);
+        // Another key may be in another object, so there it has idempotency keys of its own.
+        const ofBob = present.objects ? { units: 0, isReplay: false } : mismatch;
+        expect(await calls.settle(policy, -3, { ...again, key: "bob" })).toMatchObject(ofBob);
+        expect(await calls.check(policy)).toMatchObject({ allowed: false });
+      },
+    );
 
     it("leaves nothing without a TTL", async ({ expect }) => {
       const policy = await calls.newPolicy({ ...TEN, algorithm });
@@ -102,7 +116,7 @@ for (const algorithm of ALGORITHMS) {
 }
 
 describe("a settlement", () => {
-  it("counts exactly, however many arrive at once", async ({ expect }) => {
+  itOnBoth("counts exactly, however many arrive at once", async ({ expect }) => {
     for (const algorithm of ALGORITHMS) {
       const policy = await calls.newPolicy({ ...TEN, limit: 100, algorithm });
       const job = async () => {
@@ -118,7 +132,7 @@ describe("a settlement", () => {
     }
   });
 
-  it("lets checks pass at once in this isolate, also after a refusal", async ({ expect }) => {
+  itOnBoth("lets checks pass at once in this isolate, also after a refusal", async ({ expect }) => {
     for (const algorithm of ["gcra", "fixed-window"] as const) {
       const policy = await calls.newPolicy({ ...TEN, algorithm });
       expect(await calls.passes(policy, 12)).toBe(10);
@@ -127,7 +141,7 @@ describe("a settlement", () => {
     }
   });
 
-  it("goes by the newest policy that the key was judged by", async ({ expect }) => {
+  itOnBoth("goes by the newest policy that the key was judged by", async ({ expect }) => {
     const policy = await calls.newPolicy(TEN);
     const stale = createCalls(stand.another());
     await stale.check(policy, "ann", 5);
@@ -136,7 +150,7 @@ describe("a settlement", () => {
     expect(await stale.settle(policy, -2)).toMatchObject({ facts: { limit: 20, remaining: 16 } });
   });
 
-  it("keeps a key waiting for at most one more window", async ({ expect }) => {
+  itOnBoth("keeps a key waiting for at most one more window", async ({ expect }) => {
     vi.useFakeTimers({ toFake: ["Date"] });
     const startMs = Math.ceil(Date.now() / HOUR_MS) * HOUR_MS;
     for (const algorithm of ["fixed-window", "sliding-window", "token-bucket"] as const) {
@@ -152,7 +166,7 @@ describe("a settlement", () => {
     }
   });
 
-  it("gives back from the previous window what still counts there", async ({ expect }) => {
+  itOnBoth("gives back from the previous window what still counts there", async ({ expect }) => {
     vi.useFakeTimers({ toFake: ["Date"] });
     const startMs = Math.ceil(Date.now() / HOUR_MS) * HOUR_MS;
     const left = async (algorithm: (typeof ALGORITHMS)[number]) => {
@@ -168,11 +182,11 @@ describe("a settlement", () => {
     expect(await left("fixed-window")).toEqual([8, [-2, 10]]);
   });
 
-  it("takes one round trip", async ({ expect }) => {
+  itOnBoth("takes one round trip", async ({ expect }) => {
     for (const algorithm of ALGORITHMS) {
       const policy = await calls.newPolicy({ ...TEN, algorithm });
       await calls.settle(policy, 1);
-      expect(await tripsOf(redis, () => calls.settle(policy, -1)), algorithm).toBe(1);
+      expect(await roundTrips(redis, () => calls.settle(policy, -1)), algorithm).toBe(1);
     }
   });
 });

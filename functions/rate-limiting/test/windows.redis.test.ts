@@ -7,6 +7,7 @@ import { WINDOW_MS_MAX } from "../policy.ts";
 import { lookAtUsage } from "../usage.ts";
 import { createCalls } from "./calls.ts";
 import { createStand, definitionOf, type Stand } from "./stand.ts";
+import { itOnBoth } from "./stores/both-stores.ts";
 
 const HOUR_MS = 3_600_000;
 const ALGORITHMS = ["fixed-window", "sliding-window", "token-bucket"] as const;
@@ -39,48 +40,51 @@ async function look(policy: string, key: string) {
 
 describe("the SDK's algorithms", () => {
   for (const algorithm of ALGORITHMS) {
-    it(`count (${algorithm}), say what is left, and can be read without counting`, async ({
-      expect,
-    }) => {
-      const policy = await calls.newPolicy({ algorithm, limit: 3, windowMs: HOUR_MS });
-      expect(await look(policy, "ann")).toMatchObject({ allowed: true, remaining: 3 });
-      expect(await calls.check(policy)).toMatchObject({ allowed: true, limit: 3, remaining: 2 });
-      expect(await calls.check(policy, "ann", 2)).toMatchObject({ allowed: true, remaining: 0 });
-      const refused = await calls.check(policy);
-      expect(refused).toMatchObject({ allowed: false, remaining: 0 });
-      expect(refused.retryAfterMs).toBeGreaterThan(0);
-      expect(refused.retryAfterMs).toBeLessThanOrEqual(HOUR_MS);
-      expect(await look(policy, "ann")).toMatchObject({ allowed: false, remaining: 0 });
-      expect(await calls.check(policy, "bob")).toMatchObject({ allowed: true, remaining: 2 });
-    });
+    itOnBoth(
+      `count (${algorithm}), say what is left, and can be read without counting`,
+      async ({ expect }) => {
+        const policy = await calls.newPolicy({ algorithm, limit: 3, windowMs: HOUR_MS });
+        expect(await look(policy, "ann")).toMatchObject({ allowed: true, remaining: 3 });
+        expect(await calls.check(policy)).toMatchObject({ allowed: true, limit: 3, remaining: 2 });
+        expect(await calls.check(policy, "ann", 2)).toMatchObject({ allowed: true, remaining: 0 });
+        const refused = await calls.check(policy);
+        expect(refused).toMatchObject({ allowed: false, remaining: 0 });
+        expect(refused.retryAfterMs).toBeGreaterThan(0);
+        expect(refused.retryAfterMs).toBeLessThanOrEqual(HOUR_MS);
+        expect(await look(policy, "ann")).toMatchObject({ allowed: false, remaining: 0 });
+        expect(await calls.check(policy, "bob")).toMatchObject({ allowed: true, remaining: 2 });
+      },
+    );
 
-    it(`keep callers apart, whatever characters their keys have (${algorithm})`, async ({
-      expect,
-    }) => {
-      const policy = await calls.newPolicy({ algorithm, limit: 1, windowMs: HOUR_MS });
-      for (const key of ["a", "a:1", "a%3A1", "*", "ä ☃", "a*"]) {
-        expect(await calls.check(policy, key), key).toMatchObject({ allowed: true });
-      }
-    });
+    itOnBoth(
+      `keep callers apart, whatever characters their keys have (${algorithm})`,
+      async ({ expect }) => {
+        const policy = await calls.newPolicy({ algorithm, limit: 1, windowMs: HOUR_MS });
+        for (const key of ["a", "a:1", "a%3A1", "*", "ä ☃", "a*"]) {
+          expect(await calls.check(policy, key), key).toMatchObject({ allowed: true });
+        }
+      },
+    );
 
-    it(`use nothing for a refused check, so that a raised limit helps at once (${algorithm})`, async ({
-      expect,
-    }) => {
-      const definition = { algorithm, limit: 10, windowMs: WINDOW_MS_MAX, burst: 10 } as const;
-      const policy = await calls.newPolicy(definition);
-      await calls.check(policy, "ann", 7);
-      for (let n = 0; n < 5; n += 1) {
-        const refused = await calls.check(policy, "ann", 4);
-        expect(refused).toMatchObject({ allowed: false, remaining: 3 });
-      }
-      expect(await look(policy, "ann")).toMatchObject({ allowed: true, remaining: 3 });
-      expect(await calls.check(policy, "ann", 3)).toMatchObject({ allowed: true, remaining: 0 });
-      expect(await calls.passes(policy, 20)).toBe(0);
-      // A bucket has a fixed burst: its limit says how much comes back.
-      if (algorithm === "token-bucket") return;
-      await calls.change(policy, { ...definition, limit: 12, burst: 12 });
-      expect(await calls.passes(policy, 5)).toBe(2);
-    });
+    itOnBoth(
+      `use nothing for a refused check, so that a raised limit helps at once (${algorithm})`,
+      async ({ expect }) => {
+        const definition = { algorithm, limit: 10, windowMs: WINDOW_MS_MAX, burst: 10 } as const;
+        const policy = await calls.newPolicy(definition);
+        await calls.check(policy, "ann", 7);
+        for (let n = 0; n < 5; n += 1) {
+          const refused = await calls.check(policy, "ann", 4);
+          expect(refused).toMatchObject({ allowed: false, remaining: 3 });
+        }
+        expect(await look(policy, "ann")).toMatchObject({ allowed: true, remaining: 3 });
+        expect(await calls.check(policy, "ann", 3)).toMatchObject({ allowed: true, remaining: 0 });
+        expect(await calls.passes(policy, 20)).toBe(0);
+        // A bucket has a fixed burst: its limit says how much comes back.
+        if (algorithm === "token-bucket") return;
+        await calls.change(policy, { ...definition, limit: 12, burst: 12 });
+        expect(await calls.passes(policy, 5)).toBe(2);
+      },
+    );
 
     it(`share their counters with @upstash/ratelimit (${algorithm})`, async ({ expect }) => {
       const { url, token } = redis;
@@ -111,58 +115,63 @@ describe("the SDK's algorithms", () => {
     });
   }
 
-  it("let exactly 100 of 200 concurrent checks pass by a fixed window, five times in a row", async ({
-    expect,
-  }) => {
-    const passed: number[] = [];
-    for (let round = 0; round < 5; round += 1) {
+  itOnBoth(
+    "let exactly 100 of 200 concurrent checks pass by a fixed window, five times in a row",
+    async ({ expect }) => {
+      const passed: number[] = [];
+      for (let round = 0; round < 5; round += 1) {
+        const policy = await calls.newPolicy({
+          algorithm: "fixed-window",
+          limit: 100,
+          // Windows end by the clock: one of an hour would end during some runs.
+          windowMs: WINDOW_MS_MAX,
+        });
+        passed.push(await calls.passes(policy, 200));
+      }
+      expect(passed).toEqual(Array.from({ length: 5 }, () => 100));
+    },
+  );
+
+  itOnBoth(
+    "start a new token bucket when its policy is created again with a smaller burst",
+    async ({ expect }) => {
+      const bucket = { algorithm: "token-bucket", limit: 1, windowMs: HOUR_MS, burst: 50 } as const;
+      const policy = await calls.newPolicy(bucket);
+      expect(await calls.passes(policy, 10)).toBe(10);
+      await deletePolicy(stand.request(), policy);
+      await putPolicy(stand.request(), policy, definitionOf({ ...bucket, burst: 2 }));
+      expect(await calls.passes(policy, 10)).toBe(2);
+    },
+  );
+
+  itOnBoth(
+    "report a token bucket with what was refilled since the last check",
+    async ({ expect }) => {
       const policy = await calls.newPolicy({
-        algorithm: "fixed-window",
-        limit: 100,
-        // Windows end by the clock: one of an hour would end during some runs.
-        windowMs: WINDOW_MS_MAX,
+        algorithm: "token-bucket",
+        limit: 2,
+        windowMs: HOUR_MS,
+        burst: 5,
       });
-      passed.push(await calls.passes(policy, 200));
-    }
-    expect(passed).toEqual(Array.from({ length: 5 }, () => 100));
-  });
+      vi.useFakeTimers({ toFake: ["Date"] });
+      const startMs = Date.now();
+      const at = (ms: number) => vi.setSystemTime(startMs + ms);
+      await calls.check(policy, "ann", 5);
+      expect(await look(policy, "ann")).toMatchObject({ allowed: false, retryAfterMs: HOUR_MS });
+      at(HOUR_MS + 600_000);
+      expect(await look(policy, "ann")).toMatchObject({
+        allowed: true,
+        remaining: 2,
+        resetMs: HOUR_MS - 600_000,
+        retryAfterMs: 0,
+      });
+      at(9 * HOUR_MS);
+      expect(await look(policy, "ann")).toMatchObject({ remaining: 5 });
+      expect(await calls.check(policy, "ann", 5)).toMatchObject({ allowed: true, remaining: 0 });
+    },
+  );
 
-  it("start a new token bucket when its policy is created again with a smaller burst", async ({
-    expect,
-  }) => {
-    const bucket = { algorithm: "token-bucket", limit: 1, windowMs: HOUR_MS, burst: 50 } as const;
-    const policy = await calls.newPolicy(bucket);
-    expect(await calls.passes(policy, 10)).toBe(10);
-    await deletePolicy(stand.request(), policy);
-    await putPolicy(stand.request(), policy, definitionOf({ ...bucket, burst: 2 }));
-    expect(await calls.passes(policy, 10)).toBe(2);
-  });
-
-  it("report a token bucket with what was refilled since the last check", async ({ expect }) => {
-    const policy = await calls.newPolicy({
-      algorithm: "token-bucket",
-      limit: 2,
-      windowMs: HOUR_MS,
-      burst: 5,
-    });
-    vi.useFakeTimers({ toFake: ["Date"] });
-    const startMs = Date.now();
-    const at = (ms: number) => vi.setSystemTime(startMs + ms);
-    await calls.check(policy, "ann", 5);
-    expect(await look(policy, "ann")).toMatchObject({ allowed: false, retryAfterMs: HOUR_MS });
-    at(HOUR_MS + 600_000);
-    expect(await look(policy, "ann")).toMatchObject({
-      allowed: true,
-      remaining: 2,
-      resetMs: HOUR_MS - 600_000,
-      retryAfterMs: 0,
-    });
-    at(9 * HOUR_MS);
-    expect(await look(policy, "ann")).toMatchObject({ remaining: 5 });
-    expect(await calls.check(policy, "ann", 5)).toMatchObject({ allowed: true, remaining: 0 });
-  });
-
-  it("say when a check may pass, and it does", async ({ expect }) => {
+  itOnBoth("say when a check may pass, and it does", async ({ expect }) => {
     vi.useFakeTimers({ toFake: ["Date"] });
     const startMs = Math.ceil(Date.now() / HOUR_MS) * HOUR_MS;
     for (const algorithm of ALGORITHMS) {
@@ -182,7 +191,7 @@ describe("the SDK's algorithms", () => {
     }
   });
 
-  it("accept a burst above the limit with a token bucket", async ({ expect }) => {
+  itOnBoth("accept a burst above the limit with a token bucket", async ({ expect }) => {
     const policy = await calls.newPolicy({
       algorithm: "token-bucket",
       limit: 1,

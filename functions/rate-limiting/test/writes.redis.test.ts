@@ -5,30 +5,38 @@ import { WINDOW_MS_MAX } from "../policy.ts";
 import { lookAtUsage } from "../usage.ts";
 import { createCalls } from "./calls.ts";
 import { createStand } from "./stand.ts";
+import { TestObjects } from "./stores/both-stores.ts";
 
 const LIMIT = 10;
 
 // A check is no such write: it has no operation id, and is never sent twice.
-describeWrites("a settlement", {
-  cost: { roundTrips: 1, requests: 1 },
-  async open(link, redis) {
-    const stand = createStand(link.redis(redis), link);
-    const { newPolicy, settle } = createCalls(stand);
-    const name = await newPolicy({ limit: LIMIT, windowMs: WINDOW_MS_MAX });
-    const policy = await readPolicy(stand.request(), name);
-    if (policy === null) throw new Error("no policy");
-    const next = async () => {
-      const key = crypto.randomUUID();
-      return {
-        async send(deadlineMs: number) {
-          const settled = await settle(name, 1, { key, deadlineMs });
-          expect(settled).toMatchObject({ isReplay: false, facts: { remaining: LIMIT - 1 } });
-          return "applied" as const;
-        },
-        timesApplied: async () =>
-          LIMIT - (await lookAtUsage(stand.request(), policy, key)).remaining,
+for (const objects of [undefined, new TestObjects()]) {
+  describeWrites(`a settlement (${objects ? "objects" : "Redis"})`, {
+    cost: { roundTrips: 1, requests: 1 },
+    async open(link, redis) {
+      const stand = createStand(link.redis(redis), {
+        ...link,
+        carry: link.carry.bind(link),
+        objects,
+      });
+      const { newPolicy, settle } = createCalls(stand);
+      const name = await newPolicy({ limit: LIMIT, windowMs: WINDOW_MS_MAX });
+      const policy = await readPolicy(stand.request(), name);
+      if (policy === null) throw new Error("no policy");
+      const next = async () => {
+        const key = crypto.randomUUID();
+        return {
+          async send(deadlineMs: number) {
+            const settled = await settle(name, 1, { key, deadlineMs });
+            expect(settled).toMatchObject({ isReplay: false, facts: { remaining: LIMIT - 1 } });
+            return "applied" as const;
+          },
+          timesApplied: async () =>
+            LIMIT - (await lookAtUsage(stand.request(), policy, key)).remaining,
+        };
       };
-    };
-    return { next };
-  },
-});
+      const setFull = async (isFull: boolean) => Object.assign(objects ?? {}, { isFull });
+      return { next, ...(objects && { setFull }) };
+    },
+  });
+}

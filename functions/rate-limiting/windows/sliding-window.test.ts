@@ -1,6 +1,7 @@
 import fc from "fast-check";
 import { describe, it } from "vitest";
-import { slidingWaitMs, weighted } from "./sliding-window.ts";
+import { weighted } from "../../../shared/protocols/rate-limiting/steps.ts";
+import { slidingWaitMs } from "./sliding-window.ts";
 
 const WINDOWS = [1, 7, 1_000];
 

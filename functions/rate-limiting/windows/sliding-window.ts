@@ -1,13 +1,9 @@
 /**
  * @module
- * The arithmetic of `sliding-window`: what the previous window still counts, and when a refused check may pass.
+ * The arithmetic of `sliding-window`: when a refused check may pass.
  */
+import { weighted } from "../../../shared/protocols/rate-limiting/steps.ts";
 import type { Policy } from "../policy.ts";
-
-/** How many units the previous window counts, `sinceStartMs` after this one began. The same formula as in the script. */
-export function weighted(usedBefore: number, sinceStartMs: number, windowMs: number): number {
-  return Math.floor((1 - sinceStartMs / windowMs) * usedBefore);
-}
 
 export interface Refused {
   readonly cost: number;

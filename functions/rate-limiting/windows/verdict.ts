@@ -2,9 +2,11 @@
  * @module
  * What the counts of `fixed-window`, `sliding-window` and `token-bucket` mean for whoever asked.
  */
+
+import { weighted } from "../../../shared/protocols/rate-limiting/steps.ts";
 import type { Policy } from "../policy.ts";
 import type { Verdict } from "../verdict.ts";
-import { slidingWaitMs, weighted } from "./sliding-window.ts";
+import { slidingWaitMs } from "./sliding-window.ts";
 
 type Rules = Pick<Policy, "limit" | "windowMs">;
 

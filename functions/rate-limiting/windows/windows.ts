@@ -7,11 +7,9 @@
  * pass where two windows meet. A check is never sent twice, because a repeat would count again.
  */
 import type { Clock } from "../../../shared/kernel/time.ts";
-import type { RedisPort } from "../../../shared/redis/port.ts";
-import type { LimiterAccess } from "../access.ts";
+import type { LimiterAccess, LimitStore } from "../access.ts";
 import type { Policy } from "../policy.ts";
 import { type LimitKeys, limitKeys } from "../redis/keys.ts";
-import { runFixedWindow, runSlidingWindow, runTokenBucket } from "../redis/window-scripts.ts";
 import type { Verdict } from "../verdict.ts";
 import { bucketVerdict, fixedVerdict, slidingVerdict } from "./verdict.ts";
 
@@ -23,7 +21,7 @@ export interface WindowCheck {
 
 /** What a check of these algorithms needs. */
 export interface WindowPort {
-  readonly redis: RedisPort;
+  readonly store: LimitStore;
   /** Milliseconds that are left for the call. */
   readonly leftMs: () => number;
   readonly keys: LimitKeys;
@@ -31,20 +29,20 @@ export interface WindowPort {
 }
 
 export function windowPort(
-  { redis, space, attempts }: LimiterAccess,
+  { store, space, attempts }: LimiterAccess,
   leftMs: () => number,
 ): WindowPort {
-  return { redis, leftMs, keys: limitKeys(space), clock: attempts.clock };
+  return { store, leftMs, keys: limitKeys(space), clock: attempts.clock };
 }
 
 /** Judges a check, and charges it if it passes. One round trip. A call without an answer may have charged. */
 export function judgeWindow(port: WindowPort, check: WindowCheck): Promise<Verdict> {
-  return judge(port, check, 1);
+  return judge(port, check, true);
 }
 
 /** What `judgeWindow` would answer to a cost of 1. Charges nothing. One round trip. */
 export function lookAtWindow(port: WindowPort, check: Omit<WindowCheck, "cost">): Promise<Verdict> {
-  return judge(port, { ...check, cost: 1 }, 0);
+  return judge(port, { ...check, cost: 1 }, false);
 }
 
 /**
@@ -60,70 +58,35 @@ export function windowKeys(
   return [window - 1, window, window + 1].map((which) => counterKey(keys, policy, key, which));
 }
 
-async function judge(port: WindowPort, check: WindowCheck, charges: 0 | 1): Promise<Verdict> {
-  const nowMs = Math.floor(port.clock());
-  switch (check.policy.algorithm) {
-    case "fixed-window":
-      return await judgeFixed(port, check, { nowMs, charges });
-    case "sliding-window":
-      return await judgeSliding(port, check, { nowMs, charges });
-    case "token-bucket":
-      return await judgeBucket(port, check, { nowMs, charges });
+async function judge(
+  { store, keys, clock, leftMs }: WindowPort,
+  { policy, key, cost }: WindowCheck,
+  charges: boolean,
+): Promise<Verdict> {
+  const { algorithm, limit, windowMs, burst } = policy;
+  const nowMs = Math.floor(clock());
+  const call = { key, limit, windowMs, nowMs, cost, charges };
+  const counter = (ago: number) =>
+    counterKey(keys, policy, key, Math.floor(nowMs / windowMs) - ago);
+  switch (algorithm) {
+    case "fixed-window": {
+      const counted = await store.run("fixedWindow", { ...call, counter: counter(0) }, leftMs());
+      return fixedVerdict(policy, { ...counted, nowMs });
+    }
+    case "sliding-window": {
+      const counters = { counter: counter(0), previous: counter(1) };
+      const counted = await store.run("slidingWindow", { ...call, ...counters }, leftMs());
+      return slidingVerdict(policy, { ...counted, cost, nowMs });
+    }
+    case "token-bucket": {
+      const bucket = bucketKey(keys, policy, key);
+      const counted = await store.run("tokenBucket", { ...call, bucket, burst }, leftMs());
+      return bucketVerdict(policy, { ...counted, cost, nowMs });
+    }
     case "gcra":
     case "quota":
-      throw new RangeError(`${check.policy.algorithm} is judged by gcra.lua`);
+      throw new RangeError(`${algorithm} counts in levels`);
   }
-}
-
-interface Judging {
-  readonly nowMs: number;
-  readonly charges: 0 | 1;
-}
-
-async function judgeFixed(
-  { redis, keys, leftMs }: WindowPort,
-  { policy, key, cost }: WindowCheck,
-  { nowMs, charges }: Judging,
-): Promise<Verdict> {
-  const { limit, windowMs } = policy;
-  const counted = await runFixedWindow(
-    redis,
-    [counterKey(keys, policy, key, Math.floor(nowMs / windowMs))],
-    [limit, windowMs, cost, charges],
-    { timeoutMs: leftMs() },
-  );
-  return fixedVerdict(policy, { ...counted, nowMs });
-}
-
-async function judgeSliding(
-  { redis, keys, leftMs }: WindowPort,
-  { policy, key, cost }: WindowCheck,
-  { nowMs, charges }: Judging,
-): Promise<Verdict> {
-  const { limit, windowMs } = policy;
-  const window = Math.floor(nowMs / windowMs);
-  const counted = await runSlidingWindow(
-    redis,
-    [counterKey(keys, policy, key, window), counterKey(keys, policy, key, window - 1)],
-    [limit, windowMs, cost, nowMs % windowMs, charges],
-    { timeoutMs: leftMs() },
-  );
-  return slidingVerdict(policy, { ...counted, cost, nowMs });
-}
-
-async function judgeBucket(
-  { redis, keys, leftMs }: WindowPort,
-  { policy, key, cost }: WindowCheck,
-  { nowMs, charges }: Judging,
-): Promise<Verdict> {
-  const { limit, windowMs, burst } = policy;
-  const counted = await runTokenBucket(
-    redis,
-    [bucketKey(keys, policy, key)],
-    [limit, windowMs, burst, nowMs, cost, charges],
-    { timeoutMs: leftMs() },
-  );
-  return bucketVerdict(policy, { ...counted, cost, nowMs });
 }
 
 function counterKey(keys: LimitKeys, policy: Policy, key: string, window: number): string {

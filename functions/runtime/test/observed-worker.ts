@@ -134,6 +134,7 @@ function observed(Base: ObjectClass, name: string): ObjectClass {
   return Observed;
 }
 
+export const LimitCounter = observed(deployed.LimitCounter, "LimitCounter");
 export const LockServer = observed(deployed.LockServer, "LockServer");
 export const MetricsHub = observed(deployed.MetricsHub, "MetricsHub");
 export const QuorumKeeper = observed(deployed.QuorumKeeper, "QuorumKeeper");

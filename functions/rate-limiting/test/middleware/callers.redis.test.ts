@@ -1,8 +1,9 @@
 import { Hono } from "hono";
-import { describe, it } from "vitest";
+import { describe } from "vitest";
 import { useTestStores } from "../../../../local/testing/use-stores.ts";
 import { type RateLimitOptions, rateLimit } from "../../middleware.ts";
 import { createStand } from "../stand.ts";
+import { itOnBoth } from "../stores/both-stores.ts";
 
 const { redis } = useTestStores("redis");
 
@@ -17,42 +18,46 @@ function appOf(options: Partial<RateLimitOptions<object>>) {
 }
 
 describe("the caller whom the middleware counts", () => {
-  it("counts the key, else the user, else the address that Cloudflare saw, and never X-Forwarded-For", async ({
-    expect,
-  }) => {
-    const app = appOf({
-      apiKey: (c) => c.req.header("X-Key"),
-      user: (c) => c.req.header("X-User"),
-    });
-    const status = async (headers: Record<string, string>) => (await app.get(headers)).status;
-    const address = { "CF-Connecting-IP": "2001:db8:1:2::1" };
-    expect(await status(address)).toBe(200);
-    expect(await status({ "CF-Connecting-IP": "2001:db8:1:2:ffff::2" })).toBe(429);
-    expect(await status({ ...address, "X-Forwarded-For": "192.0.2.7" })).toBe(429);
-    expect(await status({ ...address, "X-User": "ann" })).toBe(200);
-    expect(await status({ "X-User": "ann" })).toBe(429);
-    expect(await status({ "X-User": "ann", "X-Key": "k" })).toBe(200);
-    expect(await status({ "X-Forwarded-For": "192.0.2.7" })).toBe(200);
-    expect(await status({ "X-Forwarded-For": "192.0.2.8" })).toBe(429);
-  });
+  itOnBoth(
+    "counts the key, else the user, else the address that Cloudflare saw, and never X-Forwarded-For",
+    async ({ expect }) => {
+      const app = appOf({
+        apiKey: (c) => c.req.header("X-Key"),
+        user: (c) => c.req.header("X-User"),
+      });
+      const status = async (headers: Record<string, string>) => (await app.get(headers)).status;
+      const address = { "CF-Connecting-IP": "2001:db8:1:2::1" };
+      expect(await status(address)).toBe(200);
+      expect(await status({ "CF-Connecting-IP": "2001:db8:1:2:ffff::2" })).toBe(429);
+      expect(await status({ ...address, "X-Forwarded-For": "192.0.2.7" })).toBe(429);
+      expect(await status({ ...address, "X-User": "ann" })).toBe(200);
+      expect(await status({ "X-User": "ann" })).toBe(429);
+      expect(await status({ "X-User": "ann", "X-Key": "k" })).toBe(200);
+      expect(await status({ "X-Forwarded-For": "192.0.2.7" })).toBe(200);
+      expect(await status({ "X-Forwarded-For": "192.0.2.8" })).toBe(429);
+    },
+  );
 
-  it("counts whoever is nobody by the address, and waits for who it is", async ({ expect }) => {
-    const ids: readonly unknown[] = [null, "", undefined, Promise.resolve("ann"), 7];
-    const app = appOf({
-      user: (c) => ids[Number(c.req.header("X-Which"))] as string,
-    });
-    const status = async (which: number, address: string) =>
-      (await app.get({ "X-Which": String(which), "CF-Connecting-IP": address })).status;
-    for (const which of [0, 1, 2]) expect(await status(which, `192.0.2.${which}`)).toBe(200);
-    expect([await status(0, "192.0.2.1"), await status(1, "192.0.2.2")]).toEqual([429, 429]);
-    for (const which of [3, 4]) {
-      expect([await status(which, "192.0.2.1"), await status(which, "192.0.2.9")]).toEqual([
-        200, 429,
-      ]);
-    }
-  });
+  itOnBoth(
+    "counts whoever is nobody by the address, and waits for who it is",
+    async ({ expect }) => {
+      const ids: readonly unknown[] = [null, "", undefined, Promise.resolve("ann"), 7];
+      const app = appOf({
+        user: (c) => ids[Number(c.req.header("X-Which"))] as string,
+      });
+      const status = async (which: number, address: string) =>
+        (await app.get({ "X-Which": String(which), "CF-Connecting-IP": address })).status;
+      for (const which of [0, 1, 2]) expect(await status(which, `192.0.2.${which}`)).toBe(200);
+      expect([await status(0, "192.0.2.1"), await status(1, "192.0.2.2")]).toEqual([429, 429]);
+      for (const which of [3, 4]) {
+        expect([await status(which, "192.0.2.1"), await status(which, "192.0.2.9")]).toEqual([
+          200, 429,
+        ]);
+      }
+    },
+  );
 
-  it("takes the address that the app names, IPv6 by its first half", async ({ expect }) => {
+  itOnBoth("takes the address that the app names, IPv6 by its first half", async ({ expect }) => {
     const app = appOf({ address: (c) => c.req.header("X-Proxy") });
     const status = async (address: string) =>
       (await app.get({ "X-Proxy": address, "CF-Connecting-IP": "192.0.2.1" })).status;

@@ -5,6 +5,7 @@ import type { InlinePolicies } from "../../inline/inline-policies.ts";
 import { rateLimit } from "../../middleware.ts";
 import { ALGORITHMS, WINDOW_MS_MAX } from "../../policy.ts";
 import { createStand } from "../stand.ts";
+import { itOnBoth } from "../stores/both-stores.ts";
 
 const LOGIN = { name: "login", algorithm: "gcra", limit: 3, windowMs: WINDOW_MS_MAX } as const;
 
@@ -40,14 +41,15 @@ function site({ policies = [LOGIN] as InlinePolicies, addressLimit = 1_000 } = {
 }
 
 describe("a limiter of logins", () => {
-  it("lets only as many of 100 guesses at once reach the route as it allows", async ({
-    expect,
-  }) => {
-    const { login } = site();
-    const replies = await Promise.all(Array.from({ length: 100 }, () => login("ann", "wrong")));
-    expect(replies.filter(({ status }) => status === 401)).toHaveLength(3);
-    expect((await login("ann", "right")).status).toBe(429);
-  });
+  itOnBoth(
+    "lets only as many of 100 guesses at once reach the route as it allows",
+    async ({ expect }) => {
+      const { login } = site();
+      const replies = await Promise.all(Array.from({ length: 100 }, () => login("ann", "wrong")));
+      expect(replies.filter(({ status }) => status === 401)).toHaveLength(3);
+      expect((await login("ann", "right")).status).toBe(429);
+    },
+  );
 
   it.for([
     ...ALGORITHMS.map((algorithm) => ({ ...LOGIN, algorithm })),
@@ -60,7 +62,7 @@ describe("a limiter of logins", () => {
     expect(await guesses("ann")).toBe(3);
   });
 
-  it("keeps the failures of other accounts and of the address", async ({ expect }) => {
+  itOnBoth("keeps the failures of other accounts and of the address", async ({ expect }) => {
     const { login, guesses } = site({ addressLimit: 6 });
     expect(await guesses("ann")).toBe(3);
     for (let n = 0; n < 3; n += 1) expect((await login("eve", "right")).status).toBe(200);
@@ -69,7 +71,7 @@ describe("a limiter of logins", () => {
     expect(await guesses("bob")).toBe(1);
   });
 
-  it("keeps the failures of an API key, which many accounts share", async ({ expect }) => {
+  itOnBoth("keeps the failures of an API key, which many accounts share", async ({ expect }) => {
     const { login, guesses } = site();
     await login("ann", "wrong", "/?key=app");
     await login("eve", "right", "/?key=app");

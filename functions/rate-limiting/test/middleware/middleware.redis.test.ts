@@ -2,6 +2,7 @@ import { type Context, Hono } from "hono";
 import { beforeEach, describe, it } from "vitest";
 import { useTestStores } from "../../../../local/testing/use-stores.ts";
 import { sleep } from "../../../../shared/kernel/time.ts";
+import type { LimiterAccess } from "../../access.ts";
 import { checkNamed } from "../../check.ts";
 import type { InlinePolicy } from "../../inline/inline-policies.ts";
 import { createLimiter } from "../../limiter.ts";
@@ -9,6 +10,7 @@ import { type RateLimitOptions, rateLimit } from "../../middleware.ts";
 import { putPolicy } from "../../policies.ts";
 import { WINDOW_MS_MAX } from "../../policy.ts";
 import { createStand, definitionOf, type Stand } from "../stand.ts";
+import { itOnBoth } from "../stores/both-stores.ts";
 
 const HOUR_MS = 3_600_000;
 
@@ -34,7 +36,7 @@ type Options = Omit<RateLimitOptions<object>, "access" | "policies">;
 function appOf(
   policies: RateLimitOptions<object>["policies"],
   options: Options = {},
-  access = () => stand.request(),
+  access = (): LimiterAccess => stand.request(),
 ) {
   let served = 0;
   const app = new Hono().use(rateLimit({ access, policies, ...options })).get("/", (c) => {
@@ -52,7 +54,7 @@ function appOf(
 }
 
 describe("the middleware", () => {
-  it("lets pass, then answers 429 without running the route", async ({ expect }) => {
+  itOnBoth("lets pass, then answers 429 without running the route", async ({ expect }) => {
     const app = appOf([policy()]);
     const first = await app.get();
     expect([first.status, await first.text()]).toEqual([200, "served"]);
@@ -73,18 +75,19 @@ describe("the middleware", () => {
     }
   });
 
-  it("names a policy once, also if a limiter behind it has one of that name", async ({
-    expect,
-  }) => {
-    const limit = (limit: number) =>
-      rateLimit({ access: () => stand.request(), policies: [policy({ limit })] });
-    const app = new Hono().get("/", limit(5), limit(2), (c) => c.text("served"));
-    const { headers } = await app.request("/");
-    expect(headers.get("RateLimit-Policy")).toBe('"api";q=2;w=3600');
-    expect(headers.get("RateLimit")).toBe('"api";r=1;t=1800;a=1;w=1800');
-  });
+  itOnBoth(
+    "names a policy once, also if a limiter behind it has one of that name",
+    async ({ expect }) => {
+      const limit = (limit: number) =>
+        rateLimit({ access: () => stand.request(), policies: [policy({ limit })] });
+      const app = new Hono().get("/", limit(5), limit(2), (c) => c.text("served"));
+      const { headers } = await app.request("/");
+      expect(headers.get("RateLimit-Policy")).toBe('"api";q=2;w=3600');
+      expect(headers.get("RateLimit")).toBe('"api";r=1;t=1800;a=1;w=1800');
+    },
+  );
 
-  it("charges the cost of a request to all policies or to none", async ({ expect }) => {
+  itOnBoth("charges the cost of a request to all policies or to none", async ({ expect }) => {
     const wide = policy({ name: "wide", limit: 100 });
     const app = appOf([wide, policy({ limit: 10 })], { cost: () => 6 });
     expect((await app.get()).status).toBe(200);
@@ -93,7 +96,7 @@ describe("the middleware", () => {
     expect(refused.headers.get("RateLimit")).toMatch(/^"wide";r=94;[^,]+, "api";r=4;[^,]+$/);
   });
 
-  it("corrects the cost of a request when the route knows it", async ({ expect }) => {
+  itOnBoth("corrects the cost of a request when the route knows it", async ({ expect }) => {
     const slow = { windowMs: WINDOW_MS_MAX };
     const policies = [
       policy({ ...slow, limit: 1_000 }),
@@ -121,7 +124,7 @@ describe("the middleware", () => {
     expect((await app.request("/1.5", caller)).status).toBe(500);
   });
 
-  it("lets a request pass that takes nothing, with every algorithm", async ({ expect }) => {
+  itOnBoth("lets a request pass that takes nothing, with every algorithm", async ({ expect }) => {
     for (const algorithm of ["gcra", "fixed-window", "sliding-window", "token-bucket"] as const) {
       const cost = (c: Context) => (c.req.header("X-Free") ? 0 : 1);
       const app = appOf([policy({ algorithm, name: algorithm, limit: 1, burst: 1 })], { cost });
@@ -132,16 +135,17 @@ describe("the middleware", () => {
     }
   });
 
-  it("counts a request once, also if the same limiter stands before the app and the route", async ({
-    expect,
-  }) => {
-    const limit = rateLimit({ access: () => stand.request(), policies: [policy()] });
-    const app = new Hono().use(limit).get("/", limit, (c) => c.text("served"));
-    const seen = [await app.request("/"), await app.request("/"), await app.request("/")];
-    expect(seen.map(({ status }) => status)).toEqual([200, 200, 429]);
-  });
+  itOnBoth(
+    "counts a request once, also if the same limiter stands before the app and the route",
+    async ({ expect }) => {
+      const limit = rateLimit({ access: () => stand.request(), policies: [policy()] });
+      const app = new Hono().use(limit).get("/", limit, (c) => c.text("served"));
+      const seen = [await app.request("/"), await app.request("/"), await app.request("/")];
+      expect(seen.map(({ status }) => status)).toEqual([200, 200, 429]);
+    },
+  );
 
-  it("counts a quota together with a burst", async ({ expect }) => {
+  itOnBoth("counts a quota together with a burst", async ({ expect }) => {
     const daily = { name: "day", algorithm: "quota", limit: 2, period: "day" } as const;
     const app = appOf([policy({ limit: 5 }), { ...daily, onError: "closed" }]);
     expect((await app.get()).headers.get("RateLimit")).toMatch(
@@ -172,7 +176,7 @@ describe("the middleware", () => {
     expect(await unanswered.json()).toBe(false);
   });
 
-  it("sends the reply of the app when it has one", async ({ expect }) => {
+  itOnBoth("sends the reply of the app when it has one", async ({ expect }) => {
     const app = appOf([policy({ limit: 1 })], {
       onLimited: (c, retryAfterMs) => c.text(`wait ${retryAfterMs > 0}`, 429),
     });
@@ -193,7 +197,7 @@ describe("the middleware", () => {
     expect(reply.headers.get("RateLimit")).toBe('"api";r=1;t=1800;a=1;w=1800');
   });
 
-  it("does not share counts with stored policies of the same name", async ({ expect }) => {
+  itOnBoth("does not share counts with stored policies of the same name", async ({ expect }) => {
     const app = appOf([policy({ limit: 1 })], { user: () => "ann" });
     await putPolicy(stand.request(), "other", definitionOf());
     await putPolicy(stand.request(), "api", definitionOf({ limit: 1_000 }));
@@ -244,28 +248,29 @@ describe("the middleware", () => {
     expect((await app.get()).status).toBe(200);
   });
 
-  it("refuses policies that do not fit together, and a cost that can never pass", async ({
-    expect,
-  }) => {
-    const fixed = policy({ name: "fixed", algorithm: "fixed-window" });
-    expect(() => appOf([])).toThrow("1 to 8 entries");
-    expect(() => appOf(Array.from({ length: 9 }, () => policy()))).toThrow("1 to 8 entries");
-    expect(() => appOf([policy(), fixed])).toThrow("algorithm gcra");
-    expect(() => appOf([policy(), policy({ limit: 9 })])).toThrow("its own `name`");
-    for (const name of ["", 'a"b', "ä"]) {
-      expect(() => appOf([policy({ name })]), name).toThrow("its own `name`");
-    }
-    expect((await appOf([fixed]).get()).status).toBe(200);
-    const tooCostly = await appOf([policy()], { cost: () => 3 }).get();
-    expect([tooCostly.status, tooCostly.headers.get("Retry-After")]).toEqual([422, null]);
-    expect(await tooCostly.json()).toMatchObject({ code: "cost_too_high", retryable: false });
-    const unknown = { cost: () => undefined as never };
-    expect((await appOf([policy({ name: "table" })], unknown).get()).status).toBe(200);
-    for (const cost of [-1, 0.5, Number.NaN]) {
-      expect((await appOf([policy()], { cost: () => cost }).get()).status).toBe(500);
-    }
-    expect((await appOf([policy()]).get()).headers.get("RateLimit")).toBe(
-      '"api";r=1;t=1800;a=1;w=1800',
-    );
-  });
+  itOnBoth(
+    "refuses policies that do not fit together, and a cost that can never pass",
+    async ({ expect }) => {
+      const fixed = policy({ name: "fixed", algorithm: "fixed-window" });
+      expect(() => appOf([])).toThrow("1 to 8 entries");
+      expect(() => appOf(Array.from({ length: 9 }, () => policy()))).toThrow("1 to 8 entries");
+      expect(() => appOf([policy(), fixed])).toThrow("algorithm gcra");
+      expect(() => appOf([policy(), policy({ limit: 9 })])).toThrow("its own `name`");
+      for (const name of ["", 'a"b', "ä"]) {
+        expect(() => appOf([policy({ name })]), name).toThrow("its own `name`");
+      }
+      expect((await appOf([fixed]).get()).status).toBe(200);
+      const tooCostly = await appOf([policy()], { cost: () => 3 }).get();
+      expect([tooCostly.status, tooCostly.headers.get("Retry-After")]).toEqual([422, null]);
+      expect(await tooCostly.json()).toMatchObject({ code: "cost_too_high", retryable: false });
+      const unknown = { cost: () => undefined as never };
+      expect((await appOf([policy({ name: "table" })], unknown).get()).status).toBe(200);
+      for (const cost of [-1, 0.5, Number.NaN]) {
+        expect((await appOf([policy()], { cost: () => cost }).get()).status).toBe(500);
+      }
+      expect((await appOf([policy()]).get()).headers.get("RateLimit")).toBe(
+        '"api";r=1;t=1800;a=1;w=1800',
+      );
+    },
+  );
 });

@@ -7,8 +7,8 @@ import { describe, inject, it, vi } from "vitest";
 import { createTap } from "../../../../local/testing/tap.ts";
 import type { InlinePolicy, InlineQuota } from "../../inline/inline-policies.ts";
 import { rateLimit } from "../../middleware.ts";
-import { withFrozenClock } from "../frozen-clock.ts";
 import { createStand } from "../stand.ts";
+import { itOnBoth } from "../stores/both-stores.ts";
 
 const HOUR_MS = 3_600_000;
 const HOURLY = { name: "plan", algorithm: "gcra", limit: 2, windowMs: HOUR_MS } as const;
@@ -22,7 +22,8 @@ function service() {
   const tap = createTap(() => stand.request().redis);
   const stand = createStand(inject("redis"), {
     clock,
-    wrap: (port) => tap.wrap(withFrozenClock(port, clock)),
+    storeClock: clock,
+    wrap: tap.wrap,
   });
   const options = { access: () => stand.request(), user: () => "ann" };
   const chosen = rateLimit({ ...options, policies: async (c) => [await c.req.json<Plan>()] });
@@ -59,7 +60,7 @@ describe("policies that a function chooses", () => {
     expect(await passes({ ...free, limit: 6 })).toBe(2);
   });
 
-  it("keep the count of gcra under another burst and window", async ({ expect }) => {
+  itOnBoth("keep the count of gcra under another burst and window", async ({ expect }) => {
     const { passes } = service();
     expect(await passes(HOURLY)).toBe(2);
     expect(await passes({ ...HOURLY, burst: 3 })).toBe(1);
@@ -82,7 +83,7 @@ describe("policies that a function chooses", () => {
     expect(await passes(plan)).toBe(1);
   });
 
-  it("keep a quota in another time zone, and count each period apart", async ({ expect }) => {
+  itOnBoth("keep a quota in another time zone, and count each period apart", async ({ expect }) => {
     const { passes } = service();
     expect(await passes({ ...DAILY, period: "month" })).toBe(2);
     expect(await passes(DAILY)).toBe(2);
@@ -90,13 +91,13 @@ describe("policies that a function chooses", () => {
     expect(await passes({ ...DAILY, period: "month" })).toBe(0);
   });
 
-  it("leave a plan that had a higher revision", async ({ expect }) => {
+  itOnBoth("leave a plan that had a higher revision", async ({ expect }) => {
     const { call, passes } = service();
     await call({ ...HOURLY, limit: 10, revision: 2 });
     expect(await passes(HOURLY)).toBe(1);
   });
 
-  it("share no count with a list that has the same name", async ({ expect }) => {
+  itOnBoth("share no count with a list that has the same name", async ({ expect }) => {
     const { app, passes } = service();
     expect(await passes(HOURLY)).toBe(2);
     expect((await app.request("/list")).headers.get("RateLimit")).toContain("r=1");
@@ -108,7 +109,7 @@ describe("policies that a function chooses", () => {
     expect(tap.sent).toBe(3);
   });
 
-  it("look a time zone up once, not for each request", async ({ expect, onTestFinished }) => {
+  itOnBoth("look a time zone up once, not for each request", async ({ expect, onTestFinished }) => {
     const { call } = service();
     await call({ ...DAILY, timeZone: "Asia/Tokyo" });
     const formats = vi.spyOn(Intl, "DateTimeFormat");
@@ -117,7 +118,7 @@ describe("policies that a function chooses", () => {
     expect(formats).not.toHaveBeenCalled();
   });
 
-  it("fail the request when they are wrong", async ({ expect }) => {
+  itOnBoth("fail the request when they are wrong", async ({ expect }) => {
     const { call } = service();
     for (const [plan, said] of [
       [{ ...HOURLY, limit: 0 }, "`limit` of the policy plan must be"],

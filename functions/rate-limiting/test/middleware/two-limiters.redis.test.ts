@@ -8,6 +8,7 @@ import { beforeEach, describe, it, vi } from "vitest";
 import { useTestStores } from "../../../../local/testing/use-stores.ts";
 import type { InlinePolicy } from "../../inline/inline-policies.ts";
 import { createStand, type Stand } from "../stand.ts";
+import { itOnBoth } from "../stores/both-stores.ts";
 
 const HOUR_MS = 3_600_000;
 const API = { limit: 100, windowMs: HOUR_MS, burst: 4 };
@@ -42,7 +43,7 @@ async function deployed(...limiters: readonly Numbers[]) {
 }
 
 describe("two limiters with one name", () => {
-  it("count apart if their numbers differ, in any order of requests", async ({ expect }) => {
+  itOnBoth("count apart if their numbers differ, in any order of requests", async ({ expect }) => {
     const call = await deployed(API, SIGN_IN, API);
     expect(await call(0)).toEqual([200, 3]);
     expect(await call(0)).toEqual([200, 2]);
@@ -56,7 +57,7 @@ describe("two limiters with one name", () => {
     expect(console.warn).toHaveBeenCalledTimes(2);
   });
 
-  it("count apart with every algorithm", async ({ expect }) => {
+  itOnBoth("count apart with every algorithm", async ({ expect }) => {
     for (const algorithm of ["fixed-window", "sliding-window", "token-bucket"] as const) {
       stand = createStand(redis);
       const day = { algorithm, windowMs: 24 * HOUR_MS };
@@ -83,7 +84,7 @@ describe("two limiters with one name", () => {
 });
 
 describe("a limiter that changes with a deployment", () => {
-  it("keeps what callers have used", async ({ expect }) => {
+  itOnBoth("keeps what callers have used", async ({ expect }) => {
     const first = await deployed({ ...API, burst: 10 }, SIGN_IN);
     for (let n = 0; n < 3; n += 1) await first(0);
     const second = await deployed(API, SIGN_IN);
@@ -91,7 +92,7 @@ describe("a limiter that changes with a deployment", () => {
     expect(await second(0)).toEqual([429, 0]);
   });
 
-  it("starts anew when it takes the first place of another one", async ({ expect }) => {
+  itOnBoth("starts anew when it takes the first place of another one", async ({ expect }) => {
     const alone = await deployed(API);
     for (let n = 0; n < 4; n += 1) await alone(0);
     expect(await alone(0)).toEqual([429, 0]);
@@ -102,7 +103,7 @@ describe("a limiter that changes with a deployment", () => {
     expect(await both(1)).toEqual([200, 3]);
   });
 
-  it("goes by the higher revision while both versions run", async ({ expect }) => {
+  itOnBoth("goes by the higher revision while both versions run", async ({ expect }) => {
     const old = await deployed({ limit: 10, windowMs: HOUR_MS });
     const fresh = await deployed({ limit: 1, windowMs: HOUR_MS, revision: 2 });
     expect((await old(0))[0]).toBe(200);

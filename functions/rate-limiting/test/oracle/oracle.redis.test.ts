@@ -1,9 +1,9 @@
-import { describe, inject, it } from "vitest";
+import { describe } from "vitest";
 import { useDirectRedis } from "../../../../local/testing/use-stores.ts";
 import { dice } from "../../../../shared/kernel/dice.ts";
 import { judgeGcra } from "../../gcra.ts";
-import { withFrozenClock } from "../frozen-clock.ts";
-import { createStand } from "../stand.ts";
+import { createStand, present } from "../stand.ts";
+import { itOnBoth } from "../stores/both-stores.ts";
 import { createOracle, type OracleCheck } from "./oracle.ts";
 
 /** `STEPS=100000 npx vitest run functions/rate-limiting/test/oracle` for the long run. */
@@ -32,7 +32,7 @@ async function runLane(
   const upTo = (n: number) => Math.floor(random() * n);
   const oracle = createOracle();
   let nowMs = 1_700_000_000_000;
-  const stand = createStand(inject("redis"), { wrap: () => withFrozenClock(redis, () => nowMs) });
+  const stand = createStand(redis, { storeClock: () => nowMs });
   const differences: unknown[] = [];
   let passed = 0;
   for (let done = 0; done < checks; ) {
@@ -44,8 +44,10 @@ async function runLane(
       return { id: `${key}`, policy, cost };
     });
     const { allowed, verdicts } = await judgeGcra(
-      stand.request().redis,
+      stand.request().store,
       asked.map(({ id, policy, cost }) => ({
+        // In two objects, so that most checks take both.
+        key: Number(id) % 2 === 0 ? "ann" : "acme",
         level: stand.keys.level("trace", id),
         rate: { revision: 1, ...policy },
         cost,
@@ -64,15 +66,17 @@ async function runLane(
 }
 
 describe("the generic cell rate algorithm", () => {
-  it(`equals the textbook version in exact integers over ${CHECKS} random checks, some of several policies`, async ({
-    expect,
-  }) => {
-    const lanes = await Promise.all(
-      Array.from({ length: LANES }, (_, lane) => runLane(lane, CHECKS / LANES)),
-    );
-    expect(lanes.flatMap(({ differences }) => differences).slice(0, 3)).toEqual([]);
-    const passed = lanes.reduce((sum, lane) => sum + lane.passed, 0);
-    expect(passed).toBeGreaterThan(CHECKS / 10);
-    expect(passed).toBeLessThan(CHECKS * 0.9);
-  });
+  itOnBoth(
+    "equals the textbook version in exact integers over random checks, some of several policies",
+    async ({ expect }) => {
+      const checks = present.objects ? CHECKS / 5 : CHECKS;
+      const lanes = await Promise.all(
+        Array.from({ length: LANES }, (_, lane) => runLane(lane, checks / LANES)),
+      );
+      expect(lanes.flatMap(({ differences }) => differences).slice(0, 3)).toEqual([]);
+      const passed = lanes.reduce((sum, lane) => sum + lane.passed, 0);
+      expect(passed).toBeGreaterThan(checks / 10);
+      expect(passed).toBeLessThan(checks * 0.9);
+    },
+  );
 });

@@ -6,7 +6,7 @@
  */
 import { sha1 } from "@noble/hashes/legacy.js";
 import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
-import type { RedisPort, Script } from "../../../shared/redis/port.ts";
+import type { RedisPort, Script } from "../../../../shared/redis/port.ts";
 
 const TIME = "redis.call('TIME')";
 const KEPT = "math.max(reset_ms(found), tonumber(keep_ms_min))";

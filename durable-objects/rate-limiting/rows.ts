@@ -1,0 +1,107 @@
+/**
+ * @module
+ * What the object stores: rows of named entries, each with a time to live. Written rows are the price of a check. So all counts
+ * of a key share one row, the table has no index, and a row is written only if a step has changed it.
+ */
+import { readRows, type Sql } from "../sql.ts";
+
+/** Rows that one sweep deletes. */
+export const SWEEP_ROWS_MAX = 5_000;
+
+const FOR_EVER = Number.MAX_SAFE_INTEGER;
+
+type Entry = readonly [name: string, value: unknown, untilMs: number];
+
+export function createRows(sql: Sql): void {
+  sql.exec(
+    "CREATE TABLE IF NOT EXISTS counts (name TEXT PRIMARY KEY, entries TEXT NOT NULL, until_ms INTEGER NOT NULL) WITHOUT ROWID",
+  );
+}
+
+/** The rows that one step works with. */
+export class Rows {
+  readonly #sql: Sql;
+  readonly #nowMs: number;
+  readonly #open = new Map<string, Row>();
+
+  constructor(sql: Sql, nowMs: number) {
+    this.#sql = sql;
+    this.#nowMs = nowMs;
+  }
+
+  /** All that this key has used. */
+  ofKey(key: string): Row {
+    return this.named(`key ${key}`);
+  }
+
+  named(name: string): Row {
+    const row = this.#open.get(name) ?? new Row(this.#read(name), this.#nowMs);
+    this.#open.set(name, row);
+    return row;
+  }
+
+  /** Writes the rows that have changed, and says whether there was one. */
+  save(): boolean {
+    const changed = [...this.#open].filter(([, row]) => row.isChanged);
+    for (const [name, { entries }] of changed) {
+      this.#sql.exec(
+        "INSERT INTO counts VALUES (?, ?, ?) ON CONFLICT (name) DO UPDATE SET entries = excluded.entries, until_ms = excluded.until_ms",
+        name,
+        JSON.stringify(entries),
+        Math.max(0, ...entries.map(([, , untilMs]) => untilMs)),
+      );
+    }
+    return changed.length > 0;
+  }
+
+  #read(name: string): readonly Entry[] {
+    const query = "SELECT entries FROM counts WHERE name = ?";
+    const [row] = readRows<{ entries: string }>(this.#sql, query, name);
+    return row === undefined ? [] : (JSON.parse(row.entries) as Entry[]);
+  }
+}
+
+export class Row {
+  entries: readonly Entry[];
+  isChanged = false;
+  readonly #nowMs: number;
+
+  constructor(stored: readonly Entry[], nowMs: number) {
+    this.entries = stored.filter(([, , untilMs]) => untilMs >= nowMs);
+    this.#nowMs = nowMs;
+  }
+
+  get<Value>(name: string): Value | undefined {
+    return this.entries.find(([one]) => one === name)?.[1] as Value | undefined;
+  }
+
+  /** Without `ttlMs` the entry stays for ever. */
+  set(name: string, value: unknown, ttlMs = FOR_EVER): void {
+    this.delete(name);
+    if (ttlMs <= 0) return;
+    this.entries = [...this.entries, [name, value, Math.min(this.#nowMs + ttlMs, FOR_EVER)]];
+    this.isChanged = true;
+  }
+
+  delete(name: string): void {
+    const others = this.entries.filter(([one]) => one !== name);
+    this.isChanged ||= others.length < this.entries.length;
+    this.entries = others;
+  }
+}
+
+/**
+ * Deletes rows whose time is over.
+ *
+ * @returns when to sweep again if nobody calls: when the last row is over. Null if none ever will be
+ */
+export function sweep(sql: Sql, nowMs: number): number | null {
+  const deleted = sql.exec(
+    "DELETE FROM counts WHERE name IN (SELECT name FROM counts WHERE until_ms < ? LIMIT ?) RETURNING 1",
+    nowMs,
+    SWEEP_ROWS_MAX,
+  );
+  if (deleted.toArray().length === SWEEP_ROWS_MAX) return nowMs;
+  const query = "SELECT MAX(until_ms) + 1 AS atMs FROM counts WHERE until_ms < ?";
+  return readRows<{ atMs: number | null }>(sql, query, FOR_EVER)[0]?.atMs ?? null;
+}

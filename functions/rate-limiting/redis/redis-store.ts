@@ -1,0 +1,272 @@
+/**
+ * @module
+ * The limiter's store in Redis: for each step its script, with the order of its arguments and the form of its reply.
+ */
+import type { Expired } from "../../../shared/kernel/attempts.ts";
+import {
+  type Answered,
+  type CallOf,
+  KEEP_MS_MIN,
+  type LevelRules,
+  type Rate,
+  type ReplyOf,
+  type Settle,
+  type StepName,
+} from "../../../shared/protocols/rate-limiting/steps.ts";
+import type {
+  RedisArgument,
+  RedisCallOptions,
+  RedisPort,
+  RedisReply,
+} from "../../../shared/redis/port.ts";
+import {
+  expired,
+  integer,
+  list,
+  MalformedReply,
+  nullable,
+  text,
+} from "../../../shared/redis/reply.ts";
+import { defineScript, joinedSource } from "../../../shared/redis/script.ts";
+import type { LimitStore } from "../access.ts";
+import bucketSource from "./bucket.lua";
+import deletePolicySource from "./delete-policy.lua";
+import fixedWindowSource from "./fixed-window.lua";
+import gcraSource from "./gcra.lua";
+import { type LimitSpace, limitKeys } from "./keys.ts";
+import levelSource from "./level.lua";
+import putPolicySource from "./put-policy.lua";
+import quotaSource from "./quota.lua";
+import readPoliciesSource from "./read-policies.lua";
+import resetSource from "./reset.lua";
+import settleSource from "./settle.lua";
+import settleBucketSource from "./settle-bucket.lua";
+import settleCounterSource from "./settle-counter.lua";
+import settleLevelSource from "./settle-level.lua";
+import slidingWindowSource from "./sliding-window.lua";
+import tokenBucketSource from "./token-bucket.lua";
+import verdictSource from "./verdict.lua";
+
+export function redisStore(redis: RedisPort, space: LimitSpace): LimitStore {
+  return {
+    dependency: "redis",
+    run: (step, call, timeoutMs) =>
+      STEPS[step](call, { redis, space, options: timeoutMs === undefined ? {} : { timeoutMs } }),
+  };
+}
+
+interface Target {
+  readonly redis: RedisPort;
+  readonly space: LimitSpace;
+  readonly options: RedisCallOptions;
+}
+
+type Send<Name extends StepName> = (call: CallOf<Name>, target: Target) => Promise<ReplyOf<Name>>;
+
+/** @param given KEYS and ARGV */
+function script<Name extends StepName>(
+  source: string,
+  given: (call: CallOf<Name>, space: LimitSpace) => readonly [string[], RedisArgument[]],
+  decode: (reply: readonly RedisReply[]) => ReplyOf<Name>,
+): Send<Name> {
+  const run = defineScript(source, (reply) => decode(list(reply)));
+  return (call, { redis, space, options }) => run(redis, ...given(call, space), options);
+}
+
+const LEVEL_SOURCE = joinedSource(quotaSource, levelSource, verdictSource);
+
+export const GCRA_SOURCE: string = joinedSource(LEVEL_SOURCE, gcraSource);
+
+const STEPS: { readonly [Name in StepName]: Send<Name> } = {
+  judgeLevels: script<"judgeLevels">(
+    GCRA_SOURCE,
+    ({ checks, charges }) => [
+      checks.map(({ level }) => level),
+      [
+        ...checks.flatMap((check) => [...rulesOf(check), check.cost]),
+        KEEP_MS_MIN,
+        typeof charges === "object" ? `${charges.id} ${charges.ttlMs}` : Number(charges),
+      ],
+    ],
+    (reply) => corrected(reply) ?? judged(reply),
+  ),
+  fixedWindow: script<"fixedWindow">(
+    fixedWindowSource,
+    ({ counter, limit, windowMs, cost, charges }) => [
+      [counter],
+      [limit, windowMs, cost, Number(charges)],
+    ],
+    ([passes, used]) => ({ allowed: integer(passes) === 1, used: integer(used) }),
+  ),
+  slidingWindow: script<"slidingWindow">(
+    slidingWindowSource,
+    ({ counter, previous, limit, windowMs, cost, nowMs, charges }) => [
+      [counter, previous],
+      [limit, windowMs, cost, nowMs % windowMs, Number(charges)],
+    ],
+    ([passes, used, before]) => {
+      return { allowed: integer(passes) === 1, used: integer(used), usedBefore: integer(before) };
+    },
+  ),
+  tokenBucket: script<"tokenBucket">(
+    joinedSource(bucketSource, tokenBucketSource),
+    ({ bucket, limit, windowMs, burst, nowMs, cost, charges }) => [
+      [bucket],
+      [limit, windowMs, burst, nowMs, cost, Number(charges)],
+    ],
+    ([passes, tokens, at]) => {
+      return { allowed: integer(passes) === 1, tokens: integer(tokens), refilledAtMs: integer(at) };
+    },
+  ),
+  settleLevel: script<"settleLevel">(
+    joinedSource(LEVEL_SOURCE, settleSource, settleLevelSource),
+    (call) => [
+      [call.operation, call.level],
+      [...onceOf(call), KEEP_MS_MIN, ...rulesOf(call), call.ends, call.units],
+    ],
+    (reply) =>
+      corrected(reply) ??
+      answered(reply, ([limit = 0, ...facts]) => {
+        const { allowed, ...rest } = verdictOf(facts);
+        return { allowed, limit, ...rest };
+      }),
+  ),
+  settleCounter: script<"settleCounter">(
+    joinedSource(settleSource, settleCounterSource),
+    (call) => [
+      [call.operation, call.counter, ...(call.previous === undefined ? [] : [call.previous])],
+      [...onceOf(call), call.limit, call.windowMs, call.nowMs, call.units],
+    ],
+    (reply) =>
+      answered(reply, ([limit = 0, nowMs = 0, used = 0, usedBefore = 0]) => {
+        return { limit, nowMs, used, usedBefore };
+      }),
+  ),
+  settleBucket: script<"settleBucket">(
+    joinedSource(bucketSource, settleSource, settleBucketSource),
+    (call) => [
+      [call.operation, call.bucket],
+      [...onceOf(call), call.limit, call.windowMs, call.burst, call.nowMs, call.units],
+    ],
+    (reply) =>
+      answered(reply, ([limit = 0, nowMs = 0, tokens = 0, refilledAtMs = 0]) => {
+        return { limit, nowMs, tokens, refilledAtMs };
+      }),
+  ),
+  reset: script<"reset">(
+    resetSource,
+    ({ operation, counts, expiresAtMs, answerUntilMs }) => [
+      [operation, ...counts],
+      [expiresAtMs, answerUntilMs],
+    ],
+    (reply) => (reply[0] === "reset" ? { kind: "reset" } : expired(reply)),
+  ),
+  putPolicy: script<"putPolicy">(
+    putPolicySource,
+    (call, space) => {
+      const { operation, name, definition, continuity, policiesMax, expiresAtMs } = call;
+      const { policies, revision, former, defined } = limitKeys(space);
+      const rest = [call.answerUntilMs, call.timeZone, call.definitionRevision];
+      return [
+        [operation, policies, revision, former(name), defined],
+        [name, definition, continuity, policiesMax, expiresAtMs, ...rest],
+      ];
+    },
+    policyPut,
+  ),
+  deletePolicy: script<"deletePolicy">(
+    deletePolicySource,
+    ({ operation, name, expiresAtMs, answerUntilMs }, space) => {
+      const { policies, former, defined } = limitKeys(space);
+      return [
+        [operation, policies, former(name), defined],
+        [name, expiresAtMs, answerUntilMs],
+      ];
+    },
+    (reply) => (reply[0] === "deleted" ? { kind: "deleted" } : expired(reply)),
+  ),
+  readPolicies: script<"readPolicies">(
+    readPoliciesSource,
+    ({ name }, space) => {
+      const { policies, defined } = limitKeys(space);
+      return [[policies, defined], [name]];
+    },
+    (reply) =>
+      inGroups(reply, 3).map(([name, policy, defined]) => {
+        return { name: text(name), text: text(policy), definitionRevision: integer(defined) };
+      }),
+  ),
+  async policyTexts({ names, mayBeBehind }, { redis, space, options }) {
+    const command = ["HMGET", limitKeys(space).policies, ...names] as const;
+    const reply = await redis.command(command, { ...options, ...(mayBeBehind && { mayBeBehind }) });
+    return list(reply).map((one) => nullable(one, text));
+  },
+};
+
+function rulesOf({ rate, periods, others }: LevelRules): RedisArgument[] {
+  const { revision, since = 0, limit, windowMs, burst } = rate;
+  const numbers = others.map((one) => ` ${one} `).join("");
+  return [revision, since, limit, windowMs, burst, periods?.join(" ") ?? "", numbers];
+}
+
+function onceOf({ expiresAtMs, answerUntilMs, fingerprint, nonce }: Settle): RedisArgument[] {
+  return [expiresAtMs, answerUntilMs, fingerprint, nonce];
+}
+
+/** What a script that reads levels answers instead of working. */
+function corrected([kind, ...facts]: readonly RedisReply[]) {
+  if (kind === "clock") return { kind, storeNowMs: integer(facts[0]) } as const;
+  if (kind !== "stale") return null;
+  return { kind, newer: inGroups(facts.map(integer), 4).map(rateOf) } as const;
+}
+
+function rateOf([
+  revision = 0,
+  limit = 0,
+  windowMs = 0,
+  burst = 0,
+]: readonly number[]): Rate | null {
+  return revision === 0 ? null : { revision, limit, windowMs, burst };
+}
+
+function judged([kind, allowed, ...facts]: readonly RedisReply[]): ReplyOf<"judgeLevels"> {
+  if (kind !== "judged") throw new MalformedReply();
+  const verdicts = inGroups(facts.map(integer), 4).map(verdictOf);
+  return { kind, allowed: integer(allowed) === 1, verdicts };
+}
+
+function verdictOf([passes, remaining = 0, resetMs = 0, retryAfterMs = 0]: readonly number[]) {
+  return { allowed: passes === 1, remaining, resetMs, retryAfterMs };
+}
+
+function answered<Facts>(
+  reply: readonly RedisReply[],
+  factsOf: (numbers: readonly number[]) => Facts,
+): Answered<Facts> | Expired {
+  const [kind, answer, isReplay] = reply;
+  if (kind === "mismatch") return { kind: "idempotency_mismatch" };
+  if (kind !== "settled") return expired(reply);
+  const [units = 0, ...numbers] = text(answer).split(" ").map(integer);
+  return { kind, units, facts: factsOf(numbers), isReplay: integer(isReplay) === 1 };
+}
+
+function policyPut(reply: readonly RedisReply[]): ReplyOf<"putPolicy"> {
+  const [kind, defined, policy] = reply;
+  switch (kind) {
+    case "created":
+    case "changed":
+    case "unchanged":
+    case "differs":
+    case "same_revision":
+      return { kind, text: text(policy), definitionRevision: integer(defined) };
+    case "too_many":
+      return { kind };
+    default:
+      return expired(reply);
+  }
+}
+
+function inGroups<Item>(items: readonly Item[], size: number): Item[][] {
+  const length = Math.ceil(items.length / size);
+  return Array.from({ length }, (_, i) => items.slice(size * i, size * (i + 1)));
+}

@@ -1,0 +1,70 @@
+/**
+ * @module
+ * Runs the tests of the promise on Redis and on Durable Objects.
+ */
+import { it, type TestContext } from "vitest";
+import { createRows, Rows } from "../../../../durable-objects/rate-limiting/rows.ts";
+import { STEPS } from "../../../../durable-objects/rate-limiting/steps.ts";
+import { tripsOf } from "../../../../local/testing/measured.ts";
+import { type MemorySql, memorySql } from "../../../../local/testing/memory-sql.ts";
+import type { TestRedis } from "../../../../local/testing/stores.ts";
+import { type ObjectLookup, objectsOf } from "../../../runtime/object-call.ts";
+import type { LimitCounterStub } from "../../objects/object-store.ts";
+import { present, type Way } from "../stand.ts";
+
+/** One test of the promise, run on Redis and on Durable Objects. */
+export function itOnBoth(name: string, test: (context: TestContext) => Promise<void>): void {
+  it(`${name} (Redis)`, (context) => test(context));
+  it(`${name} (objects)`, async (context) => {
+    present.objects = new TestObjects();
+    context.onTestFinished(() => {
+      present.objects = null;
+    });
+    await test(context);
+  });
+}
+
+/** Requests that have reached the store of the present test. */
+export async function roundTrips(redis: TestRedis, work: () => Promise<unknown>): Promise<number> {
+  const spent = present.objects?.spent;
+  if (spent === undefined) return await tripsOf(redis, work);
+  const before = spent.calls;
+  await work();
+  return spent.calls - before;
+}
+
+/** The steps of `LimitCounter` on a real SQLite. Only the rows outlive a call, as if the object were killed after each. */
+export class TestObjects {
+  /** Calls that have arrived, and those that have written. */
+  readonly spent = { calls: 0, writes: 0 };
+  isFull = false;
+  readonly #storage = new Map<string, MemorySql>();
+
+  lookup(way: Way): ObjectLookup {
+    const getByName = (name: string): LimitCounterStub => ({
+      run: (step, call) => {
+        const send = async () => {
+          this.spent.calls += 1;
+          const rows = new Rows(this.#sqlOf(name), Date.now());
+          const nowMs = (way.storeClock ?? Date.now)();
+          const reply = STEPS[step]({ rows, nowMs }, structuredClone(call));
+          if (this.isFull) throw new Error("Exceeded allowed rows in Durable Objects free tier.");
+          if (rows.save()) this.spent.writes += 1;
+          return reply;
+        };
+        const options = { timeoutMs: 60_000, isRead: step === "readPolicies" };
+        return way.carry?.("durable-object", send, options) ?? send();
+      },
+    });
+    return objectsOf({ LIMIT_COUNTER: { getByName } });
+  }
+
+  #sqlOf(name: string): MemorySql {
+    const known = this.#storage.get(name);
+    if (known !== undefined) return known;
+    const sql = memorySql();
+    createRows(sql);
+    this.#storage.set(name, sql);
+    return sql;
+  }
+}

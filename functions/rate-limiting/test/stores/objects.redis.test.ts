@@ -1,0 +1,147 @@
+/**
+ * @module
+ * What only the store in Durable Objects has: rows as the price, and checks whose keys are in several objects.
+ */
+import { beforeEach, describe, it } from "vitest";
+import { FaultyLink } from "../../../../local/testing/faulty-link.ts";
+import { useDirectRedis } from "../../../../local/testing/use-stores.ts";
+import { withFault } from "../../../../local/testing/write-contract.ts";
+import { checkNamed } from "../../check.ts";
+import { POLICIES_MAX, putPolicy } from "../../policies.ts";
+import { ALGORITHMS, WINDOW_MS_MAX } from "../../policy.ts";
+import { createCalls } from "../calls.ts";
+import { createStand, definitionOf, type Stand } from "../stand.ts";
+import { itOnBoth, TestObjects } from "./both-stores.ts";
+
+const TEN = { limit: 10, windowMs: WINDOW_MS_MAX } as const;
+
+const redis = useDirectRedis();
+let objects: TestObjects;
+let link: FaultyLink;
+let stand: Stand;
+let calls: ReturnType<typeof createCalls>;
+let aheadMs: number;
+
+beforeEach(() => {
+  [objects, link, aheadMs] = [new TestObjects(), new FaultyLink(), 0];
+  const storeClock = () => Date.now() + aheadMs;
+  stand = createStand(redis, { ...link, carry: link.carry.bind(link), objects, storeClock });
+  calls = createCalls(stand);
+});
+
+/** `ann` and `acme` are in different objects. */
+const ofBoth = (user: string, team: string) => [
+  { policy: user, key: "ann", cost: 1 },
+  { policy: team, key: "acme", cost: 2 },
+];
+
+const left = async (policy: string, key: string) => {
+  const settled = await calls.settle(policy, 0, { key, deadlineMs: 60_000 });
+  return settled.kind === "settled" ? settled.facts.remaining : null;
+};
+
+describe("a check in objects", () => {
+  it("writes nothing when it is refused", async ({ expect }) => {
+    for (const algorithm of ALGORITHMS) {
+      const policy = await calls.newPolicy({ ...TEN, algorithm });
+      await calls.check(policy, "ann", 10);
+      const { calls: asked, writes } = objects.spent;
+      expect(await calls.check(policy)).toMatchObject({ allowed: false });
+      expect(objects.spent, algorithm).toEqual({ calls: asked + 1, writes });
+    }
+  });
+
+  it("passes or fails by onError when its answer is lost, and stays counted once", async ({
+    expect,
+  }) => {
+    const open = await calls.newPolicy({ ...TEN, onError: "open" });
+    const closed = await calls.newPolicy(TEN);
+    const ask = (policy: string) =>
+      withFault(link, { kind: "drop-response" }, () =>
+        checkNamed(stand.request(), [{ policy, key: "ann", cost: 1 }]),
+      );
+    expect(await ask(open)).toMatchObject({ kind: "let_pass" });
+    const failure = { dependency: "durable-object", outcome: "unknown" };
+    await expect(ask(closed)).rejects.toMatchObject(failure);
+    expect([await left(open, "ann"), await left(closed, "ann")]).toEqual([9, 9]);
+  });
+
+  it("finds at most a thousand policies", async ({ expect }) => {
+    const put = async (name: string, limit = 1) =>
+      (await putPolicy(stand.request(), name, definitionOf({ limit }))).kind;
+    for (let n = 1; n < POLICIES_MAX; n += 1) await put(`p${n}`);
+    const kinds = [await put("last"), await put("more"), await put("last", 2)];
+    expect(kinds).toEqual(["created", "too_many", "changed"]);
+  });
+});
+
+describe("a check of several keys", () => {
+  itOnBoth("counts for all or for none, however many arrive at once", async ({ expect }) => {
+    stand = createStand(redis);
+    calls = createCalls(stand);
+    const [user, team] = [await calls.newPolicy(TEN), await calls.newPolicy(TEN)];
+    const decisions = await Promise.all(
+      Array.from({ length: 30 }, () => checkNamed(stand.request(), ofBoth(user, team))),
+    );
+    expect(decisions.filter((one) => "allowed" in one && one.allowed)).toHaveLength(5);
+    expect([await left(user, "ann"), await left(team, "acme")]).toEqual([5, 0]);
+  });
+
+  itOnBoth("goes by the newest policy that one of its keys knows", async ({ expect }) => {
+    stand = createStand(redis);
+    const newer = createCalls(stand.another());
+    const [user, team] = [await newer.newPolicy(TEN), await newer.newPolicy(TEN)];
+    await checkNamed(stand.request(), ofBoth(user, team));
+    await newer.change(team, { ...TEN, limit: 20 });
+    await newer.check(team, "acme");
+    expect(await checkNamed(stand.request(), ofBoth(user, team))).toMatchObject({
+      judged: [{ verdict: { remaining: 8 } }, { verdict: { limit: 20, remaining: 15 } }],
+    });
+  });
+
+  it("takes two round trips in objects", async ({ expect }) => {
+    const both = ofBoth(await calls.newPolicy(TEN), await calls.newPolicy(TEN));
+    await link.run(() => checkNamed(stand.request(), both));
+    expect(link.spent).toEqual({ roundTrips: 2, requests: 4 });
+  });
+
+  it("counts for none when an object does not answer at first", async ({ expect }) => {
+    const [user, team] = [await calls.newPolicy(TEN), await calls.newPolicy(TEN)];
+    const ask = () => checkNamed(stand.request(), ofBoth(user, team));
+    await expect(withFault(link, { kind: "drop-response" }, ask)).rejects.toThrow();
+    expect([await left(user, "ann"), await left(team, "acme")]).toEqual([9, 10]);
+    aheadMs = 10_001;
+    expect(await left(user, "ann")).toBe(10);
+  });
+
+  it("fails when it cannot charge, and stays refused when it cannot give back", async ({
+    expect,
+  }) => {
+    const ask = async (onError: "open" | "closed", usedOfTeam: number) => {
+      const policy = await calls.newPolicy({ ...TEN, onError });
+      await calls.check(policy, "acme", usedOfTeam);
+      const check = () => checkNamed(stand.request(), ofBoth(policy, policy));
+      return await withFault(link, { kind: "drop-request", skip: 2 }, check);
+    };
+    await expect(ask("closed", 1)).rejects.toMatchObject({ outcome: "unknown" });
+    expect(await ask("open", 10)).toMatchObject({ kind: "judged", allowed: false });
+  });
+
+  it("keeps what it has reserved, whatever happens before it charges", async ({ expect }) => {
+    const [user, team] = [await calls.newPolicy(TEN), await calls.newPolicy(TEN)];
+    const others = createCalls(createStand(redis, { instance: stand.instance, objects }));
+    let sent = 0;
+    const carry: FaultyLink["carry"] = async (_, send) => {
+      sent += 1;
+      // After the policies and both reservations.
+      if (sent === 4) {
+        await others.change(user, { ...TEN, limit: 2 });
+        await others.settle(user, 2);
+      }
+      return await send();
+    };
+    const slow = createStand(redis, { instance: stand.instance, objects, carry });
+    expect(await checkNamed(slow.request(), ofBoth(user, team))).toMatchObject({ allowed: true });
+    expect(await others.settle(user, -9)).toMatchObject({ units: -3 });
+  });
+});

@@ -1,0 +1,138 @@
+/**
+ * @module
+ * The limiter on the real class `LimitCounter`.
+ */
+import {
+  abortAllDurableObjects,
+  listDurableObjectIds,
+  runDurableObjectAlarm,
+  runInDurableObject,
+} from "cloudflare:test";
+import { env } from "cloudflare:workers";
+import { Hono } from "hono";
+import { describe, it, vi } from "vitest";
+import { SWEEP_ROWS_MAX } from "../../../../durable-objects/rate-limiting/rows.ts";
+import { hash32 } from "../../../../shared/kernel/hash32.ts";
+import { patterns } from "../../../direct/index.ts";
+import { createLimiter } from "../../limiter.ts";
+import { rateLimit } from "../../middleware.ts";
+
+const HOUR_MS = 3_600_000;
+const HOURLY = { algorithm: "gcra", limit: 10, windowMs: HOUR_MS } as const;
+const POLICIES = [
+  { name: "hour", ...HOURLY },
+  { name: "month", algorithm: "gcra", limit: 20, windowMs: 700 * HOUR_MS },
+] as const;
+
+/** Without Redis and without a binding. */
+const newEnv = () => ({ INSTANCE: `objects-${crypto.randomUUID()}` });
+
+function appOn(bindings: object) {
+  const app = new Hono().get("/", rateLimit({ policies: POLICIES, apiKey: () => "a" }), (c) =>
+    c.text("served"),
+  );
+  return async () => await app.request("/", {}, bindings);
+}
+
+describe("a limiter without Redis", () => {
+  it("lets exactly the limit pass, though its objects are killed in between", async ({
+    expect,
+  }) => {
+    const get = appOn(newEnv());
+    const statuses: number[] = [];
+    for (let round = 0; round < 4; round += 1) {
+      const replies = await Promise.all(Array.from({ length: 4 }, get));
+      statuses.push(...replies.map(({ status }) => status).sort());
+      await abortAllDurableObjects();
+    }
+    expect(statuses).toEqual([...Array(10).fill(200), ...Array(6).fill(429)]);
+  });
+
+  it("serves kv.rateLimit, and keeps policies and answers when it is killed", async ({
+    expect,
+  }) => {
+    const kv = patterns(newEnv());
+    await kv.rateLimit("api", { ...HOURLY, onError: "closed" }).check("ann", { cost: 8 });
+    const api = kv.rateLimit("api");
+    for (let copy = 0; copy < 2; copy += 1) {
+      await abortAllDurableObjects();
+      await api.settle("ann", -3, { idempotencyKey: "job-1" });
+    }
+    expect(await api.usage("ann")).toMatchObject({ remaining: 5 });
+    await api.reset("ann");
+    expect(await api.check("ann")).toMatchObject({ allowed: true, remaining: 9 });
+  });
+
+  it("writes one row for a check by two policies, and wakes twice to delete it", async ({
+    expect,
+  }) => {
+    const bindings = newEnv();
+    const get = appOn(bindings);
+    await get();
+    const name = `${bindings.INSTANCE}/app/${hash32("key:a") % 32}`;
+    const object = env.LIMIT_COUNTER.getByName(name);
+    const look = () =>
+      runInDurableObject(object, async (_, { storage }) => {
+        const query = "SELECT total_changes() AS written, COUNT(*) AS rows FROM counts";
+        const { written, rows } = storage.sql.exec<Record<string, number>>(query).one();
+        const alarmMs = await storage.getAlarm();
+        return { written, rows, inHours: alarmMs && Math.round((alarmMs - Date.now()) / HOUR_MS) };
+      });
+    const { written = 0 } = await look();
+    await get();
+    expect(await look()).toEqual({ written: written + 1, rows: 1, inHours: 1 });
+    await runDurableObjectAlarm(object);
+    expect(await look()).toMatchObject({ rows: 1, inHours: 70 });
+    await get();
+    expect(await look()).toMatchObject({ inHours: 1 });
+    await runInDurableObject(object, (_, { storage }) => {
+      storage.sql.exec("UPDATE counts SET until_ms = 1");
+      storage.sql.exec(
+        "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ?) INSERT INTO counts SELECT i, '[]', 1 FROM n",
+        SWEEP_ROWS_MAX,
+      );
+    });
+    await runDurableObjectAlarm(object);
+    await expect.poll(look, { timeout: 30_000 }).toMatchObject({ rows: 0, inHours: null });
+  });
+});
+
+describe("the store of a deployment", () => {
+  const { UPSTASH_REDIS_REST_URL: url, UPSTASH_REDIS_REST_TOKEN: token } = env as unknown as Record<
+    string,
+    string
+  >;
+  const redis = { UPSTASH_REDIS_REST_URL: url, UPSTASH_REDIS_REST_TOKEN: token };
+
+  it.for([
+    [{}, "durable-object"],
+    [redis, "redis"],
+    [{ ...redis, RATE_LIMIT_STORE: "durable-objects" }, "durable-object"],
+  ] as const)("is chosen by its settings (%#)", async ([settings, dependency], { expect }) => {
+    const bindings = { ...newEnv(), ...settings };
+    expect(createLimiter({ env: bindings }).access().store.dependency).toBe(dependency);
+    const before = await listDurableObjectIds(env.LIMIT_COUNTER);
+    await patterns(bindings)
+      .rateLimit("api", { ...HOURLY, onError: "closed" })
+      .check("ann");
+    const made = (await listDurableObjectIds(env.LIMIT_COUNTER)).length - before.length;
+    expect(made).toBe(dependency === "redis" ? 0 : 2);
+  });
+
+  it.for([
+    [{ UPSTASH_REDIS_REST_URL: url }, "UPSTASH_REDIS_REST_TOKEN is not set"],
+    [{ UPSTASH_REDIS_REST_TOKEN: token }, "UPSTASH_REDIS_REST_URL is not set"],
+    [{ REDIS_NODES: "[]" }, "UPSTASH_REDIS_REST_URL is not set"],
+    [{ RATE_LIMIT_STORE: "redis" }, "UPSTASH_REDIS_REST_URL is not set"],
+    [{ ...redis, RATE_LIMIT_STORE: "objects" }, "it must be redis or durable-objects"],
+    [{ INSTANCE: "a b" }, "INSTANCE is malformed"],
+  ] as const)(
+    "is none when they are incomplete (%#)",
+    async ([settings, said], { expect, onTestFinished }) => {
+      const log = vi.spyOn(console, "error").mockImplementation(() => {});
+      onTestFinished(() => log.mockRestore());
+      expect(() => createLimiter({ env: settings })).toThrow(said);
+      await expect(patterns(settings).rateLimit("api").check("ann")).rejects.toThrow(said);
+    },
+  );
+});

@@ -1,0 +1,34 @@
+/**
+ * @module
+ * Where rate-limiting counts. `RATE_LIMIT_STORE` says it. Without that it is Redis as soon as any Redis is named, also by half:
+ * a forgotten token must not move the counts. Like `setting.ts` this does not import zod.
+ */
+import { type Bindings, textRule, textSetting } from "./setting.ts";
+
+const STORE = textRule({
+  form: /^(?:redis|durable-objects)$/,
+  message: "it must be redis or durable-objects",
+});
+
+const OF_REDIS = [
+  "UPSTASH_REDIS_REST_URL",
+  "UPSTASH_REDIS_REST_TOKEN",
+  "REDIS_NODES",
+  "REDIS_SHARDS",
+];
+
+export type LimitStoreChoice =
+  | { readonly kind: "redis" }
+  /** `isSaid` is false where there is merely no Redis. */
+  | { readonly kind: "objects"; readonly isSaid: boolean }
+  | { readonly kind: "malformed"; readonly sentence: string };
+
+export function readLimitStore(env: Bindings): LimitStoreChoice {
+  const said = textSetting(env, "RATE_LIMIT_STORE", STORE);
+  if (said.kind === "malformed") return said;
+  if (said.kind === "set") {
+    return said.value === "redis" ? { kind: "redis" } : { kind: "objects", isSaid: true };
+  }
+  const hasRedis = OF_REDIS.some((name) => textSetting(env, name, STORE).kind !== "unset");
+  return hasRedis ? { kind: "redis" } : { kind: "objects", isSaid: false };
+}
