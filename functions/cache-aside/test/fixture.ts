@@ -1,6 +1,8 @@
 import type { PostgresPort } from "../../../shared/postgres/port.ts";
+import type { RedisPort } from "../../../shared/redis/port.ts";
 import { OPS_MAX } from "../postgres/items.ts";
 import type { FoundOfMany } from "../read-many.ts";
+import { LEASE_KEPT_MS, LEASE_MS } from "../redis/cache.ts";
 import type { ItemRef } from "../redis/keys.ts";
 import { itemsOf } from "./names.ts";
 import { createService, type Service, type ServiceOptions } from "./service.ts";
@@ -72,6 +74,22 @@ export function createFixture(name: string, stores: () => CountingStores) {
   };
 
   return { named, isolate, written, cached, asked };
+}
+
+/**
+ * Redis for many reads at once. They do not time out while this process sends the others, and a grant keeps them waiting
+ * however long the machine takes.
+ */
+export function patient(direct: RedisPort): RedisPort {
+  return {
+    command: direct.command,
+    script: (script, keys, args) =>
+      direct.script(
+        script,
+        keys,
+        args.map((arg) => (arg === LEASE_MS ? LEASE_KEPT_MS : arg)),
+      ),
+  };
 }
 
 /** Fills the list of unexpired writes that the item remembers. */

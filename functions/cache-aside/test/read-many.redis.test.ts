@@ -1,13 +1,14 @@
 import { describe, it } from "vitest";
 import { inTime } from "../../../local/testing/in-time.ts";
-import { useTestStores } from "../../../local/testing/use-stores.ts";
+import { useDirectRedis, useTestStores } from "../../../local/testing/use-stores.ts";
 import { FRESH_MS, REVALIDATE_MS } from "../freshness.ts";
 import { readItems } from "../read-many.ts";
 import { dataKey, type ItemRef } from "../redis/keys.ts";
-import { createFixture, seen } from "./fixture.ts";
+import { createFixture, patient, seen } from "./fixture.ts";
 import type { Service } from "./service.ts";
 
 const stores = useTestStores("redis", "postgres");
+const direct = useDirectRedis(stores.redis);
 
 const { named, isolate, asked } = createFixture("read-many", () => stores);
 
@@ -68,7 +69,8 @@ describe("a read of many items", () => {
   });
 
   it("loads each item once, however many reads want it at once", async ({ expect }) => {
-    const { items, service } = await prepared("herd", 12);
+    const { items } = await prepared("herd", 12);
+    const service = isolate({ redis: patient(direct) });
     const reads = Array.from({ length: 60 }, (_, n) => {
       const some = items.filter((_, place) => (place + n) % 3 !== 0);
       return n % 5 === 0 ? items.slice(n % 12, (n % 12) + 1) : some;

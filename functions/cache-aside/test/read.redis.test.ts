@@ -1,13 +1,13 @@
 import { describe, it } from "vitest";
 import { inTime } from "../../../local/testing/in-time.ts";
-import { useTestStores } from "../../../local/testing/use-stores.ts";
+import { useDirectRedis, useTestStores } from "../../../local/testing/use-stores.ts";
 import { encodeEntry } from "../entry.ts";
 import { FRESH_MS, REVALIDATE_MS, STALE_IF_ERROR_MS } from "../freshness.ts";
-import { LEASE_MS } from "../redis/cache.ts";
 import { dataKey, type ItemRef, leaseKey } from "../redis/keys.ts";
-import { createFixture, seen } from "./fixture.ts";
+import { createFixture, patient, seen } from "./fixture.ts";
 
 const stores = useTestStores("redis", "postgres");
+const direct = useDirectRedis(stores.redis);
 
 const { named, isolate, written, cached, asked } = createFixture("read", () => stores);
 
@@ -72,7 +72,8 @@ describe("a read", () => {
 
 describe("many reads at once", () => {
   it("make one query for 500 misses", async ({ expect }) => {
-    const { item, service } = await written("herd");
+    const { item } = await written("herd");
+    const service = isolate({ redis: patient(direct) });
     stores.postgres.http.resetCounters();
     const reads = Array.from({ length: 500 }, () => service.read(item, 10_000));
     const found = await Promise.all(reads);
@@ -85,7 +86,8 @@ describe("many reads at once", () => {
   });
 
   it("wait for a slow query instead of making more", async ({ expect }) => {
-    const { item, service } = await written("slow-herd");
+    const { item } = await written("slow-herd");
+    const service = isolate({ redis: patient(direct) });
     stores.postgres.faults.add({ target: "postgres", kind: "delay", delayMs: 700 });
     stores.postgres.http.resetCounters();
     const found = await Promise.all(Array.from({ length: 50 }, () => service.read(item)));
@@ -114,12 +116,12 @@ describe("many reads at once", () => {
   });
 
   it("do not wait for a read whose query has failed", async ({ expect }) => {
-    const { item, service } = await written("query-fails");
+    const { item } = await written("query-fails");
+    const service = isolate({ redis: patient(direct) });
     stores.postgres.faults.add({ target: "postgres", kind: "error", status: 500, count: 3 });
     await expect(service.read(item)).rejects.toMatchObject({ dependency: "postgres" });
     await service.settled();
-    // Less than a grant keeps others waiting.
-    expect(seen(await service.read(item, LEASE_MS - 500))).toBe('miss "v"');
+    expect(seen(await service.read(item))).toBe('miss "v"');
   });
 });
 

@@ -8,6 +8,7 @@ import { type Clock, sleep } from "../../../shared/kernel/time.ts";
 import { storeTraffic } from "../../../shared/kernel/traffic.ts";
 import { neonDatabase } from "../../../shared/postgres/neon.ts";
 import type { Precondition } from "../../../shared/protocols/records/write.ts";
+import type { RedisPort } from "../../../shared/redis/port.ts";
 import { upstashDatabase } from "../../../shared/redis/upstash.ts";
 import { opOf } from "../../http/request/write-op.ts";
 import { createGate, type Gate } from "../gate.ts";
@@ -36,6 +37,8 @@ export interface ServiceOptions {
   readonly clock?: Clock;
   readonly random?: () => number;
   readonly gate?: Gate;
+  /** In place of the adapter. */
+  readonly redis?: RedisPort;
 }
 
 export type Service = ReturnType<typeof createService>;
@@ -97,7 +100,7 @@ function createIsolate(addresses: Addresses, options: ServiceOptions) {
     return {
       traffic,
       attempts,
-      redis: redis.port({ traffic, deadline }),
+      redis: options.redis ?? redis.port({ traffic, deadline }),
       postgres: installed(postgres.port({ traffic, deadline }), schema, attempts),
     };
   };
