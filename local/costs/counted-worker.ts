@@ -31,7 +31,8 @@ export interface CountedWorker {
   stop(): Promise<void>;
 }
 
-export async function startCountedWorker(): Promise<CountedWorker> {
+/** @param hasRedis false: the Worker has no setting of Redis */
+export async function startCountedWorker(hasRedis: boolean): Promise<CountedWorker> {
   const dir = await mkdtemp(join(tmpdir(), "costs-"));
   const [redis, postgres] = await Promise.all([startTestRedis(), startTestPostgres()]);
   const direct = new Redis(redis.port);
@@ -41,8 +42,9 @@ export async function startCountedWorker(): Promise<CountedWorker> {
     bundleDir,
     persistDir: join(dir, "state"),
     bindings: {
-      UPSTASH_REDIS_REST_URL: redis.url,
-      UPSTASH_REDIS_REST_TOKEN: redis.token,
+      ...(hasRedis
+        ? { UPSTASH_REDIS_REST_URL: redis.url, UPSTASH_REDIS_REST_TOKEN: redis.token }
+        : {}),
       DATABASE_URL: postgres.databaseUrl,
       API_KEYS: JSON.stringify([
         {

@@ -23,15 +23,24 @@ const QUIET_MS = 50;
 /** The ring needs some seconds to begin. */
 const FIRST_REPLY_WITHIN_MS = 30_000;
 
+/** The patterns that work differently in a deployment without Redis. They are measured in both. */
+const ALSO_WITHOUT_REDIS: readonly PatternId[] = ["distributed-lock"];
+
 export async function measureOperations(): Promise<Measured> {
-  const worker = await startCountedWorker();
-  try {
-    const measured: Record<string, Record<string, OperationCounts>> = {};
-    for (const { id } of PATTERNS) measured[id] = await measurePattern(worker, id);
-    return measured;
-  } finally {
-    await worker.stop();
+  const measured: Record<string, Record<string, OperationCounts>> = {};
+  for (const hasRedis of [true, false]) {
+    const worker = await startCountedWorker(hasRedis);
+    try {
+      for (const id of hasRedis ? PATTERNS.map(({ id }) => id) : ALSO_WITHOUT_REDIS) {
+        for (const [name, counts] of Object.entries(await measurePattern(worker, id))) {
+          measured[id] = { ...measured[id], [hasRedis ? name : `${name}, without Redis`]: counts };
+        }
+      }
+    } finally {
+      await worker.stop();
+    }
   }
+  return measured;
 }
 
 async function measurePattern(

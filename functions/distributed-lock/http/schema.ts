@@ -43,12 +43,10 @@ const HoldDeadlineIn = z.int().meta({
 });
 
 export const redisPlaces = {
-  redisKey: z
-    .string()
-    .meta({
-      description:
-        "The key under which other Redlock clients find this lock, if the deployment has Redis",
-    }),
+  redisKey: z.string().meta({
+    description:
+      "The key under which other Redlock clients find this lock, if the deployment has Redis",
+  }),
 };
 
 const wishFields = {

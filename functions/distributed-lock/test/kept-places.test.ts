@@ -1,7 +1,8 @@
 import { describe, it } from "vitest";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { PLACE_KEPT_MS } from "../../../shared/protocols/distributed-lock/bounds.ts";
-import { newSpace, SPACE } from "./one-space.ts";
+import { SPACE, type Space, storiesIn } from "./one-space.ts";
+import { FORMS } from "./simulated-space.ts";
 
 /** How long a free lock is kept for somebody whose wait has just ended. */
 const EXPECTED_MS = 250;
@@ -10,8 +11,6 @@ const TRAVEL_MS = 40;
 
 const BOB = { waitMs: 2_000, requestId: "bob's" };
 const CID = { waitMs: 25_000, requestId: "cid's" };
-
-type Space = ReturnType<typeof newSpace>;
 
 /** Ann holds the lock. Bob waits for 2 s in vain, and cid since 1 s later. */
 async function bobHasWaited({ world, take, granted }: Space, bob: object = BOB) {
@@ -27,12 +26,9 @@ async function waitersOf({ space }: Space): Promise<readonly string[]> {
   return (state?.waiters ?? []).map(({ owner }) => owner);
 }
 
-function tell(story: (space: Space) => Promise<void>): Promise<void> {
-  const space = newSpace(memorySql);
-  return space.world.run(story(space));
-}
+describe.for(FORMS)("%s, a request whose wait has ended", (form) => {
+  const tell = storiesIn(memorySql, form);
 
-describe("a request whose wait has ended", () => {
   it("gets its place back when it is repeated at once", ({ expect }) =>
     tell(async (space) => {
       const { world, take, granted, give } = space;

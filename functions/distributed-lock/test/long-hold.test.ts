@@ -1,16 +1,17 @@
 import { describe, it } from "vitest";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { newSpace, TTL_MS } from "./one-space.ts";
+import { FORMS } from "./simulated-space.ts";
 
 const DAY_MS = 86_400_000;
 const BEAT_MS = 100_000;
 const LONG_TTL_MS = 300_000;
 
-describe("a lock for a day", () => {
+describe.for(FORMS)("%s, a lock for a day", (form) => {
   it("is held by heartbeats until its maxHoldMs is over, and then goes to the next in line", async ({
     expect,
   }) => {
-    const { world, space, take, granted, beat } = newSpace(memorySql);
+    const { world, space, take, granted, beat } = newSpace(memorySql, form);
     const story = async () => {
       const startedMs = world.clock();
       const job = await granted(take("job", { ttlMs: LONG_TTL_MS, maxHoldMs: DAY_MS }));

@@ -3,18 +3,18 @@ import { deadlineAfter } from "../../../shared/kernel/deadline.ts";
 import { Network } from "../../../shared/testing/simulation/network.ts";
 import { Simulation } from "../../../shared/testing/simulation/simulation.ts";
 import { type AcquireWish, acquire, keep, type LockAccess, release } from "../locks.ts";
-import { NODES, SimulatedSpace } from "./simulated-space.ts";
+import { type Form, NODES, SimulatedSpace } from "./simulated-space.ts";
 
 export const SPACE = { instance: "i", tenant: "t", space: "s" };
 export const TTL_MS = 20_000;
 
 /** A space whose object can be restarted, and what callers do with its lock `a`. */
-export function newSpace(newRows: () => Sql) {
+export function newSpace(newRows: () => Sql, form: Form = "with Redis") {
   const world = new Simulation(1, setImmediate);
   let rows = newRows();
   const sql = { exec: (...query: Parameters<typeof rows.exec>) => rows.exec(...query) };
   const network = new Network(world);
-  const space = new SimulatedSpace(world, network, { sql });
+  const space = new SimulatedSpace(world, network, { sql, form });
   const { clock, random, sleep } = world;
   const access = (): LockAccess => ({
     space: SPACE,
@@ -50,4 +50,14 @@ export function newSpace(newRows: () => Sql) {
     space.restart();
   };
   return { world, network, space, take, granted, beat, give, foreign, loseRows };
+}
+
+export type Space = ReturnType<typeof newSpace>;
+
+/** Runs stories, each in a new space of this form. */
+export function storiesIn(newRows: () => Sql, form: Form) {
+  return (story: (space: Space) => Promise<void>): Promise<void> => {
+    const space = newSpace(newRows, form);
+    return space.world.run(story(space));
+  };
 }

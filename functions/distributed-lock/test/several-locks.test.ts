@@ -1,14 +1,7 @@
 import { describe, it } from "vitest";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { newSpace, SPACE, TTL_MS } from "./one-space.ts";
-import { NODES } from "./simulated-space.ts";
-
-type Space = ReturnType<typeof newSpace>;
-
-function tell(story: (space: Space) => Promise<void>): Promise<void> {
-  const space = newSpace(memorySql);
-  return space.world.run(story(space));
-}
+import { SPACE, type Space, storiesIn, TTL_MS } from "./one-space.ts";
+import { FORMS, NODES } from "./simulated-space.ts";
 
 const AB = { locks: ["a", "b"] };
 const WAIT = { waitMs: 15_000 };
@@ -17,7 +10,9 @@ const TRAVEL_MS = 40;
 
 const stateOf = ({ space }: Space, lock: string) => space.ask((stub) => stub.state(SPACE, lock));
 
-describe("several locks", () => {
+describe.for(FORMS)("%s, several locks", (form) => {
+  const tell = storiesIn(memorySql, form);
+
   it("have one lease and one fencing token, which one call extends or releases", ({ expect }) =>
     tell(async (told) => {
       const { world, space, take, granted, beat, give } = told;
@@ -27,7 +22,7 @@ describe("several locks", () => {
       const { lease, fence } = await granted(take("ann", { locks: ["b", "a", "b"] }));
       expect(fence).toBe(first.fence + 1);
       await world.sleep(1_000);
-      expect(space.requests - before).toBe(NODES.length);
+      expect(space.requests - before).toBe(form === "with Redis" ? NODES.length : 0);
       for (const lock of ["a", "b"]) {
         expect(await stateOf(told, lock)).toMatchObject({ holder: "ann", fence });
         expect(await beat(lease, 2 * TTL_MS, lock)).toMatchObject({ kind: "kept" });
@@ -114,7 +109,9 @@ describe("several locks", () => {
     }));
 });
 
-describe("a request that waits for several locks", () => {
+describe.for(FORMS)("%s, a request that waits for several locks", (form) => {
+  const tell = storiesIn(memorySql, form);
+
   it("leaves those that are free to others while one is held for long", ({ expect }) =>
     tell(async ({ world, take, granted, give }) => {
       const job = await granted(take("job", { lock: "b" }));
@@ -196,6 +193,10 @@ describe("a request that waits for several locks", () => {
       await give(hal.lease);
       await granted(both);
     }));
+});
+
+describe("on the nodes, a request for several locks", () => {
+  const tell = storiesIn(memorySql, "with Redis");
 
   it("takes none of them when another Redlock client holds one", ({ expect }) =>
     tell(async ({ world, take, granted, give, foreign }) => {

@@ -1,9 +1,133 @@
 import { describe, it } from "vitest";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { newSpace, SPACE, TTL_MS } from "./one-space.ts";
-import { NODES } from "./simulated-space.ts";
+import { FORMS, NODES } from "./simulated-space.ts";
 
-describe("waiting for a lock", () => {
+describe.for(FORMS)("%s, waiting for a lock", (form) => {
+  it("is counted exactly, also where only the first thousand are listed", async ({ expect }) => {
+    const { world, space, take, granted } = newSpace(memorySql, form);
+    const story = async () => {
+      await granted(take("ann"));
+      for (let at = 0; at < 1_001; at += 1) void take(`w${at}`, { waitMs: 15_000 });
+      await world.sleep(1_000);
+      const state = await space.ask((stub) => stub.state(SPACE, "a"));
+      expect([state?.waiting, state?.waiters.length]).toEqual([1_001, 1_000]);
+    };
+    await world.run(story());
+  });
+
+  it("ends for a caller that disconnects, also while its lease is being taken", async ({
+    expect,
+  }) => {
+    for (const leavesAfterMs of [100, 1_000, 1_002, 1_004, 1_006, 1_010]) {
+      const { world, take, granted, give } = newSpace(memorySql, form);
+      const story = async () => {
+        const first = await granted(take("ann"));
+        const gone = new AbortController();
+        const left = take("bob", { waitMs: 15_000 }, gone.signal);
+        world.after(leavesAfterMs, () => gone.abort());
+        const next = take("cid", { waitMs: 15_000 });
+        await world.sleep(1_000);
+        await give(first.lease);
+        const bob = await left;
+        if (bob.kind === "granted") await give(bob.lease);
+        await granted(next);
+        expect(world.clock()).toBeLessThan(1_000_000 + 1_200);
+      };
+      await world.run(story());
+    }
+  });
+});
+
+describe.for(FORMS)("%s, a lock whose lease is over", (form) => {
+  it("stays closed for a while after the lease has expired, but not after a release", async ({
+    expect,
+  }) => {
+    const { world, take, granted, give } = newSpace(memorySql, form);
+    const story = async () => {
+      const startedMs = world.clock();
+      const first = await granted(take("ann", { ttlMs: 2_000 }));
+      const second = await granted(take("bob", { waitMs: 15_000 }));
+      expect(world.clock() - startedMs).toBeGreaterThanOrEqual(2_000 + 178);
+      expect(await give(first.lease)).toBe("not_held");
+      const releasedMs = world.clock();
+      await give(second.lease);
+      await granted(take("cid"));
+      expect(world.clock() - releasedMs).toBeLessThan(50);
+    };
+    await world.run(story());
+  });
+});
+
+describe.for(FORMS)("%s, a lease", (form) => {
+  it("does not end when only the repeated call of its request disconnects", async ({ expect }) => {
+    const { world, take, granted, beat } = newSpace(memorySql, form);
+    const story = async () => {
+      const hedged = { requestId: "r1" };
+      const second = new AbortController();
+      const first = await granted(take("ann", hedged));
+      await granted(take("ann", hedged, second.signal));
+      const third = take("ann", hedged, second.signal);
+      second.abort();
+      expect((await third).kind).toBe("left");
+      await world.sleep(100);
+      expect((await beat(first.lease)).kind).toBe("kept");
+      expect((await take("bob")).kind).toBe("held");
+    };
+    await world.run(story());
+  });
+
+  it("is not given to a caller whose `leave` arrives before its `acquire`", async ({ expect }) => {
+    const { world, space, take, granted } = newSpace(memorySql, form);
+    const story = async () => {
+      const ref = { lock: "a", owner: "ann", request: "r1", call: "c1" };
+      const wish = { ...ref, ttlMs: TTL_MS, waitMs: 0, maxHoldMs: TTL_MS };
+      await space.ask((stub) => stub.leave(SPACE, ref));
+      const late = { ...wish, isRemembered: false, waitedMs: 0 };
+      expect((await space.ask((stub) => stub.acquire(SPACE, late))).kind).toBe("left");
+      await granted(take("bob"));
+    };
+    await world.run(story());
+  });
+
+  it("stays held when the object is restarted during a heartbeat", async ({ expect }) => {
+    const { world, space, take, granted, beat } = newSpace(memorySql, form);
+    const story = async () => {
+      const { lease } = await granted(take("ann"));
+      await world.sleep(1_000);
+      const kept = beat(lease);
+      world.after(4, () => space.restart());
+      expect((await kept).kind).toBe("kept");
+    };
+    await world.run(story());
+  });
+
+  it("is counted from when the object granted it, not from when the answer arrived", async ({
+    expect,
+  }) => {
+    const { world, space, take, granted } = newSpace(memorySql, form);
+    const story = async () => {
+      space.answersTakeMs = 500;
+      const { expiresInMs } = await granted(take("ann"));
+      expect(expiresInMs).toBeLessThanOrEqual(TTL_MS - 500);
+    };
+    await world.run(story());
+  });
+});
+
+describe("a space without Redis whose rows are lost", () => {
+  it("goes on with higher fencing tokens, as they begin at the time", async ({ expect }) => {
+    const { world, take, granted, loseRows } = newSpace(memorySql, "without Redis");
+    const story = async () => {
+      const last = await granted(take("ann"));
+      loseRows();
+      expect((await granted(take("bob", { lock: "b" }))).fence).toBeGreaterThan(last.fence);
+    };
+    await world.run(story());
+  });
+});
+
+describe("on the nodes, waiting for a lock", () => {
   it("sends no request to the nodes until the lock is free", async ({ expect }) => {
     const { world, space, take, granted, give } = newSpace(memorySql);
     const story = async () => {
@@ -19,18 +143,6 @@ describe("waiting for a lock", () => {
       expect(next.fence).toBe(first.fence + 1);
       expect(world.clock() - startedMs).toBeLessThan(50);
       expect(space.requests).toBe(before + NODES.length);
-    };
-    await world.run(story());
-  });
-
-  it("is counted exactly, also where only the first thousand are listed", async ({ expect }) => {
-    const { world, space, take, granted } = newSpace(memorySql);
-    const story = async () => {
-      await granted(take("ann"));
-      for (let at = 0; at < 1_001; at += 1) void take(`w${at}`, { waitMs: 15_000 });
-      await world.sleep(1_000);
-      const state = await space.ask((stub) => stub.state(SPACE, "a"));
-      expect([state?.waiting, state?.waiters.length]).toEqual([1_001, 1_000]);
     };
     await world.run(story());
   });
@@ -52,98 +164,9 @@ describe("waiting for a lock", () => {
     };
     await world.run(story());
   });
-
-  it("ends for a caller that disconnects, also while its lease is being taken", async ({
-    expect,
-  }) => {
-    for (const leavesAfterMs of [100, 1_000, 1_002, 1_004, 1_006, 1_010]) {
-      const { world, take, granted, give } = newSpace(memorySql);
-      const story = async () => {
-        const first = await granted(take("ann"));
-        const gone = new AbortController();
-        const left = take("bob", { waitMs: 15_000 }, gone.signal);
-        world.after(leavesAfterMs, () => gone.abort());
-        const next = take("cid", { waitMs: 15_000 });
-        await world.sleep(1_000);
-        await give(first.lease);
-        const bob = await left;
-        if (bob.kind === "granted") await give(bob.lease);
-        await granted(next);
-        expect(world.clock()).toBeLessThan(1_000_000 + 1_200);
-      };
-      await world.run(story());
-    }
-  });
 });
 
-describe("a lock whose lease is over", () => {
-  it("stays closed for a while after the lease has expired, but not after a release", async ({
-    expect,
-  }) => {
-    const { world, take, granted, give } = newSpace(memorySql);
-    const story = async () => {
-      const startedMs = world.clock();
-      const first = await granted(take("ann", { ttlMs: 2_000 }));
-      const second = await granted(take("bob", { waitMs: 15_000 }));
-      expect(world.clock() - startedMs).toBeGreaterThanOrEqual(2_000 + 178);
-      expect(await give(first.lease)).toBe("not_held");
-      const releasedMs = world.clock();
-      await give(second.lease);
-      await granted(take("cid"));
-      expect(world.clock() - releasedMs).toBeLessThan(50);
-    };
-    await world.run(story());
-  });
-
-  it("gets higher fencing tokens also after the rows of its space are lost", async ({ expect }) => {
-    const { world, take, granted, give, loseRows } = newSpace(memorySql);
-    const story = async () => {
-      let last = await granted(take("ann"));
-      for (let times = 0; times < 5; times += 1) {
-        await give(last.lease);
-        last = await granted(take("ann"));
-      }
-      loseRows();
-      // A lease from before that is still held.
-      expect(await take("bob")).toMatchObject({ kind: "held", holder: null });
-      const next = await granted(take("bob", { waitMs: 30_000 }));
-      expect(next.fence).toBeGreaterThan(last.fence);
-    };
-    await world.run(story());
-  });
-});
-
-describe("a lease", () => {
-  it("does not end when only the repeated call of its request disconnects", async ({ expect }) => {
-    const { world, take, granted, beat } = newSpace(memorySql);
-    const story = async () => {
-      const hedged = { requestId: "r1" };
-      const second = new AbortController();
-      const first = await granted(take("ann", hedged));
-      await granted(take("ann", hedged, second.signal));
-      const third = take("ann", hedged, second.signal);
-      second.abort();
-      expect((await third).kind).toBe("left");
-      await world.sleep(100);
-      expect((await beat(first.lease)).kind).toBe("kept");
-      expect((await take("bob")).kind).toBe("held");
-    };
-    await world.run(story());
-  });
-
-  it("is not given to a caller whose `leave` arrives before its `acquire`", async ({ expect }) => {
-    const { world, space, take, granted } = newSpace(memorySql);
-    const story = async () => {
-      const ref = { lock: "a", owner: "ann", request: "r1", call: "c1" };
-      const wish = { ...ref, ttlMs: TTL_MS, waitMs: 0, maxHoldMs: TTL_MS };
-      await space.ask((stub) => stub.leave(SPACE, ref));
-      const late = { ...wish, isRemembered: false, waitedMs: 0 };
-      expect((await space.ask((stub) => stub.acquire(SPACE, late))).kind).toBe("left");
-      await granted(take("bob"));
-    };
-    await world.run(story());
-  });
-
+describe("on the nodes, a lease", () => {
   it("is extended by the remaining nodes, also by one that did not hold it", async ({ expect }) => {
     const { world, network, space, take, granted, beat, give } = newSpace(memorySql);
     const story = async () => {
@@ -164,26 +187,19 @@ describe("a lease", () => {
     await world.run(story());
   });
 
-  it("stays held when the object is restarted during a heartbeat", async ({ expect }) => {
-    const { world, space, take, granted, beat } = newSpace(memorySql);
+  it("has a higher fencing token also after the rows of its space are lost", async ({ expect }) => {
+    const { world, take, granted, give, loseRows } = newSpace(memorySql);
     const story = async () => {
-      const { lease } = await granted(take("ann"));
-      await world.sleep(1_000);
-      const kept = beat(lease);
-      world.after(4, () => space.restart());
-      expect((await kept).kind).toBe("kept");
-    };
-    await world.run(story());
-  });
-
-  it("is counted from when the object granted it, not from when the answer arrived", async ({
-    expect,
-  }) => {
-    const { world, space, take, granted } = newSpace(memorySql);
-    const story = async () => {
-      space.answersTakeMs = 500;
-      const { expiresInMs } = await granted(take("ann"));
-      expect(expiresInMs).toBeLessThanOrEqual(TTL_MS - 500);
+      let last = await granted(take("ann"));
+      for (let times = 0; times < 5; times += 1) {
+        await give(last.lease);
+        last = await granted(take("ann"));
+      }
+      loseRows();
+      // A lease from before that is still held.
+      expect(await take("bob")).toMatchObject({ kind: "held", holder: null });
+      const next = await granted(take("bob", { waitMs: 30_000 }));
+      expect(next.fence).toBeGreaterThan(last.fence);
     };
     await world.run(story());
   });

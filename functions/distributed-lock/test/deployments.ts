@@ -1,0 +1,55 @@
+/**
+ * @module
+ * The deployed Worker, whose objects can be given Redis or not. In front of them are always a Worker with Redis and one without,
+ * as in the minutes after a deployment that adds or removes it.
+ */
+import { createHash } from "node:crypto";
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { reservePort } from "../../../local/supervisor/reserved-ports.ts";
+import { type HostedWorker, hostWorker } from "../../../local/supervisor/worker/hosted-worker.ts";
+import { copyBundle } from "../../../local/testing/prepared-data.ts";
+import type { RedisAddress } from "../../../shared/config/stores.ts";
+
+export const API_KEY = "key";
+
+/** Begins without Redis. */
+export async function startDeployments(redis: RedisAddress) {
+  const dir = await mkdtemp(join(tmpdir(), "lock-deployments-"));
+  const bundleDir = await copyBundle(dir);
+  const sha256 = createHash("sha256").update(API_KEY).digest("hex");
+  const common = {
+    INSTANCE: `locks-${crypto.randomUUID()}`,
+    API_KEYS: JSON.stringify([{ id: "k", sha256, tenant: "t", scopes: ["read", "write"] }]),
+  };
+  const settingsOf = (hasRedis: boolean) => ({
+    UPSTASH_REDIS_REST_URL: hasRedis ? redis.url : "",
+    UPSTASH_REDIS_REST_TOKEN: hasRedis ? redis.token : "",
+  });
+  const ports = { without: await reservePort(), with: await reservePort() };
+  const isolates = [
+    { port: ports.without, aheadMs: 0, bindings: settingsOf(false) },
+    { port: ports.with, aheadMs: 0, bindings: settingsOf(true) },
+  ];
+  const host = (hasRedis: boolean): Promise<HostedWorker> => {
+    const bindings = { ...common, ...(hasRedis ? settingsOf(true) : {}) };
+    return hostWorker({ bundleDir, persistDir: join(dir, "state"), bindings, isolates });
+  };
+  let worker = await host(false);
+  return {
+    /** Of the Worker without Redis, and of that with it. */
+    urls: [`http://127.0.0.1:${ports.without}`, `http://127.0.0.1:${ports.with}`] as const,
+    /** Kills the runtime with SIGKILL. It comes back by itself. */
+    kill: () => worker.kill(),
+    /** Starts the objects again, with the rows that they have. */
+    async deploy({ hasRedis }: { readonly hasRedis: boolean }) {
+      await worker.stop();
+      worker = await host(hasRedis);
+    },
+    async stop() {
+      await worker.stop();
+      await rm(dir, { recursive: true, force: true });
+    },
+  };
+}
