@@ -1,5 +1,5 @@
 import { describe, inject, it, onTestFinished } from "vitest";
-import { API_KEY, startDeployments } from "../../functions/distributed-lock/test/deployments.ts";
+import { API_KEY, startDeployments } from "../../local/testing/lock-deployments.ts";
 import { runLockTraffic } from "./clients/lock-traffic.ts";
 import { Tally } from "./tally.ts";
 
