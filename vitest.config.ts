@@ -14,7 +14,8 @@ const scriptAsText: Plugin = {
   },
 };
 
-const NOT_OURS = ["**/node_modules/**", "**/.local/**"];
+/** The tests of an example run in its own folder, with the installed package. */
+const NOT_OURS = ["**/node_modules/**", "**/.local/**", "examples/**"];
 const WITH_STORES = "**/*.redis.test.ts";
 const ALONE = [
   // Drizzle changes what the Postgres driver makes of dates, for everybody in its process.

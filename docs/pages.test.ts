@@ -78,6 +78,18 @@ const RULES: readonly Rule[] = [
     },
     example: [{ path: "x.md", text: "See `shared/gone.ts`." }],
   },
+  {
+    name: "the page of the shop shows the code of the shop",
+    reason: "only that code is compiled and run",
+    broken: (files) => {
+      const sources = files.filter(({ path }) => path.startsWith("examples/shop/src/"));
+      const page = files.find(({ path }) => path === "docs/shop.md")?.text ?? "";
+      return [...page.matchAll(/^```ts\n(.*?)^```$/gms)]
+        .map(([, code = ""]) => code)
+        .filter((code) => !sources.some(({ text }) => text.includes(code)));
+    },
+    example: [{ path: "docs/shop.md", text: "```ts\nother();\n```" }],
+  },
 ];
 
 describeRules("the pages", RULES);

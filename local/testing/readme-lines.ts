@@ -71,3 +71,9 @@ export async function curlsIn(page: string): Promise<number> {
   const text = await readFile(join(ROOT, page), "utf8");
   return [...text.matchAll(/\bcurl (?=-|"|http)/g)].length;
 }
+
+/** The TypeScript blocks of a page. */
+export async function programsOf(page: string): Promise<readonly string[]> {
+  const text = await readFile(join(ROOT, page), "utf8");
+  return [...text.matchAll(/^```ts\n(.*?)^```$/gms)].map(([, code = ""]) => code);
+}

@@ -7,11 +7,14 @@ const ranking = document.querySelector("#ranking");
 const status = document.querySelector("#status");
 
 async function refresh(): Promise<void> {
-  const { data, error } = await kv.request("GET /leaderboard/boards/{board}/top", {
-    path: { board: "arena" },
-  });
-  if (data) ranking?.replaceChildren(...data.entries.map(row));
-  if (status) status.textContent = error?.detail ?? "";
+  let problem = "";
+  try {
+    const { entries } = await kv.leaderboard("arena").top();
+    ranking?.replaceChildren(...entries.map(row));
+  } catch (error) {
+    problem = String(error);
+  }
+  if (status) status.textContent = problem;
   setTimeout(refresh, 2_000);
 }
 

@@ -1,24 +1,25 @@
 import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { once } from "node:events";
-import { existsSync } from "node:fs";
-import { mkdir, readFile, symlink } from "node:fs/promises";
-import { dirname, join, resolve } from "node:path";
+import { readFileSync } from "node:fs";
+import { mkdir, readdir, readFile, symlink } from "node:fs/promises";
+import { delimiter, dirname, join, resolve } from "node:path";
 import { promisify } from "node:util";
-import { afterAll, beforeAll, describe, it, onTestFinished } from "vitest";
+import { afterAll, assert, beforeAll, describe, it, onTestFinished } from "vitest";
+import { PATTERNS } from "../../../shared/patterns.ts";
 import { replaceOrThrow } from "../../../shared/testing/program-edits.ts";
 import { QUIET_WRANGLER } from "../../command/shell-environment.ts";
+import { HAS_BROWSER, launchBrowser } from "../../testing/browser.ts";
 import { prepareDataDir } from "../../testing/prepared-data.ts";
-import { expectLinesWork } from "../../testing/readme-lines.ts";
+import { expectLinesWork, programsOf } from "../../testing/readme-lines.ts";
 import { freeBases, type StartedStack, startStack } from "../../testing/started-stack.ts";
 import { type InstalledPackage, installPackage } from "./installed-package.ts";
 
 const ROOT = resolve(import.meta.dirname, "../../..");
-const CHROMIUM = "/usr/bin/chromium";
-const LINES_MAX = 60;
+const LINES_MAX = 120;
 const WITHIN = { timeout: 60_000, interval: 100 };
 
 const run = promisify(execFile);
-const tool = (name: string) => join(ROOT, "node_modules", ".bin", name);
+const PATH = [join(ROOT, "node_modules", ".bin"), process.env["PATH"]].join(delimiter);
 
 let installed: InstalledPackage;
 let running: StartedStack;
@@ -26,14 +27,14 @@ let running: StartedStack;
 beforeAll(async () => {
   installed = await installPackage(join(ROOT, "examples"));
   // What `npm install` adds for each of them. This repository has it already.
-  for (const name of ["@types/node", "undici-types", "vite"]) {
+  for (const name of ["@types/node", "undici-types", "vite", "vitest", "wrangler"]) {
     const place = join("node_modules", name);
     await mkdir(dirname(join(installed.folder, place)), { recursive: true });
     await symlink(join(ROOT, place), join(installed.folder, place));
   }
   const dataDir = join(installed.folder, ".edge-kv-patterns");
   await prepareDataDir(dataDir);
-  const more = ["--dev-vars", join(installed.folder, "worker", ".dev.vars")];
+  const more = ["--dev-vars", join(installed.folder, "shop", ".dev.vars")];
   running = await startStack({ bases: await freeBases(), dataDir, more });
 });
 
@@ -48,14 +49,16 @@ async function stopped(child: ChildProcess): Promise<number | null> {
   return child.exitCode;
 }
 
-/** Runs a program in the folder of an example until the test ends. */
-function start(
-  example: string,
-  [program, ...args]: readonly [string, ...string[]],
-  env: Readonly<Record<string, string>>,
-) {
+/** Runs a command of an example's page, such as `npm run dev`, until the test ends. Without npm, which only costs time. */
+function start(example: string, command: string, env: NodeJS.ProcessEnv = {}, more = "") {
   const cwd = join(installed.folder, example);
-  const child = spawn(program, args, { cwd, env: { ...process.env, ...env } });
+  const read = (file: string) => readFileSync(join(cwd, file), "utf8");
+  assert(read("README.md").includes(`${command}\n`), `the page does not say ${command}`);
+  const script = JSON.parse(read("package.json")).scripts[command.replace(/^npm (run )?/, "")];
+  const child = spawn("sh", ["-c", `exec ${script} ${more}`], {
+    cwd,
+    env: { ...process.env, ...QUIET_WRANGLER, NO_COLOR: "1", PATH, ...env },
+  });
   let said = "";
   for (const stream of [child.stdout, child.stderr])
     stream.on("data", (text: Buffer) => {
@@ -64,108 +67,108 @@ function start(
   onTestFinished(async () => {
     await stopped(child);
   });
-  return { child, said: () => said };
+  const ended = once(child, "close").then(([code]) => ({ code, said }));
+  return { child, said: () => said, ended };
 }
 
-const compiled = new Map<string, Promise<unknown>>();
-
-/** Once for each example. */
-function compile(example: string): Promise<unknown> {
-  const done = compiled.get(example) ?? run(tool("tsc"), ["-p", join(installed.folder, example)]);
-  compiled.set(example, done);
-  return done;
+async function openPage(url: string) {
+  const browser = await launchBrowser();
+  onTestFinished(() => browser.close());
+  const page = await browser.newPage();
+  await page.goto(url);
+  return page;
 }
-
-const page = (example: string) => `examples/${example}/README.md`;
 
 describe("the examples, with the installed package", () => {
-  it.for(["worker/src/index.ts", "node-worker/src/main.ts", "browser/src/main.ts"])(
-    "%s is short, and compiles",
-    async (file, { expect }) => {
-      const text = await readFile(join(installed.folder, file), "utf8");
-      expect(text.split("\n").length).toBeLessThan(LINES_MAX);
-      await compile(dirname(dirname(file)));
+  it.for(["shop", "browser"])("%s is short, and compiles", async (example, { expect }) => {
+    const sources = join(installed.folder, example, "src");
+    for (const file of await readdir(sources)) {
+      const text = await readFile(join(sources, file), "utf8");
+      expect(text.split("\n").length, file).toBeLessThan(LINES_MAX);
+    }
+    await run("tsc", ["-p", dirname(sources)], { env: { PATH } });
+  });
+
+  it("the shop passes its own tests", { timeout: 180_000 }, async ({ expect }) => {
+    const { code, said } = await start("shop", "npm test").ended;
+    expect(code, said).toBe(0);
+  });
+
+  it.runIf(HAS_BROWSER)(
+    "the shop does what its page says",
+    { timeout: 180_000 },
+    async ({ expect }) => {
+      const { port } = await freeBases();
+      const worker = start("shop", "npm run dev", {}, `--port ${port} --inspector-port 0`);
+      await expect.poll(worker.said, WITHIN).toContain("Ready on");
+      const env = { SHOP_URL: `http://localhost:${port}`, KEY: running.stack.key };
+      const said = `The shop is open: ${env.SHOP_URL}\n`;
+      expect(await start("shop", "npm run setup", env).ended).toEqual({ code: 0, said });
+      const consumer = start("shop", "npm run invoices", env);
+      const page = await openPage(env.SHOP_URL);
+      await page.getByLabel("Add Mug").click();
+      await page.getByLabel("Your name").fill("Ann");
+      await page.getByText("Order for €12.00").click();
+      await page.getByText("Thank you").waitFor();
+      await expect.poll(consumer.said, WITHIN).toContain("Invoice 1: Ann, 1200 cents");
+      expect(await stopped(consumer.child)).toBe(0);
+      await page.reload();
+      expect(await page.getByRole("listitem").allTextContents()).toEqual(["Ann €12.00"]);
     },
   );
 
-  it("the Worker does what its page says", async ({ expect }) => {
-    const { port } = await freeBases();
-    const options = ["--port", String(port), "--inspector-port", "0"];
-    start("worker", [tool("wrangler"), "dev", ...options], QUIET_WRANGLER);
-    const url = `http://localhost:${port}`;
-    const isUp = () =>
-      fetch(url).then(
-        () => true,
-        () => false,
-      );
-    await expect.poll(isUp, WITHIN).toBe(true);
-    await expectLinesWork(expect, page("worker"), { url, key: running.stack.key, times: 1 });
-  });
-
-  it("of two Node workers the second takes over when the first ends", async ({ expect }) => {
-    await compile("node-worker");
+  it.runIf(HAS_BROWSER)("a browser shows the ranking", async ({ expect }) => {
     const { url, key } = running.stack;
-    const program = [process.execPath, "dist/main.js"] as const;
-    const first = start("node-worker", program, { URL: url, KEY: key });
-    await expect.poll(first.said, WITHIN).toContain("Waiting for orders");
-    const second = start("node-worker", program, { URL: url, KEY: key });
-    const waiting = async () => {
-      const headers = { Authorization: `Bearer ${key}` };
-      const reply = await fetch(`${url}/distributed-lock/shop/locks/invoices`, { headers });
-      return await reply.json();
-    };
-    await expect.poll(waiting, WITHIN).toMatchObject({ waiting: 1 });
-    await expectLinesWork(expect, page("node-worker"), { url, key, times: 1 });
-    await expect.poll(first.said, WITHIN).toContain("Invoice for { customer: 'ann', euro: 30 }");
-    expect(second.said()).toBe("");
-    expect(await stopped(first.child)).toBe(0);
-    await expect.poll(second.said, WITHIN).toBe("Waiting for orders\n");
-    expect(await stopped(second.child)).toBe(0);
-  });
-
-  it.runIf(existsSync(CHROMIUM))("a browser shows the ranking", async ({ expect }) => {
-    const { url, key } = running.stack;
-    await expectLinesWork(expect, page("browser"), { url, key, times: 1 });
+    await expectLinesWork(expect, "examples/browser/README.md", { url, key, times: 1 });
     const { port } = await freeBases();
-    const vite = [tool("vite"), "--port", String(port), "--strictPort"] as const;
-    const { said } = start("browser", vite, { VITE_URL: url, VITE_KEY: key });
+    const env = { VITE_URL: url, VITE_KEY: key };
+    const { said } = start("browser", "npm run dev", env, `--port ${port} --strictPort`);
     await expect.poll(said, WITHIN).toContain("ready in");
-    const options = ["--headless", "--no-sandbox", "--virtual-time-budget=10000", "--dump-dom"];
-    const { stdout } = await run(CHROMIUM, [...options, `http://localhost:${port}`]);
-    expect(stdout).toContain("<li>ann<b>4,200</b></li>");
+    const page = await openPage(`http://localhost:${port}`);
+    expect(await page.getByRole("listitem").innerHTML()).toBe("ann<b>4,200</b>");
   });
 });
 
-describe("the examples of the first page, with the installed package", () => {
+describe("the programs of the pages, with the installed package", () => {
   /** Runs a program beside the package. Resolves with what it prints. */
   const node = async (program: string, env: Readonly<Record<string, string>> = {}) => {
-    const args = ["--input-type=module", "--eval", program];
+    const args = ["--input-type=module-typescript", "--eval", program];
     const options = { cwd: installed.folder, env: { ...process.env, ...env } };
     return (await run(process.execPath, args, options)).stdout.trim();
   };
-  const examples = async () => {
-    const readme = await readFile(join(ROOT, "README.md"), "utf8");
-    return [...readme.matchAll(/^```ts\n(.*?)^```$/gms)].map(([, code = ""]) => code);
-  };
 
-  it("limit a Worker", async ({ expect }) => {
-    const [worker = ""] = await examples();
+  it("limit a Worker, and count a score in it", async ({ expect }) => {
+    const [worker = ""] = await programsOf("README.md");
     const { url, token } = running.stack.redis.main;
-    const call = 'app.request("/", { headers: { "CF-Connecting-IP": "192.0.2.1" } }, process.env)';
+    const init = '{ method: "POST", headers: { "CF-Connecting-IP": "192.0.2.1" } }';
     const program = replaceOrThrow(
       worker,
       "export default app;",
-      `console.log((await ${call}).headers.get("RateLimit"));`,
+      `const reply = await app.request("/wins/ada", ${init}, process.env);
+      console.log(reply.headers.get("RateLimit"), await reply.text());`,
     );
     const env = { UPSTASH_REDIS_REST_URL: url, UPSTASH_REDIS_REST_TOKEN: token };
-    expect(await node(program, env)).toContain('"api";r=19');
+    expect(await node(program, env)).toMatch(/^"api";r=99;.*"score":1,"rank":1/);
   });
 
   it("do work under a lock", async ({ expect }) => {
-    const [, client = ""] = await examples();
+    const [, client = ""] = await programsOf("README.md");
     const { url, key } = running.stack;
     const local = replaceOrThrow(client, "http://127.0.0.1:8787", url);
     const program = replaceOrThrow(local, "the key that npm start prints", key);
     expect(await node(program)).toBe("Only one at a time");
+  });
+
+  it("print what the page of each pattern says", async ({ expect }) => {
+    const pages = await Promise.all(
+      PATTERNS.map(({ id }) => programsOf(`functions/${id}/README.md`)),
+    );
+    const program = `import { createClient } from "edge-kv-patterns/client";
+      const kv = createClient({ url: process.env.URL, key: process.env.KEY });
+      ${pages.map(([first]) => `{${first}}`).join("\n")}`;
+    const said = [...program.matchAll(/console\.log\(.*\); \/\/ (.*)$/gm)].map(([, line]) => line);
+    expect(said.length).toBeGreaterThanOrEqual(PATTERNS.length);
+    const { url, key } = running.stack;
+    expect((await node(program, { URL: url, KEY: key })).split("\n")).toEqual(said);
   });
 });

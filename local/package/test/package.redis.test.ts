@@ -1,14 +1,15 @@
-import { readFile, writeFile } from "node:fs/promises";
+import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { convertV4MiniflareOptions, Miniflare } from "miniflare";
 import { afterAll, beforeAll, describe, inject, it } from "vitest";
 import { PATTERNS } from "../../../shared/patterns.ts";
-import { expectLinesWork } from "../../testing/readme-lines.ts";
+import { expectLinesWork, programsOf } from "../../testing/readme-lines.ts";
 import { startTestRedis, type TestRedis } from "../../testing/stores.ts";
 import { type InstalledPackage, installPackage } from "./installed-package.ts";
 
-const ROOT = join(import.meta.dirname, "../../..");
+/** What the first example of a pattern's page takes for granted. */
+const KV = 'import type { Kv } from "edge-kv-patterns"; declare const kv: Kv;\n';
 const PAGES = [
   "README.md",
   ...PATTERNS.map(({ id }) => `functions/${id}/README.md`),
@@ -42,10 +43,11 @@ afterAll(async () => {
 async function writeExamples(folder: string): Promise<number> {
   let examples = 0;
   for (const page of PAGES) {
-    const text = await readFile(join(ROOT, page), "utf8");
-    for (const [, code = ""] of text.matchAll(/^```ts\n(import .+?)^```$/gms)) {
+    for (const [index, code] of (await programsOf(page)).entries()) {
+      const isWhole = code.startsWith("import ");
+      if (!isWhole && index > 0) continue;
       examples += 1;
-      await writeFile(join(folder, `example-${examples}.ts`), code);
+      await writeFile(join(folder, `example-${examples}.ts`), isWhole ? code : KV + code);
     }
   }
   return examples;
