@@ -11,6 +11,7 @@
  *    `closed`, the store has until shortly before the deadline, and then the check fails.
  */
 import { UpstreamError } from "../../shared/kernel/errors.ts";
+import type { Hold } from "../../shared/protocols/rate-limiting/steps.ts";
 import { type LimiterAccess, timeLeft } from "./access.ts";
 import { memoryKey, noteChange, recall } from "./blocked.ts";
 import { type GcraCheck, judgeGcra, levelOf } from "./gcra.ts";
@@ -48,17 +49,20 @@ export type Decision =
 export type Undecidable =
   | { readonly kind: "no_such_policy"; readonly which: number }
   | { readonly kind: "not_combinable"; readonly which: number }
+  | { readonly kind: "not_reservable"; readonly which: number }
   | { readonly kind: "cost_too_high"; readonly which: number; readonly costMax: number };
 
 /**
  * Decides by stored policies. One round trip while the isolate has them cached, and none while it knows that the check
  * cannot pass yet.
  *
+ * @param hold reserves the costs instead of charging them
  * @throws UpstreamError when the store does not answer, and a policy is `closed` or was never read by this isolate
  */
 export async function checkNamed(
   access: LimiterAccess,
   named: readonly NamedCheck[],
+  hold?: Hold,
 ): Promise<Decision | Undecidable> {
   const names = named.map(({ policy }) => policy);
   const startedAtMs = access.attempts.clock();
@@ -77,7 +81,7 @@ export async function checkNamed(
     if (!policy) return { kind: "no_such_policy", which };
     checks.push({ policy, key, cost });
   }
-  const decision = await check(access, checks, startedAtMs);
+  const decision = await check(access, checks, startedAtMs, hold);
   return decision.kind === "judged" && !decision.allowed
     ? (neverPasses(named, decision.judged) ?? decision)
     : decision;
@@ -97,9 +101,11 @@ export async function check(
   access: LimiterAccess,
   checks: readonly Check[],
   startedAtMs = access.attempts.clock(),
+  hold?: Hold,
 ): Promise<Decision | Undecidable> {
   for (const [which, { policy, cost }] of checks.entries()) {
     if (checks.length > 1 && !hasLevels(policy)) return { kind: "not_combinable", which };
+    if (hold && !hasLevels(policy)) return { kind: "not_reservable", which };
     const max = costMax(policy);
     if (cost > max) return { kind: "cost_too_high", which, costMax: max };
   }
@@ -112,7 +118,7 @@ export async function check(
     const policies = checks.map(({ policy }) => policy);
     const spentMs = isOpen(policies) ? sinceMs - startedAtMs : 0;
     const leftMs = timeLeft(access.attempts.clock, budgetMs(access, policies) - spentMs);
-    const judged = await judge(access, { checks, asked }, leftMs);
+    const judged = await judge(access, { checks, asked, hold }, leftMs);
     const allowed = judged.every(({ verdict }) => verdict.allowed);
     const toldAtMs = access.attempts.clock();
     if (allowed) {
@@ -143,11 +149,12 @@ interface Judging {
   readonly checks: readonly Check[];
   /** The same checks, as the store is asked. */
   readonly asked: readonly GcraCheck[];
+  readonly hold: Hold | undefined;
 }
 
 async function judge(
   access: LimiterAccess,
-  { checks, asked }: Judging,
+  { checks, asked, hold }: Judging,
   leftMs: () => number,
 ): Promise<readonly JudgedBy[]> {
   const [first] = checks;
@@ -155,7 +162,7 @@ async function judge(
     const verdict = await judgeWindow(windowPort(access, leftMs), first);
     return [{ policy: first.policy, verdict }];
   }
-  const reply = await judgeGcra(access.store, asked, { leftMs, charges: true });
+  const reply = await judgeGcra(access.store, asked, { leftMs, charges: hold ?? true });
   if (reply.wasStale) for (const { policy } of checks) doubtPolicy(access, policy.name);
   return checks.flatMap(({ policy }, i) => {
     const verdict = reply.verdicts[i];

@@ -275,7 +275,10 @@ async function decide(
   try {
     const decision = await check(access, checks);
     const { kind } = decision;
-    assert(kind !== "no_such_policy" && kind !== "not_combinable", "policies were checked");
+    assert(
+      kind === "judged" || kind === "let_pass" || kind === "cost_too_high",
+      "policies were checked",
+    );
     return decision;
   } catch (error) {
     if (error instanceof UpstreamError) return null;

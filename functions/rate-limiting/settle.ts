@@ -9,6 +9,8 @@
  *    has more than one that has used nothing.
  * 3. What is charged need not be left. Then the key owes it, and its checks are refused until that is paid. It owes at most
  *    `limit` units, which come back in one window. What exceeds that is not charged.
+ * 4. A reservation is settled once: the first settlement ends its hold and charges what was used, also when the hold has ended by
+ *    itself. Later ones get the first answer, for as long as an idempotency key is kept.
  */
 import { attemptWrite, type Expired, type WriteAttempt } from "../../shared/kernel/attempts.ts";
 import { type Operation, operationOf } from "../../shared/kernel/operation.ts";
@@ -20,7 +22,7 @@ import {
 } from "../../shared/protocols/rate-limiting/steps.ts";
 import type { LimiterAccess } from "./access.ts";
 import { noteChange } from "./blocked.ts";
-import { byClock, CORRECTIONS_MAX, levelOf, neverAgreed, rulesOf } from "./gcra.ts";
+import { byClock, CORRECTIONS_MAX, holdIdOf, levelOf, neverAgreed, rulesOf } from "./gcra.ts";
 import { doubtPolicy } from "./policies.ts";
 import { hasLevels, type Policy } from "./policy.ts";
 import { limitKeys } from "./redis/keys.ts";
@@ -33,6 +35,8 @@ export interface Settlement {
   readonly key: string;
   /** Above 0 to charge more, below 0 to give back. */
   readonly units: number;
+  /** Only with `gcra` and quotas. It takes the place of the idempotency key, and `units` is all that was used. */
+  readonly reservation?: string | undefined;
 }
 
 /** `facts`: what a check of cost 1 would be answered. */
@@ -48,11 +52,13 @@ export async function settleUsage(
   settlement: Settlement,
   idempotencyKey: string | null,
 ): Promise<Settled> {
-  const { policy, key, units } = settlement;
+  const { policy, key, units, reservation } = settlement;
   // An answer belongs to one life of the policy. When it is created again, nothing of the old one counts.
-  const scope = `${policy.name}/settle/${policy.algorithm}/${policy.since ?? 0}`;
-  const caller = idempotencyKey === null ? null : { idempotencyKey, scope };
-  const operation = operationOf(access.newId(), caller, () => shortHash(`${units} ${key}`));
+  const scope = `${policy.name}/${reservation ? "reserved" : "settle"}/${policy.algorithm}/${policy.since ?? 0}`;
+  const name = reservation ?? idempotencyKey;
+  const caller = name === null ? null : { idempotencyKey: name, scope };
+  const fingerprint = () => shortHash(reservation ? key : `${units} ${key}`);
+  const operation = operationOf(access.newId(), caller, fingerprint);
   const settle = hasLevels(policy) ? settleLevel : settleWindow;
   const { reply } = await attemptWrite(access.store.dependency, access.attempts, (attempt) =>
     settle(access, callOf(access, settlement, operation, attempt)),
@@ -65,12 +71,14 @@ export async function settleUsage(
 interface Call {
   readonly policy: Policy;
   readonly settle: Settle;
+  /** The id of the hold that ends, or 0. */
+  readonly ends: number;
   readonly timeoutMs: number;
 }
 
 function callOf(
   { space }: LimiterAccess,
-  { policy, key, units }: Settlement,
+  { policy, key, units, reservation }: Settlement,
   { id, answerMs, fingerprint, nonce }: Operation,
   attempt: WriteAttempt,
 ): Call {
@@ -84,17 +92,18 @@ function callOf(
     fingerprint,
     nonce,
   };
-  return { policy, settle: { ...once, key, units }, timeoutMs: attempt.timeoutMs };
+  const ends = reservation ? holdIdOf(reservation) : 0;
+  return { policy, settle: { ...once, key, units }, ends, timeoutMs: attempt.timeoutMs };
 }
 
 /** Up to `CORRECTIONS_MAX` more round trips, as a check has (`gcra.ts`). */
 async function settleLevel(
   access: LimiterAccess,
-  { policy, settle, timeoutMs }: Call,
+  { policy, settle, ends, timeoutMs }: Call,
 ): Promise<Settled | Expired> {
   let level = levelOf(access, policy, settle.key);
   for (let corrections = 0; corrections <= CORRECTIONS_MAX; corrections += 1) {
-    const call = { ...settle, ...rulesOf(level), ends: 0 };
+    const call = { ...settle, ...rulesOf(level), ends };
     const reply = await access.store.run("settleLevel", call, timeoutMs);
     if (reply.kind === "clock") level = byClock(level, reply.storeNowMs);
     else if (reply.kind !== "stale") return reply;

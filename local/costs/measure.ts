@@ -24,7 +24,7 @@ const QUIET_MS = 50;
 const FIRST_REPLY_WITHIN_MS = 30_000;
 
 /** The patterns that work differently in a deployment without Redis. They are measured in both. */
-const ALSO_WITHOUT_REDIS: readonly PatternId[] = ["distributed-lock"];
+const ALSO_WITHOUT_REDIS: readonly PatternId[] = ["distributed-lock", "rate-limiting"];
 
 export async function measureOperations(): Promise<Measured> {
   const measured: Record<string, Record<string, OperationCounts>> = {};

@@ -64,7 +64,18 @@ export const OPERATIONS: Readonly<Record<PatternId, (call: Call) => Promise<Oper
     const path = "/rate-limiting/policies/api";
     const policy = { algorithm: "gcra", limit: 100_000, windowMs: 3_600_000, onError: "closed" };
     await call("PUT", path, policy);
-    return [{ name: "check", run: () => call("POST", `${path}/check`, { key: "ann" }) }];
+    const reserveAndSettle = async () => {
+      const { json } = await call("POST", `${path}/reserve`, { key: "ann", cost: 9 });
+      await call("POST", `${path}/settle`, {
+        key: "ann",
+        units: 3,
+        reservation: json["reservation"],
+      });
+    };
+    return [
+      { name: "check", run: () => call("POST", `${path}/check`, { key: "ann" }) },
+      { name: "reserve and settle", run: reserveAndSettle },
+    ];
   },
 
   async "session-store"(call) {

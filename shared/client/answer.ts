@@ -39,7 +39,7 @@ async function readJson(request: ApiRequest, response: Response): Promise<Answer
 const isOurs = ({ headers }: Response) => headers.has("Kv-Request-Id");
 
 const ADVICE =
-  "Check the address, that the service runs, and what is in between: a gateway, a proxy, a sign-in page.";
+  "Check the address, that the service runs, and what is in between: a proxy or a sign-in page.";
 
 /** There was no answer, or not in time. */
 export function noAnswer(request: ApiRequest, error: unknown): Answer {

@@ -61,6 +61,9 @@ const rateLimit: Story = async (kv, name) => {
   expect(await limit.settle("ada", 1)).toMatchObject({ settled: 1, remaining: 0 });
   expect(await limit.reset("ada")).toBeUndefined();
   expect(await limit.usage("ada")).toMatchObject({ remaining: 3 });
+  const { reservation } = await limit.reserve("ada", 3, { ttlMs: 60_000 });
+  expect(await limit.reserve("ada", 1)).toMatchObject({ allowed: false });
+  expect(await limit.settle("ada", 1, { reservation })).toMatchObject({ settled: 1, remaining: 2 });
   await refused(limit.check("ada", { cost: 4 }), { code: "cost_too_high" });
 };
 
@@ -157,7 +160,7 @@ const STORIES = {
 
 /** Differ from run to run. Only their type is compared. */
 const BY_CHANCE =
-  /^(id|publicId|version|cursor|fence|holder|consumer|device|idempotencyKey|\w+(At|Ms))$/;
+  /^(id|publicId|version|cursor|fence|holder|reservation|consumer|device|idempotencyKey|\w+(At|Ms))$/;
 
 /** Runs a story. Returns what each call has given, and the names of the methods that there are and that were called. */
 async function heard(story: Story, kv: Kv) {

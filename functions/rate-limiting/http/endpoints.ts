@@ -14,6 +14,8 @@ import {
   PolicyParams,
   PolicyReply,
   ProtectedReply,
+  ReserveBody,
+  ReservedReply,
   SettleBody,
   SettledReply,
   VerdictReply,
@@ -139,6 +141,25 @@ export const CHECK_ALL = {
   problems: { ...CHECK_PROBLEMS, 422: ["cost_too_high", "not_combinable"] },
 } as const satisfies EndpointSpec;
 
+export const RESERVE = {
+  operation: "rate-limiting.reserve",
+  summary: "Reserve units of a `gcra` or `quota` until they are settled, or return by themselves",
+  scope: "write",
+  mutates: true,
+  params: PolicyParams,
+  body: ReserveBody,
+  example: { key: "docs-example", cost: 1, ttlMs: 1_000 },
+  replies: {
+    200: { description: "The units are reserved", schema: ReservedReply, headers: LIMIT_HEADERS },
+    429: {
+      description: "They are not left, and nothing is reserved",
+      schema: ReservedReply,
+      headers: REFUSED_HEADERS,
+    },
+  },
+  problems: { ...CHECK_PROBLEMS, 422: ["cost_too_high", "not_reservable"] },
+} as const satisfies EndpointSpec;
+
 export const SETTLE = {
   operation: "rate-limiting.settle",
   summary: "Settle what was really used: give back a part of the checked cost, or charge more",
@@ -154,11 +175,15 @@ export const SETTLE = {
       schema: SettledReply,
       headers: {
         "Idempotency-Replayed":
-          "`true` when this is the answer to an earlier request with the same Idempotency-Key",
+          "`true` when this is the answer to an earlier request with the same Idempotency-Key or reservation",
       },
     },
   },
-  problems: { 404: ["no_such_policy"], 422: ["idempotency_mismatch"], ...STORE_PROBLEMS },
+  problems: {
+    404: ["no_such_policy"],
+    422: ["idempotency_mismatch", "not_reservable"],
+    ...STORE_PROBLEMS,
+  },
 } as const satisfies EndpointSpec;
 
 export const GET_USAGE = {

@@ -33,6 +33,13 @@ export const refuse = problemsOf({
       "Only policies with the algorithm gcra or quota can be checked together. Check the other ones one by one.",
     outcome: "not_applied",
   },
+  not_reservable: {
+    status: 422,
+    title: "Not reservable",
+    detail:
+      "Only policies with the algorithm gcra or quota have reservations. With the others, check an estimated cost and settle the difference.",
+    outcome: "not_applied",
+  },
   cost_too_high: {
     status: 422,
     title: "Cost too high",

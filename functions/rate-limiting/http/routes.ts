@@ -14,6 +14,7 @@ import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
 import { LAST_KNOWN, type LimiterAccess, type LimitStore, POLICIES } from "../access.ts";
 import { BLOCKED, type Blocked } from "../blocked.ts";
 import { checkNamed, type Decision, type NamedCheck, type Undecidable } from "../check.ts";
+import { holdIdOf } from "../gcra.ts";
 import { countsInObjects, objectStore } from "../objects/object-store.ts";
 import {
   deletePolicy,
@@ -23,7 +24,7 @@ import {
   readPolicy,
   type StoredPolicy,
 } from "../policies.ts";
-import { type Policy, periodOf } from "../policy.ts";
+import { hasLevels, type Policy, periodOf } from "../policy.ts";
 import { redisStore } from "../redis/redis-store.ts";
 import { settleUsage } from "../settle.ts";
 import { lookAtUsage, resetUsage } from "../usage.ts";
@@ -36,6 +37,7 @@ import {
   GET_USAGE,
   LIST_POLICIES,
   PUT_POLICY,
+  RESERVE,
   RESET_USAGE,
   SETTLE,
 } from "./endpoints.ts";
@@ -71,12 +73,8 @@ export const rateLimitingRoutes = [
   endpoint("POST /policies/{policy}/check", CHECK, async (call) => {
     const { policy } = call.params;
     const decision = await checkNamed(accessOf(call), [{ policy, ...call.body }]);
-    if (isUndecidable(decision)) {
-      const paths = { policy: () => "path.policy", cost: () => "body.cost" };
-      return undecidable(decision, { checks: [{ policy }], ...paths });
-    }
-    const [verdict] = verdictsOf(decision);
-    assert(verdict !== undefined, "a decision has a verdict for each check");
+    if (isUndecidable(decision)) return undecidable(decision, placesOf(policy));
+    const verdict = verdictOf(decision);
     return json(verdict, verdict.allowed ? 200 : 429, rateLimitHeaders(decision));
   }),
   endpoint("POST /check", CHECK_ALL, async (call) => {
@@ -94,11 +92,24 @@ export const rateLimitingRoutes = [
     const body = { allowed, results: verdictsOf(decision) };
     return json(body, allowed ? 200 : 429, rateLimitHeaders(decision));
   }),
+  endpoint("POST /policies/{policy}/reserve", RESERVE, async (call) => {
+    const { policy } = call.params;
+    const { key, cost, ttlMs } = call.body;
+    const reservation = call.deps.newId();
+    const hold = { id: holdIdOf(reservation), ttlMs };
+    const decision = await checkNamed(accessOf(call), [{ policy, key, cost }], hold);
+    if (isUndecidable(decision)) return undecidable(decision, placesOf(policy));
+    const [verdict, headers] = [verdictOf(decision), rateLimitHeaders(decision)];
+    return verdict.allowed
+      ? json({ ...verdict, reservation }, 200, headers)
+      : json(verdict, 429, headers);
+  }),
   endpoint("POST /policies/{policy}/settle", SETTLE, async (call) => {
     const { policy: name } = call.params;
     const access = accessOf(call);
     const policy = await knownPolicy(access, name);
     if (policy === null) return noSuchPolicy(name);
+    if (call.body.reservation && !hasLevels(policy)) return refuse("not_reservable");
     const idempotencyKey = call.header(IDEMPOTENCY_KEY.name) ?? null;
     const settled = await settleUsage(access, { policy, ...call.body }, idempotencyKey);
     if (settled.kind === "idempotency_mismatch") return idempotencyMismatch();
@@ -162,12 +173,17 @@ interface Places {
   readonly cost: (which: number) => string;
 }
 
+function placesOf(policy: string): Places {
+  return { checks: [{ policy }], policy: () => "path.policy", cost: () => "body.cost" };
+}
+
 function undecidable(decision: Undecidable, places: Places): Refusal {
   const { which } = decision;
   switch (decision.kind) {
     case "no_such_policy":
       return noSuchPolicy(places.checks[which]?.policy ?? "", places.policy(which));
     case "not_combinable":
+    case "not_reservable":
       return refuse(decision.kind, {
         errors: [{ at: places.policy(which), message: "is a policy with another algorithm" }],
       });
@@ -182,6 +198,12 @@ function noSuchPolicy(name: string, at = "path.policy"): Refusal {
   return refuse("no_such_policy", {
     errors: [{ at, message: `is ${name}, and there is no such policy` }],
   });
+}
+
+function verdictOf(decision: Decision): Verdict {
+  const [verdict] = verdictsOf(decision);
+  assert(verdict !== undefined, "a decision has a verdict for each check");
+  return verdict;
 }
 
 /** When the store did not answer, nobody knows what is left: the reply then promises nothing more. */

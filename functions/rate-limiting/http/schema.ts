@@ -188,13 +188,36 @@ export const ChecksBody = z.strictObject({
     .meta(alwaysHeld({ uniqueItems: true })),
 });
 
-export const SettleBody = z.strictObject({
+const RESERVATION_MS = 300_000;
+/** The level of a quota outlives its period by this much. */
+const RESERVATION_MS_MAX = 3_600_000;
+
+export const ReserveBody = z.strictObject({
   key: Key,
-  units: z.int().min(-LIMIT_MAX).max(LIMIT_MAX).meta({
-    description:
-      "What the work took, less the cost that was checked. Below 0 gives units back, above 0 charges more, even if it is not left",
+  cost: Units.meta({ description: "The most that the work may take" }),
+  ttlMs: z.int().min(1).max(RESERVATION_MS_MAX).default(RESERVATION_MS).meta({
+    description: "When the units return by themselves. Default: 5 minutes",
   }),
 });
+
+export const SettleBody = z
+  .strictObject({
+    key: Key,
+    units: z.int().min(-LIMIT_MAX).max(LIMIT_MAX).meta({
+      description:
+        "What the work took, less the cost that was checked. Below 0 gives units back, above 0 charges more, even if it is not left. With `reservation`: all that it took",
+    }),
+    reservation: Name.optional().meta({
+      description: "Ends this reservation. Only its first settlement counts",
+    }),
+  })
+  .refine(({ units, reservation }) => reservation === undefined || units >= 0, {
+    path: ["units"],
+    error: "must be at least 0 with a reservation: all that the work took",
+  })
+  .meta(
+    alwaysHeld({ dependentSchemas: { reservation: { properties: { units: { minimum: 0 } } } } }),
+  );
 
 const Ms = z.int().min(0);
 
@@ -212,6 +235,13 @@ export const VerdictReply = z.strictObject({
     description:
       "Milliseconds until the same check may pass, if nothing else passes before; 0 when it passed",
   }),
+});
+
+export const ReservedReply = VerdictReply.extend({
+  reservation: z
+    .string()
+    .optional()
+    .meta({ description: "Only when allowed. Send it with the settlement" }),
 });
 
 export const SettledReply = VerdictReply.extend({

@@ -234,6 +234,24 @@ describe("checks over HTTP", () => {
     expect(await many(0)).toMatchObject({ status: 400 });
   });
 
+  it("can be reservations, with gcra and quotas only", async ({ expect }) => {
+    const post = (policy: string, what: string, body: object) =>
+      call("POST", `/policies/${policy}/${what}`, { key: "ann", ...body });
+    const policy = await newPolicy();
+    const { body } = await post(policy, "reserve", { cost: 2 });
+    expect(body).toMatchObject({ allowed: true, remaining: 0, resetMs: 300_000 });
+    const refused = await post(policy, "reserve", { cost: 1 });
+    expect([refused.status, refused.body.reservation]).toEqual([429, undefined]);
+    const { reservation } = body;
+    expect(await post(policy, "settle", { units: -1, reservation })).toMatchObject({
+      body: { errors: [{ at: "body.units" }] },
+    });
+    const fixed = await newPolicy({ algorithm: "fixed-window" });
+    const not = { status: 422, body: { code: "not_reservable" } };
+    expect(await post(fixed, "reserve", { cost: 1 })).toMatchObject(not);
+    expect(await post(fixed, "settle", { units: 1, reservation })).toMatchObject(not);
+  });
+
   it("are settled when the caller knows what the work really took", async ({ expect }) => {
     const policy = await newPolicy({ limit: 1_000, windowMs: 31 * 24 * HOUR_MS });
     await check(policy, { key: "ann", cost: 800 });

@@ -1,9 +1,10 @@
-import { writeFile } from "node:fs/promises";
+import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { convertV4MiniflareOptions, Miniflare } from "miniflare";
 import { afterAll, beforeAll, describe, inject, it } from "vitest";
 import { PATTERNS } from "../../../shared/patterns.ts";
+import { replaceOrThrow } from "../../../shared/testing/program-edits.ts";
 import { expectLinesWork, programsOf } from "../../testing/readme-lines.ts";
 import { startTestRedis, type TestRedis } from "../../testing/stores.ts";
 import { type InstalledPackage, installPackage } from "./installed-package.ts";
@@ -267,9 +268,58 @@ describe("limiters with one name and other numbers", () => {
   });
 });
 
+describe("the budget on the limiter's page, without any secret", () => {
+  /** Says each word of the prompt, for 1,000 tokens. It fails at `fail`, and at `more` it goes on until some time after a call of `/go`. */
+  const MODEL = `let isGoing = false;
+  async function* askModel(prompt: string, _: number) {
+    for (const text of prompt.split(" ")) {
+      if (text === "fail") throw new Error("the model fails");
+      yield { text, tokens: 1_000 };
+      for (let more = text === "more" ? 50 : 0; more > 0; more -= Number(isGoing)) {
+        yield await new Promise((next) => setTimeout(next, 5, { text, tokens: 0 }));
+      }
+    }
+  }`;
+
+  it("is charged what was streamed, also when the model fails or the caller hangs up", async ({
+    expect,
+  }) => {
+    const page = await readFile(
+      join(import.meta.dirname, "../../../functions/rate-limiting/README.md"),
+      "utf8",
+    );
+    const example = page.split(/^```.*$/m).find((code) => code.includes(".reserve(")) ?? "";
+    const withGo = replaceOrThrow(
+      example,
+      '.post("/chat"',
+      '.get("/go", (c) => c.json(isGoing = true)).post("/chat"',
+    );
+    const withModel = replaceOrThrow(withGo, /^declare function askModel.*$/m, MODEL);
+    // A day may end during the test.
+    const never = 'algorithm: "gcra", limit: 1, burst: 10_000, windowMs: 86_400_000';
+    const code = replaceOrThrow(
+      withModel,
+      'algorithm: "quota", limit: 10_000, period: "day"',
+      never,
+    );
+    await writeFile(join(installed.folder, "budget.ts"), `// @ts-nocheck\n${code}`);
+    const origin = await start("budget.ts", {}, ["LimitCounter"]);
+    const chat = (body: string) => fetch(`${origin}/chat`, { method: "POST", body });
+    const said = async (body: string) => await (await chat(body)).text();
+    const streaming = await Promise.all([chat("more"), chat("more")]);
+    expect(await said("a")).toBe("Only 2000 tokens are left");
+    for (const { body } of streaming) await body?.cancel();
+    await (await fetch(`${origin}/go`)).text();
+    await expect.poll(() => said("a b"), { timeout: 20_000 }).toBe("ab");
+    await expect.poll(() => said("c d e fail"), { timeout: 20_000 }).toBe("cde");
+    await expect.poll(() => said("f"), { timeout: 20_000 }).toBe("Only 3000 tokens are left");
+  });
+});
+
 describe("a Worker that lacks a binding", () => {
   const cases = [
     ["/api/hello", /^UPSTASH_REDIS_REST_URL is not set\. .*secret put UPSTASH_REDIS_REST_URL/],
+    ["/api/hello", /Or count without Redis: LIMIT_COUNTER is not bound\. Export LimitCounter/],
     ["/my/theme", /^UPSTASH_REDIS_REST_URL is not set\. /],
     ["/leaderboard/boards/a", /^API_KEYS is not set\. /],
   ] as const;

@@ -94,8 +94,15 @@ export function kvOf(service: Service & LockService): Kv {
         const answer = await asking(route, { ...input, deadlineMs: input.deadlineMs ?? OPEN_MS });
         if (!answer.error?.retryable) return answer;
         console.warn(answer.error.detail);
-        const { limit } = definition;
-        return { data: { allowed: true, limit, remaining: 0, resetMs: 0, retryAfterMs: 0 } };
+        return {
+          data: {
+            allowed: true,
+            limit: definition.limit,
+            remaining: 0,
+            resetMs: 0,
+            retryAfterMs: 0,
+          },
+        };
       };
       return objectOf(RATE_LIMIT, open, path);
     },

@@ -33,6 +33,7 @@ export const RATE_LIMIT: Surface = [
   "/rate-limiting/policies/{policy}",
   {
     check: "POST /check key",
+    reserve: "POST /reserve key cost",
     settle: "POST /settle key units",
     usage: "GET /keys/{key}",
     reset: "DELETE /keys/{key}",

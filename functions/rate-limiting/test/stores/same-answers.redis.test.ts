@@ -7,7 +7,7 @@ import { describe, it } from "vitest";
 import { useDirectRedis } from "../../../../local/testing/use-stores.ts";
 import { dice } from "../../../../shared/kernel/dice.ts";
 import type { LimiterAccess } from "../../access.ts";
-import { judgeGcra, levelOf } from "../../gcra.ts";
+import { holdIdOf, judgeGcra, levelOf } from "../../gcra.ts";
 import { deletePolicy, listPolicies, putPolicy } from "../../policies.ts";
 import {
   ALGORITHMS,
@@ -16,7 +16,7 @@ import {
   type PolicyDefinition,
   quotaOf,
 } from "../../policy.ts";
-import { settleUsage } from "../../settle.ts";
+import { type Settlement, settleUsage } from "../../settle.ts";
 import { lookAtUsage, resetUsage } from "../../usage.ts";
 import { judgeWindow, windowPort } from "../../windows/windows.ts";
 import { createStand, definitionOf } from "../stand.ts";
@@ -47,16 +47,22 @@ function createWorkload(seed: number) {
   const policyAt = (step: number, algorithm: PolicyDefinition["algorithm"]): Policy => ({
     ...definition(algorithm),
     name: algorithm,
-    revision: 2 + Math.floor(step / 40) - pick([0, 0, 0, 1]),
-    ...(step >= 300 && { since: 8 }),
+    revision: 2 + Math.floor(step / 40) - (step < 320 ? pick([0, 0, 0, 1]) : 0),
+    ...(step >= 320 && { since: 10 }),
     others: new Set(upTo(30) === 0 ? [`7 ${HOUR_MS} 5`] : []),
   });
+  const reserved: Omit<Settlement, "units">[] = [];
   const ofCounts = (step: number): Call => {
     const policy = policyAt(step, pick([...ALGORITHMS, "gcra", "gcra", "quota"]));
     const [key, cost, units] = [pick(["ann", "ann", "bob"]), 1 + upTo(4), upTo(30) - 12];
     const also = { policy: policyAt(step, policy.timeZone ? "gcra" : "quota"), key };
     const checks = upTo(3) === 0 ? [{ policy, key }, also] : [{ policy, key }];
-    const charges = upTo(4) === 0 ? { id: 1 + step, ttlMs: pick([60_000, HOUR_MS]) } : true;
+    const charges =
+      upTo(4) === 0 ? { id: holdIdOf(`${step}`), ttlMs: pick([60_000, HOUR_MS]) } : true;
+    if (charges !== true && hasLevels(policy))
+      reserved.push({ policy, key, reservation: `${step}` });
+    const earlier = upTo(2) === 0 ? pick(reserved.slice(-3)) : undefined;
+    const settlement = earlier ? { ...earlier, units: cost - 1 } : { policy, key, units };
     const idempotencyKey = pick([null, null, `${key} ${Math.floor(step / 50)}`]);
     const check: Call = (access) => {
       if (!hasLevels(policy)) {
@@ -68,7 +74,7 @@ function createWorkload(seed: number) {
       const asked = checks.map((one) => ({ ...levelOf(access, one.policy, one.key), cost }));
       return judgeGcra(access.store, asked, { charges });
     };
-    const settle: Call = (access) => settleUsage(access, { policy, key, units }, idempotencyKey);
+    const settle: Call = (access) => settleUsage(access, settlement, idempotencyKey);
     const look: Call = (access) => lookAtUsage(access, policy, key);
     const reset: Call = (access) => resetUsage(access, policy, key);
     return upTo(40) === 0 ? reset : pick([check, check, check, check, settle, look]);
