@@ -1,6 +1,7 @@
 import type { WorkerEnv } from "../shared/config/setting.ts";
 import { createApp } from "./app.ts";
 import { pageOr } from "./http/pages.ts";
+import { consumers } from "./line-streams/consumers/index.ts";
 import { depsFor } from "./runtime/deps.ts";
 
 // By name: `wrangler types` does not follow `export *`.
@@ -12,8 +13,11 @@ export {
   RingCoordinator,
   ShardDirectory,
   SstableStore,
-  StreamMonitor,
 } from "../durable-objects/index.ts";
+
+/** It has no handlers in the code, and sends messages to the addresses of WEBHOOKS. */
+const WithWebhooks: ReturnType<typeof consumers> = consumers({});
+export class StreamMonitor extends WithWebhooks {}
 
 type Handlers = ExportedHandler<WorkerEnv>;
 

@@ -3,7 +3,7 @@
  * The objects of the client, on a service that calls the endpoints of this isolate. So checks, repeats and errors are the same
  * code as over HTTP.
  */
-import { DEADLINE_MS } from "../../shared/client/call.ts";
+import { DEADLINE_MS, type Service } from "../../shared/client/call.ts";
 import { type Kv, kvOf } from "../../shared/client/objects/kv.ts";
 import { clock, fetch, random } from "../../shared/client/platform.ts";
 import type { WorkerEnv } from "../../shared/config/setting.ts";
@@ -41,12 +41,25 @@ interface Objects {
 export function patternsOf<Id extends keyof Objects>(
   ...given: readonly Pattern<Id>[]
 ): (env: object, options?: PatternsOptions) => Pick<Kv, Objects[Id]> {
-  const endpoints = new Map(given.flatMap(byRoute));
+  const serviceIn = serviceOf(given);
   return (env, options = {}) => {
+    const kv = kvOf(serviceIn(env, options));
+    // Else the work would stop half-way, and the lock would stay held.
+    const lock: Kv["lock"] = (...given) => outliving(() => kv.lock(...given));
+    return { ...kv, lock };
+  };
+}
+
+/** What the client calls instead of a deployed service. */
+export function serviceOf(
+  given: readonly Pattern<string>[],
+): (env: object, options: PatternsOptions) => Service {
+  const endpoints = new Map(given.flatMap(byRoute));
+  return (env, options) => {
     // Who has `env` has the databases anyway.
     const principal = principalOf({ ...options, scopes: ["read", "write", "admin"] });
     const place = { endpoints, env: (env ?? {}) as WorkerEnv, principal };
-    const kv = kvOf({
+    return {
       // Names the data, for the definitions that were stored in it.
       url: `kv://${Reflect.get(place.env, "INSTANCE")}/${principal.tenant}`,
       key: undefined,
@@ -55,10 +68,7 @@ export function patternsOf<Id extends keyof Objects>(
       clock,
       random,
       perform: (request, deadlineMs, signal) => answerOf(place, request, deadlineMs, signal),
-    });
-    // Else the work would stop half-way, and the lock would stay held.
-    const lock: Kv["lock"] = (...given) => outliving(() => kv.lock(...given));
-    return { ...kv, lock };
+    };
   };
 }
 

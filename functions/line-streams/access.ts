@@ -35,6 +35,8 @@ export interface StreamsAccess {
   readonly random: Random;
   /** Wakes waiting polls. */
   readonly monitor: Monitor;
+  /** Runs a write that gives the topic messages, so that the consumers in this Worker hear of them. */
+  readonly announced: <Reply>(topic: string, write: () => Promise<Reply>) => Promise<Reply>;
   /** Runs work after the caller was answered, with a deadline of its own. */
   readonly afterReply: (work: (access: StreamsAccess) => Promise<unknown>) => void;
 }

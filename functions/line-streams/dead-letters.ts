@@ -99,18 +99,27 @@ export async function redriveIds(
   const { group: groupKey, dead, letters } = keys.group(name);
   const partitions = ids.map((id) => placeOf(id)?.partition ?? 0);
   const touched = [...new Set(partitions)];
-  const reply = await writeToGroup(access, topic, name, (group, { operation, until, timeoutMs }) =>
-    runRedrive(
-      access.redis,
-      [operation, groupKey, dead, letters, ...touched.map(keys.stream), ...touched.map(keys.mark)],
-      [
-        group.text,
-        ...until,
-        name,
-        CALLS_LISTED_MAX,
-        ...ids.flatMap((id, which) => [touched.indexOf(partitions[which] ?? 0) + 1, id]),
-      ],
-      { timeoutMs },
+  const reply = await access.announced(topic, () =>
+    writeToGroup(access, topic, name, (group, { operation, until, timeoutMs }) =>
+      runRedrive(
+        access.redis,
+        [
+          operation,
+          groupKey,
+          dead,
+          letters,
+          ...touched.map(keys.stream),
+          ...touched.map(keys.mark),
+        ],
+        [
+          group.text,
+          ...until,
+          name,
+          CALLS_LISTED_MAX,
+          ...ids.flatMap((id, which) => [touched.indexOf(partitions[which] ?? 0) + 1, id]),
+        ],
+        { timeoutMs },
+      ),
     ),
   );
   if (reply.kind === "no_such_group") return reply;

@@ -11,9 +11,6 @@ import { integer, MalformedReply } from "../../shared/redis/reply.ts";
 
 /** Groups of one topic. */
 export const GROUPS_MAX = 32;
-export const VISIBILITY_MS_MIN = 1_000;
-export const VISIBILITY_MS_MAX = 3_600_000;
-export const DELIVERIES_MAX = 100;
 
 /** What the caller decides. */
 export interface GroupDefinition {

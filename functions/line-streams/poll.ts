@@ -41,6 +41,8 @@ const REPLY_BYTES_MAX = 3_500_000;
 /** Dead letters that a group keeps. Beyond it, a message without deliveries left stays pending and is not delivered. */
 export const LETTERS_MAX = 100_000;
 export const WAIT_MS_MAX = 20_000;
+/** As `waitMs`: the caller does not wait, but learns when the next message is due, however late that is. */
+export const SLEEPS = -1;
 
 export interface Delivery extends DeliveredMessage {
   /** Identifies this delivery in its receipt. */
@@ -54,6 +56,8 @@ export interface Look {
   readonly max: number;
   /** How long the caller may wait if there is nothing. Producers then know that a poll is waiting. */
   readonly waitMs: number;
+  /** Unacknowledged messages that the consumer may have. Default: `PENDING_MAX`. */
+  readonly pendingMax?: number;
   /** Only of the group with this revision, not of a later one with its name. */
   readonly revision?: string;
 }
@@ -138,7 +142,7 @@ interface LookAt extends Omit<Look, "group"> {
 
 async function lookAt(
   access: StreamsAccess,
-  { topic, group, groupName, consumer, max, waitMs, partitions, nonce }: LookAt,
+  { topic, group, groupName, consumer, max, waitMs, pendingMax, partitions, nonce }: LookAt,
   { timeoutMs, expiresAtMs }: WriteAttempt,
 ): Promise<Looked | Stale | Expired> {
   const keys = keysOf(access, topic);
@@ -167,7 +171,7 @@ async function lookAt(
       group.visibilityMs,
       group.maxDeliveries,
       group.ordered ? 1 : 0,
-      PENDING_MAX,
+      pendingMax ?? PENDING_MAX,
       CONSUMERS_MAX,
       REPLY_BYTES_MAX,
       LETTERS_MAX,

@@ -87,9 +87,11 @@ export async function produce(
   );
   const keyless = Math.floor(access.random() * SPREAD);
   const send = isDelayed ? delay : append;
-  const { reply } = await attemptWrite("redis", access.attempts, (attempt) =>
-    withTopic(access, name, attempt, (topic) =>
-      send(access, { name, topic, messages, operation, keyless }, attempt),
+  const { reply } = await access.announced(name, () =>
+    attemptWrite("redis", access.attempts, (attempt) =>
+      withTopic(access, name, attempt, (topic) =>
+        send(access, { name, topic, messages, operation, keyless }, attempt),
+      ),
     ),
   );
   if (reply.kind !== "appended") return reply;

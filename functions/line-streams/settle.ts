@@ -32,8 +32,8 @@ const SETTLED_ANSWER_MS = 30_000;
 export type Settlement =
   | { readonly kind: "ack" }
   | { readonly kind: "nack"; readonly delayMs: number }
-  /** The consumer never received them: they are due at once, and the delivery does not count. */
-  | { readonly kind: "return" }
+  /** The consumer never received them: they are due at once or after `delayMs`, and the delivery does not count. */
+  | { readonly kind: "return"; readonly delayMs?: number }
   | { readonly kind: "extend"; readonly visibilityMs: number };
 
 export type Settled =
@@ -95,8 +95,9 @@ export async function settle(
 function durationOf(settlement: Settlement): number {
   switch (settlement.kind) {
     case "ack":
-    case "return":
       return 0;
+    case "return":
+      return settlement.delayMs ?? 0;
     case "nack":
       return settlement.delayMs;
     case "extend":
@@ -111,9 +112,8 @@ function durationOf(settlement: Settlement): number {
 function dueAfter(settlement: Settlement, isOrdered: boolean): number | null {
   switch (settlement.kind) {
     case "nack":
-      return settlement.delayMs;
     case "return":
-      return 0;
+      return durationOf(settlement);
     case "ack":
       return isOrdered ? 0 : null;
     case "extend":

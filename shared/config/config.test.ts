@@ -30,6 +30,7 @@ const NO_FAULTS = {
   corsOrigins: null,
   sessionSecrets: null,
   sessionOrigins: null,
+  webhooks: null,
 };
 
 describe("the configuration", () => {

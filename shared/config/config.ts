@@ -24,6 +24,7 @@ import {
   textSetting,
 } from "./setting.ts";
 import { type ReadStores, readStores, type StoresConfig, type StoresFaults } from "./stores.ts";
+import { type Webhook, Webhooks } from "./webhooks.ts";
 
 /** Whether a deployment survives the loss of a Redis database: `replicated` needs both REDIS_NODES and REDIS_SHARDS. */
 export type Durability = "replicated" | "single-database";
@@ -38,6 +39,8 @@ export interface Config extends StoresConfig, Pick<ReadStores, "isWithoutRedis">
   /** Origins of browsers that may call with a session cookie, beside the service's own. */
   readonly sessionOrigins: readonly string[];
   readonly limitStore: LimitStoreChoice;
+  /** Addresses to which line-streams sends messages. */
+  readonly webhooks: readonly Webhook[];
   readonly durability: Durability;
   readonly faults: ConfigFaults;
 }
@@ -49,6 +52,7 @@ export interface ConfigFaults extends StoresFaults {
   readonly corsOrigins: string | null;
   readonly sessionSecrets: string | null;
   readonly sessionOrigins: string | null;
+  readonly webhooks: string | null;
 }
 
 export function readConfig(env: Bindings): Config {
@@ -58,6 +62,7 @@ export function readConfig(env: Bindings): Config {
   const corsOrigins = textListSetting(env, "CORS_ORIGINS", Origins);
   const sessionSecrets = jsonSetting(env, "SESSION_SECRETS", SESSION_SECRETS);
   const sessionOrigins = textListSetting(env, "SESSION_ORIGINS", SessionOrigins);
+  const webhooks = jsonListSetting(env, "WEBHOOKS", Webhooks);
   return {
     ...stores,
     apiKeys: given(apiKeys),
@@ -66,6 +71,7 @@ export function readConfig(env: Bindings): Config {
     sessionSecrets: given(sessionSecrets),
     sessionOrigins: given(sessionOrigins) ?? [],
     limitStore: readLimitStore(env),
+    webhooks: given(webhooks) ?? [],
     durability: isSpread ? "replicated" : "single-database",
     faults: {
       ...faults,
@@ -74,6 +80,7 @@ export function readConfig(env: Bindings): Config {
       corsOrigins: optional(corsOrigins),
       sessionSecrets: required(sessionSecrets),
       sessionOrigins: optional(sessionOrigins),
+      webhooks: optional(webhooks),
     },
   };
 }

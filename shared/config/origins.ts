@@ -19,6 +19,10 @@ export function isListed(
   return origins.includes(LOCALHOST) && ON_THIS_MACHINE.test(origin) && ON_THIS_MACHINE.test(url);
 }
 
+export function isOnThisMachine(url: string): boolean {
+  return ON_THIS_MACHINE.test(url);
+}
+
 /** The entries of a list that is separated by commas or spaces, each as browsers send it. */
 export function originsIn(text: string): string[] {
   return text

@@ -14,6 +14,7 @@ export const CONTINUED_LISTS: readonly string[] = [
   "REDIS_SHARDS",
   "CORS_ORIGINS",
   "SESSION_ORIGINS",
+  "WEBHOOKS",
 ];
 
 /** The variables of a list, in the order in which they are read. */

@@ -3,9 +3,13 @@
  * The body and the reply of a consumer group.
  */
 import * as z from "zod";
+import {
+  DELIVERIES_MAX,
+  VISIBILITY_MS_MAX,
+  VISIBILITY_MS_MIN,
+} from "../../../shared/protocols/line-streams/bounds.ts";
 import { DefinitionRevision } from "../../http/definition-revision.ts";
 import { Name } from "../../http/request/names.ts";
-import { DELIVERIES_MAX, VISIBILITY_MS_MAX, VISIBILITY_MS_MIN } from "../group.ts";
 import { isStart, START_PATTERN } from "../names/start.ts";
 
 const FROM =

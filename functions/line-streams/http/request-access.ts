@@ -4,22 +4,25 @@ import type { RedisPort } from "../../../shared/redis/port.ts";
 import type { Call } from "../../http/endpoint.ts";
 import type { Deps, Stores } from "../../runtime/deps.ts";
 import { KNOWN_GROUPS, KNOWN_TOPICS, type StreamsAccess } from "../access.ts";
+import { announced } from "../consumers/announce.ts";
 import type { Group } from "../group.ts";
 import type { Monitor } from "../monitor.ts";
 import { streamMonitor } from "../stream-monitors.ts";
 import type { Topic } from "../topic.ts";
 
+interface Asker {
+  readonly deps: Deps;
+  readonly principal: Pick<Call["principal"], "tenant">;
+}
+
 /** What a request gives to the pattern. */
-export function accessOf(call: Pick<Call, "deps" | "principal">): StreamsAccess {
+export function accessOf(call: Asker): StreamsAccess {
   const { deps } = call;
   return new RequestAccess(deps, deps, call.principal.tenant);
 }
 
 /** The same with a deadline of its own, for work that outlives the deadline of the request. */
-export function accessFor(
-  call: Pick<Call, "deps" | "principal">,
-  deadlineMs: number,
-): StreamsAccess {
+export function accessFor(call: Asker, deadlineMs: number): StreamsAccess {
   const { deps } = call;
   return new RequestAccess(deps, deps.storesFor(deadlineMs), call.principal.tenant);
 }
@@ -66,6 +69,10 @@ class RequestAccess implements StreamsAccess {
     const { traffic, attempts } = this.#stores;
     const scope = { traffic, deadline: attempts.deadline, after };
     return streamMonitor(this.#deps.isolate.objects, this.space, scope);
+  }
+
+  announced<Reply>(topic: string, write: () => Promise<Reply>): Promise<Reply> {
+    return announced(this.#deps, this.#stores, { tenant: this.space.tenant, topic }, write);
   }
 
   readonly afterReply: StreamsAccess["afterReply"] = (work) => {

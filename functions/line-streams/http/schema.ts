@@ -4,6 +4,7 @@
  * `group-schema.ts`.
  */
 import * as z from "zod";
+import { VISIBILITY_MS_MAX } from "../../../shared/protocols/line-streams/bounds.ts";
 import { alwaysHeld } from "../../http/openapi/always-held.ts";
 import {
   ForeignId,
@@ -14,7 +15,6 @@ import {
   queryInteger,
 } from "../../http/request/names.ts";
 import { LETTERS_PAGE_MAX } from "../dead-letters.ts";
-import { VISIBILITY_MS_MAX } from "../group.ts";
 import { placeOf } from "../message-id.ts";
 import { PENDING_PAGE_MAX } from "../pending.ts";
 import { POLL_MAX, WAIT_MS_MAX } from "../poll.ts";

@@ -61,10 +61,12 @@ if redis.pcall('SET', KEYS[1], told .. '-', 'NX', 'PXAT', ARGV[3]) == false then
 end
 local until_ms, marks, far = tonumber(group[5] or 0), 3 * #parts + 7, string.format('%.0f', now + 2 * ARGV[16]) -- longer than any wait
 if #out > 0 or ARGV[7] == '0' then return { 'messages', -1, until_ms > now and 1 or 0, out, now, math.min(room, free) <= 0 and 1 or 0 } end
-for i = marks - 1, until_ms < now + ARGV[7] and #KEYS or 0 do redis.call('HSET', KEYS[i < marks and 2 or i], 'waiting', far) end
+local sleeps = ARGV[7] == '-1'
+for i = marks - 1, not sleeps and until_ms < now + ARGV[7] and #KEYS or 0 do redis.call('HSET', KEYS[i < marks and 2 or i], 'waiting', far) end
 if is_ordered or next_due <= now then
   next_due = math.huge
   for i = 1, #parts do next_due = math.min(next_due, redis.call('ZRANGE', due_of(i), 0, 0, 'WITHSCORES')[2] or next_due) end
 end
-if delayed_ms <= now + ARGV[16] then next_due = math.min(next_due, delayed_ms) end -- no wait is longer
+-- No wait is longer, but a sleep is. Without delayed messages, `delayed_ms` is only the time to look for them again.
+if sleeps and redis.call('EXISTS', KEYS[marks - 2]) == 1 or not sleeps and delayed_ms <= now + ARGV[16] then next_due = math.min(next_due, delayed_ms) end
 return { 'messages', skipped >= 1000 and 0 or next_due < math.huge and math.max(0, next_due - now) or -1, 1, out, now, 0 }

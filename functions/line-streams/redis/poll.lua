@@ -3,8 +3,8 @@
 -- KEYS[1] operation  [2] group  [3] dead (sorted set: letters by age)  [4] letters (hash); then for each partition: stream, due
 --   (sorted set: id by when it can be delivered), held (hash: id to `nonce deliveries consumer`); then delayed, messages (delayed/append-due.lua,
 --   the part before this); then all marks, if the poll waits
--- ARGV[1] group as the Worker has cached it  [2] expires_at_ms  [3] answer_until_ms  [4] nonce  [5] consumer  [6] max  [7] wait_ms  [8] visibility_ms
---   [9] deliveries_max  [10] ordered  [11..14] bounds: pending, consumers, bytes, letters  [15] group's name  [16] wait_ms_max; then the partitions
+-- ARGV[1] group as the Worker has cached it  [2] expires_at_ms  [3] answer_until_ms  [4] nonce  [5] consumer  [6] max  [7] wait_ms, or -1 for one who
+--   sleeps until the next message is due  [8] visibility_ms  [9] deliveries_max  [10] ordered  [11..14] bounds: pending, consumers, bytes, letters  [15] group's name  [16] wait_ms_max; then the partitions
 -- Returns { 'messages', next due in ms or -1, a poll may wait, { partition, id, deliveries, key, payload, ... }, now, may there be more } or,
 --   if nothing was delivered, { 'too_many_pending' | 'too_many_consumers' }, { 'stale', group }, { 'expired', now }. A repeat returns the
 --   same messages, as far as they are still its consumer's, and no others. The operation is kept until answer_until_ms, all else has no TTL.

@@ -52,6 +52,7 @@ export function createStand(database: IsolateDatabase, options: StandOptions = {
     topics,
     groups,
     monitor,
+    announced: (_, write) => write(),
     afterReply: (work) => later.push(work(request())),
   });
   const same = { ...options, instance: isolate.instance, rooms, registersLate: false };

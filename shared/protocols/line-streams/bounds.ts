@@ -5,6 +5,10 @@ export const CONSUMERS_MAX = 1_000;
 /** Unacknowledged messages of one consumer. */
 export const PENDING_MAX = 1_000;
 
+export const VISIBILITY_MS_MIN = 1_000;
+export const VISIBILITY_MS_MAX = 3_600_000;
+export const DELIVERIES_MAX = 100;
+
 /** In visibility times of its group. */
 const SILENCE_MAX = 3;
 /** Longer than any poll waits. */

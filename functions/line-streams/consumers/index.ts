@@ -1,0 +1,43 @@
+/**
+ * @module
+ * Consumers inside a Worker. An entry of its own, because it imports `cloudflare:workers`, which Node does not have.
+ *
+ * They need no class of their own in wrangler.toml: each group gets an object of the class `StreamMonitor`, beside the one of
+ * its topic. Such an object only delivers, so its alarm is its own.
+ */
+import { StreamMonitor } from "../../../durable-objects/line-streams/stream-monitor.ts";
+import type { ConsumedGroup, ConsumerObject } from "./announce.ts";
+import { Courier } from "./courier.ts";
+import { declare, type Handlers } from "./declared.ts";
+
+export type { ConsumedMessage } from "./declared.ts";
+
+/**
+ * Makes the class `StreamMonitor` that calls your functions with messages. Export it under that name, instead of the one of
+ * `edge-kv-patterns/durable-objects`. A message is acknowledged when its function returns, and comes again when it throws.
+ *
+ * @throws TypeError for a name or a setting that cannot be right
+ *
+ * @example
+ * export const StreamMonitor = consumers({ orders: { mails: (message) => sendMail(message.payload) } });
+ */
+export function consumers<Env = object>(handlers: Handlers<Env>): typeof StreamMonitor {
+  declare(handlers);
+  return DeliveringMonitor;
+}
+
+class DeliveringMonitor extends StreamMonitor implements ConsumerObject {
+  readonly #courier = new Courier(this.ctx, this.env);
+
+  async expect(of: ConsumedGroup, forMs: number): Promise<void> {
+    await this.#courier.expect(of, forMs);
+  }
+
+  async wake(): Promise<void> {
+    await this.#courier.wake();
+  }
+
+  override async alarm(): Promise<void> {
+    await (this.#courier.hasGroup ? this.#courier.alarm() : super.alarm());
+  }
+}

@@ -1,0 +1,238 @@
+import { evictDurableObject, runDurableObjectAlarm, runInDurableObject } from "cloudflare:test";
+import { env, exports } from "cloudflare:workers";
+import { afterEach, beforeEach, describe, inject, it, vi } from "vitest";
+import { topicKeys } from "../../../../shared/protocols/line-streams/keys.ts";
+import { patterns } from "../../../direct/patterns.ts";
+import type { Handling } from "../../consumers/declared.ts";
+import { type ConsumedMessage, consumers } from "../../consumers/index.ts";
+import { createHttpCalls } from "../http-calls.ts";
+
+const { call, newName } = createHttpCalls(exports.default, inject("apiKey"));
+const PATIENT = { timeout: 30_000, interval: 10 };
+const until = (isSo: () => unknown) => vi.waitUntil(isSo, PATIENT);
+
+const logged: unknown[] = [];
+beforeEach(() => void vi.spyOn(console, "error").mockImplementation((line) => logged.push(line)));
+afterEach(() => void vi.restoreAllMocks());
+
+/** A new topic with the consumer `g`. */
+function consumed({ handle = () => {}, ...settings }: Partial<Handling<object>> = {}) {
+  const name = newName();
+  const seen: ConsumedMessage[] = [];
+  const g: Handling<object> = {
+    ...{ retryMs: 1, ...settings },
+    handle: (message, ...rest) => seen.push(message) && handle(message, ...rest),
+  };
+  consumers({ [name]: { g } });
+  const object = () => env.STREAM_MONITOR.getByName(`${env.INSTANCE}/test/${name}/g`);
+  const alarm = () => runInDurableObject(object(), (_, { storage }) => storage.getAlarm());
+  const topicIn = (bindings: object) => patterns(bindings, { tenant: "test" }).topic(name);
+  const stats = async () => (await call("GET", `${name}/stats`)).body.groups[0];
+  return {
+    ...{ name, seen, object, alarm, topicIn, stats },
+    topic: topicIn(env),
+    payloads: () => seen.map(({ payload }) => payload),
+    /** As if the time that sends have announced were over. */
+    async endAnnouncement() {
+      await runInDurableObject(object(), (_, { storage: { kv } }) =>
+        kv.put("consumed", { ...kv.get<object>("consumed"), expectedUntilMs: 0 }),
+      );
+      await runDurableObjectAlarm(object());
+    },
+  };
+}
+
+/** Handlers that go on when the test lets them. They ask, because a promise belongs to the request that made it. */
+function gate() {
+  let isOpen = false;
+  return {
+    open() {
+      isOpen = true;
+    },
+    async pass() {
+      while (!isOpen) await scheduler.wait(10);
+    },
+  };
+}
+
+/** The bindings of a sender whose calls of these methods do not arrive. */
+function losing(method: "wake" | "expect") {
+  const getByName = (name: string) => {
+    const stub = env.STREAM_MONITOR.getByName(name);
+    const lost = () => Promise.reject(new Error("lost"));
+    return new Proxy({}, { get: (_, key) => (key === method ? lost : Reflect.get(stub, key)) });
+  };
+  return { ...env, STREAM_MONITOR: { getByName } };
+}
+
+describe("a consumer in the Worker", () => {
+  it("gets the first message, from the objects and from the routes, and acknowledges it", async ({
+    expect,
+  }) => {
+    const { name, topic, seen, stats } = consumed({ from: "latest" });
+    const { id } = await topic.send({ order: 1 }, { key: "ada" });
+    await until(() => seen.length === 1);
+    await call("POST", `${name}/messages`, { body: { payload: 2 } });
+    await until(async () => seen.length === 2 && (await stats()).pending === 0);
+    expect(seen).toMatchObject([
+      { id, key: "ada", payload: { order: 1 }, deliveries: 1, tenant: "test" },
+      { payload: 2 },
+    ]);
+  });
+
+  it("gets a message again when it throws, until it is a dead letter", async ({ expect }) => {
+    const handle = () => Promise.reject(new Error("no"));
+    const { topic, seen, stats } = consumed({ maxDeliveries: 3, retryMs: 20, handle });
+    await topic.send(1);
+    await until(async () => (await stats()).dead === 1);
+    expect(seen.map(({ deliveries }) => deliveries)).toEqual([1, 2, 3]);
+  });
+
+  it("gets a dead letter that is redriven while it sleeps", async () => {
+    const handle = () => Promise.reject(new Error("no"));
+    const { topic, seen, stats, alarm, endAnnouncement } = consumed({ maxDeliveries: 1, handle });
+    await topic.send(1);
+    await until(async () => (await stats()).dead === 1);
+    await endAnnouncement();
+    await until(async () => (await alarm()) === null);
+    await topic.group("g").redrive();
+    await until(() => seen.length === 2);
+  });
+
+  it("leaves no alarm when all is done", async () => {
+    const { topic, seen, alarm, endAnnouncement } = consumed();
+    await topic.send(1);
+    await until(() => seen.length === 1);
+    await endAnnouncement();
+    await until(async () => (await alarm()) === null);
+  });
+
+  it("sleeps until a delayed message is due, however late that is", async ({ expect }) => {
+    const { topic, payloads, alarm, endAnnouncement } = consumed();
+    const { deliverAt = 0 } = await topic.send("late", { delayMs: 86_400_000 });
+    await topic.send("soon", { delayMs: 100 });
+    await until(() => payloads().length === 1);
+    await endAnnouncement();
+    await until(async () => Math.abs(((await alarm()) ?? 0) - deliverAt) < 60_000);
+    expect(payloads()).toEqual(["soon"]);
+  });
+
+  it("gets a message whose wake-up was lost, also after an eviction", async ({ expect }) => {
+    const { topicIn, seen, object } = consumed();
+    await topicIn(losing("wake")).send(1);
+    await evictDurableObject(object());
+    expect(await runDurableObjectAlarm(object())).toBe(true);
+    await until(() => seen.length === 1);
+  });
+
+  it("keeps an alarm for as long as announced messages may still be appended", async () => {
+    const { topic, seen, alarm, stats } = consumed();
+    const sentAtMs = Date.now();
+    await topic.send(1);
+    await until(async () => seen.length === 1 && (await stats()).pending === 0);
+    await until(async () => ((await alarm()) ?? 0) > sentAtMs + 20_000);
+  });
+
+  it("has a send refused that it cannot hear of", async ({ expect }) => {
+    const { name, topicIn } = consumed();
+    await expect(topicIn(losing("expect")).send(1, { deadlineMs: 300 })).rejects.toMatchObject({
+      outcome: "not_applied",
+    });
+    expect((await call("GET", name)).status).toBe(404);
+  });
+
+  it("is called at most `parallel` times at once, and keeps its messages meanwhile", async ({
+    expect,
+  }) => {
+    const { open, pass } = gate();
+    const { name, topic, seen, stats } = consumed({
+      parallel: 2,
+      visibilityMs: 6_000,
+      handle: pass,
+    });
+    await topic.sendAll([1, 2, 3].map((payload) => ({ key: "ada", payload })));
+    await until(() => seen.length === 2);
+    const { partition = 0, id = "" } = seen[0] ?? {};
+    const due = topicKeys({ instance: env.INSTANCE, tenant: "test" }, name)
+      .group("g")
+      .due(partition);
+    const dueAtMs = async () => Object(await redis("ZRANGE", due, 0, 0, "WITHSCORES"))[1];
+    const first = await dueAtMs();
+    await until(async () => (await dueAtMs()) !== first);
+    expect(seen).toMatchObject([{ id }, {}]);
+    open();
+    await until(async () => seen.length === 3 && (await stats()).pending === 0);
+  });
+
+  it("gets new messages while a call is slow", async () => {
+    const { open, pass } = gate();
+    const { topic, seen } = consumed({ handle: ({ payload }) => payload === "slow" && pass() });
+    await topic.send("slow");
+    await until(() => seen.length === 1);
+    await topic.send("fast");
+    await until(() => seen.length === 2);
+    open();
+  });
+
+  it("gets other keys while one has its `perKey` calls, and then all of that key, each once", async ({
+    expect,
+  }) => {
+    const { open, pass } = gate();
+    let [calls, callsMax] = [0, 0];
+    const { name, topic, seen, payloads } = consumed({
+      perKey: 2,
+      async handle({ key }) {
+        if (key !== "busy") return;
+        calls += 1;
+        callsMax = Math.max(callsMax, calls);
+        await pass().then(() => scheduler.wait(1));
+        calls -= 1;
+      },
+    });
+    await call("PUT", name, { body: { partitions: 1 } });
+    const many = (key: string, length: number) =>
+      Array.from({ length }, () => ({ key, payload: key }));
+    const others = ["a", "b", "c", "d", "e", "f"].flatMap((key) => many(key, 1));
+    await topic.sendAll([...many("busy", 30), ...others]);
+    await until(() => payloads().filter((key) => key !== "busy").length === 6);
+    expect(seen.length).toBe(8);
+    open();
+    await until(() => seen.length === 36);
+    expect(callsMax).toBe(2);
+    expect(new Set(seen.map(({ id }) => id)).size).toBe(36);
+    expect(seen.filter(({ deliveries }) => deliveries !== 1)).toEqual([]);
+  });
+
+  it("tries again by itself after Redis has failed, and makes a deleted group anew", async () => {
+    const { name, topic, seen, alarm, endAnnouncement } = consumed();
+    await topic.send(1);
+    await until(() => seen.length === 1);
+    await endAnnouncement();
+    await until(async () => (await alarm()) === null);
+    await call("DELETE", `${name}/groups/g`);
+    const { group } = topicKeys({ instance: env.INSTANCE, tenant: "test" }, name).group("g");
+    await redis("SET", group, "no hash, so each look fails");
+    await topic.send(2);
+    await until(() => logged.join().includes("look_failed"));
+    await redis("DEL", group);
+    await until(() => seen.some(({ payload }) => payload === 2));
+  });
+
+  it("has sends refused while WEBHOOKS is malformed", async ({ expect }) => {
+    const topic = patterns({ ...env, WEBHOOKS: "[{}]" }).topic(newName());
+    await expect(topic.send(1)).rejects.toMatchObject({ code: "not_configured" });
+  });
+
+  it("is refused when the Worker starts, if a setting cannot be right", ({ expect }) => {
+    expect(() => consumers({ orders: { mails: { parallel: 0, handle() {} } } })).toThrow(
+      "The consumer orders.mails: parallel: it must be an integer between 1 and 100.",
+    );
+  });
+});
+
+async function redis(...command: readonly (string | number)[]): Promise<unknown> {
+  const { url, token } = inject("redis");
+  const headers = { Authorization: `Bearer ${token}` };
+  const reply = await fetch(url, { method: "POST", headers, body: JSON.stringify(command) });
+  return (await reply.json<{ result: unknown }>()).result;
+}

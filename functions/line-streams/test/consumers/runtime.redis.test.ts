@@ -1,0 +1,220 @@
+/** A real workerd, killed while it delivers. `MESSAGES=10000 npm test -- consumers/runtime` also measures, which takes minutes. */
+import { createHash, createHmac } from "node:crypto";
+import { mkdtemp, rm } from "node:fs/promises";
+import { createServer, type IncomingHttpHeaders } from "node:http";
+import type { AddressInfo } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { json, text } from "node:stream/consumers";
+import { setTimeout as sleep } from "node:timers/promises";
+import { build } from "esbuild";
+import { Redis } from "ioredis";
+import { convertV4MiniflareOptions, Miniflare } from "miniflare";
+import { afterAll, beforeAll, describe, it, vi } from "vitest";
+import { startTestRedis, type TestRedis } from "../../../../local/testing/stores.ts";
+
+const IS_MEASURING = process.env["MESSAGES"] !== undefined;
+const MESSAGES = Number(process.env["MESSAGES"] ?? 100);
+const KILLS = IS_MEASURING ? 3 : 1;
+const KEYS = 20;
+const SIGNING_KEY = Buffer.alloc(32, 250);
+const GROUPS = ["any", "ordered"] as const;
+const PATIENT = { timeout: 50_000 + 50 * MESSAGES, interval: 20 };
+
+interface Call {
+  readonly group: (typeof GROUPS)[number];
+  readonly key: string;
+  readonly n: number;
+}
+
+const done: Call[] = [];
+let calls = 0;
+let answer: (call: Call) => Promise<boolean> | boolean = () => true;
+const posts: {
+  readonly url: unknown;
+  readonly headers: IncomingHttpHeaders;
+  readonly body: string;
+}[] = [];
+const server = createServer(async (request, response) => {
+  const { url, headers } = request;
+  if (url !== "/") {
+    const status = [307, 500][posts.push({ url, headers, body: await text(request) }) - 1] ?? 204;
+    return void response.writeHead(status, { location: "/elsewhere" }).end();
+  }
+  const call = (await json(request).catch(() => null)) as Call | null;
+  calls += 1;
+  const isDone = call !== null && (await answer(call));
+  if (isDone) done.push(call);
+  response.writeHead(isDone ? 200 : 500).end();
+});
+
+let redis: TestRedis;
+let folder: string;
+let code: string;
+let worker: Miniflare;
+
+async function start(): Promise<void> {
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const secret = `whsec_${SIGNING_KEY.toString("base64")}`;
+  const hashOf = (key: string) => createHash("sha256").update(key).digest("hex");
+  const app = {
+    name: "app",
+    modules: [{ type: "ESModule" as const, path: "index.js", contents: code }],
+    compatibilityDate: "2026-10-23",
+    bindings: {
+      INSTANCE: "main",
+      UPSTASH_REDIS_REST_URL: redis.url,
+      UPSTASH_REDIS_REST_TOKEN: redis.token,
+      TEST_URL: url,
+      API_KEYS: ["ann", "bob"].map((id) => ({
+        id,
+        tenant: id,
+        sha256: hashOf(id),
+        scopes: ["read", "write"],
+      })),
+      WEBHOOKS: [
+        { tenant: "ann", topic: "paid", group: "shop", url: `${url}/hook`, secret, retryMs: 1 },
+      ],
+    },
+    durableObjects: { OBJECTS: { className: "StreamMonitor", useSQLite: true } },
+  };
+  const quiet = { cf: false as const, logRequests: false, handleStructuredLogs: () => {} };
+  const options = { workers: [app], port: 0, resourcePersistencePath: folder, ...quiet };
+  worker = new Miniflare(convertV4MiniflareOptions(options));
+  await worker.ready;
+}
+
+beforeAll(async () => {
+  const { outputFiles } = await build({
+    stdin: {
+      contents: 'export { app as default, StreamMonitor } from "./app.ts";',
+      resolveDir: import.meta.dirname,
+    },
+    ...{ bundle: true, write: false, format: "esm", conditions: ["workerd", "worker", "browser"] },
+    external: ["cloudflare:*", "node:*"],
+    loader: { ".lua": "text", ".sql": "text" },
+  });
+  code = outputFiles[0]?.text ?? "";
+  folder = await mkdtemp(join(tmpdir(), "consumers-"));
+  redis = await startTestRedis();
+  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
+  await start();
+});
+
+afterAll(async () => {
+  await worker?.dispose();
+  server.closeAllConnections();
+  server.close();
+  await redis?.stop();
+  await rm(folder, { recursive: true, force: true });
+});
+
+async function send(numbers: readonly number[]): Promise<void> {
+  const body = JSON.stringify(numbers.map((n) => ({ key: `key-${n % KEYS}`, payload: n })));
+  const response = await worker.dispatchFetch("http://app/", { method: "POST", body });
+  const reply = await response.text();
+  if (!response.ok) throw new Error(reply);
+}
+
+const numbersOf = (group: string) => done.filter((call) => call.group === group).map(({ n }) => n);
+
+async function commands(): Promise<number> {
+  const direct = new Redis({ port: redis.port });
+  const stats = await direct.info("commandstats");
+  direct.disconnect();
+  const counts = stats.matchAll(/^cmdstat_(?!info|client|command|hello|ping)[^:]+:calls=(\d+)/gm);
+  return [...counts].reduce((sum, [, count]) => sum + Number(count), 0);
+}
+
+async function measure(): Promise<void> {
+  answer = () => true;
+  const waitsMs: number[] = [];
+  const before = await commands();
+  for (let n = 0; n < 100; n += 1) {
+    // After 12 s the objects have been evicted.
+    await sleep(n % 25 === 24 ? 12_000 : 200);
+    const sentAtMs = performance.now();
+    answer = () => waitsMs.push(performance.now() - sentAtMs) > 0;
+    await send([-1]);
+    await vi.waitUntil(() => waitsMs.length === 2 * n + 2, PATIENT);
+  }
+  waitsMs.sort((a, b) => a - b);
+  const [median, longest] = [waitsMs[100], waitsMs.at(-1)];
+  console.log("idle consumers", { median, longest, commands: ((await commands()) - before) / 100 });
+  const objects = ["", ...GROUPS.map((group) => `/${group}`)];
+  const alarmOf = async (name: string) =>
+    (await worker.dispatchFetch(`http://app/main/main/orders${name}`)).json();
+  const lastAtMs = performance.now();
+  const hasNoAlarm = async () => (await Promise.all(objects.map(alarmOf))).every((at) => !at);
+  await vi.waitUntil(hasNoAlarm, { timeout: 200_000, interval: 1_000 });
+  const afterMs = performance.now() - lastAtMs;
+  await sleep(1_000);
+  const atRest = await commands();
+  await sleep(60_000);
+  const inAMinute = (await commands()) - atRest;
+  console.log("at rest", { afterMs, inAMinute, hasNoAlarm: await hasNoAlarm() });
+}
+
+describe("consumers in a Worker that fails in one call of ten", () => {
+  it("do each message, in order where the group is ordered, and go on by themselves after a kill", {
+    timeout: 600_000 + PATIENT.timeout,
+  }, async ({ expect }) => {
+    const all = Array.from({ length: MESSAGES }, (_, n) => n);
+    const startedAtMs = performance.now();
+    // Calls hang from a point on, so that the runtime is killed while it holds messages.
+    let doneMax = (2 * MESSAGES) / (KILLS + 1);
+    let hanging = 0;
+    answer = () => {
+      if (done.length < doneMax) return calls % 10 !== 0;
+      hanging += 1;
+      return new Promise(() => {});
+    };
+    for (let at = 0; at < MESSAGES; at += 100) await send(all.slice(at, at + 100));
+    for (let kill = 1; kill <= KILLS; kill += 1) {
+      await vi.waitUntil(() => hanging > 0, PATIENT);
+      // Miniflare ends workerd with SIGKILL.
+      await worker.dispose();
+      doneMax = kill === KILLS ? Infinity : (2 * MESSAGES * (kill + 1)) / (KILLS + 1);
+      hanging = 0;
+      await start();
+    }
+    const isAllDone = () => GROUPS.every((group) => new Set(numbersOf(group)).size === MESSAGES);
+    await vi.waitUntil(isAllDone, PATIENT);
+    for (let key = 0; key < KEYS; key += 1) {
+      // A message whose acknowledgement was cut off is done again, before the next one of its key.
+      const seen = numbersOf("ordered").filter((n) => n % KEYS === key);
+      expect(seen).toEqual(seen.toSorted((a, b) => a - b));
+    }
+    if (!IS_MEASURING) return;
+    const [tookMs, twice] = [performance.now() - startedAtMs, done.length - 2 * MESSAGES];
+    console.log("backlog", { tookMs, calls, twice, commands: (await commands()) / MESSAGES });
+    await measure();
+  });
+});
+
+describe("a webhook", () => {
+  it("gets its tenant's message, signed, until it answers 2xx; a redirect is not followed", async ({
+    expect,
+  }) => {
+    const call = (key: string, path: string, body?: string) =>
+      worker.dispatchFetch(`http://app/topics/paid/${path}`, {
+        headers: { authorization: `Bearer ${key}`, "content-type": "application/json" },
+        ...(body !== undefined && { method: "POST", body }),
+      });
+    await call("bob", "messages", '{"payload":"of another tenant"}');
+    await call("ann", "messages", '{"key":"ada","payload":12345678901234567890}');
+    await vi.waitUntil(() => posts.length >= 3, PATIENT);
+    const pending = async () => Object(await (await call("ann", "stats")).json()).groups[0].pending;
+    await vi.waitUntil(async () => (await pending()) === 0, PATIENT);
+    expect(posts.map(({ url }) => url)).toEqual(["/hook", "/hook", "/hook"]);
+    for (const [at, { headers, body }] of posts.entries()) {
+      const signed = `${headers["webhook-id"]}.${headers["webhook-timestamp"]}.${body}`;
+      const signature = createHmac("sha256", SIGNING_KEY).update(signed).digest("base64");
+      expect(headers["webhook-signature"]).toBe(`v1,${signature}`);
+      expect(headers["webhook-id"]).toBe(posts[0]?.headers["webhook-id"]);
+      expect(Number(headers["webhook-timestamp"])).toBeCloseTo(Date.now() / 1_000, -3);
+      expect(JSON.parse(body)).toMatchObject({ topic: "paid", key: "ada", deliveries: at + 1 });
+      expect(body).toContain('"payload":12345678901234567890}');
+    }
+  });
+});

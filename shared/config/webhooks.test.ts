@@ -1,0 +1,28 @@
+import { describe, it } from "vitest";
+import { readConfig } from "./config.ts";
+
+const secret = `whsec_${"A".repeat(43)}=`;
+const hook = { tenant: "shop", topic: "orders", group: "mails", url: "https://a.example/", secret };
+const read = (...hooks: object[]) => readConfig({ WEBHOOKS: JSON.stringify(hooks) });
+
+describe("WEBHOOKS", () => {
+  it("has defaults for the settings of a group", ({ expect }) => {
+    expect(read(hook).webhooks).toMatchObject([{ ...hook, parallel: 5, maxDeliveries: 10 }]);
+  });
+
+  it.for([
+    ["url", "http://a.example/"],
+    ["url", "https://me:word@a.example/"],
+    ["secret", "whsec_c2hvcnQ="],
+    ["secret", "A".repeat(44)],
+    ["topic", "a/b"],
+  ])("refuses the %s %s, and does not repeat it", ([field = "", value = ""], { expect }) => {
+    const { webhooks } = read({ ...hook, [field]: value }).faults;
+    expect(webhooks).toContain(`WEBHOOKS.0.${field} is malformed`);
+    expect(webhooks).not.toContain(value);
+  });
+
+  it("refuses two addresses for one group", ({ expect }) => {
+    expect(read(hook, { ...hook, url: "https://b.example/" }).faults.webhooks).toContain("same");
+  });
+});

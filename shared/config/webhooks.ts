@@ -1,0 +1,100 @@
+/**
+ * @module
+ * The settings of a consumer that line-streams calls, and WEBHOOKS: the consumers that are addresses.
+ */
+import * as z from "zod";
+import {
+  DELIVERIES_MAX,
+  VISIBILITY_MS_MAX,
+  VISIBILITY_MS_MIN,
+} from "../protocols/line-streams/bounds.ts";
+import { isOnThisMachine } from "./origins.ts";
+import type { Rule } from "./setting.ts";
+import { Instance } from "./stores.ts";
+
+export interface ConsumerSettings {
+  /** Calls at the same time, from 1 to 100. Default: 5. */
+  readonly parallel: number;
+  /** Calls for one key at the same time. Messages of other keys pass those that wait. Default: no limit. */
+  readonly perKey?: number | undefined;
+  /** Messages of one partition come one after the other, and so do those of one key. Default: false. */
+  readonly ordered: boolean;
+  /** When a message that failed comes again. The time doubles with each delivery, up to 1 h. Default: 1 s. */
+  readonly retryMs: number;
+  /** Then a message becomes a dead letter. Default: 10. */
+  readonly maxDeliveries: number;
+  /** When a message comes again whose consumer has died. Default: 30 s. */
+  readonly visibilityMs: number;
+  /** Whether a new group gets the messages that the topic has already. Default: `earliest`, it does. */
+  readonly from: "earliest" | "latest";
+  /** Raise it with each change of `ordered`, `maxDeliveries` or `visibilityMs`. Default: 1. */
+  readonly revision: number;
+}
+
+export interface Webhook extends ConsumerSettings {
+  readonly tenant: string;
+  readonly topic: string;
+  readonly group: string;
+  readonly url: string;
+  /** `whsec_` and the key as base64. */
+  readonly secret: string;
+}
+
+function between(min: number, max: number) {
+  const rule = `it must be an integer between ${min} and ${max}`;
+  return z.int(rule).min(min, rule).max(max, rule);
+}
+
+/** So many receipts fit into one call. */
+const PARALLEL_MAX = 100;
+/** Cloudflare lets an object wait for six responses at a time, and one must be left for Redis. */
+const PARALLEL = 5;
+
+const Name = z
+  .string("it must be text")
+  .regex(/^(?!\.{1,2}$)[\w.~:@-]{1,128}$/, "it must be 1 to 128 of A-Z a-z 0-9 . _ ~ : @ -");
+
+const consumer = {
+  topic: Name,
+  group: Name,
+  parallel: between(1, PARALLEL_MAX).default(PARALLEL),
+  perKey: between(1, PARALLEL_MAX).optional(),
+  ordered: z.boolean("it must be true or false").default(false),
+  retryMs: between(0, 3_600_000).default(1_000),
+  maxDeliveries: between(1, DELIVERIES_MAX).default(10),
+  visibilityMs: between(VISIBILITY_MS_MIN, VISIBILITY_MS_MAX).default(30_000),
+  from: z.enum(["earliest", "latest"], "it must be earliest or latest").default("earliest"),
+  revision: between(1, 1_000_000_000).default(1),
+};
+
+/** A consumer in the code, without its handler. */
+export const DeclaredConsumer: Rule<ConsumerSettings> = z.strictObject(consumer);
+
+export const Webhooks: Rule<readonly Webhook[]> = z
+  .array(
+    z.object({
+      ...consumer,
+      tenant: Instance,
+      url: z
+        .string("it must be text")
+        .refine(isAddress, "it must begin with https:// and have no user name or password"),
+      secret: z
+        .string("it must be text")
+        .regex(
+          /^whsec_(?:[A-Za-z0-9+/]{4}){8,21}(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/,
+          "it must be whsec_ and 24 to 64 bytes as base64",
+        ),
+    }),
+    "it must be a list",
+  )
+  .refine(
+    (all) =>
+      new Set(all.map((one) => [one.tenant, one.topic, one.group].join())).size === all.length,
+    "two are for the same group",
+  );
+
+function isAddress(text: string): boolean {
+  if (!URL.canParse(text)) return false;
+  const { protocol, origin, href } = new URL(text);
+  return href.startsWith(`${origin}/`) && (protocol === "https:" || isOnThisMachine(href));
+}
