@@ -6,7 +6,7 @@
  * refuses the write after that time. So the wake-up behind the write only makes it fast: it may be lost, and the sender may die.
  */
 import { after } from "../../../shared/kernel/time.ts";
-import type { Deps, Stores } from "../../runtime/deps.ts";
+import { type Deps, missingStore, type Stores } from "../../runtime/deps.ts";
 import { askObject, objectBinding } from "../../runtime/object-call.ts";
 import { consumersOf, type TopicName } from "./declared.ts";
 
@@ -39,6 +39,8 @@ export async function announced<Reply>(
 ): Promise<Reply> {
   const consumers = consumersOf(deps.config, of);
   if (consumers.length === 0) return await write();
+  // Said here, because what an object throws does not reach the caller.
+  if (deps.isolate.redis === null) throw missingStore(deps.config, "redis");
   const topic = `${deps.config.instance}/${of.tenant}/${of.topic}`;
   const tellAll = (
     { traffic, attempts: { deadline } }: Stores,

@@ -218,8 +218,8 @@ describe("a consumer in the Worker", () => {
     await until(() => seen.some(({ payload }) => payload === 2));
   });
 
-  it("has sends refused while WEBHOOKS is malformed", async ({ expect }) => {
-    const topic = patterns({ ...env, WEBHOOKS: "[{}]" }).topic(newName());
+  it.for(["WEBHOOKS", "UPSTASH_REDIS_REST_URL"])("has sends refused while %s is malformed", async (setting, { expect }) => {
+    const topic = consumed().topicIn({ ...env, [setting]: "[{}]" });
     await expect(topic.send(1)).rejects.toMatchObject({ code: "not_configured" });
   });
 
