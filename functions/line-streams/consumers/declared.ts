@@ -4,7 +4,6 @@
  * nothing about it is stored.
  */
 import type { Message } from "../../../shared/client/consumer/consumer.ts";
-import type { Config } from "../../../shared/config/config.ts";
 import {
   type ConsumerSettings,
   DeclaredConsumer,
@@ -36,6 +35,12 @@ export interface TopicName {
 export type Declared =
   | Webhook
   | (ConsumerSettings & Handling<unknown> & { readonly group: string });
+
+/** The part of `Config`, whose own type cannot be in the package. */
+interface Config {
+  readonly webhooks: readonly Webhook[];
+  readonly faults: { readonly webhooks: string | null };
+}
 
 const inCode = new Map<string, readonly Declared[]>();
 

@@ -218,10 +218,13 @@ describe("a consumer in the Worker", () => {
     await until(() => seen.some(({ payload }) => payload === 2));
   });
 
-  it.for(["WEBHOOKS", "UPSTASH_REDIS_REST_URL"])("has sends refused while %s is malformed", async (setting, { expect }) => {
-    const topic = consumed().topicIn({ ...env, [setting]: "[{}]" });
-    await expect(topic.send(1)).rejects.toMatchObject({ code: "not_configured" });
-  });
+  it.for(["WEBHOOKS", "UPSTASH_REDIS_REST_URL"])(
+    "has sends refused while %s is malformed",
+    async (setting, { expect }) => {
+      const topic = consumed().topicIn({ ...env, [setting]: "[{}]" });
+      await expect(topic.send(1)).rejects.toMatchObject({ code: "not_configured" });
+    },
+  );
 
   it("is refused when the Worker starts, if a setting cannot be right", ({ expect }) => {
     expect(() => consumers({ orders: { mails: { parallel: 0, handle() {} } } })).toThrow(
