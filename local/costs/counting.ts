@@ -28,11 +28,18 @@ let objectRequests = 0;
 let alarmsSet = 0;
 let isStorageWatched = false;
 
+/** With those that it inherits. */
+function methodsOf(prototype: object): string[] {
+  if (prototype === Object.prototype) return [];
+  const inherited = methodsOf(Object.getPrototypeOf(prototype));
+  return [...new Set([...Object.getOwnPropertyNames(prototype), ...inherited])];
+}
+
 /** Takes the exports of the bundle. Returns its Worker, which also tells the counts. */
 export function counting(worker: Worker, exports: Readonly<Record<string, unknown>>): Worker {
   for (const objectClass of Object.values(exports)) {
     if (typeof objectClass !== "function") continue;
-    for (const name of Object.getOwnPropertyNames(objectClass.prototype)) {
+    for (const name of methodsOf(objectClass.prototype)) {
       if (name !== "constructor") countCalls(objectClass.prototype, name);
     }
   }

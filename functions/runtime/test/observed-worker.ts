@@ -100,6 +100,13 @@ Object.assign(globalThis, {
 
 type ObjectClass = new (state: DurableObjectState, env: WorkerEnv) => DurableObject<WorkerEnv>;
 
+/** With those that it inherits. */
+function methodsOf(prototype: object): string[] {
+  if (prototype === Object.prototype) return [];
+  const inherited = methodsOf(Object.getPrototypeOf(prototype));
+  return [...new Set([...Object.getOwnPropertyNames(prototype), ...inherited])];
+}
+
 function observed(Base: ObjectClass, name: string): ObjectClass {
   const Observed = class extends (Base as typeof DurableObject<WorkerEnv>) {
     readonly #alarm: MachineAlarm;
@@ -123,7 +130,7 @@ function observed(Base: ObjectClass, name: string): ObjectClass {
       this.ctx.abort("evicted");
     }
   };
-  for (const method of Object.getOwnPropertyNames(Base.prototype)) {
+  for (const method of methodsOf(Base.prototype)) {
     if (method === "constructor") continue;
     const called = Reflect.get(Base.prototype, method) as (...given: unknown[]) => unknown;
     Reflect.set(Observed.prototype, method, function (this: object, ...given: unknown[]) {
