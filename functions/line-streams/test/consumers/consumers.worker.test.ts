@@ -8,7 +8,8 @@ import { type ConsumedMessage, consumers } from "../../consumers/index.ts";
 import { createHttpCalls } from "../http-calls.ts";
 
 const { call, newName } = createHttpCalls(exports.default, inject("apiKey"));
-const PATIENT = { timeout: 30_000, interval: 10 };
+/** Shorter than an announcement, at whose end a message comes without a wake-up. */
+const PATIENT = { timeout: 18_000, interval: 10 };
 const until = (isSo: () => unknown) => vi.waitUntil(isSo, PATIENT);
 
 const logged: unknown[] = [];
