@@ -222,8 +222,10 @@ describe("a consumer in the Worker", () => {
   it.for(["WEBHOOKS", "UPSTASH_REDIS_REST_URL"])(
     "has sends refused while %s is malformed",
     async (setting, { expect }) => {
-      const topic = consumed().topicIn({ ...env, [setting]: "[{}]" });
+      const { name, topicIn } = consumed();
+      const topic = topicIn({ ...env, [setting]: "[{}]" });
       await expect(topic.send(1)).rejects.toMatchObject({ code: "not_configured" });
+      expect((await call("GET", name)).status).toBe(404);
     },
   );
 

@@ -17,6 +17,8 @@ const IS_MEASURING = process.env["MESSAGES"] !== undefined;
 const MESSAGES = Number(process.env["MESSAGES"] ?? 100);
 const KILLS = IS_MEASURING ? 3 : 1;
 const KEYS = 20;
+/** Neighbours share a key, so that one look takes several messages of it. */
+const keyOf = (n: number) => Math.floor(n / 5) % KEYS;
 const SIGNING_KEY = Buffer.alloc(32, 250);
 const GROUPS = ["any", "ordered"] as const;
 const PATIENT = { timeout: 50_000 + 50 * MESSAGES, interval: 20 };
@@ -110,7 +112,7 @@ afterAll(async () => {
 });
 
 async function send(numbers: readonly number[]): Promise<void> {
-  const body = JSON.stringify(numbers.map((n) => ({ key: `key-${n % KEYS}`, payload: n })));
+  const body = JSON.stringify(numbers.map((n) => ({ key: `key-${keyOf(n)}`, payload: n })));
   const response = await worker.dispatchFetch("http://app/", { method: "POST", body });
   const reply = await response.text();
   if (!response.ok) throw new Error(reply);
@@ -182,7 +184,7 @@ describe("consumers in a Worker that fails in one call of ten", () => {
     await vi.waitUntil(isAllDone, PATIENT);
     for (let key = 0; key < KEYS; key += 1) {
       // A message whose acknowledgement was cut off is done again, before the next one of its key.
-      const seen = numbersOf("ordered").filter((n) => n % KEYS === key);
+      const seen = numbersOf("ordered").filter((n) => keyOf(n) === key);
       expect(seen).toEqual(seen.toSorted((a, b) => a - b));
     }
     if (!IS_MEASURING) return;
