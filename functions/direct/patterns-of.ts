@@ -40,7 +40,7 @@ interface Objects {
  */
 export function patternsOf<Id extends keyof Objects>(
   ...given: readonly Pattern<Id>[]
-): (env: object, options?: PatternsOptions) => Pick<Kv, Objects[Id]> {
+): (env: unknown, options?: PatternsOptions) => Pick<Kv, Objects[Id]> {
   const serviceIn = serviceOf(given);
   return (env, options = {}) => {
     const kv = kvOf(serviceIn(env, options));
@@ -53,7 +53,7 @@ export function patternsOf<Id extends keyof Objects>(
 /** What the client calls instead of a deployed service. */
 export function serviceOf(
   given: readonly Pattern<string>[],
-): (env: object, options: PatternsOptions) => Service {
+): (env: unknown, options: PatternsOptions) => Service {
   const endpoints = new Map(given.flatMap(byRoute));
   return (env, options) => {
     // Who has `env` has the databases anyway.

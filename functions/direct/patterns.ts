@@ -24,7 +24,7 @@ import { type PatternsOptions, patternsOf } from "./patterns-of.ts";
  * @example
  * const { entries } = await patterns(env).leaderboard("arena").top();
  */
-export const patterns: (env: object, options?: PatternsOptions) => Kv = patternsOf(
+export const patterns: (env: unknown, options?: PatternsOptions) => Kv = patternsOf(
   bloomSstable,
   cacheAside,
   coordinatorRing,
