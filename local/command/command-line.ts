@@ -21,6 +21,8 @@ export type OptionSpec = OptionBase &
         readonly value: string;
         readonly default?: string;
         readonly canBeEmpty?: true;
+        /** It may be given several times: the values are joined with commas. */
+        readonly isList?: true;
         /** Why a value cannot be used, as the rest of a sentence that begins with the option; null when it can. */
         readonly problem?: (value: string) => string | null;
       }
@@ -126,7 +128,9 @@ export function parseCommandLine<const Options extends Readonly<Record<string, O
       token.inlineValue,
     );
     if (read.kind === "wrong") return read;
-    values[token.name] = read.value;
+    const [spec, before] = [command.options[token.name], values[token.name]];
+    const isMore = spec?.kind === "text" && spec.isList && before !== null;
+    values[token.name] = isMore ? `${before},${read.value}` : read.value;
   }
   const [operand] = operands;
   if (operand !== undefined && command.operands === undefined) {

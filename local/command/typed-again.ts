@@ -29,7 +29,8 @@ export function typedAgain(
   return withArguments(usage, [...kept, ...changed, ...argv.slice(end)].map(quoted).join(" "));
 }
 
-function quoted(argument: string): string {
+/** As one word of a shell. */
+export function quoted(argument: string): string {
   if (/^[\w@%+=:,./-]+$/.test(argument)) return argument;
   return `'${argument.replaceAll("'", "'\\''")}'`;
 }

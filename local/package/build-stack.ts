@@ -5,7 +5,7 @@
  *
  * | `dist/stack/…` | |
  * |---|---|
- * | `local/`, `loadtest/`, `shared/`, `functions/` | the modules that the commands need, the SQL schemas, and what operations cost |
+ * | `local/`, `loadtest/`, `shared/`, `functions/` | the modules that the commands need, the SQL schemas, the templates of `init`, and what operations cost |
  * | `worker/`, `wrangler.toml` | the bundled Worker, and how to deploy it |
  * | `console/`, `console-local/` | the pages of the console, for a deployment and for the stack |
  * | `parts/` | manifest and lock file of the dependencies that are installed at the first use |
@@ -30,6 +30,7 @@ const [PACKAGE = ROOT] = process.argv.slice(2);
 const OUT = resolve(PACKAGE, "dist", "stack");
 const JOURNEYS = ["loadtest/journeys/*.ts", "!**/*.{d,test}.ts"];
 const COUNTS = "local/costs/counts.json";
+const TEMPLATES = "local/package/init/templates";
 
 rmSync(OUT, { recursive: true, force: true });
 const programs = ["local/package/command", ...COMMANDS.map(({ module }) => module), ...PROGRAMS];
@@ -39,6 +40,7 @@ const packages = await compile(
 );
 for (const { path } of readSchema(ROOT)) copy(path);
 copy(COUNTS);
+copy(TEMPLATES);
 await buildWorker();
 await buildConsole(ROOT, { dir: join(OUT, "console"), isLocal: false });
 await buildConsole(ROOT, { dir: join(OUT, "console-local"), isLocal: true });
@@ -56,7 +58,7 @@ writeFileSync(join(OUT, "build.json"), JSON.stringify(build));
 
 function copy(path: string): void {
   mkdirSync(dirname(join(OUT, path)), { recursive: true });
-  cpSync(join(ROOT, path), join(OUT, path));
+  cpSync(join(ROOT, path), join(OUT, path), { recursive: true });
 }
 
 async function buildWorker(): Promise<void> {

@@ -7,6 +7,7 @@
 import { spawn } from "node:child_process";
 import { cpSync, existsSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
+import { pathToFileURL } from "node:url";
 import { nearest } from "../command/command-line.ts";
 import { commandText, ROOT } from "../command/origin.ts";
 import { whenLauncherGone } from "../supervisor/processes/end-with-parent.ts";
@@ -37,6 +38,10 @@ else if (command === undefined) {
 } else if (argv.length === 1 && ["--help", "-h"].includes(argv[0] ?? "")) {
   // Without an installation.
   process.stdout.write(readFileSync(join(ROOT, "help", `${name}.txt`), "utf8"));
+} else if (command.needsNoParts) {
+  // As if the module had been started itself.
+  process.argv.splice(2, 1);
+  await import(pathToFileURL(join(ROOT, `${command.module}.js`)).href);
 } else process.exitCode = await run(command.module);
 
 function wrongName(): string {
@@ -60,7 +65,7 @@ ${lines.join("\n")}
 Options of a command: ${commandText("start")} --help
 Other options: --help, --version
 
-The first command installs what it needs into ${cacheDir()}.
+The first command other than init installs what it needs into ${cacheDir()}.
 Set EDGE_KV_PATTERNS_CACHE to choose another folder.
 `;
 }

@@ -5,9 +5,17 @@ export interface PackageCommand {
   /** From the root of the project, without extension. */
   readonly module: string;
   readonly summary: string;
+  /** It runs on the user's Node, and nothing is installed for it. */
+  readonly needsNoParts?: true;
 }
 
 export const COMMANDS: readonly PackageCommand[] = [
+  {
+    name: "init",
+    module: "local/package/init/main",
+    summary: "write a small Worker with a limiter and a lock, or with more patterns",
+    needsNoParts: true,
+  },
   {
     name: "start",
     module: "local/start",

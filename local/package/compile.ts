@@ -4,8 +4,8 @@ import { ROOT } from "../command/origin.ts";
 
 /** The oldest Node that runs the command itself. */
 const TARGET = "node20";
-/** Its function that names sources runs in a checkout only. */
-const NAMES_SOURCES = "local/console/console-files.js";
+/** The function of the first that names sources runs in a checkout only. `init` names those of the user. */
+const NAMES_SOURCES = /^local\/(?:console\/console-files\.js|package\/init\/)/;
 
 /**
  * Returns the names of the npm packages that the programs import. Throws if a module names a TypeScript file, because the
@@ -38,7 +38,7 @@ export async function compile(
         renderChunk(code, { fileName, imports, dynamicImports }) {
           for (const path of [...imports, ...dynamicImports]) packages.add(packageOf(path));
           const [named] = /"[\w./-]*\.ts"/.exec(code) ?? [];
-          if (named !== undefined && fileName !== NAMES_SOURCES) {
+          if (named !== undefined && !NAMES_SOURCES.test(fileName)) {
             throw new Error(`${fileName} names ${named}. Use programPath of origin.ts.`);
           }
         },

@@ -47,6 +47,9 @@ describe("the installed package", () => {
     const env = { ...process.env, EDGE_KV_PATTERNS_CACHE: join(app, "cache") };
     const help = await run(command, ["start", "--help"], { cwd: app, env });
     expect(help.stdout).toContain("Usage: npx edge-kv-patterns start [options]");
+    await run(command, ["init", "worker"], { cwd: app, env });
+    const written = JSON.parse(readFileSync(join(app, "worker", "package.json"), "utf8"));
+    expect(written.dependencies["edge-kv-patterns"]).toMatch(/^file:edge-kv-patterns-.*\.tgz$/);
     expect(existsSync(join(app, "cache"))).toBe(false);
 
     const stack = spawn(

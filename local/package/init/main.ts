@@ -1,0 +1,63 @@
+/** @module `npx edge-kv-patterns init`. It runs on the user's Node, from 20 on, and needs no dependency. */
+import { resolve } from "node:path";
+import { nearest, readCommandLine } from "../../command/command-line.ts";
+import { IS_PACKAGE, ROOT } from "../../command/origin.ts";
+import { type PatternId, TEMPLATES } from "./project.ts";
+import { writeProject } from "./write-project.ts";
+
+const EXIT = { failed: 1, usage: 2, byHand: 3 } as const;
+const IDS = Object.keys(TEMPLATES);
+
+const { options, operands } = readCommandLine({
+  usage: "npx edge-kv-patterns init",
+  summary: "Writes a small Worker with a limiter and a lock. It needs no account and no secret.",
+  operands: { name: "folder", help: "where to write it (default: the current one)" },
+  options: {
+    with: {
+      kind: "text",
+      value: "PATTERNS",
+      isList: true,
+      help: "more patterns, each with a route: --with line-streams,leaderboard",
+      problem: (value) => value.split(",").map(wrongPattern).find(Boolean) ?? null,
+    },
+  },
+  more: `Patterns:
+${IDS.map((id) => `  ${id}`).join("\n")}
+
+No file that exists is changed: the command prints the lines to add. So you can run it again for one more pattern.
+Exit code: 0 done, ${EXIT.failed} failed, ${EXIT.usage} wrong arguments, ${EXIT.byHand} lines must be added by hand.`,
+});
+
+const [folder = ".", second] = operands;
+const stray = operands.find((operand) => options.with !== null && IDS.includes(operand));
+if (stray !== undefined) {
+  const advice = `Write --with ${options.with},${stray} for the pattern, or ./${stray} for a folder.`;
+  fail(`"${stray}" can be a pattern or a folder. ${advice}`, EXIT.usage);
+} else if (second !== undefined)
+  fail(`Unexpected argument "${second}". Name one folder.`, EXIT.usage);
+else {
+  try {
+    const { said, isComplete } = writeProject({
+      folder,
+      patterns: (options.with?.split(",") ?? []) as PatternId[],
+      packageDir: IS_PACKAGE ? resolve(ROOT, "..", "..") : ROOT,
+      nodeVersion: process.versions.node,
+    });
+    process.stdout.write(said);
+    if (!isComplete)
+      fail("\nThe Worker is not complete: first make the changes above by hand.", EXIT.byHand);
+  } catch (error) {
+    fail(error instanceof Error ? error.message : String(error), EXIT.failed);
+  }
+}
+
+function wrongPattern(name: string): string | null {
+  if (IDS.includes(name)) return null;
+  const near = IDS.find((id) => name !== "" && id.includes(name)) ?? nearest(name, IDS);
+  return `has no pattern "${name}". ${near === null ? `There are: ${IDS.join(", ")}.` : `Did you mean ${near}?`}`;
+}
+
+function fail(message: string, code: number): void {
+  process.stderr.write(`${message}\n`);
+  process.exitCode = code;
+}

@@ -1,0 +1,132 @@
+/**
+ * @module
+ * The files that `init` writes. Each pattern is one file of `templates/`, with its routes and its Durable Object, and
+ * `src/index.ts` joins them. So a project gets one more pattern by a new file and a few lines.
+ */
+import type { PATTERNS } from "../../../shared/patterns.ts";
+
+export type PatternId = (typeof PATTERNS)[number]["id"];
+
+interface Template {
+  /** The Durable Object that it exports. */
+  readonly object?: string;
+  /** Needs no Redis and no secret. */
+  readonly isAlone?: true;
+  /** A request to try: method and path. */
+  readonly request: `${"GET" | "POST"} /${string}`;
+}
+
+export const TEMPLATES: Readonly<Record<PatternId, Template>> = {
+  "rate-limiting": { object: "LimitCounter", isAlone: true, request: "GET /" },
+  "distributed-lock": { object: "LockServer", isAlone: true, request: "POST /invoices" },
+  "bloom-sstable": { object: "SstableStore", isAlone: true, request: "POST /store/visits/home" },
+  "cache-aside": { request: "GET /report" },
+  "coordinator-ring": { object: "RingCoordinator", request: "POST /ring/visits" },
+  leaderboard: { request: "POST /wins/ada" },
+  "line-streams": { object: "StreamMonitor", request: "POST /orders/mug" },
+  "quorum-consistency": { object: "QuorumKeeper", request: "POST /quorum/visits" },
+  "session-store": { request: "POST /sign-in/ada" },
+  "sharding-replica": { object: "ShardDirectory", request: "POST /shards/visits/home" },
+};
+
+/** What every project has. */
+export const ALWAYS: readonly PatternId[] = ["rate-limiting", "distributed-lock"];
+
+/** Not wrangler's own 8787: the local stack has that. */
+export const PORT = 8800;
+
+/** The oldest Node that this wrangler runs on. */
+export const WRANGLER = { range: "^4.173.1", node: "22.19" } as const;
+export const HONO_RANGE = "^4.12.0";
+
+export const SCRIPTS = {
+  dev: "wrangler dev",
+  stack: "edge-kv-patterns start --dev-vars .dev.vars",
+} as const;
+
+export const IGNORED = ["node_modules", ".wrangler", ".dev.vars"] as const;
+
+export function needsStack(ids: readonly PatternId[]): boolean {
+  return ids.some((id) => !TEMPLATES[id].isAlone);
+}
+
+export function objectsOf(ids: readonly PatternId[]): string[] {
+  return ids.flatMap((id) => TEMPLATES[id].object ?? []);
+}
+
+/** @param source how the project depends on this package */
+export function packageJson(name: string, source: string, ids: readonly PatternId[]): string {
+  const stack = needsStack(ids) ? { stack: SCRIPTS.stack } : {};
+  return json({
+    name,
+    private: true,
+    type: "module",
+    scripts: { dev: SCRIPTS.dev, ...stack, deploy: "wrangler deploy" },
+    dependencies: { "edge-kv-patterns": source, hono: HONO_RANGE },
+    devDependencies: { wrangler: WRANGLER.range },
+  });
+}
+
+/** For the editor. It names no package of types, which would be one more download. */
+export const TSCONFIG: string = json({
+  compilerOptions: {
+    target: "es2024",
+    module: "esnext",
+    moduleResolution: "bundler",
+    lib: ["es2024", "webworker"],
+    strict: true,
+    skipLibCheck: true,
+    noEmit: true,
+  },
+  include: ["src"],
+});
+
+export function wranglerToml(name: string, ids: readonly PatternId[]): string {
+  return `name = "${name}"
+main = "src/index.ts"
+compatibility_date = "2026-10-23"
+
+[dev]
+port = ${PORT}
+
+${objectsOf(ids).map(declaration).join("\n\n")}
+`;
+}
+
+export function declaration(object: string): string {
+  return `[exports.${object}]\ntype = "durable-object"\nstorage = "sqlite"`;
+}
+
+export function indexModule(ids: readonly PatternId[]): string {
+  const { imports, exports, routes } = joiningLines(ids, ".");
+  return `import { Hono } from "hono";
+${imports.join("\n")}
+
+// Durable Objects. wrangler.toml declares each of them.
+${exports.join("\n")}
+
+const app = new Hono();
+${routes.join("\n")}
+
+export default app;
+`;
+}
+
+/** @param from the way from the main module to `src` */
+export function joiningLines(
+  ids: readonly PatternId[],
+  from: string,
+): Readonly<Record<"imports" | "exports" | "routes", readonly string[]>> {
+  const nameOf = (id: string) => id.replace(/-(.)/g, (_, letter: string) => letter.toUpperCase());
+  return {
+    imports: ids.map((id) => `import ${nameOf(id)} from "${from}/${id}";`),
+    exports: ids.flatMap((id) =>
+      objectsOf([id]).map((object) => `export { ${object} } from "${from}/${id}";`),
+    ),
+    routes: ids.map((id) => `app.route("/", ${nameOf(id)});`),
+  };
+}
+
+function json(value: object): string {
+  return `${JSON.stringify(value, null, 2)}\n`;
+}

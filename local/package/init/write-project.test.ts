@@ -1,0 +1,128 @@
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { describe, it, onTestFinished } from "vitest";
+import { type InitWish, writeProject } from "./write-project.ts";
+
+const GIT = "git+https://example.com/kv.git#v1";
+
+/** A folder with these files. The package lies in `npx/`, as npx installs it from `source`. */
+function machine(files: Readonly<Record<string, string>> = {}, source = GIT) {
+  const root = mkdtempSync(join(tmpdir(), "init-"));
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  const npx = JSON.stringify({ dependencies: { "edge-kv-patterns": source } });
+  for (const [path, text] of Object.entries({ "npx/package.json": npx, ...files })) {
+    mkdirSync(dirname(join(root, path)), { recursive: true });
+    writeFileSync(join(root, path), text);
+  }
+  const read = (path: string) => readFileSync(join(root, path), "utf8");
+  const init = (wish: Partial<InitWish> = {}) =>
+    writeProject({
+      folder: join(root, "app"),
+      patterns: [],
+      packageDir: join(root, "npx", "node_modules", "edge-kv-patterns"),
+      nodeVersion: "24.0.0",
+      ...wish,
+    });
+  return { root, init, read, manifest: () => JSON.parse(read("app/package.json")) };
+}
+
+describe("a new project", () => {
+  it("depends on the git address that the package came from, and on little else", ({ expect }) => {
+    const { init, manifest } = machine();
+    expect(init().isComplete).toBe(true);
+    const { dependencies, devDependencies } = manifest();
+    expect(dependencies).toEqual({ "edge-kv-patterns": GIT, hono: expect.any(String) });
+    expect(Object.keys(devDependencies)).toEqual(["wrangler"]);
+  });
+
+  it("gets a copy of the tarball that the package came from", ({ expect }) => {
+    const { init, manifest, read } = machine({ "got/kv.tgz": "packed" }, "file:../got/kv.tgz");
+    init();
+    expect(manifest().dependencies["edge-kv-patterns"]).toBe("file:kv.tgz");
+    expect(read("app/kv.tgz")).toBe("packed");
+  });
+
+  it("is not written if the source of the package is unknown or gone", ({ expect }) => {
+    const unknown = machine({ "npx/package.json": "{}" });
+    expect(unknown.init).toThrow("It is not known where this package came from.");
+    expect(readdirSync(unknown.root)).toEqual(["npx"]);
+    expect(machine({}, "file:kv.tgz").init).toThrow(/kv\.tgz, which is gone/);
+  });
+
+  it("has a name that Cloudflare takes", ({ expect }) => {
+    const { init, root, read } = machine();
+    const { said } = init({ folder: join(root, 'My "App"') });
+    expect(read('My "App"/wrangler.toml')).toContain('name = "my-app"\n');
+    expect(said).toContain(`cd '${root}/My "App"'\n`);
+  });
+
+  it("has the script of the stack only if a pattern needs Redis", ({ expect }) => {
+    const [alone, withRedis] = [machine(), machine()];
+    expect(alone.init({ patterns: ["bloom-sstable"] }).said).not.toContain("stack");
+    expect(alone.manifest().scripts.stack).toBeUndefined();
+    expect(withRedis.init({ patterns: ["leaderboard"] }).said).toContain("npm run stack");
+    expect(withRedis.manifest().scripts.stack).toBe("edge-kv-patterns start --dev-vars .dev.vars");
+  });
+
+  it.for([
+    ["20.20.2", true],
+    ["22.9.0", true],
+    ["22.19.0", false],
+  ] as const)("on Node %s needs another Node: %s", ([nodeVersion, isOld], { expect }) => {
+    expect(machine().init({ nodeVersion }).said.includes("--save-dev node@24")).toBe(isOld);
+  });
+});
+
+describe("a project that is there", () => {
+  const OWN = {
+    "app/package.json": '{"devDependencies":{"wrangler":"4"},"scripts":{"dev":"vite"}}',
+    "app/wrangler.jsonc": '{\n// "migrations": []\n"main": "./worker/main.ts"}',
+    "app/worker/main.ts": "export default {};",
+    "app/src/distributed-lock.ts": "// mine",
+    "app/.gitignore": "node_modules/\n",
+  };
+
+  it("keeps every file, and is told each line that it lacks", ({ expect }) => {
+    const { init, read, root } = machine(OWN);
+    const { said, isComplete } = init();
+    for (const [path, text] of Object.entries(OWN)) expect(read(path)).toBe(text);
+    expect(readdirSync(join(root, "app"))).not.toContain("wrangler.toml");
+    expect(readdirSync(join(root, "app/src"))).not.toContain("index.ts");
+    expect(isComplete).toBe(false);
+    for (const line of [
+      '"LockServer": { "type": "durable-object", "storage": "sqlite" }',
+      'export { LockServer } from "../src/distributed-lock";',
+      "src/distributed-lock.ts is a file of your own.",
+      "Add to .gitignore:\n  .wrangler\n  .dev.vars\n",
+      `npm install 'edge-kv-patterns@${GIT}' hono@4\n  npx wrangler dev --port 8800\n`,
+    ])
+      expect(said).toContain(line);
+  });
+
+  it("is told a migration if it has migrations, and a date if its own is too old", ({ expect }) => {
+    const config = 'compatibility_date = "2025-01-01"\n[[migrations]]\ntag = "v1"\n';
+    const { said } = machine({ "app/wrangler.toml": config }).init();
+    expect(said).toContain('new_sqlite_classes = ["LimitCounter", "LockServer"]');
+    expect(said).not.toContain("[exports.");
+    expect(said).toContain("raise compatibility_date to 2025-11-17");
+  });
+
+  it("needs nothing by hand if it only has the package", ({ expect }) => {
+    const own = { "app/package.json": '{"dependencies":{"edge-kv-patterns":"file:../kv.tgz"}}' };
+    const { said, isComplete } = machine(own).init();
+    expect(isComplete).toBe(true);
+    expect(said).toContain("npm install hono@4\n  npm install --save-dev wrangler@4\n");
+  });
+
+  it("is told only what is new, when the command has written it before", ({ expect }) => {
+    const { init, root } = machine();
+    init();
+    writeFileSync(join(root, "app/src/distributed-lock.ts"), "// changed");
+    expect(init().isComplete).toBe(true);
+    const { said } = init({ patterns: ["coordinator-ring"] });
+    expect(said).toContain("Add to the end of wrangler.toml:\n  [exports.RingCoordinator]\n");
+    expect(said).toContain('app.route("/", coordinatorRing);');
+    expect(said).not.toContain("LockServer");
+  });
+});

@@ -1,0 +1,175 @@
+/**
+ * @module
+ * Writes the files of a project that are not there yet, and says what comes next. It never changes a file.
+ */
+import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { basename, dirname, join, posix, relative, resolve } from "node:path";
+import { quoted } from "../../command/typed-again.ts";
+import {
+  fieldOf,
+  isImported,
+  missingInConfig,
+  missingInIgnored,
+  missingInMain,
+  type ProjectFile,
+  step,
+} from "./by-hand.ts";
+import * as project from "./project.ts";
+import { dependencyOf, type Manifest, readManifest, sourceOf } from "./source.ts";
+
+export interface InitWish {
+  /** As the user has typed it. */
+  readonly folder: string;
+  /** Beside the limiter and the lock. */
+  readonly patterns: readonly project.PatternId[];
+  /** Where this package is installed. */
+  readonly packageDir: string;
+  readonly nodeVersion: string;
+}
+
+export interface InitOutcome {
+  readonly said: string;
+  /** False if the user must add lines to files that were there. */
+  readonly isComplete: boolean;
+}
+
+/** In the order in which wrangler looks for them. */
+const CONFIGS = ["wrangler.json", "wrangler.jsonc", "wrangler.toml"];
+const TEMPLATES_DIR = join(import.meta.dirname, "templates");
+
+/** @throws an error with a message for the user */
+export function writeProject(wish: InitWish): InitOutcome {
+  const folder = resolve(wish.folder);
+  if (existsSync(folder) && !statSync(folder).isDirectory())
+    throw new Error(`${wish.folder} is a file. Name a folder.`);
+  const read = (path: string): ProjectFile | undefined =>
+    existsSync(join(folder, path))
+      ? { path, text: readFileSync(join(folder, path), "utf8") }
+      : undefined;
+  const ids = [...new Set([...project.ALWAYS, ...wish.patterns])];
+  const name = workerName(folder);
+  const manifest = readManifest(folder);
+  const files = new Map<string, string | Buffer>();
+  const source = dependencyOf(manifest, "edge-kv-patterns") ?? addSource(files, folder, wish);
+  const config = CONFIGS.map(read).find((file) => file !== undefined);
+  const mainPath = posix.normalize((config && fieldOf(config, "main")) ?? "src/index.ts");
+  const [main, ignored] = [read(mainPath), read(".gitignore")];
+
+  files.set("package.json", project.packageJson(name, source, ids));
+  files.set(config?.path ?? "wrangler.toml", project.wranglerToml(name, ids));
+  files.set("tsconfig.json", project.TSCONFIG);
+  files.set(".gitignore", `${project.IGNORED.join("\n")}\n`);
+  if (mainPath === "src/index.ts") files.set(mainPath, project.indexModule(ids));
+  const byHand = [
+    ...(config ? missingInConfig(config, ids) : []),
+    ...(main || !files.has(mainPath)
+      ? missingInMain(main ?? { path: mainPath, text: "" }, ids)
+      : []),
+    ...(ignored ? missingInIgnored(ignored) : []),
+  ];
+  for (const id of ids) {
+    const [path, template] = [`src/${id}.ts`, join(TEMPLATES_DIR, `${id}.ts`)];
+    const text = readFileSync(template, "utf8");
+    files.set(path, text);
+    // One that the main module imports is ours, with the user's changes.
+    if ((read(path)?.text ?? text) !== text && !(main && isImported(main, id)))
+      byHand.push(`${path} is a file of your own. Copy ours under another name: ${template}`);
+  }
+
+  const left = [...files.keys()].filter((path) => existsSync(join(folder, path)));
+  const written = [...files].filter(([path]) => !left.includes(path));
+  for (const [path, content] of written) {
+    mkdirSync(dirname(join(folder, path)), { recursive: true });
+    writeFileSync(join(folder, path), content, { flag: "wx" });
+  }
+  const hasPort = config?.text.includes(String(project.PORT)) ?? true;
+  const said = [
+    ...list(
+      `Written to ${folder}:`,
+      written.map(([path]) => path),
+    ),
+    ...list("Left as they were:", left),
+    ...byHand,
+    ...nextSteps(wish, { ids, manifest, source, hasPort }),
+  ];
+  return { said: `${said.join("\n\n")}\n`, isComplete: byHand.length === 0 };
+}
+
+/** Returns how the project depends on this package. A tarball is copied, so that the project also installs elsewhere. */
+function addSource(
+  files: Map<string, string | Buffer>,
+  folder: string,
+  { packageDir }: InitWish,
+): string {
+  const source = sourceOf(packageDir);
+  const instead = "Run `npx file:TARBALL init` or `npx git+https://… init`. Nothing was written.";
+  if (source === null) throw new Error(`It is not known where this package came from. ${instead}`);
+  if (source.kind === "address") return source.address;
+  if (!existsSync(source.path))
+    throw new Error(`This package came from ${source.path}, which is gone. ${instead}`);
+  if (statSync(source.path).isDirectory()) return `file:${relative(folder, source.path) || "."}`;
+  files.set(basename(source.path), readFileSync(source.path));
+  return `file:${basename(source.path)}`;
+}
+
+/** The name of the folder, in the letters that both npm and Cloudflare allow. */
+function workerName(folder: string): string {
+  const name = basename(folder)
+    .toLowerCase()
+    .replace(/[^a-z0-9]+/g, "-");
+  return name.slice(0, 54).replace(/^-|-$/g, "") || "worker";
+}
+
+interface Written {
+  readonly ids: readonly project.PatternId[];
+  /** The `package.json` that was there before. */
+  readonly manifest: Manifest | null;
+  readonly source: string;
+  readonly hasPort: boolean;
+}
+
+function nextSteps({ folder, nodeVersion }: InitWish, written: Written): string[] {
+  const { ids, manifest, hasPort } = written;
+  const { SCRIPTS, PORT, WRANGLER } = project;
+  const run = (script: keyof typeof SCRIPTS) =>
+    manifest === null || manifest.scripts?.[script] === SCRIPTS[script]
+      ? `npm run ${script}`
+      : `npx ${SCRIPTS[script]}`;
+  const dev = hasPort ? run("dev") : `npx ${SCRIPTS.dev} --port ${PORT}`;
+  const commands = [
+    ...(resolve(folder) === resolve() ? [] : [`cd ${quoted(folder)}`]),
+    ...installs(written),
+  ];
+  const isNodeOld = nodeVersion.localeCompare(WRANGLER.node, "en", { numeric: true }) < 0;
+  if (isNodeOld && dependencyOf(manifest, "node") === undefined) {
+    const why = `wrangler needs Node ${WRANGLER.node}, and this is ${nodeVersion}. Or install a newer Node`;
+    commands.push(`npm install --save-dev node@24   # ${why}`);
+  }
+  if (project.needsStack(ids)) {
+    commands.push(`${run("stack")}   # Redis and secrets, 410 MB at first: leave it running`);
+    commands.push(`${dev}   # in another terminal, when the stack is ready`);
+  } else commands.push(dev);
+  const requests = ids.map((id) => {
+    const [method, path] = project.TEMPLATES[id].request.split(" ");
+    return `curl ${method === "GET" ? "" : `-X ${method} `}http://localhost:${PORT}${path}`;
+  });
+  return [step("Next:", commands), step("Then try:", requests)];
+}
+
+/** Where there is a `package.json`, npm adds what is missing in it. */
+function installs({ manifest, source }: Written): string[] {
+  if (manifest === null) return ["npm install"];
+  const lacks = (name: string) => dependencyOf(manifest, name) === undefined;
+  const needed = [
+    ...(lacks("edge-kv-patterns") ? [quoted(`edge-kv-patterns@${source}`)] : []),
+    ...(lacks("hono") ? ["hono@4"] : []),
+  ];
+  return [
+    ["npm install", ...needed].join(" "),
+    ...(lacks("wrangler") ? ["npm install --save-dev wrangler@4"] : []),
+  ];
+}
+
+function list(what: string, paths: readonly string[]): string[] {
+  return paths.length === 0 ? [] : [step(what, paths)];
+}
