@@ -58,7 +58,7 @@ function helpText(): string {
   const lines = COMMANDS.map((one) => `  ${one.name.padEnd(width)}  ${one.summary}`);
   return `edge-kv-patterns ${build.version}: ten key-value patterns on Cloudflare Workers, and everything they need offline.
 
-Usage: npx edge-kv-patterns <command> [options]
+Usage, in a project that has this package: npx edge-kv-patterns <command> [options]
 
 ${lines.join("\n")}
 

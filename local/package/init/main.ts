@@ -1,4 +1,4 @@
-/** @module `npx edge-kv-patterns init`. It runs on the user's Node, from 20 on, and needs no dependency. */
+/** @module The command `init`. It runs on the user's Node, from 20 on, and needs no dependency. */
 import { resolve } from "node:path";
 import { nearest, readCommandLine } from "../../command/command-line.ts";
 import { IS_PACKAGE, ROOT } from "../../command/origin.ts";
@@ -9,7 +9,8 @@ const EXIT = { failed: 1, usage: 2, byHand: 3 } as const;
 const IDS = Object.keys(TEMPLATES);
 
 const { options, operands } = readCommandLine({
-  usage: "npx edge-kv-patterns init",
+  // Without npx: outside a project that has the package, npx would ask a registry for this name.
+  usage: "edge-kv-patterns init",
   summary: "Writes a small Worker with a limiter and a lock. It needs no account and no secret.",
   operands: { name: "folder", help: "where to write it (default: the current one)" },
   options: {

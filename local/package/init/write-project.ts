@@ -102,7 +102,7 @@ function addSource(
   { packageDir }: InitWish,
 ): string {
   const source = sourceOf(packageDir);
-  const instead = "Run `npx file:TARBALL init` or `npx git+https://… init`. Nothing was written.";
+  const instead = "Run `npx ./FILE.tgz init` or `npx git+https://… init`. Nothing was written.";
   if (source === null) throw new Error(`It is not known where this package came from. ${instead}`);
   if (source.kind === "address") return source.address;
   if (!existsSync(source.path))
@@ -128,6 +128,7 @@ interface Written {
   readonly hasPort: boolean;
 }
 
+/** No comment stands behind a command: zsh and cmd would pass its words to `npm install`. */
 function nextSteps({ folder, nodeVersion }: InitWish, written: Written): string[] {
   const { ids, manifest, hasPort } = written;
   const { SCRIPTS, PORT, WRANGLER } = project;
@@ -136,38 +137,41 @@ function nextSteps({ folder, nodeVersion }: InitWish, written: Written): string[
       ? `npm run ${script}`
       : `npx ${SCRIPTS[script]}`;
   const dev = hasPort ? run("dev") : `npx ${SCRIPTS.dev} --port ${PORT}`;
-  const commands = [
+  const needsNode =
+    nodeVersion.localeCompare(WRANGLER.node, "en", { numeric: true }) < 0 &&
+    dependencyOf(manifest, "node") === undefined;
+  const nodeNote = `Wrangler needs Node ${WRANGLER.node} or later, and this is ${nodeVersion}. So node@24 below gives the project a Node of its own.`;
+  const prepare = [
     ...(resolve(folder) === resolve() ? [] : [`cd ${quoted(folder)}`]),
-    ...installs(written),
+    ...installs(written, needsNode),
   ];
-  const isNodeOld = nodeVersion.localeCompare(WRANGLER.node, "en", { numeric: true }) < 0;
-  if (isNodeOld && dependencyOf(manifest, "node") === undefined) {
-    const why = `wrangler needs Node ${WRANGLER.node}, and this is ${nodeVersion}. Or install a newer Node`;
-    commands.push(`npm install --save-dev node@24   # ${why}`);
-  }
-  if (project.needsStack(ids)) {
-    commands.push(`${run("stack")}   # Redis and secrets, 410 MB at first: leave it running`);
-    commands.push(`${dev}   # in another terminal, when the stack is ready`);
-  } else commands.push(dev);
+  const start = project.needsStack(ids)
+    ? [
+        step("Next:", prepare),
+        step("Start Redis, and leave it running. The first start installs 410 MB:", [run("stack")]),
+        step("When it is ready, in another terminal:", [dev]),
+      ]
+    : [step("Next:", [...prepare, dev])];
   const requests = ids.map((id) => {
     const [method, path] = project.TEMPLATES[id].request.split(" ");
     return `curl ${method === "GET" ? "" : `-X ${method} `}http://localhost:${PORT}${path}`;
   });
-  return [step("Next:", commands), step("Then try:", requests)];
+  return [...(needsNode ? [nodeNote] : []), ...start, step("Then try:", requests)];
 }
 
-/** Where there is a `package.json`, npm adds what is missing in it. */
-function installs({ manifest, source }: Written): string[] {
-  if (manifest === null) return ["npm install"];
-  const lacks = (name: string) => dependencyOf(manifest, name) === undefined;
+/** Where there was a `package.json`, npm adds what is missing in it. */
+function installs({ manifest, source }: Written, needsNode: boolean): string[] {
+  const lacks = (name: string) => manifest !== null && dependencyOf(manifest, name) === undefined;
   const needed = [
     ...(lacks("edge-kv-patterns") ? [quoted(`edge-kv-patterns@${source}`)] : []),
     ...(lacks("hono") ? ["hono@4"] : []),
   ];
-  return [
-    ["npm install", ...needed].join(" "),
-    ...(lacks("wrangler") ? ["npm install --save-dev wrangler@4"] : []),
+  const tools = [...(lacks("wrangler") ? ["wrangler@4"] : []), ...(needsNode ? ["node@24"] : [])];
+  const commands = [
+    ...(needed.length > 0 ? [`npm install ${needed.join(" ")}`] : []),
+    ...(tools.length > 0 ? [`npm install --save-dev ${tools.join(" ")}`] : []),
   ];
+  return commands.length > 0 ? commands : ["npm install"];
 }
 
 function list(what: string, paths: readonly string[]): string[] {
