@@ -64,6 +64,8 @@ export function packageJson(name: string, source: string, ids: readonly PatternI
     scripts: { dev: SCRIPTS.dev, ...stack, deploy: "wrangler deploy" },
     dependencies: { "edge-kv-patterns": source, hono: HONO_RANGE },
     devDependencies: { wrangler: WRANGLER.range },
+    // npm warns of install scripts that are not named, or skips them.
+    allowScripts: { esbuild: true, node: true, workerd: true },
   });
 }
 
