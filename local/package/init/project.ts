@@ -88,6 +88,10 @@ export function wranglerToml(name: string, ids: readonly PatternId[]): string {
 main = "src/index.ts"
 compatibility_date = "2026-10-23"
 
+[vars]
+# The limiter keeps its counts there, also when the Worker gets a Redis for another pattern.
+RATE_LIMIT_STORE = "durable-objects"
+
 [dev]
 port = ${PORT}
 
