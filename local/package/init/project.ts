@@ -37,7 +37,7 @@ export const PORT = 8800;
 
 /** The oldest Node that this wrangler runs on. */
 export const WRANGLER = { range: "^4.173.1", node: "22.19" } as const;
-export const HONO_RANGE = "^4.12.0";
+const HONO_RANGE = "^4.12.0";
 
 export const SCRIPTS = {
   dev: "wrangler dev",
