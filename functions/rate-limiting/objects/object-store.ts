@@ -121,7 +121,11 @@ async function judgeTogether(
       if (!isHeld[i]) return one.value;
       const ended = judge({ checks, charges: areAllHeld && call.charges, ends: id });
       // A refusal stays one, or a policy that is `open` would let it pass.
-      return await (areAllHeld ? ended : ended.catch(() => one.value));
+      if (!areAllHeld) return await ended.catch(() => one.value);
+      return await ended.catch((error: unknown) => {
+        // The other objects may have charged, and a caller sends again what is `not_applied`.
+        throw error instanceof UpstreamError ? error.withOutcome("unknown") : error;
+      });
     }),
   );
   for (const one of first) if (one.status === "rejected") throw one.reason;

@@ -127,6 +127,24 @@ describe("a check of several keys", () => {
     expect(await ask("open", 10)).toMatchObject({ kind: "judged", allowed: false });
   });
 
+  it("does not say `not_applied` when one object has charged and another is overloaded", async ({
+    expect,
+  }) => {
+    const [user, team] = [await calls.newPolicy(TEN), await calls.newPolicy(TEN)];
+    let sent = 0;
+    const carry: FaultyLink["carry"] = async (_, send) => {
+      sent += 1;
+      // After the policies, both reservations and the first charge.
+      if (sent === 5) throw Object.assign(new Error("overloaded"), { overloaded: true });
+      return await send();
+    };
+    const busy = createStand(redis, { instance: stand.instance, objects, carry });
+    const failure = await checkNamed(busy.request(), ofBoth(user, team)).catch((error) => error);
+    aheadMs = 10_001;
+    expect([await left(user, "ann"), await left(team, "acme")]).toEqual([9, 10]);
+    expect(failure).toMatchObject({ fault: "refused", outcome: "unknown" });
+  });
+
   it("keeps what it has reserved, whatever happens before it charges", async ({ expect }) => {
     const [user, team] = [await calls.newPolicy(TEN), await calls.newPolicy(TEN)];
     const others = createCalls(createStand(redis, { instance: stand.instance, objects }));
