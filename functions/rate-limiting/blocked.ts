@@ -45,6 +45,17 @@ export function memoryKey(levels: readonly string[]): string {
   return names.length <= MEMORY_KEY_LENGTH_MAX ? names : shortHash(names);
 }
 
+/**
+ * Whether this verdict may be remembered. Not if its times come from reservations: a settlement ends those at any moment, and
+ * their times say nothing about a higher cost.
+ */
+export function saysExactlyWhen({ policy, verdict }: Judged, cost: number): boolean {
+  const { allowed, resetMs, retryAfterMs } = verdict;
+  if (policy.algorithm === "quota") return allowed || retryAfterMs === resetMs;
+  if (!isGcra(policy)) return policy.algorithm === "fixed-window";
+  return Math.abs(drainMsOf(cost, policy, resetMs) - retryAfterMs) <= 1;
+}
+
 /** What the isolate knows of checks of these levels, or null when the store must be asked. */
 export function recall(
   blocked: BoundedCache<Blocked>,
@@ -115,16 +126,17 @@ function inWindow(cost: number, _: Judged["policy"], verdict: Verdict): Verdict 
   return { ...verdict, allowed: false, retryAfterMs: verdict.resetMs };
 }
 
-/**
- * The verdict of `gcra` on a higher cost. All units are back after `resetMs`, and the check may pass as soon as all but
- * `burst - cost` are: at most a millisecond later than the store would say, because `resetMs` is rounded up.
- */
-function atCost(
-  cost: number,
-  { limit, windowMs, burst }: Judged["policy"],
-  verdict: Verdict,
-): Verdict {
-  const earlierMs = Math.floor(((burst - cost) * windowMs) / limit);
-  const retryAfterMs = Math.max(verdict.retryAfterMs, verdict.resetMs - earlierMs);
+/** The verdict of `gcra` on a higher cost. */
+function atCost(cost: number, policy: Judged["policy"], verdict: Verdict): Verdict {
+  const retryAfterMs = Math.max(verdict.retryAfterMs, drainMsOf(cost, policy, verdict.resetMs));
   return { ...verdict, allowed: retryAfterMs === 0, retryAfterMs };
+}
+
+/**
+ * All units are back after `resetMs`, and a check may pass as soon as all but `burst - cost` are: at most a millisecond later
+ * than the store would say, because `resetMs` is rounded up.
+ */
+function drainMsOf(cost: number, policy: Judged["policy"], resetMs: number): number {
+  const { limit, windowMs, burst } = policy;
+  return Math.max(0, resetMs - Math.floor(((burst - cost) * windowMs) / limit));
 }

@@ -13,7 +13,7 @@
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import type { Hold } from "../../shared/protocols/rate-limiting/steps.ts";
 import { type LimiterAccess, timeLeft } from "./access.ts";
-import { memoryKey, noteChange, recall } from "./blocked.ts";
+import { memoryKey, noteChange, recall, saysExactlyWhen } from "./blocked.ts";
 import { type GcraCheck, judgeGcra, levelOf } from "./gcra.ts";
 import { doubtPolicy, knownPolicies, lastKnownPolicies } from "./policies.ts";
 import { costMax, hasLevels, isGcra, type Policy } from "./policy.ts";
@@ -124,7 +124,7 @@ export async function check(
     if (allowed) {
       // Others must now wait longer. A window ends when it ends.
       if (policies.some(isGcra)) noteChange(access.blocked, levels, toldAtMs);
-    } else if (policies.every(saysExactlyWhen)) {
+    } else if (judged.every((one, i) => saysExactlyWhen(one, checks[i]?.cost ?? 0))) {
       const costs = checks.map(({ cost }) => cost);
       const revisions = judged.map(({ policy }) => policy.revision);
       const refusal = { judged, costs, revisions, sentAtMs: sinceMs, toldAtMs };
@@ -168,10 +168,6 @@ async function judge(
     const verdict = reply.verdicts[i];
     return verdict === undefined ? [] : [{ policy: { ...policy, ...reply.rates[i] }, verdict }];
   });
-}
-
-function saysExactlyWhen({ algorithm }: Policy): boolean {
-  return algorithm === "gcra" || algorithm === "quota" || algorithm === "fixed-window";
 }
 
 /** Whether a check passes when the store does not answer. */

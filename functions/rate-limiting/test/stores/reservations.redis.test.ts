@@ -24,17 +24,18 @@ const SLOW = definitionOf({ limit: 1, burst: 10_000, windowMs: DAY_MS });
 
 const redis = useDirectRedis();
 
-async function budgetOf(definition: PolicyDefinition) {
+async function budgetOf(definition: PolicyDefinition, { isOneIsolate = false } = {}) {
   const time = { nowMs: Date.UTC(2100, 0, 1) };
   const stand = createStand(redis, { clock: () => time.nowMs, storeClock: () => time.nowMs });
   const name = await createCalls(stand).newPolicy(definition);
   const policy = await knownPolicy(stand.request(), name);
   if (policy === null) throw new Error("no policy");
-  /** Each call comes from an isolate that remembers nothing. */
-  const request = () => stand.another().request();
+  /** Another isolate remembers nothing. */
+  const isolate = () => (isOneIsolate ? stand : stand.another());
+  const request = () => isolate().request();
   return {
     time,
-    check: (cost: number) => createCalls(stand.another()).check(name, "ann", cost),
+    check: (cost: number) => createCalls(isolate()).check(name, "ann", cost),
     left: async () => (await lookAtUsage(request(), policy, "ann")).remaining,
     async reserve(reservation: string, cost: number, ttlMs = MINUTE_MS) {
       const hold = { id: holdIdOf(reservation), ttlMs };
@@ -73,6 +74,17 @@ describe.for([DAILY, SLOW])("a reservation by $algorithm", (definition) => {
     expect(await left()).toBe(10_000);
   });
 
+  itOnBoth(
+    "tells a higher cost its own time, also in an isolate that has just refused",
+    async ({ expect }) => {
+      const { reserve } = await budgetOf(definition, { isOneIsolate: true });
+      await reserve("long", 4_000, 2 * MINUTE_MS);
+      await reserve("short", 4_000);
+      expect(await reserve("a", 4_000)).toMatchObject({ retryAfterMs: MINUTE_MS });
+      expect(await reserve("a", 9_000)).toMatchObject({ retryAfterMs: 2 * MINUTE_MS });
+    },
+  );
+
   itOnBoth("counts once when its settlement comes twice, or late", async ({ expect }) => {
     const { time, reserve, settle, left } = await budgetOf(definition);
     await reserve("twice", 4_000);
@@ -91,11 +103,13 @@ describe("a reservation", () => {
   itOnBoth("does not drain, and gives back nothing that others have used", async ({ expect }) => {
     const { time, reserve, settle, check, left } = await budgetOf(
       definitionOf({ windowMs: 1_000 }),
+      { isOneIsolate: true },
     );
     expect(await reserve("a", 6)).toMatchObject({ remaining: 4, resetMs: MINUTE_MS });
     time.nowMs += 30_000;
     expect(await check(4)).toMatchObject({ allowed: true, remaining: 0 });
     expect(await check(1)).toMatchObject({ retryAfterMs: 100 });
+    expect(await check(2)).toMatchObject({ retryAfterMs: 200 });
     await settle("a", 0);
     expect(await left()).toBe(6);
   });
@@ -111,7 +125,7 @@ describe("a reservation", () => {
   });
 
   itOnBoth("is one of at most a thousand of its key", async ({ expect }) => {
-    const { reserve, check } = await budgetOf(DAILY);
+    const { reserve, check } = await budgetOf(DAILY, { isOneIsolate: true });
     await Promise.all(Array.from({ length: HOLDS_MAX - 1 }, (_, n) => reserve(`${n}`, 1)));
     expect(await reserve("last", 1)).toMatchObject({ allowed: true });
     expect(await reserve("more", 1)).toMatchObject({ allowed: false, retryAfterMs: MINUTE_MS });
