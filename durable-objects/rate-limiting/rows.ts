@@ -10,6 +10,9 @@ export const SWEEP_ROWS_MAX = 5_000;
 
 const FOR_EVER = Number.MAX_SAFE_INTEGER;
 
+/** The platform refuses a later alarm. */
+const ALARM_MS_MAX = Date.UTC(2189, 0, 1);
+
 type Entry = readonly [name: string, value: unknown, untilMs: number];
 
 export function createRows(sql: Sql): void {
@@ -103,5 +106,5 @@ export function sweep(sql: Sql, nowMs: number): number | null {
   );
   if (deleted.toArray().length === SWEEP_ROWS_MAX) return nowMs;
   const query = "SELECT MAX(until_ms) + 1 AS atMs FROM counts WHERE until_ms < ?";
-  return readRows<{ atMs: number | null }>(sql, query, FOR_EVER)[0]?.atMs ?? null;
+  return readRows<{ atMs: number | null }>(sql, query, ALARM_MS_MAX)[0]?.atMs ?? null;
 }

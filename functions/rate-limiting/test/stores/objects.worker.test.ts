@@ -95,6 +95,17 @@ describe("a limiter without Redis", () => {
     await runDurableObjectAlarm(object);
     await expect.poll(look, { timeout: 30_000 }).toMatchObject({ rows: 0, inHours: null });
   });
+
+  it("sets no alarm for a count that lasts for centuries", async ({ expect }) => {
+    const bindings = newEnv();
+    const credits = { ...HOURLY, limit: 1, burst: 1_000_000, windowMs: 24 * HOUR_MS };
+    await patterns(bindings)
+      .rateLimit("credits", { ...credits, onError: "closed" })
+      .check("ann", { cost: 100_000 });
+    const object = env.LIMIT_COUNTER.getByName(`${bindings.INSTANCE}/main/${hash32("ann") % 32}`);
+    expect(await runDurableObjectAlarm(object)).toBe(true);
+    expect(await runDurableObjectAlarm(object)).toBe(false);
+  });
 });
 
 describe("the store of a deployment", () => {
