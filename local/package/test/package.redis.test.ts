@@ -269,15 +269,12 @@ describe("limiters with one name and other numbers", () => {
 });
 
 describe("the budget on the limiter's page, without any secret", () => {
-  /** Says each word of the prompt, for 1,000 tokens. It fails at `fail`, and at `more` it goes on until some time after a call of `/go`. */
-  const MODEL = `let isGoing = false;
-  async function* askModel(prompt: string, _: number) {
+  /** Says each word of the prompt, for 1,000 tokens. It fails at `fail`, and at `more` it never ends. */
+  const MODEL = `async function* askModel(prompt: string, _: number) {
     for (const text of prompt.split(" ")) {
       if (text === "fail") throw new Error("the model fails");
       yield { text, tokens: 1_000 };
-      for (let more = text === "more" ? 50 : 0; more > 0; more -= Number(isGoing)) {
-        yield await new Promise((next) => setTimeout(next, 5, { text, tokens: 0 }));
-      }
+      while (text === "more") yield await new Promise((next) => setTimeout(next, 20, { text, tokens: 0 }));
     }
   }`;
 
@@ -289,12 +286,7 @@ describe("the budget on the limiter's page, without any secret", () => {
       "utf8",
     );
     const example = page.split(/^```.*$/m).find((code) => code.includes(".reserve(")) ?? "";
-    const withGo = replaceOrThrow(
-      example,
-      '.post("/chat"',
-      '.get("/go", (c) => c.json(isGoing = true)).post("/chat"',
-    );
-    const withModel = replaceOrThrow(withGo, /^declare function askModel.*$/m, MODEL);
+    const withModel = replaceOrThrow(example, /^declare function askModel.*$/m, MODEL);
     // A day may end during the test.
     const never = 'algorithm: "gcra", limit: 1, burst: 10_000, windowMs: 86_400_000';
     const code = replaceOrThrow(
@@ -304,12 +296,13 @@ describe("the budget on the limiter's page, without any secret", () => {
     );
     await writeFile(join(installed.folder, "budget.ts"), `// @ts-nocheck\n${code}`);
     const origin = await start("budget.ts", {}, ["LimitCounter"]);
-    const chat = (body: string) => fetch(`${origin}/chat`, { method: "POST", body });
+    // While Miniflare compresses a reply, it hides from the Worker that the caller has hung up.
+    const headers = { "Accept-Encoding": "identity" };
+    const chat = (body: string) => fetch(`${origin}/chat`, { method: "POST", body, headers });
     const said = async (body: string) => await (await chat(body)).text();
     const streaming = await Promise.all([chat("more"), chat("more")]);
     expect(await said("a")).toBe("Only 2000 tokens are left");
     for (const { body } of streaming) await body?.cancel();
-    await (await fetch(`${origin}/go`)).text();
     await expect.poll(() => said("a b"), { timeout: 20_000 }).toBe("ab");
     await expect.poll(() => said("c d e fail"), { timeout: 20_000 }).toBe("cde");
     await expect.poll(() => said("f"), { timeout: 20_000 }).toBe("Only 3000 tokens are left");
