@@ -71,11 +71,23 @@ export class Courier {
   }
 
   async expect(of: ConsumedGroup, forMs: number): Promise<void> {
+    // First: when it fails, so does the send, and there is nothing to look for.
+    try {
+      await this.#sourceOf(of)?.define();
+    } catch (error) {
+      // The sender does not learn why.
+      logFailure({
+        requestId: this.#deps().requestId,
+        operation: OPERATION,
+        code: "define_failed",
+        error,
+      });
+      throw error;
+    }
     const { expectedUntilMs = 0, failures = 0 } = this.#stored() ?? {};
     const untilMs = this.#deps().clock() + forMs;
     this.#store({ of, expectedUntilMs: Math.max(expectedUntilMs, untilMs), failures });
     await wakeBy(this.#ctx.storage, untilMs);
-    await this.#sourceOf(of)?.define();
   }
 
   async wake(): Promise<void> {
@@ -95,10 +107,16 @@ export class Courier {
 
   async #run(of: ConsumedGroup, stop: AbortSignal): Promise<void> {
     try {
+      const beganAtMs = this.#deps().clock();
+      this.#shallLook = false;
+      // Undefined if the consumer was removed from the code, or the deployment that adds it has reached the sender first.
       const source = this.#sourceOf(of);
-      // The consumer was removed from the code.
-      if (source === undefined) return await this.#sleep({ untilMs: Infinity, failures: 0 });
-      const { visibilityMs, ordered: isOrdered } = await source.begin();
+      const group = await source?.begin();
+      if (!source || !group) {
+        const untilMs = this.#shallLook ? beganAtMs : this.#expectedAfter(beganAtMs);
+        return await this.#sleep({ untilMs, failures: 0 });
+      }
+      const { visibilityMs, ordered: isOrdered } = group;
       const service = serviceIn(this.#env, { tenant: of.tenant });
       const ask: Ask = async (route, input) => {
         if (route.endsWith("/poll")) {
@@ -146,11 +164,7 @@ export class Courier {
       this.#shallLook ||= hasMore;
       const dueAtMs = clock() + dueInMs;
       if (messages.length === 0 && isEmptyHanded && !this.#shallLook) {
-        const { expectedUntilMs = 0 } = this.#stored() ?? {};
-        const untilMs = Math.min(
-          dueAtMs,
-          expectedUntilMs > lookedAtMs ? expectedUntilMs : Infinity,
-        );
+        const untilMs = Math.min(dueAtMs, this.#expectedAfter(lookedAtMs));
         await this.#sleep({ untilMs, failures: 0 });
       } else if (dueAtMs < Infinity) await wakeBy(storage, dueAtMs);
       return messages;
@@ -158,6 +172,12 @@ export class Courier {
       await this.#failed(error, isEmptyHanded);
       return [];
     }
+  }
+
+  /** The end of the announcements; Infinity if they were over by then. */
+  #expectedAfter(atMs: number): number {
+    const { expectedUntilMs = 0 } = this.#stored() ?? {};
+    return expectedUntilMs > atMs ? expectedUntilMs : Infinity;
   }
 
   #stir(): void {

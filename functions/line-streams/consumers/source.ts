@@ -11,6 +11,7 @@ import { putGroup, readGroup } from "../groups.ts";
 import { messageText } from "../http/message-text.ts";
 import { type Delivery, lookForMessages, SLEEPS } from "../poll.ts";
 import { withPlace } from "../reassignments.ts";
+import { readTopic } from "../topics.ts";
 import type { ConsumedGroup } from "./announce.ts";
 import type { Declared } from "./declared.ts";
 import { KeyLimit } from "./key-limit.ts";
@@ -49,15 +50,19 @@ export class Source {
     this.#access = access;
   }
 
-  /** Stores the definition of the group, unless this object has done so. */
+  /**
+   * Stores the definition of the group, unless this object has done so. One from `latest` is always stored: if it was deleted,
+   * and were made anew only after the send, it would skip the message.
+   */
   async define(): Promise<void> {
-    if (!this.#isDefined) await this.#put();
+    if (!this.#isDefined || this.declared.from === "latest") await this.#put();
   }
 
-  /** Begins a run. Returns the group as it is stored: somebody may have changed it, or deleted it. */
-  async begin(): Promise<Group> {
+  /** Begins a run. Returns the group as it is stored: somebody may have changed it, or deleted it. Null without a topic. */
+  async begin(): Promise<Group | null> {
     const { topic, group: name } = this.#of;
     const stored = this.#isDefined ? await readGroup(this.#access(), topic, name) : null;
+    if (stored === null && (await readTopic(this.#access(), topic)) === null) return null;
     const group = stored ?? (await this.#put());
     const { perKey } = this.declared;
     this.#isOrdered = group.ordered;

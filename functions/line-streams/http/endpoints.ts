@@ -79,6 +79,7 @@ export const PRODUCE = {
     422: ["idempotency_mismatch"],
     429: ["backlog_full", "delayed_full"],
     ...STORE_PROBLEMS,
+    503: ["redis_unavailable", "durable_object_unavailable"],
   },
 } as const satisfies EndpointSpec;
 

@@ -129,7 +129,11 @@ export const REDRIVE = {
   body: RedriveBody,
   example: {},
   replies: { 200: { description: "How many were sent", schema: RedrivenReply } },
-  problems: { ...GROUP_PROBLEMS, 409: ["partition_full"] },
+  problems: {
+    ...GROUP_PROBLEMS,
+    503: ["redis_unavailable", "durable_object_unavailable"],
+    409: ["partition_full"],
+  },
 } as const satisfies EndpointSpec;
 
 export const DISCARD = {

@@ -1,9 +1,12 @@
 #!lua flags=allow-key-locking
 -- The last part of poll.lua: delivers new messages, saves what was delivered, and answers.
+-- One who sleeps has little room, so in an ordered group it gets one message of a partition: those behind would only wait, and keep others out.
+local sleeps = ARGV[7] == '-1'
+local is_single = is_ordered and (deliveries_max == 1 or sleeps)
 -- Reads new messages, of as many partitions at once as there is room for.
 while #open > 0 and math.min(room, free) > 0 and skipped < 1000 do
   local asked, left = math.min(#open, room, free), {}
-  local each = is_ordered and deliveries_max == 1 and 1 or math.floor(math.min(room, free) / asked)
+  local each = is_single and 1 or math.floor(math.min(room, free) / asked)
   local read, found = { 'XREADGROUP', 'GROUP', ARGV[15], consumer, 'COUNT', each, 'STREAMS' }, {}
   for n = 1, asked do read[7 + n], read[7 + asked + n] = stream_of(open[n]), '>' end
   for _, of in ipairs(redis.call(unpack(read)) or {}) do found[of[1]] = of[2] end
@@ -14,7 +17,7 @@ while #open > 0 and math.min(room, free) > 0 and skipped < 1000 do
       if is_ours then give(i, entry[1], entry[2], 0) given = given + 1
       else skipped = skipped + redis.call('XACK', stream_of(i), ARGV[15], entry[1]) end
     end
-    local is_last = is_ordered and deliveries_max == 1 and given > 0
+    local is_last = is_single and given > 0
     if n > asked or #entries == each and not is_last then left[#left + 1] = i end
   end
   open = left
@@ -61,7 +64,6 @@ if redis.pcall('SET', KEYS[1], told .. '-', 'NX', 'PXAT', ARGV[3]) == false then
 end
 local until_ms, marks, far = tonumber(group[5] or 0), 3 * #parts + 7, string.format('%.0f', now + 2 * ARGV[16]) -- longer than any wait
 if #out > 0 or ARGV[7] == '0' then return { 'messages', -1, until_ms > now and 1 or 0, out, now, math.min(room, free) <= 0 and 1 or 0 } end
-local sleeps = ARGV[7] == '-1'
 for i = marks - 1, not sleeps and until_ms < now + ARGV[7] and #KEYS or 0 do redis.call('HSET', KEYS[i < marks and 2 or i], 'waiting', far) end
 if is_ordered or next_due <= now then
   next_due = math.huge

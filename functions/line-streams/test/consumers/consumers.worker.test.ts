@@ -3,8 +3,10 @@ import { env, exports } from "cloudflare:workers";
 import { afterEach, beforeEach, describe, inject, it, vi } from "vitest";
 import { topicKeys } from "../../../../shared/protocols/line-streams/keys.ts";
 import { patterns } from "../../../direct/patterns.ts";
+import type { ConsumerObject } from "../../consumers/announce.ts";
 import type { Handling } from "../../consumers/declared.ts";
 import { type ConsumedMessage, consumers } from "../../consumers/index.ts";
+import { GROUPS_MAX } from "../../group.ts";
 import { createHttpCalls } from "../http-calls.ts";
 
 const { call, newName } = createHttpCalls(exports.default, inject("apiKey"));
@@ -175,6 +177,32 @@ describe("a consumer in the Worker", () => {
     open();
   });
 
+  it("gets other partitions of an ordered group while one is slow and has a backlog", async ({
+    expect,
+  }) => {
+    const { open, pass } = gate();
+    const { name, topic, seen, payloads } = consumed({ ordered: true, parallel: 2, handle: pass });
+    await call("PUT", name, { body: { partitions: 2 } });
+    await topic.sendAll([1, 2].map((payload) => ({ key: "a", payload })));
+    await until(() => seen.length === 1);
+    const { partition } = await topic.send(3, { key: "b" });
+    expect(partition).not.toBe(seen[0]?.partition);
+    await until(() => seen.length === 2);
+    open();
+    await until(() => seen.length === 3);
+    expect(payloads()).toEqual([1, 3, 2]);
+  });
+
+  it("has all its deliveries for a message behind one that fails, in an ordered group", async ({
+    expect,
+  }) => {
+    const handle = () => Promise.reject(new Error("no"));
+    const { topic, payloads, stats } = consumed({ ordered: true, maxDeliveries: 2, handle });
+    await topic.sendAll([1, 2].map((payload) => ({ key: "ada", payload })));
+    await until(async () => (await stats()).dead === 2);
+    expect(payloads()).toEqual([1, 1, 2, 2]);
+  });
+
   it("gets other keys while one has its `perKey` calls, and then all of that key, each once", async ({
     expect,
   }) => {
@@ -217,6 +245,54 @@ describe("a consumer in the Worker", () => {
     await until(() => logged.join().includes("look_failed"));
     await redis("DEL", group);
     await until(() => seen.some(({ payload }) => payload === 2));
+  });
+
+  it("gets the first message after its topic was deleted, also from `latest`", async () => {
+    const { name, topic, topicIn, seen, alarm, endAnnouncement } = consumed({ from: "latest" });
+    await topic.send(1);
+    await until(() => seen.length === 1);
+    await endAnnouncement();
+    await until(async () => (await alarm()) === null);
+    await call("DELETE", name);
+    // With other bindings it announces anew, as after a pause.
+    await topicIn({ ...env }).send(2);
+    await until(() => seen.length === 2);
+  });
+
+  it("gets a message of a sender that a deployment has reached before the object", async ({
+    expect,
+  }) => {
+    const { name, topic, seen, object } = consumed();
+    consumers({ [name]: {} });
+    const stub: ConsumerObject = Object(object());
+    await stub.expect({ tenant: "test", topic: name, group: "g" }, 600_000);
+    await topic.send(1);
+    await runDurableObjectAlarm(object());
+    consumers({ [name]: { g: (message) => seen.push(message) } });
+    expect(await runDurableObjectAlarm(object())).toBe(true);
+    await until(() => seen.length === 1);
+  });
+
+  it("leaves no alarm, and logs why, when its group cannot be created", async ({ expect }) => {
+    const { name, alarm } = consumed();
+    const body = { from: "earliest", visibilityMs: 1_000, maxDeliveries: 1 };
+    for (let n = 0; n < GROUPS_MAX; n += 1) await call("PUT", `${name}/groups/g${n}`, { body });
+    expect((await call("POST", `${name}/messages`, { body: { payload: 1 } })).status).toBe(503);
+    expect(await alarm()).toBeNull();
+    expect(logged.join()).toContain(`${name}.g is refused: too_many_groups`);
+  });
+
+  it("does not bring back a deleted topic", async ({ expect }) => {
+    const { name, topic, seen, object, alarm, endAnnouncement } = consumed();
+    await topic.send(1, { delayMs: 86_400_000 });
+    await topic.send(2);
+    await until(() => seen.length === 1);
+    await endAnnouncement();
+    await until(async () => ((await alarm()) ?? 0) > Date.now() + 3_600_000);
+    await call("DELETE", name);
+    expect(await runDurableObjectAlarm(object())).toBe(true);
+    await until(async () => (await alarm()) === null);
+    expect((await call("GET", name)).status).toBe(404);
   });
 
   it.for(["WEBHOOKS", "UPSTASH_REDIS_REST_URL"])(

@@ -17,7 +17,7 @@ const IS_MEASURING = process.env["MESSAGES"] !== undefined;
 const MESSAGES = Number(process.env["MESSAGES"] ?? 100);
 const KILLS = IS_MEASURING ? 3 : 1;
 const KEYS = 20;
-/** Neighbours share a key, so that one look takes several messages of it. */
+/** Neighbours share a key, so that its messages are there at the same time. */
 const keyOf = (n: number) => Math.floor(n / 5) % KEYS;
 const SIGNING_KEY = Buffer.alloc(32, 250);
 const GROUPS = ["any", "ordered"] as const;
