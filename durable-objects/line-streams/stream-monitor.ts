@@ -46,8 +46,12 @@ export class StreamMonitor extends DurableObject<WorkerEnv> {
   }
 
   /** Messages that are appended after this call wake the waiter, or another one of its group. */
-  async register(group: string, waiter: string): Promise<"registered" | "too_many_waiters"> {
-    return this.#room.register(group, waiter);
+  async register(
+    group: string,
+    waiter: string,
+    consumer?: string,
+  ): Promise<"registered" | "too_many_waiters"> {
+    return this.#room.register(group, waiter, consumer);
   }
 
   /** Resolves when the waiter has to look, or after `waitMs`. `unknown`: it has to register again. */
@@ -58,6 +62,11 @@ export class StreamMonitor extends DurableObject<WorkerEnv> {
   /** The waiter has ended. With `hasMore` another one of its group is woken. */
   async done(group: string, waiter: string, hasMore: boolean): Promise<void> {
     this.#room.done(group, waiter, hasMore);
+  }
+
+  /** The consumer was removed: its waiters end. */
+  async dismiss(group: string, consumer: string): Promise<void> {
+    this.#room.dismiss(group, consumer);
   }
 
   /** Messages were appended to the topic. */

@@ -44,6 +44,20 @@ function stage() {
 const settled = () => new Promise<void>((resolve) => setImmediate(resolve));
 
 describe("a waiter", () => {
+  it("that is dismissed during its look ends, and passes on its wake-up", async ({ expect }) => {
+    const { room, wait, answers } = stage();
+    room.register("g", "a", "ann");
+    room.dismiss("g", "ann");
+    room.wakeOne("g");
+    room.register("g", "b", "bob");
+    for (const id of ["a", "b"]) wait("g", id);
+    await settled();
+    expect([...answers]).toEqual([["a", "dismissed"]]);
+    room.done("g", "a", false);
+    await settled();
+    expect(answers.get("b")).toBe("look");
+  });
+
   it("is woken alone, not with all others of its group", async ({ expect }) => {
     const { room, wait, answers } = stage();
     for (const id of ["a", "b"]) room.register("g", id);

@@ -20,12 +20,15 @@ import { WAITERS_MAX } from "../../shared/protocols/line-streams/bounds.ts";
 /** How long a waiter that is looking may take to come back. */
 export const LOOK_MS_MAX = 5_000;
 
-/** What a waiter has to do: look again, end, or register again because it is not known here. */
-export type Wake = "look" | "over" | "unknown";
+/** What a waiter has to do: look again, end, end without a last look, or register again because it is not known here. */
+export type Wake = "look" | "over" | "dismissed" | "unknown";
 
 interface Waiter {
   readonly group: string;
   readonly id: string;
+  readonly consumer: string | undefined;
+  /** Its consumer was removed. */
+  isDismissed: boolean;
   /** Answers its call of `next`; null while it is looking. */
   answer: ((wake: Wake) => void) | null;
   /** It has to look once more when it comes back. */
@@ -62,7 +65,7 @@ export class WaitRoom {
   }
 
   /** From now on the waiter counts as looking. */
-  register(group: string, id: string): "registered" | "too_many_waiters" {
+  register(group: string, id: string, consumer?: string): "registered" | "too_many_waiters" {
     if (this.#size >= WAITERS_MAX) return "too_many_waiters";
     const room = this.#rooms.get(group) ?? { waiters: new Map(), due: null };
     this.#rooms.set(group, room);
@@ -70,6 +73,8 @@ export class WaitRoom {
     const waiter: Waiter = {
       group,
       id,
+      consumer,
+      isDismissed: false,
       answer: null,
       mustLookAgain: false,
       wasDue: false,
@@ -86,6 +91,7 @@ export class WaitRoom {
     const waiter = this.#rooms.get(group)?.waiters.get(id);
     if (waiter === undefined || waiter.answer !== null) return Promise.resolve("unknown");
     if (dueInMs !== null) this.due(group, dueInMs);
+    if (waiter.isDismissed) return Promise.resolve("dismissed");
     if (waiter.mustLookAgain) {
       waiter.mustLookAgain = false;
       this.#startLook(waiter);
@@ -106,6 +112,15 @@ export class WaitRoom {
   done(group: string, id: string, hasMore: boolean): void {
     const waiter = this.#remove(group, id);
     if (hasMore || waiter?.mustLookAgain || waiter?.wasDue) this.wakeOne(group);
+  }
+
+  /** The waiters of this consumer begin no further look. They pass on their wake-ups when they are done. */
+  dismiss(group: string, consumer: string): void {
+    for (const waiter of this.#rooms.get(group)?.waiters.values() ?? []) {
+      if (waiter.consumer !== consumer) continue;
+      waiter.isDismissed = true;
+      this.#wake(waiter, "dismissed");
+    }
   }
 
   /** There may be messages for the group. */
@@ -142,10 +157,10 @@ export class WaitRoom {
     this.wakeOne(group);
   }
 
-  #wake(waiter: Waiter): void {
+  #wake(waiter: Waiter, wake: Wake = "look"): void {
     const { answer } = waiter;
     this.#startLook(waiter);
-    answer?.("look");
+    answer?.(wake);
   }
 
   #startLook(waiter: Waiter): void {

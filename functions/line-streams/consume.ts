@@ -84,7 +84,7 @@ async function waitForMessages(
   let found: Consumed | "unknown" = "unknown";
   try {
     for (let registrations = 0; registrations < REGISTRATIONS_MAX; registrations += 1) {
-      const registered = await access.monitor.register(waiter);
+      const registered = await access.monitor.register(waiter, look.consumer);
       if (registered === "too_many_waiters") return { kind: registered };
       const hasWaited = registrations > 0;
       found = await lookUntil(access, look, { waiter, endsAtMs, signal, hasWaited });
@@ -137,7 +137,7 @@ async function lookUntil(
     const dueInMs = found.dueInMs === null ? null : Math.max(DUE_MS_MIN, found.dueInMs);
     const wake: Wake =
       waitMs <= 0 ? "over" : await orDisconnected(signal, wakeOf(access, waiter, waitMs, dueInMs));
-    if (signal.aborted || (wake === "over" && isLast)) return found;
+    if (signal.aborted || wake === "dismissed" || (wake === "over" && isLast)) return found;
     if (wake === "unknown") return wake;
     isLast ||= wake === "over";
     attempts = within(access, wake === "over" ? leftMs() : LOOK_MS);

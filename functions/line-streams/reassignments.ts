@@ -50,8 +50,8 @@ export function reassign(
 }
 
 /**
- * Removes a consumer. Its unacknowledged messages are due at once, for any other, unless it has returned them with a delay. One
- * round trip.
+ * Removes a consumer. Its unacknowledged messages are due at once, for any other, unless it has returned them with a delay. Its
+ * waiting polls end. One round trip.
  *
  * @param then `leave` if it has settled all that it received
  */
@@ -61,15 +61,18 @@ export function removeConsumer(
   consumer: string,
   then: "remove" | "leave" = "remove",
 ): Promise<Moved | TooManyConsumers | NoSuchGroup> {
-  return move(access, of, { from: storedConsumer(consumer), to: NOBODY, minIdleMs: 0 }, then);
+  const removal = { from: storedConsumer(consumer), to: NOBODY, minIdleMs: 0 };
+  // A proxy may hide that its client has gone. Then such a poll would take the next message.
+  return move(access, of, removal, then, consumer);
 }
 
-/** Of stored names. */
+/** Of stored names. The polls of `dismissed` end before the messages wake any. */
 async function move(
   access: StreamsAccess,
   { topic, group: name }: GroupName,
   { from, to, minIdleMs }: Reassignment,
   then: Then,
+  dismissed?: string,
 ): Promise<Moved | TooManyConsumers | NoSuchGroup> {
   const keys = keysOf(access, topic);
   const groupKeys = keys.group(name);
@@ -95,9 +98,10 @@ async function move(
       ),
     ),
   );
-  if (reply.kind === "moved" && reply.isAwaited && reply.moved > 0) {
-    await tell(access, (monitor) => monitor.due(topic, name, 0));
-  }
+  if (reply.kind !== "moved" || !reply.isAwaited) return reply;
+  if (dismissed !== undefined)
+    await tell(access, (monitor) => monitor.dismiss(topic, name, dismissed));
+  if (reply.moved > 0) await tell(access, (monitor) => monitor.due(topic, name, 0));
   return reply;
 }
 

@@ -14,7 +14,7 @@ import type { Monitor } from "./monitor.ts";
 
 export type StreamMonitorStub = Pick<
   DurableObjectStub<StreamMonitor>,
-  "register" | "next" | "done" | "appended" | "due" | "watch"
+  "register" | "next" | "done" | "dismiss" | "appended" | "due" | "watch"
 >;
 
 const STREAM_MONITOR = objectBinding<StreamMonitorStub>("STREAM_MONITOR");
@@ -46,8 +46,9 @@ export function streamMonitor(
     watch: (topic, inMs) => tell(topic, (stub) => stub.watch({ instance, tenant, topic }, inMs)),
     appended: (topic) => tell(topic, (stub) => stub.appended()),
     due: (topic, group, dueInMs) => tell(topic, (stub) => stub.due(group, dueInMs)),
-    register: ({ topic, group, waiter }) =>
-      ask(topic, CALL_MS, (stub) => stub.register(group, waiter)),
+    register: ({ topic, group, waiter }, consumer) =>
+      ask(topic, CALL_MS, (stub) => stub.register(group, waiter, consumer)),
+    dismiss: (topic, group, consumer) => tell(topic, (stub) => stub.dismiss(group, consumer)),
     next: ({ topic, group, waiter }, waitMs, dueInMs) =>
       ask(topic, waitMs + ANSWER_MS, (stub) => stub.next(group, waiter, waitMs, dueInMs)),
     done: ({ topic, group, waiter }, hasMore) =>

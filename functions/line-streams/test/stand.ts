@@ -94,7 +94,9 @@ function monitorOver(rooms: Rooms): Monitor {
       if (dueInMs <= 0) rooms.of(topic).wakeOne(group);
       else rooms.of(topic).due(group, dueInMs);
     },
-    register: async ({ topic, group, waiter }) => rooms.of(topic).register(group, waiter),
+    register: async ({ topic, group, waiter }, consumer) =>
+      rooms.of(topic).register(group, waiter, consumer),
+    dismiss: async (topic, group, consumer) => rooms.of(topic).dismiss(group, consumer),
     next: ({ topic, group, waiter }, waitMs, dueInMs) =>
       rooms.of(topic).next(group, waiter, waitMs, dueInMs),
     done: async ({ topic, group, waiter }, hasMore) => rooms.of(topic).done(group, waiter, hasMore),

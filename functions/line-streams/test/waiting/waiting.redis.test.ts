@@ -65,8 +65,8 @@ describe("a waiting poll", () => {
   it("registers again when the monitor has forgotten it", async ({ expect }) => {
     let registrations = 0;
     const found = await pollWith((monitor) => ({
-      async register(waiter) {
-        const registered = await monitor.register(waiter);
+      async register(waiter, consumer) {
+        const registered = await monitor.register(waiter, consumer);
         registrations += 1;
         if (registrations === 1) stand.forgetWaiters();
         return registered;

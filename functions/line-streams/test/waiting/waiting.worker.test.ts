@@ -81,6 +81,20 @@ describe("a poll that waits while another consumer holds a message", () => {
   });
 });
 
+describe("a consumer that is removed while its poll waits", () => {
+  it("receives nothing, so the next message goes to another waiting poll", async ({ expect }) => {
+    const topic = await topicWithGroup({ visibilityMs: 60_000 });
+    const removed = wokenPoll(topic, { consumer: "ann" });
+    await haveLooked(topic, 1);
+    const waiting = wokenPoll(topic, { consumer: "bob" });
+    await haveLooked(topic, 2);
+    await call("DELETE", `${topic}/groups/g/consumers/ann`);
+    await call("POST", `${topic}/messages`, { body: { payload: 1 } });
+    expect((await removed).body.messages).toEqual([]);
+    expect((await waiting).body.messages).toMatchObject([{ payload: 1, deliveries: 1 }]);
+  });
+});
+
 describe("a client that disconnects while it waits", () => {
   it("receives nothing, so the next message goes to another waiting poll", async ({ expect }) => {
     const topic = await topicWithGroup({ visibilityMs: 60_000 });
