@@ -148,7 +148,9 @@ async function measure(): Promise<void> {
     (await worker.dispatchFetch(`http://app/main/main/orders${name}`)).json();
   const lastAtMs = performance.now();
   const hasNoAlarm = async () => (await Promise.all(objects.map(alarmOf))).every((at) => !at);
-  await vi.waitUntil(hasNoAlarm, { timeout: 200_000, interval: 1_000 });
+  // An object also tells no alarm while one runs. So it is asked twice.
+  const sleeps = async () => (await hasNoAlarm()) && (await sleep(2_000).then(hasNoAlarm));
+  await vi.waitUntil(sleeps, { timeout: 200_000, interval: 1_000 });
   const afterMs = performance.now() - lastAtMs;
   await sleep(1_000);
   const atRest = await commands();

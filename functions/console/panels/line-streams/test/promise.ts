@@ -1,8 +1,10 @@
 import type { Page } from "playwright-core";
 
 export async function seePromise(page: Page): Promise<void> {
-  await page.getByRole("button", { name: "Send an order that nobody can do" }).click();
+  // In this order: a worker who is killed with the last delivery of the bad order has nothing to hand over.
   await page.getByRole("button", { name: "Kill a worker" }).click();
+  await page.getByText("killed", { exact: true }).first().waitFor();
+  await page.getByRole("button", { name: "Send an order that nobody can do" }).click();
   // Others have got its orders.
   await page.locator("dd", { hasText: /^\d+\.\d s$/ }).waitFor();
   await page.getByRole("button", { name: /and send order \d+ again/ }).click();
