@@ -45,9 +45,9 @@ describe("the command line of redis-http", () => {
     expect(await ask("/set/k/v", token)).toEqual({ result: "OK" });
     expect(await ask("/get/k", "r")).toEqual({ result: "v" });
     expect(text.out).not.toContain("hidden");
-    // npm passes on what the terminal has sent already.
-    child.kill("SIGINT");
-    child.kill("SIGINT");
+    // npm passes on what the terminal has sent already. That may come at any moment of the end.
+    const again = setInterval(() => child.kill("SIGINT"), 1);
+    onTestFinished(() => clearInterval(again));
     expect(await exit).toEqual([0, null]);
   });
 

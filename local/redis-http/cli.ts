@@ -64,6 +64,8 @@ export async function runRedisHttpOnly(argv: readonly string[]): Promise<void> {
   );
   await stopped;
   await http.close();
+  // If Node ends by itself, it stops listening first, and a repeated signal kills it.
+  process.exit(0);
 }
 
 interface Start {

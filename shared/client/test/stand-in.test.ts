@@ -25,6 +25,8 @@ beforeAll(async () => {
   server.on("connect", (request, socket) => {
     seen.push(`CONNECT ${request.url}`);
     onSeen();
+    // The program may end before it has read the answer.
+    socket.on("error", () => {});
     socket.end("HTTP/1.1 403 Forbidden\r\n\r\n");
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
