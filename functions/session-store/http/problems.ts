@@ -1,5 +1,5 @@
 import { type ProblemDetails, problemsOf } from "../../http/problems/problem.ts";
-import { QUANTITY_MAX, SESSIONS_MAX, SKUS_MAX } from "../policy.ts";
+import { QUANTITY_MAX, SESSIONS_MAX } from "../policy.ts";
 import { REFUSALS } from "./middleware-refusals.ts";
 
 /** The problems that only the session store answers. */
@@ -16,15 +16,9 @@ export const refuse = problemsOf({
   },
   too_large: { ...REFUSALS.too_large, outcome: "not_applied" },
   too_many_fields: REFUSALS.too_many_fields,
-  cart_full: {
-    status: 409,
-    title: "Cart full",
-    detail: `A cart can have at most ${SKUS_MAX} different articles. Remove one first.`,
-  },
+  cart_full: REFUSALS.cart_full,
   quantity_range: {
-    status: 422,
-    title: "Quantity out of range",
-    detail: `The cart can have at most ${QUANTITY_MAX} of one article. Add fewer.`,
+    ...REFUSALS.quantity_range,
     errors: [
       {
         at: "body.quantity",
