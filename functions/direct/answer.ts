@@ -16,6 +16,7 @@ import type { Principal } from "../http/request/auth.ts";
 import type { HasRoomFor } from "../http/request/body.ts";
 import { Overloaded } from "../http/request/overloaded.ts";
 import { isUtf8Within } from "../http/request/utf8-text.ts";
+import { outliving } from "../http/waiting-client.ts";
 import { type Deps, depsFor } from "../runtime/deps.ts";
 
 export interface Place {
@@ -59,12 +60,10 @@ export async function answerOf(
   });
 }
 
-/** Work that goes on when the visitor leaves. The platform ends all other work of the request at once. */
-export async function outliving<Result>(work: () => Promise<Result>): Promise<Result> {
+/** `outliving`, for the request in which it is called. */
+export async function outlivingRequest<Result>(work: () => Promise<Result>): Promise<Result> {
   waitUntil ??= await findWaitUntil();
-  const result = work();
-  waitUntil(result.catch(() => undefined));
-  return await result;
+  return await outliving({ waitUntil }, work());
 }
 
 /** Keeps the request alive in which it is called. */

@@ -10,7 +10,7 @@ import type { WorkerEnv } from "../../shared/config/setting.ts";
 import type { Pattern } from "../http/any-app/pattern.ts";
 import type { Endpoint } from "../http/endpoint.ts";
 import { type Caller, principalOf } from "../http/request/caller.ts";
-import { answerOf, outliving } from "./answer.ts";
+import { answerOf, outlivingRequest } from "./answer.ts";
 
 export interface PatternsOptions extends Pick<Caller, "tenant"> {
   /** How long a call may take, repeats included. Default: 10 s. At most 50 s. */
@@ -45,7 +45,7 @@ export function patternsOf<Id extends keyof Objects>(
   return (env, options = {}) => {
     const kv = kvOf(serviceIn(env, options));
     // Else the work would stop half-way, and the lock would stay held.
-    const lock: Kv["lock"] = (...given) => outliving(() => kv.lock(...given));
+    const lock: Kv["lock"] = (...given) => outlivingRequest(() => kv.lock(...given));
     return { ...kv, lock };
   };
 }
