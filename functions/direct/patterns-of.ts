@@ -3,7 +3,8 @@
  * The objects of the client, on a service that calls the endpoints of this isolate. So checks, repeats and errors are the same
  * code as over HTTP.
  */
-import { DEADLINE_MS, type Service } from "../../shared/client/call.ts";
+import { DEADLINE_MS } from "../../shared/client/bounds.ts";
+import type { Service } from "../../shared/client/call.ts";
 import { type Kv, kvOf } from "../../shared/client/objects/kv.ts";
 import { clock, fetch, random } from "../../shared/client/platform.ts";
 import type { WorkerEnv } from "../../shared/config/setting.ts";

@@ -23,17 +23,13 @@ export async function readAnswer(request: ApiRequest, response: Response): Promi
     return { data, response: data };
   }
   if (status === 204 || status === 304) return { data: undefined, response };
-  return { ...(await readJson(request, response)), response };
-}
-
-async function readJson(request: ApiRequest, response: Response): Promise<Answer> {
   const text = await response.text();
   const told = parsed(text);
-  const isProblem = !response.ok && Object(told).retryable !== undefined;
-  if (isProblem) return { error: told as Problem };
+  const isProblem = !ok && Object(told).retryable !== undefined;
+  if (isProblem) return { error: told as Problem, response };
   // Some refusals are data: the verdict of a limiter, and what is not ready.
-  const isData = told !== undefined && (response.ok || isOurs(response));
-  return isData ? { data: told } : { error: foreign(request, response, text) };
+  const isData = told !== undefined && (ok || isOurs(response));
+  return isData ? { data: told, response } : { error: foreign(request, response, text), response };
 }
 
 const isOurs = ({ headers }: Response) => headers.has("Kv-Request-Id");

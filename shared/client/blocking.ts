@@ -7,16 +7,19 @@ import { pause } from "./waiting.ts";
 let hasWarned = false;
 
 export interface Holding {
-  /** For how long the thing is held if it is not extended. */
-  readonly heldMs: number;
   readonly clock: () => number;
   readonly signal: AbortSignal;
 }
 
-/** Pauses between two extensions. Returns how late it ended. The first time that this is dangerous, it warns. */
+/**
+ * Pauses between two extensions. Returns how late it ended. The first time that this is dangerous, it warns.
+ *
+ * @param heldMs for how long the thing is held if it is not extended
+ */
 export async function pauseHolding(
   ms: number,
-  { heldMs, clock, signal }: Holding,
+  { clock, signal }: Holding,
+  heldMs: number,
 ): Promise<number> {
   const dueMs = clock() + ms;
   await pause(ms, signal);

@@ -4,6 +4,7 @@
  *
  * The callers of one process do not share a load by themselves: only the service knows what was forgotten since it began.
  */
+import { CACHED_MS, FORGOTTEN_MAX } from "./bounds.ts";
 import type { JsonOf } from "./json-of.ts";
 import { type Problem, Refused } from "./problem.ts";
 import type { CallOptions, TypedCall } from "./typed-call.ts";
@@ -14,8 +15,6 @@ export interface CachedOptions extends CallOptions {
   readonly ttlMs?: number | undefined;
 }
 
-const TTL_MS = 60_000;
-
 /**
  * Returns what is cached, or what `load` returns, which is then cached.
  *
@@ -25,12 +24,12 @@ export async function cached<Value>(
   request: TypedCall,
   id: string,
   load: () => Promise<Value>,
-  { ttlMs = TTL_MS, ...options }: CachedOptions = {},
+  { ttlMs = CACHED_MS, ...options }: CachedOptions = {},
 ): Promise<JsonOf<Value>> {
   const path = { id };
   const { data, error } = await request("GET /cache-aside/loaded/{id}", { path, ...options });
   throwRefusal(error);
-  const isCached = data !== undefined && data.grant === undefined;
+  const isCached = data && data.grant === undefined;
   if (isCached) return data.value as JsonOf<Value>;
   const grant = data?.grant;
   // The service is away, or this caller may not store anything.
@@ -62,9 +61,6 @@ interface Loaded<Value> {
 async function loadJson<Value>(load: () => Promise<Value>): Promise<Loaded<Value>> {
   return JSON.parse(JSON.stringify({ value: await load() }));
 }
-
-/** One request takes no more. */
-const FORGOTTEN_MAX = 1_000;
 
 /** @throws Refused if the service has not confirmed it. Then call it again */
 export async function forget(request: TypedCall, ids: string | readonly string[]): Promise<void> {

@@ -8,7 +8,15 @@
  * 2. A write that may have taken effect is sent again only if it has such a key, or if a repeat changes nothing.
  * 3. Once a copy may have taken effect, a later refusal does not mean `not_applied`.
  */
+
 import { type Answer, noAnswer, readAnswer } from "./answer.ts";
+import {
+  ATTEMPT_MS_FIRST,
+  ATTEMPTS_MAX,
+  DEADLINE_MS_MAX,
+  SERVICE_MS_MAX,
+  TRAVEL_MS,
+} from "./bounds.ts";
 import type { Problem } from "./problem.ts";
 import { type ApiRequest, type Input, requestOf } from "./request.ts";
 import { isOptional, isRepeatable, isStream, type Route } from "./routes.ts";
@@ -32,23 +40,11 @@ export interface Service {
   ) => Promise<Answer>;
 }
 
-/** Of a call, with its repeats, if nobody says otherwise. */
-export const DEADLINE_MS = 10_000;
-/** Every pattern remembers an idempotency key for a minute. By then, no copy may be on its way. */
-const DEADLINE_MS_MAX = 50_000;
-const ATTEMPTS_MAX = 6;
-/** Each further attempt gets twice the time, so that a slow service can answer. */
-const ATTEMPT_MS_FIRST = 2_500;
-/** The service takes no longer `Kv-Deadline-Ms`. */
-const SERVICE_MS_MAX = 10_000;
-/** What the way to the service and back takes of an attempt: so much, and at most a quarter of it. */
-const TRAVEL_MS = 250;
-
 /** @throws the reason of `input.signal` as soon as it is aborted, and what `passOn` passes on */
 export async function call(service: Service, route: Route, input: Input): Promise<Answer> {
   const { signal, deadlineMs = service.deadlineMs } = input;
   const request = requestOf(service, route, input);
-  if (request === null) return badPath(route);
+  if (!request) return badPath(route);
   const endsAtMs = service.clock() + request.waitMs + Math.min(deadlineMs, DEADLINE_MS_MAX);
   const mayRepeat = isRepeatable(route, input.body);
   let mayHaveActed = false;
@@ -59,7 +55,7 @@ export async function call(service: Service, route: Route, input: Input): Promis
     const timeoutMs = mayRepeat ? Math.min(leftMs, growingMs) : leftMs;
     const answer = await send(service, request, { timeoutMs, signal });
     const { error } = answer;
-    if (error === undefined) return answer;
+    if (!error) return answer;
     mayHaveActed ||= error.outcome === "unknown";
     // Equal jitter (Brooker, "Exponential Backoff And Jitter"): callers do not all come back at the same moment.
     const jitter = 0.5 + service.random() / 2;
@@ -67,7 +63,10 @@ export async function call(service: Service, route: Route, input: Input): Promis
     // An attempt without time would only say so, and not what is wrong.
     const neededMs = pauseMs + backoffMs(0);
     const isLast = attempt + 1 >= ATTEMPTS_MAX || neededMs >= endsAtMs - service.clock();
-    if (isLast || isFinal(error, route, mayRepeat)) {
+    const { retryable, outcome, code } = error;
+    const isUseless = !retryable || (isOptional(route) && code !== "deadline");
+    const isUnsafe = outcome === "applied" || (outcome === "unknown" && !mayRepeat);
+    if (isLast || isUseless || isUnsafe) {
       return { ...answer, error: toldOf(error, request, mayHaveActed) };
     }
     await pause(pauseMs, signal);
@@ -90,19 +89,12 @@ export async function send(
   const init = { method, body, headers: { ...headers, ...deadline }, redirect: "manual" } as const;
   const read = (response: Response) => readAnswer(request, response);
   try {
-    const isLasting = isStream(request.route);
-    return await exchange(service.fetch, [url, init], read, { ...patience, isStream: isLasting });
+    return await exchange(service.fetch, [url, init], read, patience, isStream(request.route));
   } catch (error) {
     patience.signal?.throwIfAborted();
     passOn(error);
     return noAnswer(request, error);
   }
-}
-
-function isFinal(error: Problem, route: Route, mayRepeat: boolean): boolean {
-  const { retryable, outcome, code } = error;
-  const isUseless = isOptional(route) && code !== "deadline";
-  return !retryable || isUseless || outcome === "applied" || (outcome === "unknown" && !mayRepeat);
 }
 
 /** The problem of the last attempt, with what is true of all of them together. */

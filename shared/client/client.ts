@@ -2,7 +2,8 @@
  * @module
  * Makes the client of a running service: the objects, and `request` for every operation.
  */
-import { call, DEADLINE_MS } from "./call.ts";
+import { DEADLINE_MS } from "./bounds.ts";
+import { call } from "./call.ts";
 import { type ConsumeWish, consume } from "./consumer/consume.ts";
 import type { Work } from "./consumer/consumer.ts";
 import { type Kv, kvOf } from "./objects/kv.ts";
@@ -53,19 +54,15 @@ export function clientOf(options: ClientOptions, standInOf?: typeof newStandIn):
 }
 
 function addressOf(url = ""): string {
-  if (/^https?:\/\/[^/?#]+[^?#]*$/.test(url) && isUrl(url)) return url;
+  try {
+    // `URL.canParse` is too new for some of the browsers.
+    if (/^https?:\/\/[^/?#]+[^?#]*$/.test(url) && new URL(url)) return url;
+  } catch {
+    // Told below.
+  }
   throw new Error(
     `url must be the address of the service, such as https://kv.example.com. It is ${JSON.stringify(url)}.`,
   );
-}
-
-/** `URL.canParse` is too new for some of the browsers. */
-function isUrl(text: string): boolean {
-  try {
-    return new URL(text) !== null;
-  } catch {
-    return false;
-  }
 }
 
 function keyOf({ key }: ClientOptions): string | undefined {

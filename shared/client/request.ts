@@ -31,9 +31,6 @@ export interface ApiRequest {
   readonly waitMs: number;
 }
 
-/** URL parsers remove such a part of a path, and then it is the path of something else. */
-const NO_PATH_PART = /^\.{0,2}$|[\ud800-\udfff]/u;
-
 /** Begins a key that the service forgets after a minute: by then the client has sent its last repeat. */
 const MINUTE_KEY = "kv-minute-";
 
@@ -48,7 +45,8 @@ export function requestOf(
   let isWhole = true;
   const place = template.replace(/{(\w+)}/g, (_, name) => {
     const part = `${path[name] ?? ""}`;
-    isWhole &&= !NO_PATH_PART.test(part);
+    // URL parsers remove such a part of a path, and then it is the path of something else.
+    isWhole &&= !/^\.{0,2}$|[\ud800-\udfff]/u.test(part);
     return isWhole ? encodeURIComponent(part) : "";
   });
   if (!isWhole) return null;

@@ -5,6 +5,8 @@
 
 /** A timer with a longer delay fires at once. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
+const BACKOFF_MS_FIRST = 100;
+const BACKOFF_MS_MAX = 10_000;
 
 /**
  * No cache may answer: Next.js would write what it has read into a built page. A Worker with an old compatibility date
@@ -20,9 +22,6 @@ function uncached(): RequestInit {
   }
 }
 
-const BACKOFF_MS_FIRST = 100;
-const BACKOFF_MS_MAX = 10_000;
-
 /** The pause after so many failures in a row. */
 export const backoffMs = (failures: number): number =>
   Math.min(BACKOFF_MS_MAX, BACKOFF_MS_FIRST * 2 ** failures);
@@ -32,19 +31,20 @@ export type Fetch = (url: string, init: RequestInit) => Promise<Response>;
 export interface Patience {
   readonly timeoutMs: number;
   readonly signal?: AbortSignal | undefined;
-  /** The signal also ends what is read after the answer. */
-  readonly isStream?: boolean;
 }
 
 /**
  * Sends one request and reads its answer. Never hangs, whatever `fetch` does: it rejects after `timeoutMs`, and with the
  * reason of `signal`.
+ *
+ * @param isStream the signal also ends what is read after the answer
  */
 export async function exchange<Told>(
   fetch: Fetch,
   [url, init]: readonly [url: string, init: RequestInit],
   read: (response: Response) => Promise<Told>,
-  { timeoutMs, signal, isStream = false }: Patience,
+  { timeoutMs, signal }: Patience,
+  isStream?: boolean,
 ): Promise<Told> {
   const request = new AbortController();
   // `AbortSignal.timeout` would let a Node process end that waits for nothing else.

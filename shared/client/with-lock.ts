@@ -2,8 +2,18 @@
  * @module
  * Work under a lock, for callers of the lock service.
  */
+
 import type { Operations } from "./api.ts";
 import { pauseHolding } from "./blocking.ts";
+import {
+  ANSWER_MS_MIN,
+  BEAT_MS_MIN,
+  BEATS_A_LEASE,
+  FAILURES_MAX,
+  LEASE_MS,
+  LOCK_WAIT_MS,
+  PATIENCE_MS,
+} from "./bounds.ts";
 import { badPath, call, type Service, send } from "./call.ts";
 import { newId } from "./new-id.ts";
 import { KvError, type Problem } from "./problem.ts";
@@ -125,19 +135,6 @@ export class LockRefused extends KvError {
   }
 }
 
-const LEASE_MS = 10_000;
-/** The longest wait that the service allows. After it, the same request keeps its place in line. */
-const WAIT_MS = 30_000;
-/** How long to wait for an answer, beyond the wait in line. */
-const PATIENCE_MS = 10_000;
-/** Of requests in a row, in a wait that has a limit. */
-const FAILURES_MAX = 6;
-/** A heartbeat is sent after a third of the remaining lease, so two may be lost. */
-const BEATS_A_LEASE = 3;
-const BEAT_MS_MIN = 20;
-/** How long an answer may take although the lease may have ended: to a release, and to a heartbeat that comes late. */
-const ANSWER_MS_MIN = 1_000;
-
 /** Stands for all locks of a lease, with the name of the first one. */
 const LOCK = "/distributed-lock/{space}/locks/{name}";
 
@@ -150,7 +147,7 @@ async function take(service: LockService, wish: LockWish, limitMs?: number): Pro
   let requestId = newId();
   for (let failures = 0; ; ) {
     signal?.throwIfAborted();
-    const waitMs = wish.waitMs ?? Math.ceil(Math.max(0, Math.min(WAIT_MS, leftMs())));
+    const waitMs = wish.waitMs ?? Math.ceil(Math.max(0, Math.min(LOCK_WAIT_MS, leftMs())));
     const body = { locks, owner, ttlMs, waitMs, maxHoldMs, requestId };
     const patience = { timeoutMs: waitMs + PATIENCE_MS, signal };
     const acquire: Asking = ["POST /distributed-lock/{space}/acquire", { path: { space }, body }];
@@ -197,13 +194,13 @@ async function beat(
       // Nothing here takes longer than the lease, and a heartbeat that hangs does not delay the next one.
       const beatMs = Math.min(leftMs(), Math.max(BEAT_MS_MIN, leftMs() / BEATS_A_LEASE));
       const hasStandIn = standIn?.(lease, ttlMs, ...heartbeat) ?? false;
-      const lateMs = await pauseHolding(beatMs, { heldMs: ttlMs, clock, signal: over });
+      const lateMs = await pauseHolding(beatMs, { clock, signal: over }, ttlMs);
       if (over.aborted) break;
       // The stand-in may have extended the lease while this thread was blocked. Then only the service knows when it ends.
       const isUncertain = hasStandIn && lateMs > beatMs;
       const timeoutMs = isUncertain ? ANSWER_MS_MIN : Math.min(leftMs(), beatMs);
       const told = await ask(service, heartbeat, { timeoutMs, signal: over });
-      if (told.error === undefined) data = told.data;
+      if (!told.error) data = told.data;
       endsAtMs = Math.max(endsAtMs, told.endsAtMs);
       if (told.error?.status === 409 || leftMs() <= 0) {
         // The last lease ends a little before the hold limit, because clocks differ.

@@ -30,7 +30,7 @@ export function acknowledger({
     // The first one plans the request, and the others go with it.
     if (ready.length === 1) next = Promise.resolve(next).then(send);
     const answer = await next;
-    if (answer?.error !== undefined) return new Refused(answer.error);
+    if (answer?.error) return new Refused(answer.error);
     return isOk(answer?.data, receipt) ? null : new MessageLost();
   };
 }

@@ -3,6 +3,7 @@
  * Works on the messages of a consumer group of line-streams.
  */
 
+import { PARALLEL_MAX, RETRY_MS } from "../bounds.ts";
 import { newId } from "../new-id.ts";
 import { Consumer, type Message, untilAnswered, type Work } from "./consumer.ts";
 import type { ConsumerGroup } from "./held-messages.ts";
@@ -21,10 +22,6 @@ export interface ConsumeWish {
   /** Is told what `work` throws, and each `Refused` call that it survives. What it throws ends `consume`. Default: `console.error`. */
   readonly onError?: ((error: unknown, message?: Message) => void) | undefined;
 }
-
-/** So many receipts fit into one request. */
-const PARALLEL_MAX = 100;
-const RETRY_MS = 1_000;
 
 /**
  * Works on messages until `wish.signal` is aborted. A message is acknowledged when `work` returns. If `work` throws, it is
@@ -50,7 +47,7 @@ export async function consume(
   const read = () =>
     service.request("GET /line-streams/topics/{topic}/groups/{group}", { path, signal });
   const known = await untilAnswered(read, onError, signal);
-  if (known === null) return;
+  if (!known) return;
   const options = {
     consumer: wish.consumer ?? newId(),
     leaves: wish.consumer === undefined,

@@ -4,6 +4,7 @@
  */
 
 import type { Operations } from "../api.ts";
+import { POLL_WAIT_MS, RETRY_MS_MAX, SERVED_MS } from "../bounds.ts";
 import { type Problem, Refused } from "../problem.ts";
 import { backoffMs, onAbort, pause } from "../waiting.ts";
 import { type Acknowledge, acknowledger } from "./acknowledge.ts";
@@ -24,16 +25,6 @@ export interface ConsumerOptions {
   readonly onError: (error: unknown, message?: Message) => void;
 }
 
-/** The longest wait that the service allows. */
-const WAIT_MS = 20_000;
-/**
- * How long a poll goes on after a stop. By then it has got the messages that there were. After that it is waiting, and the
- * service notices that nobody does any more.
- */
-const SERVED_MS = 250;
-/** The longest delay that the service allows. */
-const RETRY_MS_MAX = 3_600_000;
-
 /** Asks a service that is away again and again. Null if `signal` is aborted before there is an answer, which may end `ask`. */
 export async function untilAnswered<Data>(
   ask: () => Promise<{ readonly data?: Data | undefined; readonly error?: Problem | undefined }>,
@@ -41,11 +32,13 @@ export async function untilAnswered<Data>(
   signal: AbortSignal | undefined,
 ): Promise<Data | null> {
   for (let failures = 0; !signal?.aborted; failures += 1) {
-    const { data, error } = await ask().catch((reason: unknown) => {
-      if (signal?.aborted) return { data: null, error: undefined };
-      throw reason;
-    });
-    if (error === undefined) return data ?? null;
+    const { data, error } = await ask().catch(
+      (reason: unknown): Awaited<ReturnType<typeof ask>> => {
+        if (signal?.aborted) return {};
+        throw reason;
+      },
+    );
+    if (!error) return data ?? null;
     if (!error.retryable) throw new Refused(error);
     onError(new Refused(error));
     await pause(backoffMs(failures), signal);
@@ -111,11 +104,11 @@ export class Consumer {
     const ask = () =>
       request("POST /line-streams/topics/{topic}/groups/{group}/poll", {
         path,
-        body: { consumer, max, waitMs: WAIT_MS },
+        body: { consumer, max, waitMs: POLL_WAIT_MS },
         signal,
       });
     const polled = await untilAnswered(ask, onError, this.#stop.signal);
-    if (polled === null) return;
+    if (!polled) return;
     this.#held.add(polled.messages.map(({ receipt }) => receipt));
     // Then somebody else may have them already.
     if (this.#held.wasBlockedSince(sentAtMs)) await this.#held.extend(signal);
@@ -124,14 +117,12 @@ export class Consumer {
       const lane = isOrdered ? message.partition : message.id;
       lanes.set(lane, [...(lanes.get(lane) ?? []), message]);
     }
-    for (const messages of lanes.values()) this.#start(messages);
-  }
-
-  #start(messages: readonly Message[]): void {
-    const lane = this.#workOn(messages)
-      .catch((error: unknown) => this.#fail(error))
-      .finally(() => this.#lanes.delete(lane));
-    this.#lanes.add(lane);
+    for (const messages of lanes.values()) {
+      const lane = this.#workOn(messages)
+        .catch((error: unknown) => this.#fail(error))
+        .finally(() => this.#lanes.delete(lane));
+      this.#lanes.add(lane);
+    }
   }
 
   /** Ends the consumer with this error, as soon as its other messages are finished. */
@@ -155,7 +146,7 @@ export class Consumer {
   async #finish(message: Message): Promise<boolean> {
     const { work, onError } = this.#options;
     const signal = this.#held.signalOf(message.receipt);
-    if (signal === undefined || signal.aborted) return false;
+    if (!signal || signal.aborted) return false;
     try {
       await work(message, signal);
     } catch (error) {
@@ -164,7 +155,7 @@ export class Consumer {
       return false;
     }
     const failure = await this.#acknowledge(message.receipt);
-    if (failure === null) return true;
+    if (!failure) return true;
     this.#hasSettled = false;
     onError(failure, message);
     return false;
@@ -172,15 +163,14 @@ export class Consumer {
 
   /** Has the message delivered again after a pause. */
   async #return(message: Message): Promise<void> {
-    const { receipt, deliveries } = message;
     const { request, path } = this.#group;
     const { retryMs, onError } = this.#options;
-    const delayMs = Math.min(RETRY_MS_MAX, retryMs * 2 ** (deliveries - 1));
+    const delayMs = Math.min(RETRY_MS_MAX, retryMs * 2 ** (message.deliveries - 1));
     const { error } = await request("POST /line-streams/topics/{topic}/groups/{group}/nack", {
       path,
-      body: { receipts: [receipt], delayMs: Math.round(delayMs) },
+      body: { receipts: [message.receipt], delayMs: Math.round(delayMs) },
     });
-    if (error === undefined) return;
+    if (!error) return;
     this.#hasSettled = false;
     onError(new Refused(error), message);
   }
@@ -189,7 +179,7 @@ export class Consumer {
     const { request, path } = this.#group;
     await request("DELETE /line-streams/topics/{topic}/groups/{group}/consumers/{consumer}", {
       path: { ...path, consumer: this.#options.consumer },
-      query: { settled: this.#hasSettled ? "true" : "false" },
+      query: { settled: `${this.#hasSettled}` },
     });
   }
 }

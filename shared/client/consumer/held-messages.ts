@@ -2,8 +2,10 @@
  * @module
  * The messages that a consumer has. Their time is extended until it is done with them.
  */
+
 import type { Operations } from "../api.ts";
 import { pauseHolding } from "../blocking.ts";
+import { EXTENSIONS_A_TIME } from "../bounds.ts";
 import { newId } from "../new-id.ts";
 import type { StandIn } from "../stand-in.ts";
 import type { TypedCall } from "../typed-call.ts";
@@ -36,8 +38,6 @@ interface HeldMessage {
 }
 
 const EXTEND = "POST /line-streams/topics/{topic}/groups/{group}/extend";
-/** So one extension may fail, also if it hangs: the next one begins in time. */
-const EXTENSIONS_A_TIME = 3;
 
 export class HeldMessages {
   /** By receipt. */
@@ -86,8 +86,7 @@ export class HeldMessages {
     try {
       for (let sentAtMs = clock(); !over.aborted; ) {
         const dueAtMs = sentAtMs + visibilityMs / EXTENSIONS_A_TIME;
-        const holding = { heldMs: visibilityMs, clock, signal: over };
-        const lateMs = await pauseHolding(dueAtMs - clock(), holding);
+        const lateMs = await pauseHolding(dueAtMs - clock(), { clock, signal: over }, visibilityMs);
         sentAtMs = clock();
         if (lateMs > visibilityMs / EXTENSIONS_A_TIME) this.#blockedAtMs = sentAtMs;
         if (!over.aborted) await this.extend(over);
@@ -108,15 +107,15 @@ export class HeldMessages {
   async extend(signal: AbortSignal): Promise<void> {
     const { request, clock, path, visibilityMs } = this.#group;
     this.#tellStandIn();
-    if (this.size === 0) return;
+    if (!this.size) return;
     const untilMs = clock() + visibilityMs;
     const body = this.#extension();
     const deadlineMs = visibilityMs / EXTENSIONS_A_TIME;
     const { data, error } = await request(EXTEND, { path, body, deadlineMs, signal });
     for (const receipt of body.receipts) {
       const message = this.#messages.get(receipt);
-      if (message === undefined) continue;
-      const isRefused = error === undefined || !error.retryable;
+      if (!message) continue;
+      const isRefused = !error?.retryable;
       if (isOk(data, receipt)) message.untilMs = untilMs;
       else if (isRefused || message.untilMs <= clock()) message.lost.abort(new MessageLost());
     }
@@ -128,7 +127,7 @@ export class HeldMessages {
 
   #tellStandIn(): void {
     const { standIn, path, visibilityMs } = this.#group;
-    const heldMs = this.size === 0 ? 0 : visibilityMs;
+    const heldMs = this.size && visibilityMs;
     standIn?.(this.#id, heldMs, EXTEND, { path, body: this.#extension() });
   }
 }

@@ -3,7 +3,9 @@
  * Stores the definition of a board, policy or group that stands in the caller's code: at its first use in this process, once
  * a minute while it is used, and when it was deleted. The service decides by `revision` whether it replaces what is stored.
  */
+
 import type { Answer } from "../answer.ts";
+import { STORED_MAX, TRUSTED_MS } from "../bounds.ts";
 import { call, type Service } from "../call.ts";
 import type { Input } from "../request.ts";
 import type { Route } from "../routes.ts";
@@ -12,9 +14,6 @@ import type { Surface } from "./surface.ts";
 
 /** What this process has stored, and until when it trusts that. No promises: a Worker ends them with their request. */
 const stored = new Map<string, number>();
-/** After a deletion, an old isolate may have stored its own definition first. */
-const TRUSTED_MS = 60_000;
-const STORED_MAX = 1_000;
 
 export interface Definition {
   /** Raise it with each change: only a higher one replaces what is stored. Default: 1. */

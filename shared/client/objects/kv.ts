@@ -2,6 +2,7 @@
  * @module
  * The ten patterns as objects. They are the same over HTTP and inside a Worker: only `service` differs.
  */
+import { OPEN_MS } from "../bounds.ts";
 import { type CachedOptions, cached, forget } from "../cached.ts";
 import { call, type Service } from "../call.ts";
 import { type ConsumeWish, consume } from "../consumer/consume.ts";
@@ -73,9 +74,6 @@ export interface LockOptions extends Pick<ClientLockWish, "owner" | "ttlMs" | "m
   /** Only locks of one space can be held together. Default: `main`. */
   readonly space?: string | undefined;
 }
-
-/** How long a limiter that lets requests pass on errors holds them up. */
-const OPEN_MS = 1_000;
 
 export function kvOf(service: Service & LockService): Kv {
   const ask: Ask = (route, input) => call(service, route as Route, input);

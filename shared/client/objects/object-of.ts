@@ -17,11 +17,11 @@ export interface Pages<Page, Entry> extends Promise<Page>, AsyncIterable<Entry> 
 
 /** @param path the parameters of the object's own path */
 export function objectOf<Methods>([base, lines]: Surface, ask: Ask, path: Fields): Methods {
-  const methods = Object.entries(lines).map(([name, line]) => [
-    name,
-    (...given: unknown[]) => invoke(ask, base, line, { ...path }, given),
-  ]);
-  return Object.fromEntries(methods);
+  const methods: Fields = {};
+  for (const [name, line] of Object.entries(lines)) {
+    methods[name] = (...given: unknown[]) => invoke(ask, base, line, { ...path }, given);
+  }
+  return methods as Methods;
 }
 
 /** The parts of a line: method, path, arguments, mark, and the name behind the mark. */

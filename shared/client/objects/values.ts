@@ -2,7 +2,9 @@
  * @module
  * JSON values under keys: one object for the four key-value patterns and the items of cache-aside.
  */
+
 import { parsed } from "../answer.ts";
+import { PAUSE_MS, UPDATES_MAX } from "../bounds.ts";
 import { random } from "../platform.ts";
 import { isRaw } from "../routes.ts";
 import type { CallOptions } from "../typed-call.ts";
@@ -58,10 +60,6 @@ export interface SetOptions extends WriteOptions {
   /** Only if there is no value. */
   readonly ifAbsent?: boolean | undefined;
 }
-
-const UPDATES_MAX = 50;
-/** By so much the longest pause of `update` grows with each attempt. */
-const PAUSE_MS = 10;
 
 type AnyOptions = KeyOptions & SetOptions & ReplicaOptions;
 
