@@ -25,9 +25,9 @@ import { runSteady } from "./bench/run-steady.ts";
 import { runSlowNode } from "./bench/slow-node.ts";
 import { STEADY_RUNS } from "./bench/steady.ts";
 import { EXIT_FAILED, exitCodeOf } from "./exit-code.ts";
-import { discoverJourneys } from "./runner/discover.ts";
-import { choosePatterns, OptionError } from "./runner/options.ts";
-import { resolveTarget } from "./runner/target.ts";
+import { discoverJourneys } from "./plan/discover.ts";
+import { choosePatterns, OptionError } from "./plan/options.ts";
+import { resolveTarget } from "./send/target.ts";
 
 const COMMAND = {
   usage: "npm run bench",

@@ -4,11 +4,11 @@ import { RunStoppedError } from "../local/command/stop-signals.ts";
 import { K6MissingError } from "../local/doctor/k6.ts";
 import { StackStartError } from "../local/supervisor/spawned-stack.ts";
 import { BenchError } from "./bench/row.ts";
+import { OptionError } from "./plan/options.ts";
 import { RunFileError } from "./run-file/store.ts";
-import { OptionError } from "./runner/options.ts";
-import { LoadFailedError } from "./runner/session/send-loads.ts";
-import { ControlError } from "./runner/stack/control-stack.ts";
-import { TargetError } from "./runner/target.ts";
+import { LoadFailedError } from "./send/send-loads.ts";
+import { ControlError } from "./send/stack/control-stack.ts";
+import { TargetError } from "./send/target.ts";
 import { PatternError } from "./torture/run-torture.ts";
 
 /** Invalid run, missed bound, broken promise, or a failure. */

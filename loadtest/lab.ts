@@ -6,15 +6,15 @@
 import { relative } from "node:path";
 import { DATA_DIR, IS_PACKAGE, makeDataDir, pagePath } from "../local/command/origin.ts";
 import { stopSignal } from "../local/command/stop-signals.ts";
+import { brokenBound } from "./advise/broken-bound.ts";
+import { guideOf } from "./advise/guide.ts";
+import { guideText } from "./advise/text.ts";
 import { EXIT_FAILED, EXIT_USAGE, exitCodeOf } from "./exit-code.ts";
-import { guideOf } from "./guide/guide.ts";
-import { guideText } from "./guide/text.ts";
-import { brokenBound } from "./runner/broken-bound.ts";
-import { discoverJourneys } from "./runner/discover.ts";
-import { type LabOptions, readLabOptions } from "./runner/options.ts";
-import { type LabResult, runLab } from "./runner/run-lab.ts";
-import { compareRuns } from "./statistics/compare.ts";
-import { resultsOf } from "./statistics/results.ts";
+import { compareRuns } from "./numbers/compare.ts";
+import { resultsOf } from "./numbers/results.ts";
+import { discoverJourneys } from "./plan/discover.ts";
+import { type LabOptions, readLabOptions } from "./plan/options.ts";
+import { type LabResult, runLab } from "./run-lab.ts";
 
 const say = (line: string) => process.stdout.write(`${line}\n`);
 

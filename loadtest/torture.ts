@@ -11,8 +11,8 @@ import { DATA_DIR, RESULTS_DIR } from "../local/command/origin.ts";
 import { stopSignal } from "../local/command/stop-signals.ts";
 import { readStack } from "../local/stack-file.ts";
 import { EXIT_FAILED, exitCodeOf } from "./exit-code.ts";
-import { type OwnStack, startOwnStack } from "./runner/stack/own-stack.ts";
-import { TargetError } from "./runner/target.ts";
+import { type OwnStack, startOwnStack } from "./send/stack/own-stack.ts";
+import { TargetError } from "./send/target.ts";
 import { readTortureOptions } from "./torture/options.ts";
 import { writeOutage } from "./torture/outages.ts";
 import {

@@ -7,9 +7,9 @@
 import { throwIfStopped } from "../../local/command/stop-signals.ts";
 import type { StackFile } from "../../local/stack-file.ts";
 import type { HostedWorker } from "../../local/supervisor/worker/hosted-worker.ts";
-import { countedBetween, readStoreCounters } from "../runner/stack/store-counters.ts";
-import { processReader } from "../sampler/processes.ts";
-import type { Estimate } from "../statistics/interval.ts";
+import type { Estimate } from "../numbers/interval.ts";
+import { processReader } from "../send/sampler/processes.ts";
+import { countedBetween, readStoreCounters } from "../send/stack/store-counters.ts";
 import type { BenchWorkers } from "./bench-workers.ts";
 import type { LoadClient } from "./load-client.ts";
 import type { LoadOrder, LoadResult } from "./load-process.ts";

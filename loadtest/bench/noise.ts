@@ -5,7 +5,7 @@
  */
 
 import { throwIfStopped } from "../../local/command/stop-signals.ts";
-import type { Estimate } from "../statistics/interval.ts";
+import type { Estimate } from "../numbers/interval.ts";
 import type { LoadResult } from "./load-process.ts";
 import { type BenchContext, CONNECTIONS, obtainedFrom, turnOf } from "./measure-row.ts";
 import { isPatternFirst, type Pair, pairedRatio } from "./ratio.ts";

@@ -1,4 +1,4 @@
-import type { Estimate } from "../statistics/interval.ts";
+import type { Estimate } from "../numbers/interval.ts";
 import type { RowResult } from "./measure-row.ts";
 import type { Noise } from "./noise.ts";
 import { RATIO_MIN } from "./ratio.ts";

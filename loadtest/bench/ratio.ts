@@ -2,8 +2,9 @@
  * @module
  * Computes a ratio with its interval from pairs of measurements, and the verdict on it.
  */
+
+import { type Estimate, percentileInterval } from "../numbers/interval.ts";
 import { randomStream } from "../protocol/random.ts";
-import { type Estimate, percentileInterval } from "../statistics/interval.ts";
 
 /** The least throughput that a pattern must have, relative to its baseline. */
 export const RATIO_MIN = 0.85;

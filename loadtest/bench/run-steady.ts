@@ -1,11 +1,11 @@
 import { randomBytes } from "node:crypto";
 import { progressLine } from "../../local/command/progress-line.ts";
 import { k6 } from "../../local/doctor/k6.ts";
+import type { DiscoveredJourney } from "../plan/discover.ts";
 import { TIERS, VUS_DEFAULT } from "../protocol/tiers.ts";
-import type { DiscoveredJourney } from "../runner/discover.ts";
-import { runSession } from "../runner/session/run-session.ts";
-import { LoadFailedError } from "../runner/session/send-loads.ts";
-import type { Target } from "../runner/target.ts";
+import { runSession } from "../send/run-session.ts";
+import { LoadFailedError } from "../send/send-loads.ts";
+import type { Target } from "../send/target.ts";
 import {
   GROWTH_MAX_MIB,
   judgeSteadiness,

@@ -9,10 +9,10 @@
  * The median of all runs decides.
  */
 
+import { median } from "../numbers/quantile.ts";
+import { rssSeries } from "../numbers/resources.ts";
 import { fromColumns } from "../run-file/requests.ts";
 import type { Requests, Resources } from "../run-file/schema.ts";
-import { median } from "../statistics/quantile.ts";
-import { rssSeries } from "../statistics/resources.ts";
 
 export const STEADY_RUNS = 5;
 export const PACE_MIN = 0.9;

@@ -2,11 +2,11 @@
  * @module
  * The report as one HTML page. It contains no script and loads nothing from elsewhere.
  */
-import { type Guide, guideOf } from "../guide/guide.ts";
+import { type Guide, guideOf } from "../advise/guide.ts";
+import { summaryFiles } from "../advise/summary-files.ts";
+import { type Comparison, compareRuns } from "../numbers/compare.ts";
+import { type Results, resultsOf } from "../numbers/results.ts";
 import type { Run } from "../run-file/schema.ts";
-import { type Comparison, compareRuns } from "../statistics/compare.ts";
-import { type Results, resultsOf } from "../statistics/results.ts";
-import { summaryFiles } from "../summary/summary-files.ts";
 import type { Chart } from "./charts/draw.ts";
 import { capacityChart, tailChart } from "./charts/load-charts.ts";
 import { responseCharts } from "./charts/response-charts.ts";

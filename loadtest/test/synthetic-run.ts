@@ -3,10 +3,10 @@
  * Synthetic runs with random numbers, for tests of everything that is computed from a run. They are not measurements.
  */
 import { PATTERNS, type PatternId } from "../../shared/patterns.ts";
+import { judgeRun } from "../judge/judge.ts";
 import { hash32, randomStream } from "../protocol/random.ts";
 import { TIERS, type TierId } from "../protocol/tiers.ts";
 import { type Load, RUN_FORMAT, RUN_VERSION, type Run, type Session } from "../run-file/schema.ts";
-import { judgeRun } from "../runner/session/judge.ts";
 import { REDIS_COMMANDS, syntheticPattern } from "./synthetic-pattern.ts";
 import { isServiceRole, resourcesOf } from "./synthetic-resources.ts";
 

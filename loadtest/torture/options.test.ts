@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { OptionError } from "../runner/options.ts";
+import { OptionError } from "../plan/options.ts";
 import { readTortureOptions } from "./options.ts";
 
 const RING = ["--pattern", "coordinator-ring"];

@@ -11,7 +11,7 @@ import { commandText } from "../../local/command/origin.ts";
 import { ISOLATES_MAX } from "../../local/supervisor/ports.ts";
 import { allRedis, topology } from "../../local/supervisor/topology.ts";
 import { PATTERNS } from "../../shared/patterns.ts";
-import { OptionError } from "../runner/options.ts";
+import { OptionError } from "../plan/options.ts";
 import { FAULT_KINDS, FAULTS, type FaultKind } from "./faults/schedule.ts";
 import { KNOWN_PATTERNS, subjectOf } from "./subject.ts";
 

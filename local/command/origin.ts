@@ -38,7 +38,7 @@ export const PROGRAMS = [
   "local/supervisor/worker/worker-options",
   "local/neon-http/main",
   "local/neon-http/pglite/export",
-  "loadtest/runner/read-meta",
+  "loadtest/plan/read-meta",
 ] as const;
 
 export type Program = (typeof PROGRAMS)[number];

@@ -1,7 +1,8 @@
 /** @module What many callers get: the capacity of each pattern, and its response times at work. */
+
+import { callersText, limitText, ms, percent, whole } from "../../numbers/format.ts";
+import type { PatternResult, SteadyResult } from "../../numbers/results.ts";
 import type { Run } from "../../run-file/schema.ts";
-import type { PatternResult, SteadyResult } from "../../statistics/results.ts";
-import { callersText, limitText, ms, percent, whole } from "../format.ts";
 import type { Chart } from "./draw.ts";
 import { type Line, type Panel, panelsChart } from "./panels.ts";
 

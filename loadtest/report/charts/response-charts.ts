@@ -1,13 +1,13 @@
 /** @module The seven charts of the source article: what one caller gets, with the article's own numbers as marks. */
 import { pinnedCounts } from "../../../local/costs/pinned-counts.ts";
 import { costRange, dollarsOf } from "../../../local/costs/table.ts";
-import { callersOf } from "../../guide/advice.ts";
+import { callersOf } from "../../advise/advice.ts";
+import { callersText, ms, whole } from "../../numbers/format.ts";
+import type { Estimate } from "../../numbers/interval.ts";
+import type { PatternResult, ResponseResult } from "../../numbers/results.ts";
 import { TIERS, type TierId } from "../../protocol/tiers.ts";
 import type { Role } from "../../run-file/schema.ts";
-import type { Estimate } from "../../statistics/interval.ts";
-import type { PatternResult, ResponseResult } from "../../statistics/results.ts";
 import { ARTICLE, type ArticleFigures } from "../article.ts";
-import { callersText, ms, whole } from "../format.ts";
 import type { Chart } from "./draw.ts";
 import { type Panel, panelsChart } from "./panels.ts";
 import { type Row, rowsChart } from "./rows.ts";

@@ -1,8 +1,8 @@
 /** @module This run beside the numbers of the source article. */
-import { callersOf } from "../../guide/advice.ts";
-import type { PatternResult } from "../../statistics/results.ts";
+import { callersOf } from "../../advise/advice.ts";
+import { callersText, compact, percent, whole } from "../../numbers/format.ts";
+import type { PatternResult } from "../../numbers/results.ts";
 import { ARTICLE, ARTICLE_ERRORS, ARTICLE_SOURCE } from "../article.ts";
-import { callersText, compact, percent, whole } from "../format.ts";
 import { element, type Markup } from "../markup.ts";
 import { details, number, paragraph, table } from "./table.ts";
 

@@ -1,6 +1,6 @@
-import { changedText, changeText, METRICS, machineText } from "../../guide/headlines.ts";
-import type { ComparedMetric, Comparison } from "../../statistics/compare.ts";
-import { ms, whole } from "../format.ts";
+import { changedText, changeText, METRICS, machineText } from "../../advise/headlines.ts";
+import type { ComparedMetric, Comparison } from "../../numbers/compare.ts";
+import { ms, whole } from "../../numbers/format.ts";
 import { element, join, type Markup } from "../markup.ts";
 import { details, list, number, paragraph, table } from "./table.ts";
 

@@ -1,11 +1,11 @@
 /** @module The first screen: can the numbers be trusted, which pattern for which job, what to avoid, and what changed. */
-import { type Advice, figureNames } from "../../guide/advice.ts";
-import type { Avoid } from "../../guide/avoid.ts";
-import type { Guide } from "../../guide/guide.ts";
-import { figuresNote, trustText } from "../../guide/headlines.ts";
+import { type Advice, figureNames } from "../../advise/advice.ts";
+import type { Avoid } from "../../advise/avoid.ts";
+import type { Guide } from "../../advise/guide.ts";
+import { figuresNote, trustText } from "../../advise/headlines.ts";
+import type { Comparison } from "../../numbers/compare.ts";
+import type { PatternResult, Results, Trust } from "../../numbers/results.ts";
 import type { Run } from "../../run-file/schema.ts";
-import type { Comparison } from "../../statistics/compare.ts";
-import type { PatternResult, Results, Trust } from "../../statistics/results.ts";
 import { element, join, type Markup } from "../markup.ts";
 import { changes } from "./comparison.ts";
 import { details, list, number, paragraph, patternLinks, table } from "./table.ts";

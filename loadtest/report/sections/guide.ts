@@ -1,9 +1,9 @@
 /** @module The selection guide below the first screen. */
 import type { PatternId } from "../../../shared/patterns.ts";
-import { figureNames, figuresOf } from "../../guide/advice.ts";
-import type { Guide } from "../../guide/guide.ts";
-import { DATABASES, LEADER_WAIT } from "../../guide/jobs.ts";
-import type { PatternResult } from "../../statistics/results.ts";
+import { figureNames, figuresOf } from "../../advise/advice.ts";
+import type { Guide } from "../../advise/guide.ts";
+import { DATABASES, LEADER_WAIT } from "../../advise/jobs.ts";
+import type { PatternResult } from "../../numbers/results.ts";
 import { type Child, element, join, type Markup } from "../markup.ts";
 import { details, list, number, paragraph, patternLinks, section, table } from "./table.ts";
 

@@ -4,7 +4,7 @@
  */
 import { dice } from "../../../shared/kernel/dice.ts";
 import type { Random } from "../../../shared/kernel/time.ts";
-import type { ControlCall } from "../../runner/stack/control-stack.ts";
+import type { ControlCall } from "../../send/stack/control-stack.ts";
 
 /** `FAULTS` describes each kind. */
 export const FAULT_KINDS = [

@@ -1,0 +1,124 @@
+import { describe, it } from "vitest";
+import { discoverJourneys } from "../plan/discover.ts";
+import type { Load, Run } from "../run-file/schema.ts";
+import { syntheticRun } from "../test/synthetic-run.ts";
+import { usdPerMillion } from "./price.ts";
+import { resultsOf } from "./results.ts";
+
+const patterns = ["coordinator-ring", "leaderboard"] as const;
+const run = syntheticRun({ patterns });
+
+/** The run with changed loads. */
+const withLoads = (whole: Run, change: (load: Load) => Load): Run => ({
+  ...whole,
+  sessions: whole.sessions.map((session) => ({ ...session, loads: session.loads.map(change) })),
+});
+
+describe("results", () => {
+  it("are the same for the same run", ({ expect }) => {
+    expect(resultsOf(run)).toEqual(resultsOf(structuredClone(run)));
+  });
+
+  it("tell the capacity up to the first level at which the limit breaks", ({ expect }) => {
+    const [ring] = resultsOf(run).patterns;
+    const capacity = ring?.capacity;
+    expect(capacity?.levels.map(({ callers, holds }) => [callers, holds])).toEqual([
+      ...[1, 2, 4, 8, 16].map((callers) => [callers, true]),
+      ...[32, 64].map((callers) => [callers, false]),
+    ]);
+    expect(capacity).toMatchObject({ callers: 16, bottleneck: { kind: "worker" } });
+    expect(capacity?.perSecond).toEqual(capacity?.levels[4]?.perSecond);
+
+    const strict = resultsOf({ ...run, limit: { quantile: 0.99, ms: 2 } }).patterns[0]?.capacity;
+    expect(strict).toMatchObject({ perSecond: null, callers: null });
+  });
+
+  it("count answers for the rate only within the planned time", ({ expect }) => {
+    const late = withLoads(run, (load) => {
+      if (load.kind !== "capacity") return load;
+      const { endStepMs, durationUs, outcome, outcomes } = load.requests;
+      const requests = {
+        endStepMs: [...endStepMs, 5_000],
+        durationUs: [...durationUs, 1],
+        outcome: [...outcome, 0],
+        outcomes,
+      };
+      return { ...load, requests };
+    });
+    const rates = (one: Run) =>
+      resultsOf(one).patterns[0]?.capacity?.levels.map(({ perSecond }) => perSecond.value);
+    // One more answer moves the median, and with it the first answers that count.
+    expect(rates(late)).toEqual(rates(run)?.map((rate) => expect.closeTo(rate, 1)));
+  });
+
+  it("show a pattern that fails, and leave the others as they are", ({ expect }) => {
+    const [ring, board] = resultsOf(syntheticRun({ patterns, failing: "leaderboard" })).patterns;
+    expect(ring).toMatchObject({ wrongAnswers: 0, errors: [], failures: [] });
+    expect(ring?.capacity?.callers).toBe(16);
+    expect(board?.failures).toEqual(["99 % of the requests failed (status_503)"]);
+    expect(board?.capacity).toMatchObject({ perSecond: null });
+    expect(board?.response[0]?.errorRate.value).toBeCloseTo(0.99, 2);
+    expect(board?.errors.find(({ load }) => load.includes("caller"))).toMatchObject({
+      load: "1,000 requests, 1 caller",
+      code: "status_503",
+      status: 503,
+    });
+  });
+
+  it("say whether they can be trusted", ({ expect }) => {
+    expect(resultsOf(run).trust).toMatchObject({ isTrustworthy: true, repeats: 3, doubts: [] });
+    const disturbed = resultsOf(syntheticRun({ patterns, disturbed: "leaderboard" })).trust;
+    expect(disturbed.isTrustworthy).toBe(false);
+    expect(disturbed.othersPart).toBeGreaterThan(resultsOf(run).trust.othersPart ?? 1);
+    expect(disturbed.discarded).toHaveLength(2);
+    const reasons = ["The run was stopped before all patterns were measured."];
+    const stopped = resultsOf({ ...run, verdict: { valid: false, reasons } }).trust;
+    expect(stopped).toMatchObject({ isTrustworthy: false, doubts: reasons });
+  });
+
+  it("name k6, the store or another program if these were used up", ({ expect }) => {
+    const bottleneckWith = (role: string, factor: number) => {
+      const busy = {
+        ...run,
+        sessions: run.sessions.map((session) => ({
+          ...session,
+          resources: session.resources && {
+            ...session.resources,
+            processes: session.resources.processes.map((one) => ({
+              ...one,
+              cpuMs: one.cpuMs.map((ms) => ms * (one.role === role ? factor : 0.1)),
+            })),
+          },
+        })),
+      };
+      return resultsOf(busy).patterns[0]?.capacity?.bottleneck.kind;
+    };
+    expect(bottleneckWith("generator", 13)).toBe("generator");
+    expect(bottleneckWith("redis", 24)).toBe("store");
+    expect(bottleneckWith("lab", 1)).toBe("others");
+  });
+
+  it("know the price of every operation of the journeys", async ({ expect }) => {
+    for (const { meta } of await discoverJourneys()) {
+      const usd = usdPerMillion({ id: meta.pattern, operations: [...meta.operations] }, [], 5);
+      expect(usd, meta.pattern).toBeGreaterThan(0.3);
+    }
+  });
+
+  it("add the time in which Durable Objects work to their price", ({ expect }) => {
+    const operations = [{ id: "read", label: "Read", kind: "read" as const, share: 1 }];
+    const price = (ms: number) => usdPerMillion({ id: "bloom-sstable", operations }, [], ms) ?? 0;
+    // A million seconds of 128 MB, for 12.50 dollars a million GB-seconds.
+    expect(price(1_000) - price(0)).toBeCloseTo(1.6, 9);
+  });
+
+  it("take the price of Redis from the commands of the run, else from the replies", ({
+    expect,
+  }) => {
+    const price = (one: Run) => resultsOf(one).patterns[0]?.usdPerMillion;
+    // 0.3 for the Worker, and 8 commands for each request.
+    expect(price(run)).toBeCloseTo(16.3, 1);
+    // 0.8 reads of 1 store request with 3 commands, 0.2 writes of 2 with 16 / 3.
+    expect(price(syntheticRun({ patterns, isRemote: true }))).toBeCloseTo(0.3 + 4.8 + 4.27, 1);
+  });
+});

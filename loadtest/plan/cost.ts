@@ -1,0 +1,51 @@
+/**
+ * @module
+ * Estimates the requests and the billed store commands of a run, before it starts. The result is an upper limit, computed
+ * from what each journey declares.
+ */
+import { PRICES } from "../../local/costs/prices.ts";
+import { usdPerMillion } from "../numbers/price.ts";
+import type { JourneyMeta } from "../protocol/journey-meta.ts";
+
+/** A Durable Object works so long for a request at most. */
+const ANSWER_MS = 50;
+
+export interface RunCost {
+  readonly requests: number;
+  readonly storeCommands: number;
+  /** For both, beyond what a plan includes. */
+  readonly usd: number;
+}
+
+/** One session, with its setup and verification. */
+export interface PlannedLoad {
+  readonly meta: JourneyMeta;
+  readonly requests: number;
+}
+
+export function estimateCost(loads: readonly PlannedLoad[]): RunCost {
+  let requests = 0;
+  let storeCommands = 0;
+  let usd = 0;
+  for (const { meta, requests: measured } of loads) {
+    const operations = [...meta.operations];
+    const perRequest = operations.reduce(
+      (sum, { share, storeCommands: commands }) => sum + share * commands,
+      0,
+    );
+    requests += measured + meta.sideRequests;
+    storeCommands += measured * perRequest + meta.sideCommands;
+    const counted = usdPerMillion({ id: meta.pattern, operations }, [], ANSWER_MS) ?? 0;
+    const declared = perRequest * usdOf("redisCommands") + usdOf("workerRequests");
+    usd +=
+      (measured * Math.max(counted, declared) +
+        meta.sideCommands * usdOf("redisCommands") +
+        meta.sideRequests * usdOf("workerRequests")) /
+      1_000_000;
+  }
+  return { requests, storeCommands: Math.ceil(storeCommands), usd };
+}
+
+/** Of a million. */
+const usdOf = (count: (typeof PRICES)[number]["count"]): number =>
+  PRICES.reduce((sum, price) => (price.count === count ? sum + price.perMillion : sum), 0);

@@ -1,0 +1,79 @@
+/**
+ * @module
+ * Finds the journeys: every file of `loadtest/journeys` is one.
+ *
+ * Their `meta` is read in a separate Node process, which imports the files with empty modules in place of those of k6. So the
+ * lab never runs the code of a journey in its own process.
+ */
+import { execFile } from "node:child_process";
+import { readdirSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
+import * as z from "zod";
+import { CODE_EXTENSION, programPath } from "../../local/command/origin.ts";
+import { PATTERNS } from "../../shared/patterns.ts";
+import { CONSISTENCY_LEVELS, type JourneyMeta } from "../protocol/journey-meta.ts";
+
+export const JOURNEYS_DIR: string = join(dirname(fileURLToPath(import.meta.url)), "..", "journeys");
+const READER = programPath("loadtest/plan/read-meta");
+const READ_TIMEOUT_MS = 30_000;
+
+const metaSchema: z.ZodType<JourneyMeta> = z.strictObject({
+  pattern: z.enum(PATTERNS.map((pattern) => pattern.id)),
+  workload: z.string().min(1),
+  verifies: z.string().min(1),
+  consistency: z.enum(CONSISTENCY_LEVELS),
+  needsAdmin: z.boolean().exactOptional(),
+  judgedBy: z.enum(["versions", "tokens"]).exactOptional(),
+  operations: z
+    .array(
+      z.strictObject({
+        id: z.string().regex(/^[a-z0-9-]+$/),
+        label: z.string().min(1),
+        kind: z.enum(["read", "write"]),
+        share: z.number().min(0).max(1),
+        storeCommands: z.number().nonnegative(),
+      }),
+    )
+    .min(1)
+    .refine((operations) => Math.abs(sum(operations.map((one) => one.share)) - 1) < 1e-9, {
+      error: "the shares of the operations must add up to 1",
+    }),
+  sideRequests: z.int().nonnegative(),
+  sideCommands: z.int().nonnegative(),
+});
+
+export interface DiscoveredJourney {
+  /** Absolute path of the file that k6 runs. */
+  readonly path: string;
+  readonly meta: JourneyMeta;
+}
+
+/** Returns the journeys in the order of `shared/patterns.ts`. Throws if one has no valid `meta`. */
+export async function discoverJourneys(dir: string = JOURNEYS_DIR): Promise<DiscoveredJourney[]> {
+  const files = readdirSync(dir)
+    .filter((name) => name.endsWith(CODE_EXTENSION) && !/\.(d|test)\.ts$/.test(name))
+    .map((name) => join(dir, name));
+  const { stdout } = await promisify(execFile)(process.execPath, [READER, ...files], {
+    timeout: READ_TIMEOUT_MS,
+  });
+  const metas: unknown = JSON.parse(stdout);
+  const journeys = z
+    .array(z.unknown())
+    .parse(metas)
+    .map((meta, place) => ({ path: files[place] ?? "", meta: checked(meta, files[place] ?? "") }));
+  const order = PATTERNS.map((pattern): string => pattern.id);
+  return journeys.toSorted((a, b) => order.indexOf(a.meta.pattern) - order.indexOf(b.meta.pattern));
+}
+
+function checked(meta: unknown, file: string): JourneyMeta {
+  const parsed = metaSchema.safeParse(meta);
+  if (parsed.success) return parsed.data;
+  throw new Error(
+    `The journey ${file} does not export a valid \`meta\`:\n${z.prettifyError(parsed.error)}`,
+  );
+}
+
+const sum = (values: readonly number[]): number =>
+  values.reduce((total, value) => total + value, 0);

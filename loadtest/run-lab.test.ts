@@ -1,0 +1,83 @@
+import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { delimiter, join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { afterAll, describe, it, onTestFinished, vi } from "vitest";
+import type { JourneyMeta } from "./protocol/journey-meta.ts";
+import { runLab } from "./run-lab.ts";
+import { startCountingServer } from "./test/counting-server.ts";
+
+const META: JourneyMeta = {
+  pattern: "quorum-consistency",
+  workload: "w",
+  verifies: "v",
+  consistency: "linearizable",
+  judgedBy: "tokens",
+  operations: [{ id: "a", label: "A", kind: "read", share: 1, storeCommands: 1 }],
+  sideRequests: 0,
+  sideCommands: 0,
+};
+
+const folder = mkdtempSync(join(tmpdir(), "kv-run-lab-"));
+const standIn = fileURLToPath(new URL("./test/k6-stand-in.ts", import.meta.url));
+writeFileSync(join(folder, "k6"), `#!/bin/sh\nexec "${process.execPath}" "${standIn}" "$@"\n`);
+chmodSync(join(folder, "k6"), 0o755);
+const server = await startCountingServer();
+afterAll(() => {
+  server.close();
+  rmSync(folder, { recursive: true });
+});
+
+const options = {
+  ...{ tiers: ["light" as const], patterns: null, seed: 1, vus: 2, compare: null, repeats: 1 },
+  ...{ limit: { quantile: 0.99, ms: 50 }, isLimitGiven: false, failOnWorse: false },
+  ...{ yes: false, list: false },
+  ...{ target: server.url, key: "k", data: folder, out: join(folder, "results") },
+};
+
+describe("a run whose registers are not linearizable", () => {
+  it("stores a timeline of the violation with its results, and names the file", async ({
+    expect,
+  }) => {
+    vi.stubEnv("PATH", `${folder}${delimiter}${process.env["PATH"]}`);
+    vi.stubEnv("STAND_IN", "goes-back");
+    const said: string[] = [];
+    const result = await runLab(
+      options,
+      (line) => said.push(line),
+      new AbortController().signal,
+      async () => [{ path: "journey.ts", meta: META }],
+    );
+    const file = "history-quorum-consistency-1.html";
+    expect(said.join("\n")).toMatch(
+      /this does not hold: all requests together are linearizable .*; see the timeline history-/,
+    );
+    expect(result?.run.verdict.valid).toBe(false);
+    const page = readFileSync(join(result?.folder ?? "", file), "utf8");
+    expect(page).toContain("these answers contradict each other");
+    expect(page).toContain("request 0");
+  });
+});
+
+describe("wrong arguments for the target", () => {
+  it.for([
+    [{ target: "no-url" }, /--target must be a URL/],
+    [{ key: null }, /--target needs --key/],
+    [{ target: null }, /--key needs --target/],
+  ] as const)("are reported before k6 is looked for: %j", async ([change, message], { expect }) => {
+    const asked = join(folder, "asked");
+    const bin = mkdtempSync(join(folder, "bin-"));
+    writeFileSync(join(bin, "k6"), `#!/bin/sh\ntouch "${asked}"\necho k6 v1.8.1\n`);
+    chmodSync(join(bin, "k6"), 0o755);
+    vi.stubEnv("PATH", `${bin}${delimiter}${process.env["PATH"]}`);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const run = runLab(
+      { ...options, ...change },
+      () => {},
+      new AbortController().signal,
+      async () => [{ path: "journey.ts", meta: META }],
+    );
+    await expect(run).rejects.toThrow(message);
+    expect(existsSync(asked)).toBe(false);
+  });
+});
