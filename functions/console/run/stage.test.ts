@@ -1,6 +1,7 @@
-import { afterEach, it, vi } from "vitest";
+import { afterEach, beforeEach, it, vi } from "vitest";
 import { openStage } from "./stage.ts";
 
+beforeEach(() => void vi.stubGlobal("localStorage", { setItem() {}, removeItem() {} }));
 afterEach(() => vi.unstubAllGlobals());
 
 it("a write without an answer is not sent again when the panel was closed and has deleted its data", async ({
@@ -16,7 +17,7 @@ it("a write without an answer is not sent again when the panel was closed and ha
   });
   const { stage, close } = openStage("key");
   const path = { key: "k" };
-  stage.onClose(() => stage.kv.request("DELETE /coordinator-ring/keys/{key}", { path }));
+  stage.atEnd("DELETE /coordinator-ring/keys/{key}", { path });
   const write = stage.kv.request("PUT /coordinator-ring/keys/{key}", { path, body: "1" });
   await vi.waitFor(() => expect(sent).toEqual(["PUT"]));
   close();

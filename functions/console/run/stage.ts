@@ -9,7 +9,9 @@ import type { Input } from "../../../shared/client/request.ts";
 import { exactData, readableTwice } from "../../../shared/kernel/json/exact-answer.ts";
 import { type Faults, openFaults } from "../stack/faults.ts";
 import { type Journal, journalOf } from "./journal.ts";
+import { type Deletion, deleteLeftovers, keepDeletions } from "./leftovers.ts";
 import { paceWithin } from "./pace.ts";
+import { Trace } from "./trace.ts";
 
 export interface Stage {
   /** The service. Requests wait for their turn: at most 6 are in flight, and 50 start in a second. */
@@ -24,9 +26,21 @@ export interface Stage {
   pause(ms: number): Promise<void>;
   /** Runs something until it ends or the panel is closed. An unexpected error is shown to the user. */
   run(work: () => Promise<void>): void;
+  /** Runs `round` again and again, with a pause after each. It gets its number, from 1. */
+  every(pauseMs: number, round: (count: number) => Promise<unknown>): void;
+  /** Sends a request until the service has answered it, or has refused it for good. */
+  answered<Given extends Answer>(send: () => Promise<Given>): Promise<Given>;
+  /** Calls `send` for each number below `count`, a few at a time: the panel's other requests still get their turn. */
+  crowd(count: number, send: (index: number) => Promise<unknown>): Promise<void>;
+  /** What the timeline shows. */
+  readonly trace: Trace;
+  /** A request that deletes what the panel stores. It is sent when the panel is closed, or else by the next page. */
+  atEnd(...deletion: Deletion): void;
   /** Runs when the panel is closed: deletes what it has stored. */
   onClose(cleanUp: () => Promise<unknown>): void;
 }
+
+type Answer = { readonly error?: { readonly retryable: boolean } | undefined };
 
 export interface OpenStage {
   readonly stage: Stage;
@@ -36,6 +50,11 @@ export interface OpenStage {
   close(): void;
 }
 
+const AGAIN_AFTER_MS = 300;
+/** One less than the page sends at once. */
+const CROWD_AT_ONCE = 5;
+const DELETING_MAX_MS = 1_000;
+
 const sleep = (ms: number) => new Promise<void>((resolve) => setTimeout(resolve, ms));
 const now = () => performance.now();
 
@@ -44,9 +63,19 @@ type AnyCall = (route: Route, input?: Input) => ReturnType<Client["request"]>;
 /** One for the whole page. */
 const paced = paceWithin({ inFlightMax: 6, perSecondMax: 50 }, { now, sleep });
 
+/** Ends when what closed panels have stored is deleted, or when that takes too long. */
+let deleted: Promise<unknown> = Promise.resolve();
+
+function deleting(work: Promise<void>): void {
+  // Nobody is left to read what goes wrong here.
+  deleted = Promise.race([work.catch(() => undefined), sleep(DELETING_MAX_MS)]);
+}
+
 /**
  * A client whose requests keep to the bounds of the page. When `closed` is aborted, those under way end: a write that is sent
  * again would bring back what the panel deletes. Later ones are sent at once: the page may end.
+ *
+ * Without `closed` it is the page's own client. It first deletes what panels have left, so that no list shows it.
  */
 export function pacedClient(key: string, closed?: AbortSignal): Client {
   const client = createClient({
@@ -61,8 +90,12 @@ export function pacedClient(key: string, closed?: AbortSignal): Client {
     const isJson = answer.data !== undefined && !(answer.data instanceof Response);
     return isJson ? { ...answer, data: await exactData(answer) } : answer;
   };
-  const request = (route: Route, input?: Input) =>
-    closed?.aborted ? send(route, input) : paced(() => send(route, { signal: closed, ...input }));
+  if (closed === undefined) deleting(deleteLeftovers(send));
+  const request = async (route: Route, input?: Input) => {
+    if (closed === undefined) await deleted;
+    if (closed?.aborted) return send(route, input);
+    return paced(() => send(route, { signal: closed, ...input }));
+  };
   return { ...client, request: request as Client["request"] };
 }
 
@@ -72,10 +105,14 @@ export function openStage(key: string): OpenStage {
   const { request, sent } = journalOf(client.request, now);
   const trouble = signal<string | null>(null);
   const cleanUps: (() => Promise<unknown>)[] = [];
+  const prefix = `console-${newId().slice(0, 6)}`;
+  const deletions = keepDeletions(prefix, closing.signal);
   const stage: Stage = {
     kv: { ...client, request },
     faults: LOCAL_STACK ? openFaults(key) : null,
-    prefix: `console-${newId().slice(0, 6)}`,
+    prefix,
+    trace: new Trace(),
+    atEnd: deletions.add,
     signal: closing.signal,
     async pause(ms) {
       await sleep(ms);
@@ -87,13 +124,30 @@ export function openStage(key: string): OpenStage {
         if (!closing.signal.aborted) trouble.value = String(error);
       });
     },
+    every: (pauseMs, round) =>
+      stage.run(async () => {
+        for (let count = 1; ; count += 1) await round(count).then(() => stage.pause(pauseMs));
+      }),
+    async answered(send) {
+      const answer = await send();
+      if (!answer.error?.retryable) return answer;
+      await stage.pause(AGAIN_AFTER_MS);
+      return stage.answered(send);
+    },
+    async crowd(count, send) {
+      let next = 0;
+      const sender = async () => {
+        while (next < count) await send(next++).then(() => stage.pause(0));
+      };
+      await Promise.all(Array.from({ length: CROWD_AT_ONCE }, sender));
+    },
     onClose(cleanUp) {
       cleanUps.push(cleanUp);
     },
   };
   const close = () => {
     closing.abort();
-    // Nobody is left to read what goes wrong here.
+    deleting(deletions.sendAll(client.request as AnyCall));
     for (const cleanUp of cleanUps) cleanUp().catch(() => undefined);
   };
   return { stage, sent, trouble, close };

@@ -17,9 +17,10 @@ export function Action({ children, run, kind, disabled = false }: ActionProps) {
       <button
         type="button"
         class={`action ${kind ?? ""}`}
-        disabled={disabled || isBusy}
+        // With `disabled` it would lose the focus.
+        aria-disabled={disabled || isBusy}
         aria-busy={isBusy}
-        onClick={() => attempt(run)}
+        onClick={() => disabled || isBusy || attempt(run)}
       >
         {children}
       </button>

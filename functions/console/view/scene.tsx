@@ -1,8 +1,13 @@
 /**
  * @module
- * The frame of a panel: left the drawing, right what is happening, what one can do, and the numbers; below the timeline.
+ * The frame of a demonstration: left the drawing, right what is happening, what one can do, and the numbers; below the
+ * timeline. On a phone the sentence and the main button come first.
  */
 import type { ComponentChildren } from "preact";
+import { useMemo } from "preact/hooks";
+import type { DemoProps } from "../app/panels.ts";
+import type { Stage } from "../run/stage.ts";
+import { Action } from "./action.tsx";
 
 export type Tone = "good" | "bad" | undefined;
 
@@ -13,38 +18,90 @@ export interface Figure {
   readonly tone?: Tone;
 }
 
+export interface Button {
+  readonly label: string;
+  readonly run: () => unknown;
+  readonly disabled?: boolean;
+}
+
 export interface SceneProps {
   readonly drawing: ComponentChildren;
-  /** What is happening, in one or two sentences. Screen readers read it out when it changes. */
+  /** What is happening, in one or two sentences; `**this**` is bold. Screen readers read it out when it changes. */
   readonly says: ComponentChildren;
-  /** `bad` when the promise was broken: the sentence is then red. */
+  /** How the promise was broken, if it was. This is said instead, in red. */
+  readonly broken?: string | false;
   readonly tone?: Tone;
-  /** The main button first. */
-  readonly actions: ComponentChildren;
+  /** The first that is there is the main one. A button keeps the focus as long as it keeps its place in the list. */
+  readonly buttons?: readonly (Button | false)[];
+  /** In the place of the main button. */
+  readonly actions?: ComponentChildren;
   /** Three or four. */
   readonly figures: readonly Figure[];
   readonly timeline?: ComponentChildren;
 }
 
-export function Scene({ drawing, says, tone, actions, figures, timeline }: SceneProps) {
+/** A demonstration: `start` begins its story once, and `show` says how it looks whenever a signal that it reads changes. */
+export function demoOf<Story>(
+  start: (stage: Stage) => Story,
+  show: (story: Story, stage: Stage) => SceneProps,
+) {
+  return function Demo({ stage }: DemoProps) {
+    const story = useMemo(() => start(stage), [stage]);
+    return <Scene {...show(story, stage)} />;
+  };
+}
+
+export function Scene(props: SceneProps) {
+  const { drawing, says, broken, tone, buttons = [], actions, figures, timeline } = props;
+  const main = buttons.find((button) => button !== false);
   return (
     <div class="scene">
-      <div class="drawing">{drawing}</div>
-      <div class="story">
-        <p class={`says ${tone ?? ""}`} role="status">
-          {says}
-        </p>
-        <div class="actions">{actions}</div>
-        <dl class="figures">
-          {figures.map(({ label, value, tone }) => (
-            <div key={label}>
-              <dt>{label}</dt>
-              <dd class={tone}>{value}</dd>
-            </div>
-          ))}
-        </dl>
+      <p class={`says ${broken ? "bad" : (tone ?? "")}`} role="status">
+        {broken ? `${broken} The promise is broken.` : withBold(says)}
+      </p>
+      <div class="actions">
+        {main && actionOf(main, "main")}
+        {actions}
       </div>
-      {timeline !== undefined && <div class="below">{timeline}</div>}
+      <div class="drawing">{drawing}</div>
+      <div class="actions others">{buttons.map((one) => one && one !== main && actionOf(one))}</div>
+      <dl class="figures">
+        {figures.map(({ label, value, tone }, place) => (
+          <div key={place}>
+            <dt>{label}</dt>
+            <dd class={tone}>{value}</dd>
+          </div>
+        ))}
+      </dl>
+      {timeline}
     </div>
   );
+}
+
+/** The button that kills a store of the local stack, and starts it again. */
+export function outageOf({ faults, trace }: Stage, store: string, name: string): Button | false {
+  if (!LOCAL_STACK || faults === null) return false;
+  const isDown = faults.broken.value?.has(store) ?? false;
+  return {
+    label: `${isDown ? "Repair" : "Kill"} ${name}`,
+    run() {
+      trace.mark(`${name} ${isDown ? "repaired" : "killed"}`, isDown ? "good" : "bad");
+      return isDown ? faults.repair(store) : faults.harm(store, "kill");
+    },
+  };
+}
+
+function actionOf({ label, run, disabled }: Button, kind?: "main") {
+  return (
+    <Action kind={kind} disabled={disabled} run={async () => run()}>
+      {label}
+    </Action>
+  );
+}
+
+function withBold(says: ComponentChildren): ComponentChildren {
+  if (typeof says !== "string") return says;
+  return says
+    .split("**")
+    .map((part, place) => (place % 2 === 0 ? part : <b key={place}>{part}</b>));
 }

@@ -1,15 +1,8 @@
 /** @module What happened in the last seconds, one lane for each key, node or customer. */
 import { useSignal } from "@preact/signals";
 import { useEffect, useRef } from "preact/hooks";
+import type { Mark, Tick, Trace } from "../run/trace.ts";
 import { nowMs } from "./clock.ts";
-
-export interface Tick {
-  /** As `performance.now()` tells it. */
-  readonly atMs: number;
-  /** Makes it a bar from `atMs` to here. */
-  readonly untilMs?: number;
-  readonly colour: string;
-}
 
 export interface Lane {
   readonly name: string;
@@ -18,11 +11,7 @@ export interface Lane {
   readonly note?: string | undefined;
 }
 
-/** A moment in all lanes, such as "node-2 killed". */
-export interface Mark {
-  readonly atMs: number;
-  readonly label: string;
-}
+export type { Mark, Tick };
 
 export interface TimelineProps {
   /** Says what a stroke is, and what its colour means. */
@@ -42,6 +31,20 @@ const NAMES_WIDTH = 74;
 const NOTES_WIDTH = 118;
 const NARROW = 560;
 
+export interface TracedProps {
+  readonly title: string;
+  readonly trace: Trace;
+  readonly lanes: readonly string[];
+}
+
+/** The timeline of a trace. */
+export function Traced({ title, trace, lanes }: TracedProps) {
+  // Reading the clock draws it again.
+  void nowMs.value;
+  const traced = lanes.map((name) => ({ name, ticks: trace.ticksOf(name) }));
+  return <Timeline title={title} marks={trace.marks.value} lanes={traced} />;
+}
+
 export function Timeline({ title, lanes, marks = [], spanMs = SPAN_MS }: TimelineProps) {
   const width = useSignal(720);
   const frame = useRef<HTMLElement>(null);
@@ -52,13 +55,14 @@ export function Timeline({ title, lanes, marks = [], spanMs = SPAN_MS }: Timelin
     if (frame.current !== null) observer.observe(frame.current);
     return () => observer.disconnect();
   }, [width]);
-  const right = width.value - (width.value < NARROW ? 0 : NOTES_WIDTH);
+  const hasNotes = width.value >= NARROW && lanes.some((lane) => "note" in lane);
+  const right = width.value - (hasNotes ? NOTES_WIDTH : 2);
   const fromMs = nowMs.value - spanMs;
   const x = (atMs: number) =>
-    NAMES_WIDTH + (Math.max(0, atMs - fromMs) / spanMs) * (right - NAMES_WIDTH);
+    NAMES_WIDTH + Math.min(1, Math.max(0, atMs - fromMs) / spanMs) * (right - NAMES_WIDTH);
   const labels = inRows(
     marks.filter(({ atMs }) => atMs > fromMs).map((mark) => ({ ...mark, x: x(mark.atMs) })),
-    right,
+    width.value,
   );
   const top = ROW_HEIGHT * Math.max(1, ...labels.map(({ row }) => row + 1)) + 4;
   const height = top + lanes.length * LANE_HEIGHT;
@@ -76,8 +80,8 @@ export function Timeline({ title, lanes, marks = [], spanMs = SPAN_MS }: Timelin
             fromMs={fromMs}
           />
         ))}
-        {labels.map(({ atMs, label, x, end, row }) => (
-          <g key={`${atMs} ${label}`} class="mark">
+        {labels.map(({ atMs, label, isGood, x, end, row }) => (
+          <g key={`${atMs} ${label}`} class={isGood ? "mark good" : "mark"}>
             <line x1={x} x2={x} y1={row * ROW_HEIGHT + 4} y2={height} />
             <text
               x={end === x ? x - 3 : x + 3}
@@ -98,11 +102,11 @@ interface Label extends Mark {
 }
 
 /** Each label in the first row in which it covers no other. One that would leave the picture stands left of its line. */
-function inRows(labels: readonly Label[], right: number) {
+function inRows(labels: readonly Label[], edge: number) {
   const ends: number[] = [];
   return labels.map((label) => {
     const width = label.label.length * CHARACTER_WIDTH;
-    const isLeft = label.x + width > right + NOTES_WIDTH / 2;
+    const isLeft = label.x + width > edge;
     const [start, end] = isLeft ? [label.x - width, label.x] : [label.x, label.x + width];
     const free = ends.findIndex((taken) => taken <= start);
     const row = free === -1 ? ends.length : free;
@@ -121,7 +125,6 @@ interface LanePartProps {
 
 function LanePart({ lane: { name, ticks, note }, y, right, x, fromMs }: LanePartProps) {
   const middle = y + LANE_HEIGHT / 2;
-  const isNarrow = right < NARROW - NOTES_WIDTH;
   return (
     <g>
       <text x={0} y={middle + 4}>
@@ -130,9 +133,9 @@ function LanePart({ lane: { name, ticks, note }, y, right, x, fromMs }: LanePart
       <line class="lane" x1={NAMES_WIDTH} x2={right} y1={middle} y2={middle} />
       {ticks
         .filter(({ atMs, untilMs = atMs }) => untilMs > fromMs)
-        .map(({ atMs, untilMs, colour }) => (
+        .map(({ atMs, untilMs, colour }, index) => (
           <rect
-            key={atMs}
+            key={index}
             x={x(atMs)}
             y={middle - 7}
             width={untilMs === undefined ? 1.6 : Math.max(2, x(untilMs) - x(atMs))}
@@ -140,7 +143,7 @@ function LanePart({ lane: { name, ticks, note }, y, right, x, fromMs }: LanePart
             style={{ fill: colour }}
           />
         ))}
-      {note !== undefined && !isNarrow && (
+      {note !== undefined && (
         <text class="note" x={right + 8} y={middle + 4}>
           {note}
         </text>

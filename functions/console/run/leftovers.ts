@@ -1,0 +1,46 @@
+/**
+ * @module
+ * Deletes what demonstrations have stored. A page that is closed may have no time for that, and a store may be down. So the
+ * browser keeps the requests until they are answered, and the next page sends what is left.
+ */
+import type { Route } from "../../../shared/client/index.ts";
+import type { Input } from "../../../shared/client/request.ts";
+
+export type Deletion = readonly [route: Extract<Route, `DELETE ${string}`>, input: Input];
+type Send = (...deletion: Deletion) => Promise<{ readonly error?: Failure | undefined }>;
+type Failure = { readonly retryable: boolean };
+
+const KEPT_AS = "edge-kv-patterns.left.";
+
+/** Keeps the deletions of a panel. Other pages leave them alone until `closed` is aborted, or this page is gone. */
+export function keepDeletions(prefix: string, closed: AbortSignal) {
+  const name = KEPT_AS + prefix;
+  const deletions: Deletion[] = [];
+  const end = new Promise((resolve) => closed.addEventListener("abort", resolve));
+  void navigator.locks?.request(name, () => end);
+  return {
+    add(...deletion: Deletion): void {
+      deletions.push(deletion);
+      localStorage.setItem(name, JSON.stringify(deletions));
+    },
+    sendAll: (send: Send) => sendAll(name, deletions, send),
+  };
+}
+
+/** Sends the deletions of all panels that are open in no window. */
+export async function deleteLeftovers(send: Send): Promise<void> {
+  // A page without HTTPS has no locks, and cannot tell which are open.
+  if (navigator.locks === undefined) return;
+  const names = Object.keys(localStorage).filter((name) => name.startsWith(KEPT_AS));
+  const sent = names.map((name) =>
+    navigator.locks.request(name, { ifAvailable: true }, async (lock) => {
+      if (lock !== null) await sendAll(name, JSON.parse(localStorage.getItem(name) ?? "[]"), send);
+    }),
+  );
+  await Promise.allSettled(sent);
+}
+
+async function sendAll(name: string, deletions: readonly Deletion[], send: Send): Promise<void> {
+  const answers = await Promise.all(deletions.map((deletion) => send(...deletion)));
+  if (!answers.some(({ error }) => error?.retryable)) localStorage.removeItem(name);
+}
