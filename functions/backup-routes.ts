@@ -8,7 +8,7 @@ import * as z from "zod";
 import { NAME_FORM } from "../shared/config/main-redis.ts";
 import { attemptRead } from "../shared/kernel/attempts.ts";
 import { parseJson } from "../shared/kernel/json/parse-json.ts";
-import { decodedRead, list, text } from "../shared/redis/reply.ts";
+import { SCAN_START, scanKeys } from "../shared/redis/scan.ts";
 import { listStores } from "./bloom-sstable/stores.ts";
 import { storesOf } from "./cache-aside/http/request-access.ts";
 import { listItemTenants } from "./cache-aside/postgres/item-list.ts";
@@ -92,14 +92,11 @@ const SOURCES: readonly ((deps: Deps, after: string) => Promise<Found | null>)[]
   async (deps, after) => {
     if (deps.isolate.redis === null) return null;
     const glob = `${encodeURIComponent(deps.config.instance)}:[lr]*`;
-    const scan = ["SCAN", after || "0", "MATCH", glob, "COUNT", PAGE_KEYS] as const;
-    return await attemptRead(deps.attempts, (timeoutMs) =>
-      decodedRead(async () => {
-        const [next, keys] = list(await deps.redis.command(scan, { timeoutMs }));
-        const names = list(keys).map((key) => OF_TENANT.exec(text(key))?.[1] ?? "");
-        return { names: names.map(decodeURIComponent), next: next === "0" ? null : text(next) };
-      }),
+    const scan = { from: after || SCAN_START, glob, count: PAGE_KEYS };
+    const { keys, next } = await attemptRead(deps.attempts, (timeoutMs) =>
+      scanKeys(deps.redis, scan, { timeoutMs }),
     );
+    return { names: keys.map((key) => decodeURIComponent(OF_TENANT.exec(key)?.[1] ?? "")), next };
   },
   async (deps, after) => {
     const { names, next } = await listStores(deps, { prefix: "", after, limit: PAGE_KEYS });

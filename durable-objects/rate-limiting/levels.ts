@@ -7,6 +7,7 @@ import {
   type CallOf,
   HOLDS_MAX,
   KEEP_MS_MIN,
+  KEYS_LOOKED_AT,
   type LevelRules,
   type Rate,
   type ReplyOf,
@@ -86,6 +87,17 @@ export function settleLevel(work: Work, call: CallOf<"settleLevel">): ReplyOf<"s
     const { allowed, ...rest } = verdictOf(found, waitMsOf(found, 1, false));
     return { units: Math.floor(by / windowMs + 0.5), facts: { allowed, limit, ...rest } };
   });
+}
+
+/** `next` is null at the end of this object. */
+export function keysOfLevels(
+  { rows }: Work,
+  { prefix, part, after }: CallOf<"keysOfLevels">,
+): ReplyOf<"keysOfLevels"> {
+  const found = rows.keysAfter(after, KEYS_LOOKED_AT);
+  const counted = found.filter(([, row]) => row.entries.some(([name]) => name.startsWith(prefix)));
+  const last = found[KEYS_LOOKED_AT - 1];
+  return { keys: counted.map(([key]) => key), next: last ? { part, after: last[0] } : null };
 }
 
 /** Null when the present period is not among those of the call. */

@@ -37,6 +37,18 @@ export class Rows {
     return this.named(`key ${key}`);
   }
 
+  /** The next keys that have a row, in order, each with all that it has used. */
+  keysAfter(key: string, limit: number): [key: string, row: Row][] {
+    const query =
+      "SELECT name, entries FROM counts WHERE name > ? AND name < 'key!' ORDER BY name LIMIT ?";
+    return readRows<Record<"name" | "entries", string>>(this.#sql, query, `key ${key}`, limit).map(
+      (row) => [
+        row.name.slice("key ".length),
+        new Row(JSON.parse(row.entries) as Entry[], this.#nowMs),
+      ],
+    );
+  }
+
   named(name: string): Row {
     const row = this.#open.get(name) ?? new Row(this.#read(name), this.#nowMs);
     this.#open.set(name, row);

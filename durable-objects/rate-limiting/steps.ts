@@ -1,5 +1,5 @@
 import type { CallOf, ReplyOf, StepName } from "../../shared/protocols/rate-limiting/steps.ts";
-import { judgeLevels, settleLevel } from "./levels.ts";
+import { judgeLevels, keysOfLevels, settleLevel } from "./levels.ts";
 import { once, type Work } from "./once.ts";
 import { deletePolicy, policyTexts, putPolicy, readPolicies } from "./policies.ts";
 import { countWindow, settleBucket, settleCounter, takeTokens } from "./windows.ts";
@@ -15,6 +15,7 @@ export const STEPS: {
   settleLevel,
   settleCounter,
   settleBucket,
+  keysOfLevels,
   reset: (work, call) =>
     once(work, call, () => {
       for (const name of call.counts) work.rows.ofKey(call.key).delete(name);

@@ -28,7 +28,7 @@ interface Objects {
   "line-streams": "topic";
   "quorum-consistency": "quorum";
   "rate-limiting": "rateLimit";
-  "session-store": "sessions";
+  "session-store": "sessions" | "sessionUsers";
   "sharding-replica": "shards";
 }
 

@@ -10,7 +10,7 @@
  * keys, about as many as fill half a page, so that each board is looked up once and not again for every page.
  */
 import { attemptRead } from "../../shared/kernel/attempts.ts";
-import { decodedRead, list, text } from "../../shared/redis/reply.ts";
+import { SCAN_START, scanKeys } from "../../shared/redis/scan.ts";
 import { type Look, untilFound } from "../http/key-value/until-found.ts";
 import type { LeaderboardAccess } from "./access.ts";
 import { boardNames } from "./redis/keys.ts";
@@ -28,8 +28,6 @@ export interface Place {
   /** How many keys to look at. Default: `KEYS_LOOKED_AT`. */
   readonly keys?: number;
 }
-
-export const START = "0";
 
 export interface BoardsQuery {
   /** The beginning of each name. */
@@ -56,14 +54,13 @@ async function lookForBoards(
   const { from, rest, keys = KEYS_LOOKED_AT } = place;
   const count = rest === null ? keys : 2 * keys;
   const found = await attemptRead(access.attempts, (timeoutMs) =>
-    decodedRead(async () => {
-      const command = ["SCAN", from, "MATCH", glob, "COUNT", count] as const;
-      const [next, stored] = list(await access.redis.command(command, { timeoutMs }));
-      return { next: text(next), names: list(stored).flatMap((key) => nameIn(text(key)) ?? []) };
-    }),
+    scanKeys(access.redis, { from, glob, count }, { timeoutMs }),
   );
-  const names = [...new Set(found.names)].filter((name) => name > (rest?.after ?? "")).sort();
-  const next = nextPlace(place, { limit, names, next: found.next });
+  const names = found.keys
+    .flatMap((key) => nameIn(key) ?? [])
+    .filter((name) => name > (rest?.after ?? ""))
+    .sort();
+  const next = nextPlace(place, { limit, names, next: found.next ?? SCAN_START });
   return { items: names.slice(0, limit), next };
 }
 
@@ -82,14 +79,14 @@ function nextPlace(
 ): Place | null {
   const after = names[limit - 1];
   if (after !== undefined && names.length > limit) {
-    const isWholeStore = from === START && next === START;
+    const isWholeStore = from === SCAN_START && next === SCAN_START;
     const fewer = Math.floor((keys * limit) / (2 * names.length));
     const isCrowded = names.length > 2 * limit && fewer >= KEYS_LOOKED_AT_MIN;
     if (rest === null && isCrowded && !isWholeStore) return { from, rest: null, keys: fewer };
     return { from, rest: { after, next: rest?.next ?? next }, ...sized(keys) };
   }
   const onward = rest?.next ?? next;
-  if (onward === START) return null;
+  if (onward === SCAN_START) return null;
   const isSparse = rest === null && names.length < limit / 4;
   return { from: onward, rest: null, ...sized(isSparse ? 2 * keys : keys) };
 }

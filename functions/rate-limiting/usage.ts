@@ -1,9 +1,11 @@
 /**
  * @module
- * Reading and resetting what one key has used of a policy.
+ * Reading and resetting what one key has used of a policy, and finding the keys that have nothing left.
  */
 import { attemptRead } from "../../shared/kernel/attempts.ts";
+import type { Place } from "../../shared/protocols/rate-limiting/steps.ts";
 import { MalformedReply } from "../../shared/redis/reply.ts";
+import { type Look, untilFound } from "../http/key-value/until-found.ts";
 import { type LimiterAccess, timeLeft, writeOnce } from "./access.ts";
 import { noteChange } from "./blocked.ts";
 import { judgeGcra, levelOf } from "./gcra.ts";
@@ -30,6 +32,39 @@ export async function lookAtUsage(
     if (verdict === undefined) throw new MalformedReply();
     return verdict;
   });
+}
+
+export type LimitedKey = { readonly key: string } & Pick<Verdict, "resetMs" | "retryAfterMs">;
+
+/** A page ends with the look that has brought it to so many keys. */
+const PAGE_KEYS = 100;
+
+/**
+ * The keys whose check of cost 1 would be refused, of a policy that has levels. No check keeps a list for this, so it looks
+ * through the store: two round trips for each part of it.
+ */
+export function listLimited(
+  access: LimiterAccess,
+  policy: Policy,
+  start: Place,
+): Promise<Look<LimitedKey, Place>> {
+  const { store, attempts } = access;
+  const prefix = levelOf(access, policy, "").level;
+  const look = async (place: Place | null) => {
+    const { keys, next } = await attemptRead(attempts, (timeoutMs) =>
+      store.run("keysOfLevels", { prefix, ...(place ?? start) }, timeoutMs),
+    );
+    if (keys.length === 0) return { items: [], next };
+    const checks = keys.map((key) => ({ ...levelOf(access, policy, key), cost: 1 }));
+    const { verdicts } = await attemptRead(attempts, (timeoutMs) =>
+      judgeGcra(store, checks, { leftMs: timeLeft(attempts.clock, timeoutMs), charges: false }),
+    );
+    const items = verdicts.flatMap(({ allowed, resetMs, retryAfterMs }, i) =>
+      allowed ? [] : [{ key: keys[i] ?? "", resetMs, retryAfterMs }],
+    );
+    return { items, next };
+  };
+  return untilFound(attempts.deadline, look, PAGE_KEYS);
 }
 
 /** Forgets what a key has used. One round trip. Other isolates may refuse from memory for up to `BLOCKED_MS_MAX` more. */

@@ -1,16 +1,24 @@
 /**
  * @module
  * What your backend can do with the sessions of a user without their cookie: list them, and end them after a ban or a new
- * password. Each call takes one round trip.
+ * password. Each call for one user takes one round trip.
  */
 import { attemptRead, attemptWrite } from "../../shared/kernel/attempts.ts";
 import { workerOperationId } from "../../shared/kernel/operation.ts";
+import { SCAN_START, scanKeys } from "../../shared/redis/scan.ts";
+import { type Look, untilFound } from "../http/key-value/until-found.ts";
 import type { SessionAccess } from "./access.ts";
 import { openSessions } from "./devices.ts";
 import { removeAfterReply } from "./end.ts";
-import { sessionKeys, userHashOf, userKeys } from "./redis/keys.ts";
+import { sessionKey, sessionKeys, userHashOf, userKeys } from "./redis/keys.ts";
 import type { ListedSession } from "./redis/list-script.ts";
-import { sendEndAllOfUser, sendEndOfUser, sendListOfUser } from "./redis/of-user-scripts.ts";
+import {
+  countOfUsers,
+  ownersOf,
+  sendEndAllOfUser,
+  sendEndOfUser,
+  sendListOfUser,
+} from "./redis/of-user-scripts.ts";
 
 export interface SessionUser {
   readonly tenant: string;
@@ -57,3 +65,64 @@ export async function endUserSession(
     sendEndOfUser(access.redis, keys, { publicId, attempt }),
   );
 }
+
+export interface ListedUser {
+  readonly userId: string;
+  readonly isGuest: boolean;
+  /** How many are open. */
+  readonly sessions: number;
+  readonly lastSeenAtMs: number;
+}
+
+/** Where a list of users goes on. */
+export interface UsersPlace {
+  /** An index into the tenants. */
+  readonly which: number;
+  /** The cursor of Redis. */
+  readonly from: string;
+}
+
+const KEYS_LOOKED_AT = 1_000;
+/** A page ends with the look that has brought it to so many users. */
+const PAGE_USERS = 100;
+
+/**
+ * The users who have open sessions, of one tenant after the other. No sign-in keeps a list for this, so it looks through the
+ * database: three round trips for each part of it. A user is left out if the session that tells the id ends between them.
+ */
+export function listUsers(
+  { redis, attempts, instance }: SessionAccess,
+  tenants: readonly string[],
+  start: UsersPlace,
+): Promise<Look<ListedUser, UsersPlace>> {
+  const look = async (place: UsersPlace | null) => {
+    const { which, from } = place ?? start;
+    const tenant = tenants[which];
+    if (tenant === undefined) return { items: [], next: null };
+    const space = { instance, tenant };
+    const prefix = userKeys(space, "").user;
+    const scan = { from, glob: `${prefix}*`, count: KEYS_LOOKED_AT };
+    const found = await attemptRead(attempts, (timeoutMs) => scanKeys(redis, scan, { timeoutMs }));
+    const read = async <Entry>(script: Script<Entry>, keys: readonly string[]) =>
+      keys.length === 0
+        ? []
+        : await attemptRead(attempts, (timeoutMs) => script(redis, keys, [], { timeoutMs }));
+    // The others are answers to writes.
+    const users = found.keys.filter((key) => !key.includes(":", prefix.length));
+    const counts = await read(countOfUsers, users);
+    const owners = await read(
+      ownersOf,
+      counts.map(({ publicId }) => sessionKey(space, publicId)),
+    );
+    const items = counts.flatMap(({ sessions, lastSeenAtMs }, i) => {
+      const { userId, isGuest = false } = owners[i] ?? {};
+      return userId ? [{ userId, isGuest, sessions, lastSeenAtMs }] : [];
+    });
+    if (found.next !== null) return { items, next: { which, from: found.next } };
+    const isLast = which + 1 === tenants.length;
+    return { items, next: isLast ? null : { which: which + 1, from: SCAN_START } };
+  };
+  return untilFound(attempts.deadline, look, PAGE_USERS);
+}
+
+type Script<Entry> = (...given: Parameters<typeof ownersOf>) => Promise<Entry[]>;

@@ -17,7 +17,7 @@ const SECTIONS: Readonly<Record<string, readonly string[]>> = {
   Messages: ["Topic", "Group", "GroupDefinition"],
   "Read through the cache": ["CachedOptions"],
   Keys: ["Values", "KeyOptions", "WriteOptions", "SetOptions"],
-  Sessions: ["Sessions"],
+  Sessions: ["Sessions", "Users"],
 };
 
 const WRITTEN_BY_HAND = ["objects/kv.ts", "objects/values.ts", "cached.ts", "with-lock.ts"];

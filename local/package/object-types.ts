@@ -11,6 +11,7 @@ import {
   SESSIONS,
   type Surface,
   TOPIC,
+  USERS,
 } from "../../shared/client/objects/surface.ts";
 import {
   type ApiDocument,
@@ -34,6 +35,7 @@ const OBJECTS: Readonly<Record<string, Surface>> = {
   Topic: TOPIC,
   Group: GROUP,
   Sessions: SESSIONS,
+  Users: USERS,
 };
 
 /** Those that take a definition: the body of their `PUT`. */

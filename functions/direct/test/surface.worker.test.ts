@@ -59,6 +59,8 @@ const rateLimit: Story = async (kv, name) => {
   expect(await limit.check("ada", { cost: 2 })).toMatchObject({ allowed: true, remaining: 1 });
   expect(await limit.check("ada", { cost: 2 })).toMatchObject({ allowed: false });
   expect(await limit.settle("ada", 1)).toMatchObject({ settled: 1, remaining: 0 });
+  expect(await all(limit.limited())).toMatchObject([{ key: "ada" }]);
+  await refused(limit.limited({ cursor: "x" }), { code: "bad_query" });
   expect(await limit.reset("ada")).toBeUndefined();
   expect(await limit.usage("ada")).toMatchObject({ remaining: 3 });
   const { reservation } = await limit.reserve("ada", 3, { ttlMs: 60_000 });
@@ -113,6 +115,8 @@ const sessions: Story = async (kv, userId) => {
     await clientOf().request("POST /session-store/sessions", { body: { userId, device } });
   }
   const open = kv.sessions(userId);
+  const users = await all(kv.sessionUsers());
+  expect(users.filter((user) => user.userId === userId)).toMatchObject([{ sessions: 3 }]);
   const [first] = await open.list();
   expect(await open.end(`${first?.publicId}`)).toBeUndefined();
   expect(await open.endAll()).toEqual({ ended: 2 });
@@ -168,12 +172,9 @@ async function heard(story: Story, kv: Kv) {
   const [told, offered, called] = [[] as string[], new Set<string>(), new Set<string>()];
   const tell = (method: string, what: unknown) => {
     const text = JSON.stringify(what, (key, value) => (BY_CHANCE.test(key) ? typeof value : value));
-    told.push(
-      `${method}: ${method === "lock" && typeof what === "number" ? "" : text}`.replaceAll(
-        name,
-        "NAME",
-      ),
-    );
+    // Other tests take fencing tokens and sign in, too.
+    const isShared = method === "sessionUsers" || (method === "lock" && typeof what === "number");
+    told.push(`${method}: ${isShared ? "" : text}`.replaceAll(name, "NAME"));
   };
   const watched = (object: object, place: string): object =>
     Object.fromEntries(

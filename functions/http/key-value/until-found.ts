@@ -12,6 +12,9 @@ import type { Deadline } from "../../../shared/kernel/deadline.ts";
 export const PAGE_END =
   "`cursor` is null on the last page. An earlier page is empty only if the deadline came before anything was found: send its `cursor` to go on";
 
+/** The same of lists that look through the whole store. */
+export const SCAN_PAGE: string = `One page, in no order. An entry can be in two pages. ${PAGE_END}`;
+
 /** The part of the time that is kept for the last look and the reply. */
 const KEPT_PART = 1 / 4;
 
@@ -22,16 +25,18 @@ export interface Look<Item, Place> {
   readonly next: Place | null;
 }
 
-/** Looks at one part of a list after the other until there is an item. */
+/** Looks at one part of a list after the other until it has `enough` items. */
 export async function untilFound<Item, Place, Found extends Look<Item, Place>>(
   deadline: Deadline,
   look: (from: Place | null) => Promise<Found>,
+  enough = 1,
 ): Promise<Found> {
   const keptMs = KEPT_PART * deadline.remainingMs();
   let found = await look(null);
-  while (found.items.length === 0 && found.next !== null && deadline.remainingMs() > keptMs) {
+  while (found.items.length < enough && found.next !== null && deadline.remainingMs() > keptMs) {
     try {
-      found = await look(found.next);
+      const further = await look(found.next);
+      found = { ...further, items: [...found.items, ...further.items] };
     } catch {
       // The next request begins with this look, and tells why it fails.
       break;

@@ -91,12 +91,17 @@ export function namesPage(isCursor: (text: string) => boolean) {
       .default("")
       .meta({ description: "List only names that begin like this" }),
     limit: queryInteger({ min: 1, max: NAMES_PAGE_MAX }).default(100),
-    cursor: z
-      .string()
-      .refine((text) => text === "" || isCursor(text), "must be the `cursor` of the previous page")
-      .default("")
-      .meta({ description: "The `cursor` of the previous page" }),
+    cursor: pageCursor(isCursor),
   });
+}
+
+/** Empty for the first page. */
+export function pageCursor(isCursor: (text: string) => boolean) {
+  return z
+    .string()
+    .refine((text) => text === "" || isCursor(text), "must be the `cursor` of the previous page")
+    .default("")
+    .meta({ description: "The `cursor` of the previous page" });
 }
 
 /** Where the next page of such a list begins. */

@@ -7,12 +7,11 @@
  *
  * Behind the first cursor there can be `k` and how many keys to look at, 10 to 9999.
  */
+import { isScanCursor, SCAN_START } from "../../../shared/redis/scan.ts";
 import { NAME } from "../../http/request/names.ts";
-import { type Place, START } from "../board-list.ts";
+import type { Place } from "../board-list.ts";
 
 const CURSOR = /^(\d{1,20})(?:k([1-9]\d{1,3}))?(?:\.(\d{1,20})\.(.+))?$/;
-/** The store refuses cursors from here on. */
-const STORE_CURSOR_END = 2n ** 64n;
 
 export function encodePlace({ from, rest, keys }: Place): string {
   const look = keys === undefined ? from : `${from}k${keys}`;
@@ -21,14 +20,10 @@ export function encodePlace({ from, rest, keys }: Place): string {
 
 /** Empty text is the first page. Null for text that `encodePlace` does not write. */
 export function decodePlace(text: string): Place | null {
-  if (text === "") return { from: START, rest: null };
+  if (text === "") return { from: SCAN_START, rest: null };
   const [, from, keys, next, after] = CURSOR.exec(text) ?? [];
-  if (from === undefined || !isStoreCursor(from)) return null;
+  if (from === undefined || !isScanCursor(from)) return null;
   const look = { from, ...(keys === undefined ? {} : { keys: Number(keys) }) };
   if (next === undefined || after === undefined) return { ...look, rest: null };
-  return isStoreCursor(next) && NAME.test(after) ? { ...look, rest: { after, next } } : null;
-}
-
-function isStoreCursor(digits: string): boolean {
-  return BigInt(digits) < STORE_CURSOR_END;
+  return isScanCursor(next) && NAME.test(after) ? { ...look, rest: { after, next } } : null;
 }

@@ -1,12 +1,13 @@
 import { describe, it } from "vitest";
 import { tripsOf } from "../../../local/testing/measured.ts";
 import { useTestStores } from "../../../local/testing/use-stores.ts";
-import { KEYS_LOOKED_AT, listBoards, type Place, START } from "../board-list.ts";
+import { SCAN_START } from "../../../shared/redis/scan.ts";
+import { KEYS_LOOKED_AT, listBoards, type Place } from "../board-list.ts";
 import { createBoard, removeBoard } from "../boards.ts";
 import { createCalls } from "./calls.ts";
 import { createStand, definitionOf, type Stand } from "./stand.ts";
 
-const FIRST: Place = { from: START, rest: null };
+const FIRST: Place = { from: SCAN_START, rest: null };
 
 const { redis } = useTestStores("redis");
 

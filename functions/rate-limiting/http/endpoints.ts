@@ -4,11 +4,14 @@
  */
 import { revisionQuery } from "../../http/definition-revision.ts";
 import type { EndpointSpec } from "../../http/endpoint.ts";
+import { SCAN_PAGE } from "../../http/key-value/until-found.ts";
 import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
 import {
   CheckBody,
   ChecksBody,
   KeyParams,
+  LimitedQuery,
+  LimitedReply,
   PoliciesReply,
   PolicyBody,
   PolicyParams,
@@ -194,6 +197,17 @@ export const GET_USAGE = {
   params: KeyParams,
   replies: { 200: { description: "The answer that a check would get", schema: VerdictReply } },
   problems: { 404: ["no_such_policy"], ...STORE_PROBLEMS },
+} as const satisfies EndpointSpec;
+
+export const LIST_LIMITED = {
+  operation: "rate-limiting.list-limited",
+  summary: "List the keys that have nothing left of a `gcra` or `quota`",
+  scope: "read",
+  mutates: false,
+  params: PolicyParams,
+  query: LimitedQuery,
+  replies: { 200: { description: SCAN_PAGE, schema: LimitedReply } },
+  problems: { 404: ["no_such_policy"], 422: ["not_listable"], ...STORE_PROBLEMS },
 } as const satisfies EndpointSpec;
 
 export const RESET_USAGE = {

@@ -27,7 +27,7 @@ import {
 import { hasLevels, type Policy, periodOf } from "../policy.ts";
 import { redisStore } from "../redis/redis-store.ts";
 import { settleUsage } from "../settle.ts";
-import { lookAtUsage, resetUsage } from "../usage.ts";
+import { listLimited, lookAtUsage, resetUsage } from "../usage.ts";
 import type { Verdict } from "../verdict.ts";
 import {
   CHECK,
@@ -35,6 +35,7 @@ import {
   DELETE_POLICY,
   GET_POLICY,
   GET_USAGE,
+  LIST_LIMITED,
   LIST_POLICIES,
   PUT_POLICY,
   RESERVE,
@@ -43,6 +44,7 @@ import {
 } from "./endpoints.ts";
 import { fixedFields, otherPolicy, refuse } from "./problems.ts";
 import { rateLimitHeaders } from "./rate-limit-headers.ts";
+import { placeOf } from "./schema.ts";
 
 export const rateLimitingRoutes = [
   endpoint("GET /policies", LIST_POLICIES, async (call) =>
@@ -122,6 +124,15 @@ export const rateLimitingRoutes = [
     const policy = await knownPolicy(access, name);
     if (policy === null) return noSuchPolicy(name);
     return json(await lookAtUsage(access, policy, key), 200);
+  }),
+  endpoint("GET /policies/{policy}/limited", LIST_LIMITED, async (call) => {
+    const { policy: name } = call.params;
+    const access = accessOf(call);
+    const policy = await knownPolicy(access, name);
+    if (policy === null) return noSuchPolicy(name);
+    if (!hasLevels(policy)) return refuse("not_listable");
+    const { items, next } = await listLimited(access, policy, placeOf(call.query.cursor));
+    return json({ keys: items, cursor: next && `${next.part}.${next.after}` }, 200);
   }),
   endpoint("DELETE /policies/{policy}/keys/{key}", RESET_USAGE, async (call) => {
     const { policy: name, key } = call.params;

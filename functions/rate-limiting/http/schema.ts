@@ -3,9 +3,11 @@
  * The shapes of requests and replies. `endpoints.ts` says which endpoint has which.
  */
 import * as z from "zod";
+import type { Place } from "../../../shared/protocols/rate-limiting/steps.ts";
+import { isScanCursor } from "../../../shared/redis/scan.ts";
 import { DefinitionRevision } from "../../http/definition-revision.ts";
 import { alwaysHeld } from "../../http/openapi/always-held.ts";
-import { EXAMPLE, Name } from "../../http/request/names.ts";
+import { EXAMPLE, Name, NextNames, pageCursor } from "../../http/request/names.ts";
 import { isUtf8Within } from "../../http/request/utf8-text.ts";
 import { CHECKS_MAX } from "../check.ts";
 import {
@@ -235,6 +237,21 @@ export const VerdictReply = z.strictObject({
     description:
       "Milliseconds until the same check may pass, if nothing else passes before; 0 when it passed",
   }),
+});
+
+/** A cursor is `<part>.<after>`. */
+export function placeOf(cursor: string): Place {
+  const [part = "", ...after] = cursor.split(".");
+  return { part: cursor === "" ? "0" : part, after: after.join(".") };
+}
+
+export const LimitedQuery = z.strictObject({
+  cursor: pageCursor((cursor) => isScanCursor(placeOf(cursor).part)),
+});
+
+export const LimitedReply = z.strictObject({
+  keys: z.array(z.strictObject({ key: z.string(), resetMs: Ms, retryAfterMs: Ms })),
+  cursor: NextNames,
 });
 
 export const ReservedReply = VerdictReply.extend({

@@ -57,8 +57,7 @@ export interface ObjectWork extends Omit<ObjectCallScope, "deadline"> {
 export function objectStore(work: ObjectWork, { instance, tenant }: LimitSpace): LimitStore {
   const { objects, traffic, after, attempts, newId } = work;
   const ask: LimitStore["run"] = (step, call, timeoutMs = Number.POSITIVE_INFINITY) => {
-    const key = keyOf(call);
-    const name = `${instance}/${tenant}/${key === undefined ? "policies" : objectOf(key)}`;
+    const name = `${instance}/${tenant}/${objectFor(call)}`;
     const isRead = "charges" in call ? !call.charges : !("operation" in call);
     return askObject(
       { traffic, after, deadline: attempts.deadline },
@@ -72,6 +71,11 @@ export function objectStore(work: ObjectWork, { instance, tenant }: LimitSpace):
       const leftMs = timeLeft(attempts.clock, timeoutMs);
       return judgeTogether((part) => ask("judgeLevels", part, leftMs()), call, newId);
     },
+    async keysOfLevels(call, timeoutMs) {
+      const { keys, next } = await ask("keysOfLevels", call, timeoutMs);
+      const part = Number(call.part) + 1;
+      return { keys, next: next ?? (part < OBJECTS ? { part: String(part), after: "" } : null) };
+    },
   };
   return {
     dependency: "durable-object",
@@ -84,9 +88,11 @@ type Run<Name extends StepName> = (
   timeoutMs?: number,
 ) => Promise<ReplyOf<Name>>;
 
-function keyOf(call: CallOf<StepName>): string | undefined {
-  if ("checks" in call) return call.checks[0]?.key;
-  return "key" in call ? call.key : undefined;
+function objectFor(call: CallOf<StepName>): number | "policies" {
+  if ("checks" in call) return objectOf(call.checks[0]?.key ?? "");
+  // A cursor comes from the caller, and must not create a further object.
+  if ("part" in call) return Number(call.part) % OBJECTS;
+  return "key" in call ? objectOf(call.key) : "policies";
 }
 
 function objectOf(key: string): number {

@@ -7,6 +7,7 @@ import {
   type Answered,
   type CallOf,
   KEEP_MS_MIN,
+  KEYS_LOOKED_AT,
   type LevelRules,
   type Rate,
   type ReplyOf,
@@ -27,6 +28,7 @@ import {
   nullable,
   text,
 } from "../../../shared/redis/reply.ts";
+import { scanKeys } from "../../../shared/redis/scan.ts";
 import { defineScript, joinedSource } from "../../../shared/redis/script.ts";
 import type { LimitStore } from "../access.ts";
 import bucketSource from "./bucket.lua";
@@ -153,6 +155,14 @@ const STEPS: { readonly [Name in StepName]: Send<Name> } = {
         return { limit, nowMs, tokens, refilledAtMs };
       }),
   ),
+  async keysOfLevels({ prefix, part }, { redis, options }) {
+    const scan = { from: part, glob: `${prefix}*`, count: KEYS_LOOKED_AT };
+    const { keys, next } = await scanKeys(redis, scan, options);
+    return {
+      keys: keys.map((level) => decodeURIComponent(level.slice(prefix.length))),
+      next: next === null ? null : { part: next, after: "" },
+    };
+  },
   reset: script<"reset">(
     resetSource,
     ({ operation, counts, expiresAtMs, answerUntilMs }) => [

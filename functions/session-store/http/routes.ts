@@ -1,6 +1,6 @@
 import { parseExactly } from "../../../shared/kernel/json/kept-numbers.ts";
 import type { CallerOperation } from "../../../shared/kernel/operation.ts";
-import { below, type Call, endpoint } from "../../http/endpoint.ts";
+import { type Call, endpoint } from "../../http/endpoint.ts";
 import { Refusal } from "../../http/problems/problem.ts";
 import {
   badHeader,
@@ -144,7 +144,7 @@ export const sessionStoreRoutes = [
     return updated instanceof Refusal ? updated : empty(204);
   }),
   endpoint("DELETE /session", END, signOut),
-  ...below("/users", userSessionRoutes),
+  ...userSessionRoutes,
 ];
 
 /** `outcome` is `unknown` when an earlier attempt of the call got no response: it may have taken effect. */

@@ -1,6 +1,7 @@
 import * as z from "zod";
+import { isScanCursor } from "../../../shared/redis/scan.ts";
 import { alwaysHeld } from "../../http/openapi/always-held.ts";
-import { ForeignId, NAME, Name } from "../../http/request/names.ts";
+import { ForeignId, NAME, Name, NextNames, pageCursor } from "../../http/request/names.ts";
 import {
   DEVICE_CHARACTERS_MAX,
   FIELDS_MAX,
@@ -207,6 +208,23 @@ export const SessionsReply = z.strictObject({
 
 export const UserSessionsReply = z.strictObject({
   sessions: z.array(z.strictObject(listed)).meta(OLDEST_FIRST),
+});
+
+/** A cursor is the digit of a tenant, then the cursor of Redis. */
+export const UsersQuery = z.strictObject({
+  cursor: pageCursor((cursor) => /^[01]/.test(cursor) && isScanCursor(cursor.slice(1))),
+});
+
+export const UsersReply = z.strictObject({
+  users: z.array(
+    z.strictObject({
+      userId: z.string(),
+      guest: z.boolean(),
+      sessions: z.int().min(1).meta({ description: "How many are open" }),
+      lastSeenAt: LastSeen,
+    }),
+  ),
+  cursor: NextNames,
 });
 
 export const EndedReply = z.strictObject({ ended: z.int().min(0) });

@@ -1,7 +1,25 @@
 import type { EndpointSpec } from "../../http/endpoint.ts";
-import { EndedReply, UserParams, UserSessionParams, UserSessionsReply } from "./schema.ts";
+import { SCAN_PAGE } from "../../http/key-value/until-found.ts";
+import {
+  EndedReply,
+  UserParams,
+  UserSessionParams,
+  UserSessionsReply,
+  UsersQuery,
+  UsersReply,
+} from "./schema.ts";
 
 const STORE_PROBLEMS = { 503: ["redis_unavailable"], 504: ["deadline"] } as const;
+
+export const LIST_USERS = {
+  operation: "session-store.list-users",
+  summary: "List the users who have open sessions. For your backend",
+  scope: "read",
+  mutates: false,
+  query: UsersQuery,
+  replies: { 200: { description: SCAN_PAGE, schema: UsersReply } },
+  problems: STORE_PROBLEMS,
+} as const satisfies EndpointSpec;
 
 export const LIST_OF_USER = {
   operation: "session-store.list-of-user",

@@ -21,12 +21,16 @@ export interface SessionKeys {
 }
 
 export function sessionKeys(space: SessionSpace, { userHash, publicId }: SessionName): SessionKeys {
-  const session = storeKey(spaceOf(space), "session", publicId);
+  const session = sessionKey(space, publicId);
   return {
     session,
     user: userKeys(space, userHash).user,
     operation: (id) => `${session}:operation:${id}`,
   };
+}
+
+export function sessionKey(space: SessionSpace, publicId: string): string {
+  return storeKey(spaceOf(space), "session", publicId);
 }
 
 /** The keys for all sessions of a user. */

@@ -1,17 +1,19 @@
 /**
  * @module
- * The scripts for a caller who knows the user's id and has no cookie of theirs.
+ * The scripts for a caller who has no cookie of the user.
  */
 import type { Expired, WriteAttempt } from "../../../shared/kernel/attempts.ts";
 import { ANSWER_MARGIN_MS } from "../../../shared/kernel/operation.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
-import { expired, integer, list, text } from "../../../shared/redis/reply.ts";
+import { expired, integer, list, nullable, text } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
+import countSource from "./count-of-users.lua";
 import endAllSource from "./end-all-of-user.lua";
 import endSource from "./end-of-user.lua";
 import type { SessionKeys } from "./keys.ts";
 import listSource from "./list-of-user.lua";
 import { type ListedSession, listedSessions } from "./list-script.ts";
+import ownersSource from "./owners.lua";
 
 export interface UserSessionsFound {
   readonly nowMs: number;
@@ -31,6 +33,22 @@ const runList = defineScript<[user: string], [], UserSessionsFound>(listSource, 
   const [now, flat] = list(reply);
   return { nowMs: integer(now), sessions: listedSessions(flat) };
 });
+
+/** Takes the keys of users. */
+export const countOfUsers = defineScript(countSource, (reply) =>
+  list(reply).map((user) => {
+    const [count, seen, publicId] = list(user);
+    return { sessions: integer(count), lastSeenAtMs: integer(seen), publicId: text(publicId) };
+  }),
+);
+
+/** Takes the keys of sessions. `userId` is null for one that is gone. */
+export const ownersOf = defineScript(ownersSource, (reply) =>
+  list(reply).map((session) => {
+    const [userId, guest] = list(session);
+    return { userId: nullable(userId, text), isGuest: guest === "1" };
+  }),
+);
 
 export interface UserSessionEnding {
   readonly publicId: string;

@@ -14,11 +14,11 @@ import { type ClientLockWish, type HeldLock, type LockService, withLock } from "
 import { defining } from "./defining.ts";
 import type * as methods from "./methods.ts";
 import { type Ask, objectOf } from "./object-of.ts";
-import { GROUP, LEADERBOARD, RATE_LIMIT, SESSIONS, TOPIC } from "./surface.ts";
+import { GROUP, LEADERBOARD, RATE_LIMIT, SESSIONS, TOPIC, USERS } from "./surface.ts";
 import { type KeyOptions, type ReplicaOptions, type Values, valuesOf } from "./values.ts";
 
 /** Every method throws a `KvError` when its call was refused or has failed. */
-export interface Kv {
+export interface Kv extends methods.Users {
   /** A board of scores. With `definition`, it is created if it is missing. */
   leaderboard(board: string, definition?: methods.LeaderboardDefinition): methods.Leaderboard;
   /** A limit for each key. With `definition`, its policy is created if it is missing, or replaced by a higher `revision`. */
@@ -120,6 +120,7 @@ export function kvOf(service: Service & LockService): Kv {
       },
     }),
     sessions: (userId) => objectOf(SESSIONS, ask, { userId }),
+    ...objectOf<methods.Users>(USERS, ask, {}),
     cached: (id, load, options) => cached(request, id, load, options),
     forget: (ids) => forget(request, ids),
     items: valuesOf(ask, "/cache-aside/items/{id}"),

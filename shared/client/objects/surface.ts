@@ -36,6 +36,7 @@ export const RATE_LIMIT: Surface = [
     reserve: "POST /reserve key cost",
     settle: "POST /settle key units",
     usage: "GET /keys/{key}",
+    limited: "GET /limited *keys",
     reset: "DELETE /keys/{key}",
   },
 ];
@@ -65,3 +66,6 @@ export const SESSIONS: Surface = [
     endAll: "DELETE",
   },
 ];
+
+/** A method of `kv` itself. */
+export const USERS: Surface = ["/session-store/users", { sessionUsers: "GET *users" }];

@@ -13,6 +13,8 @@ export interface Steps {
   settleLevel: Step<SettleLevel, Answered<Verdict> | StaleLevels | OtherClock | Expired>;
   settleCounter: Step<Counter & Settle, Answered<Counted & Then> | Expired>;
   settleBucket: Step<Bucket & Settle, Answered<Tokens & Then> | Expired>;
+  /** A part of the keys that have a level of one policy. */
+  keysOfLevels: Step<LevelsPart, { readonly keys: readonly string[]; readonly next: Place | null }>;
   reset: Step<Reset, { readonly kind: "reset" } | Expired>;
   putPolicy: Step<PutPolicy, PolicyPut | Expired>;
   deletePolicy: Step<Named & Once, { readonly kind: "deleted" } | Expired>;
@@ -167,6 +169,22 @@ export type Answered<Facts> =
     }
   /** The idempotency key was used with another body. */
   | { readonly kind: "idempotency_mismatch" };
+
+/** How many keys of the store one `keysOfLevels` looks at. */
+export const KEYS_LOOKED_AT = 1_000;
+
+/** Where a list of keys goes on. */
+export interface Place {
+  /** Digits: the cursor of Redis, or the number of an object. The first is 0. */
+  readonly part: string;
+  /** Only in an object: the last key that was looked at, or empty. */
+  readonly after: string;
+}
+
+interface LevelsPart extends Place {
+  /** How the names of the levels begin. */
+  readonly prefix: string;
+}
 
 interface Reset extends Once, OfKey {
   /** Levels, counters and buckets. */

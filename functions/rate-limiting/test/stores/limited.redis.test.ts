@@ -1,0 +1,78 @@
+import { describe } from "vitest";
+import { useTestStores } from "../../../../local/testing/use-stores.ts";
+import { hash32 } from "../../../../shared/kernel/hash32.ts";
+import { KEYS_LOOKED_AT, type Place } from "../../../../shared/protocols/rate-limiting/steps.ts";
+import { judgeGcra, levelOf } from "../../gcra.ts";
+import { placeOf } from "../../http/schema.ts";
+import { putPolicy } from "../../policies.ts";
+import { type Policy, type PolicyDefinition, quotaOf } from "../../policy.ts";
+import { type LimitedKey, listLimited } from "../../usage.ts";
+import { createCalls } from "../calls.ts";
+import { createStand, definitionOf, type Stand } from "../stand.ts";
+import { itOnBoth } from "./both-stores.ts";
+
+const { redis } = useTestStores("redis");
+
+const HOUR_MS = 3_600_000;
+const HOURLY = definitionOf({ limit: 2, windowMs: HOUR_MS });
+const DAILY = quotaOf({ algorithm: "quota", limit: 2, period: "day", onError: "closed" });
+
+async function stored(stand: Stand, name: string, definition: PolicyDefinition): Promise<Policy> {
+  const put = await putPolicy(stand.request(), name, definition);
+  if (put.kind !== "created") throw new Error(`the policy is ${put.kind}`);
+  return put.policy;
+}
+
+async function pagesOf(stand: Stand, policy: Policy): Promise<(readonly LimitedKey[])[]> {
+  const pages: (readonly LimitedKey[])[] = [];
+  for (let place: Place | null = placeOf(""); place !== null; ) {
+    const { items, next } = await listLimited(stand.request({ deadlineMs: 50_000 }), policy, place);
+    pages.push(items);
+    place = next && placeOf(`${next.part}.${next.after}`);
+  }
+  return pages;
+}
+
+const keysIn = (pages: (readonly LimitedKey[])[]) =>
+  [...new Set(pages.flat().map(({ key }) => key))].sort();
+
+describe("the list of limited keys", () => {
+  for (const definition of [HOURLY, DAILY]) {
+    itOnBoth(
+      `has who has nothing left of this ${definition.algorithm}, until units are back`,
+      async ({ expect }) => {
+        let nowMs = Math.floor(Date.now() / (24 * HOUR_MS)) * 24 * HOUR_MS;
+        const stand = createStand(redis, { storeClock: () => nowMs });
+        const policy = await stored(stand, "api", definition);
+        await stored(stand, "api-2", definition);
+        const { check } = createCalls(stand);
+        const limited = ["ann", "ip:2001:db8::/64", "zoë * 100%"];
+        for (const key of limited) await check("api", key, 2);
+        await check("api", "bob");
+        await check("api-2", "cy", 2);
+        const pages = await pagesOf(stand, policy);
+        expect(pages).toHaveLength(1);
+        expect(keysIn(pages)).toEqual(limited);
+        const { resetMs, retryAfterMs } = await check("api", "ann");
+        expect(pages[0]).toContainEqual({ key: "ann", resetMs, retryAfterMs });
+        expect(await check("api", "bob")).toMatchObject({ allowed: true });
+        nowMs += retryAfterMs;
+        expect(await pagesOf(stand, policy)).toEqual([[]]);
+      },
+    );
+  }
+
+  itOnBoth("has every key of many, in bounded pages", async ({ expect }) => {
+    const stand = createStand(redis);
+    const policy = await stored(stand, "api", HOURLY);
+    const names = Array.from({ length: 50_000 }, (_, i) => `k.${i}`);
+    // All in the last object, so that it is read in two parts.
+    const keys = names.filter((key) => hash32(key) % 32 === 31).slice(0, 1.3 * KEYS_LOOKED_AT);
+    const access = stand.request({ deadlineMs: 50_000 });
+    const checks = keys.map((key) => ({ ...levelOf(access, policy, key), cost: 2 }));
+    await judgeGcra(access.store, checks, { charges: true });
+    const pages = await pagesOf(stand, policy);
+    expect(keysIn(pages)).toEqual(keys.sort());
+    expect(pages.length).toBeGreaterThan(1);
+  });
+});
