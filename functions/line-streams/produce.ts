@@ -1,6 +1,6 @@
 /**
  * @module
- * Appends messages, at once or when they are due.
+ * Appends messages, at once or when they are due, and cancels those that still wait.
  *
  * Invariants:
  *
@@ -12,14 +12,23 @@
  *    that no poll can be waiting: a topic without waiting polls costs no call to its object.
  * 5. A delayed message waits beside the partitions. The first poll after it is due appends it, once, in the step in which
  *    it looks for messages. So nobody has to wake up for it, and a topic without delayed messages costs nothing more.
+ * 6. The stored answer to a call is what finds its delayed messages again. Cancelling and appending each take a message from
+ *    the same set, in one step: so exactly one of the two happens to it.
  */
 import { attemptWrite, type Expired, type WriteAttempt } from "../../shared/kernel/attempts.ts";
-import { ANSWER_MARGIN_MS, type Operation, operationOf } from "../../shared/kernel/operation.ts";
+import {
+  ANSWER_MARGIN_MS,
+  CALLER_ANSWER_MS,
+  callerOperationId,
+  type Operation,
+  operationOf,
+  workerOperationId,
+} from "../../shared/kernel/operation.ts";
 import { shortHash } from "../../shared/kernel/short-hash.ts";
 import type { Again, Stale } from "../../shared/redis/cached-config.ts";
 import { keysOf, needsUpkeep, type StreamsAccess, tell } from "./access.ts";
 import { type MessagePlace, producedAtOf } from "./message-id.ts";
-import { runDelay } from "./redis/delayed/delay-script.ts";
+import { type Cancelled, runCancel, runDelay } from "./redis/delayed/delay-script.ts";
 import { type Appended, runProduce } from "./redis/produce-script.ts";
 import { LENGTH_MAX, partitionOfKey, type Topic } from "./topic.ts";
 import { withTopic } from "./topics.ts";
@@ -35,6 +44,8 @@ export const DELAYED_MS_MAX = 7 * 86_400_000;
 export const DELAYED_MAX = 100_000;
 /** More than enough for a call without keys to choose any partition. */
 const SPREAD = 1_000_003;
+/** Of the idempotency keys of these calls. */
+const SCOPE = "messages";
 
 /**
  * Until when partitions of a cached topic have nothing to trim. The script has found that out, so the next calls need not
@@ -74,7 +85,7 @@ export async function produce(
   messages: readonly NewMessage[],
   idempotencyKey: string | null,
 ): Promise<Produced> {
-  const caller = idempotencyKey === null ? null : { idempotencyKey, scope: "messages" };
+  const caller = idempotencyKey === null ? null : { idempotencyKey, scope: SCOPE };
   const isDelayed = messages.some(({ delayMs = 0 }) => delayMs > 0);
   const operation = operationOf(access.newId(), caller, () =>
     shortHash(
@@ -104,6 +115,29 @@ export async function produce(
     access.note(name, { kind: "sent", atMs: producedAtOf(places[0]?.streamId ?? "0-0") });
   }
   return isDelayed ? { kind: "delayed", places, isReplay } : reply;
+}
+
+/**
+ * Deletes the delayed messages that were sent with this idempotency key, as far as no partition has them yet. Every later call
+ * gets the same answer, for as long as the key is remembered. One round trip.
+ */
+export async function cancel(
+  access: StreamsAccess,
+  name: string,
+  idempotencyKey: string,
+): Promise<Cancelled> {
+  const keys = keysOf(access, name);
+  const operation = keys.operation(workerOperationId(access.newId()));
+  const sent = keys.operation(callerOperationId(SCOPE, idempotencyKey));
+  const { reply } = await attemptWrite("redis", access.attempts, ({ timeoutMs, expiresAtMs }) =>
+    runCancel(
+      access.redis,
+      [operation, sent, keys.topic, keys.delayed, keys.delayedMessages],
+      [expiresAtMs, expiresAtMs + ANSWER_MARGIN_MS],
+      { timeoutMs },
+    ),
+  );
+  return reply;
 }
 
 interface Append {
@@ -170,6 +204,9 @@ async function delay(
     needsUpkeep(access, name, { of: topic, inMs: retentionMs ?? 0 });
   }
   const groups = groupNames.get(topic) ?? "";
+  // A key of the user's own can cancel the messages, so its day begins when the last of them is due.
+  const isOwn = operation.answerMs === CALLER_ANSWER_MS;
+  const waitsMs = isOwn ? Math.max(...messages.map(({ delayMs = 0 }) => delayMs)) : 0;
   const reply = await runDelay(
     access.redis,
     [
@@ -184,10 +221,11 @@ async function delay(
     [
       topic.text,
       expiresAtMs,
-      expiresAtMs + operation.answerMs,
+      expiresAtMs + waitsMs + operation.answerMs,
       expiresAtMs + ANSWER_MARGIN_MS,
       operation.fingerprint,
-      operation.nonce,
+      // By this cancel.lua knows the answer: that for appended messages has the same form.
+      `delayed:${operation.nonce}`,
       DELAYED_MAX,
       groups,
       ...messages.flatMap(({ key, payload, delayMs = 0 }, which) => {

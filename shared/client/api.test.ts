@@ -81,6 +81,7 @@ describe("what the client knows of the service", () => {
       "/distributed-lock/{space}/fences/{resource}/check",
       "/distributed-lock/{space}/locks/{name}/release",
       "/leaderboard/boards/{board}/restore",
+      "/line-streams/topics/{topic}/cancel",
       "/line-streams/topics/{topic}/groups/{group}/ack",
       "/line-streams/topics/{topic}/groups/{group}/nack",
       "/line-streams/topics/{topic}/groups/{group}/extend",

@@ -17,7 +17,7 @@ const READING = /^GET |\/(mget|ranks|rank-among)$/;
  * defines it.
  */
 const REPEATABLE =
-  /^PUT |\/(invalidate|heartbeat|release|{resource}\/check|restore|n?ack|extend|tickets)$/;
+  /^PUT |\/(invalidate|heartbeat|release|{resource}\/check|restore|cancel|n?ack|extend|tickets)$/;
 /** Reads whose answer is no JSON: the value of a key, a text, a stream. */
 const RAW = /^GET .*((store}|\w)\/keys\/{key}|\/docs|\/metrics|\/subscribe)$/;
 

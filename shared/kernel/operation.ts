@@ -5,7 +5,7 @@
  */
 
 /** How long an answer is kept after the write has expired, for a caller with an idempotency key. */
-const CALLER_ANSWER_MS = 24 * 60 * 60 * 1_000;
+export const CALLER_ANSWER_MS = 86_400_000;
 
 /**
  * Begins an idempotency key that is needed for a minute only. The client makes such keys for its own repeats: a day of them

@@ -107,6 +107,11 @@ const topic: Story = async (kv, name) => {
   expect(dead.map(({ payload }) => payload.order)).toEqual([1, 2]);
   expect(await mails.redrive({ ids: [`${dead[0]?.id}`] })).toEqual({ redriven: 1 });
   expect((await orders.stats()).groups).toMatchObject([{ group: "mails", dead: 1 }]);
+  await orders.send({ order: 4 }, { key: "a", delayMs: 86_400_000, idempotencyKey: "remind/4" });
+  expect(await orders.cancel("remind/4")).toEqual({ cancelled: 1, tooLate: 0 });
+  expect(await orders.cancel("remind/5")).toBeNull();
+  await refused(orders.cancel("remind 4"), { code: "bad_body" });
+  expect(await orders.stats()).toMatchObject({ delayed: 0 });
   await refused(kv.topic(name).send("x".repeat(5 * 1024 * 1024)), { code: "too_large" });
 };
 

@@ -8,7 +8,7 @@ import type { EndpointSpec } from "../../http/endpoint.ts";
 import { IDEMPOTENCY_KEY, LAST_EVENT_ID } from "../../http/request/headers.ts";
 import { queryInteger } from "../../http/request/names.ts";
 import { GroupBody, GroupReply } from "./group-schema.ts";
-import { MessagesBody, ProducedReply } from "./message-schema.ts";
+import { CancelBody, CancelledReply, MessagesBody, ProducedReply } from "./message-schema.ts";
 import {
   AckBody,
   ExtendBody,
@@ -82,6 +82,18 @@ export const PRODUCE = {
     ...STORE_PROBLEMS,
     503: ["redis_unavailable", "durable_object_unavailable"],
   },
+} as const satisfies EndpointSpec;
+
+export const CANCEL = {
+  operation: "line-streams.cancel",
+  summary: "Take back the delayed messages that were sent with this idempotency key",
+  scope: "write",
+  mutates: true,
+  params: TopicParams,
+  body: CancelBody,
+  example: { idempotencyKey: "remind-4" },
+  replies: { 200: { description: "A repeat gets the same numbers", schema: CancelledReply } },
+  problems: { 404: ["no_such_message"], ...STORE_PROBLEMS },
 } as const satisfies EndpointSpec;
 
 export const PUT_GROUP = {

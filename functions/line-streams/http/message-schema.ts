@@ -4,6 +4,7 @@
  */
 import * as z from "zod";
 import { alwaysHeld } from "../../http/openapi/always-held.ts";
+import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
 import { BATCH_MAX, DELAYED_MS_MAX } from "../produce.ts";
 import { PARTITIONS_MAX } from "../topic.ts";
 
@@ -87,3 +88,15 @@ export const ProducedReply = z.union([
   SentMessage,
   z.strictObject({ results: z.array(SentMessage) }),
 ]);
+
+export const CancelBody = z.strictObject({
+  idempotencyKey: z
+    .string()
+    .regex(IDEMPOTENCY_KEY.pattern, "must be 1 to 128 visible ASCII characters")
+    .meta({ description: "With which the messages were sent" }),
+});
+
+export const CancelledReply = z.strictObject({
+  cancelled: z.int().min(0).meta({ description: "Messages that no group will receive" }),
+  tooLate: z.int().min(0).meta({ description: "Messages that are delivered, or have been" }),
+});

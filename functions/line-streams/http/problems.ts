@@ -28,6 +28,13 @@ export const refuse = problemsOf({
       "Create the group first: PUT /line-streams/topics/{topic}/groups/{group}, or give topic.group its definition.",
     outcome: "not_applied",
   },
+  no_such_message: {
+    status: 404,
+    title: "No such message",
+    detail:
+      "No delayed message is known by this idempotency key. A key is forgotten a day after its last message was due.",
+    outcome: "not_applied",
+  },
   topic_differs: {
     status: 409,
     title: "Topic differs",

@@ -17,12 +17,13 @@ import type { StoredGroup } from "../group.ts";
 import { putGroup, readGroup } from "../groups.ts";
 import { decodeReceipt, type Receipt } from "../names/receipt.ts";
 import { isTicketFor } from "../names/ticket.ts";
-import { produce } from "../produce.ts";
+import { cancel, produce } from "../produce.ts";
 import { type Settlement, settle } from "../settle.ts";
 import type { Topic } from "../topic.ts";
 import { putTopic, readTopic } from "../topics.ts";
 import {
   ACK,
+  CANCEL,
   CREATE_TICKET,
   EXTEND,
   GET_GROUP,
@@ -95,6 +96,11 @@ export const lineStreamsRoutes = [
       case "too_many_topics":
         return refuse(produced.kind);
     }
+  }),
+  endpoint("POST /topics/{topic}/cancel", CANCEL, async (call) => {
+    const done = await cancel(accessOf(call), call.params.topic, call.body.idempotencyKey);
+    if (done.kind !== "cancelled") return refuse(done.kind);
+    return json({ cancelled: done.cancelled, tooLate: done.tooLate }, 200);
   }),
   endpoint("PUT /topics/{topic}/groups/{group}", PUT_GROUP, async (call) => {
     const { topic, group } = call.params;

@@ -46,6 +46,7 @@ export const TOPIC: Surface = [
   {
     send: "POST /messages payload",
     sendAll: "POST /messages messages >results",
+    cancel: "POST /cancel idempotencyKey !no_such_message",
     stats: "GET /stats",
   },
 ];

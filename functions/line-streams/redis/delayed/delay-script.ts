@@ -1,10 +1,11 @@
 import type { Expired } from "../../../../shared/kernel/attempts.ts";
 import type { Stale } from "../../../../shared/redis/cached-config.ts";
-import { list, text } from "../../../../shared/redis/reply.ts";
+import { expired, integer, list, text } from "../../../../shared/redis/reply.ts";
 import { defineScript, joinedSource } from "../../../../shared/redis/script.ts";
 import produceSource from "../produce.lua";
 import { type Appended, producedOf } from "../produce-script.ts";
 import appendDueSource from "./append-due.lua";
+import cancelSource from "./cancel.lua";
 import delaySource from "./delay.lua";
 
 export interface OtherGroups {
@@ -31,4 +32,20 @@ export const runDelay = defineScript<
 >(joinedSource(appendDueSource, produceSource, delaySource), (reply) => {
   const [kind, names] = list(reply);
   return kind === "groups" ? { kind, names: text(names) } : producedOf(reply);
+});
+
+export type Cancelled =
+  | { readonly kind: "cancelled"; readonly cancelled: number; readonly tooLate: number }
+  | { readonly kind: "no_such_message" };
+
+/** Deletes the messages of one call of `runDelay` that still wait. */
+export const runCancel = defineScript<
+  [operation: string, sent: string, topic: string, delayed: string, messages: string],
+  [expiresAtMs: number, refusalUntilMs: number],
+  Cancelled | Expired
+>(cancelSource, (reply) => {
+  const [kind, cancelled, tooLate] = list(reply);
+  if (kind === "no_such_message") return { kind };
+  if (kind !== "cancelled") return expired(reply);
+  return { kind, cancelled: integer(cancelled), tooLate: integer(tooLate) };
 });

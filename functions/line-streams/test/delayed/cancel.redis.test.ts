@@ -1,0 +1,142 @@
+import { beforeEach, describe, inject, it } from "vitest";
+import { withStoreClock } from "../../../../local/testing/store-clock.ts";
+import { createTap } from "../../../../local/testing/tap.ts";
+import { callerOperationId, MINUTE_KEY } from "../../../../shared/kernel/operation.ts";
+import type { RedisPort } from "../../../../shared/redis/port.ts";
+import { cancel, DELAYED_MS_MAX, produce } from "../../produce.ts";
+import { removeTopic } from "../../removal.ts";
+import { type Calls, createCalls, payloadsOf } from "../calls.ts";
+import { withRefusals } from "../planted.ts";
+import { createStand, type Stand } from "../stand.ts";
+
+const MINUTE_MS = 60_000;
+const UNKNOWN = { kind: "no_such_message" };
+
+let stand: Stand;
+let calls: Calls;
+let topic: string;
+let storeAheadMs = 0;
+
+const withClock = (port: RedisPort) => withStoreClock(port, () => storeAheadMs);
+const clock = () => Date.now() + storeAheadMs;
+
+beforeEach(async () => {
+  storeAheadMs = 0;
+  stand = createStand(inject("redis"), { wrap: withClock, clock });
+  calls = createCalls(stand);
+  topic = await calls.newTopic();
+  await calls.newGroup(topic, { visibilityMs: 60 * MINUTE_MS });
+});
+
+/** The same deployment, with something between it and its store. */
+const through = (wrap: (port: RedisPort) => RedisPort) =>
+  createStand(inject("redis"), {
+    instance: stand.instance,
+    clock,
+    wrap: (port) => wrap(withClock(port)),
+  });
+const refusing = (name: string) => through((port) => withRefusals(port, `name == '${name}'`));
+
+/** Sends texts, each with its delay. */
+function send(idempotencyKey: string, texts: Readonly<Record<string, number>>) {
+  const messages = Object.entries(texts).map(([text, delayMs]) => ({
+    key: "k",
+    payload: JSON.stringify(text),
+    delayMs,
+  }));
+  return produce(stand.request(), topic, messages, idempotencyKey);
+}
+
+const takeBack = (key: string, of = stand) => cancel(of.request(), topic, key);
+const counts = (cancelled: number, tooLate: number) => ({ kind: "cancelled", cancelled, tooLate });
+const store = (...command: [string, ...(string | number)[]]) =>
+  stand.request().redis.command(command);
+const answerOf = (key: string) => stand.keys(topic).operation(callerOperationId("messages", key));
+
+async function takeLater(from = calls): Promise<string[]> {
+  storeAheadMs += MINUTE_MS;
+  return payloadsOf(await from.take(topic));
+}
+
+describe("cancelling", () => {
+  it("takes back the messages of one call for good, and says so again", async ({ expect }) => {
+    const sent = await send("order-1", { a: 1_000 });
+    await send("order-2", { b: 1_000 });
+    expect(await takeBack("order-1")).toEqual(counts(1, 0));
+    expect(await send("order-1", { a: 1_000 })).toEqual({ ...sent, isReplay: true });
+    expect(await takeLater()).toEqual(["b"]);
+    expect(await takeBack("order-1")).toEqual(counts(1, 0));
+    expect(await store("HKEYS", stand.keys(topic).delayedMessages)).toEqual(["last"]);
+  });
+
+  it("wins or loses against the poll that finds a message due, and tells which", async ({
+    expect,
+  }) => {
+    await send("early", { a: 1_000 });
+    await send("late", { b: 1_000 });
+    storeAheadMs += MINUTE_MS;
+    expect(await takeBack("early")).toEqual(counts(1, 0));
+    expect(await takeLater()).toEqual(["b"]);
+    expect([await takeBack("late"), await takeBack("late")]).toEqual([counts(0, 1), counts(0, 1)]);
+  });
+
+  it("takes back what is left of several messages", async ({ expect }) => {
+    await send("order", { a: 1_000, b: 1.5 * MINUTE_MS, c: 1.5 * MINUTE_MS });
+    expect(await takeLater()).toEqual(["a"]);
+    expect(await takeBack("order")).toEqual(counts(2, 1));
+    expect(await takeLater()).toEqual([]);
+    expect(await takeBack("order")).toEqual(counts(2, 1));
+  });
+
+  it("is possible for as long as a message waits", async ({ expect }) => {
+    await send("order", { a: 1_000, b: DELAYED_MS_MAX });
+    await send(`${MINUTE_KEY}1`, { c: DELAYED_MS_MAX });
+    await takeBack("order");
+    expect(await store("PTTL", answerOf("order"))).toBeGreaterThan(DELAYED_MS_MAX);
+    expect(await store("PTTL", answerOf(`${MINUTE_KEY}1`))).toBeLessThan(2 * MINUTE_MS);
+  });
+
+  it("knows no key of appended messages, of an earlier version or of a deleted topic", async ({
+    expect,
+  }) => {
+    await send("at-once", { a: 0 });
+    await send("deleted", { b: 1_000 });
+    const sent = await send("earlier", { c: 1_000 });
+    const answer = `${await store("GET", answerOf("earlier"))}`;
+    await store("SET", answerOf("earlier"), answer.replace("delayed:", ""), "KEEPTTL");
+    expect(await send("earlier", { c: 1_000 })).toEqual({ ...sent, isReplay: true });
+    expect([await takeBack("at-once"), await takeBack("earlier")]).toEqual([UNKNOWN, UNKNOWN]);
+    await removeTopic(stand.request(), topic);
+    await send("new", { d: 1_000 });
+    expect(await takeBack("deleted")).toEqual(UNKNOWN);
+  });
+
+  it("by a late copy does nothing to what was sent after the refusal", async ({ expect }) => {
+    const tap = createTap(() => stand.request().redis);
+    expect(await takeBack("order", through(tap.wrap))).toEqual(UNKNOWN);
+    await send("order", { a: 1_000 });
+    await tap.again();
+    // As when the refusal has expired.
+    storeAheadMs += MINUTE_MS;
+    const refusals = await store("KEYS", stand.keys(topic).operation("worker-*"));
+    await store("DEL", "none", ...(refusals as string[]));
+    await tap.again();
+    expect(await takeLater()).toEqual(["a"]);
+  });
+
+  it("is too late for messages that stand in line for a full partition", async ({ expect }) => {
+    await send("first", { a: 1_000 });
+    await send("second", { b: 2_000 });
+    expect(await takeLater(createCalls(refusing("XADD")))).toEqual([]);
+    for (const key of ["first", "second"]) expect(await takeBack(key)).toEqual(counts(0, 1));
+    expect(await takeLater()).toEqual(["a", "b"]);
+  });
+
+  it("does nothing if a full store cannot keep its answer", async ({ expect }) => {
+    await send("order", { a: 1_000 });
+    await expect(takeBack("order", refusing("SET"))).rejects.toMatchObject({
+      outcome: "not_applied",
+    });
+    expect(await takeLater()).toEqual(["a"]);
+  });
+});
