@@ -1,12 +1,8 @@
 /**
  * @module
- * `npm run bench`: compares the throughput of each frequent operation with its baseline, a bare route that makes the same
- * store calls. With `--steady`: does the Worker get slower or larger over 50,000 requests? With `--slow-node`: how much does
- * a slow voter slow down `quorum-consistency`?
- *
- * Exit code 0: every bound is met. 1: a bound is missed or the result is unclear or invalid. 2: wrong arguments.
+ * `npm run bench`: is the Worker slower than in an earlier commit? With `--steady`: does it get slower or larger over 50,000
+ * requests? With `--slow-node`: how much does a slow voter slow down `quorum-consistency`?
  */
-import { randomBytes } from "node:crypto";
 import {
   type CommandSpec,
   nearest,
@@ -14,16 +10,12 @@ import {
   readCommandLine,
 } from "../local/command/command-line.ts";
 import { stopSignal } from "../local/command/stop-signals.ts";
-import type { StackFile } from "../local/stack-file.ts";
-import { startBenchWorkers } from "./bench/bench-workers.ts";
-import { startLoadClient } from "./bench/load-client.ts";
-import { type BenchContext, measureRow, type RowResult } from "./bench/measure-row.ts";
-import { measureNoise } from "./bench/noise.ts";
-import { benchText, noiseText } from "./bench/print.ts";
-import { BenchError, type BenchRow, discoverRows } from "./bench/row.ts";
+import { versionsOf } from "./bench/builds.ts";
+import { BenchError, compareVersions, ROWS, type Row } from "./bench/compare-versions.ts";
 import { runSteady } from "./bench/run-steady.ts";
 import { runSlowNode } from "./bench/slow-node.ts";
 import { STEADY_RUNS } from "./bench/steady.ts";
+import { verdictOf, verdictText } from "./bench/verdict.ts";
 import { EXIT_FAILED, exitCodeOf } from "./exit-code.ts";
 import { discoverJourneys } from "./plan/discover.ts";
 import { choosePatterns, OptionError } from "./plan/options.ts";
@@ -31,16 +23,21 @@ import { resolveTarget } from "./send/target.ts";
 
 const COMMAND = {
   usage: "npm run bench",
-  summary:
-    "Compares the throughput of each frequent operation with its baseline: a bare route that makes the same store calls.",
+  summary: "Measures the operations of two commits in turns, and names those that differ.",
   options: {
-    only: {
+    against: {
       kind: "text",
-      value: "a,b",
-      help: "rows to measure (with --steady: patterns); without it, all",
+      value: "COMMIT",
+      help: "the old version; without it, HEAD if the working tree has changes, else the commit before",
     },
-    pairs: { kind: "number", value: "N", help: "pairs of measurements for each row", default: 12 },
-    seconds: { kind: "number", value: "S", help: "duration of one measurement", default: 3 },
+    commit: {
+      kind: "text",
+      value: "COMMIT",
+      help: "the new version; without it, the working tree",
+    },
+    only: { kind: "text", value: "a,b", help: "patterns or rows to measure; without it, all" },
+    pairs: { kind: "number", value: "N", help: "pairs of processes to measure in", default: 5 },
+    seconds: { kind: "number", value: "S", help: "duration of a first measurement", default: 1 },
     steady: {
       kind: "flag",
       help: "measure instead whether speed and memory stay the same over 50,000 requests",
@@ -57,7 +54,7 @@ const COMMAND = {
     },
     data: { kind: "text", value: "DIR", help: "data folder of the local stack", default: ".local" },
   },
-  more: "Exit codes: 0 every bound is met, 1 a bound is missed or the result is invalid, 2 wrong arguments.",
+  more: "Exit codes: 0 nothing is slower and every bound is met, 1 otherwise, 2 wrong arguments.",
 } as const satisfies CommandSpec<Record<string, OptionSpec>>;
 
 const PAIRS_MIN = 4;
@@ -74,7 +71,8 @@ async function main(): Promise<number> {
   }
   const only = options.only === null ? null : options.only.split(",");
   const isSlowNode = options["slow-node"];
-  const rows = options.steady || isSlowNode ? [] : chooseRows(await discoverRows(), only);
+  const rows = options.steady || isSlowNode ? [] : chooseRows(only);
+  const versions = rows.length === 0 ? null : versionsOf(options);
   const journeys = options.steady ? choosePatterns(await discoverJourneys(), only) : [];
   const [quorum] = isSlowNode
     ? choosePatterns(await discoverJourneys(), ["quorum-consistency"])
@@ -90,46 +88,27 @@ async function main(): Promise<number> {
       return (await runSlowNode({ target, journey: quorum, runs, say, signal })) ? 0 : EXIT_FAILED;
     }
     const stack = target.stack();
-    if (stack === null)
-      throw new BenchError("The bench needs a local stack, but the stack has stopped.");
-    return await benchRows(rows, stack, { pairs, seconds }, signal);
+    if (stack === null || versions === null) throw new BenchError("The local stack has stopped.");
+    say(`old: ${versions.old.title}\nnew: ${versions.new.title}`);
+    const comparison = { stack, rows, pairs, isQuick: only === null, seconds, say, signal };
+    const results = await compareVersions(versions, comparison);
+    say(`\n${verdictText(results)}`);
+    return [...results.values()].some((all) => verdictOf(all) === "slower") ? EXIT_FAILED : 0;
   } finally {
     await target.close();
   }
 }
 
-function chooseRows(rows: readonly BenchRow[], only: readonly string[] | null) {
-  const ids = rows.map(({ id }) => id);
-  const unknown = only?.find((id) => !ids.includes(id));
-  if (unknown === undefined) return rows.filter(({ id }) => only?.includes(id) ?? true);
-  const near = nearest(unknown, ids);
+function chooseRows(only: readonly string[] | null): readonly Row[] {
+  const ids = ROWS.map(({ id }) => id);
+  const names = [...ids, ...ROWS.map(({ pattern }) => pattern)];
+  const unknown = only?.find((name) => !names.includes(name));
+  if (unknown === undefined) {
+    return ROWS.filter(({ id, pattern }) => !only || only.includes(id) || only.includes(pattern));
+  }
+  const near = nearest(unknown, names);
   const hint = near === null ? "" : ` Did you mean ${near}?`;
   throw new OptionError(`There is no row "${unknown}".${hint} Rows: ${ids.join(", ")}.`);
-}
-
-async function benchRows(
-  rows: readonly BenchRow[],
-  stack: StackFile,
-  { pairs, seconds }: Pick<BenchContext, "pairs" | "seconds">,
-  signal: AbortSignal,
-): Promise<number> {
-  const sides = await startBenchWorkers(stack);
-  const loads = startLoadClient();
-  const runId = randomBytes(4).toString("hex");
-  try {
-    const context: BenchContext = { stack, sides, loads, runId, pairs, seconds, say, signal };
-    const results: RowResult[] = [];
-    for (const row of rows) results.push(await measureRow(row, context));
-    const [first] = rows;
-    const noise = first === undefined ? null : await measureNoise(first, context);
-    if (first && noise) say(noiseText(first.id, noise));
-    say(benchText(results));
-    const isMet = results.every((row) => row.judgement === "meets" && row.fault === null);
-    return isMet && noise?.fault === null ? 0 : EXIT_FAILED;
-  } finally {
-    loads.stop();
-    await sides.stop();
-  }
 }
 
 process.exitCode = await exitCodeOf(main);

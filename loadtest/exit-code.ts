@@ -3,7 +3,7 @@
 import { RunStoppedError } from "../local/command/stop-signals.ts";
 import { K6MissingError } from "../local/doctor/k6.ts";
 import { StackStartError } from "../local/supervisor/spawned-stack.ts";
-import { BenchError } from "./bench/row.ts";
+import { BenchError } from "./bench/compare-versions.ts";
 import { OptionError } from "./plan/options.ts";
 import { RunFileError } from "./run-file/store.ts";
 import { LoadFailedError } from "./send/send-loads.ts";

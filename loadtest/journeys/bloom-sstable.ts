@@ -1,5 +1,7 @@
 /** @module One store of sorted tables under load. */
+import { storeKeyCalls } from "../../shared/client/objects/calls.ts";
 import type { JourneyMeta } from "../protocol/journey-meta.ts";
+import { defineJourney } from "./lib/journey.ts";
 import { REGISTER_WORKLOAD, registerJourney } from "./lib/register-journey.ts";
 
 export const meta = {
@@ -13,6 +15,6 @@ export const meta = {
   sideCommands: 0,
 } as const satisfies JourneyMeta;
 
-export const { options, setup, run, teardown } = registerJourney(meta, {
-  keysPath: "/bloom-sstable/stores/lab/keys",
-});
+export const { options, setup, run, teardown } = defineJourney(
+  registerJourney(meta, (name) => storeKeyCalls("lab", name)),
+);

@@ -1,5 +1,7 @@
 /** @module The ring under load. */
+import { keyCalls } from "../../shared/client/objects/calls.ts";
 import type { JourneyMeta } from "../protocol/journey-meta.ts";
+import { defineJourney } from "./lib/journey.ts";
 import { REGISTER_WORKLOAD, registerJourney } from "./lib/register-journey.ts";
 
 export const meta = {
@@ -13,4 +15,6 @@ export const meta = {
   sideCommands: 60_000,
 } as const satisfies JourneyMeta;
 
-export const { options, setup, run, teardown } = registerJourney(meta);
+export const { options, setup, run, teardown } = defineJourney(
+  registerJourney(meta, (name) => keyCalls(meta.pattern, name)),
+);

@@ -6,12 +6,12 @@
  * another client got the lock appears as a stale read, and a fencing token that does not rise as a write of an old version.
  */
 import exec from "k6/execution";
+import { lockCalls } from "../../shared/client/objects/calls.ts";
 import type { JourneyMeta } from "../protocol/journey-meta.ts";
-import { type Finding, type Observation, VIOLATIONS_MAX } from "../protocol/lines.ts";
 import { unit } from "../protocol/random.ts";
 import { zipf } from "../protocol/zipf.ts";
-import type { Call, Client, Reply } from "./lib/client.ts";
-import { isObject, wrongStatus } from "./lib/expect.ts";
+import type { Client } from "./lib/client.ts";
+import { finding, judged, observed, range, wrongStatus } from "./lib/expect.ts";
 import { defineJourney, type Run } from "./lib/journey.ts";
 
 export const meta = {
@@ -62,83 +62,57 @@ export const { options, setup, run, teardown } = defineJourney({
     if (held !== null) release(service, run, held);
   },
   verify,
-  cleanUp(service, run) {
-    service.sendAll(locks().map((lock) => ({ method: "DELETE", path: lockPath(run, lock) })));
-  },
+  cleanUp: forceAll,
 });
 
-const locks = (): number[] => Array.from({ length: LOCKS }, (_, lock) => lock);
-const spacePath = (run: Run, lock: number) => `/distributed-lock/lab-${run.id}-${lock % SPACES}`;
-const lockPath = (run: Run, lock: number) => `${spacePath(run, lock)}/locks/lock-${lock}`;
+const callsOf = (run: Run, lock: number) =>
+  lockCalls(`lab-${run.id}-${lock % SPACES}`, `lock-${lock}`);
 
 function acquire(service: Client, run: Run, lock: number) {
-  const operation = ACQUIRE;
-  const body = { owner: `vu-${exec.vu.idInTest}`, ttlMs: TTL_MS };
-  const reply = service.send({ method: "POST", path: `${lockPath(run, lock)}/acquire`, body });
-  const wrong = wrongStatus(reply, [200, 423]);
-  if (wrong !== null || reply.status === 423) return { operation, reply, wrong };
-  const grant = reply.json();
-  const fence = isObject(grant) ? grant["fence"] : null;
-  const lease = isObject(grant) ? grant["lease"] : null;
-  if (typeof fence !== "number" || typeof lease !== "string") {
-    return { operation, reply, wrong: "wrong_answer: lease or fencing token is missing" };
-  }
-  held = { lock, lease, fence, isChecked: false };
-  return { operation, reply, wrong, history: [observation("write", lock, fence)] };
+  const owner = `vu-${exec.vu.idInTest}`;
+  const reply = service.send(callsOf(run, lock).acquire({ owner, ttlMs: TTL_MS }));
+  const outcome = judged(reply, [200, 423], ({ fence, lease }) => {
+    if (reply.status === 423) return { wrong: null };
+    if (typeof fence !== "number" || typeof lease !== "string") {
+      return { wrong: "wrong_answer: lease or fencing token is missing" };
+    }
+    held = { lock, lease, fence, isChecked: false };
+    return { wrong: null, history: [observed("write", `lock-${lock}`, fence)] };
+  });
+  return { operation: ACQUIRE, ...outcome };
 }
 
 function check(service: Client, run: Run, holder: Held) {
   const { lock, fence } = holder;
-  const path = `${spacePath(run, lock)}/fences/resource-${lock}/check`;
-  const reply = service.send({ method: "POST", path, body: { fence } });
+  const reply = service.send(callsOf(run, lock).check({ fence }));
   holder.isChecked = true;
-  const operation = CHECK;
-  const wrong = wrongStatus(reply, [200]);
-  if (wrong !== null) return { operation, reply, wrong };
-  return { operation, reply, wrong, history: [observation("read", lock, fence)] };
+  const history = [observed("read", `lock-${lock}`, fence)];
+  return { operation: CHECK, ...judged(reply, [200], () => ({ wrong: null, history })) };
 }
 
 function release(service: Client, run: Run, { lock, lease }: Held) {
-  const path = `${lockPath(run, lock)}/release`;
-  const reply = service.send({ method: "POST", path, body: { lease } });
+  const reply = service.send(callsOf(run, lock).release({ lease }));
   held = null;
   return { operation: RELEASE, reply, wrong: wrongStatus(reply, [200]) };
 }
 
+function forceAll(service: Client, run: Run): void {
+  service.sendAll(range(LOCKS).map((lock) => callsOf(run, lock).force()));
+}
+
 function verify(service: Client, run: Run) {
-  const forced = locks().map((lock): Call => ({ method: "DELETE", path: lockPath(run, lock) }));
   // The load may end while virtual users still hold leases.
-  service.sendAll(forced);
-  const states = service.sendAll(
-    locks().map((lock): Call => ({ method: "GET", path: lockPath(run, lock) })),
+  forceAll(service, run);
+  const replies = service.sendAll(range(LOCKS).map((lock) => callsOf(run, lock).state()));
+  const states = replies.map((reply, lock) =>
+    judged(reply, [200], ({ state, fence }) => ({
+      wrong: state === "free" ? null : `it is ${state}`,
+      history: Number(fence) > 0 ? [observed("read", `lock-${lock}`, Number(fence))] : [],
+    })),
   );
-  const final: Observation[] = [];
-  const violations: string[] = [];
-  for (const [lock, reply] of states.entries()) {
-    const { fence, wrong } = judgeState(reply);
-    if (wrong !== null) violations.push(`lock ${lock}: ${wrong}`);
-    if (fence > 0) final.push(observation("read", lock, fence));
-  }
-  const finding: Finding = {
-    name: "every lock is free after its lease was ended",
-    checked: LOCKS,
-    violations: violations.slice(0, VIOLATIONS_MAX),
+  const violations = states.flatMap(({ wrong }, lock) => (wrong ? `lock ${lock}: ${wrong}` : []));
+  return {
+    findings: [finding("every lock is free after its lease was ended", LOCKS, violations)],
+    final: states.flatMap(({ history }) => history ?? []),
   };
-  return { findings: [finding], final };
 }
-
-function judgeState(reply: Reply): { readonly fence: number; readonly wrong: string | null } {
-  const wrong = wrongStatus(reply, [200]);
-  const body = reply.json();
-  if (wrong !== null || !isObject(body))
-    return { fence: 0, wrong: wrong ?? "the answer is not JSON" };
-  const { state, fence } = body;
-  return { fence: Number(fence), wrong: state === "free" ? null : `it is ${state}` };
-}
-
-const observation = (kind: Observation["kind"], lock: number, fence: number): Observation => ({
-  kind,
-  key: `lock-${lock}`,
-  version: fence,
-  token: 0,
-});

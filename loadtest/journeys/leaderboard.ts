@@ -3,10 +3,20 @@
  * Leaderboards under load: half submits, half reads, on 1,000 members, a few of them hot. The content of every reply is
  * checked. After the load both boards must show exactly the result of all submits.
  */
+import { boardCalls, type Call } from "../../shared/client/objects/calls.ts";
 import type { JourneyMeta } from "../protocol/journey-meta.ts";
-import { type Finding, type Observation, VIOLATIONS_MAX } from "../protocol/lines.ts";
-import type { Call, Client, Reply } from "./lib/client.ts";
-import { isObject, require, wrongStatus } from "./lib/expect.ts";
+import type { Finding, Observation } from "../protocol/lines.ts";
+import type { Client } from "./lib/client.ts";
+import {
+  type Fields,
+  finding,
+  isObject,
+  type Judged,
+  judged,
+  observed,
+  range,
+  require,
+} from "./lib/expect.ts";
 import { defineJourney, type FinishedRun, type Run } from "./lib/journey.ts";
 import {
   BOARDS,
@@ -45,93 +55,60 @@ const [SUBMIT, TOP, RANK, AROUND] = [0, 1, 2, 3] as const;
 
 const TOP_LIMIT = 10;
 const RADIUS = 5;
-const SCORES_BATCH = 100;
+const BATCH = 100;
 const RANGE_PAGE = 250;
 
-const boardPath = (run: Run, board: BoardId) => `/leaderboard/boards/lab-${run.id}-${board}`;
+const callsOf = (run: Run, board: BoardId, member = "") =>
+  boardCalls(`lab-${run.id}-${board}`, member);
 
 export const { options, setup, run, teardown } = defineJourney({
   meta,
   setup: prepare,
   request,
   verify,
-  cleanUp(service, run) {
-    service.sendAll(BOARDS.map((board) => ({ method: "DELETE", path: boardPath(run, board) })));
-  },
+  cleanUp: (service, run) => service.sendAll(BOARDS.map((board) => callsOf(run, board).delete())),
 });
 
+/** The names of all members, as many together as a request takes. */
+const batches = (): string[][] =>
+  range(MEMBERS / BATCH).map((batch) => range(BATCH).map((at) => memberName(batch * BATCH + at)));
+
 function prepare(service: Client, run: Run): Observation[] {
-  const written: Observation[] = [];
-  for (const board of BOARDS) {
-    const body =
+  return BOARDS.flatMap((board) => {
+    const { create, submitAll } = callsOf(run, board);
+    const [created] = service.sendAll([
       board === "best"
-        ? { order: "desc", mode: "best", tie: "member" }
-        : { order: "desc", mode: "increment", tie: "earliest" };
-    const path = boardPath(run, board);
-    const [created] = service.sendAll([{ method: "PUT", path, body }]);
+        ? create({ order: "desc", mode: "best", tie: "member" })
+        : create({ order: "desc", mode: "increment", tie: "earliest" }),
+    ]);
     require(created, [200, 201], `creating board ${board}`);
-    const fills: Call[] = [];
-    for (let from = 0; from < MEMBERS; from += SCORES_BATCH) {
-      fills.push({
-        method: "POST",
-        path: `${path}/scores/batch`,
-        body: { scores: members(from, SCORES_BATCH).map((member) => ({ member, score: 0 })) },
-        idempotencyKey: `lab-${run.id}-${board}-fill-${from}`,
-      });
-    }
+    const fills = batches().map((members, batch) => ({
+      ...submitAll({ scores: members.map((member) => ({ member, score: 0 })) }),
+      idempotencyKey: `lab-${run.id}-${board}-fill-${batch}`,
+    }));
     for (const reply of service.sendAll(fills)) require(reply, [200], `filling board ${board}`);
-    for (let member = 0; member < MEMBERS; member += 1) {
-      written.push(observation("write", board, member, 0));
-    }
-  }
-  return written;
+    return range(MEMBERS).map((member) => observation("write", board, member, 0));
+  });
 }
 
 function request(service: Client, run: Run, index: number) {
   const drawn = step(run.seed, index, SHARES);
-  const reply = service.send(call(run, drawn, index));
-  const wrong = wrongStatus(reply, [200]);
   const { operation } = drawn;
-  if (wrong !== null) return { operation, reply, wrong };
-  const body = reply.json();
-  if (!isObject(body))
-    return { operation, reply, wrong: "not_json: the body is not a JSON object" };
-  switch (operation) {
-    case SUBMIT:
-      return { operation, reply, ...judgeSubmit(drawn, body) };
-    case RANK:
-      return { operation, reply, ...judgeRank(drawn, body) };
-    default:
-      return { operation, reply, ...judgePage(drawn, body) };
-  }
+  const judge = operation === SUBMIT ? judgeSubmit : operation === RANK ? judgeRank : judgePage;
+  const reply = service.send(call(run, drawn, index));
+  return { operation, ...judged(reply, [200], (body) => judge(drawn, body)) };
 }
 
 function call(run: Run, { operation, board, member, score }: Step, index: number): Call {
-  const path = boardPath(run, board);
   const name = memberName(member);
-  switch (operation) {
-    case SUBMIT:
-      return {
-        method: "POST",
-        path: `${path}/scores`,
-        body: { member: name, score },
-        idempotencyKey: `lab-${run.id}-${index}`,
-      };
-    case TOP:
-      return { method: "GET", path: `${path}/top?limit=${TOP_LIMIT}` };
-    case RANK:
-      return { method: "GET", path: `${path}/members/${name}` };
-    default:
-      return { method: "GET", path: `${path}/members/${name}/around?radius=${RADIUS}` };
-  }
+  const { submit, top, rank, around } = callsOf(run, board, name);
+  if (operation === TOP) return top({ limit: TOP_LIMIT });
+  if (operation === RANK) return rank();
+  if (operation === AROUND) return around({ radius: RADIUS });
+  return { ...submit({ member: name, score }), idempotencyKey: `lab-${run.id}-${index}` };
 }
 
-interface Judged {
-  readonly wrong: string | null;
-  readonly history?: readonly Observation[];
-}
-
-function judgeSubmit({ board, member, score }: Step, body: Record<string, unknown>): Judged {
+function judgeSubmit({ board, member, score }: Step, body: Fields): Judged {
   const { applied, previous, score: now, rank, total } = body;
   if (typeof previous !== "number" || typeof now !== "number") {
     return { wrong: "wrong_answer: the previous or the current score is missing" };
@@ -145,7 +122,7 @@ function judgeSubmit({ board, member, score }: Step, body: Record<string, unknow
   return { wrong: misplaced, history: [observation(kind, board, member, now)] };
 }
 
-function judgeRank({ board, member }: Step, body: Record<string, unknown>): Judged {
+function judgeRank({ board, member }: Step, body: Fields): Judged {
   const { member: name, score, rank, total } = body;
   if (name !== memberName(member))
     return { wrong: "wrong_member: the answer is about another member" };
@@ -156,8 +133,8 @@ function judgeRank({ board, member }: Step, body: Record<string, unknown>): Judg
   };
 }
 
-function judgePage({ operation, board, member }: Step, body: Record<string, unknown>): Judged {
-  const entries = entriesOf(body["entries"]);
+function judgePage({ operation, board, member }: Step, body: Fields): Judged {
+  const entries = entriesOf(body);
   const first = entries?.[0];
   if (!entries || !first) return { wrong: "wrong_answer: there are no entries" };
   const history = entries.map((entry) =>
@@ -197,25 +174,18 @@ function verify(service: Client, run: FinishedRun) {
       ...boardViolations({ scores, entries, tiesByName: board === "best" }),
       ...rankViolations(service, run, board, entries),
     ];
-    findings.push({
-      name: `the ${board} board equals the sorted result of all submits`,
-      checked: MEMBERS,
-      violations: violations.slice(0, VIOLATIONS_MAX),
-    });
+    findings.push(
+      finding(`the ${board} board equals the sorted result of all submits`, MEMBERS, violations),
+    );
   }
   return { findings, final };
 }
 
 function wholeBoard(service: Client, run: Run, board: BoardId): Entry[] {
-  const calls: Call[] = [];
-  for (let from = 1; from <= MEMBERS; from += RANGE_PAGE) {
-    const to = from + RANGE_PAGE - 1;
-    calls.push({ method: "GET", path: `${boardPath(run, board)}/range?from=${from}&to=${to}` });
-  }
-  return service.sendAll(calls).flatMap((reply: Reply) => {
-    const body = reply.json();
-    return (isObject(body) ? entriesOf(body["entries"]) : null) ?? [];
-  });
+  const pages = range(MEMBERS / RANGE_PAGE).map((page) =>
+    callsOf(run, board).range({ from: page * RANGE_PAGE + 1, to: (page + 1) * RANGE_PAGE }),
+  );
+  return service.sendAll(pages).flatMap((reply) => entriesOf(reply.json()) ?? []);
 }
 
 /** The rank of each member must equal its place on the board. */
@@ -226,17 +196,9 @@ function rankViolations(
   entries: readonly Entry[],
 ): string[] {
   const places = new Map(entries.map((entry) => [entry.member, entry.rank]));
-  const calls: Call[] = [];
-  for (let from = 0; from < MEMBERS; from += SCORES_BATCH) {
-    calls.push({
-      method: "POST",
-      path: `${boardPath(run, board)}/members/ranks`,
-      body: { members: members(from, SCORES_BATCH) },
-    });
-  }
+  const calls = batches().map((members) => callsOf(run, board).ranks({ members }));
   return service.sendAll(calls).flatMap((reply) => {
-    const body = reply.json();
-    const answered = isObject(body) ? entriesOf(body["entries"]) : null;
+    const answered = entriesOf(reply.json());
     if (!answered) return [`the request for ranks failed with status ${reply.status}`];
     return answered
       .filter((entry) => entry.rank !== places.get(entry.member))
@@ -247,7 +209,8 @@ function rankViolations(
   });
 }
 
-function entriesOf(value: unknown): Entry[] | null {
+function entriesOf(body: unknown): Entry[] | null {
+  const value = isObject(body) ? body["entries"] : null;
   if (!Array.isArray(value)) return null;
   const sound = value.every(
     (entry) =>
@@ -259,13 +222,6 @@ function entriesOf(value: unknown): Entry[] | null {
   return sound ? (value as Entry[]) : null;
 }
 
-const members = (from: number, count: number): string[] =>
-  Array.from({ length: count }, (_, place) => memberName(from + place));
-
 /** On both boards a member's score only grows, so it serves as the version. */
-const observation = (
-  kind: Observation["kind"],
-  board: BoardId,
-  member: number,
-  score: number,
-): Observation => ({ kind, key: `${board}-${member}`, version: score, token: 0 });
+const observation = (kind: Observation["kind"], board: BoardId, member: number, score: number) =>
+  observed(kind, `${board}-${member}`, score);

@@ -5,10 +5,11 @@
  * have nothing left.
  */
 import exec from "k6/execution";
+import { groupCalls, topicCalls } from "../../shared/client/objects/calls.ts";
 import type { JourneyMeta } from "../protocol/journey-meta.ts";
-import { type Finding, type Observation, VIOLATIONS_MAX } from "../protocol/lines.ts";
-import type { Call, Client, Reply } from "./lib/client.ts";
-import { isObject, require, wrongStatus } from "./lib/expect.ts";
+import type { Observation } from "../protocol/lines.ts";
+import type { Client } from "./lib/client.ts";
+import { finding, isObject, judged, listIn, require } from "./lib/expect.ts";
 import { defineJourney, type FinishedRun, type Run } from "./lib/journey.ts";
 import { isBehind, type Message, messageViolations, step } from "./models/messages.ts";
 
@@ -40,28 +41,25 @@ const RECEIPTS_MAX = 100;
 const WORK = { from: "earliest", visibilityMs: 3_600_000, maxDeliveries: 10 };
 const AUDIT = { from: "earliest", visibilityMs: 60_000, maxDeliveries: 10, ordered: true };
 
-const topicPath = (run: Run) => `/line-streams/topics/lab-${run.id}`;
-const groupPath = (run: Run, group: "work" | "audit") => `${topicPath(run)}/groups/${group}`;
+const topic = (run: Run) => topicCalls(`lab-${run.id}`);
+const group = (run: Run, name: "work" | "audit", consumer = "") =>
+  groupCalls(`lab-${run.id}`, name, consumer);
 
 export const { options, setup, run, teardown } = defineJourney({
   meta,
   setup: prepare,
   request,
   verify,
-  cleanUp(service, run) {
-    service.sendAll([{ method: "DELETE", path: topicPath(run) }]);
-  },
+  cleanUp: (service, run) => service.sendAll([topic(run).delete()]),
 });
 
 function prepare(service: Client, run: Run): Observation[] {
-  const puts = [
-    { path: topicPath(run), body: { partitions: PARTITIONS } },
-    { path: groupPath(run, "work"), body: WORK },
-    { path: groupPath(run, "audit"), body: AUDIT },
-  ];
-  for (const { path, body } of puts) {
-    const [put] = service.sendAll([{ method: "PUT", path, body }]);
-    require(put, [200, 201], `creating ${path}`);
+  for (const create of [
+    topic(run).create({ partitions: PARTITIONS }),
+    group(run, "work").create(WORK),
+    group(run, "audit").create(AUDIT),
+  ]) {
+    require(service.sendAll([create])[0], [200, 201], `creating ${create.path}`);
   }
   return [];
 }
@@ -74,47 +72,31 @@ const partitionOf = new Map<string, number>();
 function request(service: Client, run: Run, index: number) {
   const { operation: drawn, key } = step(run.seed, index, SHARES);
   const operation = drawn === ACK && held.length === 0 ? POLL : drawn;
-  if (operation === PRODUCE) return produce(service, run, index, key);
-  return operation === POLL ? poll(service, run) : acknowledge(service, run);
+  if (operation === PRODUCE) return { operation, ...produce(service, run, index, key) };
+  return { operation, ...(operation === POLL ? poll : acknowledge)(service, run) };
 }
 
 function produce(service: Client, run: Run, index: number, key: string) {
-  const reply = service.send({
-    method: "POST",
-    path: `${topicPath(run)}/messages`,
-    body: { key, payload: { index, key } },
-    idempotencyKey: `lab-${run.id}-${index}`,
+  const call = topic(run).send({ key, payload: { index, key } });
+  const reply = service.send({ ...call, idempotencyKey: `lab-${run.id}-${index}` });
+  return judged(reply, [201], ({ partition }) => {
+    if (typeof partition !== "number") return { wrong: "wrong_answer: the partition is missing" };
+    const known = partitionOf.get(key) ?? partition;
+    partitionOf.set(key, partition);
+    if (known === partition) return { wrong: null };
+    return { wrong: `wrong_partition: ${key} is on ${known} and ${partition}` };
   });
-  const operation = PRODUCE;
-  const wrong = wrongStatus(reply, [201]);
-  if (wrong !== null) return { operation, reply, wrong };
-  const body = reply.json();
-  const partition = isObject(body) ? body["partition"] : null;
-  if (typeof partition !== "number") {
-    return { operation, reply, wrong: "wrong_answer: the partition is missing" };
-  }
-  const known = partitionOf.get(key) ?? partition;
-  partitionOf.set(key, partition);
-  const moved =
-    known === partition ? null : `wrong_partition: ${key} is on ${known} and ${partition}`;
-  return { operation, reply, wrong: moved };
 }
 
 function poll(service: Client, run: Run) {
   const consumer = `vu-${exec.vu.idInTest}`;
-  const reply = service.send({
-    method: "POST",
-    path: `${groupPath(run, "work")}/poll`,
-    body: { consumer, max: POLL_MAX, waitMs: 0 },
+  const reply = service.send(group(run, "work").poll({ consumer, max: POLL_MAX, waitMs: 0 }));
+  return judged(reply, [200], (body) => {
+    const messages = messagesOf(body);
+    if (messages === null) return { wrong: "wrong_answer: the list of messages is missing" };
+    for (const { receipt } of messages) held.push(receipt);
+    return { wrong: judgePoll(run, messages) };
   });
-  const operation = POLL;
-  const wrong = wrongStatus(reply, [200]);
-  if (wrong !== null) return { operation, reply, wrong };
-  const messages = messagesOf(reply);
-  if (messages === null)
-    return { operation, reply, wrong: "wrong_answer: the list of messages is missing" };
-  for (const { receipt } of messages) held.push(receipt);
-  return { operation, reply, wrong: judgePoll(run, messages) };
 }
 
 interface Delivered extends Message {
@@ -138,77 +120,53 @@ function judgePoll(run: Run, messages: readonly Delivered[]): string | null {
 
 function acknowledge(service: Client, run: Run) {
   const receipts = held.splice(0, RECEIPTS_MAX);
-  const reply = service.send(ackCall(run, "work", receipts));
-  const operation = ACK;
-  const wrong = wrongStatus(reply, [200]);
-  if (wrong !== null) return { operation, reply, wrong };
-  const settled = statusesOf(reply);
-  const isWhole = settled.length === receipts.length && settled.every((status) => status === "ok");
-  return {
-    operation,
-    reply,
-    wrong: isWhole ? null : `wrong_answer: acknowledgements were answered ${settled.join(" ")}`,
-  };
-}
-
-function ackCall(run: Run, group: "work" | "audit", receipts: readonly string[]): Call {
-  return { method: "POST", path: `${groupPath(run, group)}/ack`, body: { receipts } };
+  const reply = service.send(group(run, "work").ack({ receipts }));
+  return judged(reply, [200], ({ results }) => {
+    const settled = Array.isArray(results) ? results.map((result) => result?.status) : [];
+    if (settled.length === receipts.length && settled.every((status) => status === "ok")) {
+      return { wrong: null };
+    }
+    return { wrong: `wrong_answer: acknowledgements were answered ${settled.join(" ")}` };
+  });
 }
 
 function verify(service: Client, run: FinishedRun) {
   const expected = { seed: run.seed, indexes: run.indexes, shares: SHARES, produced: PRODUCE };
   const audited = drain(service, run, "audit");
-  const releases = consumersOf(service, run).map(
-    (consumer): Call => ({
-      method: "DELETE",
-      path: `${groupPath(run, "work")}/consumers/${consumer}`,
-    }),
-  );
-  service.sendAll(releases);
+  const consumers = groupStats(service, run).find((stats) => stats["group"] === "work")?.[
+    "consumers"
+  ];
+  if (Array.isArray(consumers)) {
+    service.sendAll(consumers.map(({ consumer }) => group(run, "work", consumer).leave()));
+  }
   drain(service, run, "work");
-  const findings: Finding[] = [
-    {
-      name: "every message exists once, with its key and in order",
-      checked: audited.length,
-      violations: messageViolations(expected, audited).slice(0, VIOLATIONS_MAX),
-    },
-    {
-      name: "no message is undelivered, unacknowledged or a dead letter",
-      checked: 2,
-      violations: leftovers(service, run).slice(0, VIOLATIONS_MAX),
-    },
+  const wrong = messageViolations(expected, audited);
+  const findings = [
+    finding("every message exists once, with its key and in order", audited.length, wrong),
+    finding(
+      "no message is undelivered, unacknowledged or a dead letter",
+      2,
+      leftovers(service, run),
+    ),
   ];
   return { findings, final: [] };
 }
 
 /** Polls and acknowledges all messages that a group still has. */
-function drain(service: Client, run: Run, group: "work" | "audit"): Delivered[] {
+function drain(service: Client, run: Run, name: "work" | "audit"): Delivered[] {
+  const { poll, ack } = group(run, name);
   const drained: Delivered[] = [];
   for (;;) {
-    const body = { consumer: "teardown", max: PAGE, waitMs: 0 };
-    const [polled] = service.sendAll([
-      { method: "POST", path: `${groupPath(run, group)}/poll`, body },
-    ]);
-    const messages = polled === undefined ? null : messagesOf(polled);
+    const [polled] = service.sendAll([poll({ consumer: "teardown", max: PAGE, waitMs: 0 })]);
+    const messages = messagesOf(polled?.json());
     if (messages === null || messages.length === 0) return drained;
     drained.push(...messages);
-    const receipts = messages.map(({ receipt }) => receipt);
-    service.sendAll([ackCall(run, group, receipts)]);
+    service.sendAll([ack({ receipts: messages.map(({ receipt }) => receipt) })]);
   }
 }
 
-function groupStats(service: Client, run: Run): Record<string, unknown>[] {
-  const [reply] = service.sendAll([{ method: "GET", path: `${topicPath(run)}/stats` }]);
-  const body = reply?.json();
-  const groups = isObject(body) ? body["groups"] : null;
-  return Array.isArray(groups) ? groups.filter(isObject) : [];
-}
-
-function consumersOf(service: Client, run: Run): string[] {
-  const work = groupStats(service, run).find((stats) => stats["group"] === "work");
-  const consumers = Array.isArray(work?.["consumers"]) ? work["consumers"] : [];
-  return consumers.filter(isObject).map((consumer) => String(consumer["consumer"]));
-}
+const groupStats = (service: Client, run: Run) =>
+  listIn(service.sendAll([topic(run).stats()])[0], "groups");
 
 function leftovers(service: Client, run: Run): string[] {
   const groups = groupStats(service, run);
@@ -220,8 +178,7 @@ function leftovers(service: Client, run: Run): string[] {
   );
 }
 
-function messagesOf(reply: Reply): Delivered[] | null {
-  const body = reply.json();
+function messagesOf(body: unknown): Delivered[] | null {
   const messages = isObject(body) ? body["messages"] : null;
   if (!Array.isArray(messages)) return null;
   const sound = messages.every(
@@ -233,10 +190,4 @@ function messagesOf(reply: Reply): Delivered[] | null {
   );
   if (!sound) return null;
   return messages.map((message) => ({ ...message, index: Number(message.payload.index) }));
-}
-
-function statusesOf(reply: Reply): string[] {
-  const body = reply.json();
-  const results = isObject(body) && Array.isArray(body["results"]) ? body["results"] : [];
-  return results.map((result) => (isObject(result) ? String(result["status"]) : "none"));
 }

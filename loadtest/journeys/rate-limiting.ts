@@ -3,10 +3,20 @@
  * Rate limiting under load: checks of one policy, of two policies together and of a fixed window, and reads of the current
  * use. The content of every reply is checked. After the load the use of each caller must equal its allowed requests.
  */
+import { batchCalls, type Call, policyCalls } from "../../shared/client/objects/calls.ts";
 import type { JourneyMeta } from "../protocol/journey-meta.ts";
-import { type Finding, type Observation, VIOLATIONS_MAX } from "../protocol/lines.ts";
-import type { Call, Client, Reply } from "./lib/client.ts";
-import { isObject, require, wrongStatus } from "./lib/expect.ts";
+import type { Observation } from "../protocol/lines.ts";
+import type { Client } from "./lib/client.ts";
+import {
+  type Fields,
+  finding,
+  isObject,
+  type Judged,
+  judged,
+  observed,
+  range,
+  require,
+} from "./lib/expect.ts";
 import { defineJourney, type FinishedRun, type Run } from "./lib/journey.ts";
 import { type CheckKind, finalUse, KEYS, LIMIT, type Step, step } from "./models/limits.ts";
 
@@ -36,7 +46,6 @@ export const meta = {
 const SHARES = meta.operations.map((operation) => operation.share);
 
 const DAY_MS = 86_400_000;
-const ROOT = "/rate-limiting";
 
 /** No unit comes back within a load: 36 minutes for one of the first, 20 for one of the second. */
 const DEFINITIONS = {
@@ -52,10 +61,9 @@ const POLICIES = Object.keys(DEFINITIONS) as PolicyId[];
 const KINDS = Object.keys(KEYS) as CheckKind[];
 
 const policyOf = (run: Run, policy: PolicyId) => `lab-${run.id}-${policy}`;
-const policyPath = (run: Run, policy: PolicyId) => `${ROOT}/policies/${policyOf(run, policy)}`;
 const keyName = (key: number) => `caller ${key}`;
-const usagePath = (run: Run, policy: PolicyId, key: number) =>
-  `${policyPath(run, policy)}/keys/${encodeURIComponent(keyName(key))}`;
+const callsOf = (run: Run, policy: PolicyId, key = 0) =>
+  policyCalls(policyOf(run, policy), keyName(key));
 
 export const { options, setup, run, teardown } = defineJourney({
   meta,
@@ -64,23 +72,16 @@ export const { options, setup, run, teardown } = defineJourney({
   verify,
   cleanUp(service, run) {
     // The counters of the other policies expire after twelve hours at most.
-    service.sendAll(
-      numbers(KEYS.fixed).map((key) => ({ method: "DELETE", path: usagePath(run, "fixed", key) })),
-    );
-    service.sendAll(
-      POLICIES.map((policy) => ({ method: "DELETE", path: policyPath(run, policy) })),
-    );
+    service.sendAll(range(KEYS.fixed).map((key) => callsOf(run, "fixed", key).reset()));
+    service.sendAll(POLICIES.map((policy) => callsOf(run, policy).delete()));
   },
 });
 
 function prepare(service: Client, run: Run): Observation[] {
-  for (const policy of POLICIES) {
-    const body = DEFINITIONS[policy];
-    const [put] = service.sendAll([{ method: "PUT", path: policyPath(run, policy), body }]);
-    require(put, [200, 201], `creating policy ${policy}`);
-  }
+  const creations = POLICIES.map((policy) => callsOf(run, policy).create(DEFINITIONS[policy]));
+  for (const reply of service.sendAll(creations)) require(reply, [200, 201], "creating a policy");
   return KINDS.flatMap((kind) =>
-    numbers(KEYS[kind]).map((key) => observation("write", kind, key, 0)),
+    range(KEYS[kind]).map((key) => observation("write", kind, key, 0)),
   );
 }
 
@@ -88,54 +89,34 @@ function request(service: Client, run: Run, index: number) {
   const drawn = step(run.seed, index, SHARES);
   const { operation, kind, key } = drawn;
   const isLook = operation >= KINDS.length;
-  const reply = service.send(call(run, drawn, isLook));
-  const wrong = wrongStatus(reply, isLook ? [200] : [200, 429]);
-  if (wrong !== null) return { operation, reply, wrong };
-  const body = reply.json();
-  if (!isObject(body))
-    return { operation, reply, wrong: "not_json: the body is not a JSON object" };
-  if (isLook) return { operation, reply, ...judgeVerdict(body, null, kind, key) };
-  const passed = reply.status === 200;
-  if (body["allowed"] !== passed)
-    return { operation, reply, wrong: "wrong_answer: status and `allowed` contradict each other" };
-  if (!passed && reply.header("Retry-After") === null) {
-    return { operation, reply, wrong: "wrong_answer: the header Retry-After is missing" };
-  }
-  const first = kind === "joint" ? firstOf(body["results"]) : body;
-  if (first === null) return { operation, reply, wrong: "wrong_answer: there are not two results" };
-  return { operation, reply, ...judgeVerdict(first, passed, kind, key) };
+  const reply = service.send(isLook ? callsOf(run, kind, key).usage() : check(run, drawn));
+  const outcome = judged(reply, isLook ? [200] : [200, 429], (body) => {
+    if (isLook) return judgeVerdict(body, null, kind, key);
+    const passed = reply.status === 200;
+    if (body["allowed"] !== passed)
+      return { wrong: "wrong_answer: status and `allowed` contradict each other" };
+    if (!passed && reply.header("Retry-After") === null)
+      return { wrong: "wrong_answer: the header Retry-After is missing" };
+    if (kind !== "joint") return judgeVerdict(body, passed, kind, key);
+    const { results } = body;
+    if (Array.isArray(results) && results.length === 2 && isObject(results[0])) {
+      return judgeVerdict(results[0], passed, kind, key);
+    }
+    return { wrong: "wrong_answer: there are not two results" };
+  });
+  return { operation, ...outcome };
 }
 
-function call(run: Run, { kind, key }: Step, isLook: boolean): Call {
-  if (isLook) return { method: "GET", path: usagePath(run, kind, key) };
-  if (kind !== "joint") {
-    return {
-      method: "POST",
-      path: `${policyPath(run, kind)}/check`,
-      body: { key: keyName(key) },
-    };
-  }
-  const checks = (["joint", "pair"] as const).map((policy) => ({
-    policy: policyOf(run, policy),
-    key: keyName(key),
-  }));
-  return { method: "POST", path: `${ROOT}/check`, body: { checks } };
-}
-
-function firstOf(results: unknown): Record<string, unknown> | null {
-  if (!Array.isArray(results) || results.length !== 2) return null;
-  const [first] = results as readonly unknown[];
-  return isObject(first) ? first : null;
-}
-
-interface Judged {
-  readonly wrong: string | null;
-  readonly history?: readonly Observation[];
+function check(run: Run, { kind, key: number }: Step): Call {
+  const key = keyName(number);
+  if (kind !== "joint") return callsOf(run, kind).check({ key });
+  const policies = [policyOf(run, "joint"), policyOf(run, "pair")];
+  return batchCalls.check({ checks: policies.map((policy) => ({ policy, key })) });
 }
 
 /** `passed` is `null` for a read of the current use. */
 function judgeVerdict(
-  verdict: Record<string, unknown>,
+  verdict: Fields,
   passed: boolean | null,
   kind: CheckKind,
   key: number,
@@ -159,52 +140,34 @@ function judgeVerdict(
 function verify(service: Client, run: FinishedRun) {
   const expected = finalUse(run.seed, run.indexes, SHARES);
   const final: Observation[] = [];
-  const findings = KINDS.map((kind): Finding => {
+  const findings = KINDS.map((kind) => {
     const used = usedOf(service, run, kind, KEYS[kind]);
     for (const [key, units] of used.entries()) final.push(observation("read", kind, key, units));
-    return {
-      name: `the use of every caller of the ${kind} policy equals its requests, up to the limit`,
-      checked: used.length,
-      violations: differences(used, expected[kind]),
-    };
+    const name = `the use of every caller of the ${kind} policy equals its requests, up to the limit`;
+    return compared(name, used, expected[kind]);
   });
   const charged = usedOf(service, run, "pair", KEYS.joint);
-  findings.push({
-    name: "a check of two policies counted on both or on none",
-    checked: charged.length,
-    violations: differences(charged, expected.joint),
-  });
+  findings.push(
+    compared("a check of two policies counted on both or on none", charged, expected.joint),
+  );
   return { findings, final };
 }
 
 function usedOf(service: Client, run: Run, policy: PolicyId, keys: number): number[] {
-  const calls = numbers(keys).map(
-    (key): Call => ({
-      method: "GET",
-      path: usagePath(run, policy, key),
-    }),
-  );
-  return service.sendAll(calls).map((reply: Reply) => {
-    const body = reply.json();
-    const remaining = isObject(body) ? body["remaining"] : null;
+  const calls = range(keys).map((key) => callsOf(run, policy, key).usage());
+  return service.sendAll(calls).map((reply) => {
+    const { remaining } = Object(reply.json());
     return typeof remaining === "number" ? DEFINITIONS[policy].limit - remaining : -1;
   });
 }
 
-function differences(used: readonly number[], expected: readonly number[]): string[] {
-  return used
-    .flatMap((units, key) =>
-      units === expected[key] ? [] : [`${keyName(key)} used ${units} instead of ${expected[key]}`],
-    )
-    .slice(0, VIOLATIONS_MAX);
+function compared(name: string, used: readonly number[], expected: readonly number[]) {
+  const differences = used.flatMap((units, key) =>
+    units === expected[key] ? [] : [`${keyName(key)} used ${units} instead of ${expected[key]}`],
+  );
+  return finding(name, used.length, differences);
 }
 
-const numbers = (count: number): number[] => Array.from({ length: count }, (_, number) => number);
-
 /** The use only grows within a run, so it serves as the version. */
-const observation = (
-  kind: Observation["kind"],
-  policy: CheckKind,
-  key: number,
-  used: number,
-): Observation => ({ kind, key: `${policy}-${key}`, version: used, token: 0 });
+const observation = (kind: Observation["kind"], policy: CheckKind, key: number, used: number) =>
+  observed(kind, `${policy}-${key}`, used);

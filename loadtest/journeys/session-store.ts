@@ -3,10 +3,20 @@
  * Sessions under load: reads and edits of 300 sessions by their cookies, additions to their carts, sign-ins, and forged
  * cookies. The content of every reply is checked. After the load each session must contain every edit.
  */
+import { type Call, cartCalls, sessionCalls } from "../../shared/client/objects/calls.ts";
 import type { JourneyMeta } from "../protocol/journey-meta.ts";
-import { type Finding, type Observation, VIOLATIONS_MAX } from "../protocol/lines.ts";
-import type { Call, Client, Reply } from "./lib/client.ts";
-import { isObject, require, wrongStatus } from "./lib/expect.ts";
+import type { Observation } from "../protocol/lines.ts";
+import type { Client, Reply } from "./lib/client.ts";
+import {
+  type Fields,
+  finding,
+  isObject,
+  type Judged,
+  judged,
+  observed,
+  range,
+  require,
+} from "./lib/expect.ts";
 import { defineJourney, type FinishedRun, type Run } from "./lib/journey.ts";
 import { type Left, left, SESSIONS, type Step, step } from "./models/sessions.ts";
 
@@ -37,26 +47,23 @@ export const meta = {
 const SHARES = meta.operations.map((operation) => operation.share);
 const [READ, EDIT, ADD, SIGN_IN] = [0, 1, 2, 3] as const;
 
-const SESSION = "/session-store/session";
-const SESSIONS_PATH = "/session-store/sessions";
-
 const userOf = (run: Run, session: number) => `lab-${run.id}-${session}`;
 
 export const { options, setup, run, teardown } = defineJourney({
   meta,
-  setup: () => Array.from({ length: SESSIONS }, (_, session) => observation("write", session, 1)),
+  setup: () => range(SESSIONS).map((session) => observed("write", `session-${session}`, 1)),
   obtain: begin,
   request,
   verify,
   // Sessions that were created during the load expire.
   cleanUp(service, _, cookies) {
-    service.sendAll(cookies.map((cookie) => ({ method: "DELETE", path: SESSION, cookie })));
+    service.sendAll(cookies.map((cookie) => ({ ...sessionCalls.end(), cookie })));
   },
 });
 
 /** Creates the sessions and returns their cookies. */
 function begin(service: Client, run: Run): string[] {
-  const calls = Array.from({ length: SESSIONS }, (_, session) => signIn(userOf(run, session)));
+  const calls = range(SESSIONS).map((session) => signIn(userOf(run, session)));
   return service.sendAll(calls).map((reply) => {
     require(reply, [201], "beginning a session");
     return cookieOf(reply) ?? "";
@@ -64,8 +71,7 @@ function begin(service: Client, run: Run): string[] {
 }
 
 function signIn(userId: string): Call {
-  const body = { userId, data: {}, device: "lab" };
-  return { method: "POST", path: SESSIONS_PATH, body, idempotencyKey: userId };
+  return { ...sessionCalls.begin({ userId, data: {}, device: "lab" }), idempotencyKey: userId };
 }
 
 /** Returns `name=value` of the cookie that a reply sets. */
@@ -77,26 +83,13 @@ function request(service: Client, run: Run, index: number, cookies: readonly str
   const drawn = step(run.seed, index, SHARES);
   const { operation } = drawn;
   const reply = service.send(call(run, drawn, index, cookies[drawn.session] ?? ""));
-  const wrong = wrongStatus(reply, [expectedStatus(operation)]);
-  if (wrong !== null) return { operation, reply, wrong };
-  const body = reply.json();
-  if (!isObject(body))
-    return { operation, reply, wrong: "not_json: the body is not a JSON object" };
-  switch (operation) {
-    case READ:
-      return { operation, reply, ...judgeSession(run, drawn, body) };
-    case EDIT:
-    case ADD:
-      return { operation, reply, ...judgeChange(drawn, reply, body) };
-    case SIGN_IN:
-      return {
-        operation,
-        reply,
-        wrong: cookieOf(reply) === null ? "no_cookie: the reply sets no cookie" : null,
-      };
-    default:
-      return { operation, reply, wrong: judgeForged(reply, body) };
-  }
+  const outcome = judged(reply, [expectedStatus(operation)], (body) => {
+    if (operation === READ) return judgeSession(run, drawn, body);
+    if (operation === EDIT || operation === ADD) return judgeChange(drawn, reply, body);
+    if (operation !== SIGN_IN) return { wrong: judgeForged(reply, body) };
+    return { wrong: cookieOf(reply) === null ? "no_cookie: the reply sets no cookie" : null };
+  });
+  return { operation, ...outcome };
 }
 
 function expectedStatus(operation: number): number {
@@ -105,24 +98,13 @@ function expectedStatus(operation: number): number {
 }
 
 function call(run: Run, { operation, field, article }: Step, index: number, cookie: string): Call {
-  switch (operation) {
-    case READ:
-      return { method: "GET", path: SESSION, cookie };
-    case EDIT:
-      return { method: "PATCH", path: SESSION, body: { set: { [`f${field}`]: index } }, cookie };
-    case ADD:
-      return {
-        method: "POST",
-        path: `${SESSION}/cart/article-${article}/add`,
-        body: { quantity: 1 },
-        idempotencyKey: `lab-${run.id}-${index}`,
-        cookie,
-      };
-    case SIGN_IN:
-      return signIn(`${userOf(run, SESSIONS)}-${index}`);
-    default:
-      return { method: "GET", path: SESSION, cookie: forged(cookie, index) };
-  }
+  if (operation === READ) return { ...sessionCalls.read(), cookie };
+  if (operation === EDIT)
+    return { ...sessionCalls.edit({ set: { [`f${field}`]: index } }), cookie };
+  if (operation === SIGN_IN) return signIn(`${userOf(run, SESSIONS)}-${index}`);
+  if (operation !== ADD) return { ...sessionCalls.read(), cookie: forged(cookie, index) };
+  const add = cartCalls(`article-${article}`).add({ quantity: 1 });
+  return { ...add, idempotencyKey: `lab-${run.id}-${index}`, cookie };
 }
 
 /** Returns the cookie with another token under the same signature. */
@@ -132,12 +114,7 @@ function forged(cookie: string, index: number): string {
   return parts.join("+");
 }
 
-interface Judged {
-  readonly wrong: string | null;
-  readonly history?: readonly Observation[];
-}
-
-function judgeSession(run: Run, { session }: Step, body: Record<string, unknown>): Judged {
+function judgeSession(run: Run, { session }: Step, body: Fields): Judged {
   if (body["userId"] !== userOf(run, session)) {
     return { wrong: "wrong_session: the answer is about another session" };
   }
@@ -160,10 +137,10 @@ function judgeChange({ operation, session, article }: Step, reply: Reply, body: 
 function seen(kind: Observation["kind"], session: number, version: unknown): Judged {
   const number = typeof version === "string" ? Number(version) : Number.NaN;
   if (!Number.isSafeInteger(number)) return { wrong: `wrong_version: ${version}` };
-  return { wrong: null, history: [observation(kind, session, number)] };
+  return { wrong: null, history: [observed(kind, `session-${session}`, number)] };
 }
 
-function judgeForged(reply: Reply, body: Record<string, unknown>): string | null {
+function judgeForged(reply: Reply, body: Fields): string | null {
   if (body["code"] !== "no_session") return `wrong_code: ${body["code"]}`;
   const cost = reply.header("Kv-Cost");
   return cost === "trips=0, requests=0" ? null : `wrong_cost: ${cost}`;
@@ -173,31 +150,24 @@ function verify(service: Client, run: FinishedRun, cookies: readonly string[]) {
   const expected = left(run, SHARES, { patch: EDIT, add: ADD });
   const final: Observation[] = [];
   const violations: string[] = [];
-  const replies = service.sendAll(
-    cookies.map((cookie) => ({ method: "GET", path: SESSION, cookie })),
-  );
+  const replies = service.sendAll(cookies.map((cookie) => ({ ...sessionCalls.read(), cookie })));
   for (const [session, reply] of replies.entries()) {
     const body = reply.json();
     if (reply.status !== 200 || !isObject(body)) {
       violations.push(`session ${session} could not be read: status ${reply.status}`);
       continue;
     }
-    final.push(observation("read", session, Number(body["version"])));
+    final.push(observed("read", `session-${session}`, Number(body["version"])));
     violations.push(...sessionViolations(session, body, expected));
   }
-  const findings: Finding[] = [
-    {
-      name: "each session contains every edit and every addition, and its version equals the number of changes",
-      checked: replies.length,
-      violations: violations.slice(0, VIOLATIONS_MAX),
-    },
-  ];
-  return { findings, final };
+  const name =
+    "each session contains every edit and every addition, and its version equals the number of changes";
+  return { findings: [finding(name, replies.length, violations)], final };
 }
 
 function sessionViolations(
   session: number,
-  { data, cart, version }: Record<string, unknown>,
+  { data, cart, version }: Fields,
   { writers, carts, changes }: Left,
 ): string[] {
   const fields = isObject(data) ? data : {};
@@ -221,10 +191,3 @@ function sessionViolations(
     found.push(`session ${session} has version ${version} instead of ${wanted}`);
   return found;
 }
-
-const observation = (kind: Observation["kind"], session: number, version: number): Observation => ({
-  kind,
-  key: `session-${session}`,
-  version,
-  token: 0,
-});

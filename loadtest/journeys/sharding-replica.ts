@@ -5,14 +5,16 @@
  */
 import { sleep } from "k6";
 import { b64decode, b64encode } from "k6/encoding";
+import { batchCalls, type Call, keyCalls } from "../../shared/client/objects/calls.ts";
 import type { JourneyMeta } from "../protocol/journey-meta.ts";
-import { type Finding, VIOLATIONS_MAX } from "../protocol/lines.ts";
-import { hash32, unit } from "../protocol/random.ts";
+import { unit } from "../protocol/random.ts";
 import { pick, zipf } from "../protocol/zipf.ts";
-import type { Call, Client, Reply } from "./lib/client.ts";
-import { isObject, require, wrongStatus } from "./lib/expect.ts";
+import type { Client, Reply } from "./lib/client.ts";
+import { finding, isObject, listIn, range, require, wrongStatus } from "./lib/expect.ts";
 import { defineJourney, type Run } from "./lib/journey.ts";
+import { keyName } from "./lib/register-journey.ts";
 import { Sights } from "./models/sights.ts";
+import { isValue, valueFor } from "./models/values.ts";
 
 export const meta = {
   pattern: "sharding-replica",
@@ -36,11 +38,10 @@ const [GET, PUT, MGET] = [0, 1, 2] as const;
 const KEYS = 1_000;
 const KEYS_AT_ONCE = 10;
 const BATCH = 100;
-const PAYLOAD_WORDS = 30;
 /** How often replicas are read until they have caught up. */
 const LOOKS_MAX = 20;
 const LOOK_PAUSE_S = 0.5;
-const SALT = { operation: 1, key: 2, payload: 3 } as const;
+const SALT = { operation: 1, key: 2 } as const;
 
 const keyRank = zipf(KEYS);
 
@@ -53,37 +54,22 @@ export const { options, setup, run, teardown } = defineJourney({
   setup: fill,
   request,
   verify,
-  cleanUp(service, run) {
-    service.sendAll(range(KEYS).map((key) => ({ method: "DELETE", path: keyPath(run, key) })));
-  },
+  cleanUp: (service, run) => service.sendAll(range(KEYS).map((key) => callsOf(run, key).delete())),
 });
 
-const range = (count: number): number[] => Array.from({ length: count }, (_, place) => place);
-const keyName = (run: Run, key: number) => `lab-${run.id}-${key}`;
-const keyPath = (run: Run, key: number) => `/sharding-replica/keys/${keyName(run, key)}`;
-
-/** Write 0 of a key comes from the setup, write n + 1 from request n. */
-function value(run: Run, key: number, write: number) {
-  const word = hash32(run.seed + key, write, SALT.payload)
-    .toString(36)
-    .padStart(7, "0");
-  return { key, write, payload: word.repeat(PAYLOAD_WORDS) };
-}
+const callsOf = (run: Run, key: number) => keyCalls(meta.pattern, keyName(run, key));
+/** All keys, as many together as a request takes. */
+const batches = () =>
+  range(KEYS / BATCH).map((batch) => range(BATCH).map((at) => batch * BATCH + at));
 
 function fill(service: Client, run: Run) {
-  const batches = range(KEYS / BATCH).map((batch): Call => {
-    const items = range(BATCH).map((place) => {
-      const key = batch * BATCH + place;
-      const text = JSON.stringify(value(run, key, 0));
-      return {
-        key: keyName(run, key),
-        valueBase64: b64encode(text),
-        contentType: "application/json",
-      };
-    });
-    return { method: "POST", path: "/sharding-replica/mset", body: { items } };
+  const itemOf = (key: number) => ({
+    key: keyName(run, key),
+    valueBase64: b64encode(JSON.stringify(valueFor(run.seed, key, 0))),
+    contentType: "application/json",
   });
-  for (const reply of service.sendAll(batches)) require(reply, [200], "filling the keys");
+  const fills = batches().map((keys) => batchCalls.mset({ items: keys.map(itemOf) }));
+  for (const reply of service.sendAll(fills)) require(reply, [200], "filling the keys");
   if (notReplicated(service, run).length > 0)
     throw new Error("Setup failed: the replicas did not receive the keys within 10 seconds.");
   return [];
@@ -101,11 +87,10 @@ function notReplicated(service: Client, run: Run): readonly string[] {
   }
 }
 
-function readAll(service: Client, run: Run, from: "primary" | "replica"): readonly unknown[] {
-  const reads = range(KEYS / BATCH).map((batch): Call => {
-    const keys = range(BATCH).map((place) => keyName(run, batch * BATCH + place));
-    return { method: "POST", path: `/sharding-replica/mget?read=${from}`, body: { keys } };
-  });
+function readAll(service: Client, run: Run, read: "primary" | "replica"): readonly unknown[] {
+  const reads = batches().map((keys) =>
+    batchCalls.mget({ keys: keys.map((key) => keyName(run, key)) }, { read }),
+  );
   return service.sendAll(reads).flatMap(valuesIn);
 }
 
@@ -133,39 +118,28 @@ function request(service: Client, run: Run, index: number) {
 }
 
 function callOf(run: Run, operation: number, key: number, index: number): Call {
-  const path = keyPath(run, key);
-  if (operation === GET) return { method: "GET", path };
+  if (operation === GET) return callsOf(run, key).get();
   if (operation === MGET) {
-    const keys = range(KEYS_AT_ONCE).map((place) => keyName(run, (key + place) % KEYS));
-    return { method: "POST", path: "/sharding-replica/mget", body: { keys } };
+    return batchCalls.mget({
+      keys: range(KEYS_AT_ONCE).map((at) => keyName(run, (key + at) % KEYS)),
+    });
   }
-  const idempotencyKey = `lab-${run.id}-${index}`;
-  return { method: "PUT", path, body: value(run, key, index + 1), idempotencyKey };
+  const put = callsOf(run, key).put(valueFor(run.seed, key, index + 1));
+  return { ...put, idempotencyKey: `lab-${run.id}-${index}` };
 }
 
 /** The values of all keys that were found. */
-function valuesIn(reply: Reply): unknown[] {
-  const body = reply.json();
-  const items = isObject(body) && Array.isArray(body["items"]) ? body["items"] : [];
-  return items.flatMap((item: unknown) =>
-    isObject(item) && typeof item["valueBase64"] === "string"
-      ? [JSON.parse(b64decode(item["valueBase64"], "std", "s"))]
-      : [],
+const valuesIn = (reply: Reply): unknown[] =>
+  listIn(reply, "items").flatMap(({ valueBase64: value }) =>
+    typeof value === "string" ? [JSON.parse(b64decode(value, "std", "s"))] : [],
   );
-}
-
-const FOREIGN_VALUE = "wrong_value: this load did not write it";
 
 function judge(run: Run, found: readonly unknown[], expected: number): string | null {
   if (found.length !== expected)
     return `missing: only ${found.length} of ${expected} keys were found`;
   for (const one of found) {
-    if (!isObject(one)) return FOREIGN_VALUE;
-    const { key, write, payload } = one;
-    if (typeof key !== "number" || typeof write !== "number") return FOREIGN_VALUE;
-    if (payload !== value(run, key, write).payload)
-      return `wrong_value: key ${key} holds a value of another key or write`;
-    const wrong = sights.saw(key, write);
+    if (!isValue(run.seed, one)) return "wrong_value: this load did not write it";
+    const wrong = sights.saw(one.key, one.write);
     if (wrong !== null) return wrong;
   }
   return null;
@@ -174,15 +148,9 @@ function judge(run: Run, found: readonly unknown[], expected: number): string | 
 function verify(service: Client, run: Run) {
   const unlike = notReplicated(service, run);
   const wrong = judge(run, readAll(service, run, "primary"), KEYS);
-  const findings: Finding[] = [
-    finding("every key holds a value of this load", wrong === null ? [] : [wrong]),
-    finding("the replicas caught up with their primaries", unlike),
+  const findings = [
+    finding("every key holds a value of this load", KEYS, wrong === null ? [] : [wrong]),
+    finding("the replicas caught up with their primaries", KEYS, unlike),
   ];
   return { findings, final: [] };
 }
-
-const finding = (name: string, violations: readonly string[]): Finding => ({
-  name,
-  checked: KEYS,
-  violations: violations.slice(0, VIOLATIONS_MAX),
-});

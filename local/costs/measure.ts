@@ -4,9 +4,11 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
+import { getGlobalDispatcher } from "undici";
 import { PATTERNS, type PatternId } from "../../shared/patterns.ts";
 import { API_KEY, type CountedWorker, type Counts, startCountedWorker } from "./counted-worker.ts";
-import { type Call, OPERATIONS, type Operation } from "./operations.ts";
+import { OPERATIONS, type Operation, type Send } from "./operations.ts";
+import { sender } from "./sender.ts";
 
 export interface OperationCounts extends Counts {
   readonly workerRequests: number;
@@ -20,8 +22,6 @@ const WARM_UPS = 3;
 const SAMPLES = 7;
 /** Work after a reply is done when nothing has changed for so long. */
 const QUIET_MS = 50;
-/** The ring needs some seconds to begin. */
-const FIRST_REPLY_WITHIN_MS = 30_000;
 
 /** The patterns that work differently in a deployment without Redis. They are measured in both. */
 const ALSO_WITHOUT_REDIS: readonly PatternId[] = ["distributed-lock", "rate-limiting"];
@@ -48,13 +48,16 @@ async function measurePattern(
   pattern: PatternId,
 ): Promise<Record<string, OperationCounts>> {
   let workerRequests = 0;
-  const call: Call = (...request) => {
+  const send = sender(getGlobalDispatcher(), { url: worker.url, key: API_KEY });
+  const counted: Send = (call) => {
     workerRequests += 1;
-    return send(worker.url, ...request);
+    return send(call);
   };
   const counts = async () => ({ ...(await settled(worker)), workerRequests });
   const measured: Record<string, OperationCounts> = {};
-  for (const operation of await OPERATIONS[pattern](call)) {
+  for (const operation of OPERATIONS[pattern](counted, "garden")) {
+    if (operation.name === undefined) continue;
+    await operation.prepare?.();
     for (let time = 0; time < WARM_UPS; time += 1) {
       await operation.before?.();
       await operation.run();
@@ -86,37 +89,6 @@ async function samplesOf(
     last = end;
   }
   return samples;
-}
-
-async function send(
-  url: string,
-  method: string,
-  path: string,
-  body?: unknown,
-  headers: Readonly<Record<string, string>> = {},
-): ReturnType<Call> {
-  const endsAtMs = performance.now() + FIRST_REPLY_WITHIN_MS;
-  const init = {
-    method,
-    headers: {
-      Authorization: `Bearer ${API_KEY}`,
-      "Content-Type": "application/json",
-      Origin: url,
-      ...headers,
-    },
-    ...(body === undefined ? {} : { body: JSON.stringify(body) }),
-  };
-  for (;;) {
-    const response = await fetch(`${url}${path}`, init);
-    const text = await response.text();
-    if (response.ok) {
-      const json: unknown = text.startsWith("{") ? JSON.parse(text) : {};
-      return { json: json as Record<string, unknown>, headers: response.headers };
-    }
-    if (response.status !== 503 || performance.now() > endsAtMs) {
-      throw new Error(`${method} ${path} answered ${response.status}: ${text}`);
-    }
-  }
 }
 
 async function settled(worker: CountedWorker): Promise<Counts> {

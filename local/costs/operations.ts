@@ -1,161 +1,214 @@
 /**
  * @module
- * The typical operations of each pattern, as a client calls them.
+ * The typical operations of each pattern, as a client calls them. `measure.ts` counts what they cost, and the bench times them.
  */
+import { isDeepStrictEqual } from "node:util";
+import {
+  batchCalls,
+  boardCalls,
+  type Call,
+  cartCalls,
+  groupCalls,
+  itemCalls,
+  keyCalls,
+  lockCalls,
+  policyCalls,
+  sessionCalls,
+  storeKeyCalls,
+  topicCalls,
+  type ValueCalls,
+} from "../../shared/client/objects/calls.ts";
 import type { PatternId } from "../../shared/patterns.ts";
 
 /** Sends one request. Throws when it is refused. */
-export type Call = (
-  method: string,
-  path: string,
-  body?: unknown,
-  headers?: Readonly<Record<string, string>>,
-) => Promise<{ readonly json: Record<string, unknown>; readonly headers: Headers }>;
+export type Send = <Data>(
+  call: Call<Data>,
+) => Promise<{ readonly data: Data; header(name: string): string | undefined }>;
 
 export interface Operation {
-  readonly name: string;
-  /** What must have happened before; it is not counted. */
+  /** Its row of the bench. */
+  readonly id: string;
+  /** Its row in the table of costs, if it has one. */
+  readonly name?: string;
+  /** Runs once, first. */
+  readonly prepare?: () => Promise<unknown>;
+  /** Runs before each `run`, and is not measured. */
   readonly before?: () => Promise<unknown>;
+  /** Throws if an answer is wrong. */
   readonly run: () => Promise<unknown>;
   /** How many of it one run does. Default 1. */
   readonly atOnce?: number;
 }
 
 const BATCH = 100;
+const VALUE = { text: "x".repeat(240) };
 
-/** Each sets up its pattern, and returns the operations in the order of the table. */
-export const OPERATIONS: Readonly<Record<PatternId, (call: Call) => Promise<Operation[]>>> = {
-  "coordinator-ring": async (call) => keyValue(call, "/coordinator-ring/keys/color"),
-  "quorum-consistency": async (call) => keyValue(call, "/quorum-consistency/keys/color"),
-  "sharding-replica": async (call) => keyValue(call, "/sharding-replica/keys/color"),
-  "bloom-sstable": async (call) => keyValue(call, "/bloom-sstable/stores/plants/keys/oak"),
+/** The operations in the order of the table. They call all their data `own`, and send nothing until they are run. */
+export const OPERATIONS: Readonly<Record<PatternId, (send: Send, own: string) => Operation[]>> = {
+  "coordinator-ring": (send, own) =>
+    readAndWrite(send, keyCalls("coordinator-ring", own), ["ring-read", "ring-write"]),
 
-  async "distributed-lock"(call) {
-    const path = "/distributed-lock/garden/locks/hose";
-    const acquire = async () => {
-      const { json } = await call("POST", `${path}/acquire`, { owner: "ann", ttlMs: 60_000 });
-      return { lease: json["lease"] };
+  "quorum-consistency": (send, own) =>
+    readAndWrite(send, keyCalls("quorum-consistency", own), ["quorum-read", "quorum-write"]),
+
+  "sharding-replica"(send, own) {
+    const keys = times(20, (place) => `${own}-${place}`);
+    const items = keys.map((key) => ({ key, valueBase64: btoa(VALUE.text) }));
+    const mget = async () => {
+      const { data } = await send(batchCalls.mget({ keys }, { read: "primary" }));
+      must(data.items.filter(({ status }) => status === 200).length, keys.length);
     };
-    let held: unknown = null;
+    return [
+      ...readAndWrite(send, keyCalls("sharding-replica", own), ["shard-get", "shard-put"]),
+      { id: "shard-mget", prepare: () => send(batchCalls.mset({ items })), run: mget },
+    ];
+  },
+
+  "bloom-sstable"(send, own) {
+    const write = (place: number) => send(storeKeyCalls(own, `key-${place}`).put(VALUE));
+    return [
+      ...readAndWrite(send, storeKeyCalls(own, "oak"), ["lsm-read", "lsm-write"]),
+      // Writes that arrive together wait for the disk together.
+      { id: "lsm-group", run: () => Promise.all(times(32, write)) },
+    ];
+  },
+
+  "distributed-lock"(send, own) {
+    const [turns, kept] = [lockCalls(own, "hose"), lockCalls(own, "spade")];
+    const acquire = async (lock: typeof turns) => {
+      const { data } = await send(lock.acquire({ owner: "ann", ttlMs: 60_000 }));
+      return { lease: data.lease };
+    };
+    let held = { lease: "" };
     return [
       {
+        id: "lock-turn",
         name: "acquire and release",
-        run: async () => call("POST", `${path}/release`, await acquire()),
+        run: async () => send(turns.release(await acquire(turns))),
       },
       {
+        id: "lock-extend",
         name: "extend a lease",
-        before: async () => {
-          held ??= await acquire();
+        prepare: async () => {
+          held = await acquire(kept);
         },
-        run: () => call("POST", `${path}/heartbeat`, held),
+        run: () => send(kept.heartbeat(held)),
       },
     ];
   },
 
-  async "cache-aside"(call) {
-    const path = "/cache-aside/items/book";
-    const write = () => call("PUT", path, { title: "Dune" });
-    const read = () => call("GET", path);
-    await write();
+  "cache-aside"(send, own) {
+    const write = () => send(itemCalls(own).put(VALUE));
+    const read = async () => must((await send(itemCalls(own).get())).data, VALUE);
     return [
-      { name: "read, cached", before: read, run: read },
-      { name: "read, not cached", before: write, run: read },
-      { name: "write", run: write },
+      { id: "cache-hit", name: "read, cached", prepare: write, run: read },
+      { id: "cache-miss", name: "read, not cached", before: write, run: read },
+      { id: "cache-write", name: "write", run: write },
     ];
   },
 
-  async "rate-limiting"(call) {
-    const path = "/rate-limiting/policies/api";
-    const policy = { algorithm: "gcra", limit: 100_000, windowMs: 3_600_000, onError: "closed" };
-    await call("PUT", path, policy);
+  "rate-limiting"(send, key) {
+    const { create, check, reserve, settle } = policyCalls(key);
+    const prepare = () =>
+      send(create({ algorithm: "gcra", limit: 1_000_000, windowMs: 3_600_000, onError: "closed" }));
     const reserveAndSettle = async () => {
-      const { json } = await call("POST", `${path}/reserve`, { key: "ann", cost: 9 });
-      await call("POST", `${path}/settle`, {
-        key: "ann",
-        units: 3,
-        reservation: json["reservation"],
-      });
+      const { data } = await send(reserve({ key, cost: 9 }));
+      await send(settle({ key, units: 3, reservation: data.reservation }));
     };
     return [
-      { name: "check", run: () => call("POST", `${path}/check`, { key: "ann" }) },
-      { name: "reserve and settle", run: reserveAndSettle },
+      { id: "rate-check", name: "check", prepare, run: () => send(check({ key })) },
+      { id: "rate-reserve", name: "reserve and settle", prepare, run: reserveAndSettle },
     ];
   },
 
-  async "session-store"(call) {
-    const { headers } = await call("POST", "/session-store/sessions", { userId: "ann" });
-    const Cookie = headers.get("set-cookie")?.split(";", 1)[0] ?? "";
-    let quantity = 0;
-    const put = () => {
-      quantity = (quantity % 9) + 1;
-      return call("PUT", "/session-store/session/cart/pen", { quantity }, { Cookie });
+  "session-store"(send, userId) {
+    const data = Object.fromEntries(times(20, (field) => [`field-${field}`, `value ${field}`]));
+    let [cookie, count] = ["", 0];
+    const prepare = async () => {
+      const { header } = await send(sessionCalls.begin({ userId, data }));
+      cookie = header("set-cookie")?.split(";", 1)[0] ?? "";
     };
-    const read = () => call("GET", "/session-store/session", undefined, { Cookie });
+    const read = async () => must((await send({ ...sessionCalls.read(), cookie })).data.data, data);
+    const put = () => send({ ...cartCalls("pen").put({ quantity: (count++ % 9) + 1 }), cookie });
+    const edit = () => send({ ...sessionCalls.edit({ set: { count: count++ } }), cookie });
     return [
-      { name: "read", run: read },
-      { name: "change the cart", run: put },
+      { id: "session-read", name: "read", prepare, run: read },
+      { id: "session-cart", name: "change the cart", prepare, run: put },
+      { id: "session-patch", prepare, run: edit },
     ];
   },
 
-  async leaderboard(call) {
-    const path = "/leaderboard/boards/arena";
-    await call("PUT", path, { order: "desc", mode: "best", tie: "earliest" });
-    let score = 0;
-    const submit = () => {
-      score += 1;
-      return call("POST", `${path}/scores`, { member: "ann", score });
+  leaderboard(send, own) {
+    const board = boardCalls(own);
+    const scores = times(BATCH, (score) => ({ member: `member-${score}`, score }));
+    const prepare = async () => {
+      await send(board.create({ order: "desc", mode: "best", tie: "earliest" }));
+      await send(board.submitAll({ scores }));
     };
+    let score = BATCH;
+    const top = async () => must((await send(board.top())).data.entries.length, 10);
+    const submit = async () =>
+      must((await send(board.submit({ member: "ann", score: score++ }))).data.rank, 1);
     return [
-      { name: "read the top 10", before: submit, run: () => call("GET", `${path}/top`) },
-      { name: "submit a score", run: submit },
+      { id: "leaderboard-top", name: "read the top 10", prepare, run: top },
+      { id: "leaderboard-submit", name: "submit a score", prepare, run: submit },
     ];
   },
 
-  async "line-streams"(call) {
-    const [one, many] = [await topic(call, 1), await topic(call, BATCH)];
-    return [
-      { name: "send a message", run: one.send },
-      { name: "receive and acknowledge one", before: one.send, run: one.receive },
-      { name: "send a message, 100 at once", atOnce: BATCH, run: many.send },
-      {
-        name: "receive and acknowledge one, 100 at once",
-        atOnce: BATCH,
-        before: many.send,
-        run: many.receive,
-      },
-    ];
-  },
+  "line-streams": (send, own) => [
+    ...sendAndReceive(send, `${own}-one`, 1),
+    ...sendAndReceive(send, `${own}-many`, BATCH),
+  ],
 };
 
-/** A topic of its own, whose calls take so many messages. */
-async function topic(call: Call, atOnce: number) {
-  const path = `/line-streams/topics/orders-${atOnce}`;
-  const group = `${path}/groups/mails`;
-  await call("PUT", path, { partitions: 1 });
-  const rules = { from: "earliest", visibilityMs: 60_000, maxDeliveries: 5, ordered: false };
-  await call("PUT", group, rules);
-  const message = { key: "ann", payload: 1 };
-  const body = atOnce === 1 ? message : { messages: Array(atOnce).fill(message) };
-  return {
-    send: () => call("POST", `${path}/messages`, body),
-    async receive() {
-      const wish = { consumer: "bob", max: atOnce, waitMs: 0 };
-      const { json } = await call("POST", `${group}/poll`, wish);
-      const messages = json["messages"] as readonly { readonly receipt: string }[];
-      if (messages.length !== atOnce) throw new Error(`${messages.length} of ${atOnce} came.`);
-      await call("POST", `${group}/ack`, { receipts: messages.map(({ receipt }) => receipt) });
-    },
+function readAndWrite(send: Send, key: ValueCalls, [readId, writeId]: [string, string]) {
+  // With it, a replica does not answer before it has the write.
+  let headers = {};
+  const prepare = async () => {
+    const session = (await send(key.put(VALUE))).header("kv-session");
+    if (session !== undefined) headers = { "Kv-Session": session };
   };
+  const read = async () => must((await send({ ...key.get(), headers })).data, VALUE);
+  return [
+    { id: readId, name: "read", prepare, run: read },
+    { id: writeId, name: "write", run: () => send(key.put(VALUE)) },
+  ];
 }
 
-function keyValue(call: Call, path: string): Operation[] {
-  let value = 0;
-  const write = () => {
-    value += 1;
-    return call("PUT", path, value);
+function sendAndReceive(send: Send, name: string, atOnce: number): Operation[] {
+  const [topic, group] = [topicCalls(name), groupCalls(name, "mails")];
+  const message = { key: "ann", payload: 1 };
+  const body = atOnce === 1 ? message : { messages: times(atOnce, () => message) };
+  const prepare = async () => {
+    await send(topic.create({ partitions: 1 }));
+    await send(group.create({ from: "earliest", visibilityMs: 60_000, maxDeliveries: 5 }));
   };
+  const produce = () => send(topic.send(body));
+  const receive = async () => {
+    const { messages } = (await send(group.poll({ consumer: "bob", max: atOnce, waitMs: 0 }))).data;
+    must(messages.length, atOnce);
+    await send(group.ack({ receipts: messages.map(({ receipt }) => receipt) }));
+  };
+  const [id, many] = atOnce === 1 ? ["", ""] : [`-${atOnce}`, `, ${atOnce} at once`];
   return [
-    { name: "read", before: write, run: () => call("GET", path) },
-    { name: "write", run: write },
+    { id: `stream-produce${id}`, name: `send a message${many}`, atOnce, prepare, run: produce },
+    {
+      id: `stream-poll-ack${id}`,
+      name: `receive and acknowledge one${many}`,
+      atOnce,
+      prepare,
+      before: produce,
+      run: receive,
+    },
   ];
+}
+
+const times = <Each>(count: number, each: (place: number) => Each): Each[] =>
+  Array.from({ length: count }, (_, place) => each(place));
+
+function must(found: unknown, expected: unknown): void {
+  if (isDeepStrictEqual(found, expected)) return;
+  throw new Error(
+    `The answer has ${JSON.stringify(found)} instead of ${JSON.stringify(expected)}.`,
+  );
 }

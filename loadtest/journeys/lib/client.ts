@@ -5,6 +5,7 @@
  */
 import { sleep } from "k6";
 import http, { type Params, type RefinedResponse } from "k6/http";
+import type { Call } from "../../../shared/client/objects/calls.ts";
 
 /** Longer than any deadline that the service accepts, so that a late answer still arrives. */
 const REQUEST_TIMEOUT = "15s";
@@ -20,18 +21,6 @@ const PATIENT_DEADLINE_MS = "10000";
 
 /** No answer, rate limited, unavailable, timed out: these say nothing about the stored data. */
 const BUSY_STATUSES: readonly number[] = [0, 429, 503, 504];
-
-export interface Call {
-  readonly method: "GET" | "PUT" | "POST" | "PATCH" | "DELETE";
-  /** Path and query, beginning with `/`. */
-  readonly path: string;
-  readonly body?: unknown;
-  readonly idempotencyKey?: string;
-  /** Request headers of the pattern's own. */
-  readonly headers?: Readonly<Record<string, string>>;
-  /** `name=value`. The call is then sent as by a browser, with this cookie instead of the API key. */
-  readonly cookie?: string;
-}
 
 export interface Reply {
   readonly status: number;

@@ -1,9 +1,52 @@
 /**
  * @module
- * Checks that all journeys share. Each returns `null` for a right answer. Otherwise it returns a sentence that begins with a
- * code; the report counts errors by this code.
+ * What all journeys use to judge answers. What is wrong with one is a sentence that begins with a code; the report counts errors
+ * by this code. `null` means that nothing is wrong.
  */
+import { type Finding, type Observation, VIOLATIONS_MAX } from "../../protocol/lines.ts";
 import type { Reply } from "./client.ts";
+
+export type Fields = Record<string, unknown>;
+
+export interface Judged {
+  readonly wrong: string | null;
+  readonly history?: readonly Observation[];
+}
+
+/** Asks `judge` if the status is an expected one and the body a JSON object. */
+export function judged(
+  reply: Reply,
+  expected: readonly number[],
+  judge: (body: Fields) => Judged,
+): Judged & { readonly reply: Reply } {
+  const wrong = wrongStatus(reply, expected);
+  if (wrong !== null) return { reply, wrong };
+  const body = reply.json();
+  if (!isObject(body)) return { reply, wrong: "not_json: the body is not a JSON object" };
+  return { reply, ...judge(body) };
+}
+
+/** The objects in a list of the reply; none if there is no such list. */
+export function listIn(reply: Reply | undefined, field: string): Fields[] {
+  const list = Object(reply?.json())[field];
+  return Array.isArray(list) ? list.filter(isObject) : [];
+}
+
+export const finding = (name: string, checked: number, violations: readonly string[]): Finding => ({
+  name,
+  checked,
+  violations: violations.slice(0, VIOLATIONS_MAX),
+});
+
+/** For keys whose version only grows. */
+export const observed = (kind: Observation["kind"], key: string, version: number): Observation => ({
+  kind,
+  key,
+  version,
+  token: 0,
+});
+
+export const range = (count: number): number[] => Array.from({ length: count }, (_, at) => at);
 
 /** Uses the error code of the service (`problem+json`), if there is one. */
 export function wrongStatus(reply: Reply, expected: readonly number[]): string | null {
@@ -14,7 +57,7 @@ export function wrongStatus(reply: Reply, expected: readonly number[]): string |
   return `${code ?? `status_${reply.status}`}: status ${reply.status} instead of ${expected.join(" or ")}`;
 }
 
-export const isObject = (value: unknown): value is Record<string, unknown> =>
+export const isObject = (value: unknown): value is Fields =>
   typeof value === "object" && value !== null && !Array.isArray(value);
 
 /** For `setup`: throws unless the reply has one of the expected statuses. */

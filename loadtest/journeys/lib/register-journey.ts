@@ -1,18 +1,19 @@
 /**
  * @module
- * The common journey of patterns with linearizable keys: reads and some writes on 500 keys. A few keys are hot, so many
- * clients write a key while others read it. Every value names the write that it comes from. If the answers for a key are not
- * linearizable, the run is invalid.
+ * The common journey of patterns that store values by name: reads and some writes. A few keys are hot, so many clients write a
+ * key while others read it. Every value names the write that it comes from, so the lab can judge the history of each key.
  */
+import type { Call, ValueCalls } from "../../../shared/client/objects/calls.ts";
 import type { JourneyMeta } from "../../protocol/journey-meta.ts";
-import { type Finding, type Observation, VIOLATIONS_MAX } from "../../protocol/lines.ts";
-import { hash32, unit } from "../../protocol/random.ts";
+import type { Finding, Observation } from "../../protocol/lines.ts";
+import { unit } from "../../protocol/random.ts";
 import { pick, zipf } from "../../protocol/zipf.ts";
-import type { Call, Client, Reply } from "./client.ts";
-import { isObject, require, wrongStatus } from "./expect.ts";
-import { defineJourney, type Run } from "./journey.ts";
+import { isValue, valueFor } from "../models/values.ts";
+import type { Client, Reply } from "./client.ts";
+import { finding, type Judged, range, require, wrongStatus } from "./expect.ts";
+import type { Run } from "./journey.ts";
 
-/** The common part of their `meta`. The operations must be a read and a write, in this order. */
+/** The common part of the `meta` of those with linearizable keys. */
 export const REGISTER_WORKLOAD = {
   workload:
     "80 % reads, 20 % writes; 500 keys with values of about 250 bytes chosen by Zipf 0.99, all written once before the load",
@@ -23,164 +24,108 @@ export const REGISTER_WORKLOAD = {
 } as const satisfies Partial<JourneyMeta>;
 
 const READ = 0;
-const KEYS = 500;
-const PAYLOAD_WORDS = 30;
 /** Keys that the verification creates and deletes. */
 const ABSENT = 20;
-const SALT = { operation: 1, key: 2, payload: 3 } as const;
+const SALT = { operation: 1, key: 2 } as const;
 
-const keyRank = zipf(KEYS);
+export const keyName = (run: Run, key: number): string => `lab-${run.id}-${key}`;
 
-/** @param options `keysPath`: default `/<pattern>/keys` */
+/** @param meta its operations must be a read and a write, in this order */
 export function registerJourney(
   meta: JourneyMeta,
-  { keysPath = `/${meta.pattern}/keys` }: { readonly keysPath?: string } = {},
+  callsOf: (name: string) => ValueCalls,
+  keys = 500,
 ) {
-  const registers = new Registers(meta, keysPath);
-  return defineJourney({
-    meta,
-    setup: (service, run) => registers.prepare(service, run),
-    request: (service, run, index) => registers.request(service, run, index),
-    verify: (service, run) => registers.verify(service, run),
-    cleanUp: (service, run) => registers.cleanUp(service, run),
+  const shares = meta.operations.map((operation) => operation.share);
+  const keyRank = zipf(keys);
+  const calls = (run: Run, key: number) => callsOf(keyName(run, key));
+  const put = (run: Run, key: number, write: number): Call => ({
+    ...calls(run, key).put(valueFor(run.seed, key, write)),
+    idempotencyKey: `${keyName(run, key)}-${write}`,
   });
-}
-
-interface Judged {
-  readonly wrong: string | null;
-  readonly history?: readonly Observation[];
-}
-
-class Registers {
-  readonly #keysPath: string;
-  readonly #shares: readonly number[];
-
-  constructor(meta: JourneyMeta, keysPath: string) {
-    this.#keysPath = keysPath;
-    this.#shares = meta.operations.map((operation) => operation.share);
-  }
-
-  prepare(service: Client, run: Run): Observation[] {
-    const replies = service.sendAll(range(KEYS).map((key) => this.#put(run, key, 0)));
-    return replies.map((reply, key) => {
-      require(reply, [200, 201], `writing key ${key}`);
-      return observation("write", key, 0);
-    });
-  }
-
-  request(service: Client, run: Run, index: number) {
-    const key = keyRank(unit(run.seed, index, SALT.key));
-    const operation = pick(this.#shares, unit(run.seed, index, SALT.operation));
-    if (operation === READ) {
-      const reply = service.send(this.#get(run, key));
-      return { operation, reply, ...judgeRead(run, key, reply) };
-    }
-    const write = index + 1;
-    const reply = service.send(this.#put(run, key, write));
-    const wrong = wrongStatus(reply, [200]);
-    if (wrong !== null) return { operation, reply, wrong };
-    return { operation, reply, wrong, history: [observation("write", key, write)] };
-  }
-
-  verify(service: Client, run: Run) {
-    const final: Observation[] = [];
-    const violations: string[] = [];
-    const reads = range(KEYS).map((at) => this.#get(run, at));
-    for (const [key, reply] of service.sendAll(reads).entries()) {
-      const { wrong, history } = judgeRead(run, key, reply);
-      if (wrong !== null) violations.push(`key ${key}: ${wrong}`);
-      final.push(...(history ?? []));
-    }
-    const absent = this.#absent(service, run);
-    const findings = [
-      finding("every key exists and holds a value of this load", KEYS, violations),
-      finding("a key exists after its first write and not after its deletion", ABSENT, absent),
-    ];
-    return { findings, final };
-  }
-
-  cleanUp(service: Client, run: Run): void {
-    service.sendAll(range(KEYS).map((key) => this.#delete(run, key)));
-  }
-
-  /** Reads keys that do not exist, creates them, reads, deletes and reads them again. */
-  #absent(service: Client, run: Run): string[] {
-    const keys = range(ABSENT).map((place) => KEYS + place);
-    const all = (calls: readonly Call[], status: number, what: string) =>
-      service.sendAll(calls).flatMap((reply, place) => {
-        const wrong = wrongStatus(reply, [status]);
-        return wrong === null ? [] : [`key ${keys[place]} ${what}: ${wrong}`];
-      });
-    const reads = keys.map((key) => this.#get(run, key));
-    const writes = keys.map((key) => this.#put(run, key, 0));
-    const deletes = keys.map((key) => this.#delete(run, key));
-    return [
-      ...all(reads, 404, "before it was written"),
-      ...all(writes, 201, "written"),
-      ...all(reads, 200, "after it was written"),
-      ...all(deletes, 204, "deleted"),
-      ...all(reads, 404, "after it was deleted"),
-    ];
-  }
-
-  #path(run: Run, key: number): string {
-    return `${this.#keysPath}/lab-${run.id}-${key}`;
-  }
-
-  #put(run: Run, key: number, write: number): Call {
-    const idempotencyKey = `lab-${run.id}-${key}-${write}`;
+  const judge = judgeOf(meta);
+  const readAll = (service: Client, run: Run) => {
+    const reads = service
+      .sendAll(range(keys).map((key) => calls(run, key).get()))
+      .map((reply, key) => judge.read(run, key, reply));
     return {
-      method: "PUT",
-      path: this.#path(run, key),
-      body: value(run, key, write),
-      idempotencyKey,
+      violations: reads.flatMap(({ wrong }, key) => (wrong ? `key ${key}: ${wrong}` : [])),
+      final: reads.flatMap(({ history }) => history ?? []),
     };
-  }
-
-  #get(run: Run, key: number): Call {
-    return { method: "GET", path: this.#path(run, key) };
-  }
-
-  #delete(run: Run, key: number): Call {
-    return { method: "DELETE", path: this.#path(run, key) };
-  }
+  };
+  return {
+    meta,
+    setup: (service: Client, run: Run) =>
+      service.sendAll(range(keys).map((key) => put(run, key, 0))).flatMap((reply, key) => {
+        require(reply, [200, 201], `writing key ${key}`);
+        return judge.seen("write", reply, { key, write: 0 }).history ?? [];
+      }),
+    request(service: Client, run: Run, index: number) {
+      const key = keyRank(unit(run.seed, index, SALT.key));
+      const operation = pick(shares, unit(run.seed, index, SALT.operation));
+      const write = index + 1;
+      const reply = service.send(operation === READ ? calls(run, key).get() : put(run, key, write));
+      if (operation === READ) return { operation, reply, ...judge.read(run, key, reply) };
+      const wrong = wrongStatus(reply, [200]);
+      return {
+        operation,
+        reply,
+        ...(wrong ? { wrong } : judge.seen("write", reply, { key, write })),
+      };
+    },
+    readAll,
+    verify(service: Client, run: Run) {
+      const { violations, final } = readAll(service, run);
+      const whole = finding("every key exists and holds a value of this load", keys, violations);
+      const unused = range(ABSENT).map((place) => calls(run, keys + place));
+      return { findings: [whole, comesAndGoes(service, unused)], final };
+    },
+    cleanUp: (service: Client, run: Run) =>
+      service.sendAll(range(keys).map((key) => calls(run, key).delete())),
+  };
 }
 
-/** Write 0 of a key comes from the setup, write n + 1 from request n. */
-function value(run: Run, key: number, write: number) {
-  const word = hash32(run.seed + key, write, SALT.payload)
-    .toString(36)
-    .padStart(7, "0");
-  return { key, write, payload: word.repeat(PAYLOAD_WORDS) };
+function judgeOf({ judgedBy }: JourneyMeta) {
+  /** The token identifies the write. An edge that compresses may turn a strong `ETag` into a weak one. */
+  const seen = (
+    kind: Observation["kind"],
+    reply: Reply,
+    { key, write }: { readonly key: number; readonly write: number },
+  ): Judged => {
+    const version =
+      judgedBy === "tokens" ? 0 : Number(/^(?:W\/)?"(\d+)"$/.exec(reply.header("Etag") ?? "")?.[1]);
+    if (Number.isNaN(version)) return { wrong: "bad_version: the ETag has no version" };
+    return { wrong: null, history: [{ kind, key: String(key), version, token: write + 1 }] };
+  };
+  const read = (run: Run, key: number, reply: Reply): Judged => {
+    const wrong = wrongStatus(reply, [200]);
+    if (wrong !== null) return { wrong };
+    const value = reply.json();
+    if (isValue(run.seed, value) && value.key === key) return seen("read", reply, value);
+    return { wrong: `wrong_value: this load did not write it to key ${key}` };
+  };
+  return { seen, read };
 }
 
-const range = (count: number): number[] => Array.from({ length: count }, (_, place) => place);
-
-function judgeRead(run: Run, key: number, reply: Reply): Judged {
-  const wrong = wrongStatus(reply, [200]);
-  if (wrong !== null) return { wrong };
-  const body = reply.json();
-  const write = isObject(body) ? body["write"] : null;
-  if (!isObject(body) || typeof write !== "number") {
-    return { wrong: "wrong_value: this load did not write it" };
-  }
-  const expected = value(run, key, write);
-  if (body["key"] !== key || body["payload"] !== expected.payload) {
-    return { wrong: `wrong_value: key ${key} holds a value of another key or write` };
-  }
-  return { wrong: null, history: [observation("read", key, write)] };
+/** Reads keys that do not exist (twice, because a cache keeps the absence), creates, reads, deletes and reads them again. */
+function comesAndGoes(service: Client, keys: readonly ValueCalls[]): Finding {
+  const all = (calls: readonly Call[], status: number, what: string) =>
+    service.sendAll(calls).flatMap((reply) => {
+      const wrong = wrongStatus(reply, [status]);
+      return wrong === null ? [] : [`a new key ${what}: ${wrong}`];
+    });
+  const reads = keys.map((key) => key.get());
+  const writes = keys.map((key) => key.put(0)).map(once);
+  const deletes = keys.map((key) => key.delete());
+  return finding("a key exists after its first write and not after its deletion", keys.length, [
+    ...all(reads, 404, "before it was written"),
+    ...all(reads, 404, "before it was written, second read"),
+    ...all(writes, 201, "written"),
+    ...all(reads, 200, "after it was written"),
+    ...all(deletes, 204, "deleted"),
+    ...all(reads, 404, "after it was deleted"),
+  ]);
 }
 
-/** Versions are not comparable here. The token identifies the write that a value comes from. */
-const observation = (kind: Observation["kind"], key: number, write: number): Observation => ({
-  kind,
-  key: String(key),
-  version: 0,
-  token: write + 1,
-});
-
-const finding = (name: string, checked: number, violations: readonly string[]): Finding => ({
-  name,
-  checked,
-  violations: violations.slice(0, VIOLATIONS_MAX),
-});
+/** Names a write after its key, so that a repeat gets the first answer. */
+const once = (call: Call): Call => ({ ...call, idempotencyKey: call.path.replace(/.*\//, "") });

@@ -1,5 +1,6 @@
 /** @module Sends requests to one pattern, one at a time on each connection. A request is never retried automatically. */
 import { Pool } from "undici";
+import { type KeyPattern, keyCalls } from "../../../shared/client/objects/calls.ts";
 import type { KeyReply, KeyRequest } from "./exchange.ts";
 
 export interface KeyService {
@@ -51,7 +52,7 @@ export class KeyClient {
       const reply = await this.#pool.request({
         method,
         body,
-        path: `/${pattern}/keys/${encodeURIComponent(key)}${query}`,
+        path: keyCalls(pattern as KeyPattern, key).get().path + query,
         headers: { ...request.headers, ...session, authorization: `Bearer ${apiKey}` },
         signal: AbortSignal.timeout(deadlineMs + PATIENCE_MS),
       });

@@ -9,7 +9,11 @@ it("returns an error whose body is not JSON as an answer", async ({ expect }) =>
   await once(server.listen(0, "127.0.0.1"), "listening");
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const client = new LockClient({ url, apiKey: "k", space: "s" }, () => 7);
-  expect(await client.send("/locks/a/acquire", {})).toEqual({ status: 500, body: {}, sentAt: 7 });
+  expect(await client.send(client.lock("a").release({ lease: "" }))).toEqual({
+    status: 500,
+    body: {},
+    sentAt: 7,
+  });
   await client.close();
   server.close();
 });

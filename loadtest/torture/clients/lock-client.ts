@@ -1,5 +1,6 @@
 /** @module Sends requests to the lock service, each once. */
 import { Pool } from "undici";
+import { type Call, lockCalls } from "../../../shared/client/objects/calls.ts";
 
 export interface LockService {
   /** Base URL of the Worker. */
@@ -29,14 +30,19 @@ export class LockClient {
     this.#pool = new Pool(service.url, { connections: 1, pipelining: 1, ...never });
   }
 
+  /** The calls of a lock in the space of this client. */
+  lock(name = ""): ReturnType<typeof lockCalls> {
+    return lockCalls(this.#service.space, name);
+  }
+
   /** Returns `null` if there was no answer. */
-  async send(path: string, body: object, waitMs = 0): Promise<LockReply | null> {
-    const { apiKey, space } = this.#service;
+  async send({ method, path, body }: Call, waitMs = 0): Promise<LockReply | null> {
+    const { apiKey } = this.#service;
     const sentAt = this.#clock();
     try {
       const reply = await this.#pool.request({
-        method: "POST",
-        path: `/distributed-lock/${space}${path}`,
+        method,
+        path,
         headers: { authorization: `Bearer ${apiKey}`, "content-type": "application/json" },
         body: JSON.stringify(body),
         signal: AbortSignal.timeout(waitMs + PATIENCE_MS),

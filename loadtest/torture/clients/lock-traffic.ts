@@ -4,6 +4,7 @@
  * behind each lock, and releases them. Some sleep until their lease is over and go on, like a process that was paused.
  */
 import { setTimeout as sleep } from "node:timers/promises";
+import type { Call } from "../../../shared/client/objects/calls.ts";
 import { dice } from "../../../shared/kernel/dice.ts";
 import type { Random } from "../../../shared/kernel/time.ts";
 import { LockWitness } from "../judge/lock-witness.ts";
@@ -105,9 +106,9 @@ class Holder {
   ): Promise<{ readonly id: string; readonly fence: number } | "held" | null> {
     const { tally } = this.#settings;
     const before = locks.map((lock) => ({ lock, highestBefore: this.#witness.highestOf(lock) }));
-    const [path, asked] =
-      locks.length === 1 ? [`/locks/${locks[0]}/acquire`, wish] : ["/acquire", { ...wish, locks }];
-    const reply = await this.#ask(path, asked, [200, 423], wish.waitMs);
+    const { acquire, acquireAll } = this.#caller.client.lock(locks[0]);
+    const call = locks.length === 1 ? acquire(wish) : acquireAll({ ...wish, locks });
+    const reply = await this.#ask(call, [200, 423], wish.waitMs);
     if (reply?.status === 423) return "held";
     const isAcknowledged = reply?.status === 200;
     // Waiting for another holder says nothing about the availability of the service.
@@ -128,7 +129,10 @@ class Holder {
 
   /** The last lock stands for all. */
   async #beat(locks: readonly string[], lease: string): Promise<void> {
-    const reply = await this.#ask(`/locks/${locks.at(-1)}/heartbeat`, { lease }, [200, 409]);
+    const reply = await this.#ask(
+      this.#caller.client.lock(locks.at(-1)).heartbeat({ lease }),
+      [200, 409],
+    );
     for (const lock of locks) {
       if (reply?.status === 200) this.#witness.kept(lock, lease, endOf(reply));
       const untilAt = this.#witness.untilOf(lock, lease);
@@ -138,7 +142,7 @@ class Holder {
 
   async #show(lock: string, fence: number): Promise<void> {
     const before = this.#witness.shows(lock, fence);
-    const reply = await this.#ask(`/fences/${lock}/check`, { fence }, [200, 409]);
+    const reply = await this.#ask(this.#caller.client.lock(lock).check({ fence }), [200, 409]);
     if (reply?.status === 200 || reply?.status === 409) {
       this.#witness.shown(lock, fence, before, reply.status === 200);
     }
@@ -149,19 +153,15 @@ class Holder {
     const untilAt = this.#witness.untilOf(lock, lease);
     // Another client may get a lock before this answer arrives.
     for (const one of locks) this.#witness.dropped(one, lease);
-    const reply = await this.#ask(`/locks/${lock}/release`, { lease }, [200, 409]);
+    const reply = await this.#ask(this.#caller.client.lock(lock).release({ lease }), [200, 409]);
     if (reply?.status === 409) this.#witness.denied(lock, untilAt, "release");
     return reply !== null && reply.status < 500;
   }
 
-  async #ask(
-    path: string,
-    body: object,
-    expected: readonly number[],
-    waitMs = 0,
-  ): Promise<LockReply | null> {
+  async #ask(call: Call, expected: readonly number[], waitMs = 0): Promise<LockReply | null> {
     const { tally } = this.#settings;
-    const reply = await this.#caller.client.send(path, body, waitMs);
+    const { path } = call;
+    const reply = await this.#caller.client.send(call, waitMs);
     const verb = path.slice(path.lastIndexOf("/") + 1);
     const code = reply?.body["code"] ?? (reply === null ? "no answer" : "done");
     const name = `${verb} ${code}`;

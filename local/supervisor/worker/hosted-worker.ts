@@ -1,6 +1,6 @@
 /**
  * @module
- * Runs a Worker bundle in a process of its own, without a stack: for the baseline of the bench, and for tests that
+ * Runs a Worker bundle in a process of its own, without a stack: for the bench, and for tests that
  * need more than one Worker.
  */
 import { programPath } from "../../command/origin.ts";

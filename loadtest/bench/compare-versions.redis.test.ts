@@ -1,0 +1,55 @@
+import { execFileSync } from "node:child_process";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { inject, it, onTestFinished } from "vitest";
+import { copyBundle } from "../../local/testing/prepared-data.ts";
+import { versionsOf } from "./builds.ts";
+import { compareBundles, ROWS } from "./compare-versions.ts";
+
+function folder(): string {
+  const dir = mkdtempSync(join(tmpdir(), "bench-test-"));
+  onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
+  return dir;
+}
+
+it("compares the working tree with the last commit that differs from it", ({ expect }) => {
+  const cwd = folder();
+  const git = (...args: string[]) =>
+    execFileSync("git", ["-c", "user.name=a", "-c", "user.email=a@example.com", ...args], { cwd });
+  const titles = (given = {}) => {
+    const versions = versionsOf({ commit: null, against: null, ...given }, cwd);
+    return [versions.old, versions.new].map(({ title }) => title.replace(/^[0-9a-f]{7,} /, ""));
+  };
+  git("init", "--quiet");
+  for (const title of ["one", "two", "three"]) git("commit", "--allow-empty", "-m", title);
+  expect(titles()).toEqual(["two", "three"]);
+  writeFileSync(join(cwd, "change"), "");
+  expect(titles()).toEqual(["three", "the working tree"]);
+  expect(titles({ against: "HEAD~2" })).toEqual(["one", "the working tree"]);
+  expect(titles({ commit: "HEAD~" })).toEqual(["one", "two"]);
+  expect(() => titles({ against: "mian" })).toThrow('git knows no commit "mian" here');
+});
+
+it("gets right answers to every row from two Workers on the same stores", async ({ expect }) => {
+  const bundle = await copyBundle(folder());
+  const given = (name: string) => inject("workerBindings")[name] ?? "";
+  const main = { url: given("UPSTASH_REDIS_REST_URL"), token: given("UPSTASH_REDIS_REST_TOKEN") };
+  const stack = {
+    key: inject("apiKey"),
+    redis: { main },
+    postgres: { url: given("DATABASE_URL") },
+  };
+  const { signal } = new AbortController();
+  const results = await compareBundles(
+    { old: bundle, new: bundle },
+    { stack, rows: ROWS, pairs: 1, isQuick: true, seconds: 0, say: () => {}, signal },
+  );
+  expect([...results].map(([id, timings]) => [id, timings.length])).toEqual(
+    ROWS.map(({ id }) => [id, 1]),
+  );
+  // Scripts name these with --only.
+  const released =
+    "cache-hit leaderboard-submit leaderboard-top lock-turn lsm-group lsm-read lsm-write quorum-read quorum-write rate-check ring-read ring-write session-patch session-read shard-get shard-mget shard-put stream-poll-ack stream-produce";
+  expect([...results.keys()]).toEqual(expect.arrayContaining(released.split(" ")));
+});

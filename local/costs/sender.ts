@@ -1,0 +1,40 @@
+/** @module Sends the calls of `operations.ts` to a Worker. */
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Dispatcher } from "undici";
+import type { Send } from "./operations.ts";
+
+/** The ring needs some seconds to begin, and answers 503 until then. */
+const BUSY_MAX_MS = 30_000;
+const BUSY_PAUSE_MS = 50;
+
+/** Uses undici directly, because `fetch` needs far more CPU time. */
+export function sender(dispatcher: Dispatcher, { url, key }: { url: string; key: string }): Send {
+  return async ({ method, path, body, headers, cookie }) => {
+    const endsAtMs = performance.now() + BUSY_MAX_MS;
+    const request = {
+      origin: url,
+      method,
+      path,
+      headers: {
+        ...(cookie === undefined ? { authorization: `Bearer ${key}` } : { cookie, origin: url }),
+        "content-type": "application/json",
+        ...headers,
+      },
+      body: body === undefined ? null : JSON.stringify(body),
+    };
+    for (;;) {
+      const reply = await dispatcher.request(request);
+      const text = await reply.body.text();
+      if (reply.statusCode < 300) {
+        return {
+          data: JSON.parse(text || "null"),
+          header: (name) => reply.headers[name]?.toString(),
+        };
+      }
+      if (reply.statusCode !== 503 || performance.now() > endsAtMs) {
+        throw new Error(`${method} ${path} answered ${reply.statusCode}: ${text}`);
+      }
+      await sleep(BUSY_PAUSE_MS);
+    }
+  };
+}
