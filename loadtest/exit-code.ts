@@ -3,10 +3,12 @@
 import { RunStoppedError } from "../local/command/stop-signals.ts";
 import { K6MissingError } from "../local/doctor/k6.ts";
 import { StackStartError } from "../local/supervisor/spawned-stack.ts";
+import type { Guide } from "./advise/guide.ts";
 import { BenchError } from "./bench/compare-versions.ts";
-import { OptionError } from "./plan/options.ts";
+import { limitText } from "./numbers/format.ts";
+import { type LabOptions, OptionError } from "./plan/options.ts";
 import { RunFileError } from "./run-file/store.ts";
-import { LoadFailedError } from "./send/send-loads.ts";
+import { LoadFailedError } from "./send/generator.ts";
 import { ControlError } from "./send/stack/control-stack.ts";
 import { TargetError } from "./send/target.ts";
 import { PatternError } from "./torture/run-torture.ts";
@@ -16,9 +18,9 @@ export const EXIT_FAILED = 1;
 /** Wrong arguments, a target that does not answer or refuses the key, or `--yes` is missing. */
 export const EXIT_USAGE = 2;
 /** `--slo` was given, and a pattern breaks it with one caller. */
-export const EXIT_LIMIT = 3;
+const EXIT_LIMIT = 3;
 /** `--fail-on-worse` was given, and something is worse than in the earlier run. */
-export const EXIT_WORSE = 4;
+const EXIT_WORSE = 4;
 
 /** Any other error is a bug and shows its stack trace. */
 const EXPECTED: readonly (readonly [new (...args: never[]) => Error, number])[] = [
@@ -44,4 +46,32 @@ export async function exitCodeOf(main: () => Promise<number>): Promise<number> {
     process.stderr.write(`${error.message}\n`);
     return expected[1];
   }
+}
+
+interface BrokenBound {
+  readonly exitCode: number;
+  /** What broke it, and why that may not be due to the code. */
+  readonly reason: string;
+}
+
+/** The bound of the user (`--slo`, `--fail-on-worse`) that a valid run broke; `null`: none. */
+export function brokenBound(
+  { results: { patterns, limit }, comparison }: Guide,
+  { isLimitGiven, failOnWorse }: Pick<LabOptions, "isLimitGiven" | "failOnWorse">,
+): BrokenBound | null {
+  const slow = patterns.filter(({ capacity }) => capacity !== null && capacity.perSecond === null);
+  if (isLimitGiven && slow.length > 0) {
+    const names = slow.map(({ pattern }) => pattern.id).join(", ");
+    const reason = `With one caller, these patterns do not keep ${limitText(limit)}: ${names}.`;
+    return { exitCode: EXIT_LIMIT, reason };
+  }
+  if (failOnWorse && comparison !== null && comparison.worse > 0) {
+    const worse = `Worse than in the run ${comparison.baselineId}: ${comparison.worse} of its numbers.`;
+    return { exitCode: EXIT_WORSE, reason: [worse, ...comparison.caveats].join(" ") };
+  }
+  if (failOnWorse && comparison !== null && !comparison.isTrusted) {
+    const unknown = "Nobody can say whether something is worse.";
+    return { exitCode: EXIT_FAILED, reason: [unknown, ...comparison.caveats].join(" ") };
+  }
+  return null;
 }

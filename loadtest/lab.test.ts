@@ -155,7 +155,7 @@ describe("a lab that ends early", () => {
     expect(JSON.stringify(run)).not.toContain("/a/private/path");
   });
 
-  it("stores what was measured when it is stopped, even by two signals, and ends k6", async ({
+  it("stores what was measured when it is stopped, even by two signals, ends k6 and deletes its data", async ({
     expect,
   }) => {
     const out = join(folder, "stopped");
@@ -170,6 +170,7 @@ describe("a lab that ends early", () => {
     expect(run.sessions).toHaveLength(1);
     expect(run.verdict.reasons.at(-1)).toBe("the run was stopped after 1 of 2 sessions");
     expect(isAlive(Number(readFileSync(pidFile, "utf8")))).toBe(false);
+    expect(existsSync(`${pidFile}.cleaned`)).toBe(true);
   });
 
   it("stops when its terminal closes", async ({ expect }) => {

@@ -6,12 +6,9 @@
 import { relative } from "node:path";
 import { DATA_DIR, IS_PACKAGE, makeDataDir, pagePath } from "../local/command/origin.ts";
 import { stopSignal } from "../local/command/stop-signals.ts";
-import { brokenBound } from "./advise/broken-bound.ts";
-import { guideOf } from "./advise/guide.ts";
+import { guideOfRun } from "./advise/guide.ts";
 import { guideText } from "./advise/text.ts";
-import { EXIT_FAILED, EXIT_USAGE, exitCodeOf } from "./exit-code.ts";
-import { compareRuns } from "./numbers/compare.ts";
-import { resultsOf } from "./numbers/results.ts";
+import { brokenBound, EXIT_FAILED, EXIT_USAGE, exitCodeOf } from "./exit-code.ts";
 import { discoverJourneys } from "./plan/discover.ts";
 import { type LabOptions, readLabOptions } from "./plan/options.ts";
 import { type LabResult, runLab } from "./run-lab.ts";
@@ -33,9 +30,8 @@ async function main(): Promise<number> {
 
 /** Prints the advice and returns the exit code. */
 function conclude({ run, baseline, folder }: LabResult, options: LabOptions): number {
-  const results = resultsOf(run);
-  const comparison = baseline === null ? null : compareRuns(run, baseline);
-  say(`\n${guideText(results, guideOf(results), comparison)}\n`);
+  const guide = guideOfRun(run, baseline);
+  say(`\n${guideText(guide)}\n`);
   say(`report  ${relative(".", folder)}/report.html`);
   say(`run     ${relative(".", folder)}/run.json\n`);
   if (!run.verdict.valid) {
@@ -44,7 +40,7 @@ function conclude({ run, baseline, folder }: LabResult, options: LabOptions): nu
     );
     return EXIT_FAILED;
   }
-  const broken = brokenBound(results, comparison, options);
+  const broken = brokenBound(guide, options);
   if (broken === null) return 0;
   say(broken.reason);
   return broken.exitCode;

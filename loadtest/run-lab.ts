@@ -14,10 +14,11 @@ import { judgeRun } from "./judge/judge.ts";
 import { estimateCost } from "./plan/cost.ts";
 import { type DiscoveredJourney, discoverJourneys } from "./plan/discover.ts";
 import { choosePatterns, type LabOptions, OptionError } from "./plan/options.ts";
+import { type PlannedSession, planSessions, requestsAtMost } from "./plan/plan.ts";
 import { RUN_FORMAT, RUN_VERSION, type Run } from "./run-file/schema.ts";
 import { RUN_FILE, readRun, writeRun } from "./run-file/store.ts";
 import { fingerprint } from "./send/fingerprint.ts";
-import { measureSessions, type PlannedSession, planSessions } from "./send/sessions.ts";
+import { measureSessions } from "./send/sessions.ts";
 import { namedTarget, requireAnswer, resolveTarget, type Target } from "./send/target.ts";
 import { readOutages } from "./torture/outages.ts";
 
@@ -44,8 +45,7 @@ export async function runLab(
   const baseline = options.compare === null ? null : readBaseline(options.compare, options.out);
   const targetOptions = { url: options.target, key: options.key, dataDir: options.data };
   const named = namedTarget(targetOptions);
-  // The Worker of a deployment runs already, and its requests cost money.
-  const plan = planSessions(journeys, { ...options, hasWarmup: named?.kind !== "remote" });
+  const plan = planSessions(journeys, options, named?.kind === "remote");
   // Before k6, which may have to be built.
   if (named?.kind === "remote" && !mayGoAhead(plan, named, options.yes, say)) return null;
   if (named !== null) {
@@ -102,7 +102,7 @@ function mayGoAhead(
   say: (line: string) => void,
 ): boolean {
   const cost = estimateCost(
-    plan.map(({ journey: { meta }, requestsAtMost }) => ({ meta, requests: requestsAtMost })),
+    plan.map((one) => ({ meta: one.journey.meta, requests: requestsAtMost(one) })),
   );
   const count = (value: number) => value.toLocaleString("en-US");
   say(

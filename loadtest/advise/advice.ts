@@ -3,10 +3,9 @@ import { pinnedCounts } from "../../local/costs/pinned-counts.ts";
 import { costRange } from "../../local/costs/table.ts";
 import type { PatternId } from "../../shared/patterns.ts";
 import { callersText, rateText, timeText } from "../numbers/format.ts";
-import type { Estimate } from "../numbers/interval.ts";
-import type { PatternResult } from "../numbers/results.ts";
+import { type Estimate, isCertainlyBetter } from "../numbers/interval.ts";
+import { callersOf, type PatternResult } from "../numbers/results.ts";
 import { JOBS, type Job } from "./jobs.ts";
-import { isCertainlyBetter } from "./ranking.ts";
 
 export interface Advice extends Omit<Job, "patterns"> {
   /** `null`: every pattern for this job failed in this run. */
@@ -60,10 +59,6 @@ const differences = (a: PatternResult, b: PatternResult) =>
 /** The intervals of two values overlap unless they differ by more than this factor. */
 const within = (value: number | undefined, factor: number): Estimate | undefined =>
   value === undefined ? undefined : { value, low: value, high: value * factor };
-
-/** The article measured one caller. Runs of the first format have 16, and cannot be compared with it. */
-export const callersOf = (patterns: readonly PatternResult[]): number =>
-  patterns[0]?.response[0]?.callers ?? 1;
 
 export const figureNames = (patterns: readonly PatternResult[]): string[] => [
   callersText(callersOf(patterns)),

@@ -13,8 +13,8 @@ import {
   timeText,
   whole,
 } from "../numbers/format.ts";
+import { isCertainlyBetter } from "../numbers/interval.ts";
 import type { PatternResult, Results } from "../numbers/results.ts";
-import { isCertainlyBetter } from "./ranking.ts";
 
 /** With the most callers, a pattern should still give this part of its highest rate. */
 const KEPT_MIN = 0.8;

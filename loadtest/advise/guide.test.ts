@@ -3,9 +3,8 @@ import { PATTERNS, type PatternId } from "../../shared/patterns.ts";
 import { type Results, resultsOf } from "../numbers/results.ts";
 import type { Run } from "../run-file/schema.ts";
 import { syntheticRun } from "../test/synthetic-run.ts";
-import { type Guide, guideOf } from "./guide.ts";
+import { type Guide, guideOf, guideOfRun } from "./guide.ts";
 
-const guideOfRun = (run: Run): Guide => guideOf(resultsOf(run));
 const whole = resultsOf(syntheticRun());
 
 const job = ({ jobs }: Guide, id: string) => jobs.find((one) => one.id === id);

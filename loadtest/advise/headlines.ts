@@ -2,8 +2,8 @@
 import { commandText } from "../../local/command/origin.ts";
 import type { Compared, ComparedMetric, Comparison } from "../numbers/compare.ts";
 import { limitText, percentText, rateText, timeText, whole } from "../numbers/format.ts";
-import type { Results, Trust } from "../numbers/results.ts";
-import { bottleneckText } from "../report/sections/numbers.ts";
+import type { Results } from "../numbers/results.ts";
+import type { Trust } from "../numbers/trust.ts";
 import type { Avoid } from "./avoid.ts";
 
 /** `Trustworthy · 3 repeats · 3 % of the CPU used by others · 0 wrong answers of 120,000` */
@@ -20,11 +20,7 @@ export function trustText(trust: Trust): string {
 
 /** What the numbers beside the advice are, and what most often limited the capacity. */
 export function figuresNote({ limit, patterns, isDeployment }: Results): string {
-  const causes = patterns.flatMap(({ capacity }) =>
-    capacity === null || capacity.bottleneck.kind === "none"
-      ? []
-      : [bottleneckText(capacity.bottleneck)],
-  );
+  const causes = patterns.flatMap(({ capacity }) => capacity?.bottleneck ?? []);
   const count = (cause: string) => causes.filter((one) => one === cause).length;
   const [most] = causes.toSorted((a, b) => count(b) - count(a));
   const cause = most === undefined ? "" : `; bottleneck: mostly ${most}`;
@@ -43,15 +39,6 @@ export const avoidText = ({ pattern, when, reason }: Avoid): string =>
 /** `since 20261122-101500-1f2e: 1 worse, 2 better, 27 not distinguishable` */
 export const changedText = ({ baselineId, ...counts }: Comparison): string =>
   `since ${baselineId}: ${counts.worse} worse, ${counts.better} better, ${counts.notDistinguishable} not distinguishable`;
-
-/** What was done about a machine that was faster or slower; `null` if it was equally fast, or nobody knows. */
-export function machineText({ slowness }: Comparison): string | null {
-  if (slowness === null || Math.abs(slowness - 1) < EQUALLY_FAST) return null;
-  const change = slowness > 1 ? "more" : "less";
-  return `A request took ${percentText(Math.abs(slowness - 1))} ${change} CPU time from k6 than in the other run, although its work is the same: the machine was ${slowness > 1 ? "slower" : "faster"}. The numbers are converted to the same speed.`;
-}
-
-const EQUALLY_FAST = 0.02;
 
 export const METRICS: Readonly<Record<ComparedMetric, string>> = {
   response: "response time",

@@ -1,8 +1,8 @@
 import fc from "fast-check";
 import { describe, it } from "vitest";
 import { PATTERNS } from "../../shared/patterns.ts";
-import type { Estimate } from "../numbers/interval.ts";
-import { type Better, type Candidate, rank } from "./ranking.ts";
+import type { Better, Estimate } from "../numbers/interval.ts";
+import { type Candidate, rank } from "./ranking.ts";
 
 const estimate: fc.Arbitrary<Estimate> = fc
   .tuple(fc.nat({ max: 100 }), fc.nat({ max: 10 }), fc.nat({ max: 10 }))

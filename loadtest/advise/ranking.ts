@@ -6,17 +6,11 @@
  * its own. So candidates that the measurement cannot tell apart share a rank. The order of the input does not matter.
  */
 import type { PatternId } from "../../shared/patterns.ts";
-import type { Estimate } from "../numbers/interval.ts";
-
-export type Better = "higher" | "lower";
+import { type Better, type Estimate, isCertainlyBetter } from "../numbers/interval.ts";
 
 export interface Candidate {
   readonly pattern: PatternId;
   readonly estimate: Estimate;
-}
-
-export function isCertainlyBetter(a: Estimate, b: Estimate, better: Better): boolean {
-  return better === "higher" ? a.low > b.high : a.high < b.low;
 }
 
 /** Returns the best first. Candidates of equal rank are in the order of their value, then of their id. */

@@ -1,19 +1,14 @@
 import { describe, it } from "vitest";
-import { compareRuns } from "../numbers/compare.ts";
-import { resultsOf } from "../numbers/results.ts";
 import type { Run } from "../run-file/schema.ts";
 import { syntheticRun } from "../test/synthetic-run.ts";
-import { guideOf } from "./guide.ts";
-import { csvCell } from "./summary-csv.ts";
-import { summaryFiles } from "./summary-files.ts";
+import { guideOfRun } from "./guide.ts";
+import { csvCell, summaryFiles } from "./summary-files.ts";
 
 const PATTERNS = ["leaderboard", "cache-aside"] as const;
 const before = syntheticRun({ patterns: PATTERNS, seed: 2 });
 
 function filesOf(run: Run, baseline: Run | null = null) {
-  const results = resultsOf(run);
-  const comparison = baseline === null ? null : compareRuns(run, baseline);
-  const files = summaryFiles(run, results, guideOf(results), comparison);
+  const files = summaryFiles(guideOfRun(run, baseline));
   return (name: string) => files.get(name) ?? "";
 }
 

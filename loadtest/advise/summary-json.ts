@@ -4,12 +4,11 @@
  * `version` rises.
  */
 import type { PatternId } from "../../shared/patterns.ts";
-import type { Comparison, Difference } from "../numbers/compare.ts";
+import type { Compared, Comparison } from "../numbers/compare.ts";
 import type { Estimate } from "../numbers/interval.ts";
-import type { PatternResult, Results } from "../numbers/results.ts";
+import { atWork, type PatternResult } from "../numbers/results.ts";
 import type { Run } from "../run-file/schema.ts";
 import type { Guide } from "./guide.ts";
-import { atWork } from "./watch.ts";
 
 const FORMAT = "edge-kv-patterns/summary";
 const VERSION = 1;
@@ -65,7 +64,7 @@ export interface PatternSummary {
   readonly longestOutageMs: number | null;
 }
 
-export interface JobSummary {
+interface JobSummary {
   readonly id: string;
   readonly need: string;
   /** `null`: every pattern for the job failed. */
@@ -80,22 +79,12 @@ interface ChangeSummary {
   readonly better: number;
   readonly notDistinguishable: number;
   /** Only what is worse or better. `metric` is `response`, `capacity` or `tail`. */
-  readonly differences: readonly {
-    readonly pattern: PatternId;
-    readonly metric: string;
-    readonly now: number;
-    readonly before: number;
-    readonly difference: Difference;
-  }[];
+  readonly differences: readonly Compared[];
   readonly caveats: readonly string[];
 }
 
-export function summaryOf(
-  run: Run,
-  { patterns, limit, trust }: Results,
-  guide: Guide,
-  comparison: Comparison | null,
-): Summary {
+export function summaryOf({ results, comparison, ...guide }: Guide): Summary {
+  const { run, patterns, limit, trust } = results;
   return {
     format: FORMAT,
     version: VERSION,
@@ -136,13 +125,7 @@ function patternSummary(result: PatternResult): PatternSummary {
   };
 }
 
-function changeSummary({
-  baselineId,
-  rows,
-  caveats,
-  slowness: _,
-  ...counts
-}: Comparison): ChangeSummary {
+function changeSummary({ baselineId, rows, caveats, ...counts }: Comparison): ChangeSummary {
   return {
     since: baselineId,
     ...counts,

@@ -1,15 +1,10 @@
 import { describe, it } from "vitest";
-import { compareRuns } from "../numbers/compare.ts";
-import { resultsOf } from "../numbers/results.ts";
 import { type SyntheticPlan, syntheticRun } from "../test/synthetic-run.ts";
-import { guideOf } from "./guide.ts";
+import { guideOfRun } from "./guide.ts";
 import { COLUMNS_MAX, guideText } from "./text.ts";
 
 function textOf(plan: SyntheticPlan, before: SyntheticPlan | null = null): string {
-  const run = syntheticRun(plan);
-  const results = resultsOf(run);
-  const comparison = before === null ? null : compareRuns(run, syntheticRun(before));
-  return guideText(results, guideOf(results), comparison);
+  return guideText(guideOfRun(syntheticRun(plan), before && syntheticRun(before)));
 }
 
 describe("the first screen on a terminal", () => {
@@ -22,7 +17,7 @@ describe("the first screen on a terminal", () => {
     );
     expect(text).toMatch(/^API limits +rate-limiting +[\d.]+ ms +\d+\/s +\$[\d.]+ to \$[\d.]+$/m);
     expect(text).toMatch(/^ {2}Something else: Cloudflare Queues, if /m);
-    expect(text).toMatch(/^ {2}Or coordinator-ring: longer outages, faster/m);
+    expect(text).toMatch(/^ {2}Or coordinator-ring: longer outages, /m);
     expect(text.replaceAll("\n", " ")).toContain(
       "P99 under 50 ms in this test; bottleneck: mostly ",
     );

@@ -1,6 +1,5 @@
 /** @module The first screen of the report for the terminal, at most 100 columns wide. */
 import type { Comparison } from "../numbers/compare.ts";
-import type { Results } from "../numbers/results.ts";
 import { type Advice, figureNames } from "./advice.ts";
 import type { Guide } from "./guide.ts";
 import { avoidText, changedText, changeText, figuresNote, trustText } from "./headlines.ts";
@@ -8,11 +7,8 @@ import { avoidText, changedText, changeText, figuresNote, trustText } from "./he
 export const COLUMNS_MAX = 100;
 const INDENT = 9;
 
-export function guideText(
-  results: Results,
-  guide: Guide,
-  comparison: Comparison | null = null,
-): string {
+export function guideText(guide: Guide): string {
+  const { results, comparison } = guide;
   const avoid =
     guide.avoid.length === 0
       ? ["nothing: no pattern broke down in this run"]

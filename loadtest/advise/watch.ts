@@ -4,8 +4,7 @@
  */
 import type { PatternId } from "../../shared/patterns.ts";
 import { rateText, timeText } from "../numbers/format.ts";
-import type { PatternResult } from "../numbers/results.ts";
-import { WORKING_PART } from "../protocol/tiers.ts";
+import { atWork, type PatternResult } from "../numbers/results.ts";
 
 /** A P99 so many times as long as in the run is an alarm. Below that it varies by itself. */
 const ALARM_FACTOR = 2;
@@ -15,9 +14,6 @@ const WAITING: Readonly<Partial<Record<PatternId, readonly string[]>>> = {
   "line-streams": ["poll", "subscribe"],
   "distributed-lock": ["acquire"],
 };
-
-export const atWork = ({ steady }: PatternResult) =>
-  steady.find(({ part }) => part === WORKING_PART) ?? null;
 
 /** Metrics of `GET /metrics`, and when to be alarmed. */
 export function watchOf(result: PatternResult): { metric: string; alarm: string }[] {

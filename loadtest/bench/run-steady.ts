@@ -3,8 +3,8 @@ import { progressLine } from "../../local/command/progress-line.ts";
 import { k6 } from "../../local/doctor/k6.ts";
 import type { DiscoveredJourney } from "../plan/discover.ts";
 import { TIERS, VUS_DEFAULT } from "../protocol/tiers.ts";
+import { LoadFailedError } from "../send/generator.ts";
 import { runSession } from "../send/run-session.ts";
-import { LoadFailedError } from "../send/send-loads.ts";
 import type { Target } from "../send/target.ts";
 import {
   GROWTH_MAX_MIB,
@@ -82,11 +82,10 @@ async function heavyLoad(
   try {
     const { session } = await runSession({
       ...context,
-      ...{ journey, repeat: 0, isFreshProcess: false, seed: 1, users: VUS_DEFAULT },
+      ...{ journey, repeat: 0, isFreshProcess: false, seed: 1 },
       runId: `steady-${randomBytes(4).toString("hex")}`,
       async drive(send) {
-        const none = { part: null, forMs: null, perSecond: null };
-        await send({ ...none, kind: "response", tier, callers: VUS_DEFAULT, requests });
+        await send({ kind: "response", tiers: [tier], callers: VUS_DEFAULT, requests });
       },
       onProgress: (done) => progress.show(`${done.toLocaleString("en-US")} requests`),
     });

@@ -86,21 +86,11 @@ async function withSlow<Result>(
 
 async function latencies({ target, journey, signal }: SlowNodeOptions, k6Path: string) {
   const { session } = await runSession({
-    ...{
-      k6Path,
-      target,
-      journey,
-      signal,
-      repeat: 0,
-      isFreshProcess: false,
-      seed: 1,
-      users: CLIENTS,
-    },
+    ...{ k6Path, target, journey, signal, repeat: 0, isFreshProcess: false, seed: 1 },
     runId: `slow-${randomBytes(4).toString("hex")}`,
     async drive(send) {
-      const load = { tier: null, part: null, forMs: null, perSecond: null, callers: CLIENTS };
-      await send({ ...load, kind: null, requests: WARMUP_REQUESTS });
-      await send({ ...load, kind: "response", requests: REQUESTS });
+      await send({ kind: "warm-up", callers: CLIENTS, requests: WARMUP_REQUESTS });
+      await send({ kind: "response", callers: CLIENTS, requests: REQUESTS });
     },
     onProgress: () => undefined,
   });

@@ -1,8 +1,8 @@
 import fc from "fast-check";
 import { describe, it } from "vitest";
 import type { ConsistencyLevel } from "../protocol/journey-meta.ts";
-import type { Observation } from "../protocol/lines.ts";
-import { checkHistory, type Observed } from "./history.ts";
+import type { Observation, Observed } from "../protocol/lines.ts";
+import { checkHistory } from "./history.ts";
 
 const seen = (
   kind: Observation["kind"],

@@ -14,15 +14,12 @@
  * the start of another does it count as earlier. So rounding may hide a violation, but never invents one.
  */
 import type { ConsistencyLevel } from "../protocol/journey-meta.ts";
-import { type Finding, type Observation, VIOLATIONS_MAX } from "../protocol/lines.ts";
-
-export interface Observed {
-  readonly startMs: number;
-  readonly endMs: number;
-  readonly history: readonly Observation[];
-  /** Its number in the load. Absent: it was sent before or after the load. */
-  readonly request?: number;
-}
+import {
+  type Finding,
+  type Observation,
+  type Observed,
+  VIOLATIONS_MAX,
+} from "../protocol/lines.ts";
 
 /** After `endMs` no read may show a version below `version`. */
 interface Minimum {

@@ -1,7 +1,7 @@
 /** @module Judges the whole history of a session by the consistency that the pattern promises. */
 import type { JourneyMeta } from "../protocol/journey-meta.ts";
-import type { Finding, RequestRecord } from "../protocol/lines.ts";
-import { checkHistory, type Observed } from "./history.ts";
+import type { Finding, Observed, RequestRecord } from "../protocol/lines.ts";
+import { checkHistory } from "./history.ts";
 import { checkRegisters } from "./register-history.ts";
 
 /** Timelines of violations, to be stored with the run. The findings name these files. */

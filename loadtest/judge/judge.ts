@@ -12,17 +12,19 @@
  * With many callers k6 may well be the limit. The report then names it as such.
  */
 
-import { othersPart, type Span, samplesWithin } from "../numbers/others.ts";
+import { percent, whole } from "../numbers/format.ts";
+import { singleLoad, spanOf, sumOf } from "../numbers/load-numbers.ts";
+import {
+  CALLERS_IDLE_MAX,
+  cpusOf,
+  GENERATOR_BUSY_MAX,
+  OTHERS_MAX,
+  othersPart,
+} from "../numbers/resources.ts";
 import type { JourneyMeta } from "../protocol/journey-meta.ts";
 import type { RequestRecord } from "../protocol/lines.ts";
 import type { Load, Resources, Run, Session } from "../run-file/schema.ts";
 
-/** The part of the machine's CPU time that other programs may use. */
-export const OTHERS_MAX = 0.1;
-/** From this part of its allowed CPU time on, k6 counts as the bottleneck. */
-const GENERATOR_SHARE_MAX = 0.8;
-/** The part of its time that a single caller may spend between requests. */
-const CALLER_IDLE_MAX = 0.35;
 /** The part of the time in which a cgroup quota may throttle k6. */
 const THROTTLED_SHARE_MAX = 0.05;
 /** The highest use of the CPUs that k6 is limited to. */
@@ -97,8 +99,7 @@ const answersOf = ({ requests: { outcome, outcomes } }: Load) =>
 /** `12 of 4,000 (deadline, no_reply)` */
 function shareText(some: readonly Pick<RequestRecord, "error">[], all: readonly unknown[]): string {
   const codes = [...new Set(some.map(({ error }) => error))].slice(0, CODES_MAX).join(", ");
-  const count = (value: number) => value.toLocaleString("en-US");
-  return `${count(some.length)} of ${count(all.length)} (${codes})`;
+  return `${whole(some.length)} of ${whole(all.length)} (${codes})`;
 }
 
 interface Sampled {
@@ -114,14 +115,13 @@ interface Judged extends Sampled, Pick<Session, "findings"> {
 export function doubtsOf({ loads, findings, resources, isComplete, gaps }: Judged): string[] {
   return [
     ...gaps,
-    ...loads.flatMap(missingOf),
-    ...(isComplete ? [] : ["k6 did not finish"]),
-    ...(findings.length === 0 ? ["the stored data was not verified after the loads"] : []),
-    ...loads.filter(({ kind }) => kind === "response").flatMap(idleDoubts),
+    ...loads.map(loadDoubt),
+    !isComplete && "k6 did not finish",
+    findings.length === 0 && "the stored data was not verified after the loads",
     ...(resources === null
       ? ["CPU and memory were not sampled"]
       : resourceDoubts(loads, resources)),
-  ];
+  ].filter((doubt) => doubt !== false);
 }
 
 /** Other programs are the only doubt for which a session is measured again. */
@@ -129,105 +129,47 @@ export function disturbedPart({ loads, resources }: Sampled): number {
   return resources === null ? 0 : (othersPart(resources, loads.map(spanOf)) ?? 0);
 }
 
-const lengthOf = ({ requests }: Load): number =>
-  requests.endStepMs.reduce((sum, stepMs) => sum + stepMs, 0);
-
-const spanOf = (load: Load): Span => ({
-  fromMs: load.startMs,
-  toMs: load.startMs + lengthOf(load),
-});
-
-function missingOf({ kind, callers, requests }: Load): string[] {
-  return requests.endStepMs.length === 0
-    ? [`a load of ${callers} callers (${kind}) has no result`]
-    : [];
-}
-
-function idleDoubts(load: Load): string[] {
-  const lengthMs = lengthOf(load) * load.callers;
-  const busyMs = load.requests.durationUs.reduce((sum, us) => sum + us, 0) / 1_000;
-  const idle = lengthMs === 0 ? 0 : Math.max(0, 1 - busyMs / lengthMs);
-  return idle > CALLER_IDLE_MAX
-    ? [
-        `k6 was too slow: its caller spent ${percent(idle)} of the time between requests (allowed: ${percent(CALLER_IDLE_MAX)})`,
-      ]
-    : [];
-}
-
-function resourceDoubts(loads: readonly Load[], resources: Resources): string[] {
-  const doubts: string[] = [];
-  const others = disturbedPart({ loads, resources });
-  if (others > OTHERS_MAX)
-    doubts.push(
-      `other programs or virtual machines used ${percent(others)} of the CPU (allowed: ${percent(OTHERS_MAX)})`,
-    );
-  return [...doubts, ...generatorDoubts(loads, resources), ...samplerDoubts(loads, resources)];
-}
-
-function generatorDoubts(loads: readonly Load[], resources: Resources): string[] {
-  const { limits, stoppedSamples, throttledMs, allowedCpusBusy } = resources.generator;
-  const limit = limits.limitedBy === null ? "" : ` (limited by ${limits.limitedBy})`;
-  const spans = loads.map(spanOf);
-  const share = generatorShare(
-    resources,
-    loads.filter(({ kind }) => kind === "response").map(spanOf),
+function loadDoubt(load: Load): string | false {
+  const { kind, callers, requests } = load;
+  if (requests.endStepMs.length === 0)
+    return `a load of ${callers} callers (${kind}) has no result`;
+  const idle = kind === "response" ? singleLoad(load).idlePart : 0;
+  return (
+    idle > CALLERS_IDLE_MAX &&
+    `k6 was too slow: its caller spent ${percent(idle)} of the time between requests (allowed: ${percent(CALLERS_IDLE_MAX)})`
   );
-  if (share === null) return ["CPU and memory of k6 were not sampled"];
-  const doubts: string[] = [];
-  if (share >= GENERATOR_SHARE_MAX) {
-    doubts.push(
-      `k6 was the bottleneck for a single caller: it used ${percent(share)} of the ${limits.allowedCpus} CPUs that it may use${limit}`,
-    );
-  }
-  if (stoppedSamples > 0)
-    doubts.push(`k6 was slowed down: a signal had stopped it in ${stoppedSamples} samples`);
-  const lengthMs = spans.reduce((sum, { fromMs, toMs }) => sum + toMs - fromMs, 0);
-  if (throttledMs > lengthMs * THROTTLED_SHARE_MAX) {
-    doubts.push(
+}
+
+function resourceDoubts(loads: readonly Load[], resources: Resources): (string | false)[] {
+  const { timesMs, processes, generator } = resources;
+  const { limits, stoppedSamples, throttledMs, allowedCpusBusy } = generator;
+  const { allowedCpus, machineCpus, limitedBy } = limits;
+  const limit = limitedBy === null ? "" : ` (limited by ${limitedBy})`;
+  const spans = loads.map(spanOf);
+  const others = disturbedPart({ loads, resources });
+  const alone = loads.filter(({ kind }) => kind === "response").map(spanOf);
+  const share = (cpusOf(resources, "generator", alone) ?? 0) / allowedCpus;
+  const pinnedBusy = allowedCpus < machineCpus ? (allowedCpusBusy ?? 0) : 0;
+  const endMs = Math.max(0, ...spans.map(({ toMs }) => toMs));
+  const gapMs = timesMs.reduce((most, ms, at) => Math.max(most, ms - (timesMs[at - 1] ?? ms)), 0);
+  return [
+    others > OTHERS_MAX &&
+      `other programs or virtual machines used ${percent(others)} of the CPU (allowed: ${percent(OTHERS_MAX)})`,
+    !processes.some(({ role }) => role === "generator") && "CPU and memory of k6 were not sampled",
+    share >= GENERATOR_BUSY_MAX &&
+      `k6 was the bottleneck for a single caller: it used ${percent(share)} of the ${allowedCpus} CPUs that it may use${limit}`,
+    stoppedSamples > 0 &&
+      `k6 was slowed down: a signal had stopped it in ${stoppedSamples} samples`,
+    throttledMs > sumOf(spans, ({ fromMs, toMs }) => toMs - fromMs) * THROTTLED_SHARE_MAX &&
       `k6 was slowed down: a cgroup quota throttled it for ${Math.round(throttledMs)} ms`,
-    );
-  }
-  const isPinned = limits.allowedCpus < limits.machineCpus;
-  if (isPinned && allowedCpusBusy !== null && allowedCpusBusy > PINNED_BUSY_MAX) {
-    doubts.push(
-      `k6 was slowed down: it may use only ${limits.allowedCpus} of ${limits.machineCpus} CPUs${limit}, and these were ${percent(allowedCpusBusy)} busy`,
-    );
-  }
-  return doubts;
+    pinnedBusy > PINNED_BUSY_MAX &&
+      `k6 was slowed down: it may use only ${allowedCpus} of ${machineCpus} CPUs${limit}, and these were ${percent(pinnedBusy)} busy`,
+    ((timesMs[0] ?? 1) > 0 || (timesMs.at(-1) ?? 0) < endMs) &&
+      "CPU and memory were not sampled over all loads",
+    gapMs > SAMPLE_GAP_MAX_MS &&
+      `the machine was overloaded: CPU and memory were not sampled for ${Math.round(gapMs)} ms`,
+  ];
 }
-
-/** The part of its allowed CPU time that k6 used in these spans; `null`: k6 was not sampled. */
-function generatorShare(
-  { timesMs, processes, generator }: Resources,
-  spans: readonly Span[],
-): number | null {
-  const own = processes.filter(({ role }) => role === "generator");
-  if (own.length === 0) return null;
-  let [usedMs, allowedMs] = [0, 0];
-  for (const { place, lengthMs } of samplesWithin(timesMs, spans)) {
-    usedMs += own.reduce((sum, { cpuMs }) => sum + (cpuMs[place] ?? 0), 0);
-    allowedMs += lengthMs * generator.limits.allowedCpus;
-  }
-  return allowedMs === 0 ? 0 : usedMs / allowedMs;
-}
-
-/** Samples must cover all loads without long gaps. */
-function samplerDoubts(loads: readonly Load[], { timesMs }: Resources): string[] {
-  const [first, last] = [timesMs[0], timesMs.at(-1)];
-  const endMs = Math.max(0, ...loads.map((load) => spanOf(load).toMs));
-  if (first === undefined || last === undefined || first > 0 || last < endMs) {
-    return ["CPU and memory were not sampled over all loads"];
-  }
-  let longest = 0;
-  for (let place = 1; place < timesMs.length; place += 1) {
-    longest = Math.max(longest, (timesMs[place] ?? 0) - (timesMs[place - 1] ?? 0));
-  }
-  return longest > SAMPLE_GAP_MAX_MS
-    ? [`the machine was overloaded: CPU and memory were not sampled for ${Math.round(longest)} ms`]
-    : [];
-}
-
-const percent = (part: number): string => `${Math.round(part * 100)} %`;
 
 /** The verdict on a whole run. What several repeats have in common is said once. `unfinished`: why sessions are missing. */
 export function judgeRun(

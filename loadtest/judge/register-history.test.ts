@@ -1,7 +1,6 @@
 import fc from "fast-check";
 import { describe, it } from "vitest";
-import type { Observation } from "../protocol/lines.ts";
-import type { Observed } from "./history.ts";
+import type { Observation, Observed } from "../protocol/lines.ts";
 import { checkRegisters } from "./register-history.ts";
 
 const seen = (

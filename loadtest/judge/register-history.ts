@@ -14,8 +14,7 @@ import {
   type RegisterVerdict,
 } from "../../shared/histories/register-check.ts";
 import { timelinePage } from "../../shared/histories/timeline.ts";
-import type { Finding, Observation } from "../protocol/lines.ts";
-import type { Observed } from "./history.ts";
+import type { Finding, Observation, Observed } from "../protocol/lines.ts";
 
 export interface Judged {
   readonly finding: Finding;

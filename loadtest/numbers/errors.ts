@@ -1,5 +1,6 @@
 import { TIERS } from "../protocol/tiers.ts";
 import type { Load, MeasuredPattern, Session } from "../run-file/schema.ts";
+import { callersText, percent, whole } from "./format.ts";
 
 /** Equal errors of one load, over all repeats. */
 export interface ErrorCount {
@@ -38,8 +39,8 @@ export function errorsOf(
 }
 
 function nameOf({ tier, part, callers }: Load): string {
-  const by = callers === 1 ? "1 caller" : `${callers} callers`;
-  if (part !== null) return `${Math.round(part * 100)} % of the capacity`;
+  const by = callersText(callers);
+  if (part !== null) return `${percent(part)} of the capacity`;
   const requests = TIERS.find(({ id }) => id === tier)?.requests;
-  return requests === undefined ? by : `${requests.toLocaleString("en-US")} requests, ${by}`;
+  return requests === undefined ? by : `${whole(requests)} requests, ${by}`;
 }

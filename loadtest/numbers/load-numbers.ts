@@ -2,44 +2,69 @@
  * @module
  * The numbers of each single load. Everything else is computed from these, over the repeats of the load.
  */
-import type { Load, Run, Session } from "../run-file/schema.ts";
-import type { Span } from "./others.ts";
+import { TIERS } from "../protocol/tiers.ts";
+import type { Load, Session } from "../run-file/schema.ts";
 import { quantile } from "./quantile.ts";
-import { cpuByRole } from "./resources.ts";
+
+/** On the clock of the samples. */
+export interface Span {
+  readonly fromMs: number;
+  readonly toMs: number;
+}
 
 export interface SingleLoad {
   readonly load: Load;
-  /** From the start of the load to its planned end, or to the last answer if that came earlier or nothing was planned. */
   readonly span: Span;
   readonly requests: number;
   /** Errors and wrong answers. */
   readonly wrong: number;
   readonly perSecond: number;
   readonly meanMs: number;
+  /** The part of their time that the callers spent between an answer and the next request. */
+  readonly idlePart: number;
   /** Ascending. */
   readonly durationsUs: Float64Array;
 }
 
 export interface LoadNumbers extends SingleLoad {
   readonly session: Session;
-  /** CPU time that k6 used during the load; `null`: unknown, or the service runs on another machine. */
-  readonly generatorMs: number | null;
 }
 
-/** The numbers of all loads with at least one request, in the order of the run. */
-export const loadNumbers = (run: Run): LoadNumbers[] =>
-  run.sessions.flatMap((session) =>
-    session.loads
-      .filter(({ requests }) => requests.durationUs.length > 0)
-      .map((load) => {
-        const numbers = singleLoad(load);
-        return { session, ...numbers, generatorMs: generatorMs(session, numbers.span) };
-      }),
-  );
+/** The repeats of one load; never empty. */
+export interface Repeated {
+  readonly load: Load;
+  readonly repeats: readonly LoadNumbers[];
+}
 
-function generatorMs({ resources }: Session, span: Span): number | null {
-  const used = resources === null ? null : cpuByRole(resources, span);
-  return used?.has("worker") ? used.get("generator") || null : null;
+/** The loads of one pattern that have a request, each with its repeats, in the order of the first ones. */
+export function repeatsOf(sessions: readonly Session[]): Repeated[] {
+  const all = sessions.flatMap((session) =>
+    session.loads
+      .flatMap(withFirstTiers)
+      .filter(({ requests }) => requests.durationUs.length > 0)
+      .map((load) => ({ session, ...singleLoad(load) })),
+  );
+  const nameOf = ({ kind, tier, part, callers }: Load) => `${kind} ${tier} ${part ?? callers}`;
+  const kinds = new Map(all.map(({ load }) => [nameOf(load), load]));
+  return [...kinds].map(([name, load]) => ({
+    load,
+    repeats: all.filter((one) => nameOf(one.load) === name),
+  }));
+}
+
+/** The lighter tiers that are the first requests of a load, and the load itself. */
+function withFirstTiers(load: Load): Load[] {
+  const { endStepMs, durationUs, outcome, outcomes } = load.requests;
+  const first = TIERS.filter(({ id }) => load.firstTiers?.includes(id)).map(({ id, requests }) => {
+    const cut = (column: readonly number[]) => column.slice(0, requests);
+    const columns = {
+      endStepMs: cut(endStepMs),
+      durationUs: cut(durationUs),
+      outcome: cut(outcome),
+    };
+    return { ...load, tier: id, requests: { ...columns, outcomes } };
+  });
+  return [...first, load];
 }
 
 /** Requires at least one request. */
@@ -56,22 +81,24 @@ export function singleLoad(load: Load): SingleLoad {
     if (outcomes[outcome[place] ?? -1]?.error !== null) wrong += 1;
     else if (endMs > counted.fromMs && endMs <= counted.toMs) right += 1;
   }
-  const lengthMs = Math.max(1, Math.min(load.plannedMs ?? Number.POSITIVE_INFINITY, lastEndMs));
+  const busyMs = sumOf(durationUs, (us) => us) / 1_000;
   return {
     load,
-    span: { fromMs: load.startMs, toMs: load.startMs + lengthMs },
+    span: spanOf(load),
     requests: durationUs.length,
     wrong,
     perSecond: (right / Math.max(1, counted.toMs - counted.fromMs)) * 1_000,
-    meanMs: durationsUs.reduce((sum, us) => sum + us, 0) / durationsUs.length / 1_000,
+    meanMs: busyMs / durationUs.length,
+    idlePart: 1 - busyMs / (load.callers * Math.max(1, lastEndMs)),
     durationsUs,
   };
 }
 
-export const generatorMsPerRequest = ({
-  generatorMs: usedMs,
-  requests,
-}: LoadNumbers): number | null => (usedMs === null ? null : usedMs / requests);
+/** From the start of the load to its last answer. */
+export const spanOf = ({ startMs, requests }: Load): Span => ({
+  fromMs: startMs,
+  toMs: startMs + sumOf(requests.endStepMs, (stepMs) => stepMs),
+});
 
 /**
  * The answers in this time give the rate. The first ones come after a response time, and those after the planned time had less
@@ -85,8 +112,8 @@ function countedSpan({ kind, plannedMs }: Load, lastEndMs: number, medianMs: num
 }
 
 /** All durations of some loads, ascending, in microseconds. */
-export function mergedUs(loads: readonly SingleLoad[]): Float64Array {
-  const merged = new Float64Array(loads.reduce((count, { requests }) => count + requests, 0));
+export function mergedUs(loads: readonly Pick<SingleLoad, "durationsUs">[]): Float64Array {
+  const merged = new Float64Array(sumOf(loads, ({ durationsUs }) => durationsUs.length));
   let at = 0;
   for (const { durationsUs } of loads) {
     merged.set(durationsUs, at);
@@ -95,33 +122,8 @@ export function mergedUs(loads: readonly SingleLoad[]): Float64Array {
   return merged.sort();
 }
 
-export interface Repeated {
-  readonly load: Load;
-  /** One entry for each repeat; never empty. */
-  readonly repeats: readonly LoadNumbers[];
-}
-
-/** Puts the repeats of each load together, in the order of the first ones. */
-export function repeatsOf(loads: readonly LoadNumbers[]): Repeated[] {
-  const groups = new Map<string, LoadNumbers[]>();
-  for (const one of loads) {
-    const { kind, tier, part, callers } = one.load;
-    const name = [one.session.pattern, kind, tier, part ?? callers].join(" ");
-    const group = groups.get(name);
-    if (group === undefined) groups.set(name, [one]);
-    else group.push(one);
-  }
-  return [...groups.values()].flatMap((repeats) =>
-    repeats[0] === undefined ? [] : [{ load: repeats[0].load, repeats }],
-  );
-}
-
 export const wrongPart = (loads: readonly SingleLoad[]): number =>
-  sumOf(loads, ({ wrong }) => wrong) /
-  Math.max(
-    1,
-    sumOf(loads, ({ requests }) => requests),
-  );
+  sumOf(loads, ({ wrong }) => wrong) / sumOf(loads, ({ requests }) => requests);
 
 export const sumOf = <Item>(items: readonly Item[], number: (item: Item) => number): number =>
   items.reduce((sum, item) => sum + number(item), 0);

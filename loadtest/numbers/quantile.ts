@@ -30,12 +30,6 @@ export function mean(values: readonly number[] | Float64Array): number {
   return sum / values.length;
 }
 
-const TYPICAL_PART = 0.98;
-
-/** The mean without the highest values: a single pause of the machine moves the mean of all. */
-export const typical = (ascending: Float64Array): number =>
-  mean(ascending.subarray(0, Math.ceil(ascending.length * TYPICAL_PART)));
-
 export function median(values: readonly number[]): number {
   const sorted = ascending(values);
   const middle = sorted.length >> 1;

@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import type { Resources } from "../run-file/schema.ts";
-import { cpuByRole, insideLoad, rssSeries, usedWithin } from "./resources.ts";
+import { cpusOf, othersPart, rssSeries } from "./resources.ts";
 
 const resources: Resources = {
   intervalMs: 100,
@@ -25,23 +25,21 @@ const resources: Resources = {
 };
 
 describe("use of resources", () => {
-  it("counts CPU within the load only, cutting the samples at its edges", ({ expect }) => {
+  it("counts the CPU of samples that lie wholly within a load", ({ expect }) => {
     const used = (fromMs: number, toMs: number) =>
-      usedWithin(resources.timesMs, [0, 50, 60, 80, 70], { fromMs, toMs });
-    expect(used(0, 200)).toBe(140);
-    expect(used(50, 150)).toBe(70);
-    expect(used(0, 0)).toBe(0);
+      cpusOf(resources, "generator", [{ fromMs, toMs }]);
+    expect([used(0, 200), used(50, 250), used(50, 150)]).toEqual([0.7, 0.8, null]);
   });
 
   it("adds the processes of a role", ({ expect }) => {
-    expect(cpuByRole(resources, { fromMs: 0, toMs: 200 }).get("worker")).toBe(190);
+    expect(cpusOf(resources, "worker", [{ fromMs: 0, toMs: 200 }])).toBe(0.95);
     expect(rssSeries(resources, "worker")).toEqual([110, 120, 140, 140, 100]);
   });
 
-  it("takes the samples around a load that is shorter than their distance", ({ expect }) => {
-    const inside = (fromMs: number, toMs: number) =>
-      insideLoad(resources, { fromMs, toMs }, [1, 2, 3, 4, 5]);
-    expect(inside(10, 30)).toEqual([2, 3]);
-    expect(inside(100, 1_000)).toEqual([3, 4, 5]);
+  it("gives other programs what the machine used beyond that", ({ expect }) => {
+    const spans = [{ fromMs: 0, toMs: 200 }];
+    const machineCpuMs = [0, 200, 185, 185, 200];
+    expect(othersPart({ ...resources, machineCpuMs }, spans)).toBeCloseTo(0.1);
+    expect(othersPart(resources, spans)).toBeNull();
   });
 });

@@ -26,7 +26,7 @@ describe("results", () => {
       ...[1, 2, 4, 8, 16].map((callers) => [callers, true]),
       ...[32, 64].map((callers) => [callers, false]),
     ]);
-    expect(capacity).toMatchObject({ callers: 16, bottleneck: { kind: "worker" } });
+    expect(capacity).toMatchObject({ callers: 16, bottleneck: "the Worker's CPU" });
     expect(capacity?.perSecond).toEqual(capacity?.levels[4]?.perSecond);
 
     const strict = resultsOf({ ...run, limit: { quantile: 0.99, ms: 2 } }).patterns[0]?.capacity;
@@ -51,13 +51,35 @@ describe("results", () => {
     expect(rates(late)).toEqual(rates(run)?.map((rate) => expect.closeTo(rate, 1)));
   });
 
+  it("take lighter tiers from the start of one long load, and count its answers once", ({
+    expect,
+  }) => {
+    const heavy = syntheticRun({ patterns: ["leaderboard"], tiers: ["heavy"], repeats: 1 });
+    const long = withLoads(heavy, (load) => {
+      if (load.tier === null) return load;
+      const durationUs = load.requests.durationUs.map((_, at) => (at < 1_000 ? 1_000 : 2_000));
+      return {
+        ...load,
+        firstTiers: ["light", "medium"],
+        requests: { ...load.requests, durationUs },
+      };
+    });
+    const [result] = resultsOf(long).patterns;
+    expect(result?.response.map((one) => [one.tier, one.requests, one.meanMs.value])).toEqual([
+      ["light", 1_000, expect.closeTo(1)],
+      ["medium", 10_000, expect.closeTo(1.9)],
+      ["heavy", 50_000, expect.closeTo(1.98)],
+    ]);
+    expect(result?.answers).toBe(resultsOf(heavy).trust.answers);
+  });
+
   it("show a pattern that fails, and leave the others as they are", ({ expect }) => {
     const [ring, board] = resultsOf(syntheticRun({ patterns, failing: "leaderboard" })).patterns;
     expect(ring).toMatchObject({ wrongAnswers: 0, errors: [], failures: [] });
     expect(ring?.capacity?.callers).toBe(16);
     expect(board?.failures).toEqual(["99 % of the requests failed (status_503)"]);
     expect(board?.capacity).toMatchObject({ perSecond: null });
-    expect(board?.response[0]?.errorRate.value).toBeCloseTo(0.99, 2);
+    expect(board?.response[0]?.errorRate).toBeCloseTo(0.99, 2);
     expect(board?.errors.find(({ load }) => load.includes("caller"))).toMatchObject({
       load: "1,000 requests, 1 caller",
       code: "status_503",
@@ -91,11 +113,11 @@ describe("results", () => {
           },
         })),
       };
-      return resultsOf(busy).patterns[0]?.capacity?.bottleneck.kind;
+      return resultsOf(busy).patterns[0]?.capacity?.bottleneck;
     };
-    expect(bottleneckWith("generator", 13)).toBe("generator");
-    expect(bottleneckWith("redis", 24)).toBe("store");
-    expect(bottleneckWith("lab", 1)).toBe("others");
+    expect(bottleneckWith("generator", 13)).toBe("k6");
+    expect(bottleneckWith("redis", 24)).toBe("a store's CPU");
+    expect(bottleneckWith("lab", 1)).toBe("other programs on the machine");
   });
 
   it("know the price of every operation of the journeys", async ({ expect }) => {

@@ -2,24 +2,19 @@
  * @module
  * What a run says about each pattern. Report, guide, summaries and comparisons use only these numbers, so they always agree.
  */
-import type { TierId } from "../protocol/tiers.ts";
+import { type TierId, WORKING_PART } from "../protocol/tiers.ts";
 import type { MeasuredPattern, Outage, Run } from "../run-file/schema.ts";
 import { type CapacityResult, capacityOf } from "./capacity.ts";
 import { type ErrorCount, errorsOf } from "./errors.ts";
-import { type Estimate, proportion } from "./interval.ts";
-import { loadNumbers, mergedUs, type Repeated, repeatsOf, sumOf } from "./load-numbers.ts";
+import { type Estimate, overRepeats, percentileMs } from "./interval.ts";
+import { type LoadNumbers, type Repeated, repeatsOf, sumOf, wrongPart } from "./load-numbers.ts";
 import { usdPerMillion } from "./price.ts";
 import { mean } from "./quantile.ts";
-import { learnRepeats, MEAN, PER_SECOND, percentile, type Repeats } from "./repeats.ts";
+import { type Usage, usageOf } from "./resources.ts";
 import { type Trust, trustOf } from "./trust.ts";
-import { type Usage, usageOf } from "./usage.ts";
-
-export type { Bottleneck } from "./bottleneck.ts";
-export type { CapacityResult } from "./capacity.ts";
-export type { ErrorCount } from "./errors.ts";
-export type { Trust } from "./trust.ts";
 
 export interface Results {
+  readonly run: Run;
   /** In the order of the run. */
   readonly patterns: readonly PatternResult[];
   /** The limit that defines the capacity: this part of the requests must be faster than `ms`. */
@@ -52,76 +47,71 @@ export interface PatternResult {
   readonly operations: readonly OperationCost[];
 }
 
-export interface OperationCost {
+interface OperationCost {
   readonly label: string;
   readonly share: number;
   readonly roundTrips: number | null;
   readonly storeRequests: number | null;
 }
 
+/** `null`: fewer than ten requests were slower. */
+type Percentiles = Readonly<Record<"p50Ms" | "p95Ms" | "p99Ms", Estimate | null>>;
+
 /** One load of a fixed number of requests, over all repeats. */
-export interface ResponseResult extends Usage {
+export interface ResponseResult extends Usage, Percentiles {
   readonly tier: TierId;
   readonly requests: number;
-  /** 1, or 16 in runs of the first format. Only one caller can be compared with the source article. */
   readonly callers: number;
   readonly repeats: number;
   /** Right answers per second. */
   readonly perSecond: Estimate;
   readonly meanMs: Estimate;
-  readonly p50Ms: Estimate | null;
-  readonly p95Ms: Estimate | null;
-  readonly p99Ms: Estimate | null;
-  readonly errorRate: Estimate;
-  /** All response times, ascending, in microseconds. */
-  readonly durationsUs: Float64Array;
+  readonly errorRate: number;
 }
 
-export interface SteadyResult {
+export interface SteadyResult extends Percentiles {
   /** Of the capacity: 0.5, 0.7 or 0.9. */
   readonly part: number;
   readonly perSecond: number;
   /** Right answers per second. Below `perSecond`: the pattern did not keep up. */
   readonly answeredPerSecond: Estimate;
-  readonly p50Ms: Estimate | null;
-  readonly p95Ms: Estimate | null;
-  readonly p99Ms: Estimate | null;
 }
 
 /** The same run always gives the same numbers. */
 export function resultsOf(run: Run): Results {
-  const loads = loadNumbers(run);
-  const groups = repeatsOf(loads);
-  const repeats = learnRepeats(groups);
+  const patterns = run.patterns.map((pattern) => resultOf(run, pattern));
+  const { limit, target } = run;
   return {
-    patterns: run.patterns.map((pattern) => {
-      const own = groups.filter(({ repeats: [one] }) => one?.session.pattern === pattern.id);
-      return resultOf(run, pattern, own, repeats);
-    }),
-    limit: run.limit,
-    isDeployment: run.target.kind === "remote",
-    trust: trustOf(run, loads),
+    run,
+    patterns,
+    limit,
+    isDeployment: target.kind === "remote",
+    trust: trustOf(run, patterns),
   };
 }
 
-function resultOf(
-  run: Run,
-  pattern: MeasuredPattern,
-  groups: readonly Repeated[],
-  repeats: Repeats,
-): PatternResult {
+export const atWork = ({ steady }: PatternResult): SteadyResult | null =>
+  steady.find(({ part }) => part === WORKING_PART) ?? null;
+
+/** Of the response loads: 1 as in the source article, or 16 in runs of the first format. */
+export const callersOf = (patterns: readonly PatternResult[]): number =>
+  patterns.flatMap(({ response }) => response)[0]?.callers ?? 1;
+
+function resultOf(run: Run, pattern: MeasuredPattern): PatternResult {
   const sessions = run.sessions.filter((session) => session.pattern === pattern.id);
   const findings = sessions.flatMap((session) => session.findings);
-  const loads = groups.flatMap((group) => group.repeats);
-  const response = groups.flatMap((group) => responseOf(group, repeats));
+  const groups = repeatsOf(sessions);
+  const response = groups.flatMap(responseOf);
+  const errors = errorsOf(pattern, sessions);
+  const loads = sessions.flatMap((session) => session.loads);
   return {
     pattern,
     response,
-    capacity: capacityOf(groups, run.limit, repeats),
-    steady: groups.flatMap((group) => steadyOf(group, repeats)),
-    answers: sumOf(loads, ({ requests }) => requests),
-    wrongAnswers: sumOf(loads, ({ wrong }) => wrong),
-    errors: errorsOf(pattern, sessions),
+    capacity: capacityOf(groups, run.limit),
+    steady: groups.flatMap(steadyOf),
+    answers: sumOf(loads, ({ requests }) => requests.outcome.length),
+    wrongAnswers: sumOf(errors, ({ count }) => count),
+    errors,
     failures: [...new Set(sessions.flatMap((session) => session.failures))],
     checked: sumOf(findings, ({ checked }) => checked),
     violations: sumOf(findings, ({ violations }) => violations.length),
@@ -142,42 +132,31 @@ function resultOf(
   };
 }
 
-function responseOf({ load, repeats }: Repeated, { estimate }: Repeats): ResponseResult[] {
-  const perSecond = estimate(repeats, PER_SECOND);
-  const meanMs = estimate(repeats, MEAN);
-  if (load.tier === null || perSecond === null || meanMs === null) return [];
-  return [
-    {
-      tier: load.tier,
-      requests: Math.max(...repeats.map(({ requests }) => requests)),
-      callers: load.callers,
-      repeats: repeats.length,
-      perSecond,
-      meanMs,
-      p50Ms: estimate(repeats, percentile(0.5)),
-      p95Ms: estimate(repeats, percentile(0.95)),
-      p99Ms: estimate(repeats, percentile(0.99)),
-      errorRate: proportion(
-        sumOf(repeats, ({ wrong }) => wrong),
-        sumOf(repeats, ({ requests }) => requests),
-      ),
-      ...usageOf(repeats),
-      durationsUs: mergedUs(repeats),
-    },
-  ];
+const percentilesOf = (repeats: readonly LoadNumbers[]): Percentiles => ({
+  p50Ms: percentileMs(repeats, 0.5),
+  p95Ms: percentileMs(repeats, 0.95),
+  p99Ms: percentileMs(repeats, 0.99),
+});
+
+function responseOf({ load: { tier, callers }, repeats }: Repeated): ResponseResult | [] {
+  if (tier === null) return [];
+  return {
+    ...{ tier, callers, repeats: repeats.length },
+    requests: Math.max(...repeats.map(({ requests }) => requests)),
+    perSecond: overRepeats(repeats.map(({ perSecond }) => perSecond)),
+    meanMs: overRepeats(repeats.map(({ meanMs }) => meanMs)),
+    errorRate: wrongPart(repeats),
+    ...percentilesOf(repeats),
+    ...usageOf(repeats),
+  };
 }
 
-function steadyOf({ load, repeats }: Repeated, { estimate }: Repeats): SteadyResult[] {
-  const answeredPerSecond = estimate(repeats, PER_SECOND);
-  if (load.part === null || answeredPerSecond === null) return [];
-  return [
-    {
-      part: load.part,
-      perSecond: mean(repeats.map((one) => one.load.perSecond ?? 0)),
-      answeredPerSecond,
-      p50Ms: estimate(repeats, percentile(0.5)),
-      p95Ms: estimate(repeats, percentile(0.95)),
-      p99Ms: estimate(repeats, percentile(0.99)),
-    },
-  ];
+function steadyOf({ load: { part }, repeats }: Repeated): SteadyResult | [] {
+  if (part === null) return [];
+  return {
+    part,
+    perSecond: mean(repeats.map(({ load }) => load.perSecond ?? 0)),
+    answeredPerSecond: overRepeats(repeats.map(({ perSecond }) => perSecond)),
+    ...percentilesOf(repeats),
+  };
 }

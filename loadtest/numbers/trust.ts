@@ -1,7 +1,7 @@
 import type { Run, Session } from "../run-file/schema.ts";
-import { type LoadNumbers, sumOf } from "./load-numbers.ts";
-import { othersPart } from "./others.ts";
+import { spanOf, sumOf } from "./load-numbers.ts";
 import { mean } from "./quantile.ts";
+import { othersPart } from "./resources.ts";
 
 /** Whether the numbers can be trusted. */
 export interface Trust {
@@ -13,8 +13,7 @@ export interface Trust {
   readonly answers: number;
   /** Errors and wrong answers. */
   readonly wrongAnswers: number;
-  /** Checks of stored data and histories, and how many failed. */
-  readonly checked: number;
+  /** Failed checks of stored data and histories. */
   readonly violations: number;
   /** Sentences: doubts of sessions, each with its pattern. */
   readonly doubts: readonly string[];
@@ -22,16 +21,12 @@ export interface Trust {
   readonly discarded: readonly string[];
 }
 
-/** Requires the numbers of all loads of the run. */
-export function trustOf(
-  { patterns, sessions, verdict }: Run,
-  loads: readonly LoadNumbers[],
-): Trust {
-  const findings = sessions.flatMap((session) => session.findings);
-  const others = sessions.flatMap((session) => {
-    const spans = loads.filter((one) => one.session === session).map(({ span }) => span);
-    return (session.resources && othersPart(session.resources, spans)) ?? [];
-  });
+type Counts = Pick<Trust, "answers" | "wrongAnswers" | "violations">;
+
+export function trustOf({ sessions, verdict }: Run, patterns: readonly Counts[]): Trust {
+  const others = sessions.flatMap(
+    ({ resources, loads }) => (resources && othersPart(resources, loads.map(spanOf))) ?? [],
+  );
   const named = (sentences: (session: Session) => readonly string[]) =>
     sessions.flatMap((session) =>
       sentences(session).map(
@@ -43,23 +38,22 @@ export function trustOf(
   const doubts = [...ofRun, ...named((session) => session.doubts)];
   return {
     isTrustworthy: doubts.length === 0,
-    repeats: fewestRepeats(patterns, sessions),
+    repeats: fewestRepeats(sessions),
     othersPart: others.length === 0 ? null : mean(others),
-    answers: sumOf(loads, ({ requests }) => requests),
-    wrongAnswers: sumOf(loads, ({ wrong }) => wrong),
-    checked: sumOf(findings, ({ checked }) => checked),
-    violations: sumOf(findings, ({ violations }) => violations.length),
+    answers: sumOf(patterns, ({ answers }) => answers),
+    wrongAnswers: sumOf(patterns, ({ wrongAnswers }) => wrongAnswers),
+    violations: sumOf(patterns, ({ violations }) => violations),
     doubts,
     discarded: named((session) => session.discarded),
   };
 }
 
 /** Patterns without any load say nothing about the others. */
-function fewestRepeats(patterns: Run["patterns"], sessions: readonly Session[]): number {
+function fewestRepeats(sessions: readonly Session[]): number {
   const measured = sessions.filter(({ loads }) => loads.length > 0);
-  const counts = patterns
-    .map(({ id }) => measured.filter(({ pattern }) => pattern === id))
-    .filter((own) => own.length > 0)
-    .map((own) => new Set(own.map(({ repeat }) => repeat)).size);
+  const counts = measured.map(({ pattern }) => {
+    const own = measured.filter((one) => one.pattern === pattern);
+    return new Set(own.map(({ repeat }) => repeat)).size;
+  });
   return counts.length === 0 ? 0 : Math.min(...counts);
 }

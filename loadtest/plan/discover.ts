@@ -15,7 +15,7 @@ import { CODE_EXTENSION, programPath } from "../../local/command/origin.ts";
 import { PATTERNS } from "../../shared/patterns.ts";
 import { CONSISTENCY_LEVELS, type JourneyMeta } from "../protocol/journey-meta.ts";
 
-export const JOURNEYS_DIR: string = join(dirname(fileURLToPath(import.meta.url)), "..", "journeys");
+const JOURNEYS_DIR: string = join(dirname(fileURLToPath(import.meta.url)), "..", "journeys");
 const READER = programPath("loadtest/plan/read-meta");
 const READ_TIMEOUT_MS = 30_000;
 

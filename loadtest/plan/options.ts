@@ -16,8 +16,8 @@ import type { Run } from "../run-file/schema.ts";
 
 const REPEATS = 3;
 const FEW_PATTERNS = 3;
-/** Enough to find 15 %, and the run still takes less than ten minutes. */
-export const REPEATS_OF_FEW = 12;
+/** The intervals are narrower, and the run still takes about ten minutes. */
+const REPEATS_OF_FEW = 12;
 
 /** How often each pattern is measured if the user does not say it. Requests to a deployment cost money. */
 export const usualRepeats = (patterns: number, isRemote: boolean): number =>
@@ -80,7 +80,7 @@ const COMMAND = {
       kind: "number",
       value: "N",
       range: [1, REPEATS_MAX],
-      help: `how often each pattern is measured; fewer find only large differences (default ${REPEATS}, locally ${REPEATS_OF_FEW} for at most ${FEW_PATTERNS} patterns)`,
+      help: `how often each pattern is measured; more give narrower intervals (default ${REPEATS}, locally ${REPEATS_OF_FEW} for at most ${FEW_PATTERNS} patterns)`,
     },
     vus: {
       kind: "number",

@@ -1,23 +1,42 @@
 /**
  * @module
- * The loads of a session: a warm-up, one caller (`response`), more and more callers (`capacity`), and constant rates below the
- * capacity that was just found (`steady`).
+ * What a run sends. A session is one repeat of one pattern: a warm-up, one caller (`response`), more and more callers
+ * (`capacity`), and constant rates below the capacity that was just found (`steady`).
  */
-
 import { highest, holdsLimit } from "../numbers/capacity.ts";
-import { singleLoad } from "../numbers/load-numbers.ts";
+import { singleLoad, sumOf } from "../numbers/load-numbers.ts";
+import type { Schedule } from "../protocol/tasks.ts";
 import { STEADY_PARTS, TIERS, type TierId, WORKING_PART } from "../protocol/tiers.ts";
 import type { Load, Run } from "../run-file/schema.ts";
-import type { SendLoad, WantedLoad } from "../send/send-loads.ts";
+import type { DiscoveredJourney } from "./discover.ts";
+import { type LabOptions, usualRepeats } from "./options.ts";
+
+export interface WantedLoad {
+  /** The answers of a warm-up are judged, but not measured. */
+  readonly kind: Load["kind"] | "warm-up";
+  readonly callers: number;
+  /** A load ends with its requests, or after `forMs`. */
+  readonly requests: number;
+  readonly forMs?: number;
+  /** Of `response` loads, lightest first. The last one is the whole load, the others are its first requests. */
+  readonly tiers?: readonly TierId[];
+  /** Of `steady` loads: the rate, and which part of the capacity that is. */
+  readonly perSecond?: number;
+  readonly part?: number;
+}
+
+export type SendLoad = (wanted: WantedLoad) => Promise<Load>;
+
+export interface PlannedSession extends Pick<LabOptions, "tiers" | "vus" | "limit"> {
+  readonly journey: DiscoveredJourney;
+  readonly repeat: number;
+  readonly repeats: number;
+  /** A warm-up is only needed if the Worker has just started. */
+  readonly hasWarmup: boolean;
+}
 
 /** Afterwards the code is compiled and the connections to the stores are open. */
-const WARMUP: WantedLoad = {
-  ...{ kind: null, tier: null, part: null, perSecond: null },
-  ...{ callers: 8, requests: 2_000, forMs: 800 },
-};
-/** A response load ends early if the answers take longer than this, so that a service that only times out does not block the run. */
-const RESPONSE_MS_EACH = 150;
-const RESPONSE_MS_MIN = 300_000;
+const WARMUP: WantedLoad = { kind: "warm-up", callers: 8, requests: 2_000, forMs: 800 };
 const LEVEL_MS = 600;
 /** No callers are added once the limit is broken and an answer takes so long: soon the service would refuse requests. */
 const OVERLOADED_MS = 1_000;
@@ -28,58 +47,34 @@ const TAIL_REQUESTS = 340;
 const STEADY_MS_MIN = 1_000;
 const STEADY_MS_MAX = 4_000;
 
-export interface SessionPlan {
-  /** A warm-up is only needed if the Worker has just started. */
-  readonly hasWarmup: boolean;
-  readonly tiers: readonly TierId[];
-  /** The most callers of the capacity loads. */
-  readonly callersMax: number;
-  readonly limit: Run["limit"];
+/** The patterns take turns, so that a machine that gets slower treats all alike. Only the lightest tier is repeated. */
+export function planSessions(
+  journeys: readonly DiscoveredJourney[],
+  options: Pick<LabOptions, "tiers" | "vus" | "limit" | "repeats">,
+  isRemote: boolean,
+): PlannedSession[] {
+  const { vus, limit } = options;
+  const repeats = options.repeats ?? usualRepeats(journeys.length, isRemote);
+  const all = TIERS.map(({ id }) => id).filter((id) => options.tiers.includes(id));
+  return Array.from({ length: repeats }, (_, repeat) => {
+    const tiers = repeat === 0 ? all : all.slice(0, 1);
+    // The Worker of a deployment runs already, and its requests cost money.
+    const plan = { repeat, repeats, tiers, vus, limit, hasWarmup: !isRemote };
+    return journeys.map((journey) => ({ journey, ...plan }));
+  }).flat();
 }
 
-/** 2, 4, 8, … up to `callersMax`. One caller is measured by the response loads. */
-function levelsUpTo(callersMax: number): number[] {
-  const levels: number[] = [];
-  for (let callers = 2; callers < callersMax; callers *= 2) levels.push(callers);
-  return callersMax > 1 ? [...levels, callersMax] : [];
-}
-
-/** The most requests that a session with this plan sends. */
-export function requestsAtMost({ hasWarmup, tiers, callersMax }: SessionPlan): number {
-  const counted = TIERS.filter(({ id }) => tiers.includes(id)).map(({ requests }) => requests);
-  const timed = levelsUpTo(callersMax).length + STEADY_PARTS.length;
-  return (
-    (hasWarmup ? (WARMUP.requests ?? 0) : 0) +
-    counted.reduce((sum, requests) => sum + requests, 0) +
-    timed * LEVEL_REQUESTS_MAX
-  );
-}
-
-/** Virtual users that k6 needs for the plan. */
-export const usersOf = ({ hasWarmup, callersMax }: SessionPlan): number =>
-  Math.max(callersMax, hasWarmup ? WARMUP.callers : 1);
-
-export async function drive(
-  send: SendLoad,
-  { hasWarmup, tiers, callersMax, limit }: SessionPlan,
-): Promise<void> {
+/** Sends the loads of a session. */
+export async function drive(send: SendLoad, plan: PlannedSession): Promise<void> {
+  const { hasWarmup, tiers, vus, limit } = plan;
   if (hasWarmup) await send(WARMUP);
-  const none = { tier: null, part: null, requests: null, perSecond: null, forMs: null };
-  const loads: Load[] = [];
-  for (const { id, requests } of TIERS.filter((tier) => tiers.includes(tier.id))) {
-    const forMs = Math.max(RESPONSE_MS_MIN, requests * RESPONSE_MS_EACH);
-    const load = await send({ ...none, kind: "response", tier: id, callers: 1, requests, forMs });
-    loads.push(load);
-    // A heavier load would not end in time either.
-    if (load.requests.endStepMs.length < requests) break;
-  }
-  const [lightest] = loads;
-  const levels = lightest === undefined ? [] : [lightest];
-  for (const callers of levelsUpTo(callersMax)) {
+  const levels = [await send({ kind: "response", tiers, callers: 1, requests: requestsOf(tiers) })];
+  for (const callers of levelsUpTo(vus)) {
     const bounds = { forMs: LEVEL_MS, requests: LEVEL_REQUESTS_MAX };
-    const level = await send({ ...none, ...bounds, kind: "capacity", callers });
+    const level = await send({ kind: "capacity", callers, ...bounds });
     levels.push(level);
-    if (slowestMs(level) > OVERLOADED_MS && !holdsLimit([singleLoad(level)], limit)) break;
+    const isOverloaded = level.requests.durationUs.some((us) => us > OVERLOADED_MS * 1_000);
+    if (isOverloaded && !holdsLimit([singleLoad(level)], limit)) break;
   }
   const capacity = capacityOf(levels, limit);
   for (const part of STEADY_PARTS) {
@@ -87,13 +82,48 @@ export async function drive(
     if (perSecond < 1) return;
     const neededMs = part === WORKING_PART ? Math.ceil((TAIL_REQUESTS / perSecond) * 1_000) : 0;
     const forMs = Math.min(STEADY_MS_MAX, Math.max(STEADY_MS_MIN, neededMs));
-    const load = { part, perSecond, forMs, callers: callersMax };
-    await send({ ...none, ...load, kind: "steady" });
+    const requests = Math.floor((perSecond * forMs) / 1_000);
+    await send({ kind: "steady", callers: vus, part, perSecond, forMs, requests });
   }
 }
 
-const slowestMs = ({ requests }: Load): number =>
-  requests.durationUs.reduce((slowest, us) => Math.max(slowest, us), 0) / 1_000;
+/** The most requests that a session sends. Each caller opens its connection with one more. */
+export function requestsAtMost({ hasWarmup, tiers, vus }: PlannedSession): number {
+  const callers = [...levelsUpTo(vus), ...STEADY_PARTS.map(() => vus)];
+  const timed = sumOf(callers, (count) => count + LEVEL_REQUESTS_MAX);
+  return (hasWarmup ? WARMUP.requests + WARMUP.callers : 0) + requestsOf(tiers) + timed;
+}
+
+/** Requests at a constant rate may begin so much later than the last one was planned. The rest is not sent. */
+const LATE_MAX_MS = 5_000;
+/** A load without a time ends early if its answers take longer than this, so that a service that only times out blocks no run. */
+const PATIENCE = { withinMs: 150_000, moreMsEach: 150 };
+/** Time for the callers to open their connections. */
+const LEAD_MS = { local: 50, remote: 1_000 } as const;
+
+/** The load as k6 needs it. `first`: the number of its first request. */
+export function scheduleOf(
+  { callers, requests, forMs, perSecond }: WantedLoad,
+  first: number,
+  target: Run["target"]["kind"],
+): Schedule {
+  const lateMs = perSecond === undefined ? 0 : LATE_MAX_MS;
+  return {
+    ...{ first, requests, callers, perSecond: perSecond ?? null },
+    ...(forMs === undefined ? PATIENCE : { withinMs: forMs + lateMs, moreMsEach: 0 }),
+    leadMs: callers === 1 ? 0 : LEAD_MS[target],
+  };
+}
+
+const requestsOf = (tiers: readonly TierId[]): number =>
+  TIERS.findLast(({ id }) => tiers.includes(id))?.requests ?? 0;
+
+/** 2, 4, 8, … up to `callersMax`. One caller is measured by the response load. */
+function levelsUpTo(callersMax: number): number[] {
+  const levels: number[] = [];
+  for (let callers = 2; callers < callersMax; callers *= 2) levels.push(callers);
+  return callersMax > 1 ? [...levels, callersMax] : [];
+}
 
 /** As the report defines it, from the loads of this session alone. If even one caller breaks the limit: the rate of one caller. */
 function capacityOf(loads: readonly Load[], limit: Run["limit"]): number {

@@ -5,7 +5,8 @@ import {
   type Finding,
   findingLine,
   type Observation,
-  parseLine,
+  obtainedLine,
+  parseOutput,
   type RequestRecord,
   requestLine,
 } from "./lines.ts";
@@ -34,22 +35,27 @@ describe("lines", () => {
   it("reads every request as it was written", ({ expect }) => {
     fc.assert(
       fc.property(record, (written) => {
-        expect(parseLine(requestLine(written))).toEqual({ kind: "request", record: written });
+        expect(parseOutput(requestLine(written)).records).toEqual([written]);
       }),
     );
   });
 
-  it("reads findings and asides as they were written", ({ expect }) => {
+  it("reads findings, asides and what the setup obtained as they were written", ({ expect }) => {
     const finding: Finding = { name: "a, b; c", checked: 3, violations: ["x|y\nz"] };
-    expect(parseLine(findingLine(finding))).toEqual({ kind: "finding", finding });
     const history: Observation[] = [{ kind: "write", key: "k", version: 3, token: 4 }];
-    expect(parseLine(asideLine(12, history))).toEqual({ kind: "aside", atMs: 12, history });
-    expect(parseLine(asideLine(12, []))).toEqual({ kind: "aside", atMs: 12, history: [] });
+    const obtained = ["a=b,c", ""];
+    const lines = [findingLine(finding), asideLine(12, history), asideLine(13, [])];
+    expect(parseOutput([...lines, obtainedLine(obtained)].join("\n"))).toEqual({
+      ...{ records: [], findings: [finding], obtained, notes: [] },
+      asides: [
+        { startMs: 12, endMs: 12, history },
+        { startMs: 13, endMs: 13, history: [] },
+      ],
+    });
   });
 
-  it("ignores lines of other programs", ({ expect }) => {
-    for (const text of ["", "request 4: wrong", "r,1,2", "f,{", 'level=warning msg="x"']) {
-      expect(parseLine(text)).toBeNull();
-    }
+  it("keeps lines of other programs as notes", ({ expect }) => {
+    const notes = ["request 4: wrong", "r,1,2", "f,{", 'level=warning msg="x"'];
+    expect(parseOutput(`${notes.join("\n")}\n`)).toEqual({ ...parseOutput(""), notes });
   });
 });

@@ -6,6 +6,7 @@
  * r,index,startMs,elapsedMs,durationUs,operation,status,error,trips,storeRequests,history
  * f,{"name":…,"checked":…,"violations":[…]}             a result of the verification
  * o,atMs,history        writes before the load, acknowledged by atMs; or reads after it, begun at atMs
+ * s,["…"]               what the setup obtained from the service
  * ```
  *
  * `index` is the number of the request in the load, and `operation` its index in the operations of the journey. `error` is empty
@@ -51,10 +52,27 @@ export interface Finding {
 
 export const VIOLATIONS_MAX = 10;
 
-export type Line =
-  | { readonly kind: "request"; readonly record: RequestRecord }
-  | { readonly kind: "finding"; readonly finding: Finding }
-  | { readonly kind: "aside"; readonly atMs: number; readonly history: readonly Observation[] };
+/** What was read and written at some time. */
+export interface Observed {
+  readonly startMs: number;
+  readonly endMs: number;
+  readonly history: readonly Observation[];
+  /** Its number in the load. Absent: it was sent before or after the load. */
+  readonly request?: number;
+}
+
+/** All lines of one `k6 run`. */
+export interface Output {
+  readonly records: RequestRecord[];
+  readonly findings: Finding[];
+  /** Writes before the load, and reads after it. */
+  readonly asides: Observed[];
+  readonly obtained: string[];
+  /** The first other lines: warnings of k6, and descriptions of wrong answers. */
+  readonly notes: string[];
+}
+
+const NOTES_MAX = 20;
 
 export function requestLine(record: RequestRecord): string {
   const { index, startMs, elapsedMs, durationUs, operation, status, error } = record;
@@ -67,22 +85,27 @@ export const findingLine = (finding: Finding): string => `f,${JSON.stringify(fin
 export const asideLine = (atMs: number, history: readonly Observation[]): string =>
   `o,${atMs},${historyText(history)}`;
 
-/** Returns `null` for any other line: k6 writes its warnings to the same file. */
-export function parseLine(line: string): Line | null {
-  if (line.startsWith("r,")) return parseRequest(line);
-  if (line.startsWith("f,")) return parseFinding(line.slice(2));
-  if (line.startsWith("o,")) {
-    const [, atMs = "", history = ""] = line.split(",");
-    return { kind: "aside", atMs: Number(atMs), history: parseHistory(history) };
+export const obtainedLine = (values: readonly string[]): string => `s,${JSON.stringify(values)}`;
+
+export function parseOutput(text: string): Output {
+  const output: Output = { records: [], findings: [], asides: [], obtained: [], notes: [] };
+  for (const line of text.split("\n")) {
+    const fields = line.split(",");
+    const [kind, atMs, history = ""] = fields;
+    if (kind === "r" && fields.length === 11) output.records.push(parseRequest(fields));
+    else if (kind === "f" && line.endsWith("}")) output.findings.push(JSON.parse(line.slice(2)));
+    else if (kind === "s" && line.endsWith("]")) output.obtained.push(...JSON.parse(line.slice(2)));
+    else if (kind === "o") {
+      const times = { startMs: Number(atMs), endMs: Number(atMs) };
+      output.asides.push({ ...times, history: parseHistory(history) });
+    } else if (line !== "" && output.notes.length < NOTES_MAX) output.notes.push(line);
   }
-  return null;
+  return output;
 }
 
-function parseRequest(line: string): Line | null {
-  const fields = line.split(",");
-  if (fields.length !== 11) return null;
+function parseRequest(fields: readonly string[]): RequestRecord {
   const at = (position: number) => Number(fields[position]);
-  const record: RequestRecord = {
+  return {
     index: at(1),
     startMs: at(2),
     elapsedMs: at(3),
@@ -94,15 +117,6 @@ function parseRequest(line: string): Line | null {
     storeRequests: at(9),
     history: parseHistory(fields[10] ?? ""),
   };
-  return { kind: "request", record };
-}
-
-function parseFinding(text: string): Line | null {
-  try {
-    return { kind: "finding", finding: JSON.parse(text) as Finding };
-  } catch {
-    return null;
-  }
 }
 
 const historyText = (history: readonly Observation[]): string =>

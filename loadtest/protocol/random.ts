@@ -1,7 +1,7 @@
 /**
  * @module
- * Random numbers that depend only on a seed and an index. The journeys draw each request from them, the verification draws the
- * same requests again, and the statistics use them for resampling.
+ * Random numbers that depend only on a seed and an index. The journeys draw each request from them, and the verification draws
+ * the same requests again.
  */
 
 /**

@@ -2,14 +2,11 @@
  * @module
  * The report as one HTML page. It contains no script and loads nothing from elsewhere.
  */
-import { type Guide, guideOf } from "../advise/guide.ts";
+import { type Guide, guideOfRun } from "../advise/guide.ts";
 import { summaryFiles } from "../advise/summary-files.ts";
-import { type Comparison, compareRuns } from "../numbers/compare.ts";
-import { type Results, resultsOf } from "../numbers/results.ts";
 import type { Run } from "../run-file/schema.ts";
+import { chartsOf } from "./charts/charts.ts";
 import type { Chart } from "./charts/draw.ts";
-import { capacityChart, tailChart } from "./charts/load-charts.ts";
-import { responseCharts } from "./charts/response-charts.ts";
 import { chartFile, figure } from "./figures.ts";
 import { element, type Markup, trusted } from "./markup.ts";
 import { pageCss } from "./page-css.ts";
@@ -38,10 +35,8 @@ export interface Report {
 
 /** The same run and baseline always give the same bytes. */
 export function report(run: Run, baseline: Run | null): Report {
-  const results = resultsOf(run);
-  const guide = guideOf(results);
-  const comparison = baseline && compareRuns(run, baseline);
-  const charts = allCharts(results, run.limit);
+  const guide = guideOfRun(run, baseline);
+  const charts = chartsOf(guide.results);
   const page = element(
     "html",
     { lang: "en" },
@@ -53,34 +48,27 @@ export function report(run: Run, baseline: Run | null): Report {
       element("title", {}, `Load lab: run ${run.id}`),
       element("style", {}, trusted(themeCss(":root") + pageCss)),
     ),
-    element("body", {}, pageBody({ run, results, guide, comparison, charts })),
+    element("body", {}, pageBody(guide, charts)),
   );
   return {
     html: `<!doctype html>\n${page.markup}\n`,
     svgs: new Map(charts.map((chart) => [`${chart.id}.svg`, chartFile(chart)])),
-    summaries: summaryFiles(run, results, guide, comparison),
+    summaries: summaryFiles(guide),
   };
 }
 
-interface Content {
-  readonly run: Run;
-  readonly results: Results;
-  readonly guide: Guide;
-  readonly comparison: Comparison | null;
-  readonly charts: readonly Chart[];
-}
-
-function pageBody({ run, results, guide, comparison, charts }: Content): Markup {
-  const { patterns } = results;
+function pageBody(guide: Guide, charts: readonly Chart[]): Markup {
+  const { results, comparison } = guide;
+  const { run, patterns } = results;
   return element(
     "main",
     {},
-    firstScreen({ run, results, guide, comparison }),
-    ...guideSections(guide, patterns),
+    firstScreen(guide),
+    ...guideSections(guide),
     section(
       "charts",
       "Charts",
-      chartsNote(patterns),
+      chartsNote(results),
       element("div", { class: "charts" }, ...charts.map(figure)),
     ),
     section(
@@ -96,14 +84,4 @@ function pageBody({ run, results, guide, comparison, charts }: Content): Markup 
       machineSection(run),
     ),
   );
-}
-
-/** Charts that the run has no numbers for are left out. */
-function allCharts({ patterns }: Results, limit: Run["limit"]): Chart[] {
-  const charts = [
-    ...responseCharts(patterns),
-    capacityChart(patterns, limit),
-    tailChart(patterns, limit),
-  ];
-  return charts.filter((chart) => chart !== null);
 }

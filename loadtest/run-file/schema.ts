@@ -65,6 +65,8 @@ const load = z.strictObject({
   kind: z.enum(LOAD_KINDS),
   /** Of `response` loads. */
   tier: z.enum(TIER_IDS).nullable(),
+  /** Lighter tiers that have no load of their own: they are the first requests of this one. */
+  firstTiers: z.array(z.enum(TIER_IDS)).optional(),
   /** Concurrent callers; of `steady` loads the most requests that may be in flight. */
   callers: z.int().positive(),
   /** Of `steady` loads: the planned rate, and which part of the capacity that is (0.5, 0.7, 0.9). */
@@ -79,7 +81,7 @@ const load = z.strictObject({
 });
 
 const SERVICE_ROLES = ["worker", "gateway", "redis", "postgres"] as const;
-/** `generator` is k6; `lab` this runner; `supervisor` what starts and watches the stack. */
+/** `generator` is k6; `lab` the lab itself; `supervisor` what starts and watches the stack. */
 export const ROLES = [...SERVICE_ROLES, "generator", "lab", "supervisor"] as const;
 export type Role = (typeof ROLES)[number];
 
@@ -168,7 +170,7 @@ const fingerprint = z.strictObject({
   commit: z.string().nullable(),
   dirty: z.boolean(),
   lockfileSha256: z.string().nullable(),
-  /** Of the code that k6 runs; missing in older runs. */
+  /** Older runs only: of the code that k6 ran. */
   journeysSha256: z.string().optional(),
   versions: z.record(z.string(), z.string()),
   os: z.string(),
@@ -212,7 +214,6 @@ export const runSchema = z.strictObject({
 export type Run = z.infer<typeof runSchema>;
 export type Session = z.infer<typeof session>;
 export type Load = z.infer<typeof load>;
-export type LoadKind = Load["kind"];
 export type MeasuredPattern = z.infer<typeof pattern>;
 export type Requests = z.infer<typeof requests>;
 export type Resources = z.infer<typeof resources>;

@@ -4,13 +4,12 @@
  */
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { readdirSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { cpus, release, totalmem, type } from "node:os";
 import { join } from "node:path";
 import { performance } from "node:perf_hooks";
 import { IS_PACKAGE, MODULES_DIR, ROOT } from "../../local/command/origin.ts";
 import { usedMiniflare } from "../../local/package/parts.ts";
-import { JOURNEYS_DIR } from "../plan/discover.ts";
 import { hash32 } from "../protocol/random.ts";
 import type { Fingerprint } from "../run-file/schema.ts";
 import { busyPart, cpuTicks } from "./sampler/limits.ts";
@@ -39,7 +38,6 @@ export async function fingerprint(k6Version: string): Promise<Fingerprint> {
     commit: currentCommit(),
     dirty: status !== "" && status !== null,
     lockfileSha256: lockfileHash(),
-    journeysSha256: journeysHash(),
     versions: {
       node: process.versions.node,
       k6: k6Version,
@@ -105,17 +103,6 @@ function lockfileHash(): string | null {
   } catch {
     return null;
   }
-}
-
-/** Of everything that decides what k6 does for a request. */
-function journeysHash(): string {
-  const hash = createHash("sha256");
-  for (const folder of [JOURNEYS_DIR, join(JOURNEYS_DIR, "..", "protocol")]) {
-    const names = readdirSync(folder, { recursive: true, encoding: "utf8" }).sort();
-    for (const name of names.filter((one) => /(?<!\.test)\.[jt]s$/.test(one)))
-      hash.update(readFileSync(join(folder, name)));
-  }
-  return hash.digest("hex");
 }
 
 function output(command: string, args: readonly string[]): string | null {

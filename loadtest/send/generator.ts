@@ -1,102 +1,87 @@
 /**
  * @module
- * Runs k6 with one journey. Addresses and keys are passed in the environment, because every user of the machine can read
- * arguments.
+ * Runs k6, the load generator, for one task of a journey. Addresses and keys are passed in the environment, because every user of
+ * the machine can read arguments. k6 writes its lines to a file, so it never waits for a reader.
  */
-import { type ChildProcess, spawn } from "node:child_process";
-import { once } from "node:events";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { spawn } from "node:child_process";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import type { DiscoveredJourney } from "../plan/discover.ts";
+import { type Output, parseOutput } from "../protocol/lines.ts";
+import type { Task } from "../protocol/tasks.ts";
 import type { Target } from "./target.ts";
 
 const ERROR_TEXT_MAX = 4_000;
-/** Time for an interrupted k6 to delete its data. A deployment may be far away. */
-const CLEAN_UP_MS = { local: 20_000, remote: 300_000 } as const;
+const PROGRESS_MS = 1_000;
+const QUIET = ["--quiet", "--no-usage-report", "--summary-mode=disabled", "--address=localhost:0"];
 
 export interface GeneratorOptions {
   readonly k6Path: string;
-  readonly journeyPath: string;
+  readonly journey: DiscoveredJourney;
   readonly target: Target;
   /** Unique. The journey uses it in every name that it creates. */
   readonly runId: string;
   readonly seed: number;
-  /** Virtual users. */
-  readonly users: number;
-  /** Address of the conductor. */
-  readonly conductor: string;
 }
 
-export interface GeneratorExit {
-  readonly isComplete: boolean;
-  /** It had to be killed, so its data may be left. */
-  readonly isKilled: boolean;
-  /** What k6 wrote about errors. */
-  readonly errors: string;
+export interface Watching {
+  /** Aborting kills k6. */
+  readonly signal?: AbortSignal | undefined;
+  readonly onStart?: (pid: number) => void;
+  /** Called once a second with the number of lines so far. */
+  readonly onLines?: (count: number) => void;
 }
 
-export interface Generator {
-  readonly pid: number;
-  /** The file that k6 writes the lines of the journey to. */
-  readonly outputPath: string;
-  readonly exit: Promise<GeneratorExit>;
-  /** Stops the load; the journey still deletes its data. */
-  interrupt(): void;
-  /** Kills k6 if it still runs, and deletes the files. */
-  discard(): void;
+/** k6 did not do its task. The message contains its output. */
+export class LoadFailedError extends Error {
+  override readonly name = "LoadFailedError";
+
+  /** Whether the service refused the setup. Otherwise k6 or the network may be at fault. */
+  get isRefused(): boolean {
+    return /Setup failed(?! at [^:\n]*: no_reply)/.test(this.message);
+  }
 }
 
-export function startGenerator(options: GeneratorOptions): Generator {
+/** @throws LoadFailedError, also if k6 was killed */
+export async function runK6(
+  options: GeneratorOptions,
+  task: Task,
+  { signal, onStart, onLines }: Watching = {},
+): Promise<Output> {
   const folder = mkdtempSync(join(tmpdir(), "kv-lab-"));
-  const outputPath = join(folder, "lines.txt");
-  writeFileSync(outputPath, "");
+  const [taskPath, linesPath] = [join(folder, "task.json"), join(folder, "lines.txt")];
+  writeFileSync(taskPath, JSON.stringify(task));
+  writeFileSync(linesPath, "");
   const child = spawn(
     options.k6Path,
-    [
-      ...[
-        "run",
-        "--quiet",
-        "--no-usage-report",
-        "--summary-mode=disabled",
-        "--address",
-        "localhost:0",
-      ],
-      ...["--log-format", "raw", "--console-output", outputPath],
-      options.journeyPath,
-    ],
+    ["run", ...QUIET, "--log-format=raw", "--console-output", linesPath, options.journey.path],
     {
-      env: environment(options),
+      env: environment(options, taskPath),
       stdio: ["ignore", "ignore", "pipe"],
-      // Its own process group: Ctrl-C reaches only the lab, which then stops k6 in order.
+      // Its own process group: Ctrl-C reaches only the lab, which then has the data deleted.
       detached: true,
+      signal,
+      killSignal: "SIGKILL",
     },
   );
   let errors = "";
-  child.stderr.on("data", (chunk: Buffer) => {
-    errors = (errors + chunk.toString()).slice(-ERROR_TEXT_MAX);
-  });
-  const exit = exitCode(child).then((code) => ({
-    ...{ isComplete: code === 0, isKilled: child.signalCode === "SIGKILL" },
-    errors: errors.trim(),
-  }));
-  let patience: NodeJS.Timeout | null = null;
-  return {
-    pid: child.pid ?? 0,
-    outputPath,
-    exit,
-    interrupt() {
-      child.kill("SIGINT");
-      patience ??= setTimeout(() => child.kill("SIGKILL"), CLEAN_UP_MS[options.target.kind]);
-    },
-    discard() {
-      if (patience !== null) clearTimeout(patience);
-      child.kill("SIGKILL");
-      rmSync(folder, { recursive: true, force: true });
-    },
+  const note = (text: unknown) => {
+    errors = `${errors}${text}`.slice(-ERROR_TEXT_MAX);
   };
+  child.on("error", note).stderr.on("data", note);
+  if (child.pid !== undefined) onStart?.(child.pid);
+  const progress = setInterval(() => onLines?.(linesIn(readFileSync(linesPath))), PROGRESS_MS);
+  const code = await new Promise((resolve) => child.once("close", resolve));
+  clearInterval(progress);
+  const output = parseOutput(readFileSync(linesPath, "utf8"));
+  rmSync(folder, { recursive: true, force: true });
+  if (code === 0) return output;
+  const said = [...output.notes, errors.trim()].join("\n");
+  throw new LoadFailedError(`k6 ended before the loads did. Its output:\n${said}`);
 }
 
-function environment({ target, runId, seed, users, conductor }: GeneratorOptions) {
+function environment({ target, runId, seed }: GeneratorOptions, taskPath: string) {
   // K6_VUS and its like would replace the options of the journey.
   const shell = Object.entries(process.env).filter(([name]) => !name.startsWith("K6_"));
   return {
@@ -104,17 +89,13 @@ function environment({ target, runId, seed, users, conductor }: GeneratorOptions
     KV_LAB_URL: target.url,
     KV_LAB_KEY: target.key,
     KV_LAB_RUN: runId,
-    KV_LAB_VUS: String(users),
     KV_LAB_SEED: String(seed),
-    KV_LAB_CONDUCTOR: conductor,
+    KV_LAB_TASK: taskPath,
   };
 }
 
-async function exitCode(child: ChildProcess): Promise<number | null> {
-  try {
-    const [code] = await once(child, "exit");
-    return typeof code === "number" ? code : null;
-  } catch {
-    return null;
-  }
+function linesIn(bytes: Buffer): number {
+  let count = 0;
+  for (let at = bytes.indexOf(10); at !== -1; at = bytes.indexOf(10, at + 1)) count += 1;
+  return count;
 }

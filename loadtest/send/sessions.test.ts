@@ -1,14 +1,42 @@
-import { it } from "vitest";
-import { DEFAULT_LIMIT } from "../plan/options.ts";
-import { planSessions } from "./sessions.ts";
+import { describe, it } from "vitest";
+import type { Session } from "../run-file/schema.ts";
+import { syntheticRun } from "../test/synthetic-run.ts";
+import { undisturbed } from "./sessions.ts";
 
-const journeys = (count: number) =>
-  Array.from({ length: count }, () => ({}) as Parameters<typeof planSessions>[0][number]);
-const options = { tiers: ["light" as const], vus: 2, limit: DEFAULT_LIMIT, repeats: null };
+const plan = { patterns: ["leaderboard"], disturbed: "leaderboard", repeats: 2 } as const;
+const [disturbed, quiet] = syntheticRun(plan).sessions;
+if (disturbed === undefined || quiet === undefined) throw new Error("there are two sessions");
+const failed = { ...disturbed, failures: ["a write was lost"] };
 
-it("repeats a few patterns more often, unless the requests cost money", ({ expect }) => {
-  const planned = (count: number, isLocal: boolean) =>
-    planSessions(journeys(count), { ...options, hasWarmup: isLocal }).length / count;
-  expect([planned(3, true), planned(4, true), planned(3, false)]).toEqual([12, 3, 3]);
-  expect(planSessions(journeys(2), { ...options, repeats: 4, hasWarmup: true })).toHaveLength(8);
+/** What is kept if the attempts give these sessions, and how many were made. */
+async function kept(timesMax: number, ...sessions: readonly Session[]) {
+  let attempts = 0;
+  const attempt = async () => sessions[attempts++] ?? quiet ?? failed;
+  const session = await undisturbed(attempt, timesMax, () => {});
+  return { attempts, ...session };
+}
+
+describe("a session that other programs disturb", () => {
+  it("is measured again, and says so", async ({ expect }) => {
+    expect(await kept(2, disturbed, quiet)).toMatchObject({
+      ...{ attempts: 2, doubts: [] },
+      discarded: [expect.stringMatching(/^other programs used 3\d % of/)],
+    });
+  });
+
+  it("is kept with its doubts if the run may measure no more", async ({ expect }) => {
+    const { doubts } = disturbed;
+    expect(await kept(2, disturbed, disturbed, disturbed)).toMatchObject({ attempts: 3, doubts });
+    expect(await kept(0, disturbed)).toMatchObject({ attempts: 1, doubts, discarded: [] });
+  });
+
+  it("is kept if the pattern failed in it, and so is a later one", async ({ expect }) => {
+    const { failures } = failed;
+    expect(await kept(2, failed)).toMatchObject({ attempts: 1, failures });
+    expect(await kept(2, disturbed, failed)).toMatchObject({ attempts: 2, failures });
+  });
+
+  it("is measured once if nothing disturbs it", async ({ expect }) => {
+    expect(await kept(2, quiet)).toMatchObject({ attempts: 1, discarded: [] });
+  });
 });

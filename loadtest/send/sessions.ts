@@ -1,60 +1,27 @@
 /**
  * @module
- * Measures all sessions of a run. Repeats are interleaved, so that a machine that gets slower with time treats all patterns
- * alike. A session that other programs disturbed is measured again.
+ * Measures all sessions of a run. A session that other programs disturbed is measured again.
  */
+import { execFile } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { promisify } from "node:util";
 import { type Progress, progressLine } from "../../local/command/progress-line.ts";
+import { RunStoppedError } from "../../local/command/stop-signals.ts";
+import { disturbedPart } from "../judge/judge.ts";
+import { percent, whole } from "../numbers/format.ts";
 import { singleLoad } from "../numbers/load-numbers.ts";
-import { mean } from "../numbers/quantile.ts";
-import type { DiscoveredJourney } from "../plan/discover.ts";
-import { type LabOptions, usualRepeats } from "../plan/options.ts";
-import { drive, requestsAtMost, type SessionPlan, usersOf } from "../plan/plan.ts";
-import { TIERS, type TierId } from "../protocol/tiers.ts";
+import { OTHERS_MAX } from "../numbers/resources.ts";
+import { drive, type PlannedSession, type WantedLoad } from "../plan/plan.ts";
+import { TIERS } from "../protocol/tiers.ts";
 import type { Session } from "../run-file/schema.ts";
-import { AgainBudget } from "./again-budget.ts";
-import { type FinishedSession, runSession } from "./run-session.ts";
-import { LoadFailedError, type WantedLoad } from "./send-loads.ts";
-import { settleDisk } from "./stack/settle-disk.ts";
+import { LoadFailedError } from "./generator.ts";
+import { runSession } from "./run-session.ts";
 import { requireAnswer, type Target } from "./target.ts";
-import { undisturbed } from "./undisturbed.ts";
 
-export interface PlannedSession {
-  readonly journey: DiscoveredJourney;
-  readonly repeat: number;
-  readonly repeats: number;
-  readonly plan: SessionPlan;
-  readonly requestsAtMost: number;
-}
-
-export function planSessions(
-  journeys: readonly DiscoveredJourney[],
-  {
-    tiers,
-    vus,
-    limit,
-    hasWarmup,
-    ...options
-  }: Pick<LabOptions, "tiers" | "vus" | "limit" | "repeats"> & Pick<SessionPlan, "hasWarmup">,
-): PlannedSession[] {
-  const repeats = options.repeats ?? usualRepeats(journeys.length, !hasWarmup);
-  return Array.from({ length: repeats }, (_, repeat) => repeat).flatMap((repeat) =>
-    journeys.map((journey) => {
-      const plan = {
-        hasWarmup,
-        tiers: repeat === 0 ? tiers : repeatedTiers(tiers),
-        callersMax: vus,
-        limit,
-      };
-      return { journey, repeat, repeats, plan, requestsAtMost: requestsAtMost(plan) };
-    }),
-  );
-}
-
-/** 50,000 requests of one caller take minutes for each pattern. They are sent once if lighter loads show how repeats differ. */
-const repeatedTiers = (tiers: readonly TierId[]): readonly TierId[] =>
-  tiers.length > 1 ? tiers.filter((tier) => tier !== "heavy") : tiers;
+/** How often a run, and one session of it, is measured again. On a busy machine the next try is often no better, and the user waits. */
+const AGAIN_MAX = 4;
+const AGAIN_EACH_MAX = 2;
 
 export interface SessionsContext {
   readonly k6Path: string;
@@ -80,7 +47,7 @@ export async function measureSessions(
   const sessions: Session[] = [];
   const failed = new Set<string>();
   // Measuring again would cost more than the user agreed to.
-  const budget = new AgainBudget(plan.length, context.target.kind === "remote" ? 0 : undefined);
+  let againLeft = context.target.kind === "remote" ? 0 : AGAIN_MAX;
   for (const [place, planned] of plan.entries()) {
     const { pattern } = planned.journey.meta;
     if (failed.has(pattern)) continue;
@@ -91,7 +58,8 @@ export async function measureSessions(
       return measureOnce(planned, { ...context, runId }, progress, signal);
     };
     try {
-      const session = await undisturbed(attempt, budget, say);
+      const session = await undisturbed(attempt, Math.min(AGAIN_EACH_MAX, againLeft), say);
+      againLeft -= session.discarded.length;
       sessions.push(session);
       progress.end();
       say(describeSession(session, planned));
@@ -107,6 +75,34 @@ export async function measureSessions(
     }
   }
   return { sessions, stopped: null };
+}
+
+/**
+ * Measures again while other programs use much CPU, and returns the last session. One in which the pattern failed is returned at
+ * once: a busy machine may show a fault that a quiet one hides.
+ */
+export async function undisturbed(
+  attempt: (again: number) => Promise<Session>,
+  timesMax: number,
+  say: (line: string) => void,
+): Promise<Session> {
+  let session = await attempt(0);
+  const discarded: string[] = [];
+  while (discarded.length < timesMax) {
+    const others = disturbedPart(session);
+    if (session.failures.length > 0 || others <= OTHERS_MAX) break;
+    const reason = `other programs used ${percent(others)} of the CPU`;
+    say(`  ${session.pattern}: ${reason}, so it is measured again`);
+    // The session before is complete.
+    const next = await attempt(discarded.length + 1).catch((error: unknown) => {
+      if (error instanceof LoadFailedError || error instanceof RunStoppedError) return null;
+      throw error;
+    });
+    if (next === null) break;
+    discarded.push(reason);
+    session = next;
+  }
+  return { ...session, discarded };
 }
 
 /** Without its target, every further session would fail in the same way. The lab's own stack restarts by itself. */
@@ -126,48 +122,38 @@ const isCutShort = ({ loads }: Session): boolean =>
   });
 
 async function measureOnce(
-  { journey, repeat, plan }: PlannedSession,
+  planned: PlannedSession,
   { folder, ...context }: SessionsContext,
   progress: Progress,
   signal: AbortSignal,
 ): Promise<Session> {
   const { target } = context;
-  await settleDisk();
+  // Otherwise the stores wait for what others wrote, up to a second at a time, whenever they sync their own data.
+  await promisify(execFile)("sync").catch(() => {});
   await target.restartWorker?.();
   const { session, notes, pages } = await runSession({
     ...context,
-    journey,
-    repeat,
-    users: usersOf(plan),
-    drive: (send) => drive(send, plan),
+    ...{ journey: planned.journey, repeat: planned.repeat },
+    drive: (send) => drive(send, planned),
     isFreshProcess: target.restartWorker !== null,
     onProgress: (done, wanted) => progress.show(progressText(done, wanted)),
     signal,
   });
-  store(folder, pages);
-  if (session.failures.length > 0) for (const note of notes.slice(0, 5)) progress.note(note);
-  return session;
-}
-
-function store(folder: string, pages: FinishedSession["pages"]): void {
   for (const { file, html } of pages) {
     mkdirSync(folder, { recursive: true });
     writeFileSync(join(folder, file), html);
   }
+  if (session.failures.length > 0) for (const note of notes.slice(0, 5)) progress.note(note);
+  return session;
 }
 
 function progressText(done: number, { kind, callers, requests, perSecond }: WantedLoad): string {
-  const count = (value: number) => Math.round(value).toLocaleString("en-US");
-  switch (kind) {
-    case null:
-      return "warming up";
-    case "response":
-      return `${count(done)} of ${count(requests ?? 0)} requests, one caller`;
-    case "capacity":
-      return `${callers} callers`;
-    case "steady":
-      return `${count(perSecond ?? 0)} requests a second`;
-  }
+  return {
+    "warm-up": "warming up",
+    response: `${whole(done)} of ${whole(requests)} requests, one caller`,
+    capacity: `${callers} callers`,
+    steady: `${whole(perSecond ?? 0)} requests a second`,
+  }[kind];
 }
 
 /** The text of the error is not stored: it may contain a path or an address. */
@@ -184,22 +170,15 @@ function withoutLoads(
 }
 
 /** The result of one session as text for the terminal. */
-function describeSession(
-  session: Session,
-  { repeat, repeats }: { readonly repeat: number; readonly repeats: number },
-): string {
+function describeSession(session: Session, { repeat, repeats }: PlannedSession): string {
   const { pattern, loads, failures, doubts } = session;
-  const response = loads.findLast(({ kind }) => kind === "response");
-  const meanMs = response === undefined ? null : mean(response.requests.durationUs) / 1_000;
-  const rates = loads
-    .filter(({ kind, requests }) => kind === "capacity" && requests.durationUs.length > 0)
-    .map((load) => singleLoad(load).perSecond);
-  const most = Math.max(0, ...rates);
+  const numbers = loads.filter(({ requests }) => requests.durationUs.length > 0).map(singleLoad);
+  const alone = numbers.find(({ load }) => load.kind === "response");
+  const rates = numbers.flatMap((one) => (one.load.kind === "capacity" ? [one.perSecond] : []));
   const parts = [
     `  ${pattern.padEnd(20)} repeat ${repeat + 1} of ${repeats}`,
-    meanMs === null ? "" : `one caller ${meanMs.toFixed(2)} ms`,
-    most === 0 ? "" : `at most ${Math.round(most).toLocaleString("en-US")}/s`,
+    ...(alone === undefined ? [] : [`one caller ${alone.meanMs.toFixed(2)} ms`]),
+    ...(rates.length === 0 ? [] : [`at most ${whole(Math.max(...rates))}/s`]),
   ];
-  const reasons = [...failures, ...doubts].map((reason) => `\n    ${reason}`);
-  return parts.filter((part) => part !== "").join("   ") + reasons.join("");
+  return [parts.join("   "), ...failures, ...doubts].join("\n    ");
 }

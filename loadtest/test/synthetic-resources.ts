@@ -11,15 +11,13 @@ export interface Use {
   readonly workerMs: number;
   /** The part of the machine's CPU time that other programs use. */
   readonly othersPart: number;
-  /** Of the machine. */
-  readonly slowness: number;
   readonly repeat: number;
 }
 
 /** What a sampler saw during the loads: CPU time in proportion to the requests, and slowly growing memory. */
 export function resourcesOf(
   loads: readonly Load[],
-  { workerMs, othersPart, slowness, repeat }: Use,
+  { workerMs, othersPart, repeat }: Use,
 ): Resources {
   const spans = loads.map(({ startMs, requests }) => {
     const spanMs = requests.endStepMs.reduce((sum, step) => sum + step, 0);
@@ -45,7 +43,7 @@ export function resourcesOf(
     series("gateway", "redis-http", 0.1, 90),
     series("redis", "redis main", 0.05, 12),
     series("postgres", "neon-http", 0.02, 240),
-    series("generator", "k6", 0.16 * slowness, 80),
+    series("generator", "k6", 0.16, 80),
     series("lab", "lab", 0.02, 90),
   ];
   return {

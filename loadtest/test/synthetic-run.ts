@@ -21,11 +21,6 @@ export interface SyntheticPlan {
   readonly deviation?: number;
   /** Factor of the response times of some patterns. */
   readonly slower?: Readonly<Partial<Record<PatternId, number>>>;
-  /**
-   * Factor by which k6 needs more CPU time for a request, on average over the sessions. The service takes longer by a slightly
-   * smaller one.
-   */
-  readonly machineSlowness?: number;
   /** This pattern answers 99 % of its requests with an error. */
   readonly failing?: PatternId;
   /** Other programs used 30 % of the CPU during the first session of this pattern, also when it was measured again. */
@@ -42,8 +37,6 @@ const PARTS = [0.5, 0.7, 0.9];
 const BUSY_PART = 0.4;
 const WARMUP_REQUESTS = 200;
 const PAUSE_MS = 50;
-/** A machine that is not as fast as usual is not equally fast all the time either. */
-const SESSIONS_DIFFER_BY = 0.2;
 const DISTURBANCE = "other programs used 30 % of the CPU";
 
 export function syntheticRun(plan: SyntheticPlan = {}): Run {
@@ -103,19 +96,13 @@ interface SessionPlan extends SyntheticPlan {
 
 function syntheticSession(plan: SessionPlan): Session {
   const { pattern, repeat, isRemote = false } = plan;
-  const slowness =
-    plan.machineSlowness === undefined
-      ? 1
-      : plan.machineSlowness *
-        Math.exp(repeat % 2 === 0 ? SESSIONS_DIFFER_BY : -SESSIONS_DIFFER_BY);
-  const loads = syntheticLoads({ ...plan, machineSlowness: slowness });
+  const loads = syntheticLoads(plan);
   const sent = loads.reduce((sum, load) => sum + load.requests.endStepMs.length, WARMUP_REQUESTS);
   const isFailing = plan.failing === pattern;
   const isDisturbed = plan.disturbed === pattern && repeat === 0;
   const resources = resourcesOf(loads, {
     workerMs: plan.meanMs * BUSY_PART,
     othersPart: isDisturbed ? 0.3 : 0.02,
-    slowness,
     repeat,
   });
   return {
@@ -151,11 +138,10 @@ function syntheticSession(plan: SessionPlan): Session {
 function syntheticLoads(plan: SessionPlan): Load[] {
   const { random, repeat, tiers = ["light"], plannedMs = 1_000 } = plan;
   const deviation = (plan.deviation ?? 0.03) / Math.SQRT2;
-  const slowness = (plan.machineSlowness ?? 1) ** 0.9;
   const sessionMs = plan.meanMs * Math.exp(deviation * normal(random));
   const loads: Load[] = [];
   const send = (load: Omit<Load, "startMs" | "requests">, requests: number | null) => {
-    const oneCallerMs = slowness * sessionMs * Math.exp(deviation * normal(random));
+    const oneCallerMs = sessionMs * Math.exp(deviation * normal(random));
     const before = loads.at(-1);
     const startMs = before === undefined ? 0 : endOf(before) + PAUSE_MS;
     loads.push({
@@ -171,7 +157,7 @@ function syntheticLoads(plan: SessionPlan): Load[] {
   }
   for (const callers of CALLERS) send({ ...none, kind: "capacity", callers, plannedMs }, null);
   for (const part of PARTS) {
-    const perSecond = (part * 1_000) / (slowness * sessionMs * BUSY_PART);
+    const perSecond = (part * 1_000) / (sessionMs * BUSY_PART);
     send({ ...none, kind: "steady", callers: 64, part, perSecond, plannedMs }, null);
   }
   return loads;

@@ -1,7 +1,7 @@
 /**
  * @module
- * Turns the journey of a pattern into the functions that k6 calls. The lab tells each virtual user which requests to send
- * (`orders.ts`). Without the lab, `k6 run journeys/<pattern>.ts` sends 1,000 requests and prints k6's own summary.
+ * Turns the journey of a pattern into the functions that k6 calls. The lab starts k6 once for each task
+ * (`../../protocol/tasks.ts`). Without the lab, `k6 run journeys/<pattern>.ts` sends 1,000 requests and prints k6's own summary.
  *
  * 1. Request `n` of a run depends only on the seed and `n`, whichever virtual user sends it.
  * 2. An answer counts as right only if `request` found nothing wrong with its content.
@@ -12,7 +12,7 @@
  * about a tenth of k6's CPU time. So keep `request` simple, and put the expected results into `journeys/models/`, which does not
  * import k6 and is tested in Node.
  */
-import { check } from "k6";
+import { check, sleep } from "k6";
 import exec from "k6/execution";
 import type { Options } from "k6/options";
 import type { JourneyMeta } from "../../protocol/journey-meta.ts";
@@ -21,11 +21,11 @@ import {
   type Finding,
   findingLine,
   type Observation,
+  obtainedLine,
   requestLine,
 } from "../../protocol/lines.ts";
-import { firstIndexes, indexesOf } from "../../protocol/orders.ts";
+import { firstIndexes, type Schedule, sendShare } from "../../protocol/tasks.ts";
 import { type Client, client, type Reply } from "./client.ts";
-import { followOrders, overview } from "./orders.ts";
 import { readSettings, type Settings } from "./settings.ts";
 
 export interface Run {
@@ -64,7 +64,7 @@ export interface Journey {
   /** Runs after `setup`. Returns values from the service that requests need, such as cookies. */
   obtain?(service: Client, run: Run): readonly string[];
   request(service: Client, run: Run, index: number, obtained: readonly string[]): Outcome;
-  /** Runs in a virtual user that pauses between two loads: gives back what others might wait for. */
+  /** Runs in each virtual user at the end of a load: gives back what it holds, because the next load has new users. */
   leave?(service: Client, run: Run): void;
   /** Runs after the last load. */
   verify(service: Client, run: FinishedRun, obtained: readonly string[]): Verification;
@@ -77,7 +77,7 @@ const DESCRIBED_MAX = 3;
 
 const SETUP_TIMEOUT = "120s";
 const TEARDOWN_TIMEOUT = "300s";
-/** The time limit of all loads together. */
+/** The time limit of a load. */
 const LOADS_DURATION_MAX = "6h";
 
 /** Every virtual user gets it from the setup. */
@@ -88,55 +88,60 @@ export interface Started {
 
 export function defineJourney(journey: Journey) {
   const settings = readSettings();
-  const { conductor } = settings;
+  const { task } = settings;
   const service = client(settings.url, settings.key);
-  const say = conductor === null ? () => {} : (line: string) => console.log(line);
+  const say = task === null ? () => {} : (line: string) => console.log(line);
   let described = 0;
 
   const send = (index: number, plannedMs: number | null, { run, obtained }: Started) => {
     const startMs = Date.now();
     const outcome = attempt(() => journey.request(service, run, index, obtained));
-    if (conductor !== null) say(requestLine(record(outcome, { index, startMs, plannedMs })));
-    check(null, { "every answer is right": () => outcome.wrong === null });
+    if (task !== null) say(requestLine(record(outcome, { index, startMs, plannedMs })));
+    else check(null, { "every answer is right": () => outcome.wrong === null });
     if (outcome.wrong === null || described >= DESCRIBED_MAX) return;
     described += 1;
     console.warn(`request ${index}: ${outcome.wrong}`);
+  };
+
+  const sendLoad = (load: Schedule, started: Started) => {
+    // Opens the connection before the load begins.
+    if (load.leadMs > 0) service.send({ method: "GET", path: "/health/live" });
+    sendShare(load, {
+      place: exec.vu.idInTest - 1,
+      startMs: exec.scenario.startTime + load.leadMs,
+      nowMs: Date.now,
+      wait: (ms) => sleep(ms / 1_000),
+      send: (index, plannedMs) => send(index, plannedMs, started),
+    });
+    journey.leave?.(service, started.run);
   };
 
   return {
     options: options(settings),
     setup(): Started {
       const run = { id: settings.runId, seed: settings.seed };
+      if (task !== null && task.kind !== "setup") return { run, obtained: task.obtained };
       const written = journey.setup(service, run);
       say(asideLine(Date.now(), written));
-      return { run, obtained: journey.obtain?.(service, run) ?? [] };
+      const obtained = journey.obtain?.(service, run) ?? [];
+      say(obtainedLine(obtained));
+      return { run, obtained };
     },
     run(started: Started) {
-      if (conductor === null) return send(exec.scenario.iterationInTest, null, started);
-      followOrders(
-        conductor,
-        (index, plannedMs) => send(index, plannedMs, started),
-        () => journey.leave?.(service, started.run),
-      );
+      if (task === null) send(exec.scenario.iterationInTest, null, started);
+      else if (task.kind === "load") sendLoad(task.load, started);
     },
     teardown({ run, obtained }: Started) {
-      const { isStopped, keepsData, indexes } = finished(settings);
-      if (!isStopped) {
+      if (task === null || task.kind === "verify") {
+        const indexes = task?.indexes ?? firstIndexes(settings.requests);
         const startMs = Date.now();
         const { findings, final } = journey.verify(service, { ...run, indexes }, obtained);
-        for (const finding of findings) report(finding, conductor === null);
+        for (const finding of findings) report(finding, task === null);
         say(asideLine(startMs, final));
       }
-      if (!keepsData) journey.cleanUp(service, run, obtained);
+      if (task === null || task.kind === "clean-up") journey.cleanUp(service, run, obtained);
     },
   };
-}
-
-function finished({ conductor, requests }: Settings) {
-  if (conductor === null)
-    return { isStopped: false, keepsData: false, indexes: firstIndexes(requests) };
-  const { sent, ...rest } = overview(conductor);
-  return { ...rest, indexes: indexesOf(sent) };
 }
 
 /** For people as a sentence, for the lab as a line. */
@@ -147,21 +152,21 @@ function report(finding: Finding, isForPeople: boolean): void {
   else console.warn(`does not hold: ${name}: ${violations.join("; ")}`);
 }
 
-function options({ conductor, callers, requests }: Settings): Options {
+/**
+ * For the lab, each virtual user sends its share in one iteration. k6's other executors tell a user neither its last request
+ * nor the planned start of one, and at a constant rate they leave out those for which no user is free.
+ */
+function options({ task, callers, requests }: Settings): Options {
   const alone = { executor: "shared-iterations", vus: callers, iterations: requests } as const;
-  // Each virtual user works in one iteration for as long as the lab has orders.
-  const conducted = { executor: "per-vu-iterations", vus: callers, iterations: 1 } as const;
+  const vus = task?.kind === "load" ? task.load.callers : 1;
+  const shares = { executor: "per-vu-iterations", vus, iterations: 1 } as const;
   return {
     scenarios: {
-      load: {
-        ...(conductor === null ? alone : conducted),
-        maxDuration: LOADS_DURATION_MAX,
-        exec: "run",
-      },
+      load: { ...(task === null ? alone : shares), maxDuration: LOADS_DURATION_MAX, exec: "run" },
     },
     setupTimeout: SETUP_TIMEOUT,
     teardownTimeout: TEARDOWN_TIMEOUT,
-    ...(conductor === null
+    ...(task === null
       ? { thresholds: { checks: ["rate==1"] } }
       : // Every further tag costs time for each request.
         { systemTags: ["scenario"] }),

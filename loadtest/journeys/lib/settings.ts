@@ -3,6 +3,7 @@
  * Where a journey sends its requests. The lab says it in environment variables, because every user of the machine can read
  * arguments. A journey that k6 runs without the lab finds the running local stack by itself.
  */
+import type { Task } from "../../protocol/tasks.ts";
 
 const STACK_FILE = "../../../.local/stack.json";
 
@@ -12,15 +13,15 @@ export interface Settings {
   /** Unique. Every name that a journey creates contains it. */
   readonly runId: string;
   readonly seed: number;
+  /** Without the lab: the number of callers and of requests. */
   readonly callers: number;
-  /** Without the lab: the number of requests. */
   readonly requests: number;
-  /** The address that gives orders; `null` without the lab. */
-  readonly conductor: string | null;
+  /** `null` without the lab. */
+  readonly task: Task | null;
 }
 
 export function readSettings(): Settings {
-  const { KV_LAB_URL, KV_LAB_KEY, KV_LAB_RUN, KV_LAB_SEED, KV_LAB_CONDUCTOR } = __ENV;
+  const { KV_LAB_URL, KV_LAB_KEY, KV_LAB_RUN, KV_LAB_SEED, KV_LAB_TASK } = __ENV;
   const { url, key } =
     KV_LAB_URL && KV_LAB_KEY ? { url: KV_LAB_URL, key: KV_LAB_KEY } : runningStack();
   return {
@@ -30,7 +31,7 @@ export function readSettings(): Settings {
     seed: Number(KV_LAB_SEED || 1),
     callers: Number(__ENV["KV_LAB_VUS"] || 16),
     requests: Number(__ENV["KV_LAB_REQUESTS"] || 1_000),
-    conductor: KV_LAB_CONDUCTOR || null,
+    task: KV_LAB_TASK ? JSON.parse(open(KV_LAB_TASK)) : null,
   };
 }
 

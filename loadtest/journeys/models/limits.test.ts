@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { firstIndexes } from "../../protocol/orders.ts";
+import { firstIndexes } from "../../protocol/tasks.ts";
 import { finalUse, KEYS, LIMIT, step } from "./limits.ts";
 
 const SHARES = [0.5, 0.2, 0.1, 0.2];

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { firstIndexes } from "../../protocol/orders.ts";
+import { firstIndexes } from "../../protocol/tasks.ts";
 import { type Message, messageViolations, step } from "./messages.ts";
 
 const RUN = { seed: 3, indexes: firstIndexes(200), shares: [0.5, 0.5], produced: 0 };

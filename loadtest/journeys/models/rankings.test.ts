@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, it } from "vitest";
-import { firstIndexes } from "../../protocol/orders.ts";
+import { firstIndexes } from "../../protocol/tasks.ts";
 import {
   boardViolations,
   disorder,

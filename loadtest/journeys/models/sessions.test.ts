@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { firstIndexes } from "../../protocol/orders.ts";
+import { firstIndexes } from "../../protocol/tasks.ts";
 import { ARTICLES, FIELDS, left, SESSIONS, step } from "./sessions.ts";
 
 const SHARES = [0.5, 0.3, 0.1, 0.05, 0.05];

@@ -1,19 +1,22 @@
 /** @module This run beside the numbers of the source article. */
-import { callersOf } from "../../advise/advice.ts";
 import { callersText, compact, percent, whole } from "../../numbers/format.ts";
-import type { PatternResult } from "../../numbers/results.ts";
+import { callersOf, type PatternResult, type Results } from "../../numbers/results.ts";
 import { ARTICLE, ARTICLE_ERRORS, ARTICLE_SOURCE } from "../article.ts";
 import { element, type Markup } from "../markup.ts";
 import { details, number, paragraph, table } from "./table.ts";
 
+const ONE_LOAD =
+  "The largest number of requests was sent once, and the smaller ones are its first requests. Only the smallest was repeated.";
+
 /** What the marks in the charts are. */
-export function chartsNote(patterns: readonly PatternResult[]): Markup {
+export function chartsNote({ run, patterns }: Results): Markup {
   const callers = callersOf(patterns);
+  const isOneLoad = run.sessions.some(({ loads }) => loads.some(({ firstTiers }) => firstTiers));
   const text =
     callers === 1
       ? `One caller sends each request after the answer to the one before, as in the source article. ◆ and dashed lines are the article's numbers, from ${ARTICLE_SOURCE.stack} on another machine.`
       : `${callersText(callers)} share the requests. The source article measured one caller, so its numbers are not shown.`;
-  return paragraph(text);
+  return paragraph(text, isOneLoad ? ` ${ONE_LOAD}` : null);
 }
 
 /** The numbers of the marks, or `null` if the run cannot be compared with the article. */

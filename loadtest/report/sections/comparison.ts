@@ -1,4 +1,4 @@
-import { changedText, changeText, METRICS, machineText } from "../../advise/headlines.ts";
+import { changedText, changeText, METRICS } from "../../advise/headlines.ts";
 import type { ComparedMetric, Comparison } from "../../numbers/compare.ts";
 import { ms, whole } from "../../numbers/format.ts";
 import { element, join, type Markup } from "../markup.ts";
@@ -20,14 +20,12 @@ const valueText = (metric: ComparedMetric, value: number): string =>
 
 export function comparisonSection(comparison: Comparison): Markup {
   const { baselineId, caveats, rows } = comparison;
-  const machine = machineText(comparison);
   return details(
     `Comparison with run ${baselineId}`,
     caveats.length === 0 ? null : list(caveats),
     paragraph(
-      "A difference is named only if it is larger than what the same code shows from repeat to repeat and from run to run.",
+      "A difference is named only if the 95 % intervals do not overlap and one number is 1.25 times the other, or twice for the P99. For less, measure both commits in turns: npm run bench.",
     ),
-    machine && paragraph(machine),
     table(
       null,
       [
@@ -38,12 +36,12 @@ export function comparisonSection(comparison: Comparison): Markup {
         number("Ratio"),
         "Difference",
       ],
-      rows.map(({ pattern, metric, now, before, ratio, difference }) => [
+      rows.map(({ pattern, metric, now, before, difference }) => [
         pattern,
         METRICS[metric],
         valueText(metric, before),
         valueText(metric, now),
-        `${ratio.value.toFixed(2)} (${ratio.low.toFixed(2)} to ${ratio.high.toFixed(2)})`,
+        (now / before).toFixed(2),
         difference === "none"
           ? "not distinguishable"
           : element("b", { class: difference === "worse" ? "bad" : "good" }, difference),

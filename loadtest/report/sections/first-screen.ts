@@ -3,26 +3,20 @@ import { type Advice, figureNames } from "../../advise/advice.ts";
 import type { Avoid } from "../../advise/avoid.ts";
 import type { Guide } from "../../advise/guide.ts";
 import { figuresNote, trustText } from "../../advise/headlines.ts";
-import type { Comparison } from "../../numbers/compare.ts";
-import type { PatternResult, Results, Trust } from "../../numbers/results.ts";
+import type { PatternResult } from "../../numbers/results.ts";
+import type { Trust } from "../../numbers/trust.ts";
 import type { Run } from "../../run-file/schema.ts";
 import { element, join, type Markup } from "../markup.ts";
 import { changes } from "./comparison.ts";
 import { details, list, number, paragraph, patternLinks, table } from "./table.ts";
 
-interface FirstScreen {
-  readonly run: Run;
-  readonly results: Results;
-  readonly guide: Guide;
-  readonly comparison: Comparison | null;
-}
-
-export function firstScreen({ run, results, guide, comparison }: FirstScreen): Markup {
+export function firstScreen(guide: Guide): Markup {
+  const { results, comparison } = guide;
   return element(
     "section",
     { id: "first" },
     element("h1", {}, "Key-value patterns: which one, and what it costs"),
-    element("p", { class: "soft" }, lead(run)),
+    element("p", { class: "soft" }, lead(results.run)),
     verdict(results.trust),
     element("div", { id: "jobs" }, jobsTable(guide.jobs, results.patterns)),
     element("p", { class: "soft" }, figuresNote(results)),

@@ -3,7 +3,6 @@ import type { PatternId } from "../../../shared/patterns.ts";
 import { figureNames, figuresOf } from "../../advise/advice.ts";
 import type { Guide } from "../../advise/guide.ts";
 import { DATABASES, LEADER_WAIT } from "../../advise/jobs.ts";
-import type { PatternResult } from "../../numbers/results.ts";
 import { type Child, element, join, type Markup } from "../markup.ts";
 import { details, list, number, paragraph, patternLinks, section, table } from "./table.ts";
 
@@ -63,7 +62,8 @@ const CAUTIONS = [
   "Set the alarm that docs/operations.md describes.",
 ];
 
-export function guideSections(guide: Guide, patterns: readonly PatternResult[]): Markup[] {
+export function guideSections(guide: Guide): Markup[] {
+  const { patterns } = guide.results;
   const survivor = guide.jobs.find(({ id }) => id === "survival")?.take ?? "quorum-consistency";
   const failed = (id: string): Child =>
     guide.avoid.some(({ pattern, isFailed }) => pattern === id && isFailed)

@@ -2,7 +2,7 @@
 
 import { compact, percent, whole } from "../../numbers/format.ts";
 import type { Estimate } from "../../numbers/interval.ts";
-import type { Bottleneck, PatternResult, ResponseResult } from "../../numbers/results.ts";
+import type { PatternResult, ResponseResult } from "../../numbers/results.ts";
 import { type Child, element, join, type Markup } from "../markup.ts";
 import { details, number, paragraph, table } from "./table.ts";
 
@@ -24,7 +24,7 @@ export function numbersSections(patterns: readonly PatternResult[]): Markup[] {
     details(
       "All numbers: response time",
       paragraph(
-        "Small: 95 % intervals, from the differences between the repeats. A percentile needs at least ten slower requests.",
+        "Small: 95 % intervals, from the differences between the repeats; for one repeat a usual difference is assumed. A percentile needs at least ten slower requests.",
       ),
       table("Response times in milliseconds", RESPONSE, eachResponse(patterns, responseCells)),
     ),
@@ -65,7 +65,7 @@ const responseCells = (one: ResponseResult): Child[] => [
   percentile(one.p50Ms),
   percentile(one.p95Ms),
   percentile(one.p99Ms),
-  percent(one.errorRate.value, 2),
+  percent(one.errorRate, 2),
 ];
 
 const USE = [
@@ -82,9 +82,9 @@ const USE = [
   ].map(number),
 ];
 
-const useCells = ({ cpuUsPerRequest, workerMib, storesGrowthMib }: ResponseResult): string[] => [
+const useCells = ({ cpuUs, workerMib, storesGrowthMib }: ResponseResult): string[] => [
   ...(["worker", "gateway", "redis", "postgres", "generator"] as const).map((role) =>
-    sampled(cpuUsPerRequest.get(role)),
+    sampled(cpuUs[role]),
   ),
   sampled(workerMib),
   sampled(storesGrowthMib),
@@ -109,17 +109,6 @@ const CAPACITY = [
   "Bottleneck",
 ];
 
-const BOTTLENECKS: Readonly<Record<Bottleneck["kind"], string>> = {
-  worker: "the Worker's CPU",
-  store: "a store's CPU",
-  generator: "k6",
-  machine: "the whole machine",
-  others: "other programs on the machine",
-  none: "not found",
-};
-
-export const bottleneckText = ({ kind }: Bottleneck): string => BOTTLENECKS[kind];
-
 function capacityRows({ pattern, capacity }: PatternResult): Child[][] {
   if (capacity === null) return [];
   return capacity.levels.map(({ callers, perSecond, limitMs, errorRate, holds }) => [
@@ -129,7 +118,7 @@ function capacityRows({ pattern, capacity }: PatternResult): Child[][] {
     limitMs === null ? TOO_FEW : compact(limitMs),
     percent(errorRate, 2),
     holds ? "holds" : "broken",
-    callers === capacity.callers ? bottleneckText(capacity.bottleneck) : "",
+    callers === capacity.callers ? (capacity.bottleneck ?? "not found") : "",
   ]);
 }
 

@@ -4,8 +4,19 @@
  * CPUs and GOMAXPROCS are known.
  */
 import { cpus } from "node:os";
-import type { GeneratorLimits } from "../../run-file/schema.ts";
+import type { GeneratorLimits, Resources } from "../../run-file/schema.ts";
 import { readText } from "./processes.ts";
+
+/** Returns a function that tells the limits of the process, and how they held it back since this call. */
+export function watchLimits(pid: number): () => Omit<Resources["generator"], "stoppedSamples"> {
+  const allowed = allowedCpuList(pid);
+  const [throttle, ticks] = [throttleReading(pid), cpuTicks(allowed)];
+  return () => ({
+    limits: generatorLimits(pid),
+    throttledMs: throttledMs(throttle, throttleReading(pid)),
+    allowedCpusBusy: busyPart(ticks, cpuTicks(allowed)),
+  });
+}
 
 /** The lowest of CPU affinity, cgroup quotas and GOMAXPROCS. */
 export function generatorLimits(pid: number): GeneratorLimits {
@@ -31,7 +42,7 @@ function environment(pid: number): string {
 }
 
 /** The numbers of the CPUs that the process may run on, or `null` if unknown. */
-export function allowedCpuList(pid: number): number[] | null {
+function allowedCpuList(pid: number): number[] | null {
   const list = /^Cpus_allowed_list:\s*(\S+)$/m.exec(readText(`/proc/${pid}/status`) ?? "")?.[1];
   return list === undefined ? null : parseCpuList(list);
 }
@@ -78,9 +89,9 @@ function quotaOf(folder: string): number | null {
 }
 
 /** For each cgroup of a process, by folder: how many milliseconds its quota has throttled it since it was created. */
-export type ThrottleReading = ReadonlyMap<string, number>;
+type ThrottleReading = ReadonlyMap<string, number>;
 
-export function throttleReading(pid: number): ThrottleReading {
+function throttleReading(pid: number): ThrottleReading {
   return new Map(
     cpuCgroups(pid).map((folder) => {
       const stat = readText(`${folder}/cpu.stat`) ?? "";
@@ -95,20 +106,10 @@ export function throttleReading(pid: number): ThrottleReading {
  * How many milliseconds the most throttled cgroup was throttled between the readings. Each cgroup is compared with its own
  * earlier value: a parent that was throttled for hours before must not hide a child.
  */
-export function throttledMs(readings: readonly ThrottleReading[]): number {
-  const firsts = new Map<string, number>();
-  let most = 0;
-  for (const reading of readings) {
-    for (const [folder, ms] of reading) {
-      const first = firsts.get(folder) ?? ms;
-      firsts.set(folder, first);
-      most = Math.max(most, ms - first);
-    }
-  }
-  return most;
-}
+export const throttledMs = (before: ThrottleReading, after: ThrottleReading): number =>
+  Math.max(0, ...[...after].map(([folder, ms]) => ms - (before.get(folder) ?? ms)));
 
-export interface CpuTicks {
+interface CpuTicks {
   readonly busy: number;
   readonly total: number;
 }

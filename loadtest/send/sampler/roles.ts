@@ -3,6 +3,7 @@
  * Finds the role of each process. The local stack names its Worker and its redis-servers. Other processes of the stack are
  * recognized by their command line. The processes that the lab starts are the load generator.
  */
+import type { StackFile } from "../../../local/stack-file.ts";
 import type { Role } from "../../run-file/schema.ts";
 import type { ProcessInfo } from "./processes.ts";
 
@@ -15,6 +16,12 @@ export interface KnownProcesses {
     readonly workerPid: number;
     readonly redis: readonly { readonly id: string; readonly pid: number }[];
   } | null;
+}
+
+export function knownStack({ pid, worker, redis }: StackFile): KnownProcesses["stack"] {
+  const pairs = redis.shards.flatMap(({ primary, replicas }) => [primary, ...replicas]);
+  const servers = [redis.main, ...redis.nodes, ...pairs];
+  return { supervisorPid: pid, workerPid: worker.pid, redis: servers };
 }
 
 export interface NamedProcess {
@@ -37,50 +44,35 @@ export function nameProcesses(
   processes: readonly ProcessInfo[],
   known: KnownProcesses,
 ): NamedProcess[] {
-  const children = childrenOf(processes);
   const named = new Map<number, NamedProcess>();
   const name = (pid: number, role: Role, label: string) =>
     named.set(pid, { pid, role, name: label });
   if (known.stack !== null) {
     const { supervisorPid, workerPid, redis } = known.stack;
-    for (const info of descendants(supervisorPid, children)) {
+    for (const info of descendants(supervisorPid, processes)) {
       const [, role, label] = BY_COMMAND.find(([pattern]) => pattern.test(info.command)) ?? [];
       name(info.pid, role ?? "supervisor", label ?? "other");
     }
     name(supervisorPid, "supervisor", "supervisor");
     name(workerPid, "worker", "workerd");
-    for (const { pid } of descendants(workerPid, children)) name(pid, "worker", "workerd");
+    for (const { pid } of descendants(workerPid, processes)) name(pid, "worker", "workerd");
     for (const { id, pid } of redis) name(pid, "redis", `redis ${id}`);
   }
   if (known.generatorPid !== null) {
     name(known.generatorPid, "generator", "k6");
-    for (const { pid } of descendants(known.generatorPid, children)) name(pid, "generator", "k6");
+    for (const { pid } of descendants(known.generatorPid, processes)) name(pid, "generator", "k6");
   }
   name(known.labPid, "lab", "lab");
   const alive = new Set(processes.map((info) => info.pid));
   return [...named.values()].filter((process) => alive.has(process.pid));
 }
 
-type Children = ReadonlyMap<number, readonly ProcessInfo[]>;
-
-function childrenOf(processes: readonly ProcessInfo[]): Children {
-  const children = new Map<number, ProcessInfo[]>();
-  for (const info of processes) {
-    const siblings = children.get(info.parentPid);
-    if (siblings) siblings.push(info);
-    else children.set(info.parentPid, [info]);
-  }
-  return children;
-}
-
 /** All descendants of `pid`, each once. The list may contain a cycle if processes changed while it was read. */
-function descendants(pid: number, children: Children): ProcessInfo[] {
-  const found = new Map<number, ProcessInfo>();
-  const waiting = [...(children.get(pid) ?? [])];
-  for (let info = waiting.pop(); info !== undefined; info = waiting.pop()) {
-    if (found.has(info.pid) || info.pid === pid) continue;
-    found.set(info.pid, info);
-    waiting.push(...(children.get(info.pid) ?? []));
+function descendants(pid: number, processes: readonly ProcessInfo[]): ProcessInfo[] {
+  const family = new Set([pid]);
+  // A set also visits what is added meanwhile.
+  for (const parent of family) {
+    for (const info of processes) if (info.parentPid === parent) family.add(info.pid);
   }
-  return [...found.values()];
+  return processes.filter((info) => info.pid !== pid && family.has(info.pid));
 }

@@ -1,7 +1,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { describe, it, vi } from "vitest";
-import { cpuByRole, rssSeries } from "../../numbers/resources.ts";
+import { rssSeries } from "../../numbers/resources.ts";
 import { busyPart, cpuTicks, generatorLimits, parseCpuList, throttledMs } from "./limits.ts";
 import { type ProcessInfo, parsePsLine, parseStat, processReader } from "./processes.ts";
 import { nameProcesses } from "./roles.ts";
@@ -120,10 +120,9 @@ describe("limits", () => {
         ["/sys/fs/cgroup/a/b", child],
         ["/sys/fs/cgroup/a", parent],
       ]);
-    expect(throttledMs([reading(0, 90_000), reading(700, 90_000)])).toBe(700);
-    expect(throttledMs([reading(5, 90_000), reading(5, 90_040)])).toBe(40);
-    expect(throttledMs([new Map(), reading(700, 90_000), reading(710, 90_000)])).toBe(10);
-    expect(throttledMs([])).toBe(0);
+    expect(throttledMs(reading(0, 90_000), reading(700, 90_000))).toBe(700);
+    expect(throttledMs(reading(5, 90_000), reading(5, 90_040))).toBe(40);
+    expect(throttledMs(new Map(), reading(700, 90_000))).toBe(0);
   });
 
   it("show how busy the CPUs were between two readings", ({ expect }) => {
@@ -151,16 +150,17 @@ describe("the sampler", () => {
     const some = vi.fn(reader.some);
     const known = { labPid: process.pid, generatorPid: pid, stack: null };
     const startMs = Date.now();
-    const sampler = await startSampler(known, 50, { ...reader, some });
+    const sampler = await startSampler(() => known, 50, { ...reader, some });
     child.stdin.write("x");
     const usedMs = Number(String(await once(child.stdout, "data")));
     child.kill("SIGSTOP");
     some.mockClear();
     await expect.poll(() => some.mock.calls.length, { timeout: 10_000 }).toBeGreaterThan(8);
-    const resources = await sampler.stop(startMs);
+    await sampler.stop();
+    const resources = sampler.resources(startMs);
     child.kill("SIGKILL");
-    const all = { fromMs: 0, toMs: Date.now() - startMs };
-    const cpuMs = cpuByRole(resources, all).get("generator") ?? 0;
+    const k6 = resources.processes.find(({ role }) => role === "generator");
+    const cpuMs = k6?.cpuMs.reduce((sum, ms) => sum + ms) ?? 0;
     expect(Math.abs(cpuMs - usedMs)).toBeLessThan(100);
     expect(Math.max(...rssSeries(resources, "generator"))).toBeGreaterThan(10_000);
     expect(resources.generator.stoppedSamples).toBeGreaterThan(0);

@@ -1,26 +1,31 @@
-/** @module The seven charts of the source article: what one caller gets, with the article's own numbers as marks. */
+/**
+ * @module
+ * The charts of the report. Seven are those of the source article: what one caller gets, with the article's own numbers as marks.
+ */
 import { pinnedCounts } from "../../../local/costs/pinned-counts.ts";
 import { costRange, dollarsOf } from "../../../local/costs/table.ts";
-import { callersOf } from "../../advise/advice.ts";
-import { callersText, ms, whole } from "../../numbers/format.ts";
+import { callersText, limitText, ms, percent, whole } from "../../numbers/format.ts";
 import type { Estimate } from "../../numbers/interval.ts";
-import type { PatternResult, ResponseResult } from "../../numbers/results.ts";
+import { STORES } from "../../numbers/resources.ts";
+import {
+  callersOf,
+  type PatternResult,
+  type ResponseResult,
+  type Results,
+  type SteadyResult,
+} from "../../numbers/results.ts";
 import { TIERS, type TierId } from "../../protocol/tiers.ts";
-import type { Role } from "../../run-file/schema.ts";
 import { ARTICLE, type ArticleFigures } from "../article.ts";
 import type { Chart } from "./draw.ts";
-import { type Panel, panelsChart } from "./panels.ts";
+import { type Line, type Panel, panelsChart } from "./panels.ts";
 import { type Row, rowsChart } from "./rows.ts";
 
 const STEPS: Readonly<Record<TierId, string>> = { light: "1k", medium: "10k", heavy: "50k" };
 
-export function responseCharts(patterns: readonly PatternResult[]): Chart[] {
-  const loads = patterns.flatMap((pattern) => {
-    const [response] = pattern.response;
-    return response === undefined ? [] : [{ pattern, response }];
-  });
+/** In the order of the page. Charts that the run has no numbers for are left out. */
+export function chartsOf({ patterns, limit }: Results): Chart[] {
   return [
-    barChart(loads, {
+    barChart(patterns, {
       id: "1-throughput",
       title: `Answers per second with ${callersText(callersOf(patterns))}`,
       note: "Right answers. Thin lines are 95 % intervals.",
@@ -30,7 +35,7 @@ export function responseCharts(patterns: readonly PatternResult[]): Chart[] {
         article: [article.perSecond],
       }),
     }),
-    barChart(loads, {
+    barChart(patterns, {
       id: "2-response-time",
       title: "Mean response time",
       note: "Milliseconds from sending a request to the end of its answer.",
@@ -48,21 +53,21 @@ export function responseCharts(patterns: readonly PatternResult[]): Chart[] {
       unit: "/s",
       text: whole,
     }),
-    barChart(loads, {
+    barChart(patterns, {
       id: "4-cpu",
       title: "CPU time of a request",
       note: "Milliseconds of CPU time: first the Worker, then all stores.",
       better: "lower",
       row: cpuRow,
     }),
-    barChart(loads, {
+    barChart(patterns, {
       id: "5-tail-latency",
       title: "Slow requests: P95 and P99",
       note: "Milliseconds that 95 % and 99 % of the requests did not exceed.",
       better: "lower",
       row: tailRow,
     }),
-    barChart(loads, {
+    barChart(patterns, {
       id: "6-memory",
       title: "Memory of the Worker",
       note: "Highest resident memory of its process. ◆ is the largest container.",
@@ -83,12 +88,9 @@ export function responseCharts(patterns: readonly PatternResult[]): Chart[] {
       unit: " ms",
       text: ms,
     }),
-  ];
-}
-
-interface Measured {
-  readonly pattern: PatternResult;
-  readonly response: ResponseResult;
+    capacityChart(patterns, limit),
+    tailChart(patterns, limit),
+  ].filter((chart) => chart !== null);
 }
 
 interface BarChart extends Pick<Chart, "id" | "title" | "note"> {
@@ -96,11 +98,12 @@ interface BarChart extends Pick<Chart, "id" | "title" | "note"> {
   row(response: ResponseResult, article: ArticleFigures): Omit<Row, "name">;
 }
 
-function barChart(loads: readonly Measured[], chart: BarChart): Chart {
-  const rows = loads.map(({ pattern: { pattern }, response }) => {
+/** A bar for each pattern, from its lightest load of one caller. */
+function barChart(patterns: readonly PatternResult[], chart: BarChart): Chart {
+  const rows = patterns.flatMap(({ pattern, response: [response] }) => {
+    if (response === undefined) return [];
     const row = chart.row(response, ARTICLE[pattern.id][response.tier]);
-    const article = hasOneCaller([response]) ? row.article : [];
-    return { name: pattern.id, ...row, article };
+    return { name: pattern.id, ...row, article: hasOneCaller([response]) ? row.article : [] };
   });
   const { id, title, note } = chart;
   return { id, title, note, ...rowsChart(bestFirst(rows, chart.better)) };
@@ -139,12 +142,10 @@ function priceChart(patterns: readonly PatternResult[]): Chart {
   };
 }
 
-const STORES: readonly Role[] = ["gateway", "redis", "postgres"];
-
-function cpuRow({ cpuUsPerRequest }: ResponseResult): Omit<Row, "name"> {
-  const worker = cpuUsPerRequest.get("worker");
-  if (worker === undefined) return { ends: [], interval: null, article: [], label: "not sampled" };
-  const stores = STORES.reduce((sum, role) => sum + (cpuUsPerRequest.get(role) ?? 0), 0);
+function cpuRow({ cpuUs }: ResponseResult): Omit<Row, "name"> {
+  const { worker = null } = cpuUs;
+  if (worker === null) return { ends: [], interval: null, article: [], label: "not sampled" };
+  const stores = STORES.reduce((sum, role) => sum + (cpuUs[role] ?? 0), 0);
   return {
     ends: [worker / 1_000, (worker + stores) / 1_000],
     interval: null,
@@ -196,4 +197,74 @@ function byLoad(patterns: readonly PatternResult[], chart: ByLoad): Chart {
       : "A level line means that the pattern does not slow down as its data grows.",
     ...panelsChart(panels, { steps: Object.values(STEPS), stepLabel: "requests" }),
   };
+}
+
+function capacityChart(patterns: readonly PatternResult[], limit: Results["limit"]): Chart | null {
+  const measured = patterns.flatMap(({ pattern, capacity }) =>
+    capacity === null ? [] : [{ pattern, capacity }],
+  );
+  if (measured.length === 0) return null;
+  const callers = measured.flatMap(({ capacity }) => capacity.levels.map((level) => level.callers));
+  const steps = [...new Set(callers)].sort((a, b) => a - b).map(String);
+  const panels = measured.map(({ pattern, capacity: { perSecond, callers, levels } }): Panel => {
+    const points = levels.map((level) => ({
+      step: String(level.callers),
+      value: level.perSecond.value,
+      isBroken: !level.holds,
+    }));
+    const note =
+      perSecond === null
+        ? "above the limit at once"
+        : `${whole(perSecond.value)}/s at ${callersText(callers ?? 1)}`;
+    return { name: pattern.id, note, lines: [{ style: "main", points }] };
+  });
+  return {
+    id: "8-capacity",
+    title: "Capacity: answers per second by number of callers",
+    note: `Full dots: ${limitText(limit)}. Rings: the limit is broken.`,
+    ...panelsChart(panels, { steps, stepLabel: "callers" }),
+  };
+}
+
+const PERCENTILES = [
+  { name: "P50", style: "second", of: ({ p50Ms }: SteadyResult) => p50Ms },
+  { name: "P95", style: "main", of: ({ p95Ms }: SteadyResult) => p95Ms },
+  { name: "P99", style: "ink", of: ({ p99Ms }: SteadyResult) => p99Ms },
+] as const;
+
+function tailChart(patterns: readonly PatternResult[], limit: Results["limit"]): Chart | null {
+  const measured = patterns.filter(({ steady }) => steady.length > 0);
+  if (measured.length === 0) return null;
+  const parts = measured.flatMap(({ steady }) => steady.map(({ part }) => part));
+  const steps = [...new Set(parts)].sort((a, b) => a - b).map((part) => percent(part));
+  const panels = measured.map(({ pattern, steady }): Panel => {
+    const lines = PERCENTILES.map(({ style, of }): Line => {
+      const points = steady.flatMap((one) => {
+        const estimate = of(one);
+        return estimate === null ? [] : [{ step: percent(one.part), value: estimate.value }];
+      });
+      return { style, points };
+    });
+    return { name: pattern.id, note: slowest(steady.at(-1)), lines };
+  });
+  return {
+    id: "9-tail-at-work",
+    title: "Response time at 50, 70 and 90 % of the capacity",
+    note: `Milliseconds from the planned start of a request. Unlike the callers above, these requests keep coming during a pause, so more of them are slow. Lines from below: P50, P95 and, where enough requests were sent, P99. Dotted: the limit, ${limitText(limit)}.`,
+    ...panelsChart(panels, {
+      steps,
+      stepLabel: "of the capacity",
+      isLogarithmic: true,
+      limit: limit.ms,
+    }),
+  };
+}
+
+/** The highest percentile that enough requests were sent for. */
+function slowest(load: SteadyResult | undefined): string {
+  const found = PERCENTILES.findLast(({ of }) => load && of(load) !== null);
+  const value = load && found?.of(load)?.value;
+  return value === undefined
+    ? "too few requests"
+    : `${found?.name} ${ms(value)} ms at ${percent(load?.part ?? 0)}`;
 }

@@ -1,8 +1,7 @@
 import { describe, it } from "vitest";
-import { compareRuns } from "../numbers/compare.ts";
-import { resultsOf } from "../numbers/results.ts";
-import { syntheticRun } from "../test/synthetic-run.ts";
-import { brokenBound } from "./broken-bound.ts";
+import { guideOfRun } from "./advise/guide.ts";
+import { brokenBound } from "./exit-code.ts";
+import { syntheticRun } from "./test/synthetic-run.ts";
 
 const patterns = ["leaderboard", "cache-aside"] as const;
 const run = syntheticRun({ patterns, slower: { leaderboard: 2 } });
@@ -11,39 +10,38 @@ const none = { isLimitGiven: false, failOnWorse: false };
 describe("the bounds of the user", () => {
   it("fail a run in which a pattern breaks the given limit with one caller", ({ expect }) => {
     // With one caller the mean is 6 ms for leaderboard, and 3.5 ms for the other.
-    const results = resultsOf({ ...run, limit: { quantile: 0.5, ms: 4 } });
+    const guide = guideOfRun({ ...run, limit: { quantile: 0.5, ms: 4 } });
     const given = { ...none, isLimitGiven: true };
-    expect(brokenBound(results, null, given)).toEqual({
+    expect(brokenBound(guide, given)).toEqual({
       exitCode: 3,
       reason: "With one caller, these patterns do not keep P50 under 4 ms: leaderboard.",
     });
-    expect(brokenBound(results, null, none)).toBeNull();
-    expect(brokenBound(resultsOf(run), null, given)).toBeNull();
+    expect(brokenBound(guide, none)).toBeNull();
+    expect(brokenBound(guideOfRun(run), given)).toBeNull();
   });
 
   it("fail a run with worse numbers than the earlier one, if the user wants that", ({ expect }) => {
-    const results = resultsOf(run);
-    const comparison = compareRuns(run, syntheticRun({ patterns, seed: 2 }));
+    const guide = guideOfRun(run, syntheticRun({ patterns, seed: 2 }));
     const wanted = { ...none, failOnWorse: true };
-    expect(brokenBound(results, comparison, wanted)?.exitCode).toBe(4);
-    expect(brokenBound(results, comparison, none)).toBeNull();
-    expect(brokenBound(results, compareRuns(run, run), wanted)).toBeNull();
+    expect(brokenBound(guide, wanted)?.exitCode).toBe(4);
+    expect(brokenBound(guide, none)).toBeNull();
+    expect(brokenBound(guideOfRun(run, run), wanted)).toBeNull();
   });
 
   it("fail a run if the earlier one cannot tell whether something is worse", ({ expect }) => {
     const earlier = syntheticRun({ patterns, seed: 2 });
     const sessions = earlier.sessions.map((one) => ({ ...one, doubts: ["k6 was too slow"] }));
-    const comparison = compareRuns(run, { ...earlier, sessions });
-    const broken = brokenBound(resultsOf(run), comparison, { ...none, failOnWorse: true });
+    const guide = guideOfRun(run, { ...earlier, sessions });
+    const broken = brokenBound(guide, { ...none, failOnWorse: true });
     expect(broken).toMatchObject({ exitCode: 1, reason: expect.stringMatching(/Measure again/) });
-    expect(brokenBound(resultsOf(run), comparison, none)).toBeNull();
+    expect(brokenBound(guide, none)).toBeNull();
   });
 
   it("say that the machine may be the reason, if it was another one", ({ expect }) => {
     const earlier = syntheticRun({ patterns, seed: 2 });
     const fingerprint = { ...earlier.fingerprint, calibrationMs: 10 };
-    const comparison = compareRuns(run, { ...earlier, fingerprint });
-    const broken = brokenBound(resultsOf(run), comparison, { ...none, failOnWorse: true });
+    const guide = guideOfRun(run, { ...earlier, fingerprint });
+    const broken = brokenBound(guide, { ...none, failOnWorse: true });
     expect(broken?.reason).toMatch(/^Worse than in the run .* The machines differ in speed/);
   });
 });

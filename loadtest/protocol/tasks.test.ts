@@ -1,0 +1,49 @@
+import { describe, it } from "vitest";
+import { type Schedule, sendShare } from "./tasks.ts";
+
+const LOAD: Schedule = {
+  ...{ first: 100, requests: 5, callers: 2, perSecond: null },
+  ...{ withinMs: 10_000, moreMsEach: 0, leadMs: 0 },
+};
+
+/** Number, start and planned start of each request of a caller. The load begins at 1,000, and each answer takes `answerMs`. */
+function sent(load: Partial<Schedule>, place: number, answerMs = 10) {
+  const requests: (number | null)[][] = [];
+  let nowMs = 990;
+  const wait = (ms: number) => {
+    nowMs += ms;
+  };
+  const send = (index: number, plannedMs: number | null) => {
+    requests.push([index, nowMs, plannedMs]);
+    wait(answerMs);
+  };
+  sendShare({ ...LOAD, ...load }, { place, startMs: 1_000, nowMs: () => nowMs, wait, send });
+  return requests;
+}
+
+describe("the callers of a load", () => {
+  it("begin together, and send each request once", ({ expect }) => {
+    expect([...sent({}, 0), ...sent({}, 1)]).toEqual([
+      [100, 1_000, null],
+      [102, 1_010, null],
+      [104, 1_020, null],
+      [101, 1_000, null],
+      [103, 1_010, null],
+    ]);
+  });
+
+  it("keep the planned starts of a constant rate, also when they are late", ({ expect }) => {
+    expect(sent({ perSecond: 10 }, 1)).toEqual([
+      [101, 1_100, 1_100],
+      [103, 1_300, 1_300],
+    ]);
+    expect(sent({ perSecond: 10 }, 1, 700).at(-1)).toEqual([103, 1_800, 1_300]);
+  });
+
+  it("stop when their time is over, which each answer may extend", ({ expect }) => {
+    const long = { callers: 1, requests: 50, withinMs: 30 };
+    expect(sent(long, 0)).toHaveLength(3);
+    expect(sent({ ...long, moreMsEach: 5 }, 0)).toHaveLength(6);
+    expect(sent({ ...long, moreMsEach: 10 }, 0)).toHaveLength(50);
+  });
+});
