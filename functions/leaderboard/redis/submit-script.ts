@@ -81,7 +81,7 @@ export function sendSubmit(
 }
 
 /** Both halves as one script; the second one's header is left out. */
-export const SUBMIT_SOURCE = submitSource + applySource.slice(applySource.indexOf("\n"));
+const SUBMIT_SOURCE = submitSource + applySource.slice(applySource.indexOf("\n"));
 
 const runSubmit = defineScript<
   [

@@ -11,7 +11,7 @@ import newSource from "./poll/poll-new.lua";
 import waitSource from "./poll/poll-wait.lua";
 import { rowsOf } from "./rows.ts";
 
-export const POLL_SOURCE = joinedSource(
+const POLL_SOURCE = joinedSource(
   appendDueSource,
   pollSource,
   againSource,

@@ -9,7 +9,7 @@ import produceSource from "./produce.lua";
 import appendSource from "./produce-append.lua";
 import trimSource from "./produce-trim.lua";
 
-export const PRODUCE_SOURCE = trimmingSource(trimSource, produceSource, appendSource);
+const PRODUCE_SOURCE = trimmingSource(trimSource, produceSource, appendSource);
 
 export type Appended =
   | {

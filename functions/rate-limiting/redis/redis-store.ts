@@ -77,7 +77,7 @@ function script<Name extends StepName>(
 
 const LEVEL_SOURCE = joinedSource(quotaSource, levelSource, verdictSource);
 
-export const GCRA_SOURCE: string = joinedSource(LEVEL_SOURCE, gcraSource);
+const GCRA_SOURCE: string = joinedSource(LEVEL_SOURCE, gcraSource);
 
 const STEPS: { readonly [Name in StepName]: Send<Name> } = {
   judgeLevels: script<"judgeLevels">(

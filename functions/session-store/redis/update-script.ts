@@ -18,7 +18,7 @@ import { tokenHash } from "../tokens.ts";
 import applySource from "./apply-changes.lua";
 import updateSource from "./update.lua";
 
-export const UPDATE_SOURCE: string = joinedSource(updateSource, applySource);
+const UPDATE_SOURCE: string = joinedSource(updateSource, applySource);
 
 /** The answer to a write, as the store keeps it for repeats. */
 export type UpdateAnswer =

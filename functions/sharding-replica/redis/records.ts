@@ -21,8 +21,8 @@ import { defineScript } from "../../../shared/redis/script.ts";
 import readSource from "./read.lua";
 import writeSource from "./write.lua";
 
-export const READ_SOURCE = withExpiring(readSource);
-export const WRITE_SOURCE = judgedScript(withExpiring(writeSource));
+const READ_SOURCE = withExpiring(readSource);
+const WRITE_SOURCE = judgedScript(withExpiring(writeSource));
 
 /** The stored name of a tenant's key (`tenantKey`), and the slot that it belongs to. */
 export interface Member {

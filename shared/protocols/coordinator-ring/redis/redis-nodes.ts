@@ -31,9 +31,9 @@ import { inRange, type Ordered, ordered, plain, records, timely } from "./replie
 import settleSource from "./settle.lua";
 import writeSource from "./write.lua";
 
-export const READ_SOURCE = joinedSource(expirySource, readSource);
-export const WRITE_SOURCE = judgedScript(partitionScript(joinedSource(expirySource, writeSource)));
-export const ACCEPT_SOURCE = partitionScript(acceptSource);
+const READ_SOURCE = joinedSource(expirySource, readSource);
+const WRITE_SOURCE = judgedScript(partitionScript(joinedSource(expirySource, writeSource)));
+const ACCEPT_SOURCE = partitionScript(acceptSource);
 
 /** Default timeout of one call to a node. */
 export const NODE_TIMEOUT_MS = 300;
