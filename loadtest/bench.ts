@@ -11,7 +11,7 @@ import {
 } from "../local/command/command-line.ts";
 import { stopSignal } from "../local/command/stop-signals.ts";
 import { versionsOf } from "./bench/builds.ts";
-import { BenchError, compareVersions, ROWS, type Row } from "./bench/compare-versions.ts";
+import { compareVersions, ROWS, type Row } from "./bench/compare-versions.ts";
 import { runSteady } from "./bench/run-steady.ts";
 import { runSlowNode } from "./bench/slow-node.ts";
 import { STEADY_RUNS } from "./bench/steady.ts";
@@ -52,7 +52,12 @@ const COMMAND = {
       help: "measured runs of --steady and --slow-node",
       default: STEADY_RUNS,
     },
-    data: { kind: "text", value: "DIR", help: "data folder of the local stack", default: ".local" },
+    data: {
+      kind: "text",
+      value: "DIR",
+      help: "data folder of a running stack, for --steady and --slow-node",
+      default: ".local",
+    },
   },
   more: "Exit codes: 0 nothing is slower and every bound is met, 1 otherwise, 2 wrong arguments.",
 } as const satisfies CommandSpec<Record<string, OptionSpec>>;
@@ -70,30 +75,25 @@ async function main(): Promise<number> {
     );
   }
   const only = options.only === null ? null : options.only.split(",");
-  const isSlowNode = options["slow-node"];
-  const rows = options.steady || isSlowNode ? [] : chooseRows(only);
-  const versions = rows.length === 0 ? null : versionsOf(options);
-  const journeys = options.steady ? choosePatterns(await discoverJourneys(), only) : [];
-  const [quorum] = isSlowNode
-    ? choosePatterns(await discoverJourneys(), ["quorum-consistency"])
-    : [];
   const signal = stopSignal();
-  const target = await resolveTarget({ url: null, key: null, dataDir: options.data }, say, signal);
-  try {
-    if (options.steady) {
-      const steady = { target, journeys, runs, say, signal };
-      return (await runSteady(steady)) ? 0 : EXIT_FAILED;
-    }
-    if (quorum !== undefined) {
-      return (await runSlowNode({ target, journey: quorum, runs, say, signal })) ? 0 : EXIT_FAILED;
-    }
-    const stack = target.stack();
-    if (stack === null || versions === null) throw new BenchError("The local stack has stopped.");
+  if (!options.steady && !options["slow-node"]) {
+    const [rows, versions] = [chooseRows(only), versionsOf(options)];
     say(`old: ${versions.old.title}\nnew: ${versions.new.title}`);
-    const comparison = { stack, rows, pairs, isQuick: only === null, seconds, say, signal };
+    const comparison = { rows, pairs, isQuick: only === null, seconds, say, signal };
     const results = await compareVersions(versions, comparison);
     say(`\n${verdictText(results)}`);
     return [...results.values()].some((all) => verdictOf(all) === "slower") ? EXIT_FAILED : 0;
+  }
+  const patterns = options.steady ? only : ["quorum-consistency"];
+  const journeys = choosePatterns(await discoverJourneys(), patterns);
+  const target = await resolveTarget({ url: null, key: null, dataDir: options.data }, say, signal);
+  try {
+    const [journey] = journeys;
+    const isMet =
+      options.steady || journey === undefined
+        ? await runSteady({ target, journeys, runs, say, signal })
+        : await runSlowNode({ target, journey, runs, say, signal });
+    return isMet ? 0 : EXIT_FAILED;
   } finally {
     await target.close();
   }

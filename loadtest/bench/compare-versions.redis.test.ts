@@ -41,10 +41,14 @@ it("gets right answers to every row from two Workers on the same stores", async 
     postgres: { url: given("DATABASE_URL") },
   };
   const { signal } = new AbortController();
-  const results = await compareBundles(
-    { old: bundle, new: bundle },
-    { stack, rows: ROWS, pairs: 1, isQuick: true, seconds: 0, say: () => {}, signal },
-  );
+  const results = await compareBundles({ old: bundle, new: bundle }, stack, {
+    rows: ROWS,
+    pairs: 1,
+    isQuick: true,
+    seconds: 0,
+    say: () => {},
+    signal,
+  });
   expect([...results].map(([id, timings]) => [id, timings.length])).toEqual(
     ROWS.map(({ id }) => [id, 1]),
   );

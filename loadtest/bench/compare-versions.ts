@@ -1,4 +1,5 @@
 /** @module Measures the operations of two versions of the Worker, in one pair of processes after another. */
+import { spawnSync } from "node:child_process";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -7,6 +8,7 @@ import { RunStoppedError, throwIfStopped } from "../../local/command/stop-signal
 import { OPERATIONS, type Operation, type Send } from "../../local/costs/operations.ts";
 import { sender } from "../../local/costs/sender.ts";
 import { PATTERNS, type PatternId } from "../../shared/patterns.ts";
+import { startOwnStack } from "../send/stack/own-stack.ts";
 import { bundleOf, type Stores, startWorker, type Version } from "./builds.ts";
 import { type Side, type Timing, timeInTurns } from "./turns.ts";
 import { isSuspect } from "./verdict.ts";
@@ -28,7 +30,6 @@ export const ROWS: readonly Row[] = PATTERNS.flatMap(({ id: pattern }) =>
 );
 
 export interface Comparison {
-  readonly stack: Stores;
   readonly rows: readonly Row[];
   readonly pairs: number;
   /** Whether a row that shows no difference is left out of the next pairs. */
@@ -41,7 +42,7 @@ export interface Comparison {
 /** With few rows a process has to warm up during their measurement, which is then so many times longer. */
 const LONGER = 3;
 
-/** Returns the timings by the id of their row. */
+/** Uses a new stack, because the operations leave much data. Returns the timings by the id of their row. */
 export async function compareVersions(
   versions: Readonly<Record<Side, Version>>,
   comparison: Comparison,
@@ -50,15 +51,30 @@ export async function compareVersions(
   const bundle = (side: Side) =>
     bundleOf(versions[side], join(dir, side)).catch(failed(`Building ${versions[side].title}`));
   try {
-    return await compareBundles({ old: await bundle("old"), new: await bundle("new") }, comparison);
+    const bundles = { old: await bundle("old"), new: await bundle("new") };
+    stayOnOneCpu();
+    const own = await startOwnStack(comparison.say, comparison.signal, { isEmptied: true });
+    return await compareBundles(bundles, own.stack(), comparison).finally(own.stop);
   } finally {
     await rm(dir, { recursive: true, force: true });
   }
 }
 
+/**
+ * Holds this process and all that it starts. Otherwise the system may put one Worker beside its caller and the other one on a
+ * busy CPU, which makes them differ by up to a third. Only Linux can do it.
+ */
+function stayOnOneCpu(): void {
+  const taskset = (...args: string[]) =>
+    spawnSync("taskset", ["-apc", ...args, String(process.pid)], { encoding: "utf8" }).stdout;
+  const cpu = /(\d+)\s*$/.exec(taskset() ?? "")?.[1];
+  if (cpu !== undefined) taskset(cpu);
+}
+
 export async function compareBundles(
   bundles: Readonly<Record<Side, string>>,
-  { stack, pairs, isQuick, seconds, say, signal, ...chosen }: Comparison,
+  stack: Stores,
+  { pairs, isQuick, seconds, say, signal, ...chosen }: Comparison,
 ): Promise<ReadonlyMap<string, readonly Timing[]>> {
   const results = new Map(chosen.rows.map(({ id }): [string, Timing[]] => [id, []]));
   let { rows } = chosen;

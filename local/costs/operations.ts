@@ -41,15 +41,20 @@ export interface Operation {
 }
 
 const BATCH = 100;
+/** Then the next key is taken: a caller that writes one key without a pause is refused. */
+const WRITES_OF_A_KEY = 50;
 const VALUE = { text: "x".repeat(240) };
 
-/** The operations in the order of the table. They call all their data `own`, and send nothing until they are run. */
+/** The operations in the order of the table. They send nothing until they are run. `own` is a name that is not in use. */
 export const OPERATIONS: Readonly<Record<PatternId, (send: Send, own: string) => Operation[]>> = {
-  "coordinator-ring": (send, own) =>
-    readAndWrite(send, keyCalls("coordinator-ring", own), ["ring-read", "ring-write"]),
+  "coordinator-ring": (send) =>
+    readAndWrite(send, (key) => keyCalls("coordinator-ring", key), ["ring-read", "ring-write"]),
 
-  "quorum-consistency": (send, own) =>
-    readAndWrite(send, keyCalls("quorum-consistency", own), ["quorum-read", "quorum-write"]),
+  "quorum-consistency": (send) =>
+    readAndWrite(send, (key) => keyCalls("quorum-consistency", key), [
+      "quorum-read",
+      "quorum-write",
+    ]),
 
   "sharding-replica"(send, own) {
     const keys = times(20, (place) => `${own}-${place}`);
@@ -59,7 +64,7 @@ export const OPERATIONS: Readonly<Record<PatternId, (send: Send, own: string) =>
       must(data.items.filter(({ status }) => status === 200).length, keys.length);
     };
     return [
-      ...readAndWrite(send, keyCalls("sharding-replica", own), ["shard-get", "shard-put"]),
+      ...readAndWrite(send, (key) => keyCalls("sharding-replica", key), ["shard-get", "shard-put"]),
       { id: "shard-mget", prepare: () => send(batchCalls.mset({ items })), run: mget },
     ];
   },
@@ -67,7 +72,7 @@ export const OPERATIONS: Readonly<Record<PatternId, (send: Send, own: string) =>
   "bloom-sstable"(send, own) {
     const write = (place: number) => send(storeKeyCalls(own, `key-${place}`).put(VALUE));
     return [
-      ...readAndWrite(send, storeKeyCalls(own, "oak"), ["lsm-read", "lsm-write"]),
+      ...readAndWrite(send, (key) => storeKeyCalls(own, key), ["lsm-read", "lsm-write"]),
       // Writes that arrive together wait for the disk together.
       { id: "lsm-group", run: () => Promise.all(times(32, write)) },
     ];
@@ -161,7 +166,14 @@ export const OPERATIONS: Readonly<Record<PatternId, (send: Send, own: string) =>
   ],
 };
 
-function readAndWrite(send: Send, key: ValueCalls, [readId, writeId]: [string, string]) {
+function readAndWrite(
+  send: Send,
+  callsOf: (key: string) => ValueCalls,
+  [readId, writeId]: [string, string],
+) {
+  const key = callsOf("color");
+  let writes = 0;
+  const write = () => send(callsOf(`size-${Math.floor(writes++ / WRITES_OF_A_KEY)}`).put(VALUE));
   // With it, a replica does not answer before it has the write.
   let headers = {};
   const prepare = async () => {
@@ -171,7 +183,7 @@ function readAndWrite(send: Send, key: ValueCalls, [readId, writeId]: [string, s
   const read = async () => must((await send({ ...key.get(), headers })).data, VALUE);
   return [
     { id: readId, name: "read", prepare, run: read },
-    { id: writeId, name: "write", run: () => send(key.put(VALUE)) },
+    { id: writeId, name: "write", run: write },
   ];
 }
 
