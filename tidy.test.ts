@@ -15,7 +15,7 @@ import { PATTERNS } from "./shared/patterns.ts";
 
 const PATTERN_IDS: readonly string[] = PATTERNS.map(({ id }) => id);
 /** Objects and protocols that several patterns use. */
-const OF_SEVERAL = ["metrics", "records", "hash-ring"];
+const OF_SEVERAL = ["metrics", "records", "hash-ring", "waiting"];
 const LINES_USUAL_MAX = 400;
 const LUA_LINES_MAX = 80;
 const FOLDER_ENTRIES_MAX = 25;

@@ -12,11 +12,12 @@ import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { after, sleep } from "../../shared/kernel/time.ts";
 import { UPKEEP_MS_MIN } from "../../shared/protocols/line-streams/bounds.ts";
+import type { MonitorObject, SocketWait, Wake } from "../../shared/protocols/waiting/monitor.ts";
 import { wakeBy } from "../alarm.ts";
 import { needsNoBinding } from "../no-binding.ts";
 import { type ObjectStores, objectStores } from "../stores.ts";
 import { type Upkeep, upkeep, type WatchedTopic } from "./upkeep.ts";
-import { LOOK_MS_MAX, WaitRoom, type Wake } from "./wait-room.ts";
+import { LOOK_MS_MAX, WaitRoom } from "./wait-room.ts";
 
 /** Deadline of one round of upkeep. */
 const ROUND_MS = 20_000;
@@ -31,14 +32,6 @@ const SCHEMA = `
 
 type Row = { instance: string; tenant: string; topic: string; everyMs: number };
 
-/** The arguments of `next`, as JSON in the query of the request that opens a socket. */
-export interface SocketWait {
-  readonly group: string;
-  readonly waiter: string;
-  readonly waitMs: number;
-  readonly dueInMs: number | null;
-}
-
 /** What a socket carries through a hibernation, until it is answered. */
 interface Attached extends Pick<SocketWait, "group" | "waiter"> {
   readonly consumer: string | undefined;
@@ -51,7 +44,7 @@ const clock = () => Date.now();
 
 needsNoBinding("StreamMonitor");
 
-export class StreamMonitor extends DurableObject<WorkerEnv> {
+export class StreamMonitor extends DurableObject<WorkerEnv> implements MonitorObject {
   readonly #room = new WaitRoom({ clock, after });
   readonly #stores: ObjectStores;
 
@@ -125,6 +118,11 @@ export class StreamMonitor extends DurableObject<WorkerEnv> {
   /** Messages were appended to the topic. */
   async appended(): Promise<void> {
     this.#room.wakeOneOfEach();
+  }
+
+  /** Keys were written. Who waits for a key is in the group of its name. */
+  async changed(keys: readonly string[]): Promise<void> {
+    for (const key of keys) this.#room.wakeAll(key);
   }
 
   /** Messages of the group can be delivered in `dueInMs`. */

@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
-import { WAITERS_MAX } from "../../shared/protocols/line-streams/bounds.ts";
-import { LOOK_MS_MAX, WaitRoom, type Wake } from "./wait-room.ts";
+import { WAITERS_MAX, type Wake } from "../../shared/protocols/waiting/monitor.ts";
+import { LOOK_MS_MAX, WaitRoom } from "./wait-room.ts";
 
 /** A room whose time passes when the test says so. */
 function stage() {

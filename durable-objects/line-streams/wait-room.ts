@@ -15,13 +15,10 @@
  *    is woken.
  */
 import type { After, Timer } from "../../shared/kernel/time.ts";
-import { WAITERS_MAX } from "../../shared/protocols/line-streams/bounds.ts";
+import { WAITERS_MAX, type Wake } from "../../shared/protocols/waiting/monitor.ts";
 
 /** How long a waiter that is looking may take to come back. */
 export const LOOK_MS_MAX = 5_000;
-
-/** What a waiter has to do: look again, end, end without a last look, or register again because it is not known here. */
-export type Wake = "look" | "over" | "dismissed" | "unknown";
 
 interface Waiter {
   readonly group: string;
@@ -141,6 +138,14 @@ export class WaitRoom {
     const looking = waiters.find(({ mustLookAgain }) => !mustLookAgain);
     if (waiting !== undefined) this.#wake(waiting);
     else if (looking !== undefined) looking.mustLookAgain = true;
+  }
+
+  /** Each waiter of the group has to look: their key has changed. */
+  wakeAll(group: string): void {
+    for (const waiter of this.#rooms.get(group)?.waiters.values() ?? []) {
+      if (waiter.answer === null) waiter.mustLookAgain = true;
+      else this.#wake(waiter);
+    }
   }
 
   /** There may be messages for every group. */

@@ -10,7 +10,7 @@ export type OtherReply = TextReply | ContentReply | EmptyReply | EventsReply | L
 
 export type ReplyHeaders = Readonly<Record<string, string>>;
 
-interface Head<Kind extends string, Status extends number = 200> {
+export interface Head<Kind extends string, Status extends number = 200> {
   readonly kind: Kind;
   readonly status: Status;
   readonly headers?: ReplyHeaders | undefined;
@@ -43,7 +43,7 @@ export function jsonText(text: string, headers?: ReplyHeaders): TextReply {
   return { kind: "json_text", status: 200, text, headers };
 }
 
-interface ContentReply extends Head<"content"> {
+export interface ContentReply extends Head<"content"> {
   readonly content: string | Uint8Array<ArrayBuffer>;
   readonly contentType: string;
 }

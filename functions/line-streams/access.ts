@@ -15,10 +15,10 @@ import {
   topicKeys,
 } from "../../shared/protocols/line-streams/keys.ts";
 import type { TopicSign } from "../../shared/protocols/metrics/watch.ts";
+import type { Monitor } from "../../shared/protocols/waiting/monitor.ts";
 import { type CachedConfig, type Stale, withConfig } from "../../shared/redis/cached-config.ts";
 import type { RedisCallOptions, RedisPort } from "../../shared/redis/port.ts";
 import { type Group, parseGroup } from "./group.ts";
-import type { Monitor } from "./monitor.ts";
 import { parseTopic, type Topic } from "./topic.ts";
 
 /** What the pattern needs of its surroundings for one request. */

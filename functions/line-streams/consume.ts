@@ -13,8 +13,8 @@
 import type { Attempts } from "../../shared/kernel/attempts.ts";
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { isBeyondPlan, UpstreamError } from "../../shared/kernel/errors.ts";
+import type { Waiter, Wake } from "../../shared/protocols/waiting/monitor.ts";
 import type { GroupName, StreamsAccess } from "./access.ts";
-import type { Waiter, Wake } from "./monitor.ts";
 import { type Delivery, type Look, type Looked, lookForMessages, lookUnlessCalm } from "./poll.ts";
 import { withPlace } from "./reassignments.ts";
 import { settle } from "./settle.ts";

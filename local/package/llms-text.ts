@@ -16,11 +16,17 @@ const SECTIONS: Readonly<Record<string, readonly string[]>> = {
   Locks: ["LockOptions", "HeldLock"],
   Messages: ["Topic", "Group", "GroupDefinition"],
   "Read through the cache": ["CachedOptions"],
-  Keys: ["Values", "KeyOptions", "WriteOptions", "SetOptions"],
+  Keys: ["Values", "KeyOptions", "WriteOptions", "SetOptions", "Watching", "WatchOptions"],
   Sessions: ["Sessions", "Users"],
 };
 
-const WRITTEN_BY_HAND = ["objects/kv.ts", "objects/values.ts", "cached.ts", "with-lock.ts"];
+const WRITTEN_BY_HAND = [
+  "objects/kv.ts",
+  "objects/values.ts",
+  "objects/watch.ts",
+  "cached.ts",
+  "with-lock.ts",
+];
 
 export function llmsText(document: ApiDocument): string {
   const read = (path: string) => readFileSync(join(ROOT, path), "utf8");

@@ -65,3 +65,7 @@ export const OPEN_MS = 1_000;
 export const UPDATES_MAX = 50;
 /** By so much the longest pause of `update` grows with each attempt. */
 export const PAUSE_MS = 10;
+/** The longest wait for a change that the service allows. */
+export const WATCH_WAIT_MS = 50_000;
+/** Between two waits: a key that changes all the time is read ten times a second. */
+export const WATCH_PAUSE_MS = 100;

@@ -146,6 +146,15 @@ describe("a call", () => {
     expect(header("Kv-Deadline-Ms")).toEqual(["1750"]);
   });
 
+  it("begins no further wait for which there is no time", async ({ expect }) => {
+    const late = () =>
+      new Promise<Response>((resolve) => setTimeout(() => resolve(problem(503, {})), 30_000));
+    const { service, header } = answering(late);
+    const input = { path: { key: "watched:a" }, query: { waitMs: 50_000 } };
+    const { error } = await run(service, "GET /quorum-consistency/keys/{key}/watch", input);
+    expect([error?.status, header("Kv-Deadline-Ms")]).toEqual([503, ["2250"]]);
+  });
+
   it("does not take a field of a stored item for a wait", async ({ expect }) => {
     const { service } = answering(() => new Promise(() => {}));
     const startedMs = Date.now();

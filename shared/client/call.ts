@@ -60,8 +60,8 @@ export async function call(service: Service, route: Route, input: Input): Promis
     // Equal jitter (Brooker, "Exponential Backoff And Jitter"): callers do not all come back at the same moment.
     const jitter = 0.5 + service.random() / 2;
     const pauseMs = Math.max(error.retryAfterMs ?? 0, backoffMs(attempt) * jitter);
-    // An attempt without time would only say so, and not what is wrong.
-    const neededMs = pauseMs + backoffMs(0);
+    // An attempt without time beside its wait would only say so, and not what is wrong.
+    const neededMs = pauseMs + request.waitMs + backoffMs(0);
     const isLast = attempt + 1 >= ATTEMPTS_MAX || neededMs >= endsAtMs - service.clock();
     const { retryable, outcome, code } = error;
     const isUseless = !retryable || (isOptional(route) && code !== "deadline");

@@ -27,7 +27,7 @@ export interface ApiRequest {
   readonly headers: Readonly<Record<string, string>>;
   readonly body: BodyInit | undefined;
   readonly idempotencyKey: string | undefined;
-  /** How long the service may wait for messages or for a lock, beside its work. */
+  /** How long the service may wait for messages, a lock or a change, beside its work. */
   readonly waitMs: number;
 }
 
@@ -69,7 +69,7 @@ export function requestOf(
     body: isJson ? JSON.stringify(body) : (body as BodyInit | undefined),
     idempotencyKey,
     // An operation with a key has no wait, but its body may be the caller's own.
-    waitMs: idempotencyKey === undefined ? Number(Object(body).waitMs) || 0 : 0,
+    waitMs: idempotencyKey === undefined ? Number(Object(body ?? query).waitMs) || 0 : 0,
   };
 }
 

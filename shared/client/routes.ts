@@ -19,7 +19,7 @@ const READING = /^GET |\/(mget|ranks|rank-among)$/;
 const REPEATABLE =
   /^PUT |\/(invalidate|heartbeat|release|{resource}\/check|restore|cancel|n?ack|extend|tickets)$/;
 /** Reads whose answer is no JSON: the value of a key, a text, a stream. */
-const RAW = /^GET .*((store}|\w)\/keys\/{key}|\/docs|\/metrics|\/subscribe)$/;
+const RAW = /^GET .*((store}|\w)\/keys\/{key}|\/docs|\/metrics|\/watch|\/subscribe)$/;
 
 export const takesKey = (route: string): boolean => KEYED.test(route);
 export const isRead = (route: string): boolean => READING.test(route);

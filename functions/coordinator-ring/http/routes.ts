@@ -8,7 +8,7 @@ import type { Configuration } from "../../../shared/protocols/coordinator-ring/c
 import { readRecord } from "../../../shared/protocols/coordinator-ring/read.ts";
 import { writeRecord } from "../../../shared/protocols/coordinator-ring/write.ts";
 import { type Call, endpoint, explaining } from "../../http/endpoint.ts";
-import { keyValueRoutes } from "../../http/key-value/routes.ts";
+import { watchedKeyRoutes } from "../../http/key-value/watch.ts";
 import { operationReply } from "../../http/operations.ts";
 import { json } from "../../http/reply.ts";
 import { coordinatorOf, ringOf } from "./access.ts";
@@ -30,18 +30,22 @@ import {
 /** A recovery asks each node some times, and has all partitions in each message. */
 const RECOVERY_MS = 20_000;
 
-const keyRoutes = keyValueRoutes(KEYS, {
-  async read(call, key) {
-    const found = await readRecord(ringOf(call), placeOf(call, key));
-    served(call, found.configuration, found.node);
-    return found.record.value;
+const keyRoutes = watchedKeyRoutes(
+  KEYS,
+  {},
+  {
+    async read(call, key) {
+      const found = await readRecord(ringOf(call), placeOf(call, key));
+      served(call, found.configuration, found.node);
+      return found.record.value;
+    },
+    async write(call, { key, ...write }) {
+      const done = await writeRecord(ringOf(call), { ...placeOf(call, key), ...write });
+      served(call, done.configuration, done.configuration.leader);
+      return done.written;
+    },
   },
-  async write(call, { key, ...write }) {
-    const done = await writeRecord(ringOf(call), { ...placeOf(call, key), ...write });
-    served(call, done.configuration, done.configuration.leader);
-    return done.written;
-  },
-});
+);
 
 const ringRoutes = [
   endpoint("GET /ring", RING, async (call) =>

@@ -158,12 +158,29 @@ function values(of: (kv: Kv) => Values<object>): Story {
   };
 }
 
+function watched(of: (kv: Kv) => Kv["ring"]): Story {
+  return async (kv, name) => {
+    await values(of)(kv, name);
+    const [keys, key, stop] = [of(kv), `watched:${name}`, new AbortController()];
+    const seen: unknown[] = [];
+    const listener = async (value: unknown) => {
+      seen.push(value);
+      if (seen.length === 1) await keys.set(key, { beta: true });
+      else if (seen.length === 2) await keys.delete(key);
+      else stop.abort();
+    };
+    await keys.watch(key, listener, { signal: stop.signal });
+    expect(seen).toEqual([null, { beta: true }, null]);
+    await refused(keys.watch(name, listener), { code: "bad_key" });
+  };
+}
+
 const STORIES = {
   ...{ leaderboard, rateLimit, lock, topic, sessions, cached },
   items: values((kv) => kv.items),
-  ring: values((kv) => kv.ring),
-  quorum: values((kv) => kv.quorum),
-  shards: values((kv) => kv.shards),
+  ring: watched((kv) => kv.ring),
+  quorum: watched((kv) => kv.quorum),
+  shards: watched((kv) => kv.shards),
   store: values((kv) => kv.store("objects")),
 };
 

@@ -42,15 +42,13 @@ export interface StoredBytes {
   readonly expiresInMs?: number;
 }
 
+/** Null when the key does not exist. */
+export type Found = StoredRecord | StoredBytes | null | Refusal;
+
 export interface KeyValuePattern<ReadQuery, Params> {
   /** How often a value is in memory while it is read. Default: 4, for a value in base64 from one node. */
   readonly readCopies?: number;
-  /** Null when the key does not exist. */
-  readonly read: (
-    call: Call<Params>,
-    key: string,
-    query: ReadQuery,
-  ) => Promise<StoredRecord | StoredBytes | null | Refusal>;
+  readonly read: (call: Call<Params>, key: string, query: ReadQuery) => Promise<Found>;
   readonly write: (call: Call<Params>, write: RecordWrite) => Promise<WriteOutcome | Refusal>;
 }
 
@@ -77,12 +75,9 @@ export function keyValueRoutes<ReadQuery, Param extends string>(
       const { key } = call.params;
       return write(call, pattern.write, { method: "PUT", key, content, ...expiry });
     }),
-    endpoint("GET /keys/{key}", specs.get, async (call) => {
-      const { key } = call.params;
-      const size = { copies: pattern.readCopies ?? READ_COPIES, sizeOf: bytesOf };
-      const found = await withReplyMemory(call, size, () => pattern.read(call, key, call.query));
-      return found instanceof Refusal ? found : readReply(call, found);
-    }),
+    endpoint("GET /keys/{key}", specs.get, async (call) =>
+      readReply(call, await readKey(call, pattern, call.query)),
+    ),
     endpoint("DELETE /keys/{key}", specs.delete, (call) =>
       write(call, pattern.write, {
         method: "DELETE",
@@ -96,12 +91,24 @@ export function keyValueRoutes<ReadQuery, Param extends string>(
 /** The text of the store's reply, its parsed value, and the bytes of the reply. */
 const READ_COPIES = 4;
 
-function bytesOf(found: StoredRecord | StoredBytes | null | Refusal): number {
+/** Reads the key in the path, when there is memory for its value. */
+export function readKey<ReadQuery, Params extends { readonly key: string }>(
+  call: Call<Params>,
+  pattern: KeyValuePattern<ReadQuery, Params>,
+  query: ReadQuery,
+): Promise<Found> {
+  const size = { copies: pattern.readCopies ?? READ_COPIES, sizeOf: bytesOf };
+  return withReplyMemory(call, size, () => pattern.read(call, call.params.key, query));
+}
+
+function bytesOf(found: Found): number {
   if (found === null || found instanceof Refusal) return 0;
   return "value" in found ? found.value.length : found.valueBase64.length;
 }
 
-function readReply(call: Call, found: StoredRecord | StoredBytes | null) {
+/** The value, or 304 if the caller has it. */
+export function readReply(call: Call, found: Found) {
+  if (found instanceof Refusal) return found;
   if (found === null) return refuseKey("not_found");
   const headers = { ETag: `"${found.version}"` };
   if (found.expiresInMs !== undefined) call.setHeader(EXPIRES_IN, String(found.expiresInMs));

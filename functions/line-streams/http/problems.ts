@@ -1,8 +1,5 @@
-import {
-  CONSUMERS_MAX,
-  PENDING_MAX,
-  WAITERS_MAX,
-} from "../../../shared/protocols/line-streams/bounds.ts";
+import { CONSUMERS_MAX, PENDING_MAX } from "../../../shared/protocols/line-streams/bounds.ts";
+import { WAITERS_MAX } from "../../../shared/protocols/waiting/monitor.ts";
 import { SAME_REVISION, sameRevision } from "../../http/definition-revision.ts";
 import { type ProblemDetails, problemsOf } from "../../http/problems/problem.ts";
 import type { FieldError } from "../../http/problems/problem-reply.ts";

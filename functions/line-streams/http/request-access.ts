@@ -1,9 +1,11 @@
 import type { BoundedCache } from "../../../shared/kernel/bounded-cache.ts";
 import { after } from "../../../shared/kernel/time.ts";
 import type { TopicSign } from "../../../shared/protocols/metrics/watch.ts";
+import type { Monitor } from "../../../shared/protocols/waiting/monitor.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import type { Call } from "../../http/endpoint.ts";
 import type { Deps, Stores } from "../../runtime/deps.ts";
+import { streamMonitor } from "../../runtime/stream-monitors.ts";
 import {
   type Calm,
   KNOWN_CALM,
@@ -13,8 +15,6 @@ import {
 } from "../access.ts";
 import { announced } from "../consumers/announce.ts";
 import type { Group } from "../group.ts";
-import type { Monitor } from "../monitor.ts";
-import { streamMonitor } from "../stream-monitors.ts";
 import type { Topic } from "../topic.ts";
 
 interface Asker {

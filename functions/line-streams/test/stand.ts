@@ -7,6 +7,7 @@ import { WaitRoom } from "../../../durable-objects/line-streams/wait-room.ts";
 import { boundedCache } from "../../../shared/kernel/bounded-cache.ts";
 import { type After, after as realAfter, sleep } from "../../../shared/kernel/time.ts";
 import { type TopicKeys, topicKeys } from "../../../shared/protocols/line-streams/keys.ts";
+import type { Monitor } from "../../../shared/protocols/waiting/monitor.ts";
 import {
   createIsolate,
   type Isolate,
@@ -21,7 +22,6 @@ import {
   type StreamsAccess,
 } from "../access.ts";
 import type { Group } from "../group.ts";
-import type { Monitor } from "../monitor.ts";
 import type { Topic } from "../topic.ts";
 
 export interface Stand extends Isolate<StreamsAccess> {
@@ -98,6 +98,7 @@ function createRooms({ clock = Date.now, after = realAfter }: StandOptions): Roo
 function monitorOver(rooms: Rooms): Monitor {
   return {
     watch: async () => {},
+    changed: async () => {},
     appended: async (topic) => rooms.of(topic).wakeOneOfEach(),
     async due(topic, group, dueInMs) {
       if (dueInMs <= 0) rooms.of(topic).wakeOne(group);

@@ -17,7 +17,7 @@ import { write } from "../../../shared/protocols/quorum-consistency/write.ts";
 import type { StoredRecord } from "../../../shared/protocols/records/write.ts";
 import { tenantKey } from "../../../shared/redis/keys.ts";
 import { type Call, endpoint, explaining } from "../../http/endpoint.ts";
-import { keyValueRoutes } from "../../http/key-value/routes.ts";
+import { watchedKeyRoutes } from "../../http/key-value/watch.ts";
 import { operationReply } from "../../http/operations.ts";
 import { json } from "../../http/reply.ts";
 import { hintsOf, replicasOf } from "../replicas.ts";
@@ -36,31 +36,35 @@ import { BOOTSTRAP, HINTS, KEYS, OPERATION, REPAIR, REPLAY, REPLICAS } from "./s
 
 const nameIn = (call: Call, key: string) => tenantKey(call.principal.tenant, key);
 
-const keyRoutes = keyValueRoutes(KEYS, {
-  readCopies: READ_COPIES,
-  async read(call, key, { level }) {
-    call.setHeader("Kv-Consistency", level === "one" ? "eventual" : "linearizable");
-    if (level === "one") {
-      const found = await readAny(quorumOf(call), nameIn(call, key));
-      tell(call, { acks: 1, hinted: 0, repaired: 0 });
+const keyRoutes = watchedKeyRoutes(
+  KEYS,
+  {},
+  {
+    readCopies: READ_COPIES,
+    async read(call, key, { level }) {
+      call.setHeader("Kv-Consistency", level === "one" ? "eventual" : "linearizable");
+      if (level === "one") {
+        const found = await readAny(quorumOf(call), nameIn(call, key));
+        tell(call, { acks: 1, hinted: 0, repaired: 0 });
+        return stored(found);
+      }
+      const name = nameIn(call, key);
+      const { acks, repaired, differing, ...found } = await read(quorumOf(call), name);
+      tell(call, { acks, hinted: 0, repaired });
+      if (differing.length > 0) tellDiffering(call.deps, new Map([[name, differing]]));
       return stored(found);
-    }
-    const name = nameIn(call, key);
-    const { acks, repaired, differing, ...found } = await read(quorumOf(call), name);
-    tell(call, { acks, hinted: 0, repaired });
-    if (differing.length > 0) tellDiffering(call.deps, new Map([[name, differing]]));
-    return stored(found);
+    },
+    async write(call, { key, ...asked }) {
+      const name = nameIn(call, key);
+      const agreed = await inTurn(call.deps, name, () => write(quorumOf(call), name, asked));
+      tell(call, { acks: agreed.acks, hinted: agreed.failures, repaired: 0 });
+      goOn(call, name, agreed);
+      if (asked.content === null) tellKeeper(call.deps, "deleted");
+      if (asked.ttlMs !== undefined) tellExpiry(call.deps, asked.ttlMs);
+      return agreed.answer;
+    },
   },
-  async write(call, { key, ...asked }) {
-    const name = nameIn(call, key);
-    const agreed = await inTurn(call.deps, name, () => write(quorumOf(call), name, asked));
-    tell(call, { acks: agreed.acks, hinted: agreed.failures, repaired: 0 });
-    goOn(call, name, agreed);
-    if (asked.content === null) tellKeeper(call.deps, "deleted");
-    if (asked.ttlMs !== undefined) tellExpiry(call.deps, asked.ttlMs);
-    return agreed.answer;
-  },
-});
+);
 
 function stored({ record, expiresInMs }: ReadRecord): StoredRecord | null {
   const version = versionOf(record);

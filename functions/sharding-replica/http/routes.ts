@@ -7,8 +7,8 @@ import { tenantKey } from "../../../shared/redis/keys.ts";
 import { type Call, endpoint, explaining } from "../../http/endpoint.ts";
 import { failedBy, withinReply } from "../../http/key-value/many-keys.ts";
 import { refuseKey } from "../../http/key-value/problems.ts";
-import { keyValueRoutes } from "../../http/key-value/routes.ts";
 import { type Look, untilFound } from "../../http/key-value/until-found.ts";
+import { announced, watchedKeyRoutes } from "../../http/key-value/watch.ts";
 import type { Refusal } from "../../http/problems/problem.ts";
 import { type JsonReply, json } from "../../http/reply.ts";
 import { type ReplySize, withReplyMemory } from "../../http/request/reply-memory.ts";
@@ -28,36 +28,42 @@ import { explainDataLost, refuse } from "./problems.ts";
 import { accessOf } from "./request-access.ts";
 import { shardRoutes } from "./shard-routes.ts";
 
-const keyRoutes = keyValueRoutes(KEY_SPECS, {
-  async read(call, key, { read: from }) {
-    const session = sessionOf(call);
-    if (session === null) return refuse("bad_session");
-    const access = accessOf(call);
-    const member = memberNamed(access.tenant, key);
-    const { reads, isReset } = await readAll(access, session, [member], from);
-    const read = reads.get(member.member);
-    tellSession(call, session, servedBy([read]));
-    if (isReset) call.setHeader("Kv-Session-Reset", "true");
-    if (read?.kind !== "read") return refuseRead(read);
-    if (read.found === null || read.found.valueBase64 === null) return null;
-    return { ...read.found, valueBase64: read.found.valueBase64 };
+const keyRoutes = watchedKeyRoutes(
+  KEY_SPECS,
+  { read: "primary" },
+  {
+    async read(call, key, { read: from }) {
+      const session = sessionOf(call);
+      if (session === null) return refuse("bad_session");
+      const access = accessOf(call);
+      const member = memberNamed(access.tenant, key);
+      const { reads, isReset } = await readAll(access, session, [member], from);
+      const read = reads.get(member.member);
+      tellSession(call, session, servedBy([read]));
+      if (isReset) call.setHeader("Kv-Session-Reset", "true");
+      if (read?.kind !== "read") return refuseRead(read);
+      if (read.found === null || read.found.valueBase64 === null) return null;
+      return { ...read.found, valueBase64: read.found.valueBase64 };
+    },
+    async write(call, { key, content, ttlMs, op, condition }) {
+      const session = sessionOf(call);
+      if (session === null) return refuse("bad_session");
+      const access = accessOf(call);
+      const member = memberNamed(access.tenant, key);
+      const writes = [{ ...member, content, ttlMs }];
+      const written = (await writeAll(access, session, { writes, op, condition })).get(
+        member.member,
+      );
+      tellSession(call, session, servedBy([written]));
+      if (written === undefined || written.kind === "moving") {
+        return refuse("stale_epoch", { outcome: written?.outcome });
+      }
+      if (written.kind === "lost") throw new DataLost(written.outcome);
+      if (written.kind === "failed") throw written.error;
+      return written.written;
+    },
   },
-  async write(call, { key, content, ttlMs, op, condition }) {
-    const session = sessionOf(call);
-    if (session === null) return refuse("bad_session");
-    const access = accessOf(call);
-    const member = memberNamed(access.tenant, key);
-    const writes = [{ ...member, content, ttlMs }];
-    const written = (await writeAll(access, session, { writes, op, condition })).get(member.member);
-    tellSession(call, session, servedBy([written]));
-    if (written === undefined || written.kind === "moving") {
-      return refuse("stale_epoch", { outcome: written?.outcome });
-    }
-    if (written.kind === "lost") throw new DataLost(written.outcome);
-    if (written.kind === "failed") throw written.error;
-    return written.written;
-  },
-});
+);
 
 export const shardingReplicaRoutes = explaining(explainDataLost, [
   ...keyRoutes,
@@ -112,7 +118,8 @@ export const shardingReplicaRoutes = explaining(explainDataLost, [
     const idempotencyKey = callersKey === undefined ? undefined : `mset ${callersKey}`;
     const body = call.bodyText;
     const op = opOf({ method: "PUT", idempotencyKey, body }, call.deps.newId);
-    const written = await writeAll(access, session, { writes, op, condition: { kind: "none" } });
+    const writing = writeAll(access, session, { writes, op, condition: { kind: "none" } });
+    const written = await announced(call, items, writing);
     tellSession(call, session, servedBy([...written.values()]));
     const itemOf = ({ key }: { key: string }, index: number) =>
       itemWritten(key, written.get(writes[index]?.member ?? ""));

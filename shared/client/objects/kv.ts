@@ -16,6 +16,7 @@ import type * as methods from "./methods.ts";
 import { type Ask, objectOf } from "./object-of.ts";
 import { GROUP, LEADERBOARD, RATE_LIMIT, SESSIONS, TOPIC, USERS } from "./surface.ts";
 import { type KeyOptions, type ReplicaOptions, type Values, valuesOf } from "./values.ts";
+import { type Watching, watchOf } from "./watch.ts";
 
 /** Every method throws a `KvError` when its call was refused or has failed. */
 export interface Kv extends methods.Users {
@@ -44,11 +45,11 @@ export interface Kv extends methods.Users {
   /** Values in Postgres, read through the cache (cache-aside). */
   readonly items: Values<object>;
   /** Keys that survive the loss of a database (coordinator-ring). */
-  readonly ring: Values;
+  readonly ring: Values & Watching;
   /** The same, and nobody waits while a database is lost (quorum-consistency). */
-  readonly quorum: Values;
+  readonly quorum: Values & Watching;
   /** Many keys, spread over databases (sharding-replica). */
-  readonly shards: Values<KeyOptions, ReplicaOptions>;
+  readonly shards: Values<KeyOptions, ReplicaOptions> & Watching;
   /** Keys in a Durable Object, without Redis (bloom-sstable). */
   store(store: string): Values;
 }
@@ -78,6 +79,10 @@ export interface LockOptions extends Pick<ClientLockWish, "owner" | "ttlMs" | "m
 export function kvOf(service: Service & LockService): Kv {
   const ask: Ask = (route, input) => call(service, route as Route, input);
   const request = ask as unknown as TypedCall;
+  const watched = (place: string, reading?: ReplicaOptions) => ({
+    ...valuesOf(ask, place, "", reading),
+    watch: watchOf(ask, place),
+  });
   return {
     leaderboard(board, definition) {
       const path = { board };
@@ -124,9 +129,9 @@ export function kvOf(service: Service & LockService): Kv {
     cached: (id, load, options) => cached(request, id, load, options),
     forget: (ids) => forget(request, ids),
     items: valuesOf(ask, "/cache-aside/items/{id}"),
-    ring: valuesOf(ask, "/coordinator-ring/keys/{key}"),
-    quorum: valuesOf(ask, "/quorum-consistency/keys/{key}"),
-    shards: valuesOf(ask, "/sharding-replica/keys/{key}", "", { read: "primary" }),
+    ring: watched("/coordinator-ring/keys/{key}"),
+    quorum: watched("/quorum-consistency/keys/{key}"),
+    shards: watched("/sharding-replica/keys/{key}", { read: "primary" }),
     store: (store) => valuesOf(ask, "/bloom-sstable/stores/{store}/keys/{key}", store),
   };
 }

@@ -21,3 +21,4 @@ export type {
 } from "./methods.ts";
 export type { Pages } from "./object-of.ts";
 export type { Values } from "./values.ts";
+export type { Watching, WatchOptions } from "./watch.ts";

@@ -5,7 +5,7 @@ import { deadlineAfter } from "../../../../shared/kernel/deadline.ts";
 import type { After } from "../../../../shared/kernel/time.ts";
 import { storeTraffic } from "../../../../shared/kernel/traffic.ts";
 import { type ObjectLookup, objectsOf } from "../../../runtime/object-call.ts";
-import { streamMonitor } from "../../stream-monitors.ts";
+import { streamMonitor } from "../../../runtime/stream-monitors.ts";
 
 const WAIT_MS = 20_000;
 

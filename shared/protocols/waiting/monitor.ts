@@ -1,8 +1,12 @@
 /**
  * @module
- * What the pattern needs of the object that wakes waiting polls. Delivery does not depend on it: without it, a waiting
- * poll finds the messages at the end of its wait.
+ * The object that wakes polls that wait for messages, and calls that wait for a change of a key. Delivery does not depend on
+ * it: without it, a waiting poll finds the messages at the end of its wait.
  */
+
+/** Calls that can wait on one object at the same time. */
+export const WAITERS_MAX = 1_000;
+
 export interface Waiter {
   readonly topic: string;
   readonly group: string;
@@ -18,6 +22,8 @@ export interface Monitor {
   watch(topic: string, inMs: number): Promise<void>;
   /** Messages were appended to the topic: wakes one poll of each group. */
   appended(topic: string): Promise<void>;
+  /** These keys were written: wakes all waiters of the groups that have their names. */
+  changed(topic: string, keys: readonly string[]): Promise<void>;
   /** Messages of a group can be delivered in `dueInMs`: then wakes one of its polls. */
   due(topic: string, group: string, dueInMs: number): Promise<void>;
   /** From now on, new messages wake this poll or another one of its group. */
@@ -32,4 +38,24 @@ export interface Monitor {
   dismiss(topic: string, group: string, consumer: string): Promise<void>;
   /** The poll has ended. With `hasMore` another one of its group is woken. */
   done(waiter: Waiter, hasMore: boolean): Promise<void>;
+}
+
+/** The methods of the Durable Object, which explains them. */
+export interface MonitorObject {
+  watch(of: { instance: string; tenant: string; topic: string }, inMs: number): Promise<void>;
+  appended(): Promise<void>;
+  changed(keys: readonly string[]): Promise<void>;
+  due(group: string, dueInMs: number): Promise<void>;
+  register(group: string, waiter: string, consumer: string): ReturnType<Monitor["register"]>;
+  next(group: string, waiter: string, waitMs: number, dueInMs: number | null): Promise<Wake>;
+  dismiss(group: string, consumer: string): Promise<void>;
+  done(group: string, waiter: string, hasMore: boolean): Promise<void>;
+}
+
+/** The arguments of `next`, as JSON in the query of the request that opens a socket. */
+export interface SocketWait {
+  readonly group: string;
+  readonly waiter: string;
+  readonly waitMs: number;
+  readonly dueInMs: number | null;
 }

@@ -4,22 +4,20 @@
  * object can hibernate: its time is billed while a call of it waits.
  */
 import type {
+  Monitor,
+  MonitorObject,
   SocketWait,
-  StreamMonitor,
-} from "../../durable-objects/line-streams/stream-monitor.ts";
-import type { StreamSpace } from "../../shared/protocols/line-streams/keys.ts";
+  Wake,
+} from "../../shared/protocols/waiting/monitor.ts";
+import type { KeySpace } from "../../shared/redis/keys.ts";
 import {
   askObject,
   type ObjectCallScope,
   type ObjectLookup,
   objectBinding,
-} from "../runtime/object-call.ts";
-import type { Monitor, Wake } from "./monitor.ts";
+} from "./object-call.ts";
 
-export type StreamMonitorStub = Pick<
-  DurableObjectStub<StreamMonitor>,
-  "fetch" | "register" | "next" | "done" | "dismiss" | "appended" | "due" | "watch"
->;
+type StreamMonitorStub = MonitorObject & Pick<Fetcher, "fetch">;
 
 const STREAM_MONITOR = objectBinding<StreamMonitorStub>("STREAM_MONITOR");
 
@@ -31,7 +29,7 @@ const ANSWER_MS = 1_000;
 /** Without the binding, polls cannot wait, and everything else works. */
 export function streamMonitor(
   objects: ObjectLookup,
-  { instance, tenant }: StreamSpace,
+  { instance, tenant }: Pick<KeySpace, "instance" | "tenant">,
   scope: ObjectCallScope,
 ): Monitor {
   const ask = <Reply>(
@@ -49,6 +47,7 @@ export function streamMonitor(
   return {
     watch: (topic, inMs) => tell(topic, (stub) => stub.watch({ instance, tenant, topic }, inMs)),
     appended: (topic) => tell(topic, (stub) => stub.appended()),
+    changed: (topic, keys) => tell(topic, (stub) => stub.changed(keys)),
     due: (topic, group, dueInMs) => tell(topic, (stub) => stub.due(group, dueInMs)),
     register: ({ topic, group, waiter }, consumer) =>
       ask(topic, CALL_MS, (stub) => stub.register(group, waiter, consumer)),

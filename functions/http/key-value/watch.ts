@@ -1,0 +1,147 @@
+/**
+ * @module
+ * Waiting for a change of a key, for the patterns that keep their keys in Redis. Only a key whose name begins with `watched:`
+ * can be waited for. So a write knows by the name alone whether it has to tell anybody, and all other writes cost nothing more.
+ *
+ * Invariants:
+ *
+ * 1. A wait registers with the monitor before it reads, and a write tells the monitor after it has ended. So the wait either
+ *    reads that write or is woken by it.
+ * 2. Each wait begins with a read. So a change whose wake-up is lost is found by the next wait, at most `WAIT_MS_MAX` later.
+ * 3. A request reads at most twice, and holds no value while it waits.
+ */
+import * as z from "zod";
+import { onAbort } from "../../../shared/client/waiting.ts";
+import { deadlineAfter } from "../../../shared/kernel/deadline.ts";
+import { after } from "../../../shared/kernel/time.ts";
+import { WAITERS_MAX } from "../../../shared/protocols/waiting/monitor.ts";
+import type { Stores } from "../../runtime/deps.ts";
+import { streamMonitor } from "../../runtime/stream-monitors.ts";
+import { type Call, endpoint } from "../endpoint.ts";
+import { problemsOf, Refusal } from "../problems/problem.ts";
+import { empty } from "../reply.ts";
+import { queryInteger } from "../request/names.ts";
+import { isUnchanged } from "../request/precondition.ts";
+import { refuseKey } from "./problems.ts";
+import { type Found, type KeyValuePattern, keyValueRoutes, readKey, readReply } from "./routes.ts";
+import { type keyValueSpecs, merged, PlainKey } from "./schema.ts";
+
+const WATCHED = "watched:";
+/** Proxies close a connection that is silent for a minute. */
+const WAIT_MS_MAX = 50_000;
+
+const isWatched = (key: string) => key.startsWith(WATCHED);
+
+const WatchParams = z.strictObject({
+  key: PlainKey.regex(new RegExp(`^${WATCHED}`), `must begin with ${WATCHED}`).meta({
+    examples: [`${WATCHED}flags`],
+  }),
+});
+
+const WatchQuery = z.strictObject({
+  waitMs: queryInteger({ min: 0, max: WAIT_MS_MAX }).optional().meta({
+    description:
+      "How long to wait while the key has the version in If-None-Match. Without this header: while it has no value. Default 0",
+  }),
+});
+
+const refuse = problemsOf({
+  too_many_waiters: {
+    status: 429,
+    title: "Too many waiting calls",
+    detail: `At most ${WAITERS_MAX} calls of a tenant can wait for the keys of one pattern. Try again later.`,
+  },
+});
+
+/**
+ * `keyValueRoutes` whose writes wake those who wait, and `GET /keys/{key}/watch`.
+ *
+ * @param newest the query of a read that finds every write that has ended
+ */
+export function watchedKeyRoutes<ReadQuery>(
+  specs: ReturnType<typeof keyValueSpecs<z.ZodType<ReadQuery>>>,
+  newest: NoInfer<ReadQuery>,
+  pattern: KeyValuePattern<ReadQuery, Record<"key", string>>,
+) {
+  const spec = {
+    ...specs.get,
+    operation: specs.get.operation.replace(/get$/, "watch"),
+    summary: "Read a key as soon as it changes, or when the wait is over",
+    params: WatchParams,
+    query: WatchQuery,
+    problems: merged(specs.get.problems, {
+      429: ["too_many_waiters"],
+      503: ["durable_object_unavailable"],
+    }),
+  };
+  return [
+    ...keyValueRoutes(specs, {
+      ...pattern,
+      write: (call, write) => announced(call, [write], pattern.write(call, write)),
+    }),
+    endpoint("GET /keys/{key}/watch", spec, async (call) => {
+      const { key } = call.params;
+      const { waitMs = 0 } = call.query;
+      const read = () => readKey(call, pattern, newest);
+      return waitMs === 0 ? readReply(call, await read()) : await watch(call, key, waitMs, read);
+    }),
+  ];
+}
+
+/** Wakes those who wait for these keys when `writing` has ended. Also after a failure: it may have been applied. */
+export function announced<Written>(
+  call: Call,
+  writes: readonly { readonly key: string }[],
+  writing: Promise<Written>,
+): Promise<Written> {
+  if (!writes.some(({ key }) => isWatched(key))) return writing;
+  const keys = writes.map(({ key }) => key).filter(isWatched);
+  return writing.finally(() =>
+    call.deps.afterReply((later) => monitorOf(call, later).changed(topicOf(call), keys)),
+  );
+}
+
+async function watch(call: Call, key: string, waitMs: number, read: () => Promise<Found>) {
+  const { deps } = call;
+  const readMs = deps.attempts.deadline.remainingMs();
+  const waiter = { topic: topicOf(call), group: key, waiter: deps.newId() };
+  const monitor = monitorOf(call, deps);
+  if ((await monitor.register(waiter, "")) !== "registered") return refuse("too_many_waiters");
+  const leave = () => deps.afterReply((later) => monitorOf(call, later).done(waiter, false), true);
+  const unlisten = onAbort(call.signal(), leave);
+  try {
+    const { reply, isChanged, expiresInMs } = await read().then((found) => judged(call, found));
+    if (isChanged) return reply;
+    const wake = await monitor.next(waiter, Math.min(waitMs, expiresInMs + 1), null);
+    if (wake === "over" && expiresInMs > waitMs) return reply;
+  } finally {
+    unlisten();
+    leave();
+  }
+  deps.extendDeadline(readMs - deps.attempts.deadline.remainingMs());
+  return readReply(call, await read());
+}
+
+/** Only the reply to a change has the value. */
+function judged(call: Call, found: Found) {
+  const expiresInMs = Number.POSITIVE_INFINITY;
+  if (found === null) {
+    const isChanged = call.header("If-None-Match") !== undefined;
+    return { reply: refuseKey("not_found"), isChanged, expiresInMs };
+  }
+  if (found instanceof Refusal || !isUnchanged(call, found.version)) {
+    return { reply: readReply(call, found), isChanged: true, expiresInMs };
+  }
+  const reply = empty(304, { ETag: `"${found.version}"` });
+  return { reply, isChanged: false, expiresInMs: found.expiresInMs ?? expiresInMs };
+}
+
+/** To the monitor, a pattern is a topic and a key is a group. No real topic has a slash in its name. */
+const topicOf = ({ spec }: Call) => `/${spec.operation.split(".")[0]}`;
+
+function monitorOf({ deps, principal }: Call, { traffic }: Stores) {
+  const space = { instance: deps.config.instance, tenant: principal.tenant };
+  // Each of its calls has a shorter limit.
+  const deadline = deadlineAfter(deps.clock, 2 * WAIT_MS_MAX);
+  return streamMonitor(deps.isolate.objects, space, { traffic, deadline, after });
+}

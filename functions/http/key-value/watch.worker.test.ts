@@ -1,0 +1,176 @@
+import { evictDurableObject, runInDurableObject } from "cloudflare:test";
+import { env } from "cloudflare:workers";
+import { describe, it, vi } from "vitest";
+import type { MonitorObject } from "../../../shared/protocols/waiting/monitor.ts";
+import { patterns } from "../../direct/index.ts";
+import { clientOf, newName, TRANSPORTS } from "../../direct/test/transports.ts";
+
+const PATTERNS = [
+  ["ring", "coordinator-ring"],
+  ["quorum", "quorum-consistency"],
+  ["shards", "sharding-replica"],
+] as const;
+type Pattern = (typeof PATTERNS)[number][1];
+
+const kv = clientOf();
+const PATIENT = { timeout: 30_000 };
+const newKey = () => `watched:${newName()}`;
+const monitorOf = (pattern: Pattern) =>
+  env.STREAM_MONITOR.getByName(`${env.INSTANCE}/test//${pattern}`);
+
+const socketsOf = (state: DurableObjectState, key: string) =>
+  state.getWebSockets().filter((socket) => socket.deserializeAttachment()?.group === key);
+
+const untilWaiting = (pattern: Pattern, key: string, count = 1) =>
+  vi.waitUntil(
+    () =>
+      runInDurableObject(monitorOf(pattern), (_, state) => socketsOf(state, key).length === count),
+    PATIENT,
+  );
+
+/** One wait. Without a wake-up it answers what it has read at first. */
+async function wait(
+  pattern: Pattern,
+  key: string,
+  { version = "", waitMs = 20_000, client = kv } = {},
+) {
+  const { data, error } = await client.request(`GET /${pattern}/keys/{key}/watch`, {
+    path: { key },
+    query: { waitMs },
+    headers: version === "" ? {} : { "If-None-Match": `"${version}"` },
+  });
+  return error?.code ?? (data?.status === 304 ? "unchanged" : await data?.text());
+}
+
+type Calls = Partial<MonitorObject & Pick<Fetcher, "fetch">>;
+
+/** An `env` in which these calls of the monitor are replaced. */
+function envWith(replaced: (stub: ReturnType<typeof monitorOf>) => Calls): object {
+  const getByName = (name: string) => {
+    const stub = env.STREAM_MONITOR.getByName(name);
+    const real: Calls = {
+      register: (...given) => stub.register(...given),
+      fetch: (...given) => stub.fetch(...given),
+      done: (...given) => stub.done(...given),
+      changed: (keys) => stub.changed(keys),
+    };
+    return { ...real, ...replaced(stub) };
+  };
+  return { ...env, STREAM_MONITOR: { getByName } };
+}
+
+describe("a wait for a change", () => {
+  it.for(PATTERNS)(
+    "ends for everybody with a write, and with a deletion: %s",
+    async ([name, pattern], { expect }) => {
+      const key = newKey();
+      // The first call may have to create the ring.
+      await kv[name].get(key, { deadlineMs: 50_000 });
+      const waits = [wait(pattern, key), wait(pattern, key)];
+      await untilWaiting(pattern, key, 2);
+      const { version } = await kv[name].set(key, 1);
+      expect(await Promise.all(waits)).toEqual(["1", "1"]);
+      const waiting = wait(pattern, key, { version });
+      await untilWaiting(pattern, key);
+      await kv[name].delete(key);
+      expect(await waiting).toBe("not_found");
+    },
+  );
+
+  it("ends with a write of many keys, also after the monitor has hibernated", async ({
+    expect,
+  }) => {
+    const key = newKey();
+    const waiting = wait("sharding-replica", key);
+    await untilWaiting("sharding-replica", key);
+    await evictDurableObject(monitorOf("sharding-replica"));
+    const items = [newName(), key].map((key) => ({ key, valueBase64: btoa("1"), contentType: "text/plain" }));
+    await kv.request("POST /sharding-replica/mset", { body: { items } });
+    expect(await waiting).toBe("1");
+  });
+
+  it("finds a write between its read and the beginning of the wait", async ({ expect }) => {
+    const key = newKey();
+    const told = vi.fn();
+    const own: object = envWith((stub) => ({
+      changed: (keys) => stub.changed(keys).then(told),
+      async fetch(...given) {
+        await clientOf(own).quorum.set(key, 1);
+        await vi.waitUntil(() => told.mock.calls.length > 0, PATIENT);
+        return await stub.fetch(...given);
+      },
+    }));
+    expect(await wait("quorum-consistency", key, { client: clientOf(own) })).toBe("1");
+  });
+
+  it("ends when the value expires, when its time is over, and at once after a change", async ({
+    expect,
+  }) => {
+    const [key, brief] = [newKey(), newKey()];
+    const { version } = await kv.quorum.set(key, 1);
+    expect(await wait("quorum-consistency", key, { version, waitMs: 1 })).toBe("unchanged");
+    const client = clientOf(envWith(() => ({ fetch: () => expect.unreachable() })));
+    expect(await wait("quorum-consistency", key, { version: "old", client })).toBe("1");
+    expect(await wait("quorum-consistency", brief, { version, client })).toBe("not_found");
+    const expiring = await kv.shards.set(brief, 1, { ttlMs: 500 });
+    const ends = await wait("sharding-replica", brief, expiring);
+    expect(ends).toBe("not_found");
+  });
+
+  it("is refused for other keys, for too long, and beyond the limit", async ({ expect }) => {
+    expect(await wait("quorum-consistency", "flags")).toBe("bad_key");
+    expect(await wait("quorum-consistency", newKey(), { waitMs: 50_001 })).toBe("bad_query");
+    const client = clientOf(envWith(() => ({ register: async () => "too_many_waiters" })));
+    expect(await wait("quorum-consistency", newKey(), { client, waitMs: 1 })).toBe(
+      "too_many_waiters",
+    );
+  });
+
+  it("costs writes of other keys nothing, and wakes no other tenant", async ({ expect }) => {
+    const key = newKey();
+    const getByName = vi.fn((name: string) => env.STREAM_MONITOR.getByName(name));
+    const { quorum } = patterns({ ...env, STREAM_MONITOR: { getByName } }, { tenant: "other" });
+    await quorum.set(newName(), 1);
+    expect(getByName).not.toHaveBeenCalled();
+    await quorum.set(key, 1);
+    expect(getByName.mock.calls.map(([name]) => name)).toEqual([`${env.INSTANCE}/other//quorum-consistency`]);
+  });
+});
+
+describe.for(Object.entries(TRANSPORTS))("`watch` %s", ([, transport]) => {
+  it("survives a failure and a lost wake-up, tells each value once, and leaves when it is stopped", async ({
+    expect,
+  }) => {
+    vi.spyOn(console, "error").mockImplementation(() => {});
+    const [key, stop, pattern] = [newKey(), new AbortController(), "quorum-consistency" as const];
+    const [values, errors] = [[] as unknown[], [] as unknown[]];
+    const own = envWith((stub) => ({
+      changed: async () => {},
+      register: (...given) =>
+        errors.length === 0 ? Promise.reject(new Error("away")) : stub.register(...given),
+    }));
+    const { quorum } = transport(own);
+    /** As when the time of the wait is over. */
+    const endWait = async () => {
+      await untilWaiting(pattern, key);
+      await runInDurableObject(monitorOf(pattern), (object, state) => {
+        for (const socket of socketsOf(state, key)) object.webSocketMessage(socket);
+      });
+    };
+    const watching = quorum.watch(key, (value) => values.push(value), {
+      signal: stop.signal,
+      onError: (error) => errors.push(error),
+    });
+    await endWait();
+    await untilWaiting(pattern, key);
+    await quorum.set(key, { beta: true });
+    await endWait();
+    await endWait();
+    await untilWaiting(pattern, key);
+    stop.abort();
+    await watching;
+    expect(values).toEqual([null, { beta: true }]);
+    expect(errors).toMatchObject([{ code: "durable_object_unavailable" }]);
+    await untilWaiting(pattern, key, 0);
+  });
+});
