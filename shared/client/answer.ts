@@ -14,8 +14,9 @@ export interface Answer {
 
 export async function readAnswer(request: ApiRequest, response: Response): Promise<Answer> {
   const { ok, status, headers } = response;
+  const isOurs = headers.has("Kv-Request-Id");
   // The sign-in page of a network has status 200, and must not pass for a value.
-  const isPage = !isOurs(response) && /html/.test(`${headers.get("Content-Type")}`);
+  const isPage = !isOurs && /html/.test(`${headers.get("Content-Type")}`);
   if (isRaw(request.route) && ((ok && !isPage) || status === 304)) {
     const isWhole = status === 304 || isStream(request.route);
     // Read now, so that a connection that breaks is noticed, and the request sent again.
@@ -28,11 +29,9 @@ export async function readAnswer(request: ApiRequest, response: Response): Promi
   const isProblem = !ok && Object(told).retryable !== undefined;
   if (isProblem) return { error: told as Problem, response };
   // Some refusals are data: the verdict of a limiter, and what is not ready.
-  const isData = told !== undefined && (ok || isOurs(response));
+  const isData = told !== undefined && (ok || isOurs);
   return isData ? { data: told, response } : { error: foreign(request, response, text), response };
 }
-
-const isOurs = ({ headers }: Response) => headers.has("Kv-Request-Id");
 
 const ADVICE =
   "Check the address, that the service runs, and what is in between: a proxy or a sign-in page.";
@@ -75,8 +74,11 @@ function foreign(request: ApiRequest, { status, headers, type }: Response, text:
 
 /** @param problem its detail goes on after the address */
 function ownProblem({ url, route }: ApiRequest, problem: Problem<ClientCode>): Problem {
-  const detail = `${new URL(url).origin} ${problem.detail}`;
-  return { ...problem, detail, ...(!isRead(route) && { outcome: "unknown" }) };
+  return {
+    ...problem,
+    detail: `${new URL(url).origin} ${problem.detail}`,
+    ...(!isRead(route) && { outcome: "unknown" }),
+  };
 }
 
 export function parsed(text: string, otherwise?: string): unknown {

@@ -34,11 +34,13 @@ export async function cached<Value>(
   const grant = data?.grant;
   // The service is away, or this caller may not store anything.
   if (!grant) return (await loadJson(load)).value;
-  const store = (body: Partial<Loaded<Value>> & { grant?: null }, keptMs: number) => {
-    const query = { grant, ttlMs: keptMs };
-    const { deadlineMs } = options;
-    return request("PUT /cache-aside/loaded/{id}", { path, query, body, deadlineMs });
-  };
+  const store = (body: Partial<Loaded<Value>> & { grant?: null }, keptMs: number) =>
+    request("PUT /cache-aside/loaded/{id}", {
+      path,
+      query: { grant, ttlMs: keptMs },
+      body,
+      deadlineMs: options.deadlineMs,
+    });
   let loaded: Loaded<Value>;
   try {
     loaded = await loadJson(load);
@@ -65,9 +67,10 @@ async function loadJson<Value>(load: () => Promise<Value>): Promise<Loaded<Value
 /** @throws Refused if the service has not confirmed it. Then call it again */
 export async function forget(request: TypedCall, ids: string | readonly string[]): Promise<void> {
   const all = [ids].flat();
-  for (let from = 0; from < all.length; from += FORGOTTEN_MAX) {
-    const body = { ids: all.slice(from, from + FORGOTTEN_MAX) };
-    const { error } = await request("POST /cache-aside/invalidate", { body });
+  while (all.length > 0) {
+    const { error } = await request("POST /cache-aside/invalidate", {
+      body: { ids: all.splice(0, FORGOTTEN_MAX) },
+    });
     if (error) throw new Refused(error);
   }
 }

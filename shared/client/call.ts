@@ -19,8 +19,8 @@ import {
 } from "./bounds.ts";
 import type { Problem } from "./problem.ts";
 import { type ApiRequest, type Input, requestOf } from "./request.ts";
-import { isOptional, isRepeatable, isStream, type Route } from "./routes.ts";
-import { backoffMs, exchange, type Fetch, type Patience, passOn, pause } from "./waiting.ts";
+import { isRepeatable, isStream, type Route } from "./routes.ts";
+import { backoffMs, exchange, type Fetch, type Patience, pause } from "./waiting.ts";
 
 export interface Service {
   /** Without a slash at the end. */
@@ -40,7 +40,7 @@ export interface Service {
   ) => Promise<Answer>;
 }
 
-/** @throws the reason of `input.signal` as soon as it is aborted, and what `passOn` passes on */
+/** @throws the reason of `input.signal` as soon as it is aborted, and the errors of Next.js */
 export async function call(service: Service, route: Route, input: Input): Promise<Answer> {
   const { signal, deadlineMs = service.deadlineMs } = input;
   const request = requestOf(service, route, input);
@@ -63,9 +63,9 @@ export async function call(service: Service, route: Route, input: Input): Promis
     // An attempt without time beside its wait would only say so, and not what is wrong.
     const neededMs = pauseMs + request.waitMs + backoffMs(0);
     const isLast = attempt + 1 >= ATTEMPTS_MAX || neededMs >= endsAtMs - service.clock();
-    const { retryable, outcome, code } = error;
-    const isUseless = !retryable || (isOptional(route) && code !== "deadline");
-    const isUnsafe = outcome === "applied" || (outcome === "unknown" && !mayRepeat);
+    // The cache only saves its caller some work. So it is asked again only while another one is doing that work.
+    const isUseless = !error.retryable || (route.includes("/loaded/") && error.code !== "deadline");
+    const isUnsafe = error.outcome === "applied" || (error.outcome === "unknown" && !mayRepeat);
     if (isLast || isUseless || isUnsafe) {
       return { ...answer, error: toldOf(error, request, mayHaveActed) };
     }
@@ -73,7 +73,7 @@ export async function call(service: Service, route: Route, input: Input): Promis
   }
 }
 
-/** Sends it once. @throws the reason of `patience.signal`, and what `passOn` passes on */
+/** Sends it once. @throws the reason of `patience.signal`, and the errors of Next.js */
 export async function send(
   service: Pick<Service, "fetch" | "perform">,
   request: ApiRequest,
@@ -85,21 +85,29 @@ export async function send(
     Math.min(SERVICE_MS_MAX, Math.max(timeMs - TRAVEL_MS, timeMs * 0.75)),
   );
   if (service.perform) return service.perform(request, serviceMs, patience.signal);
-  const deadline = { "Kv-Deadline-Ms": `${serviceMs}` };
-  const init = { method, body, headers: { ...headers, ...deadline }, redirect: "manual" } as const;
+  const init = {
+    method,
+    body,
+    headers: { ...headers, "Kv-Deadline-Ms": `${serviceMs}` },
+    redirect: "manual",
+  } as const;
   const read = (response: Response) => readAnswer(request, response);
   try {
-    return await exchange(service.fetch, [url, init], read, patience, isStream(request.route));
+    return await exchange(service.fetch, url, init, read, patience, isStream(request.route));
   } catch (error) {
     patience.signal?.throwIfAborted();
-    passOn(error);
+    // Not about the request: by such an error Next.js learns that a page cannot be built beforehand.
+    if (Object(error).digest) throw error;
     return noAnswer(request, error);
   }
 }
 
 /** The problem of the last attempt, with what is true of all of them together. */
-function toldOf(error: Problem, request: ApiRequest, mayHaveActed: boolean): Problem {
-  const { idempotencyKey, route, url } = request;
+function toldOf(
+  error: Problem,
+  { idempotencyKey, route, url }: ApiRequest,
+  mayHaveActed: boolean,
+): Problem {
   const isUnknown = mayHaveActed && error.outcome !== "applied";
   const isOlder = error.code === "no_such_endpoint" || error.code === "method_not_allowed";
   return {

@@ -38,9 +38,11 @@ export interface Client extends Kv {
 
 /** @throws Error when the address or the key cannot be right */
 export function clientOf(options: ClientOptions, standInOf?: typeof newStandIn): Client {
-  const { deadlineMs = DEADLINE_MS, fetch = globalFetch } = options;
+  const { key, deadlineMs = DEADLINE_MS, fetch = globalFetch } = options;
   const url = addressOf(options.url);
-  const key = keyOf(options);
+  if (key !== undefined && /^$|[^!-~]/.test(key)) {
+    throw new Error("key must be an API key of the service, without spaces and line breaks.");
+  }
   // Another thread cannot call the caller's own `fetch`.
   const standIn = options.fetch ? undefined : standInOf?.({ url, key });
   const service = { url, key, deadlineMs, fetch, clock, random, standIn };
@@ -63,11 +65,4 @@ function addressOf(url = ""): string {
   throw new Error(
     `url must be the address of the service, such as https://kv.example.com. It is ${JSON.stringify(url)}.`,
   );
-}
-
-function keyOf({ key }: ClientOptions): string | undefined {
-  if (key !== undefined && /^$|[^!-~]/.test(key)) {
-    throw new Error("key must be an API key of the service, without spaces and line breaks.");
-  }
-  return key;
 }

@@ -25,8 +25,6 @@ export const takesKey = (route: string): boolean => KEYED.test(route);
 export const isRead = (route: string): boolean => READING.test(route);
 export const isRaw = (route: string): boolean => RAW.test(route);
 export const isStream = (route: string): boolean => route.endsWith("/subscribe");
-/** Only saves its caller some work. So it is sent again only while another one is doing that work. */
-export const isOptional = (route: string): boolean => route.includes("/loaded/");
 
 /** Whether the operation may be sent again although it may have taken effect. */
 export function isRepeatable(route: string, body: unknown): boolean {

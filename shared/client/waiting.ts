@@ -41,7 +41,8 @@ export interface Patience {
  */
 export async function exchange<Told>(
   fetch: Fetch,
-  [url, init]: readonly [url: string, init: RequestInit],
+  url: string,
+  init: RequestInit,
   read: (response: Response) => Promise<Told>,
   { timeoutMs, signal }: Patience,
   isStream?: boolean,
@@ -64,14 +65,6 @@ export async function exchange<Told>(
     clearTimeout(timer);
     if (!isStream) unlisten();
   }
-}
-
-/**
- * Throws an error again that is not about the request. Next.js marks those by which it learns that a page cannot be built
- * beforehand.
- */
-export function passOn(error: unknown): void {
-  if (Object(error).digest) throw error;
 }
 
 /** Ends early, and without an error, when the signal is aborted. */

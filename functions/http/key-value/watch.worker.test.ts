@@ -84,7 +84,11 @@ describe("a wait for a change", () => {
     const waiting = wait("sharding-replica", key);
     await untilWaiting("sharding-replica", key);
     await evictDurableObject(monitorOf("sharding-replica"));
-    const items = [newName(), key].map((key) => ({ key, valueBase64: btoa("1"), contentType: "text/plain" }));
+    const items = [newName(), key].map((key) => ({
+      key,
+      valueBase64: btoa("1"),
+      contentType: "text/plain",
+    }));
     await kv.request("POST /sharding-replica/mset", { body: { items } });
     expect(await waiting).toBe("1");
   });
@@ -133,7 +137,9 @@ describe("a wait for a change", () => {
     await quorum.set(newName(), 1);
     expect(getByName).not.toHaveBeenCalled();
     await quorum.set(key, 1);
-    expect(getByName.mock.calls.map(([name]) => name)).toEqual([`${env.INSTANCE}/other//quorum-consistency`]);
+    expect(getByName.mock.calls.map(([name]) => name)).toEqual([
+      `${env.INSTANCE}/other//quorum-consistency`,
+    ]);
   });
 });
 

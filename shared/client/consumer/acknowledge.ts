@@ -15,15 +15,12 @@ export function acknowledger({
   path,
 }: Pick<ConsumerGroup, "request" | "path">): Acknowledge {
   /** Of the next request. */
-  let ready: string[] = [];
-  const send = () => {
-    const receipts = ready;
-    ready = [];
-    return request("POST /line-streams/topics/{topic}/groups/{group}/ack", {
+  const ready: string[] = [];
+  const send = () =>
+    request("POST /line-streams/topics/{topic}/groups/{group}/ack", {
       path,
-      body: { receipts },
+      body: { receipts: ready.splice(0) },
     });
-  };
   let next: ReturnType<typeof send> | undefined;
   return async (receipt) => {
     ready.push(receipt);

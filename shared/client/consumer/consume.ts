@@ -38,12 +38,11 @@ export async function consume(
   wish: ConsumeWish,
   work: Work,
 ): Promise<void> {
-  const { topic, group, parallel = 1, retryMs = RETRY_MS, onError = console.error } = wish;
+  const { topic, group, signal, parallel = 1, retryMs = RETRY_MS, onError = console.error } = wish;
   if (!(parallel >= 1 && parallel <= PARALLEL_MAX)) {
     throw new Error(`parallel must be between 1 and ${PARALLEL_MAX}. It is ${parallel}.`);
   }
   const path = { topic, group };
-  const { signal } = wish;
   const read = () =>
     service.request("GET /line-streams/topics/{topic}/groups/{group}", { path, signal });
   const known = await untilAnswered(read, onError, signal);
@@ -54,6 +53,5 @@ export async function consume(
     isOrdered: known.ordered,
     ...{ parallel, retryMs, onError, work },
   };
-  const { visibilityMs } = known;
-  await new Consumer({ ...service, path, visibilityMs }, options).run(signal);
+  await new Consumer({ ...service, path, visibilityMs: known.visibilityMs }, options).run(signal);
 }

@@ -99,7 +99,7 @@ export class Consumer {
   async #poll(max: number): Promise<void> {
     const { request, path, clock } = this.#group;
     const { consumer, isOrdered, onError } = this.#options;
-    const { signal } = this.#hangUp;
+    const signal = this.#hangUp.signal;
     const sentAtMs = clock();
     const ask = () =>
       request("POST /line-streams/topics/{topic}/groups/{group}/poll", {
@@ -111,7 +111,7 @@ export class Consumer {
     if (!polled) return;
     this.#held.add(polled.messages.map(({ receipt }) => receipt));
     // Then somebody else may have them already.
-    if (this.#held.wasBlockedSince(sentAtMs)) await this.#held.extend(signal);
+    if (this.#held.blockedAtMs >= sentAtMs) await this.#held.extend(signal);
     const lanes = new Map<unknown, Message[]>();
     for (const message of polled.messages) {
       const lane = isOrdered ? message.partition : message.id;
@@ -145,7 +145,7 @@ export class Consumer {
   /** False if the message will be delivered again. */
   async #finish(message: Message): Promise<boolean> {
     const { work, onError } = this.#options;
-    const signal = this.#held.signalOf(message.receipt);
+    const signal = this.#held.get(message.receipt)?.lost.signal;
     if (!signal || signal.aborted) return false;
     try {
       await work(message, signal);

@@ -18,7 +18,7 @@ it("extends a message in time after an extension that has hung", async ({ expect
   const group = { request, clock: Date.now, path, visibilityMs: 30_000 };
   const held = new HeldMessages(group);
   held.add(["a"]);
-  const signal = held.signalOf("a");
+  const signal = held.get("a")?.lost.signal;
   const kept = held.keep(over.signal);
   await vi.advanceTimersByTimeAsync(45_000);
   over.abort();

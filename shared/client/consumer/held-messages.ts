@@ -31,7 +31,7 @@ export class MessageLost extends Error {
 }
 
 interface HeldMessage {
-  /** Aborted when the message is lost. */
+  /** Aborted when somebody else may have the message. */
   readonly lost: AbortController;
   /** Until then nobody else gets it. */
   untilMs: number;
@@ -39,43 +39,26 @@ interface HeldMessage {
 
 const EXTEND = "POST /line-streams/topics/{topic}/groups/{group}/extend";
 
-export class HeldMessages {
-  /** By receipt. */
-  readonly #messages = new Map<string, HeldMessage>();
+/** By receipt. */
+export class HeldMessages extends Map<string, HeldMessage> {
   readonly #group: ConsumerGroup;
   /** For the stand-in. Consumers of two groups may have the same name. */
   readonly #id = newId();
-  #blockedAtMs = -Infinity;
+  /** When this thread was last blocked for so long that messages may be lost which arrived meanwhile. */
+  blockedAtMs: number = -Infinity;
 
   constructor(group: ConsumerGroup) {
+    super();
     this.#group = group;
-  }
-
-  get size(): number {
-    return this.#messages.size;
   }
 
   /** Call it before the work on any of them begins, because that may block this thread. */
   add(receipts: readonly string[]): void {
     const untilMs = this.#group.clock() + this.#group.visibilityMs;
     for (const receipt of receipts) {
-      this.#messages.set(receipt, { lost: new AbortController(), untilMs });
+      this.set(receipt, { lost: new AbortController(), untilMs });
     }
     this.#tellStandIn();
-  }
-
-  /** Aborted when somebody else may have the message. */
-  signalOf(receipt: string): AbortSignal | undefined {
-    return this.#messages.get(receipt)?.lost.signal;
-  }
-
-  delete(receipt: string): void {
-    this.#messages.delete(receipt);
-  }
-
-  /** Whether this thread was blocked after `atMs`, for so long that messages may be lost which arrived meanwhile. */
-  wasBlockedSince(atMs: number): boolean {
-    return this.#blockedAtMs >= atMs;
   }
 
   /** Extends their time again and again. When `over` is aborted, nobody does any more. */
@@ -88,13 +71,13 @@ export class HeldMessages {
         const dueAtMs = sentAtMs + visibilityMs / EXTENSIONS_A_TIME;
         const lateMs = await pauseHolding(dueAtMs - clock(), { clock, signal: over }, visibilityMs);
         sentAtMs = clock();
-        if (lateMs > visibilityMs / EXTENSIONS_A_TIME) this.#blockedAtMs = sentAtMs;
+        if (lateMs > visibilityMs / EXTENSIONS_A_TIME) this.blockedAtMs = sentAtMs;
         if (!over.aborted) await this.extend(over);
       }
     } catch (reason) {
       if (!over.aborted) throw reason;
     } finally {
-      this.#messages.clear();
+      this.clear();
       this.#tellStandIn();
     }
   }
@@ -113,7 +96,7 @@ export class HeldMessages {
     const deadlineMs = visibilityMs / EXTENSIONS_A_TIME;
     const { data, error } = await request(EXTEND, { path, body, deadlineMs, signal });
     for (const receipt of body.receipts) {
-      const message = this.#messages.get(receipt);
+      const message = this.get(receipt);
       if (!message) continue;
       const isRefused = !error?.retryable;
       if (isOk(data, receipt)) message.untilMs = untilMs;
@@ -122,7 +105,7 @@ export class HeldMessages {
   }
 
   #extension() {
-    return { receipts: [...this.#messages.keys()], visibilityMs: this.#group.visibilityMs };
+    return { receipts: [...this.keys()], visibilityMs: this.#group.visibilityMs };
   }
 
   #tellStandIn(): void {

@@ -78,7 +78,6 @@ export interface LockOptions extends Pick<ClientLockWish, "owner" | "ttlMs" | "m
 
 export function kvOf(service: Service & LockService): Kv {
   const ask: Ask = (route, input) => call(service, route as Route, input);
-  const request = ask as unknown as TypedCall;
   const watched = (place: string, reading?: ReplicaOptions) => ({
     ...valuesOf(ask, place, "", reading),
     watch: watchOf(ask, place),
@@ -116,18 +115,21 @@ export function kvOf(service: Service & LockService): Kv {
       group(group, definition) {
         const path = { topic, group };
         const asking = defining(GROUP, service, path, definition);
-        const request = asking as unknown as TypedCall;
         return {
           ...objectOf<methods.Group<Payload>>(GROUP, asking, path),
           consume: (work, options) =>
-            consume({ ...service, request }, { ...options, ...path }, work as Work),
+            consume(
+              { ...service, request: asking as unknown as TypedCall },
+              { ...options, ...path },
+              work as Work,
+            ),
         };
       },
     }),
     sessions: (userId) => objectOf(SESSIONS, ask, { userId }),
     ...objectOf<methods.Users>(USERS, ask, {}),
-    cached: (id, load, options) => cached(request, id, load, options),
-    forget: (ids) => forget(request, ids),
+    cached: (id, load, options) => cached(ask as unknown as TypedCall, id, load, options),
+    forget: (ids) => forget(ask as unknown as TypedCall, ids),
     items: valuesOf(ask, "/cache-aside/items/{id}"),
     ring: watched("/coordinator-ring/keys/{key}"),
     quorum: watched("/quorum-consistency/keys/{key}"),

@@ -41,8 +41,13 @@ function invoke(ask: Ask, base: string, line: string, path: Fields, given: unkno
         : mark === "?"
           ? { query, body }
           : { body: { ...query, ...body } };
-    const route = `${method} ${base}${below}`;
-    const answer = await ask(route, { path, ...input, idempotencyKey, deadlineMs, signal });
+    const answer = await ask(`${method} ${base}${below}`, {
+      path,
+      ...input,
+      idempotencyKey,
+      deadlineMs,
+      signal,
+    });
     const data = dataOf(answer, marked);
     return mark === ">" ? Object(data)[marked] : data;
   };
