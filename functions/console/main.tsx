@@ -14,7 +14,7 @@ import { LabReport } from "./stack/lab-report.tsx";
 const REPORT = "lab-report";
 
 function Console() {
-  return key.value === null ? <SignIn /> : <Frame apiKey={key.value} />;
+  return key.value === null ? <SignIn /> : <Frame key={key.value} apiKey={key.value} />;
 }
 
 function Frame({ apiKey }: { readonly apiKey: string }) {
@@ -27,6 +27,7 @@ function Frame({ apiKey }: { readonly apiKey: string }) {
         <a class="brand" href={linkTo()} aria-current={first === undefined ? "page" : undefined}>
           edge-kv-patterns
         </a>
+        <StoreLine apiKey={apiKey} />
         <nav aria-label="Console">
           {LOCAL_STACK && <a href={linkTo(REPORT)}>Lab report</a>}
           <a href="/docs">API</a>
@@ -34,15 +35,14 @@ function Frame({ apiKey }: { readonly apiKey: string }) {
             Sign out
           </button>
         </nav>
-        <StoreLine apiKey={apiKey} />
       </header>
       <Main of={first ?? ""}>
         {pattern !== undefined ? (
-          <PanelPage pattern={pattern} at={at} kv={kv} apiKey={apiKey} />
+          <PanelPage key={pattern.id} pattern={pattern} at={at} kv={kv} apiKey={apiKey} />
         ) : LOCAL_STACK && first === REPORT ? (
           <LabReport />
         ) : (
-          <Home kv={kv} />
+          <Home kv={kv} apiKey={apiKey} />
         )}
       </Main>
     </>
@@ -59,7 +59,10 @@ function Main({ of, children }: MainProps) {
   const main = useRef<HTMLElement>(null);
   const shown = useRef(of);
   useEffect(() => {
-    if (shown.current !== of) main.current?.focus();
+    if (shown.current !== of) {
+      main.current?.focus({ preventScroll: true });
+      scrollTo(0, 0);
+    }
     shown.current = of;
     document.title = `${PATTERNS.find(({ id }) => id === of)?.title ?? "Patterns"} – edge-kv-patterns`;
   }, [of]);

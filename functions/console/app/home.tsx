@@ -1,90 +1,107 @@
-/** @module The first page: the ten patterns, each with its promise and what it is doing. */
+/** @module The first page: on the local stack the first act, and the ten patterns, each with its promise and its traffic. */
 import { useSignal } from "@preact/signals";
-import { useEffect } from "preact/hooks";
+import type { ComponentChildren } from "preact";
+import { useRef } from "preact/hooks";
 import type { Client } from "../../../shared/client/index.ts";
 import { PATTERNS, type PatternId } from "../../../shared/patterns.ts";
-import { useModule } from "./module-of.ts";
-import { loadCard } from "./panels.ts";
+import { OnStage } from "./panel-page.tsx";
+import { loadCard, useModule } from "./panels.ts";
 import { linkTo } from "./place.ts";
-import { downStores } from "./stores.ts";
+import { downStores, useRepeated } from "./store-line.tsx";
+import { FirstAct } from "./tour.tsx";
 import { type Reading, readMetrics, type Traffic, trafficBetween } from "./traffic.ts";
 
 const METRICS_EVERY_MS = 5_000;
 
-export function Home({ kv }: { readonly kv: Client }) {
+export function Home({ kv, apiKey }: { readonly kv: Client; readonly apiKey: string }) {
   const { traffic, refusal } = useTraffic(kv);
   return (
     <>
-      <h1>Ten key-value patterns</h1>
+      {/* A deployment has no database that may be killed, and pays for each write. */}
+      {LOCAL_STACK && (
+        <section class="first-act">
+          <h1>Try to lose a write.</h1>
+          <p class="lead">
+            This page writes to real Redis servers on your machine, and checks each write.
+          </p>
+          <OnStage apiKey={apiKey}>{({ stage }) => <FirstAct stage={stage} />}</OnStage>
+        </section>
+      )}
+      {LOCAL_STACK ? (
+        <h2 class="title">Ten key-value patterns</h2>
+      ) : (
+        <h1>Ten key-value patterns</h1>
+      )}
       <p class="lead">
         {LOCAL_STACK
-          ? "Each runs here on real Redis and Postgres servers. Open one, break its database, and see what gets lost."
-          : "Each with its promise, its traffic and its data."}
+          ? "The ring above is the first stop of a tour of five minutes. Or open any of them."
+          : "Each with its promise, its traffic and its data. Nothing is written until you ask for it."}
       </p>
       {refusal !== null && <p class="soft">The traffic is hidden. {refusal}</p>}
-      <ul class="cards">
-        {PATTERNS.map(({ id, title, promise }) => (
-          <li key={id}>
-            <a href={linkTo(id)}>
-              <Picture id={id} />
-              <h2>{title}</h2>
-              <p>{promise}.</p>
-              {traffic !== null && <TrafficLine traffic={traffic.get(id)} />}
-              {traffic === null && refusal === null && <small>…</small>}
-              <span class="open">{LOCAL_STACK ? "See it work" : "Open"}</span>
-            </a>
-          </li>
-        ))}
-      </ul>
+      <Cards
+        below={(id) =>
+          refusal === null && (
+            <small>{traffic === null ? "…" : <TrafficLine traffic={traffic.get(id)} />}</small>
+          )
+        }
+      />
     </>
   );
 }
 
+/** Without `below` they are no links: for visitors without a key. */
+export function Cards({ below }: { readonly below?: (id: PatternId) => ComponentChildren }) {
+  return (
+    <ul class="cards">
+      {PATTERNS.map(({ id, title, promise }) => (
+        <li key={id}>
+          <a {...(below && { href: linkTo(id) })}>
+            <Picture id={id} />
+            <h2>{title}</h2>
+            <p>{promise}.</p>
+            {below?.(id)}
+          </a>
+        </li>
+      ))}
+    </ul>
+  );
+}
+
 function Picture({ id }: { readonly id: PatternId }) {
-  const module = useModule(() => loadCard(id), id);
+  const module = useModule(loadCard, id);
   return <div class="picture">{module !== null && <module.Card down={downStores.value} />}</div>;
 }
 
 function TrafficLine({ traffic }: { readonly traffic: Traffic | undefined }) {
-  if (traffic === undefined || traffic.perSecond <= 0) return <small>no requests</small>;
+  if (traffic === undefined || traffic.perSecond <= 0) return "no requests";
   const { perSecond, errorsPerSecond, p95Ms } = traffic;
   return (
-    <small>
+    <>
       {perSecond < 1 ? "under 1" : Math.round(perSecond)} requests/s
       {p95Ms !== null &&
         (p95Ms < Number.POSITIVE_INFINITY ? `, 95 % within ${p95Ms} ms` : ", some very slow")}
       {errorsPerSecond > 0 && <b class="bad">, errors</b>}
-    </small>
+    </>
   );
 }
 
-interface Told {
-  /** Null until there are two readings. */
-  readonly traffic: ReadonlyMap<string, Traffic> | null;
-  /** Why this key may not see it. */
-  readonly refusal: string | null;
-}
-
-function useTraffic(kv: Client): Told {
-  const traffic = useSignal<Told["traffic"]>(null);
-  const refusal = useSignal<Told["refusal"]>(null);
-  useEffect(() => {
-    let before: { readonly reading: Reading; readonly atMs: number } | null = null;
-    const read = async () => {
-      if (document.hidden) return;
-      const { data, error } = await kv.request("GET /metrics");
-      refusal.value = error?.code === "missing_scope" ? error.detail : null;
-      if (data === undefined) return;
-      const now = { reading: readMetrics(await data.text()), atMs: performance.now() };
-      if (before !== null) {
-        const seconds = (now.atMs - before.atMs) / 1000;
-        traffic.value = trafficBetween(before.reading, now.reading, seconds);
-      }
-      before = now;
-    };
-    void read();
-    const timer = setInterval(read, METRICS_EVERY_MS);
-    return () => clearInterval(timer);
-  }, [kv, traffic, refusal]);
+/** `traffic` is null until there are two readings. `refusal`: why this key may not see it. */
+function useTraffic(kv: Client) {
+  const traffic = useSignal<ReadonlyMap<string, Traffic> | null>(null);
+  const refusal = useSignal<string | null>(null);
+  const last = useRef<{ readonly reading: Reading; readonly atMs: number } | null>(null);
+  useRepeated(METRICS_EVERY_MS, async () => {
+    const { data, error } = await kv.request("GET /metrics");
+    refusal.value = error?.code === "missing_scope" ? error.detail : null;
+    if (data === undefined) return;
+    const [before, reading, atMs] = [
+      last.current,
+      readMetrics(await data.text()),
+      performance.now(),
+    ];
+    last.current = { reading, atMs };
+    if (before === null) return;
+    traffic.value = trafficBetween(before.reading, reading, (atMs - before.atMs) / 1000);
+  });
   return { traffic: traffic.value, refusal: refusal.value };
 }

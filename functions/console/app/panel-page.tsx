@@ -1,13 +1,14 @@
 /** @module The page of one pattern: its demonstration, and its data for operators. */
 import { useSignal } from "@preact/signals";
-import { useEffect } from "preact/hooks";
+import type { ComponentChildren } from "preact";
+import { useLayoutEffect, useMemo } from "preact/hooks";
 import type { Client } from "../../../shared/client/index.ts";
 import type { Pattern, PatternId } from "../../../shared/patterns.ts";
 import { type OpenStage, openStage } from "../run/stage.ts";
 import { Requests } from "../view/requests.tsx";
-import { useModule } from "./module-of.ts";
-import { type DemoModule, loadData, loadDemo } from "./panels.ts";
+import { type DataProps, loadData, loadDemo, useModule } from "./panels.ts";
 import { linkTo } from "./place.ts";
+import { TourBar } from "./tour.tsx";
 
 export interface PanelPageProps {
   readonly pattern: Pattern & { readonly id: PatternId };
@@ -41,57 +42,62 @@ export function PanelPage({ pattern: { id, title, promise }, at, kv, apiKey }: P
   );
 }
 
-function StoredData({
-  id,
-  kv,
-  at,
-}: {
-  readonly id: PatternId;
-  readonly kv: Client;
-  readonly at: readonly string[];
-}) {
-  const module = useModule(() => loadData(id), id);
-  return module === null ? null : <module.Data kv={kv} at={at} />;
+function StoredData({ id, ...props }: DataProps & { readonly id: PatternId }) {
+  const module = useModule(loadData, id);
+  return module && <module.Data {...props} />;
 }
 
 function Demonstration({ id, apiKey }: { readonly id: PatternId; readonly apiKey: string }) {
-  const module = useModule(() => loadDemo(id), id);
+  const module = useModule(loadDemo, id);
   // Nobody wants to write into a deployment by looking at it.
   const isWanted = useSignal(LOCAL_STACK);
   if (module === null) return null;
-  if (isWanted.value) return <Running key={id} module={module} apiKey={apiKey} />;
+  if (!isWanted.value) {
+    return (
+      <div class="ask">
+        <p>The demonstration works on this deployment. {module.effort}</p>
+        <button type="button" class="action main" onClick={() => (isWanted.value = true)}>
+          Start it
+        </button>
+      </div>
+    );
+  }
   return (
-    <div class="ask">
-      <p>The demonstration works on this deployment. {module.effort}</p>
-      <button type="button" class="action main" onClick={() => (isWanted.value = true)}>
-        Start it
-      </button>
-    </div>
+    <OnStage apiKey={apiKey}>
+      {({ stage, sent }) => (
+        <>
+          <module.Demo stage={stage} />
+          <Requests sent={sent} />
+          {LOCAL_STACK && <TourBar at={id} />}
+        </>
+      )}
+    </OnStage>
   );
 }
 
-function Running({ module, apiKey }: { readonly module: DemoModule; readonly apiKey: string }) {
-  const open = useSignal<OpenStage | null>(null);
-  useEffect(() => {
-    const opened = openStage(apiKey);
-    open.value = opened;
-    addEventListener("pagehide", opened.close);
+interface OnStageProps {
+  readonly apiKey: string;
+  readonly children: (open: OpenStage) => ComponentChildren;
+}
+
+/** Has a stage for as long as it is shown. */
+export function OnStage({ apiKey, children }: OnStageProps) {
+  const open = useMemo(() => openStage(apiKey), [apiKey]);
+  useLayoutEffect(() => {
+    addEventListener("pagehide", open.close);
     return () => {
-      removeEventListener("pagehide", opened.close);
-      opened.close();
+      removeEventListener("pagehide", open.close);
+      open.close();
     };
-  }, [apiKey, open]);
-  if (open.value === null) return null;
-  const { stage, sent, trouble } = open.value;
+  }, [open]);
   return (
     <>
-      {trouble.value !== null && (
+      {open.trouble.value !== null && (
         <p class="problem" role="alert">
-          {trouble.value}
+          {open.trouble.value}
         </p>
       )}
-      <module.Demo stage={stage} />
-      <Requests sent={sent} />
+      {children(open)}
     </>
   );
 }

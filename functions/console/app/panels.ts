@@ -2,7 +2,9 @@
  * @module
  * Finds the panels: each pattern has a folder `panels/<id>/` with the three modules that are described here.
  */
+import { useSignal } from "@preact/signals";
 import type { ComponentType } from "preact";
+import { useEffect } from "preact/hooks";
 import type { Client } from "../../../shared/client/index.ts";
 import type { PatternId } from "../../../shared/patterns.ts";
 import type { Stage } from "../run/stage.ts";
@@ -42,3 +44,13 @@ export interface DataModule {
 export const loadCard = (id: PatternId): Promise<CardModule> => import(`../panels/${id}/card.tsx`);
 export const loadDemo = (id: PatternId): Promise<DemoModule> => import(`../panels/${id}/demo.tsx`);
 export const loadData = (id: PatternId): Promise<DataModule> => import(`../panels/${id}/data.tsx`);
+
+/** Loads a module of a panel when it is first shown. Null until then. `id` must not change: give the component a `key`. */
+export function useModule<Module>(
+  load: (id: PatternId) => Promise<Module>,
+  id: PatternId,
+): Module | null {
+  const loaded = useSignal<Module | null>(null);
+  useEffect(() => void load(id).then((module) => (loaded.value = module)), []);
+  return loaded.value;
+}

@@ -1,23 +1,20 @@
-/** @module Asks for an API key. */
-import { useSignal } from "@preact/signals";
-import { createClient } from "../../../shared/client/index.ts";
-import { signIn } from "./key.ts";
+/** @module The page for visitors without a key: says what this is, and asks for one. */
+import { Cards } from "./home.tsx";
+import { isKnown, key, problem } from "./key.ts";
 
 export function SignIn() {
-  const problem = useSignal<string | null>(null);
   const submit = async (event: SubmitEvent) => {
     event.preventDefault();
     const given = String(new FormData(event.currentTarget as HTMLFormElement).get("key")).trim();
-    problem.value = await problemOf(given);
-    if (problem.value === null) signIn(given);
+    if (await isKnown(given)) key.value = given;
   };
   return (
     <main class="sign-in">
       <h1>edge-kv-patterns</h1>
-      <p>
-        {LOCAL_STACK
-          ? "npm start has printed a link that signs in by itself. Or enter its API key:"
-          : "Enter an API key of this deployment. It stays in this tab."}
+      <p class="lead">
+        Locks, rate limits, sessions, queues, leaderboards, caches and replicated keys, as a service
+        on Cloudflare Workers. This is its console: see each pattern at work, and look at its data.
+        The <a href="/docs">API reference</a> needs no key.
       </p>
       <form onSubmit={submit}>
         <label>
@@ -32,19 +29,12 @@ export function SignIn() {
           {problem.value}
         </p>
       )}
-      <p>
-        <a href="/docs">API reference</a>
+      <p class="soft">
+        {LOCAL_STACK
+          ? "npm start has printed the key, and a link that signs in by itself."
+          : "Whoever runs this deployment can give you one. The browser forgets it with its last tab."}
       </p>
+      <Cards />
     </main>
   );
-}
-
-/** Null if the service knows the key. */
-async function problemOf(key: string): Promise<string | null> {
-  try {
-    const { error } = await createClient({ url: location.origin, key }).request("GET /metrics");
-    return error?.code === "unauthorized" ? "The service does not know this key." : null;
-  } catch (error) {
-    return error instanceof Error ? error.message : String(error);
-  }
 }

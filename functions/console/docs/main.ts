@@ -31,7 +31,7 @@ follow();
 dark.addEventListener("change", follow);
 
 const signIn = document.querySelector<HTMLElement>("#sign-in");
-if (signIn !== null) signIn.hidden = key.value !== null;
+key.subscribe((given) => signIn?.toggleAttribute("hidden", given !== null));
 
 const replies = createEarlierReplies();
 const spec = withShortReplies(await (await fetch("/openapi.json")).json());
@@ -63,6 +63,6 @@ const page = SwaggerUIBundle({
     return reply;
   },
   onComplete() {
-    if (key.value !== null) page.preauthorizeApiKey("apiKey", key.value);
+    key.subscribe((given) => given !== null && page.preauthorizeApiKey("apiKey", given));
   },
 });

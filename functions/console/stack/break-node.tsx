@@ -1,77 +1,77 @@
 /** @module Buttons that break one of several nodes, and repair it. Only on the local stack. */
 import { useSignal } from "@preact/signals";
 import { Action } from "../view/action.tsx";
-import type { Faults, Harm } from "./faults.ts";
+import { type Faults, type Harm, isSingleDatabase } from "./faults.ts";
+
+const DONE = { kill: "killed", freeze: "frozen", "cut off": "cut off", empty: "emptied" } as const;
+const OTHERS = { Freeze: "freeze", "Cut off": "cut off", Empty: "empty" } as const;
+
+type NodeHarm = Exclude<Harm, "crash">;
 
 export interface BreakNodeProps {
   readonly faults: Faults;
   readonly nodes: readonly string[];
-  /** The node that the main button kills. Null: there is none that would show anything. */
+  /** The node that the main button breaks. Null: there is none that would show anything. */
   readonly victim: string | null;
+  /** Default: it kills the victim. */
+  readonly main?: { readonly how: NodeHarm; readonly label: string };
+  /** False: the main button alone. */
+  readonly hasMore?: boolean;
   /** A node has lost its data and is getting it again. Without a second one, nobody could tell what was stored. */
   readonly isFilling: boolean;
   /** Called before the fault, to show it in the timeline. */
   readonly onHarm: (node: string, what: string) => void;
 }
 
-const HARMS: readonly { readonly how: Harm; readonly label: string; readonly done: string }[] = [
-  { how: "freeze", label: "Freeze", done: "frozen" },
-  { how: "cut off", label: "Cut off", done: "cut off" },
-  { how: "empty", label: "Empty", done: "emptied" },
-];
-
-export function BreakNode({ faults, nodes, victim, isFilling, onHarm }: BreakNodeProps) {
+export function BreakNode(props: BreakNodeProps) {
+  const { faults, nodes, victim, isFilling, onHarm, hasMore = true } = props;
+  const { main = { how: "kill", label: `Kill ${victim ?? "a node"}` } } = props;
   const chosen = useSignal<string | null>(null);
+  if (isSingleDatabase.value) {
+    return <p>All nodes share one Redis here. To kill one, start without --single-database.</p>;
+  }
   const node = chosen.value ?? victim ?? nodes[0] ?? "";
-  const hurt = nodes.filter((one) => faults.broken.value?.has(one));
-  const harm = (one: string, how: Harm, done: string) => {
-    onHarm(one, done);
-    return faults.harm(one, how);
-  };
-  const repair = (one: string) => {
-    onHarm(one, "repaired");
-    return faults.repair(one);
-  };
+  const hurt = nodes.find((one) => faults.broken.value?.has(one));
+  const harming = (one: string | null, how: NodeHarm) => ({
+    disabled: one === null || hurt !== undefined || (how === "empty" && isFilling),
+    run() {
+      onHarm(one ?? "", DONE[how]);
+      return faults.harm(one ?? "", how);
+    },
+  });
+  const repairing = (one: string) => ({
+    run() {
+      onHarm(one, "repaired");
+      return faults.repair(one);
+    },
+  });
   return (
     <>
-      {hurt.length > 0 ? (
-        hurt.map((one) => (
-          <Action key={one} kind="main" run={() => repair(one)}>
-            Repair {one}
-          </Action>
-        ))
-      ) : (
-        <Action
-          kind="main"
-          disabled={victim === null}
-          run={() => harm(victim ?? "", "kill", "killed")}
-        >
-          Kill {victim ?? "a node"}
-        </Action>
-      )}
-      <details class="more">
-        <summary>Other ways to fail</summary>
-        <div class="actions">
-          <select
-            aria-label="Node"
-            value={node}
-            onChange={(event) => (chosen.value = event.currentTarget.value)}
-          >
-            {nodes.map((one) => (
-              <option key={one}>{one}</option>
-            ))}
-          </select>
-          {HARMS.map(({ how, label, done }) => (
-            <Action
-              key={how}
-              disabled={hurt.length > 0 || (how === "empty" && isFilling)}
-              run={() => harm(node, how, done)}
+      {/* One button for both, so that it keeps the focus. */}
+      <Action kind="main" {...(hurt === undefined ? harming(victim, main.how) : repairing(hurt))}>
+        {hurt === undefined ? main.label : `Repair ${hurt}`}
+      </Action>
+      {hasMore && (
+        <details class="more">
+          <summary>Other ways to fail</summary>
+          <div class="actions">
+            <select
+              aria-label="Node"
+              value={node}
+              onChange={(event) => (chosen.value = event.currentTarget.value)}
             >
-              {label}
-            </Action>
-          ))}
-        </div>
-      </details>
+              {nodes.map((one) => (
+                <option key={one}>{one}</option>
+              ))}
+            </select>
+            {Object.entries(OTHERS).map(([label, how]) => (
+              <Action key={how} {...harming(node, how)}>
+                {label}
+              </Action>
+            ))}
+          </div>
+        </details>
+      )}
     </>
   );
 }

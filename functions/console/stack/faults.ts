@@ -15,7 +15,7 @@ import { type ReadonlySignal, signal } from "@preact/signals";
  */
 export type Harm = "kill" | "crash" | "freeze" | "cut off" | "empty";
 
-/** What a store cannot do, by its id: `node-1` is "killed". A store that works is not there. */
+/** What a store cannot do, by its id: `node-1` is "dead". A store that works is not there. */
 export type Broken = ReadonlyMap<string, string>;
 
 export interface Faults {
@@ -44,11 +44,8 @@ interface Fault {
 }
 
 const STATES: Readonly<Record<string, string>> = {
-  held: "killed",
-  stopped: "stopped",
+  held: "dead",
   paused: "frozen",
-  restarting: "restarting",
-  starting: "starting",
 };
 const KINDS: Readonly<Record<string, string>> = {
   refuse: "cut off",
@@ -58,6 +55,9 @@ const KINDS: Readonly<Record<string, string>> = {
 
 /** All panels of a page show the same state. */
 export const broken = signal<Broken | null>(null);
+
+/** The nodes are no processes of their own. */
+export const isSingleDatabase = signal(false);
 
 /** The address of the endpoint, if the stack has put it into the page. */
 export function faultsUrl(): string | undefined {
@@ -77,7 +77,9 @@ export function openFaults(key: string): Faults | null {
     return { processes, faults };
   };
   const look = async () => {
-    broken.value = whatIsBroken(await read());
+    const state = await read();
+    broken.value = whatIsBroken(state);
+    isSingleDatabase.value = !state.processes.some(({ id }) => id.startsWith("node-"));
   };
   const act = async (
     ...calls: readonly (readonly [method: string, path: string, body?: object])[]

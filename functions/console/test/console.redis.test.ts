@@ -9,7 +9,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
-import type { Browser, BrowserContext, Page } from "playwright-core";
+import type { Browser, BrowserContext, Locator, Page } from "playwright-core";
 import { afterAll, beforeAll, describe, it } from "vitest";
 import { HAS_BROWSER, launchBrowser } from "../../../local/testing/browser.ts";
 import { prepareDataDir } from "../../../local/testing/prepared-data.ts";
@@ -25,6 +25,15 @@ const HIDDEN_MS = 1_500;
 const HIDE = 'Object.defineProperty(document, "hidden", { value: true, configurable: true })';
 const SHOW =
   'Object.defineProperty(document, "hidden", { value: false }); document.dispatchEvent(new Event("visibilitychange"))';
+const MINUTES_LATER =
+  "{ const now = performance.now.bind(performance); performance.now = () => now() + 180000; }";
+/** What the browser of a phone leaves of 390 by 844. */
+const PHONE = { width: 390, height: 664 };
+const ROOM_BELOW_MAIN = `(document.querySelector(".tour")?.getBoundingClientRect().top ?? innerHeight)
+  - document.querySelector(".action.main").getBoundingClientRect().bottom`;
+const TABS_MAX = 40;
+/** It opens ten pages. */
+const TOUR_MS = 180_000;
 
 const AXE = readFileSync(new URL(import.meta.resolve("axe-core/axe.min.js")), "utf8");
 /** What is right is not described: that would take most of the time. */
@@ -148,12 +157,14 @@ describe.runIf(HAS_BROWSER)("the console", () => {
     await page.close();
   });
 
-  it("sends nothing while nobody looks at it", async ({ expect }) => {
-    const page = await open("coordinator-ring");
-    await page.locator("dd.good").waitFor();
-    let requests = 0;
-    page.on("request", () => {
-      requests += 1;
+  it("sends nothing while nobody looks at it, and stops writing when nobody touches it", async ({
+    expect,
+  }) => {
+    const page = await open();
+    await page.getByText(/\d confirmed writes/).waitFor();
+    let [requests, counted] = [0, /./];
+    page.on("request", (request) => {
+      if (counted.test(request.url())) requests += 1;
     });
     const inPause = async () => {
       requests = 0;
@@ -166,16 +177,79 @@ describe.runIf(HAS_BROWSER)("the console", () => {
     await expect.poll(inPause, { timeout: WAIT_MS }).toBe(0);
     await page.evaluate(SHOW);
     await page.waitForRequest(/coordinator-ring/);
+    await page.evaluate(MINUTES_LATER);
+    await page.getByText("The page has stopped writing.").waitFor();
+    counted = /coordinator-ring/;
+    await expect.poll(inPause, { timeout: WAIT_MS }).toBe(0);
+    await Promise.all([page.waitForRequest(/ring\/keys/), page.keyboard.press("Shift")]);
     await page.close();
   });
 
-  it("asks for a key without the link, and says when it is wrong", async ({ expect }) => {
+  it("says so when a confirmed write is missing", async () => {
+    const page = await open();
+    const { url } = started.stack;
+    const read = await page.waitForResponse(
+      (one) => one.ok() && one.request().method() === "GET" && one.url().includes("/keys/"),
+    );
+    const key = decodeURIComponent(read.url().replace(`${url}/coordinator-ring/keys/`, ""));
+    await createClient(started.stack).request("DELETE /coordinator-ring/keys/{key}", {
+      path: { key },
+    });
+    await page.getByText(/Confirmed writes are missing: [1-9]/).waitFor();
+    await page.close();
+  });
+
+  it("leads through the whole tour by keyboard, on a phone", { timeout: TOUR_MS }, async ({
+    expect,
+  }) => {
+    const page = await open();
+    await page.setViewportSize(PHONE);
+    const main = page.locator(".action.main").first();
+    const next = page.getByRole("button", { name: /^(Next|Last): / });
+    await page.locator(".action.main[aria-disabled=false]").waitFor();
+    await tabTo(main);
+    const before = await main.boundingBox();
+    await page.keyboard.press("Enter");
+    await page.getByText(/^node-\d is dead\. \d+ confirmed writes, 0\slost\.$/).waitFor();
+    expect(await page.locator(":focus").textContent()).toMatch(/^Repair node-/);
+    expect((await main.boundingBox())?.y).toBe(before?.y);
+    for (let stop = 1; stop <= PATTERNS.length; stop += 1) {
+      if (stop > 1)
+        await page.getByText(`${stop} of ${PATTERNS.length}`, { exact: true }).waitFor();
+      if (stop === 2) await page.getByText("All stores work").waitFor();
+      await page.locator(".drawing svg:not([aria-label=''])").first().waitFor();
+      const at = page.url();
+      await main.waitFor();
+      expect(await page.evaluate(ROOM_BELOW_MAIN), at).toBeGreaterThanOrEqual(0);
+      expect(await page.evaluate("document.documentElement.scrollWidth"), at).toBe(PHONE.width);
+      // The test of each panel asks axe about the others.
+      if (stop <= 2) expect(await violations(page), at).toEqual([]);
+      await tabTo(main);
+      await tabTo(next);
+      await page.keyboard.press("Enter");
+    }
+    await page.getByRole("heading", { name: "Lab report" }).waitFor();
+    await page.close();
+  });
+
+  it("signs in a card that is opened in a new tab, and signs out in all tabs", async () => {
+    const page = await open();
+    const [tab] = await Promise.all([
+      page.context().waitForEvent("page"),
+      page.getByRole("link", { name: "Leaderboard" }).click({ modifiers: ["ControlOrMeta"] }),
+    ]);
+    await tab.getByRole("button", { name: "Sign out" }).click();
+    await page.getByLabel("API key").waitFor();
+    await Promise.all([page.close(), tab.close()]);
+  });
+
+  it("asks for a key when the one in the link or in the form is wrong", async ({ expect }) => {
     const page = await newPage();
-    await page.goto(started.stack.url);
+    await page.goto(`${started.stack.url}/#key=wrong`);
+    await page.getByRole("alert").getByText("does not know this key").waitFor();
     const field = page.getByLabel("API key");
-    await field.fill("wrong");
-    await field.press("Enter");
-    await page.getByRole("alert").waitFor();
+    await field.fill("wrong-too");
+    await Promise.all([page.waitForResponse(/metrics/), field.press("Enter")]);
     expect(await violations(page)).toEqual([]);
     await field.fill(started.stack.key);
     await field.press("Enter");
@@ -195,14 +269,17 @@ describe.runIf(HAS_BROWSER)("the console", () => {
     it("has neither buttons nor code that break a store, and starts nothing unasked", async ({
       expect,
     }) => {
-      expect(deployed.code).not.toMatch(/\/processes|\/faults|lab-report/);
+      expect(deployed.code).not.toMatch(/\/processes|\/faults|lab-report|first-act/);
       const page = await newPage();
+      const methods = new Set<string>();
+      page.on("request", (request) => methods.add(request.method()));
       await page.goto(`${deployed.url}/#key=${started.stack.key}`);
       await page.getByText("All stores answer").waitFor();
       await page.getByRole("link", { name: "Coordinator ring" }).click();
       await page.getByRole("heading", { name: "Nodes" }).waitFor();
       await page.getByRole("link", { name: "See it work" }).click();
       await page.getByText("It writes and reads six keys").waitFor();
+      expect([...methods]).not.toContain("PUT");
       await page.getByRole("button", { name: "Start it" }).click();
       await page.locator("dd.good", { hasText: /^0$/ }).waitFor();
       expect(await page.getByRole("button", { name: /Kill|Freeze/ }).count()).toBe(0);
@@ -279,6 +356,15 @@ describe.runIf(HAS_BROWSER)("the console", () => {
     });
   }
 });
+
+/** Presses Tab until it has the focus. */
+async function tabTo(target: Locator): Promise<void> {
+  const focused = target.and(target.page().locator(":focus"));
+  for (let tabs = 0; (await focused.count()) === 0; tabs += 1) {
+    if (tabs === TABS_MAX) throw new Error(`Tab does not reach ${target}`);
+    await target.page().keyboard.press("Tab");
+  }
+}
 
 /** What is wrong for people who use a keyboard or a screen reader. */
 async function violations(page: Page): Promise<readonly string[]> {

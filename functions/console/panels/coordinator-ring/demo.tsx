@@ -1,130 +1,116 @@
-/** @module The ring at work: six keys are written all the time, while one breaks the nodes that store them. */
-import { useSignal } from "@preact/signals";
-import { useMemo } from "preact/hooks";
-import type { DemoProps } from "../../app/panels.ts";
+/** @module The ring at work: six keys are written all the time, while one kills and empties the databases that store them. */
+import type { ComponentChildren } from "preact";
+import type { Stage } from "../../run/stage.ts";
 import { BreakNode } from "../../stack/break-node.tsx";
-import { colourOf } from "../../view/colours.ts";
 import { seconds } from "../../view/duration.ts";
-import { marked } from "../../view/marks.ts";
-import { Scene } from "../../view/scene.tsx";
-import { type Mark, Timeline } from "../../view/timeline.tsx";
+import { demoOf, type SceneProps } from "../../view/scene.tsx";
+import { Traced } from "../../view/timeline.tsx";
 import { RingDrawing } from "./drawing.tsx";
-import { type Copies, writeAndReadBack } from "./story.ts";
-import type { WrittenKey } from "./written-key.ts";
+import { type RingStory, writeAndReadBack } from "./story.ts";
 
-export const effort = "It writes and reads six keys, about 30 requests a second while it is open.";
+export const effort =
+  "It writes and reads six keys, about 30 requests a second while you use the page.";
 
-const NOTHING_BROKEN: ReadonlyMap<string, string> = new Map();
+export const Demo = demoOf(writeAndReadBack, sceneOf);
 
-export function Demo({ stage }: DemoProps) {
-  const story = useMemo(() => writeAndReadBack(stage), [stage]);
-  const marks = useSignal<readonly Mark[]>([]);
-  const [keys, nodes] = [story.keys.value, story.nodes.value];
-  const broken = stage.faults?.broken.value ?? NOTHING_BROKEN;
-  const lost = story.lost.value;
-  const copies = story.copies.value;
-  const pauses = keys.flatMap(({ pauseMs }) => pauseMs ?? []);
-  return (
-    <Scene
-      drawing={<RingDrawing keys={keys} nodes={nodes} broken={broken} />}
-      says={whatHappens({ keys, broken, lost, copies })}
-      tone={lost > 0 ? "bad" : undefined}
-      actions={
-        LOCAL_STACK &&
-        stage.faults !== null && (
-          <BreakNode
-            faults={stage.faults}
-            nodes={nodes}
-            victim={busiest(keys)}
-            isFilling={copies.copying + copies.lost > 0}
-            onHarm={(node, what) => {
-              marks.value = marked(marks.value, `${node} ${what}`);
-            }}
-          />
-        )
-      }
-      figures={[
-        { label: "acknowledged writes", value: story.writes.value },
-        {
-          label: `lost (${story.reads.value} reads checked)`,
-          value: lost,
-          tone: story.reads.value === 0 ? undefined : lost === 0 ? "good" : "bad",
-        },
-        {
-          label: "longest wait for a new leader",
-          value: pauses.length === 0 ? "–" : seconds(Math.max(...pauses)),
-        },
-        {
-          label: "nodes that work",
-          value: `${nodes.length - count(nodes, broken)} of ${nodes.length}`,
-        },
-      ]}
-      timeline={
-        <Timeline
-          title="Each stroke is an acknowledged write; its colour is the leader"
-          marks={marks.value}
-          lanes={keys.map(({ name, acknowledged, leader, pauseMs }) => ({
-            name,
-            ticks: acknowledged.map(({ atMs, leader }) => ({
-              atMs,
-              colour: colourOf(nodes, leader),
-            })),
-            note: pauseMs === null ? undefined : `${seconds(pauseMs)} → ${leader}`,
-          }))}
-        />
-      }
-    />
-  );
+const KILL = { how: "kill", label: "Kill a database" } as const;
+const EMPTY = { how: "empty", label: "Empty a database" } as const;
+
+/** Also for the first page, which has no other ways to fail. */
+export function sceneOf(story: RingStory, { faults, trace }: Stage, hasMore = true): SceneProps {
+  const [keys, empty, { checked, lost }] = [story.keys.value, story.empty.value, story.sums.value];
+  const { nodes = [], copying = 0, lost: closed = 0 } = story.ring.value ?? {};
+  const ids = nodes.map(({ id }) => id);
+  const broken = new Map([...(faults?.broken.value ?? [])].filter(([id]) => ids.includes(id)));
+  const waitedMs = Math.max(...keys.map((key) => key.waitedMs));
+  const ledBy = (id: string) => keys.filter(({ leader }) => leader === id).length;
+  const [busiest = null] = ids.toSorted((a, b) => ledBy(b) - ledBy(a));
+  const [headline, detail] = whatHappens(story, broken);
+  const tone = lost === 0 ? "good" : "bad";
+  return {
+    drawing: <RingDrawing {...{ keys, nodes, broken, empty }} isWriting={!story.isResting.value} />,
+    says: (
+      <>
+        <b class="headline">{headline}</b> {detail}
+      </>
+    ),
+    broken: lost > 0 && `Confirmed writes are missing: ${lost}.`,
+    actions: LOCAL_STACK && faults !== null && (
+      <BreakNode
+        faults={faults}
+        nodes={ids}
+        victim={keys.every(({ readFrom }) => readFrom !== null) ? busiest : null}
+        main={story.act.value?.what === "repaired" || empty !== null ? EMPTY : KILL}
+        hasMore={hasMore}
+        isFilling={copying + closed > 0 || empty !== null}
+        onHarm={story.harmed}
+      />
+    ),
+    figures: [
+      { label: "confirmed writes, read back", value: checked },
+      checked === 0 ? { label: "lost", value: "–" } : { label: "lost", value: lost, tone },
+      { label: "wait for a new leader", value: waitedMs === 0 ? "–" : seconds(waitedMs) },
+      { label: "databases that work", value: `${ids.length - broken.size} of ${ids.length}` },
+    ],
+    timeline: (
+      <Traced
+        title="Each stroke is a confirmed write, in the colour of its leader"
+        trace={trace}
+        lanes={keys.map(({ name }) => `key ${name}`)}
+      />
+    ),
+  };
 }
 
-interface Seen {
-  readonly keys: readonly WrittenKey[];
-  readonly broken: ReadonlyMap<string, string>;
-  readonly lost: number;
-  readonly copies: Copies;
-}
-
-function whatHappens({ keys, broken, lost, copies }: Seen) {
-  if (lost > 0)
-    return `${lost} reads returned less than what was acknowledged. The promise is broken.`;
-  if (copies.lost > 0) {
-    return "Two nodes have lost their data, one soon after the other. Keys that were on both wait until somebody continues with what is left, under Data.";
-  }
-  const led = keys.filter(({ leader }) => leader !== null);
-  if (led.length < keys.length) return "The ring is looking for the leaders of the keys …";
-  const [node, what] = [...broken].find(([id]) => id.startsWith("node-")) ?? [];
-  if (node === undefined) {
-    return "Every key is on three Redis nodes, and one of them leads. Break a node: its keys get another leader.";
-  }
-  const waiting = keys.filter(({ leader }) => leader === node).length;
-  const isReadBack = keys.every(({ leader, readFrom }) => leader === readFrom);
-  return waiting > 0 ? (
+function whatHappens(
+  story: RingStory,
+  broken: ReadonlyMap<string, string>,
+): readonly [headline: ComponentChildren, detail: string] {
+  const [keys, ring, act] = [story.keys.value, story.ring.value, story.act.value];
+  const { checked, lost } = story.sums.value;
+  const counted = (before: string) => (
     <>
-      <b>
-        {node} is {what}.
-      </b>{" "}
-      {waiting} of its keys wait for a new leader …
-    </>
-  ) : (
-    <>
-      <b>
-        {node} is {what}.
-      </b>{" "}
-      Its keys have new leaders
-      {isReadBack
-        ? ", and every acknowledged write is still there."
-        : ". Is every acknowledged write still there?"}
+      {/* A screen reader must not read out each new number. */}
+      {before} <span aria-live="off">{checked.toLocaleString("en")}</span> confirmed writes
+      {act === null && broken.size === 0 ? (
+        "."
+      ) : (
+        <>
+          , <span class="good">{lost}&nbsp;lost.</span>
+        </>
+      )}
     </>
   );
-}
-
-/** The node that leads most of the keys. */
-function busiest(keys: readonly WrittenKey[]): string | null {
-  const led = new Map<string, number>();
-  for (const { leader } of keys) if (leader !== null) led.set(leader, (led.get(leader) ?? 0) + 1);
-  return [...led].sort(([, a], [, b]) => b - a)[0]?.[0] ?? null;
-}
-
-function count(nodes: readonly string[], broken: ReadonlyMap<string, string>): number {
-  return nodes.filter((node) => broken.has(node)).length;
+  if (story.isResting.value) {
+    return ["The page has stopped writing.", "Touch it, move the mouse or press a key to go on."];
+  }
+  if (ring !== null && ring.lost > 0) {
+    const detail = "Keys that were on both wait until you continue with what is left, under Data.";
+    return ["Two databases have lost their data.", detail];
+  }
+  if (broken.size > 1) return ["Several databases are out.", "A key needs two of its three."];
+  if (ring === null || checked === 0) return ["The first writes are on their way …", ""];
+  for (const [node, what] of broken) {
+    return keys.some(({ leader, readFrom }) => leader === node || readFrom !== leader)
+      ? [`${node} is ${what}.`, "Its keys get new leaders. Is every confirmed write still there?"]
+      : [counted(`${node} is ${what}.`), "Its keys have new leaders, and each was read back."];
+  }
+  if (act?.what === "emptied") {
+    if (act.filledAfterMs === undefined) {
+      return [`${act.node} has lost all its data.`, "Its keys get new leaders, copies flow back …"];
+    }
+    const detail = `After ${seconds(act.filledAfterMs)} it had all its data back from the others.`;
+    return [counted(`${act.node} was emptied.`), detail];
+  }
+  if (act?.what === "repaired") {
+    const next = "Now something worse: a database loses all its data.";
+    return [
+      counted(`${act.node} is back.`),
+      ring.copying > 0 ? "It gets what it has missed …" : next,
+    ];
+  }
+  return [
+    counted(`${ring.nodes.length} databases,`),
+    "Each key has three copies, and one of them leads.",
+  ];
 }

@@ -1,82 +1,108 @@
-/** @module The ring: partitions on the circle, nodes inside, a line from each key to its leader. */
+/** @module The ring in the colours of its leaders, the keys on it, and inside the databases with a line to each key that they lead. */
 import { colourOf } from "../../view/colours.ts";
-import type { WrittenKey } from "./written-key.ts";
+import type { Ring, WrittenKey } from "./story.ts";
 
 export interface RingDrawingProps {
   readonly keys: readonly WrittenKey[];
-  readonly nodes: readonly string[];
+  readonly nodes: Ring["nodes"];
   /** What a node cannot do, by its id. */
   readonly broken: ReadonlyMap<string, string>;
+  /** The node that has lost its data and is getting it back. */
+  readonly empty: string | null;
+  readonly isWriting: boolean;
 }
 
-const SIZE = 380;
-const CENTRE = SIZE / 2;
-const RADIUS = 150;
-const INNER_RADIUS = 66;
-const NODE_RADIUS = 36;
-const KEY_RADIUS = 13;
+const RADIUS = 168;
+const INNER_RADIUS = 86;
+const DATABASE = "M-38-22v48a38 11 0 0 0 76 0v-48a38 11 0 0 0-76 0a38 11 0 0 0 76 0";
 
-export function RingDrawing({ keys, nodes, broken }: RingDrawingProps) {
-  const nodeAt = (index: number) => onCircle(INNER_RADIUS, index / nodes.length);
-  // Evenly, in the order of their partitions: two keys must not cover each other.
-  const inOrder = [...keys].sort((a, b) => (a.partition ?? 0) - (b.partition ?? 0));
-  const keyAt = (index: number) => onCircle(RADIUS, (index + 0.5) / keys.length);
+export function RingDrawing({ keys, nodes, broken, empty, isWriting }: RingDrawingProps) {
+  const ids = nodes.map(({ id }) => id);
+  const parts = withArcs(nodes).map((part) => {
+    const led = keys.filter(({ leader }) => leader === part.id);
+    const state = broken.get(part.id) ?? (part.id === empty ? "empty" : null);
+    const does = state ?? `leads ${led.length}`;
+    return { ...part, led, state, does, colour: colourOf(ids, part.id) };
+  });
+  const placed = parts
+    .flatMap((part) =>
+      part.led.map(({ name }, index) => {
+        const place = onCircle(RADIUS, part.from + (part.share * (index + 0.5)) / part.led.length);
+        return { ...part, name, place };
+      }),
+    )
+    .toSorted((a, b) => a.name - b.name);
+  const label = parts.map(({ id, does }) => `${id} ${does}`).join(", ");
   return (
-    <svg viewBox={`0 0 ${SIZE} ${SIZE}`} role="img" aria-label={described(keys, nodes, broken)}>
-      <circle class="ring" cx={CENTRE} cy={CENTRE} r={RADIUS} />
-      {inOrder.map((key, index) => {
-        const leader = nodes.indexOf(key.leader ?? "");
-        if (leader === -1) return null;
-        const [x1, y1] = keyAt(index);
-        const [x2, y2] = nodeAt(leader);
-        const style = { stroke: colourOf(nodes, key.leader) };
-        return <line key={key.name} class="led" x1={x1} y1={y1} x2={x2} y2={y2} style={style} />;
-      })}
-      {nodes.map((node, index) => {
-        const [x, y] = nodeAt(index);
-        const led = keys.filter(({ leader }) => leader === node).length;
-        const state = broken.get(node);
-        const style = state === undefined ? { fill: colourOf(nodes, node) } : {};
-        return (
-          <g key={node} class={state === undefined ? "node" : "node broken"}>
-            <circle cx={x} cy={y} r={NODE_RADIUS} style={style} />
-            <text x={x} y={y - 2}>
-              {node}
-            </text>
-            <text class="small" x={x} y={y + 13}>
-              {state ?? `leads ${led}`}
-            </text>
+    <svg class="key-ring" viewBox="-190 -190 380 380" role="img" aria-label={`The ring: ${label}`}>
+      <circle class="ring" r={RADIUS} />
+      {parts.map(({ id, from, share, colour, state }) => (
+        <circle
+          key={id}
+          class="ring moves"
+          r={RADIUS}
+          pathLength={360}
+          style={{
+            stroke: state === null ? colour : "var(--line)",
+            strokeDasharray: `${360 * share} 360`,
+            rotate: `${from - 0.25}turn`,
+          }}
+        />
+      ))}
+      {parts.map(({ id, at }) => (
+        <g key={id} class={id === empty ? "copies flowing" : "copies"}>
+          {parts.map((from) => (
+            <path key={from.id} d={`M${from.at}L${at}`} style={{ stroke: from.colour }} />
+          ))}
+        </g>
+      ))}
+      {placed.map(({ name, place, at, colour, state }) => (
+        <g key={name} class="node" style={{ color: state === null ? colour : "var(--soft)" }}>
+          <path
+            class={`writes moves ${isWriting && state === null ? "flowing" : ""}`}
+            d={`M${place}L${at}`}
+          />
+          <g class="moves" style={moved(place)}>
+            <circle r={16} />
+            <text y={5}>{name}</text>
           </g>
-        );
-      })}
-      {inOrder.map((key, index) => {
-        const [x, y] = keyAt(index);
-        return (
-          <g key={key.name} class="node">
-            <circle cx={x} cy={y} r={KEY_RADIUS} style={{ fill: colourOf(nodes, key.leader) }} />
-            <text x={x} y={y + 4}>
-              {key.name.replace("key ", "")}
-            </text>
-          </g>
-        );
-      })}
+        </g>
+      ))}
+      {parts.map(({ id, at, colour, state, does }) => (
+        <g key={id} style={{ ...moved(at), color: colour }}>
+          {["hollow", "full"].map((layer) => (
+            <g
+              key={layer}
+              class={`database ${layer} ${state === null ? "" : broken.has(id) ? "broken" : "empty"}`}
+            >
+              <path d={DATABASE} />
+              <text y={8}>{id}</text>
+              <text class="small" y={24}>
+                {does}
+              </text>
+            </g>
+          ))}
+        </g>
+      ))}
     </svg>
   );
 }
 
-function onCircle(radius: number, share: number): [x: number, y: number] {
-  const angle = 2 * Math.PI * share - Math.PI / 2;
-  return [CENTRE + radius * Math.cos(angle), CENTRE + radius * Math.sin(angle)];
+/** Each node gets the share of the circle that it leads, as near to itself as it can be. In turns. */
+function withArcs(nodes: Ring["nodes"]) {
+  const all = nodes.reduce((sum, { partitions }) => sum + partitions.leader, 0) || 1;
+  let [end, turned] = [0, 0];
+  const arcs = nodes.map(({ id, partitions }, index) => {
+    const [from, share, own] = [end, partitions.leader / all, index / nodes.length];
+    end += share;
+    turned += share * (own - from - share / 2);
+    return { id, from, share, at: onCircle(INNER_RADIUS, own) };
+  });
+  return arcs.map((arc) => ({ ...arc, from: arc.from + turned }));
 }
 
-function described(
-  keys: readonly WrittenKey[],
-  nodes: readonly string[],
-  broken: ReadonlyMap<string, string>,
-): string {
-  const parts = nodes.map((node) => {
-    const led = keys.filter(({ leader }) => leader === node).length;
-    return `${node} ${broken.get(node) ?? `leads ${led} of ${keys.length} keys`}`;
-  });
-  return parts.join(", ");
+function onCircle(radius: number, turns: number): readonly [x: number, y: number] {
+  return [radius * Math.sin(2 * Math.PI * turns), -radius * Math.cos(2 * Math.PI * turns)];
 }
+
+const moved = ([x, y]: readonly [number, number]) => ({ translate: `${x}px ${y}px` });

@@ -1,0 +1,75 @@
+/**
+ * @module
+ * The tour of the local stack: the first act on the first page, then from panel to panel. It has no state: each panel is a
+ * stop, and whoever goes elsewhere has left it.
+ */
+
+import { useMemo } from "preact/hooks";
+import type { PatternId } from "../../../shared/patterns.ts";
+import { sceneOf } from "../panels/coordinator-ring/demo.tsx";
+import { writeAndReadBack } from "../panels/coordinator-ring/story.ts";
+import { openFaults } from "../stack/faults.ts";
+import { Action } from "../view/action.tsx";
+import { key } from "./key.ts";
+import type { DemoProps } from "./panels.ts";
+import { linkTo } from "./place.ts";
+
+/** What one does at each stop, in their order. */
+const STOPS: Readonly<Record<PatternId, string>> = {
+  "coordinator-ring": "kill a database",
+  "distributed-lock": "freeze a lock holder",
+  "cache-aside": "storm a cache",
+  "line-streams": "kill a queue worker",
+  "quorum-consistency": "test a quorum",
+  "rate-limiting": "flood a limiter",
+  "session-store": "sign out all devices",
+  leaderboard: "rank 50 players",
+  "sharding-replica": "let replicas lag",
+  "bloom-sstable": "kill the Worker",
+};
+
+export function FirstAct({ stage }: DemoProps) {
+  const story = useMemo(() => writeAndReadBack(stage), [stage]);
+  const { drawing, says, broken, actions, timeline } = sceneOf(story, stage, false);
+  return (
+    <>
+      <div class="drawing">{drawing}</div>
+      <p class={broken ? "says bad" : "says"} role="status">
+        {broken || says}
+      </p>
+      <div class="actions">
+        {actions}
+        {story.act.value !== null && <NextStop after="coordinator-ring" />}
+      </div>
+      {timeline}
+    </>
+  );
+}
+
+export function TourBar({ at }: { readonly at: PatternId }) {
+  const ids = Object.keys(STOPS);
+  const stop = ids.indexOf(at) + 1;
+  return (
+    <nav class="tour" aria-label="Tour">
+      <a href={linkTo()} aria-label="Leave the tour">
+        Leave
+      </a>
+      <progress aria-label="Stops of the tour" value={stop} max={ids.length} />
+      <span>
+        {stop} of {ids.length}
+      </span>
+      <NextStop after={at} />
+    </nav>
+  );
+}
+
+/** Repairs the stores first: the next panel begins with all of them. */
+function NextStop({ after }: { readonly after: PatternId }) {
+  const stops = Object.entries(STOPS);
+  const [id, what] = stops[stops.findIndex(([id]) => id === after) + 1] ?? [];
+  const go = async () => {
+    await openFaults(key.value ?? "")?.repairAll();
+    location.hash = linkTo(id ?? "lab-report");
+  };
+  return <Action run={go}>{what === undefined ? "Last: compare them" : `Next: ${what}`}</Action>;
+}

@@ -1,0 +1,70 @@
+/**
+ * @module
+ * Makes the moving picture of README.md from the first page of the console:
+ *
+ * ```sh
+ * npm run exec -- --own-stack -- npx node local/console/picture.ts
+ * ```
+ *
+ * Each frame is shown for as long as it was on the page. A busy machine makes fewer frames, not a faster film.
+ */
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import sharp from "sharp";
+import { ROOT } from "../command/origin.ts";
+import { launchBrowser } from "../testing/browser.ts";
+
+const PATH = join(ROOT, "docs", "console.gif");
+const BYTES_MAX = 1_000_000;
+const FRAME_MS = 125;
+const LAST_FRAME_MS = 1_500;
+/** The timeline fills before the film begins. */
+const WARM_UP_MS = 14_000;
+const BEFORE_MS = 2_000;
+const AFTER_MS = 2_500;
+
+const browser = await launchBrowser();
+const page = await browser.newPage({ viewport: { width: 1200, height: 700 } });
+await page.goto(`${process.env["URL"]}/#key=${process.env["KEY"]}`);
+await page.getByText(/\d confirmed writes/).waitFor();
+await sleep(WARM_UP_MS);
+const clip = await page.locator(".first-act").boundingBox();
+if (clip === null) throw new Error("The first page has no first act.");
+
+let isOver = false;
+const kill = async () => {
+  await sleep(BEFORE_MS);
+  // With the keyboard: its ring around the button shows the press.
+  await page.getByRole("button", { name: "Kill a database" }).press("Enter", { delay: FRAME_MS });
+  await page.getByText(/is dead\. \d+ confirmed writes, 0\slost/).waitFor();
+  await sleep(AFTER_MS);
+};
+const killed = kill().finally(() => (isOver = true));
+
+let frames: { readonly png: Buffer; readonly atMs: number }[] = [];
+while (!isOver) {
+  const atMs = performance.now();
+  const [png] = await Promise.all([page.screenshot({ clip }), sleep(FRAME_MS)]);
+  frames.push({ png, atMs });
+}
+await killed;
+await browser.close();
+
+let gif = await filmOf(frames);
+while (gif.length >= BYTES_MAX) {
+  frames = frames.filter((_, index) => index % 2 === 0);
+  gif = await filmOf(frames);
+}
+await writeFile(PATH, gif);
+process.stdout.write(`${PATH}: ${frames.length} frames, ${gif.length} bytes\n`);
+
+function filmOf(shown: typeof frames): Promise<Buffer> {
+  const pngs = shown.map(({ png }) => png);
+  const delay = shown.map(({ atMs }, index) =>
+    Math.round((shown[index + 1]?.atMs ?? atMs + LAST_FRAME_MS) - atMs),
+  );
+  return sharp(pngs, { join: { animated: true } })
+    .gif({ delay, colours: 128, dither: 0, interFrameMaxError: 8 })
+    .toBuffer();
+}
