@@ -1,10 +1,7 @@
 /**
  * @module
- * Makes the moving picture of README.md from the first page of the console:
- *
- * ```sh
- * npm run exec -- --own-stack -- npx node local/console/picture.ts
- * ```
+ * Makes the moving picture of README.md from the first page of the console, while `npm start` runs. The argument is the data
+ * folder of that stack, if it is not `.local`.
  *
  * Each frame is shown for as long as it was on the page. A busy machine makes fewer frames, not a faster film.
  */
@@ -12,7 +9,8 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import sharp from "sharp";
-import { ROOT } from "../command/origin.ts";
+import { DATA_DIR, ROOT } from "../command/origin.ts";
+import { readStack } from "../stack-file.ts";
 import { launchBrowser } from "../testing/browser.ts";
 
 const PATH = join(ROOT, "docs", "console.gif");
@@ -24,9 +22,11 @@ const WARM_UP_MS = 14_000;
 const BEFORE_MS = 2_000;
 const AFTER_MS = 2_500;
 
+const stack = readStack(process.argv[2] ?? DATA_DIR);
+if (stack === null) throw new Error("No stack is running. Start one with npm start.");
 const browser = await launchBrowser();
 const page = await browser.newPage({ viewport: { width: 1200, height: 700 } });
-await page.goto(`${process.env["URL"]}/#key=${process.env["KEY"]}`);
+await page.goto(`${stack.url}/#key=${stack.key}`);
 await page.getByText(/\d confirmed writes/).waitFor();
 await sleep(WARM_UP_MS);
 const clip = await page.locator(".first-act").boundingBox();
@@ -49,6 +49,8 @@ while (!isOver) {
   frames.push({ png, atMs });
 }
 await killed;
+await page.getByRole("button", { name: "Repair everything" }).click();
+await page.getByText("All stores work").waitFor();
 await browser.close();
 
 let gif = await filmOf(frames);
