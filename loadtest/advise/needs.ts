@@ -1,7 +1,7 @@
 /** @module What the source article ranks by: five needs, and reliability. A ranking compares patterns, and recommends none. */
 import type { PatternId } from "../../shared/patterns.ts";
 import { rateText, timeText } from "../numbers/format.ts";
-import { type Estimate, proportion } from "../numbers/interval.ts";
+import { type Estimate, isCertainlyBetter, proportion } from "../numbers/interval.ts";
 import type { PatternResult } from "../numbers/results.ts";
 import { rank } from "./ranking.ts";
 
@@ -47,7 +47,7 @@ const NEEDS: readonly [title: string, advice: string, Measure, among?: readonly 
   ],
 ];
 
-/** Patterns that are named for a need. If more share the first rank, none is. */
+/** Patterns that are named for a need. Of more, none is if the best is not certainly better than any other. */
 const NAMED_MAX = 3;
 
 export interface Need {
@@ -67,10 +67,16 @@ export const rankNeeds = (results: readonly PatternResult[]): Need[] =>
       const isCandidate = result.failures.length === 0 && (among?.includes(pattern) ?? true);
       return isCandidate && estimate ? [{ pattern, estimate }] : [];
     });
-    const ranked = rank(candidates, better);
+    const sign = better === "higher" ? -1 : 1;
+    const sorted = candidates.toSorted((a, b) => sign * (a.estimate.value - b.estimate.value));
+    const isClear =
+      sorted.length <= NAMED_MAX ||
+      sorted.some(({ estimate }) =>
+        isCertainlyBetter(sorted[0]?.estimate ?? estimate, estimate, better),
+      );
     const text = better === "higher" ? rateText : timeText;
-    const best = ranked
-      .slice(0, ranked[NAMED_MAX]?.rank === 1 ? 0 : NAMED_MAX)
+    const best = sorted
+      .slice(0, isClear ? NAMED_MAX : 0)
       .map(({ pattern, estimate }) => ({ pattern, number: text(estimate.value) }));
     return { title, advice, measure: name, best };
   });

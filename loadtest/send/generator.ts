@@ -85,6 +85,8 @@ function environment({ target, runId, seed }: GeneratorOptions, taskPath: string
   // K6_VUS and its like would replace the options of the journey.
   const shell = Object.entries(process.env).filter(([name]) => !name.startsWith("K6_"));
   return {
+    // With one caller k6 has a small heap. By default it would pause to collect it after every 60 requests, which shows in the P99.
+    GOGC: "800",
     ...Object.fromEntries(shell),
     KV_LAB_URL: target.url,
     KV_LAB_KEY: target.key,
