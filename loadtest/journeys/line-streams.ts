@@ -49,6 +49,9 @@ export const { options, setup, run, teardown } = defineJourney({
   meta,
   setup: prepare,
   request,
+  leave(service, run) {
+    while (held.length > 0) acknowledge(service, run);
+  },
   verify,
   cleanUp: (service, run) => service.sendAll([topic(run).delete()]),
 });
