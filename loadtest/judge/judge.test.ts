@@ -155,6 +155,13 @@ describe("doubts about a measurement", () => {
       },
     }));
     expect(doubts({ loads })[0]).toMatch(/^k6 was too slow: its caller spent \d+ % of the time/);
+    // A service that answers in 0.3 ms, with pauses of as long.
+    const [fast] = syntheticRun({ patterns: ["leaderboard"], meanMs: 0.6, plannedMs: 50 }).sessions;
+    const alone = (fast?.loads ?? []).slice(0, 1).map(({ requests, ...load }) => ({
+      ...load,
+      requests: { ...requests, durationUs: requests.durationUs.map(() => 300) },
+    }));
+    expect(doubts({ loads: alone }).join()).not.toContain("too slow");
   });
 
   it("arise if samples have a gap, do not cover the loads, or are missing", ({ expect }) => {

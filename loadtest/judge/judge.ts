@@ -13,7 +13,7 @@
  */
 
 import { percent, whole } from "../numbers/format.ts";
-import { singleLoad, spanOf, sumOf } from "../numbers/load-numbers.ts";
+import { type Span, singleLoad, spanOf, sumOf } from "../numbers/load-numbers.ts";
 import {
   CALLERS_IDLE_MAX,
   cpusOf,
@@ -25,6 +25,8 @@ import type { JourneyMeta } from "../protocol/journey-meta.ts";
 import type { RequestRecord } from "../protocol/lines.ts";
 import type { Load, Resources, Run, Session } from "../run-file/schema.ts";
 
+/** k6 needs about half as long between two requests at best. Beside a fast service that is a large part, and no doubt. */
+const USUAL_PAUSE_MS = 0.5;
 /** The part of the time in which a cgroup quota may throttle k6. */
 const THROTTLED_SHARE_MAX = 0.05;
 /** The highest use of the CPUs that k6 is limited to. */
@@ -133,9 +135,12 @@ function loadDoubt(load: Load): string | false {
   const { kind, callers, requests } = load;
   if (requests.endStepMs.length === 0)
     return `a load of ${callers} callers (${kind}) has no result`;
-  const idle = kind === "response" ? singleLoad(load).idlePart : 0;
+  const { idlePart: idle, meanMs } = singleLoad(load);
+  const pauseMs = (meanMs * idle) / (1 - idle);
   return (
+    kind === "response" &&
     idle > CALLERS_IDLE_MAX &&
+    pauseMs > USUAL_PAUSE_MS &&
     `k6 was too slow: its caller spent ${percent(idle)} of the time between requests (allowed: ${percent(CALLERS_IDLE_MAX)})`
   );
 }
@@ -151,7 +156,15 @@ function resourceDoubts(loads: readonly Load[], resources: Resources): (string |
   const share = (cpusOf(resources, "generator", alone) ?? 0) / allowedCpus;
   const pinnedBusy = allowedCpus < machineCpus ? (allowedCpusBusy ?? 0) : 0;
   const endMs = Math.max(0, ...spans.map(({ toMs }) => toMs));
-  const gapMs = timesMs.reduce((most, ms, at) => Math.max(most, ms - (timesMs[at - 1] ?? ms)), 0);
+  // Between two loads the lab itself is busy with the answers.
+  const gapMs = timesMs.reduce((most, atMs, place) => {
+    const within = ({ fromMs, toMs }: Span) =>
+      Math.min(atMs, toMs) - Math.max(timesMs[place - 1] ?? atMs, fromMs);
+    return Math.max(
+      most,
+      sumOf(spans, (span) => Math.max(0, within(span))),
+    );
+  }, 0);
   return [
     others > OTHERS_MAX &&
       `other programs or virtual machines used ${percent(others)} of the CPU (allowed: ${percent(OTHERS_MAX)})`,

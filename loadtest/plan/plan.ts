@@ -99,7 +99,7 @@ const LATE_MAX_MS = 5_000;
 /** A load without a time ends early if its answers take longer than this, so that a service that only times out blocks no run. */
 const PATIENCE = { withinMs: 150_000, moreMsEach: 150 };
 /** Time for the callers to open their connections. */
-const LEAD_MS = { local: 50, remote: 1_000 } as const;
+const LEAD_MS = { local: 20, remote: 1_000, each: 2 } as const;
 
 /** The load as k6 needs it. `first`: the number of its first request. */
 export function scheduleOf(
@@ -111,7 +111,7 @@ export function scheduleOf(
   return {
     ...{ first, requests, callers, perSecond: perSecond ?? null },
     ...(forMs === undefined ? PATIENCE : { withinMs: forMs + lateMs, moreMsEach: 0 }),
-    leadMs: callers === 1 ? 0 : LEAD_MS[target],
+    leadMs: callers === 1 ? 0 : LEAD_MS[target] + callers * LEAD_MS.each,
   };
 }
 
