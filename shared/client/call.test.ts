@@ -33,7 +33,7 @@ const problem = (status: number, members: object) =>
 const done = () => Response.json({ rank: 1 });
 
 /** No program can make such a response itself. */
-function withType(type: ResponseType): Response {
+function withType(type: Response["type"]): Response {
   const [response, status] = [new Response(), 0];
   return Object.defineProperties(response, {
     ...{ type: { value: type }, status: { value: status }, ok: { value: false } },

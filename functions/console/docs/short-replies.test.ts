@@ -10,7 +10,7 @@ describe("the document of the API reference", () => {
     const app = createApp(createDepsFor());
     const env = { INSTANCE: "test" } as Env;
     const reply = await app.request("/openapi.json", {}, env, CONTEXT as never);
-    const { paths } = withShortReplies(await reply.json());
+    const { paths } = withShortReplies(JSON.parse(await reply.text()));
     expect(JSON.stringify(paths)).not.toContain('"$ref"');
     const { responses } = paths["/leaderboard/boards/{board}"]?.["put"] ?? {};
     expect(responses?.["409"]).toEqual({ description: "Conflict `board_differs`" });

@@ -12,6 +12,18 @@ export class Claim {
     if (!holds) this.wrong.value += 1;
   }
 
+  /** `how`, if a check has failed. */
+  broken(how: string): string | false {
+    return this.wrong.value > 0 && how;
+  }
+
+  /** "late writes refused: 2 of 2". */
+  share(label: string): Figure {
+    const [checked, wrong] = [this.checked.value, this.wrong.value];
+    if (checked === 0) return { label, value: "–" };
+    return { label, value: `${checked - wrong} of ${checked}`, tone: wrong === 0 ? "good" : "bad" };
+  }
+
   /** "lost (83 reads checked): 0". Green only after a check. */
   figure(label: string, checks: string): Figure {
     const [checked, wrong] = [this.checked.value, this.wrong.value];

@@ -325,6 +325,50 @@ describe.runIf(HAS_BROWSER)("the console", () => {
     await page.close();
   });
 
+  it("opens a second window, whose lock goes to the first one when it is closed", async ({
+    expect,
+  }) => {
+    const first = await open("distributed-lock");
+    await first.getByRole("button", { name: "Open a second window" }).focus();
+    const [second] = await Promise.all([
+      first.waitForEvent("popup"),
+      first.keyboard.press("Enter"),
+    ]);
+    await second.getByText("This window has the lock, and another one waits in line.").waitFor();
+    await first.getByText("Another window has the lock, and this one waits in line.").waitFor();
+    expect(await violations(second)).toEqual([]);
+    await second.getByRole("button", { name: "Close this window" }).focus();
+    // The window may be gone before the key is up.
+    await Promise.allSettled([second.keyboard.press("Enter")]);
+    await first
+      .getByText("This window has got the lock. The other one never released it.")
+      .waitFor();
+    await first.locator("dd.good", { hasText: /^(\d+) of \1$/ }).waitFor();
+    await first.close();
+  });
+
+  it("deletes what a closed page has left, and nothing of a page that is open", async ({
+    expect,
+  }) => {
+    const kv = createClient(started.stack);
+    const statusOf = async (topic: string) =>
+      (await kv.request("GET /line-streams/topics/{topic}", { path: { topic } })).response?.status;
+    const shop = async () => {
+      const page = await open("line-streams/data");
+      const made = page.waitForResponse(/topics\/console-\d+$/);
+      await page.getByRole("link", { name: "See it work" }).click();
+      return { page, topic: (await made).url().split("/").at(-1) ?? "" };
+    };
+    const [closed, stays] = [await shop(), await shop()];
+    await closed.page.evaluate("void (fetch = () => new Promise(() => {}))");
+    await closed.page.close();
+    expect(await statusOf(closed.topic)).toBe(200);
+    const next = await open("line-streams/data");
+    await expect.poll(() => statusOf(closed.topic), { timeout: WAIT_MS }).toBe(404);
+    expect(await statusOf(stays.topic)).toBe(200);
+    await Promise.all([next.close(), stays.page.close()]);
+  });
+
   it("has each of its panels tried", ({ expect }) => {
     const ids = PATTERNS.map(({ id }) => id);
     expect(TOGETHER.flat().toSorted()).toEqual(ids.toSorted());

@@ -125,24 +125,22 @@ interface LanePartProps {
 
 function LanePart({ lane: { name, ticks, note }, y, right, x, fromMs }: LanePartProps) {
   const middle = y + LANE_HEIGHT / 2;
+  // One for each colour: hundreds of elements would slow down the requests.
+  const paths = new Map<string, string>();
+  for (const { atMs, untilMs = atMs, colour } of ticks) {
+    if (untilMs < fromMs) continue;
+    const width = Math.max(1.6, x(untilMs) - x(atMs) - 1);
+    paths.set(colour, `${paths.get(colour) ?? ""}M${x(atMs)} ${middle - 7}h${width}v14h${-width}z`);
+  }
   return (
     <g>
       <text x={0} y={middle + 4}>
         {name}
       </text>
       <line class="lane" x1={NAMES_WIDTH} x2={right} y1={middle} y2={middle} />
-      {ticks
-        .filter(({ atMs, untilMs = atMs }) => untilMs > fromMs)
-        .map(({ atMs, untilMs, colour }, index) => (
-          <rect
-            key={index}
-            x={x(atMs)}
-            y={middle - 7}
-            width={untilMs === undefined ? 1.6 : Math.max(2, x(untilMs) - x(atMs))}
-            height={14}
-            style={{ fill: colour }}
-          />
-        ))}
+      {[...paths].map(([fill, d]) => (
+        <path key={fill} d={d} style={{ fill }} />
+      ))}
       {note !== undefined && (
         <text class="note" x={right + 8} y={middle + 4}>
           {note}

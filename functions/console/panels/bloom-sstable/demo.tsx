@@ -1,134 +1,111 @@
 /** @module The store at work: 10,000 orders are written, while one kills the Worker that has them in its memory. */
-import { useSignal } from "@preact/signals";
-import { useMemo } from "preact/hooks";
-import type { DemoProps } from "../../app/panels.ts";
-import { Action } from "../../view/action.tsx";
-import { type Figure, Scene } from "../../view/scene.tsx";
-import { type Mark, Timeline } from "../../view/timeline.tsx";
-import { Drawing } from "./drawing.tsx";
-import { ORDERS } from "./orders.ts";
+import { seconds } from "../../view/duration.ts";
+import { Frame, Label, Picture, WIDTH } from "../../view/parts.tsx";
+import { demoOf, type Figure } from "../../view/scene.tsx";
+import { Traced } from "../../view/timeline.tsx";
 import { sizeText } from "./size-text.ts";
-import { BATCH, type Run, type Story, writeAndReadBack } from "./story.ts";
+import { BATCH, Orders, type StoreStats } from "./story.ts";
 
 export const effort =
-  "It writes 10,000 keys of 1 KB in 100 requests, and reads them back. It deletes them when you leave, or when you open it again.";
+  "It writes 10,000 keys of 1 KB in 100 requests, and reads them back. They expire after ten minutes.";
 
-const ALL = inWords(ORDERS);
+const TITLE = `Each stroke is ${BATCH} confirmed orders, a new table, or a merge`;
+/** A full memtable becomes a table. */
+const FULL_BYTES = 2 * 1_024 * 1_024;
+/** 10,000 orders reach no deeper level. */
+const LEVELS = ["Full memory becomes a sorted table", "Four tables are merged into one order"];
 
-export function Demo({ stage }: DemoProps) {
-  const story = useMemo(() => writeAndReadBack(stage), [stage]);
-  const marks = useSignal<readonly Mark[]>([]);
-  const { faults } = stage;
-  const run = story.run.value;
-  const isDown = faults?.broken.value?.has("worker") ?? false;
-  const isBusy = run.phase === "writing" || run.phase === "checking";
-  return (
-    <Scene
-      drawing={<Drawing stats={story.stats.value} isDown={isDown} />}
-      says={whatHappens(run, isDown)}
-      tone={run.lost !== null && run.lost > 0 ? "bad" : undefined}
-      actions={
-        <>
-          {LOCAL_STACK && faults !== null && (
-            <Action
-              kind="main"
-              disabled={isDown}
-              run={() =>
-                story.killWhileWriting(() => {
-                  marks.value = [{ atMs: performance.now(), label: "Worker killed" }];
-                  return faults.harm("worker", "crash");
-                })
-              }
-            >
-              Kill the Worker while it writes
-            </Action>
-          )}
-          <Action
-            kind={faults === null ? "main" : undefined}
-            disabled={isBusy}
-            run={async () => story.write()}
-          >
-            Write {ALL} orders
-          </Action>
-        </>
-      }
-      figures={figuresOf(story)}
-      timeline={
-        <Timeline
-          title={`Each stroke is ${BATCH} confirmed orders, a new table, or a merge`}
-          marks={marks.value}
-          lanes={[
-            lane("orders", story.writtenAtMs.value, "var(--c1)"),
-            lane("new table", story.tablesAtMs.value, "var(--c2)"),
-            lane("merge", story.mergesAtMs.value, "var(--c3)"),
-          ]}
-        />
-      }
-    />
-  );
+export const Demo = demoOf(
+  (stage) => new Orders(stage),
+  (story, { faults, trace }) => {
+    const isSilent = story.wasKilled.value && story.silenceMs.value === null && story.isBusy;
+    const isDown = isSilent || (faults?.broken.value?.has("worker") ?? false);
+    const kill = { run: () => story.killWhileWriting(), disabled: isDown };
+    return {
+      drawing: <Tables stats={story.stats.value} isDown={isDown} />,
+      says: whatHappens(story, isDown),
+      broken: !!story.lost.value && `${story.lost} confirmed orders did not come back as written.`,
+      buttons: [
+        LOCAL_STACK && faults !== null && { label: "Kill the Worker while it writes", ...kill },
+        { label: "Write 10,000 orders", run: () => story.write(), disabled: story.isBusy },
+      ],
+      figures: figuresOf(story),
+      timeline: <Traced title={TITLE} trace={trace} lanes={["orders", "new table", "merge"]} />,
+    };
+  },
+);
+
+function whatHappens({ phase, wasKilled }: Orders, isDown: boolean): string {
+  if (isDown) {
+    return "**The Worker is killed, and its memory is gone.** It restarts, and reads the log on its disk …";
+  }
+  return {
+    stopped: "The demonstration has stopped. Press a button to start it again.",
+    writing: "A shop is writing 10,000 orders into the store …",
+    checking: "All 10,000 orders are confirmed. Each one is read back …",
+    checked: wasKilled.value
+      ? "**All 10,000 confirmed orders are there,** although the Worker was killed while it wrote them."
+      : `All 10,000 confirmed orders are there.${LOCAL_STACK ? " Kill the Worker while it writes: none may be missing." : ""}`,
+  }[phase.value];
 }
 
-function whatHappens({ phase, lost, wasKilled, silence }: Run, isDown: boolean) {
-  if (isDown || (wasKilled && silence === null)) {
-    return (
-      <>
-        <b>The Worker is killed, and its memory is gone.</b> It restarts, and reads the log on its
-        disk …
-      </>
-    );
-  }
-  if (lost !== null && lost > 0) {
-    return `The promise is broken: of ${ALL} confirmed orders, ${inWords(lost)} did not come back as written.`;
-  }
-  switch (phase) {
-    case "stopped":
-      return "The demonstration has stopped. Press a button to start it again.";
-    case "writing":
-      return `A shop is writing ${ALL} orders into the store …`;
-    case "checking":
-      return `All ${ALL} orders are confirmed. Each one is read back …`;
-    case "checked":
-      return wasKilled ? (
-        <>
-          <b>All {ALL} confirmed orders are there,</b> although the Worker was killed while it wrote
-          them.
-        </>
-      ) : (
-        `All ${ALL} confirmed orders are there.${LOCAL_STACK ? " Kill the Worker while it writes: none may be missing." : ""}`
-      );
-  }
-}
-
-function figuresOf({ run, stats, memoryBytesMax }: Story): readonly Figure[] {
-  const { acknowledged, lost, silence } = run.value;
-  const allowedBytes = stats.value?.ledgerLimitBytes;
+function figuresOf(story: Orders): readonly Figure[] {
+  const [lost, silenceMs] = [story.lost.value, story.silenceMs.value];
+  const [mostBytes, limitBytes] = [story.memoryBytesMax.value, story.stats.value?.ledgerLimitBytes];
   return [
-    { label: "confirmed orders", value: inWords(acknowledged) },
+    { label: "confirmed orders", value: story.acknowledged.value.toLocaleString("en") },
+    lost === null
+      ? { label: "lost", value: "–" }
+      : { label: "lost (10,000 read back)", value: lost, tone: lost === 0 ? "good" : "bad" },
+    { label: "until the Worker was back", value: silenceMs === null ? "–" : seconds(silenceMs) },
     {
-      label: lost === null ? "lost" : `lost (${inWords(acknowledged)} read back)`,
-      value: lost === null ? "–" : inWords(lost),
-      tone: lost === null ? undefined : lost === 0 ? "good" : "bad",
-    },
-    {
-      label: "until the Worker was back",
-      value:
-        silence === null ? "–" : `${((silence.untilMs - silence.fromMs) / 1_000).toFixed(1)} s`,
-    },
-    {
-      label:
-        allowedBytes === undefined
-          ? "most memory"
-          : `most memory (limit ${sizeText(allowedBytes)})`,
-      value: sizeText(memoryBytesMax.value),
-      tone: allowedBytes === undefined || memoryBytesMax.value <= allowedBytes ? undefined : "bad",
+      label: limitBytes ? `most memory (limit ${sizeText(limitBytes)})` : "most memory",
+      value: sizeText(mostBytes),
+      tone: limitBytes && mostBytes > limitBytes ? "bad" : undefined,
     },
   ];
 }
 
-function lane(name: string, timesMs: readonly number[], colour: string) {
-  return { name, ticks: timesMs.map((atMs) => ({ atMs, colour })) };
-}
-
-function inWords(count: number): string {
-  return count.toLocaleString("en");
+/** Where the orders are: in memory and in the log, then in sorted tables on the disk. */
+function Tables({ stats, isDown }: { readonly stats: StoreStats | null; isDown: boolean }) {
+  const bytes = (stats?.memtableBytes ?? 0) + (stats?.immutableBytes ?? 0);
+  const tank = (x: number, name: string, fill: string | null) => (
+    <g transform={`translate(${x} 24)`}>
+      <Label at={[0, -8]} text={`${name}: ${fill ? sizeText(bytes) : "gone"}`} />
+      <Frame box={[0, 0, 180, 60]} colour={fill && "var(--line)"} />
+      {fill && (
+        <rect
+          class="moves"
+          x={5}
+          y={5}
+          width={170 * Math.min(1, bytes / FULL_BYTES)}
+          height={50}
+          rx={5}
+          style={{ fill }}
+        />
+      )}
+    </g>
+  );
+  const level = (title: string, depth: number) => {
+    const { tables = 0, bytes = 0 } = stats?.levels[depth] ?? {};
+    const step = Math.min(61, (WIDTH - 8) / tables);
+    const table = { y: 5, width: 0.9 * step, height: 28, style: { fill: `var(--c${depth + 2})` } };
+    return (
+      <g key={title} transform={`translate(2 ${122 + 76 * depth})`}>
+        <Label at={[0, -8]} text={tables > 0 ? `${title}: ${sizeText(bytes)}` : title} />
+        <Frame box={[0, 0, WIDTH - 4, 38]} />
+        {Array.from({ length: tables }, (_, place) => (
+          <rect key={place} x={5 + place * step} rx={5} {...table} />
+        ))}
+      </g>
+    );
+  };
+  const tables = LEVELS.map((_, depth) => `${stats?.levels[depth]?.tables ?? 0} tables`);
+  return (
+    <Picture height={240} says={[`memory: ${isDown ? "gone" : sizeText(bytes)}`, ...tables]}>
+      {tank(2, "Memory", isDown ? null : "var(--c1)")}
+      {tank(WIDTH - 182, "Log on disk", "var(--c4)")}
+      {LEVELS.map(level)}
+    </Picture>
+  );
 }

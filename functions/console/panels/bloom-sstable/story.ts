@@ -1,118 +1,113 @@
 /** @module Writes 10,000 orders, and reads back each one that was acknowledged. Meanwhile the Worker may be killed. */
-import { type ReadonlySignal, signal } from "@preact/signals";
+import { signal } from "@preact/signals";
+import type { Operations } from "../../../../shared/client/index.ts";
+import { newId } from "../../../../shared/client/new-id.ts";
 import type { Stage } from "../../run/stage.ts";
-import { type OrderStore, orderStore } from "./order-store.ts";
-import { countIntact, ORDERS } from "./orders.ts";
-import { type Watched, watchedStore } from "./watched-store.ts";
+import { must } from "../../view/must.ts";
+import { countIntact, ORDERS, orderOf, type Stored } from "./orders.ts";
 
-export interface Run {
-  readonly phase: "writing" | "checking" | "checked" | "stopped";
-  /** Orders whose write was acknowledged. */
-  readonly acknowledged: number;
-  /** Acknowledged orders that a read did not return as they were written. Null until all were read. */
-  readonly lost: number | null;
-  readonly wasKilled: boolean;
-  /** From the last acknowledgement before the Worker was killed to the first one after it. */
-  readonly silence: Silence | null;
-}
-
-export interface Silence {
-  readonly fromMs: number;
-  readonly untilMs: number;
-}
-
-export interface Story extends Watched {
-  readonly run: ReadonlySignal<Run>;
-  /** When a batch of orders was acknowledged. */
-  readonly writtenAtMs: ReadonlySignal<readonly number[]>;
-  /** Changes all orders, unless that is going on. */
-  write(): void;
-  /** Calls `kill` while orders are being written. It resolves once the Worker is gone. */
-  killWhileWriting(kill: () => Promise<void>): Promise<void>;
-}
+export type StoreStats = Operations["GET /bloom-sstable/stores/{store}/stats"]["data"];
 
 export const BATCH = 100;
-const WRITERS = 3;
-const PAUSE_MS = 25;
-const TICKS_MAX = 400;
+/** One for all pages: a store cannot be deleted. */
+const path = { store: "console-orders" };
+/** The orders expire: a page that is closed has no time to delete so many. */
+const ORDER_TTL_MS = 10 * 60_000;
 /** The Worker is killed while so many orders of a run are acknowledged: not at its very beginning, and not at its end. */
-const KILL_FROM = 2_000;
-const KILL_UNTIL = 8_000;
+const [KILL_FROM, KILL_UNTIL] = [2_000, 8_000];
+/** So many new tables are merged. */
+const MERGED_FROM = 4;
+const STEP_MS = 25;
 
-const NEW_RUN: Run = {
-  phase: "writing",
-  acknowledged: 0,
-  lost: null,
-  wasKilled: false,
-  silence: null,
-};
+export class Orders {
+  readonly phase = signal<"writing" | "checking" | "checked" | "stopped">("stopped");
+  readonly acknowledged = signal(0);
+  /** Acknowledged orders that a read did not return as they were written. Null until all were read. */
+  readonly lost = signal<number | null>(null);
+  readonly wasKilled = signal(false);
+  /** From the last acknowledgement before the Worker was killed to the first one after it. */
+  readonly silenceMs = signal<number | null>(null);
+  readonly stats = signal<StoreStats | null>(null);
+  /** The most memory that all stores of the isolate had together. */
+  readonly memoryBytesMax = signal(0);
+  readonly #stage: Stage;
+  #runs = 0;
 
-export function writeAndReadBack(stage: Stage): Story {
-  const store = orderStore(stage);
-  const run = signal<Run>({ ...NEW_RUN, phase: "stopped" });
-  const writtenAtMs = signal<readonly number[]>([]);
-  let runs = 0;
-  const change = (changed: Partial<Run>) => {
-    run.value = { ...run.value, ...changed };
-  };
-  const isBusy = () => run.value.phase === "writing" || run.value.phase === "checking";
-  const noteWritten = () => {
-    const { acknowledged, wasKilled, silence } = run.value;
-    const untilMs = performance.now();
-    const fromMs = writtenAtMs.value.at(-1) ?? untilMs;
-    writtenAtMs.value = [...writtenAtMs.value, untilMs].slice(-TICKS_MAX);
-    change({
-      acknowledged: acknowledged + BATCH,
-      silence: wasKilled ? (silence ?? { fromMs, untilMs }) : null,
+  constructor(stage: Stage) {
+    this.#stage = stage;
+    this.write();
+    stage.every(250, () => this.#look());
+  }
+
+  get isBusy(): boolean {
+    return this.phase.value === "writing" || this.phase.value === "checking";
+  }
+
+  /** Changes all orders and reads them back, unless that is going on. */
+  write(): void {
+    if (this.isBusy) return;
+    const [run, startMs] = [++this.#runs, performance.now()];
+    [this.phase.value, this.acknowledged.value, this.wasKilled.value] = ["writing", 0, false];
+    [this.lost.value, this.silenceMs.value] = [null, null];
+    this.#stage.run(async () => {
+      try {
+        await this.#stage.crowd(ORDERS / BATCH, (batch) => this.#writeBatch(batch, run));
+        this.phase.value = "checking";
+        const intact = countIntact(await this.#readAll(), run);
+        // While the page was hidden, the first ones have expired.
+        if (performance.now() - startMs > ORDER_TTL_MS) return;
+        [this.lost.value, this.phase.value] = [ORDERS - intact, "checked"];
+      } finally {
+        if (this.isBusy) this.phase.value = "stopped";
+      }
     });
-  };
-  const writeAndCheck = async () => {
-    try {
-      await writeAll(stage, { store, run: runs, onWritten: noteWritten });
-      change({ phase: "checking" });
-      const intact = countIntact(await store.readAll(), runs);
-      change({ phase: "checked", lost: run.value.acknowledged - intact });
-    } finally {
-      if (isBusy()) change({ phase: "stopped" });
-    }
-  };
-  const write = () => {
-    if (isBusy()) return;
-    runs += 1;
-    run.value = NEW_RUN;
-    stage.run(async () => {
-      await writeAndCheck();
-      await store.deleteLeft();
+  }
+
+  async killWhileWriting(): Promise<void> {
+    const { faults, pause, trace } = this.#stage;
+    while (this.isBusy && this.acknowledged.value >= KILL_UNTIL) await pause(STEP_MS);
+    this.write();
+    while (this.isBusy && this.acknowledged.value < KILL_FROM) await pause(STEP_MS);
+    trace.mark("Worker killed", "bad");
+    await faults?.harm("worker", "crash");
+    [this.wasKilled.value, this.silenceMs.value] = [true, null];
+  }
+
+  async #writeBatch(batch: number, run: number): Promise<void> {
+    const { kv, answered, prefix, trace } = this.#stage;
+    const operations = Array.from({ length: BATCH }, (_, place) => {
+      const { key, valueBase64 } = orderOf(batch * BATCH + place, run);
+      return { put: { key: `${prefix}/${key}`, valueBase64, ttlMs: ORDER_TTL_MS } };
     });
-  };
-  const killWhileWriting = async (kill: () => Promise<void>) => {
-    while (isBusy() && run.value.acknowledged >= KILL_UNTIL) await stage.pause(PAUSE_MS);
-    write();
-    while (isBusy() && run.value.acknowledged < KILL_FROM) await stage.pause(PAUSE_MS);
-    await kill();
-    change({ wasKilled: true, silence: null });
-  };
-  stage.onClose(store.deleteAll);
-  write();
-  return { run, writtenAtMs, write, killWhileWriting, ...watchedStore(stage, { store, isBusy }) };
-}
+    const same = { path, body: { operations }, idempotencyKey: newId() };
+    await must(answered(() => kv.request("POST /bloom-sstable/stores/{store}/batch", same)));
+    const sinceMs = performance.now() - (trace.ticksOf("orders").at(-1)?.atMs ?? 0);
+    if (this.wasKilled.value) this.silenceMs.value ??= sinceMs;
+    trace.tick("orders", "var(--c1)");
+    this.acknowledged.value += BATCH;
+  }
 
-interface Writing {
-  readonly store: OrderStore;
-  readonly run: number;
-  readonly onWritten: () => void;
-}
+  async #readAll(cursor = ""): Promise<readonly Stored[]> {
+    const { kv, answered } = this.#stage;
+    const query = { prefix: `${this.#stage.prefix}/`, limit: 1_000, cursor };
+    const list = () => kv.request("GET /bloom-sstable/stores/{store}/keys", { path, query });
+    const page = await must(answered(list));
+    const stored = page.items.map((one) => ({ ...one, key: one.key.slice(query.prefix.length) }));
+    return page.cursor === null ? stored : [...stored, ...(await this.#readAll(page.cursor))];
+  }
 
-async function writeAll(stage: Stage, { store, run, onWritten }: Writing): Promise<void> {
-  let next = 0;
-  const writer = async () => {
-    while (next < ORDERS) {
-      const from = next;
-      next += BATCH;
-      await store.write({ from, to: from + BATCH, run });
-      onWritten();
-      await stage.pause(PAUSE_MS);
-    }
-  };
-  await Promise.all(Array.from({ length: WRITERS }, writer));
+  /** Notes when memory becomes a table, and when tables are merged. */
+  async #look(): Promise<void> {
+    const { kv, trace } = this.#stage;
+    const tablesOf = ({ levels }: StoreStats) => levels[0]?.tables ?? 0;
+    const before = this.stats.value;
+    if (!this.isBusy && before?.immutableBytes === 0 && tablesOf(before) < MERGED_FROM) return;
+    const asked = { path, deadlineMs: 1_000 };
+    const { data } = await kv.request("GET /bloom-sstable/stores/{store}/stats", asked);
+    if (data === undefined) return;
+    this.stats.value = data;
+    this.memoryBytesMax.value = Math.max(this.memoryBytesMax.value, data.ledgerBytes);
+    if (before && tablesOf(data) > tablesOf(before)) trace.tick("new table", "var(--c2)");
+    if (before && data.compactions > before.compactions) trace.tick("merge", "var(--c3)");
+  }
 }

@@ -1,171 +1,96 @@
-/** @module The lock at work: four workers share a file. One can freeze the one that has the lock, and cause a deadlock. */
-import { useMemo } from "preact/hooks";
-import type { DemoProps } from "../../app/panels.ts";
-import { Action } from "../../view/action.tsx";
-import { nowMs } from "../../view/clock.ts";
-import { colourOf } from "../../view/colours.ts";
-import { type Figure, Scene } from "../../view/scene.tsx";
-import { Timeline } from "../../view/timeline.tsx";
-import { DeadlockStory, type Side } from "./deadlock.ts";
-import { DeadlockDrawing } from "./deadlock-drawing.tsx";
-import { LineDrawing } from "./drawing.tsx";
-import { LockStory, type Moment, shortToken, WORKERS } from "./story.ts";
+/** @module The lock at work: four workers share a file, two cause a deadlock, and the user's windows compete. */
+import { linkTo, place } from "../../app/place.ts";
+import type { Stage } from "../../run/stage.ts";
+import { demoOf, type SceneProps } from "../../view/scene.tsx";
+import { Traced } from "../../view/timeline.tsx";
+import { penAndPaper } from "./deadlock.ts";
+import { TiesDrawing, WindowsDrawing, WorkersDrawing } from "./drawing.tsx";
+import { token } from "./locks.ts";
+import { WORKERS, Workers } from "./story.ts";
+import { SIDES, WINDOW_TTL_MS, Windows } from "./windows.ts";
 
 export const effort =
   "Four workers take turns with one lock and write one key, about 10 requests a second while it is open.";
 
-export function Demo({ stage }: DemoProps) {
-  const story = useMemo(() => new LockStory(stage), [stage]);
-  const deadlock = useMemo(() => new DeadlockStory(stage), [stage]);
-  const moment = story.moment.value;
-  const sides = deadlock.sides.value;
-  const frozen = story.frozen.value;
-  const isBusy = deadlock.takes.value !== null || (frozen !== null && frozen.does !== "refused");
-  const atOnce = story.broken.value;
-  const isBroken = atOnce > 0 || (sides === null ? moment.kind === "accepted" : isStuck(sides));
-  return (
-    <Scene
-      drawing={sides === null ? <Line story={story} /> : <DeadlockDrawing sides={sides} />}
-      says={
-        atOnce > 0
-          ? `Two workers had the lock at once, ${atOnce} times. The promise is broken.`
-          : sides === null
-            ? whatHappens(moment)
-            : deadlock.takes.value === "both"
-              ? whoHasBoth(sides)
-              : whoWaits(sides)
-      }
-      tone={isBroken ? "bad" : undefined}
-      actions={
-        <>
-          <Action
-            kind="main"
-            disabled={frozen !== null || sides !== null}
-            run={() => story.freeze()}
-          >
-            Freeze the holder
-          </Action>
-          <Action disabled={isBusy} run={() => deadlock.cause()}>
-            Cause a deadlock
-          </Action>
-          <Action disabled={isBusy} run={() => deadlock.takeTogether()}>
-            Take two locks at once
-          </Action>
-        </>
-      }
-      figures={[
-        { label: "turns so far", value: story.granted.value },
-        {
-          label: "two holders at once",
-          value: atOnce,
-          tone: story.granted.value < 2 ? undefined : atOnce === 0 ? "good" : "bad",
-        },
-        share("late writes refused", story.lateRefused.value, story.lateWrites.value),
-        share("deadlocks refused", deadlock.refused.value, deadlock.caused.value),
-      ]}
-      timeline={<Turns story={story} />}
-    />
-  );
+const TITLE = "Each bar is the time in which one of them had the lock";
+
+/** The workers rest meanwhile: all windows of a browser together have six connections to the service. */
+const showsWindows = () => place.value[2] === "windows";
+
+const start = (stage: Stage) => ({
+  workers: new Workers(stage, () => !showsWindows()),
+  pair: penAndPaper(stage),
+  windows: new Windows(stage, showsWindows),
+});
+
+export const Demo = demoOf(start, ({ workers, pair, windows }, stage) => {
+  if (showsWindows()) return ofWindows(windows);
+  const [frozen, shown] = [workers.frozen.value, pair.shown.value];
+  const disabled = shown !== null || (frozen !== null && frozen.does !== "refused");
+  const openWindow = () => {
+    location.hash = linkTo("distributed-lock", "demo", "windows");
+    windows.openAnother();
+  };
+  return {
+    drawing: shown ? <TiesDrawing ties={shown.ties} /> : <WorkersDrawing story={workers} />,
+    says: shown?.says ?? workers.says.value,
+    broken:
+      workers.alone.broken("Two workers had the lock at once.") ||
+      workers.fenced.broken("A late write has replaced a later one.") ||
+      pair.refused.broken("Two workers waited for each other."),
+    buttons: [
+      { label: "Freeze the holder", run: () => workers.freeze(), disabled: !!(shown ?? frozen) },
+      { label: "Open a second window", run: openWindow },
+      { label: "Cause a deadlock", run: pair.cause, disabled },
+      { label: "Take two locks at once", run: pair.avoid, disabled },
+    ],
+    figures: [
+      workers.alone.figure("two holders at once", "turns"),
+      workers.fenced.share("late writes refused"),
+      pair.refused.share("deadlocks refused"),
+    ],
+    timeline: <Traced title={TITLE} trace={stage.trace} lanes={WORKERS} />,
+  };
+});
+
+function ofWindows(windows: Windows): SceneProps {
+  const [{ holder, line }, mine] = [windows.seen.value, windows.mine.value];
+  const leave = () => {
+    location.hash = linkTo("distributed-lock", "demo");
+    return windows.passOn();
+  };
+  const another = holder?.isMe === false || line.includes(false) ? "one more" : "a second";
+  return {
+    drawing: <WindowsDrawing story={windows} />,
+    says: whoHasIt(windows),
+    broken: windows.rising.broken("This window got no higher token than the one before it."),
+    buttons: [
+      window.opener === null
+        ? { label: `Open ${another} window`, run: () => windows.openAnother() }
+        : { label: "Close this window", run: () => window.close() },
+      { label: "Pass the lock on", run: () => windows.passOn(), disabled: mine === null },
+      { label: "Back to the four workers", run: leave },
+    ],
+    figures: [
+      { label: "windows in line", value: line.length },
+      { label: "this window has", value: mine === null ? "–" : token(mine.fence) },
+      windows.rising.share("hand-overs with a higher token"),
+    ],
+    timeline: <Traced title={TITLE} trace={windows.trace} lanes={SIDES} />,
+  };
 }
 
-function Line({ story }: { readonly story: LockStory }) {
-  const frozen = story.frozen.value;
-  const last = story.leases.value.at(-1);
-  const holder = last !== undefined && last.untilMs > nowMs.value ? last : null;
-  const line = story.line.value.filter((worker) => worker !== holder?.owner);
-  return <LineDrawing holder={holder} line={line} frozen={frozen} file={story.file.value} />;
-}
-
-function Turns({ story }: { readonly story: LockStory }) {
-  return (
-    <Timeline
-      title="Each bar is the time in which a worker had the lock"
-      marks={story.marks.value}
-      lanes={WORKERS.map((worker) => ({
-        name: worker,
-        ticks: story.leases.value
-          .filter(({ owner }) => owner === worker)
-          .map(({ fromMs, untilMs }) => ({
-            atMs: fromMs,
-            untilMs: Math.min(untilMs, nowMs.value),
-            colour: colourOf(WORKERS, worker),
-          })),
-      }))}
-    />
-  );
-}
-
-function whatHappens(moment: Moment) {
-  if (moment.kind === "turns") {
-    return "Four workers write to one file. The lock lets them do so one after the other. What if its holder freezes, and wakes up too late?";
+function whoHasIt({ seen, mine }: Windows): string {
+  const { holder, untilMs, line } = seen.value;
+  if (mine.value !== null && line.includes(false)) {
+    return "**This window has the lock,** and another one waits in line. Close this window, and watch the other one.";
   }
-  const { owner, fence } = moment.lease;
-  switch (moment.kind) {
-    case "frozen":
-      return (
-        <>
-          <b>{owner} is frozen.</b> Its lease ends by itself after two seconds. Then the next in
-          line gets the lock, with a higher token.
-        </>
-      );
-    case "overtaken":
-      return (
-        <>
-          <b>{moment.by.by} has written to the file</b> with token {shortToken(moment.by.fence)}.{" "}
-          {owner} wakes up, knows nothing of that, and writes with token {shortToken(fence)} …
-        </>
-      );
-    case "refused":
-      return (
-        <>
-          <b>The late write of {owner} was refused</b>: its token {shortToken(fence)} is outdated.
-          The file has kept what {moment.file.by} wrote with token {shortToken(moment.file.fence)}.
-        </>
-      );
-    case "accepted":
-      return `The late write of ${owner} has replaced a later one. The promise is broken.`;
+  if (mine.value?.isInherited) {
+    return "**This window has got the lock.** The other one never released it. Its heartbeats stopped, and its lease ran out.";
   }
-}
-
-/** Whether both wait for each other, which the service should have refused. */
-function isStuck(sides: readonly Side[]): boolean {
-  return sides.every(({ wants, isRefused }) => wants.length > 0 && !isRefused);
-}
-
-function whoWaits([first, second]: readonly Side[]) {
-  if (first === undefined || second === undefined) return "";
-  const [eva, fin] = [first.owner, second.owner];
-  if (first.has.length > 1) return `${fin} has put the paper back. ${eva} has both, and can go on.`;
-  if (second.isRefused) {
-    return (
-      <>
-        {fin} asks for the pen: <b>refused at once</b>. Otherwise both would wait for each other for
-        ever.
-      </>
-    );
-  }
-  if (isStuck([first, second])) return "Both wait for each other. The promise is broken.";
-  if (first.wants.length > 0) return `${eva} waits for the paper, which ${fin} has.`;
-  return `Two workers need a pen and paper. ${eva} has the pen, ${fin} has the paper.`;
-}
-
-/** When each asks for both things with one request. */
-function whoHasBoth([first, second]: readonly Side[]) {
-  if (first === undefined || second === undefined) return "";
-  const [eva, fin] = [first.owner, second.owner];
-  if (second.has.length > 0) return `${eva} is done, and ${fin} has got both at once.`;
-  if (second.wants.length > 0) {
-    return (
-      <>
-        {fin} asks for both too, and <b>waits with empty hands</b>: nobody can wait for {fin}, so
-        there is no deadlock.
-      </>
-    );
-  }
-  return `Two workers need a pen and paper. ${eva} has asked for both with one request, and got them.`;
-}
-
-function share(label: string, done: number, all: number): Figure {
-  if (all === 0) return { label, value: "–" };
-  return { label, value: `${done} of ${all}`, tone: done === all ? "good" : "bad" };
+  if (mine.value !== null) return "**This window has the lock.** A second one will have to wait.";
+  if (holder === null || holder.isMe) return "This window asks for the lock …";
+  return untilMs - performance.now() < WINDOW_TTL_MS / 2
+    ? "**The other window sends no more heartbeats.** Its lease runs out …"
+    : "**Another window has the lock,** and this one waits in line. Close the other window.";
 }

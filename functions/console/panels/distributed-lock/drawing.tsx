@@ -1,153 +1,121 @@
-/** @module Who has the lock, who is next, and the file that they all write to. */
-
+/** @module Who has the lock and who is next, of workers and of windows; and two workers with a pen and paper. */
 import { nowMs } from "../../view/clock.ts";
 import { colourOf } from "../../view/colours.ts";
-import type { Lease } from "./lease.ts";
-import { type Frozen, shortToken, TTL_MS, WORKERS, type Written } from "./story.ts";
+import { Label, Line, Picture, type Point, Shape } from "../../view/parts.tsx";
+import type { Tie } from "./deadlock.ts";
+import { token } from "./locks.ts";
+import { TTL_MS, WORKERS, type Workers } from "./story.ts";
+import { WINDOW_TTL_MS, type Windows } from "./windows.ts";
 
-export interface LineDrawingProps {
-  readonly holder: Lease | null;
-  /** Who is in line, the next one first. */
-  readonly line: readonly string[];
-  readonly frozen: Frozen | null;
-  readonly file: Written | null;
+const HOLDER: Point = [190, 62];
+const FROZEN: Point = [45, 150];
+const AWAY: Point = [340, 62];
+const FILE: Point = [190, 322];
+
+export function WorkersDrawing({ story }: { readonly story: Workers }) {
+  const [lease, frozen, file] = [story.lease.value, story.frozen.value, story.file.value];
+  const holder = lease !== null && lease.untilMs > nowMs.value ? lease : null;
+  const line = story.line.value.filter((worker) => worker !== holder?.owner);
+  const written = file === null ? "empty" : `written by ${file.owner}, ${token(file.fence)}`;
+  const left = holder === null ? 0 : (holder.untilMs - nowMs.value) / TTL_MS;
+  const worker = (name: string) => {
+    const does = frozen?.lease.owner === name ? frozen.does : undefined;
+    const inLine = line.includes(name) ? ([130 + 72 * line.indexOf(name), 200] as const) : AWAY;
+    const at = holder?.owner === name ? HOLDER : does ? FROZEN : inLine;
+    const colour = does ? null : colourOf(WORKERS, name);
+    return <Shape key={name} at={at} size={28} colour={colour} text={name} small={does} />;
+  };
+  const says = [`${holder?.owner ?? "nobody"} has the lock`, `${line.length} wait in line`];
+  return (
+    <Picture height={360} says={[...says, `the file is ${written}`]}>
+      <Lock left={left} colour={colourOf(WORKERS, holder?.owner ?? null)} fence={holder?.fence} />
+      {frozen?.does === "refused" && (
+        <>
+          <Line from={FROZEN} to={[130, 290]} colour="var(--bad)" isDashed />
+          <Label at={[6, 250]} is="bad" text="✕ too late" />
+        </>
+      )}
+      {frozen && holder?.owner !== frozen.lease.owner && (
+        <Label at={[45, 112]} is="middle" text={token(frozen.lease.fence)} />
+      )}
+      {WORKERS.map(worker)}
+      <Label at={[130, 246]} is="middle soft" text="next" />
+      <Shape
+        at={FILE}
+        size={[200, 64]}
+        colour={colourOf(WORKERS, file?.owner ?? null)}
+        text="the file"
+        small={written}
+      />
+    </Picture>
+  );
 }
 
-const RADIUS = 27;
-const LOCK_RADIUS = 48;
-const HOLDER = { x: 190, y: 62 };
-const FROZEN = { x: 45, y: 150 };
-const LINE = { x: 130, y: 190, step: 80 };
-const AWAY = { x: 340, y: HOLDER.y };
-const FILE = { x: 90, y: 290, width: 200, height: 64 };
-
-export function LineDrawing({ holder, line, frozen, file }: LineDrawingProps) {
-  const places = placesOf({ holder, line, frozen });
+export function WindowsDrawing({ story }: { readonly story: Windows }) {
+  const { holder, untilMs, line } = story.seen.value;
+  const left = holder === null ? 0 : (untilMs - nowMs.value) / WINDOW_TTL_MS;
+  const look = (isMe = false) => ({
+    colour: `var(--c${isMe ? 1 : 2})`,
+    text: isMe ? "this" : "other",
+  });
+  const places = [...(holder ? [{ isMe: holder.isMe, at: HOLDER }] : [])];
+  places.push(...line.map((isMe, place) => ({ isMe, at: [190 + 72 * place, 196] as const })));
+  const says = `${holder ? `${look(holder.isMe).text} window` : "nobody"} has the lock`;
   return (
-    <svg viewBox="0 0 380 380" role="img" aria-label={described({ holder, line, frozen, file })}>
-      <circle class="ring thin" cx={HOLDER.x} cy={HOLDER.y} r={LOCK_RADIUS} />
-      {holder !== null && <TimeLeft lease={holder} />}
-      <text x={HOLDER.x} y={HOLDER.y + 70} text-anchor="middle">
-        the lock{holder !== null && `, token ${shortToken(holder.fence)}`}
-      </text>
-      {frozen?.does === "refused" && <Refused />}
-      {WORKERS.map((worker) => (
-        <Worker
-          key={worker}
-          name={worker}
-          place={places.get(worker) ?? null}
-          does={frozen?.lease.owner === worker ? frozen.does : null}
+    <Picture height={250} says={[says, `${line.length} wait in line`]}>
+      <Lock left={left} colour={look(holder?.isMe).colour} fence={holder?.fence} />
+      <Label at={[146, 200]} is="end soft" text={line.length > 0 ? "in line" : "nobody waits"} />
+      {places.map(({ isMe, at }, place) => (
+        <Shape
+          key={`${isMe}${places.slice(0, place).filter((one) => one.isMe === isMe).length}`}
+          at={at}
+          size={[64, 48]}
+          small="window"
+          {...look(isMe)}
         />
       ))}
-      {line.length > 0 && (
-        <text x={LINE.x} y={LINE.y + 44} text-anchor="middle">
-          next
-        </text>
-      )}
-      {frozen !== null && places.get(frozen.lease.owner) === FROZEN && (
-        <text x={FROZEN.x} y={FROZEN.y - 38} text-anchor="middle">
-          token {shortToken(frozen.lease.fence)}
-        </text>
-      )}
-      <File file={file} />
-    </svg>
+    </Picture>
   );
 }
 
-interface WorkerProps {
-  readonly name: string;
-  /** Null between two turns. */
-  readonly place: Place | null;
-  /** What happens to the frozen one. */
-  readonly does: Frozen["does"] | null;
-}
-
-function Worker({ name, place, does }: WorkerProps) {
-  const { x, y } = place ?? AWAY;
-  return (
-    <g
-      class={`node moves ${does === null ? "" : "broken"}`}
-      style={{ transform: `translate(${x}px, ${y}px)`, opacity: place === null ? 0.35 : 1 }}
-    >
-      <circle r={RADIUS} style={does === null ? { fill: colourOf(WORKERS, name) } : {}} />
-      <text y={does === null ? 4 : -2}>{name}</text>
-      {does !== null && (
-        <text class="small" y={12}>
-          {does}
-        </text>
-      )}
-    </g>
-  );
-}
-
-/** From the frozen worker to the file. */
-function Refused() {
-  return (
-    <g class="mark">
-      <line x1={FROZEN.x} y1={FROZEN.y} x2={FILE.x + 40} y2={FILE.y} stroke-width={3} />
-      <text x={6} y={248}>
-        ✕ too late
-      </text>
-    </g>
-  );
+interface LockProps {
+  /** The share of the lease that is left. */
+  readonly left: number;
+  readonly colour: string;
+  readonly fence: number | undefined;
 }
 
 /** A ring that gets shorter while the lease runs out. */
-function TimeLeft({ lease }: { readonly lease: Lease }) {
-  const left = Math.max(0, Math.min(1, (lease.untilMs - nowMs.value) / TTL_MS));
+function Lock({ left, colour, fence }: LockProps) {
+  const style = { stroke: colour, strokeDasharray: `${Math.max(0, left)} 1`, rotate: "-90deg" };
   return (
-    <circle
-      class="ring thin"
-      cx={HOLDER.x}
-      cy={HOLDER.y}
-      r={LOCK_RADIUS}
-      pathLength={1}
-      stroke-dasharray={`${left} 1`}
-      transform={`rotate(-90 ${HOLDER.x} ${HOLDER.y})`}
-      style={{ stroke: colourOf(WORKERS, lease.owner) }}
-    />
-  );
-}
-
-function File({ file }: { readonly file: Written | null }) {
-  const colour = colourOf(WORKERS, file?.by ?? null);
-  return (
-    <g class="node">
-      <rect {...FILE} rx={8} style={{ fill: colour }} />
-      <text x={190} y={317}>
-        the file
-      </text>
-      <text class="small" x={190} y={337}>
-        {file === null ? "empty" : `written by ${file.by}, token ${shortToken(file.fence)}`}
-      </text>
+    <g transform={`translate(${HOLDER})`}>
+      <circle class="ring thin" r={50} />
+      <circle class="ring thin" r={50} pathLength={1} style={style} />
+      <Label at={[0, 72]} is="middle" text={fence ? `the lock, ${token(fence)}` : "the lock"} />
     </g>
   );
 }
 
-type Place = { readonly x: number; readonly y: number };
-
-function placesOf({ holder, line, frozen }: Omit<LineDrawingProps, "file">) {
-  const places = new Map<string, Place>();
-  for (const [index, worker] of line.entries()) {
-    places.set(worker, { x: LINE.x + index * LINE.step, y: LINE.y });
-  }
-  if (frozen !== null) places.set(frozen.lease.owner, FROZEN);
-  if (holder !== null) places.set(holder.owner, HOLDER);
-  return places;
-}
-
-const FROZEN_WORDS = {
-  frozen: "is frozen",
-  awake: "wakes up",
-  refused: "writes too late and is refused",
-} as const;
-
-function described({ holder, line, frozen, file }: LineDrawingProps): string {
-  const parts = [
-    holder === null ? "nobody has the lock" : `${holder.owner} has the lock`,
-    line.length === 0 ? "nobody waits" : `${line.join(", ")} wait in line`,
-    ...(frozen === null ? [] : [`${frozen.lease.owner} ${FROZEN_WORDS[frozen.does]}`]),
-    file === null ? "the file is empty" : `${file.by} wrote the file last`,
-  ];
-  return parts.join("; ");
+/** A line shows what a worker has; a dashed one what it wants. */
+export function TiesDrawing({ ties }: { readonly ties: readonly Tie[] }) {
+  const at = { eva: [60, 180], fin: [320, 180], pen: [190, 70], paper: [190, 290] } as const;
+  const line = (tie: Tie) => {
+    const [from, own] = tie.startsWith("eva") ? [at.eva, "var(--c5)"] : [at.fin, "var(--c6)"];
+    const colour = tie.includes("cannot") ? "var(--bad)" : own;
+    const to = tie.endsWith("pen") ? at.pen : at.paper;
+    return <Line key={tie} {...{ from, to, colour }} width={4} isDashed={!tie.includes("has")} />;
+  };
+  return (
+    <Picture height={360} says={ties.length > 0 ? ties : ["nobody has anything"]}>
+      {ties.map(line)}
+      {ties.includes("fin cannot get the pen") && (
+        <Label at={[270, 116]} is="bad" text="✕ refused" />
+      )}
+      <Shape at={at.pen} size={[84, 44]} colour="var(--soft)" text="pen" />
+      <Shape at={at.paper} size={[84, 44]} colour="var(--soft)" text="paper" />
+      <Shape at={at.eva} size={36} colour="var(--c5)" text="eva" />
+      <Shape at={at.fin} size={36} colour="var(--c6)" text="fin" />
+    </Picture>
+  );
 }

@@ -4,80 +4,52 @@
  * lock: its lease ends, others write, and then its own write comes too late.
  */
 import { signal } from "@preact/signals";
+import { Claim } from "../../run/claim.ts";
 import type { Stage } from "../../run/stage.ts";
-import { marked } from "../../view/marks.ts";
-import type { Mark } from "../../view/timeline.tsx";
+import { colourOf } from "../../view/colours.ts";
 import { isBroken, type Lease } from "./lease.ts";
+import { lockOf, nameOf, SPACE, token } from "./locks.ts";
 
 export const WORKERS = ["ann", "bob", "cid", "dan"] as const;
-
-export interface Written {
-  readonly by: string;
-  readonly fence: number;
-}
-
-export type Moment =
-  | { readonly kind: "turns" }
-  /** Its lease has not ended yet, or nobody has written since. */
-  | { readonly kind: "frozen"; readonly lease: Lease }
-  | { readonly kind: "overtaken"; readonly lease: Lease; readonly by: Written }
-  /** The late write was refused, and the file was read back. */
-  | { readonly kind: "refused"; readonly lease: Lease; readonly file: Written }
-  /** The late write has replaced a later one. */
-  | { readonly kind: "accepted"; readonly lease: Lease };
-
-/** The worker that the user has frozen, until it goes on with the others. */
-export interface Frozen {
-  readonly lease: Lease;
-  readonly does: "frozen" | "awake" | "refused";
-}
-
 /** How long a lease lasts if its owner does not release it. */
 export const TTL_MS = 2_000;
 const WORK_MS = 1_000;
-const REST_MS = 400;
-const WAIT_MS = 10_000;
 const STEP_MS = 100;
 /** So that one can read what happens. */
 const READING_MS = 1_500;
-const LOOK_EVERY_MS = 300;
-const LEASES_KEPT = 60;
 
-/** Tokens have 13 digits. The last three tell them apart here. */
-export const shortToken = (fence: number) => `…${String(fence).slice(-3)}`;
-
-const NOTHING: Written = { by: "", fence: 0 };
-
-export class LockStory {
-  /** The latest leases, oldest first. */
-  readonly leases = signal<readonly Lease[]>([]);
-  readonly granted = signal(0);
-  /** Leases that began while another one was held, or whose fencing token was not higher. */
-  readonly broken = signal(0);
-  readonly lateWrites = signal(0);
-  readonly lateRefused = signal(0);
+export class Workers {
+  readonly says = signal(
+    "Four workers write to one file. The lock lets them do so one after the other. What if its holder freezes, and wakes up too late?",
+  );
+  /** The latest lease. */
+  readonly lease = signal<Lease | null>(null);
   /** Who is in line, the next one first. */
   readonly line = signal<readonly string[]>([]);
-  /** The last write that was acknowledged. */
-  readonly file = signal<Written | null>(null);
-  readonly moment = signal<Moment>({ kind: "turns" });
-  readonly frozen = signal<Frozen | null>(null);
-  readonly marks = signal<readonly Mark[]>([]);
+  /** The lease of the last write that was acknowledged. */
+  readonly file = signal<Lease | null>(null);
+  readonly frozen = signal<{ lease: Lease; does: "frozen" | "awake" | "refused" } | null>(null);
+  /** A lease begins after the one before, and has a higher token. */
+  readonly alone = new Claim();
+  /** A write with an outdated token changes nothing. */
+  readonly fenced = new Claim();
   readonly #stage: Stage;
-  readonly #lock: { readonly space: string; readonly name: string };
-  readonly #file: { readonly key: string };
+  readonly #lock: ReturnType<typeof lockOf>;
+  readonly #path: { readonly key: string };
   /** Set while the user wants the next holder to freeze. Called when that is over. */
   #thawed: (() => void) | null = null;
 
-  constructor(stage: Stage) {
+  /** @param isShown they rest while it is false */
+  constructor(stage: Stage, isShown: () => boolean) {
     this.#stage = stage;
-    this.#lock = { space: stage.prefix, name: "file" };
-    this.#file = { key: `${stage.prefix}/file` };
-    for (const worker of WORKERS) stage.run(() => this.#takeTurns(worker));
-    stage.run(() => this.#watchLine());
-    stage.onClose(() =>
-      stage.kv.request("DELETE /quorum-consistency/keys/{key}", { path: this.#file }),
-    );
+    this.#lock = lockOf(stage, "file");
+    this.#path = { key: `${stage.prefix}/file` };
+    stage.atEnd("DELETE /quorum-consistency/keys/{key}", { path: this.#path });
+    for (const worker of WORKERS) stage.every(400, async () => isShown() && this.#takeTurn(worker));
+    stage.every(300, async () => {
+      const state = isShown() && (await this.#lock.state());
+      if (state) this.line.value = state.waiters.map(({ owner }) => nameOf(owner));
+    });
   }
 
   /** Freezes whoever has the lock. Ends when its late write was answered. */
@@ -87,117 +59,59 @@ export class LockStory {
     });
   }
 
-  async #takeTurns(worker: string): Promise<void> {
-    const { pause } = this.#stage;
-    for (;;) {
-      const held = await this.#acquire(worker);
-      if (held !== null) {
-        for (let ms = 0; ms < WORK_MS && this.#thawed === null; ms += STEP_MS) await pause(STEP_MS);
-        const thawed = this.#thawed;
-        this.#thawed = null;
-        if (thawed === null) await this.#write(held);
-        else await this.#writeLate(held).finally(thawed);
-        await this.#release(held);
-      }
-      await pause(REST_MS);
-    }
-  }
-
-  async #acquire(owner: string): Promise<Held | null> {
-    const { kv, signal: closed } = this.#stage;
+  async #takeTurn(owner: string): Promise<void> {
+    const { pause, trace } = this.#stage;
     const askedMs = performance.now();
-    const { data } = await kv.request("POST /distributed-lock/{space}/locks/{name}/acquire", {
-      path: this.#lock,
-      body: { owner, ttlMs: TTL_MS, waitMs: WAIT_MS },
-      signal: closed,
-    });
-    if (data === undefined) return null;
-    const { fence, waitedMs, expiresInMs } = data;
-    const untilMs = askedMs + waitedMs + expiresInMs;
-    const lease = { owner, fence, fromMs: performance.now(), untilMs };
-    if (isBroken(this.leases.value, lease)) this.broken.value += 1;
-    this.granted.value += 1;
-    this.leases.value = [...this.leases.value, lease].slice(-LEASES_KEPT);
-    return { lease, id: data.lease };
+    const { data } = await this.#lock.acquire(owner, { ttlMs: TTL_MS, waitMs: 10_000 });
+    if (data === undefined) return;
+    const untilMs = askedMs + data.waitedMs + data.expiresInMs;
+    const lease = { owner, fence: data.fence, fromMs: performance.now(), untilMs };
+    if (this.lease.value !== null) this.alone.check(!isBroken([this.lease.value], lease));
+    this.lease.value = lease;
+    trace.tick(owner, colourOf(WORKERS, owner), untilMs);
+    for (let ms = 0; ms < WORK_MS && this.#thawed === null; ms += STEP_MS) await pause(STEP_MS);
+    const thawed = this.#thawed;
+    this.#thawed = null;
+    await (thawed === null ? this.#write(lease) : this.#writeLate(lease).finally(thawed));
+    trace.bar(owner, null);
+    if (this.lease.value === lease) this.lease.value = { ...lease, untilMs: performance.now() };
+    await this.#lock.release(data.lease);
   }
 
-  async #release({ lease, id }: Held): Promise<void> {
-    const endedMs = Math.min(lease.untilMs, performance.now());
-    this.leases.value = this.leases.value.map((one) =>
-      one.fence === lease.fence ? { ...one, untilMs: endedMs } : one,
-    );
-    await this.#stage.kv.request("POST /distributed-lock/{space}/locks/{name}/release", {
-      path: this.#lock,
-      body: { lease: id },
-    });
+  /** Whether it was refused for its token. */
+  async #write(lease: Lease): Promise<boolean> {
+    const { kv, answered } = this.#stage;
+    const isLate = lease.fence < (this.file.value?.fence ?? 0);
+    const headers = { "Kv-Fence": `${SPACE}/${this.#lock.name}/${lease.fence}` };
+    const write = { path: this.#path, headers, body: `${lease.owner} ${lease.fence}` };
+    const { error } = await answered(() => kv.request("PUT /quorum-consistency/keys/{key}", write));
+    if (error === undefined) this.file.value = lease;
+    else if (error.code !== "stale_fence") throw new Error(error.detail);
+    if (isLate) this.fenced.check(error !== undefined);
+    return error !== undefined;
   }
 
-  async #write({ lease: { owner, fence } }: Held): Promise<"written" | "refused" | "no answer"> {
-    const isLate = fence < (this.file.value?.fence ?? 0);
-    const { space, name } = this.#lock;
-    const { data, error } = await this.#stage.kv.request("PUT /quorum-consistency/keys/{key}", {
-      path: this.#file,
-      headers: { "Kv-Fence": `${space}/${name}/${fence}` },
-      body: `${owner} ${fence}`,
-    });
-    if (data !== undefined) this.file.value = { by: owner, fence };
-    else if (error.code !== "stale_fence") return "no answer";
-    if (isLate) this.lateWrites.value += 1;
-    if (isLate && data === undefined) this.lateRefused.value += 1;
-    return data === undefined ? "refused" : "written";
-  }
-
-  async #writeLate(held: Held): Promise<void> {
-    const { pause } = this.#stage;
-    const { lease } = held;
-    this.#mark(`${lease.owner} frozen`);
-    this.moment.value = { kind: "frozen", lease };
+  async #writeLate(lease: Lease): Promise<void> {
+    const { kv, answered, pause, trace } = this.#stage;
+    const { owner, fence } = lease;
+    trace.mark(`${owner} frozen`, "bad");
     this.frozen.value = { lease, does: "frozen" };
-    while ((this.file.value?.fence ?? 0) <= lease.fence) await pause(STEP_MS);
-    const by = this.file.value ?? NOTHING;
-    this.moment.value = { kind: "overtaken", lease, by };
+    this.says.value = `**${owner} is frozen.** Its lease ends by itself after two seconds. Then the next in line gets the lock, with a higher token.`;
+    while (this.file.value === null || this.file.value.fence <= fence) await pause(STEP_MS);
+    const later = this.file.value;
     this.frozen.value = { lease, does: "awake" };
+    this.says.value = `**${later.owner} has written to the file** with ${token(later.fence)}. ${owner} wakes up, knows nothing of that, and writes with ${token(fence)} …`;
     await pause(READING_MS);
-    let done = await this.#write(held);
-    while (done === "no answer") done = await pause(STEP_MS).then(() => this.#write(held));
-    this.#mark(`late write ${done === "refused" ? "refused" : "accepted"}`);
-    const file = await this.#read();
-    const isKept = done === "refused" && file.fence >= by.fence;
-    this.moment.value = isKept ? { kind: "refused", lease, file } : { kind: "accepted", lease };
-    this.frozen.value = isKept ? { lease, does: "refused" } : null;
-    await pause(2 * READING_MS);
+    if (await this.#write(lease)) {
+      const path = this.#path;
+      const read = await answered(() => kv.request("GET /quorum-consistency/keys/{key}", { path }));
+      const [by, kept] = (await read.data?.text())?.split(" ") ?? [];
+      if (!(Number(kept) >= later.fence)) this.fenced.check(false);
+      trace.mark("late write refused", "good");
+      this.frozen.value = { lease, does: "refused" };
+      this.says.value = `**The late write of ${owner} was refused**: its ${token(fence)} is outdated. The file has kept what ${by} wrote with ${token(Number(kept))}.`;
+      await pause(2 * READING_MS);
+    }
     this.frozen.value = null;
   }
-
-  #mark(label: string): void {
-    this.marks.value = marked(this.marks.value, label);
-  }
-
-  /** What is in the file. */
-  async #read(): Promise<Written> {
-    const { kv, pause } = this.#stage;
-    for (;;) {
-      const { data } = await kv.request("GET /quorum-consistency/keys/{key}", { path: this.#file });
-      const [by = "", fence] = (await data?.text())?.split(" ") ?? [];
-      if (data !== undefined) return { by, fence: Number(fence) };
-      await pause(STEP_MS);
-    }
-  }
-
-  async #watchLine(): Promise<void> {
-    const { kv, pause } = this.#stage;
-    for (;;) {
-      const { data } = await kv.request("GET /distributed-lock/{space}/locks/{name}", {
-        path: this.#lock,
-      });
-      if (data !== undefined) this.line.value = data.waiters.map(({ owner }) => owner);
-      await pause(LOOK_EVERY_MS);
-    }
-  }
-}
-
-interface Held {
-  readonly lease: Lease;
-  /** By which the service knows the lease. */
-  readonly id: string;
 }

@@ -1,76 +1,58 @@
 /** @module The board at work: fifty players, whose results are sent more than once. */
-import { useMemo } from "preact/hooks";
-import type { DemoProps } from "../../app/panels.ts";
-import { Action } from "../../view/action.tsx";
-import { Scene } from "../../view/scene.tsx";
-import type { Seen } from "./board.ts";
-import { BoardDrawing } from "./drawing.tsx";
-import { ME, PLAYERS } from "./players.ts";
-import { playersOnABoard, type Round, SENT } from "./story.ts";
+import { Label, Picture, WIDTH } from "../../view/parts.tsx";
+import { demoOf } from "../../view/scene.tsx";
+import type { Entry } from "./expected.ts";
+import { ME, PLAYERS, Players } from "./story.ts";
 
 export const effort =
-  "It creates a board with 50 players, and sends about 6 requests a second while it is open.";
+  "It creates a board with 50 players, and sends about 4 requests a second while it is open.";
 
-const LOST =
-  "The board was gone, with all its results, and begins anew. Unless somebody has emptied its Redis, the promise is broken.";
-
-export function Demo({ stage }: DemoProps) {
-  const story = useMemo(() => playersOnABoard(stage), [stage]);
-  const seen = story.seen.value;
-  const isLost = story.isLost.value;
-  const isWrong = seen !== null && seen.wrong > 0;
-  return (
-    <Scene
-      drawing={<BoardDrawing entries={seen?.entries ?? []} around={seen?.around ?? []} />}
-      says={isLost ? LOST : whatHappens(seen, story.round.value)}
-      tone={isWrong || isLost ? "bad" : undefined}
-      actions={
-        <>
-          <Action kind="main" run={story.playAll}>
-            Let {PLAYERS.length} players play
-          </Action>
-          <Action run={story.playMine}>Win, and send the result {SENT.me} times</Action>
-        </>
-      }
-      figures={[
+export const Demo = demoOf(
+  (stage) => new Players(stage),
+  (story) => {
+    const [entries, wrong] = [story.entries.value, story.wrong.value];
+    const checked = { value: wrong, tone: wrong > 0 ? "bad" : "good" } as const;
+    return {
+      drawing: <Board entries={entries} myPlace={story.myPlace ?? 0} />,
+      says: story.says.value,
+      broken:
+        (story.isLost.value && "The board was gone, as if somebody had emptied its Redis.") ||
+        (wrong > 0 && `${wrong} places are not what the results add up to.`),
+      buttons: [
+        { label: `Let ${PLAYERS.length} players play`, run: () => story.playAll() },
+        { label: "Win, and send the result 5 times", run: () => story.playMine() },
+      ],
+      figures: [
         { label: "results", value: story.results.value },
         { label: "requests sent", value: story.requests.value },
-        {
-          label: `wrong places (of ${PLAYERS.length})`,
-          value: seen?.wrong ?? "–",
-          tone: seen === null ? undefined : isWrong ? "bad" : "good",
-        },
-        {
-          label: "your place",
-          value: seen?.entries.find(({ member }) => member === ME)?.rank ?? "–",
-        },
-      ]}
-    />
-  );
-}
+        { label: "wrong places", ...(entries.length > 0 ? checked : { value: "–" }) },
+        { label: "your place", value: story.myPlace ?? "–" },
+      ],
+    };
+  },
+);
 
-function whatHappens(seen: Seen | null, round: Round | null) {
-  if (seen === null) return "The players come to the board …";
-  if (seen.wrong > 0) {
-    return `${seen.wrong} places are not what the results add up to. The promise is broken.`;
-  }
-  if (round === null) {
-    return `${PLAYERS.length} players collect points, and you are one of them. Phones send a result again when they hear no answer. It must count once.`;
-  }
-  if (!round.isOver) {
-    return round.who === "all"
-      ? `${PLAYERS.length} players play, and each sends its result twice …`
-      : `You have won, and your phone sends the result ${SENT.me} times …`;
-  }
-  const { who, from, to } = round;
+/** The first five, and the user with two neighbours on each side. Who overtakes somebody moves up. */
+function Board({ entries, myPlace }: { readonly entries: readonly Entry[]; myPlace: number }) {
+  const from = Math.max(5, Math.min(myPlace - 3, entries.length - 5));
+  const shown = [...entries.slice(0, 5), ...entries.slice(from, from + 5)];
+  const row = ({ rank, member, score }: Entry, index: number) => {
+    const y = index * 26 + (index >= 5 && from > 5 ? 16 : 0);
+    const [is, fill] = member === ME ? ["strong", "var(--accent)"] : ["", "var(--line)"];
+    const width = (240 * score) / (entries[0]?.score ?? score);
+    return (
+      <g key={member} class="moves" style={{ transform: `translateY(${y}px)` }}>
+        <Label at={[24, 17]} is={`end ${is}`} text={rank} />
+        <Label at={[34, 17]} is={is} text={member} />
+        <rect x={84} y={4} width={width} height={18} rx={4} style={{ fill }} />
+        <Label at={[WIDTH, 17]} is={`end ${is}`} text={score} />
+      </g>
+    );
+  };
+  const says = shown.map(({ rank, member, score }) => `${rank} ${member} with ${score}`);
   return (
-    <>
-      <b>
-        {who === "all"
-          ? `${PLAYERS.length} results came twice, and each counted once.`
-          : `Your result came ${SENT.me} times, and counted once.`}
-      </b>{" "}
-      {from === to ? `You stayed number ${to}.` : `You went from place ${from} to place ${to}.`}
-    </>
+    <Picture height={276} says={["The board", ...says]}>
+      {shown.map(row)}
+    </Picture>
   );
 }

@@ -1,145 +1,57 @@
 /** @module Left the partitions with the orders that wait, right the workers with what they hold, below the dead letters. */
-import { heldBy, type Order, type Orders } from "./orders.ts";
-import { PARTITIONS } from "./topic.ts";
+import { Frame, Label, Line, Picture, type Point, Shape, WIDTH } from "../../view/parts.tsx";
+import { heldBy, type Order, type Orders, PARTITIONS, waitingIn } from "./orders.ts";
+import { WORKERS } from "./story.ts";
 
-export interface DrawnWorker {
-  readonly name: string;
-  readonly isAlive: boolean;
-}
-
-export interface TopicDrawingProps {
-  readonly orders: Orders;
-  readonly workers: readonly DrawnWorker[];
-}
-
-const WIDTH = 380;
-const HEIGHT = 312;
-const RADIUS = 13;
 const STEP = 29;
-const TOP = 24;
-/** Where a partition ends, and the next order to be taken waits. */
-const LANE_END = 176;
-const LANE_HEIGHT = 54;
-const WORKER_X = 216;
-const WORKER_HEIGHT = 62;
-const WORKER_GAP = 15;
-const LETTERS_Y = 280;
-/** More do not fit. */
+/** More do not fit in a row. */
 const SHOWN_MAX = 5;
 
-type Point = readonly [x: number, y: number];
+const laneY = (partition: number) => 48 + 54 * partition;
+const workerY = (index: number) => 24 + 77 * index;
 
-export function TopicDrawing({ orders, workers }: TopicDrawingProps) {
+export function TopicDrawing({ orders, dead }: { orders: Orders; dead: readonly string[] }) {
+  const inRows = new Map<number, number>();
+  const dot = (order: Order) => {
+    const { number, partition, isBad } = order;
+    const [[x, y], step] = rowOf(order);
+    const place = inRows.get(y) ?? 0;
+    if (partition === null || place === SHOWN_MAX) return null;
+    inRows.set(y, place + 1);
+    const colour = isBad ? null : `var(--c${partition + 1})`;
+    return (
+      <Shape key={number} at={[x + place * step, y]} size={13} colour={colour} text={number} />
+    );
+  };
+  const lane = (_: unknown, partition: number) => {
+    const y = laneY(partition);
+    return <Line key={y} from={[2, y]} to={[184, y]} colour="var(--line)" width={8} />;
+  };
+  const worker = (name: string, index: number) => {
+    const isDead = dead.includes(name);
+    return (
+      <g key={name} transform={`translate(216 ${workerY(index)})`}>
+        <Frame box={[0, 0, 162, 62]} colour={isDead ? null : "var(--line)"} />
+        <Label at={[10, 18]} is={isDead ? "bad" : ""} text={isDead ? `${name} was killed` : name} />
+      </g>
+    );
+  };
+  const held = WORKERS.map((name) => `${name} holds ${heldBy(orders, name).length}`);
   return (
-    <svg viewBox={`0 0 ${WIDTH} ${HEIGHT}`} role="img" aria-label={described(orders, workers)}>
-      <text x={0} y={12}>
-        waiting, by partition
-      </text>
-      <text x={WORKER_X} y={12}>
-        at work
-      </text>
-      {Array.from({ length: PARTITIONS }, (_, partition) => {
-        const y = laneY(partition);
-        return <line key={partition} class="partition" x1={8} x2={LANE_END + 6} y1={y} y2={y} />;
-      })}
-      {workers.map(({ name, isAlive }, index) => (
-        <g key={name}>
-          <rect
-            class={isAlive ? "worker" : "worker killed"}
-            x={WORKER_X}
-            y={workerY(index)}
-            width={WIDTH - WORKER_X - 1}
-            height={WORKER_HEIGHT}
-            rx={8}
-          />
-          <text class={isAlive ? "" : "bad"} x={WORKER_X + 10} y={workerY(index) + 17}>
-            {isAlive ? name : `${name} was killed`}
-          </text>
-        </g>
-      ))}
-      <line class="letters" x1={0} x2={WIDTH} y1={LETTERS_Y - 24} y2={LETTERS_Y - 24} />
-      <text x={0} y={LETTERS_Y + 4}>
-        dead letters
-      </text>
-      {placed(orders, workers).map(({ order, at: [x, y] }) => (
-        <OrderDot key={order.number} order={order} x={x} y={y} />
-      ))}
-    </svg>
+    <Picture height={300} says={[`${waitingIn(orders)} orders wait`, ...held]}>
+      <Label at={[0, 12]} is="soft" text="waiting, by partition" />
+      <Label at={[216, 12]} is="soft" text="at work" />
+      {Array.from({ length: PARTITIONS }, lane)}
+      {WORKERS.map(worker)}
+      <Line from={[0, 256]} to={[WIDTH, 256]} colour="var(--line)" width={1} />
+      <Label at={[0, 284]} is="soft" text="dead letters" />
+      <g>{[...orders.values()].map(dot)}</g>
+    </Picture>
   );
 }
 
-function OrderDot({
-  order,
-  x,
-  y,
-}: {
-  readonly order: Order;
-  readonly x: number;
-  readonly y: number;
-}) {
-  const { number, partition, isBad } = order;
-  const style = isBad ? {} : { fill: `var(--c${(partition ?? 0) + 1})` };
-  return (
-    <g class="node moves" style={{ transform: `translate(${x}px, ${y}px)` }}>
-      {isBad ? (
-        <rect
-          class="bad-order"
-          x={-RADIUS}
-          y={-RADIUS}
-          width={2 * RADIUS}
-          height={2 * RADIUS}
-          rx={2}
-        />
-      ) : (
-        <circle r={RADIUS} style={style} />
-      )}
-      <text class="small" y={4}>
-        {number}
-      </text>
-    </g>
-  );
-}
-
-function laneY(partition: number): number {
-  return TOP + 24 + partition * LANE_HEIGHT;
-}
-
-function workerY(index: number): number {
-  return TOP + index * (WORKER_HEIGHT + WORKER_GAP);
-}
-
-/** The orders that are shown, each with its place. In the order of their numbers, so that each keeps its element. */
-function placed(orders: Orders, workers: readonly DrawnWorker[]) {
-  const all = [...orders.values()];
-  const row = (some: readonly Order[], at: (index: number) => Point) =>
-    some.slice(0, SHOWN_MAX).map((order, index) => ({ order, at: at(index) }));
-  const waiting = Array.from({ length: PARTITIONS }, (_, partition) =>
-    row(
-      all.filter((order) => order.at.kind === "waiting" && order.partition === partition),
-      (index) => [LANE_END - RADIUS - index * STEP, laneY(partition)],
-    ),
-  );
-  const held = workers.map(({ name }, worker) =>
-    row(heldBy(orders, name), (index) => [
-      WORKER_X + 24 + index * STEP,
-      workerY(worker) + WORKER_HEIGHT - RADIUS - 7,
-    ]),
-  );
-  const dead = row(
-    all.filter(({ at }) => at.kind === "dead"),
-    (index) => [110 + index * STEP, LETTERS_Y],
-  );
-  return [...waiting.flat(), ...held.flat(), ...dead].sort(
-    (a, b) => a.order.number - b.order.number,
-  );
-}
-
-function described(orders: Orders, workers: readonly DrawnWorker[]): string {
-  const count = (kind: Order["at"]["kind"]) =>
-    [...orders.values()].filter(({ at }) => at.kind === kind).length;
-  const parts = workers.map(({ name, isAlive }) => {
-    const held = heldBy(orders, name).length;
-    return isAlive ? `${name} works on ${held}` : `${name} was killed with ${held}`;
-  });
-  return [`${count("waiting")} orders wait`, ...parts, `${count("dead")} dead letters`].join(", ");
+/** Where the row of an order begins, and the step to its next place. */
+function rowOf({ at, partition }: Order): readonly [Point, step: number] {
+  if (at.kind === "held") return [[240, workerY(WORKERS.indexOf(at.by)) + 42], STEP];
+  return at.kind === "dead" ? [[110, 280], STEP] : [[166, laneY(partition ?? 0)], -STEP];
 }

@@ -37,6 +37,7 @@ export interface Poll {
   readonly got: readonly Pick<Order, "number" | "partition" | "deliveries">[];
 }
 
+export const PARTITIONS = 4;
 /** How long a worker has an order to itself. */
 export const VISIBILITY_MS = 4_000;
 export const DELIVERIES_MAX = 3;

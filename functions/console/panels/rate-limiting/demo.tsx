@@ -1,111 +1,83 @@
-/** @module The limiter at work: one customer sends twice as much as it may, another one keeps to the limit. */
-import { useMemo } from "preact/hooks";
-import type { DemoProps } from "../../app/panels.ts";
-import { Action } from "../../view/action.tsx";
+/** @module The limiter at work: one customer sends twice as much as it may, the others keep to the limit. */
 import { nowMs } from "../../view/clock.ts";
-import { type Figure, Scene } from "../../view/scene.tsx";
-import { Timeline } from "../../view/timeline.tsx";
-import { FloodDrawing } from "./drawing.tsx";
-import { type Answered, countOf, type Flood, isOver, LIMIT, REQUESTS, verdictOn } from "./flood.ts";
-import { customersWithALimit } from "./story.ts";
+import { seconds } from "../../view/duration.ts";
+import { Dots, Label, Line, Picture } from "../../view/parts.tsx";
+import { demoOf, type Figure } from "../../view/scene.tsx";
+import { Traced } from "../../view/timeline.tsx";
+import { countOf, type Flood, LIMIT, REQUESTS, RULE, verdictOn } from "./flood.ts";
+import { CUSTOMERS, customersWithALimit } from "./story.ts";
 
 export const effort =
   "It creates a policy, sends a request every second while it is open, and 200 when you press the button.";
 
-export function Demo({ stage }: DemoProps) {
-  const story = useMemo(() => customersWithALimit(stage), [stage]);
-  const floods = story.floods.value.map(({ value }) => value);
-  const flood = floods.at(-1) ?? null;
-  const ann = countOf({ answers: story.ann.value });
-  return (
-    <Scene
-      drawing={<FloodDrawing flood={flood} />}
-      says={whatHappens(flood)}
-      tone={flood !== null && isWrong(flood) ? "bad" : undefined}
-      actions={
-        <Action kind="main" run={story.flood}>
-          Let {story.nextCustomer.value} send {REQUESTS} requests
-        </Action>
-      }
-      figures={[
-        ...figuresOf(flood),
-        {
-          label: "Ann's requests that passed",
-          value: `${ann.passed} of ${story.ann.value.length}`,
-          tone: ann.refused > 0 ? "bad" : undefined,
-        },
-      ]}
-      timeline={
-        <Timeline
-          title="Each stroke is a request: blue passed, orange was refused"
-          lanes={[
-            { name: "Ann", ticks: ticksOf(story.ann.value) },
-            ...floods.map(({ customer, answers, next }) => ({
-              name: customer,
-              ticks: ticksOf(next === null ? answers : [...answers, next]),
-            })),
-          ]}
-        />
-      }
-    />
-  );
-}
+const TITLE = "Each stroke is a request: blue passed, orange was refused";
 
-function whatHappens(flood: Flood | null) {
-  if (flood === null) {
-    return `Each customer may send ${LIMIT} requests in half an hour. Ann sends one now and then. Let somebody send ${REQUESTS} at once.`;
-  }
-  const { customer, requests, next } = flood;
-  const { passed, unanswered } = countOf(flood);
-  if (!isOver(flood)) return `${customer} sends ${requests} requests, and may send ${LIMIT} …`;
-  const verdict = verdictOn(flood);
-  if (verdict !== "exact") {
-    return `${passed} requests of ${customer} passed, and ${LIMIT} may. The promise is broken.`;
-  }
-  if (next?.passed === false) {
-    return `${customer} came back when the service had said, and was refused. The promise is broken.`;
-  }
-  return (
-    <>
-      <b>{unanswered === 0 ? `Exactly ${LIMIT} passed.` : `${passed} passed.`}</b>{" "}
-      {passed > LIMIT && `The requests took so long that ${passed - LIMIT} more may pass. `}
-      {unanswered > 0 && `${unanswered} got no answer and may be counted. `}
-      {next?.passed
-        ? `${customer} was told when the next one may pass, sent it then, and it passed.`
-        : `${customer} was told when the next one may pass, and waits for that moment.`}
-    </>
-  );
-}
-
-function isWrong(flood: Flood): boolean {
-  return isOver(flood) && (verdictOn(flood) !== "exact" || flood.next?.passed === false);
-}
-
-function figuresOf(flood: Flood | null): readonly Figure[] {
-  const { passed, refused } = countOf(flood ?? { answers: [] });
-  const verdict = flood !== null && isOver(flood) ? verdictOn(flood) : null;
+export const Demo = demoOf(customersWithALimit, (story, { trace }) => {
+  const flood = story.flood.value;
+  const { passed, refused } = countOf(flood?.answers ?? []);
+  const isOver = flood?.answers.length === REQUESTS;
+  const isWrong = isOver && verdictOn(flood) !== "exact";
   // Without answers nothing was shown.
-  const good = passed < LIMIT ? undefined : "good";
-  const tone = verdict === null ? undefined : verdict === "exact" ? good : "bad";
+  const tone = isWrong ? "bad" : isOver && passed >= LIMIT ? "good" : undefined;
+  const lanes = ["others", ...CUSTOMERS.slice(0, story.floods.value + Number(flood && !isOver))];
+  return {
+    drawing: <Gate passed={passed} refused={refused} flood={flood} />,
+    says: whatHappens(flood),
+    broken:
+      (isWrong && `${passed} requests of ${flood.customer} passed, and ${LIMIT} may.`) ||
+      (flood?.next?.passed === false && "The next request was refused at the time it was given."),
+    buttons: [{ label: `Let ${story.nextCustomer()} send ${REQUESTS} requests`, run: story.send }],
+    figures: [
+      { label: `passed (${LIMIT} may at once)`, value: passed, tone },
+      { label: "refused", value: refused },
+      nextOf(flood),
+      story.others.share("requests of others that passed"),
+    ],
+    timeline: <Traced title={TITLE} trace={trace} lanes={lanes} />,
+  };
+});
+
+function whatHappens(flood: Flood | null): string {
+  if (flood === null) return `${RULE} What if somebody sends ${REQUESTS}?`;
+  const { customer, answers, next } = flood;
+  if (answers.length < REQUESTS) return `${customer} sends ${REQUESTS} requests. ${RULE}`;
+  const { passed, unanswered } = countOf(answers);
   return [
-    { label: `passed (the limit is ${LIMIT})`, value: passed, tone },
-    { label: "refused", value: refused },
-    nextOf(flood),
-  ];
+    passed === LIMIT && unanswered === 0 ? `**Exactly ${LIMIT} passed.**` : `**${passed} passed.**`,
+    passed > LIMIT ? `The requests took so long that ${passed - LIMIT} more may pass.` : "",
+    unanswered > 0 ? `${unanswered} got no answer and may be counted.` : "",
+    `${customer} was told when the next one may pass,`,
+    next?.passed ? "sent it then, and it passed." : "and waits for that moment.",
+  ].join(" ");
 }
 
 function nextOf(flood: Flood | null): Figure {
   const label = "the next one may pass";
-  if (flood === null || flood.nextAtMs === null) return { label, value: "–" };
-  if (flood.next?.passed) return { label: "the next one passed", value: "on time", tone: "good" };
-  if (flood.next !== null) return { label, value: "–" };
-  const waitMs = Math.max(0, flood.nextAtMs - nowMs.value);
-  return { label, value: `in ${(waitMs / 1000).toFixed(1)} s` };
+  if (flood?.next?.passed) return { label: "the next one passed", value: "on time", tone: "good" };
+  if (flood?.nextAtMs === undefined || flood.next !== undefined) return { label, value: "–" };
+  return { label, value: `in ${seconds(Math.max(0, flood.nextAtMs - nowMs.value))}` };
 }
 
-function ticksOf(answers: readonly Answered[]) {
-  return answers.map(({ atMs, passed }) => ({
-    atMs,
-    colour: passed === null ? "var(--soft)" : passed ? "var(--c1)" : "var(--c2)",
-  }));
+interface GateProps {
+  readonly passed: number;
+  readonly refused: number;
+  readonly flood: Flood | null;
+}
+
+/** Each request is a dot. Grey ones are the places that the limit leaves. */
+function Gate({ passed, refused, flood }: GateProps) {
+  const grid = { columns: 10, step: 17 };
+  const through = [passed, "var(--c1)"] as const;
+  const next = [1, flood?.next?.passed ? "var(--c1)" : "var(--line)"] as const;
+  return (
+    <Picture height={250} says={[`${passed} requests passed`, `${refused} were refused`]}>
+      <Label at={[2, 24]} is="large" text={`${passed} passed`} />
+      <Label at={[202, 24]} is="large" text={`${refused} refused`} />
+      <Dots at={[9, 48]} {...grid} runs={[through, [LIMIT - passed, "var(--line)"]]} />
+      <Dots at={[209, 48]} {...grid} runs={[[refused, "var(--c2)"]]} />
+      <Line from={[186, 4]} to={[186, 246]} colour="var(--soft)" width={3} />
+      <Dots at={[9, 238]} {...grid} runs={[next]} />
+      <Label at={[24, 242]} text="the next one" />
+    </Picture>
+  );
 }

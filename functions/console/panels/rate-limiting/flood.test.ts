@@ -11,8 +11,7 @@ function flood(
     ...Array(unanswered).fill(null),
     ...Array(refused).fill(false),
   ].map((passed, index) => ({ atMs: index === 0 ? 0 : tookMs, passed }));
-  const requests = answers.length;
-  return { customer: "Ben", requests, startedAtMs: 0, answers, nextAtMs: null, next: null };
+  return { customer: "Ben", startedAtMs: 0, answers };
 }
 
 describe("the check of a flood", () => {

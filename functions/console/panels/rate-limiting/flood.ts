@@ -4,9 +4,12 @@
 export const REQUESTS = 200;
 /** How many of them may pass. */
 export const LIMIT = 100;
-export const WINDOW_MS = 30 * 60_000;
 /** After so long one more may pass: longer than all requests of a flood take. */
-const UNIT_MS = WINDOW_MS / LIMIT;
+const UNIT_MS = 18_000;
+
+export const POLICY = { algorithm: "gcra", limit: LIMIT, windowMs: LIMIT * UNIT_MS } as const;
+/** What the policy does, in words. */
+export const RULE = `Each customer may send ${LIMIT} requests at once, and then one more every ${UNIT_MS / 1000} seconds.`;
 
 export interface Answered {
   readonly atMs: number;
@@ -16,33 +19,18 @@ export interface Answered {
 
 export interface Flood {
   readonly customer: string;
-  readonly requests: number;
   readonly startedAtMs: number;
   readonly answers: readonly Answered[];
   /** When the next request may pass, as the service says after the last answer. */
-  readonly nextAtMs: number | null;
+  readonly nextAtMs?: number;
   /** What became of the request that was sent at that moment. */
-  readonly next: Answered | null;
+  readonly next?: Answered;
 }
 
-export function newFlood(customer: string, startedAtMs: number): Flood {
-  return { customer, requests: REQUESTS, startedAtMs, answers: [], nextAtMs: null, next: null };
-}
-
-export interface Count {
-  readonly passed: number;
-  readonly refused: number;
-  readonly unanswered: number;
-}
-
-export function countOf({ answers }: Pick<Flood, "answers">): Count {
+export function countOf(answers: readonly Answered[]) {
   const passed = answers.filter((one) => one.passed === true).length;
   const refused = answers.filter((one) => one.passed === false).length;
   return { passed, refused, unanswered: answers.length - passed - refused };
-}
-
-export function isOver({ answers, requests }: Flood): boolean {
-  return answers.length === requests;
 }
 
 /**
@@ -50,7 +38,7 @@ export function isOver({ answers, requests }: Flood): boolean {
  * - `too_few`: requests were refused although the limit was not reached.
  */
 export function verdictOn(flood: Flood): "exact" | "too_many" | "too_few" {
-  const { passed, refused, unanswered } = countOf(flood);
+  const { passed, refused, unanswered } = countOf(flood.answers);
   const lastAtMs = flood.answers.at(-1)?.atMs ?? flood.startedAtMs;
   const cameBack = Math.floor((lastAtMs - flood.startedAtMs) / UNIT_MS);
   if (passed > LIMIT + cameBack) return "too_many";

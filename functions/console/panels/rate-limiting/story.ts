@@ -1,114 +1,68 @@
 /**
  * @module
- * Customers of a service with a limit. Ann sends a request now and then. The others send 200 at once, each with a limit
- * of its own.
+ * Customers of a service with a limit. Each has a limit of its own. One sends 200 requests at once, while the others send
+ * one now and then.
  */
-import { type ReadonlySignal, type Signal, signal } from "@preact/signals";
+import { signal } from "@preact/signals";
+import { Claim } from "../../run/claim.ts";
 import type { Stage } from "../../run/stage.ts";
-import { type Answered, type Flood, newFlood } from "./flood.ts";
-import { type Limiter, openLimiter } from "./limiter.ts";
+import { must } from "../../view/must.ts";
+import { type Answered, type Flood, POLICY, REQUESTS } from "./flood.ts";
 
-export interface LimitStory {
-  /** Ann's latest requests, oldest first. */
-  readonly ann: ReadonlySignal<readonly Answered[]>;
-  /** The latest floods, oldest first. */
-  readonly floods: ReadonlySignal<readonly ReadonlySignal<Flood>[]>;
-  /** Who sends the next flood. */
-  readonly nextCustomer: ReadonlySignal<string>;
-  /** Lets that customer send its requests. Ends when all are answered. */
-  flood(): Promise<void>;
-}
+export const CUSTOMERS = ["Ben", "Cleo", "Dan"] as const;
+/** They take turns, so that each of them keeps to the limit. */
+const OTHERS = 20;
 
-const CUSTOMERS = ["Ben", "Cleo", "Dan", "Eva", "Finn"] as const;
-const FLOODS_KEPT = 3;
-/** One less than the page sends at once, so that Ann gets her turn. */
-const SENDERS = 5;
-/** Drawing each answer by itself would take longer than the requests. */
-const SHOW_EVERY_MS = 100;
-const ANN_EVERY_MS = 1_000;
-const ANN_KEPT = 30;
-/** Then Ann continues under another key: she shall not reach her limit while the panel stays open. */
-const ANN_REQUESTS = 50;
-
-export function customersWithALimit(stage: Stage): LimitStory {
-  const ann = signal<readonly Answered[]>([]);
-  const floods = signal<readonly Signal<Flood>[]>([]);
-  const nextCustomer = signal<string>(CUSTOMERS[0]);
-  const limiter = openLimiter(stage);
-  let floodsBefore = 0;
-
-  stage.run(() => askForever(stage, limiter, ann));
-  return {
-    ann,
-    floods,
-    nextCustomer,
-    async flood() {
-      await limiter.create();
-      const customer = nextCustomer.value;
-      // The name comes back after a while, and its limit shall be whole again.
-      const ask = { limiter, key: `${customer.toLowerCase()}-${floodsBefore}` };
-      const flood = signal(newFlood(customer, performance.now()));
-      floods.value = [...floods.value, flood].slice(-FLOODS_KEPT);
-      floodsBefore += 1;
-      await sendAll(stage, flood, ask);
-      nextCustomer.value = CUSTOMERS[floodsBefore % CUSTOMERS.length] ?? CUSTOMERS[0];
-      stage.run(() => sendNext(stage, flood, ask));
-    },
+export function customersWithALimit(stage: Stage) {
+  const { kv, trace } = stage;
+  const path = { policy: stage.prefix };
+  /** The latest one. */
+  const flood = signal<Flood | null>(null);
+  const floods = signal(0);
+  /** Who keeps to the limit is not refused. */
+  const others = new Claim();
+  const body = { ...POLICY, onError: "closed" } as const;
+  const create = () => kv.request("PUT /rate-limiting/policies/{policy}", { path, body });
+  const ask = async (customer: string, key: string): Promise<Answered> => {
+    const check = { path, body: { key } };
+    const { data } = await kv.request("POST /rate-limiting/policies/{policy}/check", check);
+    trace.tick(customer, data ? `var(--c${data.allowed ? 1 : 2})` : "var(--soft)");
+    return { atMs: performance.now(), passed: data?.allowed ?? null };
   };
-}
-
-interface Customer {
-  readonly limiter: Limiter;
-  readonly key: string;
-}
-
-async function askForever(
-  { pause }: Stage,
-  limiter: Limiter,
-  ann: Signal<readonly Answered[]>,
-): Promise<void> {
-  for (let asked = 0; ; asked += 1) {
+  let lastPassed: boolean | null = null;
+  stage.atEnd("DELETE /rate-limiting/policies/{policy}", { path });
+  stage.every(1_000, async (count) => {
     // Before the first request, and when the store was emptied.
-    if (ann.value.at(-1)?.passed !== true) await limiter.create().catch(() => undefined);
-    const answer = await limiter.ask(`ann-${Math.floor(asked / ANN_REQUESTS)}`);
-    ann.value = [...ann.value, answer].slice(-ANN_KEPT);
-    await pause(ANN_EVERY_MS);
-  }
-}
+    if (lastPassed === null) await create();
+    lastPassed = (await ask("others", `other-${count % OTHERS}`)).passed;
+    if (lastPassed !== null) others.check(lastPassed);
+  });
 
-async function sendAll(
-  { pause }: Stage,
-  flood: Signal<Flood>,
-  { limiter, key }: Customer,
-): Promise<void> {
-  const { requests } = flood.value;
-  const answers: Answered[] = [];
-  let left = requests;
-  let shownAtMs = 0;
+  const nextCustomer = () => CUSTOMERS[floods.value % CUSTOMERS.length] ?? "";
+  /** Ends when all requests are answered. The next one is sent at the moment that the service names. */
   const send = async () => {
-    while (left > 0) {
-      left -= 1;
-      const answer = await limiter.ask(key);
-      answers.push(answer);
-      if (answers.length === requests || answer.atMs - shownAtMs > SHOW_EVERY_MS) {
-        shownAtMs = answer.atMs;
-        flood.value = { ...flood.value, answers: [...answers] };
-      }
-      await pause(0);
-    }
+    await must(create());
+    // The name comes back after a while, and its limit shall be whole again.
+    const [customer, key] = [nextCustomer(), `customer-${floods.value}`];
+    let mine: Flood = { customer, startedAtMs: performance.now(), answers: [] };
+    flood.value = mine;
+    const note = (change: Partial<Flood>) => {
+      const isLatest = flood.value === mine;
+      mine = { ...mine, ...change };
+      if (isLatest) flood.value = mine;
+    };
+    await stage.crowd(REQUESTS, () =>
+      ask(customer, key).then((answer) => note({ answers: [...mine.answers, answer] })),
+    );
+    floods.value += 1;
+    stage.run(async () => {
+      const asked = { path: { ...path, key } };
+      const { data } = await kv.request("GET /rate-limiting/policies/{policy}/keys/{key}", asked);
+      if (data === undefined) return;
+      note({ nextAtMs: performance.now() + data.retryAfterMs });
+      await stage.pause(data.retryAfterMs);
+      note({ next: await ask(customer, key) });
+    });
   };
-  await Promise.all(Array.from({ length: SENDERS }, send));
-}
-
-/** Asks when the next request may pass, and sends it at that moment. */
-async function sendNext(
-  { pause }: Stage,
-  flood: Signal<Flood>,
-  { limiter, key }: Customer,
-): Promise<void> {
-  const waitMs = await limiter.waitMs(key);
-  if (waitMs === null) return;
-  flood.value = { ...flood.value, nextAtMs: performance.now() + waitMs };
-  await pause(waitMs);
-  flood.value = { ...flood.value, next: await limiter.ask(key) };
+  return { flood, floods, others, nextCustomer, send };
 }

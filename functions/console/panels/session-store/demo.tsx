@@ -1,135 +1,97 @@
 /** @module Sessions at work: Ann shops on two devices, in two tabs each, until she signs out everywhere. */
-import { useMemo } from "preact/hooks";
-import type { DemoProps } from "../../app/panels.ts";
-import { Action } from "../../view/action.tsx";
 import { duration } from "../../view/duration.ts";
-import { type Figure, Scene } from "../../view/scene.tsx";
-import { Timeline } from "../../view/timeline.tsx";
+import { Frame, Label, Line, Picture, type Point, Shape } from "../../view/parts.tsx";
+import { demoOf, outageOf } from "../../view/scene.tsx";
+import { Traced } from "../../view/timeline.tsx";
 import type { Device } from "./device.ts";
-import { DevicesDrawing } from "./drawing.tsx";
-import { RedisTrouble, troubleText } from "./redis-trouble.tsx";
-import { type Late, type Life, type SessionStory, shopOnTwoDevices } from "./story.ts";
-import type { Visit } from "./visit.ts";
+import { Shopper } from "./story.ts";
 
 export const effort =
   "It signs in a user of its own on two devices, and sends about 20 requests a second while it is open. It replaces the session cookie that this browser has for this address.";
 
-export function Demo({ stage }: DemoProps) {
-  const story = useMemo(() => shopOnTwoDevices(stage), [stage]);
-  const devices = story.devices.value;
-  const [late, reads] = [story.late.value, story.reads.value];
-  const wrong = devices.reduce((sum, device) => sum + device.wrong, 0);
-  const trouble = LOCAL_STACK ? troubleText(stage.faults) : null;
-  const visit = story.visits.visit.value;
-  const isCartLost = visit !== null && visit.kept !== null && visit.kept !== visit.pens;
-  return (
-    <Scene
-      drawing={<DevicesDrawing devices={devices} />}
-      says={whatHappens({ devices, wrong, late, visit, trouble })}
-      tone={wrong > 0 || late.letIn > 0 || isCartLost ? "bad" : undefined}
-      actions={
-        <>
-          <SignInAndOut story={story} />
-          {LOCAL_STACK && stage.faults !== null && <RedisTrouble faults={stage.faults} />}
-        </>
-      }
-      figures={[
+const TITLE = "Each stroke is a pen put into the cart, or in grey a request that was refused";
+const LANES = ["phone 1", "phone 2", "laptop 1", "laptop 2"];
+const LOSS = { target: "main", kind: "drop-response", probability: 0.3 };
+
+export const Demo = demoOf(
+  (stage) => new Shopper(stage),
+  (story, stage) => {
+    const [phone, laptop, life] = [story.phone.value, story.laptop.value, story.life.value];
+    const redis = stage.faults?.broken.value?.get("main");
+    const disabled = phone.state !== "signed in" || laptop.state !== "signed in";
+    const atMost = life === null ? "" : ` (any session after ${duration(life.absoluteMs)})`;
+    const lose = () => stage.faults?.add(LOSS);
+    return {
+      drawing: <Devices phone={phone} laptop={laptop} />,
+      says: whatHappens(story, redis),
+      broken:
+        story.counted.broken("A cart did not have the pens that were put into it.") ||
+        story.out.broken("A device was let in after Ann had signed out."),
+      buttons: [
+        phone.state === "signed out"
+          ? { label: "Sign in again", run: () => story.signInAgain() }
+          : { label: "Sign out everywhere", run: () => story.signOutEverywhere(), disabled },
+        { label: "Fill a cart, and then sign in", run: () => story.signInWithCart(), disabled },
+        LOCAL_STACK && { label: "Lose every third answer of Redis", run: lose, disabled: !!redis },
+        outageOf(stage, "main", "Redis"),
+      ],
+      figures: [
         { label: "pens put into the carts", value: story.edits.value },
+        story.counted.figure("wrong carts", "reads"),
+        story.out.figure("let in after signing out", "requests"),
         {
-          label: `pens lost or counted twice (${reads} reads checked)`,
-          value: wrong,
-          tone: reads === 0 ? undefined : wrong === 0 ? "good" : "bad",
+          label: `an unused session ends after${atMost}`,
+          value: life ? duration(life.idleMs) : "–",
         },
-        {
-          label: `requests let in after signing out (${late.tried} tried)`,
-          value: late.tried === 0 ? "–" : late.letIn,
-          tone: late.tried === 0 ? undefined : late.letIn === 0 ? "good" : "bad",
-        },
-        lifeOf(story.life.value),
-      ]}
-      timeline={
-        <Timeline
-          title="Each stroke is a pen put into the cart, or in red a request that was refused"
-          marks={story.marks.value}
-          lanes={devices.flatMap(({ name, state, tabs }) =>
-            tabs.map((ticks, tab) => ({
-              name: `${name} ${tab + 1}`,
-              ticks,
-              note: state === "signed out" ? "signed out" : undefined,
-            })),
-          )}
-        />
-      }
-    />
-  );
-}
+      ],
+      timeline: <Traced title={TITLE} trace={stage.trace} lanes={LANES} />,
+    };
+  },
+);
 
-function SignInAndOut({ story }: { readonly story: SessionStory }) {
-  const devices = story.devices.value;
-  if (devices.some(({ state }) => state === "signed out")) {
-    return (
-      <Action key="in" kind="main" run={story.signInAgain}>
-        Sign in again
-      </Action>
-    );
+/** @param redis what is wrong with it */
+function whatHappens({ phone, laptop, visit }: Shopper, redis: string | undefined): string {
+  if (phone.value.state === "signed out") {
+    return "**Ann has signed out everywhere.** Both devices were out at once: whatever they send is refused.";
   }
-  const isSigningIn = devices.some(({ state }) => state !== "signed in");
-  return (
-    <>
-      <Action key="out" kind="main" disabled={isSigningIn} run={story.signOutEverywhere}>
-        Sign out everywhere
-      </Action>
-      <Action key="visit" disabled={isSigningIn} run={story.visits.come}>
-        Fill a cart, and then sign in
-      </Action>
-    </>
-  );
+  if (redis === "losing answers") {
+    return "**Redis loses every third answer.** The service sends those edits again, and still each pen counts once.";
+  }
+  if (redis !== undefined) {
+    return `**Redis is ${redis}.** Nobody can shop meanwhile, but nobody is signed out: repair it, and the carts are as they were.`;
+  }
+  if (visit.value !== null) return visit.value;
+  return phone.value.state === "signed in" && laptop.value.state === "signed in"
+    ? "Ann shops on her phone and on her laptop. On each, two tabs put pens into the same cart at the same moment, and every pen counts."
+    : "Ann signs in on two devices …";
 }
 
-function lifeOf(life: Life | null): Figure {
-  if (life === null) return { label: "an unused session ends after", value: "–" };
-  const { idleMs, absoluteMs } = life;
-  return {
-    label: `an unused session ends after (any session after ${duration(absoluteMs)})`,
-    value: duration(idleMs),
-  };
-}
-
-interface Seen {
-  readonly devices: readonly Device[];
-  readonly wrong: number;
-  readonly late: Late;
-  readonly visit: Visit | null;
-  /** What is wrong with Redis. */
-  readonly trouble: string | null;
-}
-
-function whatHappens({ devices, wrong, late, visit, trouble }: Seen) {
-  if (wrong > 0) return `The carts are wrong by ${wrong} pens. The promise is broken.`;
-  if (late.letIn > 0) return "A device was let in after Ann had signed out. The promise is broken.";
-  if (late.tried > 0) {
+/** The devices with their carts, and Redis, which has the session of each. */
+function Devices({ phone, laptop }: Readonly<Record<"phone" | "laptop", Device>>) {
+  const open = [phone, laptop].filter(({ state }) => state === "signed in").length;
+  const cartOf = ({ state, pens }: Device) => (state === "signed in" ? `${pens} pens` : state);
+  const shape = (device: Device, at: Point, size: Point) => {
+    const colour = device.state === "signed out" ? null : device.colour;
     return (
       <>
-        <b>Ann has signed out everywhere.</b> Both devices were out at once: whatever they send is
-        refused.
+        {colour && <Line from={at} to={[190, 226]} colour={colour} />}
+        <Shape at={at} size={size} colour={colour} text={device.name} small={cartOf(device)} />
       </>
     );
-  }
-  if (trouble !== null) return trouble;
-  if (visit !== null) return whatCameWith(visit);
-  if (devices.some(({ state }) => state !== "signed in")) return "Ann signs in on two devices …";
-  return "Ann shops on her phone and on her laptop. On each, two tabs put pens into the same cart at the same moment, and every pen counts.";
-}
-
-function whatCameWith({ pens, kept }: Visit) {
-  if (kept === null) return `A visitor puts ${pens} pens into a cart, and then signs in as Ann …`;
-  if (kept !== pens) {
-    return `A visitor had ${pens} pens in the cart, signed in as Ann, and has ${kept}. The promise is broken.`;
-  }
+  };
   return (
-    <>
-      <b>The cart has come with her:</b> the {pens} pens that Ann chose before she signed in are
-      still there.
-    </>
+    <Picture height={280} says={[phone, laptop].map((one) => `${one.name}: ${cartOf(one)}`)}>
+      {shape(phone, [80, 92], [92, 164])}
+      {shape(laptop, [272, 98], [164, 112])}
+      <Shape
+        at={[272, 162]}
+        size={[188, 9]}
+        text=""
+        colour={laptop.state === "signed out" ? null : laptop.colour}
+      />
+      <Frame box={[90, 226, 200, 50]} />
+      <Label at={[190, 247]} is="middle strong" text="Redis" />
+      <Label at={[190, 265]} is="middle" text={`open sessions of Ann: ${open}`} />
+    </Picture>
   );
 }

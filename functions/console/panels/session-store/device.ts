@@ -1,5 +1,4 @@
 /** @module What the demonstration knows of one device, and whether its cart is right. */
-import type { Tick } from "../../view/timeline.tsx";
 
 export interface Device {
   readonly name: string;
@@ -11,31 +10,13 @@ export interface Device {
   readonly pens: number;
   /** Edits without an answer: their pens may be in the cart or not. */
   readonly unsure: number;
-  /** Pens that the cart lacks, or has too many. */
-  readonly wrong: number;
-  /** The latest requests of each tab. */
-  readonly tabs: readonly (readonly Tick[])[];
 }
-
-export const TABS = 2;
-const TICKS_MAX = 120;
 
 export function newDevice(name: string, colour: string, signIn: string): Device {
-  const tabs = Array.from({ length: TABS }, () => []);
-  return { name, colour, signIn, state: "signing in", pens: 0, unsure: 0, wrong: 0, tabs };
+  return { name, colour, signIn, state: "signing in", pens: 0, unsure: 0 };
 }
 
-/** The device with one more stroke in the lane of a tab. */
-export function noted(device: Device, tab: number, tick: Tick): Device {
-  const tabs = device.tabs.map((ticks, at) =>
-    at === tab ? [...ticks, tick].slice(-TICKS_MAX) : ticks,
-  );
-  return { ...device, tabs };
-}
-
-/** The device with what a read of its cart has found. */
-export function compared(device: Device, cart: Readonly<Record<string, number>>): Device {
+export function isRight({ pens, unsure }: Device, cart: Readonly<Record<string, number>>): boolean {
   const found = Object.values(cart).reduce((sum, quantity) => sum + quantity, 0);
-  const { pens, unsure } = device;
-  return { ...device, wrong: Math.max(0, pens - found, found - pens - unsure) };
+  return found >= pens && found <= pens + unsure;
 }

@@ -1,82 +1,83 @@
 /** @module Sharding at work: customers fill their carts, while copies lag and a database joins or leaves. */
-import { useSignal } from "@preact/signals";
-import { useMemo } from "preact/hooks";
-import type { DemoProps } from "../../app/panels.ts";
-import { marked } from "../../view/marks.ts";
-import { type Figure, Scene } from "../../view/scene.tsx";
-import { type Mark, Timeline } from "../../view/timeline.tsx";
-import type { Looks } from "./cart.ts";
-import { Changes } from "./changes.tsx";
+import type { Stage } from "../../run/stage.ts";
+import { must } from "../../view/must.ts";
+import { type Button, demoOf } from "../../view/scene.tsx";
+import { Traced } from "../../view/timeline.tsx";
 import { ShardsDrawing } from "./drawing.tsx";
-import { type CartStory, fillCarts } from "./story.ts";
-import { whatHappens } from "./what-happens.tsx";
+import { isBehind, isMoving, type Shard, SPARE } from "./shards.ts";
+import { Shop } from "./story.ts";
 
 export const effort = "It writes and reads ten keys, about 25 requests a second while it is open.";
 
-/** Looks of the last seconds. */
-const RECENT = 30;
+const TITLE = "Each stroke is a look at a cart. A pink one missed the latest change";
 
-export function Demo({ stage }: DemoProps) {
-  const story = useMemo(() => fillCarts(stage), [stage]);
-  const marks = useSignal<readonly Mark[]>([]);
-  const shards = story.shards.value;
-  const missed = story.own.value.old;
-  return (
-    <Scene
-      drawing={<ShardsDrawing shards={shards} carts={story.carts.value} />}
-      says={whatHappens({ shards, missed })}
-      tone={missed > 0 ? "bad" : undefined}
-      actions={
-        LOCAL_STACK &&
-        stage.faults !== null && (
-          <Changes
-            kv={stage.kv}
-            faults={stage.faults}
-            shards={shards}
-            onChange={(label) => {
-              marks.value = marked(marks.value, label);
-            }}
-          />
-        )
-      }
-      figures={figuresOf(story)}
-      timeline={
-        <Timeline
-          title="Each stroke is a look at a cart. A pink one missed the latest change"
-          marks={marks.value}
-          lanes={[
-            { name: "customers", ticks: ticksOf(story.own.value) },
-            { name: "others", ticks: ticksOf(story.others.value) },
-          ]}
-        />
-      }
-    />
-  );
+export const Demo = demoOf(
+  (stage) => new Shop(stage),
+  (story, stage) => {
+    const [shards, looks] = [story.shards.value, story.fromCopies.value];
+    const percent = Math.round((100 * looks.filter(Boolean).length) / looks.length);
+    const { movedSlots = 0, totalSlots = 0, longestPauseMs = 0 } = story.migration.value ?? {};
+    const longest = longestPauseMs === 0 ? "" : ` (longest wait ${longestPauseMs} ms)`;
+    return {
+      drawing: <ShardsDrawing shards={shards} carts={story.carts} />,
+      says: whatHappens(shards),
+      broken: story.own.broken("A customer did not see a change of their own."),
+      buttons: LOCAL_STACK ? [lagOfCopies(stage, shards), moveOfSpare(stage, shards)] : [],
+      figures: [
+        story.own.figure("own changes not seen", "looks"),
+        { label: "older carts that others saw", value: story.older.value },
+        { label: "customers answered by a copy", value: looks.length > 0 ? `${percent} %` : "–" },
+        {
+          label: `slots moved${longest}`,
+          value: totalSlots ? `${movedSlots} of ${totalSlots}` : "–",
+        },
+      ],
+      timeline: <Traced title={TITLE} trace={stage.trace} lanes={["customers", "others"]} />,
+    };
+  },
+);
+
+function whatHappens(shards: readonly Shard[]): string {
+  if (shards.length === 0) return "The customers are on their way …";
+  const moving = shards.find(isMoving);
+  if (moving !== undefined) {
+    const does = moving.state === "joining" ? "takes its share" : "gives its share back";
+    return `**${moving.id} ${does}.** Slots move with their carts, and the customers go on.`;
+  }
+  if (shards.some(isBehind)) {
+    return "**The copies are behind.** Customers still see each change of their own: the database itself answers them. Others see older carts.";
+  }
+  const databases = shards.filter(({ slots }) => slots > 0);
+  const hasCopies = databases.some(({ replicas }) => replicas.length > 0);
+  return `Ten customers fill their carts. The carts are spread over ${databases.length} databases.${hasCopies ? " Each has a copy, which answers whoever looks at a cart." : ""}`;
 }
 
-function figuresOf({ own, others, migration }: CartStory): readonly Figure[] {
-  const { carts, old, latest } = own.value;
-  const recent = latest.slice(-RECENT);
-  const fromCopies = recent.filter(({ isFromCopy }) => isFromCopy).length;
-  const { movedSlots = 0, totalSlots = 0, longestPauseMs: pauseMs = 0 } = migration.value ?? {};
-  return [
-    {
-      label: `own changes not seen (${carts} looks checked)`,
-      value: old,
-      tone: carts === 0 ? undefined : old === 0 ? "good" : "bad",
+function lagOfCopies({ faults, trace }: Stage, shards: readonly Shard[]): Button | false {
+  const copies = shards.flatMap(({ replicas }) => replicas.map(({ id }) => id));
+  if (faults === null || (shards.length > 0 && copies.length === 0)) return false;
+  const doLag = copies.some((copy) => faults.broken.value?.has(copy));
+  return {
+    label: doLag ? "Repair the copies" : "Let the copies lag by 3 seconds",
+    disabled: copies.length === 0,
+    async run() {
+      trace.mark(doLag ? "copies repaired" : "copies lag", doLag ? "good" : "bad");
+      for (const target of copies) {
+        await (doLag ? faults.repair(target) : faults.add({ target, kind: "lag", delayMs: 3_000 }));
+      }
     },
-    { label: "older carts that others saw", value: others.value.old },
-    {
-      label: "customers answered by a copy",
-      value: recent.length === 0 ? "–" : `${Math.round((100 * fromCopies) / recent.length)} %`,
-    },
-    {
-      label: pauseMs === 0 ? "slots moved" : `slots moved (longest wait ${pauseMs} ms)`,
-      value: totalSlots === 0 ? "–" : `${movedSlots} of ${totalSlots}`,
-    },
-  ];
+  };
 }
 
-function ticksOf({ latest }: Looks) {
-  return latest.map(({ atMs, old }) => ({ atMs, colour: old > 0 ? "var(--c5)" : "var(--soft)" }));
+function moveOfSpare({ kv, trace }: Stage, shards: readonly Shard[]): Button {
+  const isIn = shards.some(({ id, slots }) => id === SPARE && slots > 0);
+  return {
+    label: `${isIn ? "Remove" : "Add"} ${SPARE}`,
+    disabled: shards.length === 0 || shards.some(isMoving),
+    run() {
+      trace.mark(`${SPARE} ${isIn ? "removed" : "added"}`, "good");
+      return isIn
+        ? must(kv.request("DELETE /sharding-replica/shards/{id}", { path: { id: SPARE } }))
+        : must(kv.request("POST /sharding-replica/shards", { body: { id: SPARE } }));
+    },
+  };
 }

@@ -1,7 +1,7 @@
 /** @module What the numbers of a store mean. */
 
-import type { StoreStats } from "../order-store.ts";
 import { sizeText } from "../size-text.ts";
+import type { StoreStats } from "../story.ts";
 
 export interface Fact {
   readonly name: string;

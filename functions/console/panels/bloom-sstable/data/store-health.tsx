@@ -5,7 +5,7 @@ import { Confirm } from "../../../view/confirm.tsx";
 import { Loaded } from "../../../view/loaded.tsx";
 import { must } from "../../../view/must.ts";
 import { Table } from "../../../view/table.tsx";
-import type { StoreStats } from "../order-store.ts";
+import type { StoreStats } from "../story.ts";
 import { factsOf, verdictOn } from "./in-plain-words.ts";
 import type { OfStore } from "./of-store.ts";
 import { Verify } from "./verify.tsx";

@@ -3,7 +3,7 @@ import type { Page } from "playwright-core";
 export async function seePromise(page: Page): Promise<void> {
   // In this order: a worker who is killed with the last delivery of the bad order has nothing to hand over.
   await page.getByRole("button", { name: "Kill a worker" }).click();
-  await page.getByText("killed", { exact: true }).first().waitFor();
+  await page.getByText(/^\w+ was killed$/).waitFor();
   await page.getByRole("button", { name: "Send an order that nobody can do" }).click();
   // Others have got its orders.
   await page.locator("dd", { hasText: /^\d+\.\d s$/ }).waitFor();

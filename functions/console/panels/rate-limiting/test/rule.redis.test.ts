@@ -1,0 +1,26 @@
+import { it } from "vitest";
+import { useTestStores } from "../../../../../local/testing/use-stores.ts";
+import { judgeGcra } from "../../../../rate-limiting/gcra.ts";
+import { createStand } from "../../../../rate-limiting/test/stand.ts";
+import { POLICY, RULE } from "../flood.ts";
+
+const { redis } = useTestStores("redis");
+
+it("the policy of the demonstration does what its sentence says", async ({ expect }) => {
+  const said = /may send (\d+) requests at once, and then one more every (\d+) seconds/.exec(RULE);
+  const [atOnce, everyMs] = [Number(said?.[1]), Number(said?.[2]) * 1000];
+  let sinceMs = 0;
+  const stand = createStand(redis, { storeClock: () => 1_800_000_000_000 + sinceMs });
+  const rate = { ...POLICY, revision: 1, burst: POLICY.limit };
+  const level = { key: "ben", level: stand.keys.level("p", "ben"), rate };
+  const pass = async (cost: number, atMs: number) => {
+    sinceMs = atMs;
+    const { store } = stand.request();
+    return (await judgeGcra(store, [{ ...level, cost }], { charges: true })).allowed;
+  };
+  expect([await pass(atOnce, 0), await pass(1, 0)]).toEqual([true, false]);
+  for (const atMs of [everyMs, 2 * everyMs]) {
+    const passed = [await pass(1, atMs - 1), await pass(1, atMs), await pass(1, atMs)];
+    expect(passed).toEqual([false, true, false]);
+  }
+});

@@ -1,0 +1,108 @@
+/** @module What the drawings of demonstrations are made of. A part without a colour is broken: red, and dashed. */
+import type { ComponentChildren } from "preact";
+
+/** Of every drawing. */
+export const WIDTH = 380;
+
+interface PictureProps {
+  readonly height: number;
+  /** What it shows, for screen readers. */
+  readonly says: readonly string[];
+  readonly children: ComponentChildren;
+}
+
+export function Picture({ height, says, children }: PictureProps) {
+  return (
+    <svg viewBox={`0 0 ${WIDTH} ${height}`} role="img" aria-label={says.join("; ")}>
+      {children}
+    </svg>
+  );
+}
+
+export type Point = readonly [x: number, y: number];
+
+interface ShapeProps {
+  /** Its middle. It moves there. */
+  readonly at: Point;
+  /** The radius of a disc, or the width and the height of a box. */
+  readonly size: number | Point;
+  readonly colour: string | null;
+  readonly text: string | number;
+  /** A second line. */
+  readonly small?: string | undefined;
+}
+
+/** A node, a worker or a message, with its name. */
+export function Shape({ at: [x, y], size, colour, text, small }: ShapeProps) {
+  const [width, height] = typeof size === "number" ? [2 * size, 2 * size] : size;
+  const box = { x: -width / 2, y: -height / 2, width, height };
+  const style = { transform: `translate(${x}px, ${y}px)` };
+  return (
+    <g class={colour === null ? "node moves broken" : "node moves"} style={style}>
+      <rect {...box} rx={typeof size === "number" ? size : 8} style={{ fill: colour ?? "" }} />
+      <text y={small === undefined ? 4 : -3}>{text}</text>
+      <text class="small" y={13}>
+        {small}
+      </text>
+    </g>
+  );
+}
+
+interface FrameProps {
+  readonly box: readonly [x: number, y: number, width: number, height: number];
+  readonly colour?: string | null;
+}
+
+/** Around what belongs together. */
+export function Frame({ box: [x, y, width, height], colour = "var(--line)" }: FrameProps) {
+  const style = colour === null ? { stroke: "var(--bad)", strokeDasharray: 5 } : { stroke: colour };
+  return <rect class="frame" {...{ x, y, width, height, style }} rx={9} />;
+}
+
+interface LabelProps {
+  readonly at: Point;
+  readonly text: string | number;
+  /** Classes: `middle`, `end`, `large`, `strong`, `soft`, `bad`. */
+  readonly is?: string;
+}
+
+export function Label({ at: [x, y], text, is = "" }: LabelProps) {
+  return (
+    <text class={`label ${is}`} x={x} y={y}>
+      {text}
+    </text>
+  );
+}
+
+interface LineProps {
+  readonly from: Point;
+  readonly to: Point;
+  readonly colour: string;
+  readonly width?: number;
+  readonly isDashed?: boolean;
+}
+
+export function Line({ from, to, colour, width = 2, isDashed = false }: LineProps) {
+  const style = { stroke: colour, strokeWidth: width, strokeDasharray: isDashed ? "7 6" : "" };
+  return <path d={`M${from}L${to}`} style={style} />;
+}
+
+interface DotsProps {
+  /** The first place of the grid. */
+  readonly at: Point;
+  readonly columns: number;
+  readonly step: number;
+  /** So many dots of each colour, one after the other. */
+  readonly runs: readonly (readonly [count: number, colour: string])[];
+}
+
+/** One path for each colour: hundreds of elements would slow down the requests. */
+export function Dots({ at: [x, y], columns, step, runs }: DotsProps) {
+  let place = 0;
+  const dot = () =>
+    `M${x + (place % columns) * step} ${y + Math.floor(place++ / columns) * step}h0`;
+  const paths = runs.map(([length, stroke], run) => (
+    <path key={run} d={Array.from({ length }, dot).join("")} style={{ stroke }} />
+  ));
+  return <g style={{ strokeWidth: 0.72 * step, strokeLinecap: "round" }}>{paths}</g>;
+}
