@@ -11,9 +11,13 @@ import { ScriptTranslator } from "./scripts/script-translator.ts";
 import type { Translated } from "./scripts/translated.ts";
 import type { Store } from "./store.ts";
 import { type ErrorReply, isErrorReply, type Reply } from "./wire/reply.ts";
+import { decodeReply, isEncodedError } from "./wire/resp.ts";
 
 /** A promoted replica that is started again must not follow its old primary. */
 const REMEMBER: Command = { name: "CONFIG", args: ["REWRITE"] };
+const NULL = Buffer.from("$-1\r\n");
+const MULTI: Command = { name: "MULTI", args: [] };
+const EXEC: Command = { name: "EXEC", args: [] };
 
 /** `WAIT` with a longer timeout, or none, answers after this long with the count it has then. */
 const WAIT_MAX_MS = 20_000;
@@ -28,7 +32,7 @@ export interface Counters {
   scripts: number;
 }
 
-export type Prepared =
+type Prepared =
   | { readonly kind: "send"; readonly translated: Translated }
   | { readonly kind: "refused"; readonly error: ErrorReply };
 
@@ -44,34 +48,21 @@ export class Executor {
 
   /** Resolves to its reply, an error reply included. Rejects with `StoreError`. */
   async one(command: Command, access: Access): Promise<Reply> {
-    if (command.name === "WAIT") return (await this.each([command], access))[0] ?? null;
-    const prepared = this.prepare(command, access);
+    const prepared = this.#prepare(command, access);
     if (prepared.kind === "refused") return prepared.error;
-    this.count(prepared.translated.command);
-    const reply = restored(
-      prepared.translated,
-      await this.#store.send(prepared.translated.command),
-    );
-    if (promotes(command)) await this.#store.send(REMEMBER);
-    return reply;
+    const [bytes = NULL] = await this.#send([prepared.translated.command]);
+    if (promotes(command)) await this.#store.send([REMEMBER]);
+    return restored(prepared.translated, decodeReply(bytes));
   }
 
   /** Resolves to a reply for each, in order; not atomic. Rejects with `StoreError`. */
-  async each(commands: readonly Command[], access: Access): Promise<readonly Reply[]> {
-    const prepared = commands.map((command) => this.prepare(command, access));
-    const toSend = prepared.flatMap((item) =>
-      item.kind === "send" ? [item.translated.command] : [],
-    );
-    for (const command of toSend) this.count(command);
-    const waits = toSend.some(({ name }) => name === "WAIT");
-    const replies = await (waits ? this.#store.sendAlone(toSend) : this.#store.sendAll(toSend));
-    let next = 0;
-    return prepared.map((item) => {
-      if (item.kind === "refused") return item.error;
-      const reply = replies[next] ?? null;
-      next += 1;
-      return restored(item.translated, reply);
-    });
+  each(commands: readonly Command[], access: Access): Promise<readonly Reply[]> {
+    return this.#each(commands, access, (item, bytes) => restored(item, decodeReply(bytes)));
+  }
+
+  /** As `each`, but the replies stay the bytes that Redis sent (`Upstash-Response-Format: resp2`). */
+  eachAsBytes(commands: readonly Command[], access: Access): Promise<readonly Buffer[]> {
+    return this.#each(commands, access, restoredBytes);
   }
 
   /** Resolves to a reply for each, or to one error when the transaction was discarded. */
@@ -81,20 +72,44 @@ export class Executor {
   ): Promise<readonly Reply[] | ErrorReply> {
     const prepared: Translated[] = [];
     for (const command of commands) {
-      const item = this.prepare(command, access);
+      const item = this.#prepare(command, access);
       if (item.kind === "refused") return item.error;
       prepared.push(item.translated);
     }
-    for (const { command } of prepared) this.count(command);
-    const reply = await this.#store.transaction(prepared.map(({ command }) => command));
+    const toSend = prepared.map(({ command }) => command);
+    this.#count(toSend);
+    const reply = decodeReply((await this.#store.send([MULTI, ...toSend, EXEC])).at(-1) ?? NULL);
     if (isErrorReply(reply)) return reply;
     if (!Array.isArray(reply)) throw new Error("EXEC answered something else than a list");
     const replies: readonly Reply[] = reply;
     return prepared.map((item, index) => restored(item, replies[index] ?? null));
   }
 
+  async #each<Result>(
+    commands: readonly Command[],
+    access: Access,
+    read: (item: Pick<Translated, "restore">, bytes: Buffer) => Result,
+  ): Promise<readonly Result[]> {
+    const prepared = commands.map((command) => this.#prepare(command, access));
+    const toSend = prepared.flatMap((item) =>
+      item.kind === "send" ? [item.translated.command] : [],
+    );
+    const replies = (await this.#send(toSend)).values();
+    return prepared.map((item) =>
+      item.kind === "refused"
+        ? read({}, errorBytes(item.error))
+        : read(item.translated, replies.next().value ?? NULL),
+    );
+  }
+
+  #send(commands: readonly Command[]): Promise<readonly Buffer[]> {
+    this.#count(commands);
+    const waits = commands.some(({ name }) => name === "WAIT");
+    return waits ? this.#store.sendAlone(commands) : this.#store.send(commands);
+  }
+
   /** Decides and translates, but sends nothing and counts nothing. */
-  prepare(command: Command, access: Access): Prepared {
+  #prepare(command: Command, access: Access): Prepared {
     const { table } = this.#store;
     const error = refusal(command, access, table);
     if (error !== null) return { kind: "refused", error: { message: error } };
@@ -105,15 +120,26 @@ export class Executor {
     return { kind: "send", translated };
   }
 
-  /** To be called for each command as it is sent. */
-  count(command: Command): void {
-    this.#counters.commands += 1;
-    if (runsScript(command)) this.#counters.scripts += 1;
+  #count(commands: readonly Command[]): void {
+    this.#counters.commands += commands.length;
+    for (const command of commands) if (runsScript(command)) this.#counters.scripts += 1;
   }
 }
 
-function restored({ restore }: Translated, reply: Reply): Reply {
+function restored({ restore }: Pick<Translated, "restore">, reply: Reply): Reply {
   return restore === undefined ? reply : restore(reply);
+}
+
+function restoredBytes({ restore }: Pick<Translated, "restore">, bytes: Buffer): Buffer {
+  if (restore === undefined) return bytes;
+  const client = restore(isEncodedError(bytes) ? decodeReply(bytes) : bytes);
+  if (isErrorReply(client)) return errorBytes(client);
+  if (client === bytes || !Buffer.isBuffer(client)) return bytes;
+  return Buffer.concat([Buffer.from(`$${client.length}\r\n`), client, Buffer.from("\r\n")]);
+}
+
+function errorBytes({ message }: ErrorReply): Buffer {
+  return Buffer.from(`-${message.replaceAll(/[\r\n]+/g, " ")}\r\n`);
 }
 
 function boundedWait({ name, args }: Command): Command {

@@ -12,7 +12,6 @@ import type { AddressInfo } from "node:net";
 import { type HttpReply, refuseConnection, replyWithFaults, send } from "../faults/apply.ts";
 import type { FaultEngine } from "../faults/engine.ts";
 import { type Counters, Executor } from "./executor.ts";
-import { RawExecutor } from "./raw-executor.ts";
 import type { Access } from "./refusal.ts";
 import type { Store } from "./store.ts";
 import { answer, refuse, storeFailure } from "./wire/answer.ts";
@@ -55,7 +54,6 @@ interface Exchange {
 export class NodeServer {
   readonly #options: NodeServerOptions;
   readonly #executor: Executor;
-  readonly #raw: RawExecutor;
   readonly #counters: Counters = { requests: 0, commands: 0, scripts: 0 };
   readonly #closing = new AbortController();
   readonly #server: Server;
@@ -66,7 +64,6 @@ export class NodeServer {
   constructor(options: NodeServerOptions) {
     this.#options = options;
     this.#executor = new Executor(options.store, this.#counters);
-    this.#raw = new RawExecutor(options.store, this.#executor);
     // A command in the path may be as long as one in a body.
     const limits = { keepAliveTimeout: KEEP_ALIVE_MS, maxHeaderSize: BODY_MAX_BYTES };
     this.#server = createServer(limits, (request, response) => {
@@ -103,7 +100,6 @@ export class NodeServer {
 
   close(): Promise<void> {
     this.#closing.abort();
-    this.#raw.close();
     // In this order: a connection that is accepted in between would keep the server open.
     const closed = new Promise<void>((resolve) => this.#server.close(() => resolve()));
     this.#server.closeAllConnections();
@@ -146,7 +142,7 @@ export class NodeServer {
       request,
       response,
       closing: this.#closing.signal,
-      apply: async () => this.#signed(await answer(asked, this.#executor, this.#raw), request),
+      apply: async () => this.#signed(await answer(asked, this.#executor), request),
       storeError: (status, message) => this.#signed(refuse(status, message), request),
     });
   }

@@ -73,8 +73,9 @@ export function refusal(command: Command, access: Access, table: CommandTable): 
 
 /** `REPLICAOF NO ONE`. */
 export function promotes(command: Command): boolean {
-  const words = [keyword(command, 0), keyword(command, 1)];
-  return command.name === "REPLICAOF" && words.join(" ") === "NO ONE";
+  return (
+    command.name === "REPLICAOF" && keyword(command, 0) === "NO" && keyword(command, 1) === "ONE"
+  );
 }
 
 function unavailable(what: string): string {

@@ -62,11 +62,11 @@ export class ScriptTranslator {
   }
 
   #evalSha({ name, args }: Command): Translated {
-    const [sha = "", ...rest] = args;
+    const [sha = ""] = args;
     const translation = this.#bySentSha.get(sha.toString().toLowerCase());
     if (translation === undefined) return { command: { name, args } };
     return {
-      command: { name, args: [translation.redisSha, ...rest] },
+      command: { name, args: args.with(0, translation.redisSha) },
       restore: (reply) => this.#withSentSha(reply),
     };
   }

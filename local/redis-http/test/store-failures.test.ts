@@ -111,11 +111,11 @@ describe("redis-http without its Redis", () => {
     onTestFinished(() => store.close());
     expect(await store.ready(2_000)).toBe(true);
     process.kill(server.pid, "SIGSTOP");
-    await expect(store.send({ name: "INCR", args: ["n"] })).rejects.toMatchObject({
+    await expect(store.send([{ name: "INCR", args: ["n"] }])).rejects.toMatchObject({
       failure: "slow",
     });
     process.kill(server.pid, "SIGCONT");
-    expect(await store.send({ name: "INCR", args: ["n"] })).toBe("2");
+    expect(await store.send([{ name: "INCR", args: ["n"] }])).toEqual([Buffer.from(":2\r\n")]);
   });
 
   it("starts before its Redis and serves once that is up", async ({ expect }) => {

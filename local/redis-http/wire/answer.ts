@@ -8,12 +8,12 @@
  * in time. After 502 and 504 the command may have been applied.
  */
 import type { HttpReply } from "../../faults/apply.ts";
+import { StoreError, type StoreFailure } from "../channel.ts";
 import type { Executor } from "../executor.ts";
-import type { RawExecutor } from "../raw-executor.ts";
 import type { Access } from "../refusal.ts";
-import { StoreError, type StoreFailure } from "../store.ts";
 import { errorJson, isErrorReply, repliesJson, replyJson } from "./reply.ts";
 import type { Format, Work } from "./request.ts";
+import { isEncodedError } from "./resp.ts";
 
 const JSON_TYPE = { "content-type": "application/json; charset=utf-8" };
 const BYTES_TYPE = { "content-type": "application/octet-stream" };
@@ -32,13 +32,9 @@ export interface Request {
 }
 
 /** Sends the commands and words their replies. Never rejects with `StoreError`. */
-export async function answer(
-  request: Request,
-  executor: Executor,
-  raw: RawExecutor,
-): Promise<HttpReply> {
+export async function answer(request: Request, executor: Executor): Promise<HttpReply> {
   try {
-    return await replyTo(request, executor, raw);
+    return await replyTo(request, executor);
   } catch (error) {
     if (!(error instanceof StoreError)) throw error;
     return storeFailure(error.failure, error.message);
@@ -54,15 +50,11 @@ export function storeFailure(failure: StoreFailure, message: string): HttpReply 
   return refuse(status, `${message}; ${fate}`);
 }
 
-async function replyTo(
-  { work, format, access }: Request,
-  executor: Executor,
-  raw: RawExecutor,
-): Promise<HttpReply> {
+async function replyTo({ work, format, access }: Request, executor: Executor): Promise<HttpReply> {
   if (format === "resp2") {
     const commands = work.kind === "command" ? [work.command] : work.commands;
-    const replies = await raw.each(commands, access);
-    const failed = work.kind === "command" && replies[0]?.[0] === 0x2d;
+    const replies = await executor.eachAsBytes(commands, access);
+    const failed = work.kind === "command" && replies.some(isEncodedError);
     return { status: failed ? 400 : 200, headers: BYTES_TYPE, body: Buffer.concat(replies) };
   }
   if (work.kind === "command") {

@@ -39,7 +39,7 @@ export function parseCommands(body: Buffer): Parsed<readonly Command[]> {
 
 function toCommand(json: unknown): Parsed<Command> {
   if (!Array.isArray(json)) return bad("expected JSON array");
-  const [name, ...args] = json;
+  const [name] = json;
   if (name === undefined) return bad("ERR empty command");
   for (const arg of json) {
     if (arg === null) return bad("ERR null args are not supported");
@@ -48,7 +48,8 @@ function toCommand(json: unknown): Parsed<Command> {
     }
   }
   const written = String(name);
-  return { kind: "ok", value: { name: written.toUpperCase(), written, args: args.map(String) } };
+  const args = json.slice(1).map(String);
+  return { kind: "ok", value: { name: written.toUpperCase(), written, args } };
 }
 
 function parseJson(body: Buffer, error: string): Parsed<unknown> {
