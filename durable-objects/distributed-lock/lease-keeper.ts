@@ -4,14 +4,17 @@
  * the lock on the nodes, store the lease, tell the holder. If the object restarts in between, nobody relies on the
  * lease, and the next one has a higher token.
  *
+ * A lease is taken, extended and ended in its slot (`slots.ts`): there `lock` names the slot.
+ *
  * The fencing token is what keeps a paused holder out (Kleppmann, "How to do distributed locking", 2016).
  */
 import type { Clock } from "../../shared/kernel/time.ts";
 import { REMEMBERED_MS } from "../../shared/protocols/distributed-lock/bounds.ts";
-import { type Lease, leftMs, locksOf, validityMs } from "./lease.ts";
+import { closedForMs, type Lease, leftMs, locksOf, validityMs } from "./lease.ts";
 import { type Acquired, type AcquireRequest, grantOf } from "./line/lock-queue.ts";
 import { type LockNode, NODE_MS, type Step } from "./lock-node.ts";
 import type { LockRows } from "./lock-rows.ts";
+import { type Slot, slotName } from "./slots.ts";
 import { trustedNodes } from "./trusted-nodes.ts";
 import { type Survey, survey, type TooFewNodes, type Verdict, type Vote, vote } from "./vote.ts";
 
@@ -54,7 +57,33 @@ export class LeaseKeeper {
     this.#parts = { ...parts, nodes };
   }
 
-  /** The last lease of a lock. If the clock was set back, the lease is cut to its `ttlMs`. */
+  /** The slots of a lock that have a lease, also one that is over. */
+  slotsOf(lock: string): readonly Slot[] {
+    return this.#parts.rows.slotsOf(lock).flatMap((slot) => {
+      const lease = this.leaseOf(slot);
+      return lease === null ? [] : [{ slot, lease }];
+    });
+  }
+
+  /** Those whose lease is held, or whose delay lasts. */
+  closedSlots(lock: string, nowMs: number = this.#parts.clock()): readonly Slot[] {
+    return this.slotsOf(lock).filter(({ lease }) => closedForMs(lease, nowMs) > 0);
+  }
+
+  /** The slot for the next lease: the first one that is not closed. */
+  freeSlot(lock: string): string {
+    const closed = new Set(this.closedSlots(lock).map(({ slot }) => slot));
+    let at = 0;
+    while (closed.has(slotName(lock, at))) at += 1;
+    return slotName(lock, at);
+  }
+
+  /** The slot that has this lease; the first one if none has. */
+  slotWith(lock: string, lease: string): string {
+    return this.slotsOf(lock).find((one) => one.lease.lease === lease)?.slot ?? lock;
+  }
+
+  /** The last lease of a slot. If the clock was set back, the lease is cut to its `ttlMs`. */
   leaseOf(lock: string): Lease | null {
     const { rows, clock } = this.#parts;
     const lease = rows.lease(lock);
@@ -70,11 +99,11 @@ export class LeaseKeeper {
     const { rows, clock } = this.#parts;
     const { lock, owner, request, call } = asked;
     const nowMs = clock();
-    const lease = this.leaseOf(lock);
-    if (lease !== null && lease.owner === owner && lease.request === request) {
+    for (const { slot, lease } of this.slotsOf(lock)) {
+      if (lease.owner !== owner || lease.request !== request) continue;
       if (leftMs(lease, nowMs) > 0) {
         const isReplayed = lease.call !== call;
-        if (isReplayed) rows.save(lock, { ...lease, call: null }, nowMs);
+        if (isReplayed) rows.save(slot, { ...lease, call: null }, nowMs);
         return { ...grantOf(lease, nowMs), isReplayed };
       }
       const isLate = lease.endsAtMs + REMEMBERED_MS > nowMs;
@@ -239,12 +268,13 @@ export class LeaseKeeper {
 
   #newLease(asked: AcquireRequest, nowMs: number): Lease {
     const { rows, newId } = this.#parts;
-    const { owner, request, isRemembered, call, maxHoldMs, locks } = asked;
+    const { owner, request, isRemembered, call, maxHoldMs, locks, holders = 1 } = asked;
     const ttlMs = Math.min(asked.ttlMs, maxHoldMs);
     const fence = rows.nextFence();
     return {
       ...{ owner, request, isRemembered, call, ttlMs, fence },
       ...(locks === undefined ? {} : { locks }),
+      ...(holders === 1 ? {} : { holders }),
       lease: `${rows.object}.${fence}.${newId()}`,
       state: "held",
       endsAtMs: nowMs + validityMs(ttlMs),

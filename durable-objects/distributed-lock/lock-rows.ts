@@ -4,6 +4,7 @@
  * each resource has seen. Also the places in line of requests whose wait has ended.
  */
 import { assert } from "../../shared/kernel/assert.ts";
+import { boundedCache } from "../../shared/kernel/bounded-cache.ts";
 import {
   LEASE_KEPT_MS,
   LOCKS_MAX,
@@ -16,6 +17,7 @@ import { readRows, type Sql } from "../sql.ts";
 import { endingOf, type Lease, readLease, storedLease } from "./lease.ts";
 import type { AcquireRequest, Lack } from "./line/lock-queue.ts";
 import { type Checked, ResourceRows } from "./resource-rows.ts";
+import { lockOf, slotName } from "./slots.ts";
 
 const SCHEMA = `
   CREATE TABLE IF NOT EXISTS server (
@@ -78,7 +80,7 @@ export interface LockPage {
 /** Names of locks contain only characters before this one. */
 const AFTER_NAMES = "\x7f";
 
-type LeaseRef = Pick<AcquireRequest, "lock" | "isRemembered">;
+type LeaseRef = Pick<AcquireRequest, "lock" | "isRemembered" | "holders">;
 
 /** By which a lease that has reached its hold limit is among the finished requests. No owner has an empty name. */
 const limited = (lease: string) => ({ owner: "", request: lease });
@@ -101,6 +103,7 @@ export class LockRows {
   /** When all old leases had been deleted. */
   #leasesForgottenAtMs = 0;
   readonly #recent = new Map<string, Lease | null>();
+  readonly #slots = boundedCache<readonly string[]>({ entriesMax: RECENT_MAX, ttlMs: Infinity });
 
   constructor(sql: Sql, newId: () => string) {
     this.#sql = sql;
@@ -179,7 +182,19 @@ export class LockRows {
     return lease;
   }
 
-  /** Leases that have not ended, each with its lock. Reads all locks with the prefix, at most `LOCKS_MAX`. */
+  /** The slots of a lock that may have a lease. Where a method here takes a lock for its lease, it is one of these. */
+  slotsOf(lock: string): readonly string[] {
+    const known = this.#slots.get(lock, 0);
+    if (known !== undefined) return known;
+    const query = "SELECT lock FROM leases WHERE lock BETWEEN ? AND ?";
+    const range = [slotName(lock, 1), `${slotName(lock, 9)}${AFTER_NAMES}`] as const;
+    const further = readRows<{ lock: string }>(this.#sql, query, ...range);
+    const slots = [lock, ...further.map((row) => row.lock)];
+    this.#slots.set(lock, slots, 0);
+    return slots;
+  }
+
+  /** Leases that have not ended, each with its slot. Reads all locks with the prefix, at most `LOCKS_MAX`. */
   heldLeases(
     { prefix, after, limit }: LockPage,
     nowMs: number,
@@ -194,6 +209,7 @@ export class LockRows {
   /** Stores the last lease of a lock. The request of the former lease is remembered if its caller can repeat it. */
   save(lock: string, lease: Lease, nowMs: number): void {
     const before = this.lease(lock);
+    if (before === null && lock !== lockOf(lock)) this.#slots.delete(lockOf(lock));
     if (before === null) this.#locks += 1;
     else if (before.lease !== lease.lease) this.#noteEnd(lock, before, nowMs);
     const upsert =
@@ -204,7 +220,7 @@ export class LockRows {
 
   /** Why a lease is over. Its holder may ask when somebody else has the lock already. */
   endingOf(lock: string, lease: string, nowMs: number): "hold_limit" | "not_held" {
-    const wasLimited = this.isFinished({ lock, ...limited(lease) }, nowMs);
+    const wasLimited = this.isFinished({ lock: lockOf(lock), ...limited(lease) }, nowMs);
     return wasLimited ? "hold_limit" : endingOf(this.lease(lock), lease);
   }
 
@@ -215,9 +231,9 @@ export class LockRows {
   }
 
   /** Why a lease for this request could not be stored; null if it can. Deletes old leases and requests if necessary. */
-  lackFor({ lock, isRemembered }: LeaseRef, nowMs: number): Lack | null {
+  lackFor({ lock, isRemembered, holders = 1 }: LeaseRef, nowMs: number): Lack | null {
     if (this.#requests >= REQUESTS_MAX) this.#forgetRequests(nowMs);
-    if (this.#locks >= LOCKS_MAX && this.lease(lock) === null) {
+    if (this.#locks >= LOCKS_MAX && (holders > 1 || this.lease(lock) === null)) {
       this.#forgetLeases(nowMs);
       if (this.#locks >= LOCKS_MAX) return "too_many_locks";
     }
@@ -258,7 +274,7 @@ export class LockRows {
       this.#forgetRequests(nowMs);
     }
     const insert = "INSERT OR REPLACE INTO requests VALUES (?, ?, ?, ?)";
-    this.#sql.exec(insert, lock, owner, request, endedAtMs);
+    this.#sql.exec(insert, lockOf(lock), owner, request, endedAtMs);
     this.#requests += 1;
   }
 

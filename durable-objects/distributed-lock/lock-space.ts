@@ -5,7 +5,7 @@
 import { type BoundedCache, boundedCache } from "../../shared/kernel/bounded-cache.ts";
 import { WAITERS_MAX } from "../../shared/protocols/distributed-lock/bounds.ts";
 import type { ForceLog } from "./force-log.ts";
-import { closedForMs, leftMs, locksOf } from "./lease.ts";
+import { leftMs, locksOf } from "./lease.ts";
 import { LeaseKeeper } from "./lease-keeper.ts";
 import type { Acquired, AcquireRequest, CallRef, Effort } from "./line/lock-queue.ts";
 import type { WaitEdge } from "./line/lock-queues.ts";
@@ -13,6 +13,7 @@ import { SeveralLocks } from "./line/several-locks.ts";
 import { WaitingLine, type WaitingLineParts } from "./line/waiting-line.ts";
 import type { LockPage } from "./lock-rows.ts";
 import { type HeldLocks, type LockState, stateOf } from "./lock-state.ts";
+import { lockOf } from "./slots.ts";
 import type { TooFewNodes } from "./vote.ts";
 
 const LEFT_MS = 30_000;
@@ -65,27 +66,28 @@ export class LockSpace {
     this.#left.set(call, true, this.#parts.clock());
     this.#line.leave(ref);
     this.#several.leave(ref);
-    const lease = this.#leases.leaseOf(lock);
-    if (lease?.state === "held" && lease.request === request && lease.call === call) {
-      this.#line.end(lock, lease, null);
+    for (const { slot, lease } of this.#leases.slotsOf(lock)) {
+      const isItsOwn = lease.request === request && lease.call === call;
+      if (lease.state === "held" && isItsOwn) this.#line.end(slot, lease, null);
     }
   }
 
   async heartbeat(lock: string, lease: string, ttlMs: number | null): Promise<Kept & Effort> {
     const { clock, rows } = this.#parts;
     const startedMs = clock();
-    const before = this.#leases.leaseOf(lock);
+    const slot = this.#leases.slotWith(lock, lease);
+    const before = this.#leases.leaseOf(slot);
     if (before?.lease !== lease || leftMs(before, startedMs) === 0) {
-      return { kind: rows.endingOf(lock, lease, startedMs), trips: 0, tookMs: 0 };
+      return { kind: rows.endingOf(slot, lease, startedMs), trips: 0, tookMs: 0 };
     }
-    const kept = await this.#leases.keep(lock, before, ttlMs ?? before.ttlMs);
+    const kept = await this.#leases.keep(slot, before, ttlMs ?? before.ttlMs);
     const nowMs = clock();
     const effort = { trips: kept.trips, tookMs: nowMs - startedMs };
     if (kept.kind === "too_few_nodes") return { ...kept, ...effort };
-    const present = this.#leases.leaseOf(lock);
+    const present = this.#leases.leaseOf(slot);
     if (kept.kind === "lost" || present === null) {
       for (const one of locksOf(lock, before)) this.#line.advance(one);
-      return { kind: rows.endingOf(lock, lease, nowMs), ...effort };
+      return { kind: rows.endingOf(slot, lease, nowMs), ...effort };
     }
     const holdDeadlineInMs = Math.max(0, present.holdEndsAtMs - nowMs);
     return { kind: "kept", expiresInMs: leftMs(present, nowMs), holdDeadlineInMs, ...effort };
@@ -93,26 +95,27 @@ export class LockSpace {
 
   /** @param op id of the request: a repeat gets the same answer until the lock is taken again */
   release(lock: string, lease: string, op: string): Released {
-    const present = this.#leases.leaseOf(lock);
+    const slot = this.#leases.slotWith(lock, lease);
+    const present = this.#leases.leaseOf(slot);
     if (present?.lease !== lease) return "not_held";
     if (present.state === "over") return present.endedBy === op ? "released" : "not_held";
     if (leftMs(present, this.#parts.clock()) === 0) return "not_held";
-    this.#line.end(lock, present, op);
+    this.#line.end(slot, present, op);
     return "released";
   }
 
-  /** Ends the present lease, also of another Redlock client, and notes the API key that asked for it. */
+  /** Ends the present leases, also of another Redlock client, and notes the API key that asked for it. */
   async force(lock: string, byKey: string): Promise<Forcing> {
     const { clock, forceLog } = this.#parts;
-    const lease = this.#leases.leaseOf(lock);
-    if (lease !== null && closedForMs(lease, clock()) > 0) {
+    const closed = this.#leases.closedSlots(lock);
+    for (const { slot, lease } of closed) {
       const { owner: holder, fence } = lease;
       for (const one of locksOf(lock, lease)) {
         forceLog.add({ atMs: clock(), lock: one, holder, fence, byKey });
       }
-      this.#line.end(lock, lease, "forced");
-      return { kind: "ended", trips: 0 };
+      this.#line.end(slot, lease, "forced");
     }
+    if (closed.length > 0) return { kind: "ended", trips: 0 };
     const taking = this.#line.of(lock)?.taking;
     if (taking?.isReserved) {
       this.#line.giveBack(taking);
@@ -132,8 +135,8 @@ export class LockSpace {
 
   /** Asks the nodes if no lease of this space holds the lock. Null when too few of them answer. */
   async state(lock: string): Promise<(LockState & Pick<Effort, "trips">) | null> {
-    const lease = this.#leases.leaseOf(lock);
-    const known = stateOf(lease, this.#line.of(lock), this.#parts.clock());
+    const leases = this.#leases.slotsOf(lock).map(({ lease }) => lease);
+    const known = stateOf(leases, this.#line.of(lock), this.#parts.clock());
     if (known.state !== "free") return { ...known, trips: 0 };
     const found = await this.#leases.look(lock);
     if ("kind" in found) return null;
@@ -142,13 +145,14 @@ export class LockSpace {
     return { ...known, ...held, trips: 1 };
   }
 
-  /** The locks that leases of this space hold. Asks no node. */
+  /** The locks that leases of this space hold, once for each holder. Asks no node. */
   held(page: LockPage): HeldLocks {
     const { rows, clock } = this.#parts;
     const nowMs = clock();
     const found = rows.heldLeases({ ...page, limit: page.limit + 1 }, nowMs);
     const listed = found.slice(0, page.limit);
-    const locks = listed.map(([lock, lease]) => {
+    const locks = listed.map(([slot, lease]) => {
+      const lock = lockOf(slot);
       const waiting = this.#line.of(lock)?.waiters.length ?? 0;
       const { owner: holder, fence } = lease;
       return { lock, holder, fence, expiresInMs: leftMs(lease, nowMs), waiting };

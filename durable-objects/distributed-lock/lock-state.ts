@@ -26,16 +26,21 @@ export interface HeldLock {
 
 export interface HeldLocks {
   readonly locks: readonly HeldLock[];
-  /** The last lock of the page; null when no held lock comes after it. */
+  /** The last slot of the page; null when no held lock comes after it. */
   readonly cursor: string | null;
 }
 
-/** The state as the space knows it. If it is `free`, another Redlock client may still hold the lock. */
+/** The state as the space knows it. If it is `free`, another Redlock client may still hold the lock. Of several leases it tells the one that ends last. */
 export function stateOf(
-  lease: Lease | null,
+  leases: readonly Lease[],
   queue: LockQueue | undefined,
   nowMs: number,
 ): LockState {
+  const lastFirst = (a: Lease, b: Lease) =>
+    leftMs(b, nowMs) - leftMs(a, nowMs) ||
+    closedForMs(b, nowMs) - closedForMs(a, nowMs) ||
+    b.fence - a.fence;
+  const [lease = null] = leases.toSorted(lastFirst);
   const waiters = queue?.waiters ?? [];
   const told = {
     fence: lease?.fence ?? 0,

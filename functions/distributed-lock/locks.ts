@@ -60,7 +60,7 @@ export interface LockAccess {
 }
 
 export interface AcquireWish
-  extends Pick<AcquireRequest, "owner" | "ttlMs" | "waitMs" | "maxHoldMs"> {
+  extends Pick<AcquireRequest, "owner" | "ttlMs" | "waitMs" | "maxHoldMs" | "holders"> {
   /** All of them or none. Names may be repeated, and their order does not matter. */
   readonly locks: readonly string[];
   readonly requestId: string | null;

@@ -99,6 +99,8 @@ export interface LockWish {
   readonly waitMs?: number | undefined;
   /** How long the lock can be held in total, also if `work` hangs. Default: 1 h. At most 24 h. */
   readonly maxHoldMs?: number | undefined;
+  /** How many may hold the lock at once, up to 100. If holders name different numbers, the lowest counts. Default: 1. */
+  readonly holders?: number | undefined;
   /** Abort it to stop waiting for the lock, and to abort the signal of the work. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -139,7 +141,7 @@ export class LockRefused extends KvError {
 const LOCK = "/distributed-lock/{space}/locks/{name}";
 
 async function take(service: LockService, wish: LockWish, limitMs?: number): Promise<Told> {
-  const { space, name, owner, ttlMs, maxHoldMs, signal } = wish;
+  const { space, name, owner, ttlMs, maxHoldMs, holders, signal } = wish;
   const endsAtMs = service.clock() + (limitMs ?? Infinity);
   const leftMs = () => endsAtMs - service.clock();
   const locks = [name].flat();
@@ -148,7 +150,7 @@ async function take(service: LockService, wish: LockWish, limitMs?: number): Pro
   for (let failures = 0; ; ) {
     signal?.throwIfAborted();
     const waitMs = wish.waitMs ?? Math.ceil(Math.max(0, Math.min(LOCK_WAIT_MS, leftMs())));
-    const body = { locks, owner, ttlMs, waitMs, maxHoldMs, requestId };
+    const body = { locks, owner, ttlMs, waitMs, maxHoldMs, holders, requestId };
     const patience = { timeoutMs: waitMs + PATIENCE_MS, signal };
     const acquire: Asking = ["POST /distributed-lock/{space}/acquire", { path: { space }, body }];
     const told = await ask(service, acquire, patience);

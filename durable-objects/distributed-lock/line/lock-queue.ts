@@ -12,6 +12,8 @@ export interface AcquireRequest {
   readonly lock: string;
   /** All locks that are wanted together, `lock` first. Missing when it is only one. */
   readonly locks?: readonly string[];
+  /** How many may hold the lock at once, this owner included (`slots.ts`). Default: 1. Never with `locks`. */
+  readonly holders?: number | undefined;
   readonly owner: string;
   readonly ttlMs: number;
   readonly waitMs: number;

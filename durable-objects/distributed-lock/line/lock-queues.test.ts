@@ -16,7 +16,8 @@ function asked(lock: string, owner: string): AcquireRequest {
 const queuesOf = (holderOf: (lock: string) => string | undefined) =>
   new LockQueues(
     () => ({ cancel() {} }),
-    (lock) => holderOf(lock) ?? null,
+    (lock) => [holderOf(lock) ?? []].flat(),
+    () => false,
   );
 
 /** Calls `look` whenever the owner is read. */

@@ -14,20 +14,25 @@ export interface WaitEdge {
   readonly lock: string;
 }
 
-/** The owner that holds a lock; null when nobody of this space does. */
-type HolderOf = (lock: string) => string | null;
+/** The owners of this space that hold a lock. */
+type HoldersOf = (lock: string) => readonly string[];
+
+/** Whether a waiter can share its lock with all who hold it or are before it. */
+type HasRoom = (waiter: Waiter) => boolean;
 
 export class LockQueues {
   /** Only locks that somebody waits for or is taking have a queue. */
   readonly #queues = new Map<string, LockQueue>();
   readonly #waitsOf = new Map<string, Set<Waiter>>();
   readonly #after: After;
-  readonly #holderOf: HolderOf;
+  readonly #holdersOf: HoldersOf;
+  readonly #hasRoom: HasRoom;
   #waiting = 0;
 
-  constructor(after: After, holderOf: HolderOf) {
+  constructor(after: After, holdersOf: HoldersOf, hasRoom: HasRoom) {
     this.#after = after;
-    this.#holderOf = holderOf;
+    this.#holdersOf = holdersOf;
+    this.#hasRoom = hasRoom;
   }
 
   get waiting(): number {
@@ -108,15 +113,16 @@ export class LockQueues {
   }
 
   /**
-   * The owners that a waiter waits for: the holder, and those before it in the queue. Owners that wait for nothing
-   * else are left out, as whatever blocks them blocks this waiter too.
+   * The owners that a waiter waits for: the holders, and those before it in the queue. Owners that wait for nothing
+   * else are left out, as whatever blocks them blocks this waiter too. Of several holders each one counts, although the end
+   * of one lease may be enough: so no deadlock is missed, whichever ends.
    *
    * @param places how far the search has come in each queue, so that it looks at each waiter only once
    */
   #blockersOf(wait: Waiter, places: Map<string, number>): readonly string[] {
     const { lock } = wait;
-    const holder = places.has(lock) ? null : this.#holderOf(lock);
-    const blockers = holder === null ? [] : [holder];
+    if (this.#hasRoom(wait)) return [];
+    const blockers = places.has(lock) ? [] : [...this.#holdersOf(lock)];
     const crossing = this.#queues.get(lock)?.crossing ?? [];
     let place = places.get(lock) ?? 0;
     for (; crossing[place]?.isBefore(wait); place += 1) {
@@ -129,10 +135,9 @@ export class LockQueues {
   edges(): readonly WaitEdge[] {
     const edges: WaitEdge[] = [];
     for (const [lock, { waiters }] of this.#queues) {
-      const holder = this.#holderOf(lock);
-      if (holder === null) continue;
-      for (const { asked } of waiters.slice(0, LISTED_MAX)) {
-        edges.push({ owner: asked.owner, waitsFor: holder, lock });
+      const holders = this.#holdersOf(lock);
+      for (const { owner } of waiters.slice(0, LISTED_MAX / (holders.length || 1))) {
+        for (const waitsFor of holders) edges.push({ owner, waitsFor, lock });
       }
       if (edges.length >= LISTED_MAX) break;
     }

@@ -4,7 +4,8 @@
  *
  * Invariants:
  *
- * 1. At most one lease of a lock is being taken at a time, and none while another one is held or its delay lasts.
+ * 1. At most one lease of a lock is being taken at a time, and only if it may share the lock (`slots.ts`) with all
+ *    leases that are held or whose delay lasts.
  * 2. Everything that may free a lock calls `advance`, so that every waiter is served in its turn or gets an answer.
  * 3. Waiters are in memory only. After a restart the callers ask again and tell how long they have waited. Until they
  *    have, every lock stays closed, so that nobody who came later is served first.
@@ -17,6 +18,7 @@ import { WAITERS_MAX } from "../../../shared/protocols/distributed-lock/bounds.t
 import { closedForMs, type Lease, leftMs, locksOf } from "../lease.ts";
 import type { LeaseKeeper, LeaseKeeperParts } from "../lease-keeper.ts";
 import { NODE_MS, NODE_MS_MAX } from "../lock-node.ts";
+import { lockOf, mayShare } from "../slots.ts";
 import type { Verdict } from "../vote.ts";
 import { EXPECTED_MS, ExpectedCallers } from "./expected-callers.ts";
 import {
@@ -56,7 +58,11 @@ export class WaitingLine {
     this.#parts = parts;
     this.#leases = leases;
     this.#advice = new RetryAdvice(parts.random);
-    this.#queues = new LockQueues(parts.after, (lock) => this.#holderOf(lock));
+    this.#queues = new LockQueues(
+      parts.after,
+      (lock) => this.#holdersOf(lock),
+      (waiter) => this.#hasRoom(waiter),
+    );
     this.#mayBeMissing = parts.rows.waitsUntilMs > parts.clock();
     if (!this.#mayBeMissing) return;
     parts.after(GATHER_MS, () => {
@@ -123,11 +129,11 @@ export class WaitingLine {
   }
 
   /** Ends a lease, and serves the next waiter of each of its locks. */
-  end(lock: string, lease: Lease, endedBy: string | null): void {
-    this.#leases.end(lock, lease, endedBy);
-    const locks = locksOf(lock, lease);
-    for (const one of locks) this.advance(one);
-    for (const one of locks) void this.#leases.clean(one, lease.fence);
+  end(slot: string, lease: Lease, endedBy: string | null): void {
+    this.#leases.end(slot, lease, endedBy);
+    const slots = locksOf(slot, lease);
+    for (const one of slots) this.advance(lockOf(one));
+    for (const one of slots) void this.#leases.clean(one, lease.fence);
   }
 
   /** Reserves a free lock that nobody waits for. Null for any other: `join` the line. */
@@ -135,7 +141,7 @@ export class WaitingLine {
     const { lock, waitedMs } = asked;
     const nowMs = this.#parts.clock();
     const waiter = new Waiter(asked, nowMs - waitedMs);
-    const closedMs = closedForMs(this.#leases.leaseOf(lock), nowMs);
+    const closedMs = this.#closedForMs(asked, nowMs);
     const isWaitedFor = this.#mayBeMissing || this.#queues.of(lock) !== undefined;
     if (isWaitedFor || closedMs + this.#expected.keepForMs(waiter, nowMs) > 0) return null;
     waiter.isReserved = true;
@@ -177,7 +183,7 @@ export class WaitingLine {
     }
     if (this.#mayBeMissing || queue.obstacle?.isFresh) return;
     const nowMs = this.#parts.clock();
-    const closedMs = closedForMs(this.#leases.leaseOf(lock), nowMs);
+    const closedMs = this.#closedForMs(first.asked, nowMs);
     const keptMs = closedMs > 0 ? 0 : this.#expected.keepFree(queue, first, nowMs);
     if (closedMs + keptMs > 0) {
       queue.wakeIn(closedMs + keptMs, () => this.advance(lock));
@@ -242,12 +248,16 @@ export class WaitingLine {
     return cycle;
   }
 
-  /** The time of a waiter is over. If the lock is free and only kept for somebody else, the waiter may still get it. */
+  /**
+   * The time of a waiter is over. It may still get the lock if that is free and only kept for somebody else, or if there is room
+   * and the leases of those before it are still being taken.
+   */
   #endWait(waiter: Waiter): void {
     waiter.isOver = true;
     this.advance(waiter.lock);
     const queue = this.#queues.of(waiter.lock);
-    if (queue?.isKept && queue.waiters[0] === waiter) {
+    const isNearlyServed = queue?.obstacle === null && this.#hasRoom(waiter);
+    if (isNearlyServed || (queue?.isKept && queue.waiters[0] === waiter)) {
       waiter.timer = this.#parts.after(EXPECTED_MS, () => this.#endWait(waiter));
     } else this.#turnAway(waiter);
   }
@@ -258,7 +268,7 @@ export class WaitingLine {
     if (position === null) return;
     const { lock, owner, waitMs } = waiter.asked;
     const nowMs = this.#parts.clock();
-    const holder = this.#holderOf(lock);
+    const [holder = null] = this.#holdersOf(lock);
     if (this.#keepPlace(waiter, nowMs)) this.#expected.expect(waiter, nowMs);
     const why = this.#queues.of(lock)?.obstacle?.why;
     if (holder === null && why?.kind === "too_few_nodes") waiter.answer(why);
@@ -272,13 +282,18 @@ export class WaitingLine {
   async #serve(queue: LockQueue, first: Waiter): Promise<void> {
     const { lock, owner } = first.asked;
     const nodeMs = queue.obstacle?.why.kind === "too_few_nodes" ? NODE_MS_MAX : NODE_MS;
-    const taken = await this.#leases.take(first.asked, nodeMs, () => first.onlyCall);
+    const slot = this.#leases.freeSlot(lock);
+    const taken = await this.#leases.take(
+      { ...first.asked, lock: slot },
+      nodeMs,
+      () => first.onlyCall,
+    );
     const { verdict, lease } = taken;
     queue.taking = null;
     first.trips += taken.trips;
     if (lease !== null) {
       this.#noteGrant(queue, owner, lock);
-      if (first.isAbandoned) return this.end(lock, lease, null);
+      if (first.isAbandoned) return this.end(slot, lease, null);
       first.answer(grantOf(lease, this.#parts.clock()));
       return this.advance(lock);
     }
@@ -324,10 +339,27 @@ export class WaitingLine {
     return true;
   }
 
-  #holderOf(lock: string): string | null {
-    const taking = this.#queues.of(lock)?.taking;
-    if (taking) return taking.asked.owner;
-    const lease = this.#leases.leaseOf(lock);
-    return lease !== null && leftMs(lease, this.#parts.clock()) > 0 ? lease.owner : null;
+  /** 0 if the request may share the lock with the present leases. Otherwise the time until the first of them is out of the way. */
+  #closedForMs(asked: AcquireRequest, nowMs: number): number {
+    const leases = this.#leases.closedSlots(asked.lock, nowMs).map(({ lease }) => lease);
+    if (mayShare([...leases, asked])) return 0;
+    return Math.min(...leases.map((lease) => closedForMs(lease, nowMs)));
+  }
+
+  #hasRoom(waiter: Waiter): boolean {
+    const { lock, holders = 1 } = waiter.asked;
+    const queue = this.#queues.of(lock);
+    if (holders === 1 || queue === undefined) return false;
+    const line = queue.waiters.slice(0, queue.waiters.slice(0, holders).indexOf(waiter) + 1);
+    const asked = [queue.taking ?? [], line].flat().map((one) => one.asked);
+    const leases = this.#leases.closedSlots(lock).map(({ lease }) => lease);
+    return line.length > 0 && mayShare([...leases, ...asked]);
+  }
+
+  #holdersOf(lock: string): readonly string[] {
+    const nowMs = this.#parts.clock();
+    const held = this.#leases.slotsOf(lock).filter(({ lease }) => leftMs(lease, nowMs) > 0);
+    const taking = this.#queues.of(lock)?.taking ?? [];
+    return [taking, held.map(({ lease }) => lease)].flat().map(({ owner }) => owner);
   }
 }

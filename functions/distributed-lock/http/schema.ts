@@ -5,6 +5,7 @@
  */
 import * as z from "zod";
 import {
+  HOLDERS_MAX,
   LOCKS_A_LEASE_MAX,
   PLACE_KEPT_MS,
   TTL_MS_MAX,
@@ -62,6 +63,10 @@ const wishFields = {
     description:
       "How long heartbeats can hold the lock in total. Then it ends also for a process that hangs and still sends them",
   }),
+  holders: z.int().min(1).max(HOLDERS_MAX).optional().meta({
+    description:
+      "How many owners may hold the lock at once, this one included. Default: 1. If holders name different numbers, the lowest counts",
+  }),
   requestId: Name.optional().meta({
     description: `Makes the request safe to repeat: it gets the same lease while that is held, and \`request_finished\` for 5 minutes after that. A request that has waited in vain keeps its place in line if it is repeated within ${PLACE_KEPT_MS / 1_000} s`,
   }),
@@ -113,14 +118,20 @@ export const ACQUIRE_ALL = {
   scope: "write",
   mutates: true,
   params: SpaceParams,
-  body: z.strictObject({
-    locks: z
-      .array(Name)
-      .min(1)
-      .max(LOCKS_A_LEASE_MAX)
-      .meta({ description: "Their order does not matter" }),
-    ...wishFields,
-  }),
+  body: z
+    .strictObject({
+      locks: z
+        .array(Name)
+        .min(1)
+        .max(LOCKS_A_LEASE_MAX)
+        .meta({ description: "Their order does not matter" }),
+      ...wishFields,
+    })
+    .refine(({ locks, holders = 1 }) => holders === 1 || new Set(locks).size === 1, {
+      path: ["holders"],
+      error:
+        "must be 1 with several locks. Acquire a lock with more holders in a request of its own",
+    }),
   example: { locks: ["docs-example", "docs-example-2"], owner: "docs-example", ttlMs: 60_000 },
   replies: {
     200: {

@@ -16,7 +16,8 @@ export const STATE = {
   params: LockParams,
   replies: {
     200: {
-      description: "The lock. `holder` is missing when nobody or another Redlock client holds it",
+      description:
+        "The lock. `holder` is missing when nobody or another Redlock client holds it. Of several holders, it is the one whose lease ends last",
       schema: z.object({
         state: z.enum(["free", "held", "delayed"]).meta({
           description: "`delayed`: the last lease expired, and the lock stays closed for a moment",
@@ -46,11 +47,11 @@ export const LIST = {
   scope: "read",
   mutates: false,
   params: SpaceParams,
-  query: namesPage((cursor) => NAME.test(cursor)),
+  query: namesPage((cursor) => NAME.test(cursor.replace(/!\d+$/, ""))),
   replies: {
     200: {
       description:
-        "One page. `cursor` is null on the last one. Locks that other Redlock clients hold are not listed",
+        "One page. `cursor` is null on the last one. A lock is listed once for each holder. Locks that other Redlock clients hold are not listed",
       schema: z.object({
         locks: z.array(
           z.object({

@@ -3,7 +3,7 @@
  * One simulated run. Some owners take locks, work, sleep beyond the end of their leases and wait for each other.
  * Meanwhile nodes fail, messages are lost and the object is restarted. In some runs its clock is changed. In others
  * nodes lose their data; those have no other Redlock clients, as nothing would keep two of them apart. Nor has a
- * space that is without Redis at any time.
+ * space that is without Redis at any time, nor a run with several holders.
  */
 import { validityMs } from "../../../durable-objects/distributed-lock/lease.ts";
 import { deadlineAfter } from "../../../shared/kernel/deadline.ts";
@@ -25,6 +25,8 @@ import { Witness } from "./witness.ts";
 
 const OWNERS = ["ann", "bob", "cid", "dan", "eve"] as const;
 const LOCKS = ["a", "b"] as const;
+/** In a run with several holders, the owners disagree about their number. */
+const HOLDERS = [1, 2, 2, 2, 3, 3, 3];
 const TURNS = 4;
 /** How often an owner repeats a request that has waited in vain. */
 const WAITS_MAX = 3;
@@ -36,7 +38,12 @@ export interface Told {
   readonly answers: readonly string[];
 }
 
-export async function lockStory(seed: number, options: SimulatedSpaceOptions): Promise<Told> {
+export interface StoryOptions extends SimulatedSpaceOptions {
+  /** Whether locks have several holders. Default: false. */
+  readonly isShared?: boolean;
+}
+
+export async function lockStory(seed: number, options: StoryOptions): Promise<Told> {
   const world = new Simulation(seed, setImmediate);
   const story = new LockStory(world, options, {
     areClocksTrue: seed % 3 !== 0,
@@ -60,13 +67,15 @@ class LockStory {
   readonly #kept: Promises;
   readonly #several: SeveralWitness;
   readonly #form: Form;
+  readonly #isShared: boolean;
   #isOver = false;
 
-  constructor(world: Simulation, options: SimulatedSpaceOptions, kept: Promises) {
+  constructor(world: Simulation, options: StoryOptions, kept: Promises) {
     this.#world = world;
     this.#kept = kept;
     this.#form = options.form ?? "with Redis";
-    this.witness = new Witness(world.clock, kept.areClocksTrue);
+    this.#isShared = options.isShared ?? false;
+    this.witness = new Witness(world.clock, kept.areClocksTrue, this.#isShared);
     const objectClock = () => world.clock() + this.#space.clockStepMs;
     this.#several = new SeveralWitness(options.sql, objectClock, this.witness);
     this.#network = new Network(world);
@@ -83,8 +92,8 @@ class LockStory {
 
   async run(): Promise<void> {
     const troubles = [this.#trouble(), this.#lookOut()];
-    const isShared = this.#kept.isDataKept && this.#form === "with Redis";
-    const foreigners = isShared ? [this.#foreigner()] : [];
+    const hasOthers = this.#kept.isDataKept && this.#form === "with Redis" && !this.#isShared;
+    const foreigners = hasOthers ? [this.#foreigner()] : [];
     await Promise.all([...OWNERS.map((owner) => this.#owner(owner)), ...foreigners]);
     this.#isOver = true;
     await Promise.all(troubles);
@@ -96,8 +105,10 @@ class LockStory {
       ...stub,
       acquireAll: this.#several.acquireAll(stub),
       acquire: async (of, asked) => {
+        const { owner, lock, request } = asked;
+        this.witness.asks(request, lock);
         const answer = await stub.acquire(of, asked);
-        if (answer.kind === "granted") this.witness.granted(asked.owner, asked.lock, answer);
+        if (answer.kind === "granted") this.witness.granted(owner, lock, answer, request);
         return answer;
       },
     };
@@ -141,10 +152,11 @@ class LockStory {
     const waitMs = world.pick([0, 1_500, 6_000]);
     const ttlMs = world.pick([400, 3_000, 5_000]);
     const maxHoldMs = world.pick([600, 60_000]);
-    const wish = { locks, owner, ttlMs, waitMs, maxHoldMs };
+    const holders = this.#isShared && !isSeveral ? world.pick(HOLDERS) : 1;
+    const wish = { locks, owner, ttlMs, waitMs, maxHoldMs, holders };
     const requestId = world.isLucky(0.5) ? this.#space.newId() : null;
     const waited = waitMs > 0 ? locks : [];
-    const waits = waited.map((lock) => this.witness.waits(owner, lock, waitMs, isSeveral));
+    const waits = waited.map((lock) => this.witness.waits(owner, lock, waitMs, isSeveral, holders));
     let answer = await this.#acquire({ ...wish, requestId });
     for (let times = 1; times < WAITS_MAX && answer.kind === "held"; times += 1) {
       if (waitMs === 0 || requestId === null) break;
@@ -160,7 +172,8 @@ class LockStory {
     if (answer.kind !== "granted") return;
     const { lease, fence, expiresInMs } = answer;
     for (const lock of locks) {
-      this.witness.holds({ lock, lease, holder: owner }, expiresInMs, maxHoldMs);
+      const hold = { lock, lease, holder: owner, holders };
+      this.answers.push(`holder ${this.witness.holds(hold, expiresInMs, maxHoldMs)}`);
     }
     // Any of them stands for all.
     const lock = world.pick(locks);

@@ -1,4 +1,7 @@
+import { env } from "cloudflare:workers";
 import { describe, inject, it } from "vitest";
+import { sleep } from "../../../shared/kernel/time.ts";
+import { patterns } from "../../direct/index.ts";
 import { workerSpace } from "./worker-space.ts";
 
 const newSpace = () => workerSpace(inject("apiKey"));
@@ -86,4 +89,52 @@ describe("a request for several locks", () => {
     ]);
     expect((await call("POST", "/acquire", wish)).body.code).toBe("request_finished");
   });
+});
+
+describe("a lock with several holders", () => {
+  it("lets five exports run at once, and the sixth when one has ended", async ({ expect }) => {
+    const { name: space, waiting } = newSpace();
+    const kv = patterns(env, { tenant: "test" });
+    let end = () => {};
+    const mayEnd = new Promise<void>((resolve) => {
+      end = resolve;
+    });
+    let [running, most] = [0, 0];
+    const runExport = async () => {
+      most = Math.max(most, ++running);
+      await mayEnd;
+      running -= 1;
+    };
+    const all = Array.from({ length: 8 }, () =>
+      kv.lock("exports", runExport, { holders: 5, space }),
+    );
+    while (running < 5) await waiting(3, "exports").then(() => sleep(5));
+    end();
+    await Promise.all(all);
+    expect(most).toBe(5);
+  });
+
+  it("is listed once for each of them, and an operator ends all leases", async ({ expect }) => {
+    const { call, acquire } = newSpace();
+    const owners = ["ann", "bob", "cid"];
+    for (const owner of owners)
+      await acquire(owner, { holders: 3, ttlMs: owner === "bob" ? 300_000 : 60_000 });
+    expect((await call("GET", "/locks/a")).body).toMatchObject({ state: "held", holder: "bob" });
+    const first = (await call("GET", "/locks?limit=2")).body;
+    const rest = (await call("GET", `/locks?cursor=${first.cursor}`)).body;
+    const all = owners.map((holder) => ({ lock: "a", holder }));
+    expect([...first.locks, ...rest.locks]).toMatchObject(all);
+    expect((await call("DELETE", "/locks/a")).status).toBe(204);
+    expect((await call("GET", "/forced")).body.forced).toMatchObject(all);
+    expect((await acquire("dan")).status).toBe(200);
+  });
+
+  it.for([{ holders: 0 }, { holders: 101 }, { holders: 2, locks: ["a", "b"] }])(
+    "refuses %j",
+    async (more, { expect }) => {
+      const wish = { locks: ["a"], owner: "ann", ttlMs: 5_000, ...more };
+      const { status, body } = await newSpace().call("POST", "/acquire", wish);
+      expect([status, body.errors]).toMatchObject([400, [{ at: "body.holders" }]]);
+    },
+  );
 });

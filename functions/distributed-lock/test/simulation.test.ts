@@ -184,3 +184,70 @@ describe.for(FORMS)("%s, the simulation finds", (form) => {
     });
   }
 });
+
+/** Planted faults of locks with several holders, each with the first word of the witness's report. */
+const PLANTED_IN_SHARED: typeof PLANTED = [
+  [
+    "one holder too many",
+    "overlap",
+    {
+      disguise: (stub) => ({
+        ...stub,
+        acquire: (of, { holders = 1, ...asked }) =>
+          stub.acquire(of, { ...asked, holders: holders === 1 ? 1 : holders + 1 }),
+      }),
+    },
+  ],
+  [
+    "a holder whose number is forgotten when somebody comes with a higher one",
+    "overlap",
+    {
+      rowsOf: (sql, newId) =>
+        new (class extends LockRows {
+          override save(...[lock, lease, nowMs]: Parameters<LockRows["save"]>): void {
+            super.save(lock, { ...lease, holders: 3 }, nowMs);
+          }
+        })(sql, newId),
+    },
+  ],
+  [
+    "further holders that a restart forgets",
+    "overlap",
+    {
+      rowsOf(sql, newId) {
+        const rows = new LockRows(sql, newId);
+        sql.exec("DELETE FROM leases WHERE lock LIKE '%!%'");
+        return rows;
+      },
+    },
+  ],
+];
+
+describe.for(FORMS)("%s, simulated locks with several holders", (form) => {
+  it("never have more than one of them allows, and keep all other promises", {
+    timeout: LONG_MS,
+  }, async ({ expect }) => {
+    const seen = new Set<string>();
+    for (let seed = 1; seed <= SEEDS / 2; seed += 1) {
+      const { wrongs, answers } = await lockStory(seed, { sql: memorySql(), form, isShared: true });
+      expect(wrongs, `seed ${seed}`).toEqual([]);
+      for (const answer of answers) seen.add(answer);
+    }
+    expect([...seen]).toEqual(expect.arrayContaining([...ANSWERS, "holder 3"]));
+  });
+
+  for (const [name, says, options] of PLANTED_IN_SHARED) {
+    it(`show ${name}`, { timeout: LONG_MS }, async ({ expect }) => {
+      const found = await findingSeeds(`${name}, ${form}`, async (seed) => {
+        const { wrongs } = await lockStory(seed, {
+          sql: memorySql(),
+          form,
+          isShared: true,
+          ...options,
+        });
+        return wrongs.some((wrong) => wrong.startsWith(says));
+      });
+      expect(found.first).not.toBeNull();
+    });
+  }
+});

@@ -10,6 +10,8 @@ import type { Clock } from "../../../shared/kernel/time.ts";
 export interface Held {
   readonly lock: string;
   readonly holder: string;
+  /** With how many it has agreed to hold the lock, itself included. Default: 1. */
+  readonly holders?: number;
 }
 
 interface Hold extends Held {
@@ -32,6 +34,7 @@ interface Wait {
    */
   mayBePassed: boolean;
   readonly owner: string;
+  readonly holders: number;
   readonly sinceMs: number;
   /** The end of its `waitMs`. */
   untilMs: number;
@@ -52,20 +55,25 @@ export class Witness {
   readonly #clock: Clock;
   /** With a changed clock, only fencing tokens keep holders apart, and a waiter may lose its place after a restart. */
   readonly #areClocksTrue: boolean;
+  /** Whether locks may have several holders. */
+  readonly #isShared: boolean;
   #holds: Hold[] = [];
   readonly #waits = new Set<Wait>();
   readonly #fences = new Map<string, { fence: number; lease: string }>();
+  /** By request: the highest fencing token of its lock before it. */
+  readonly #floors = new Map<string, number>();
   readonly #accepted = new Map<string, { fence: number; lease: string }>();
   #cycleSinceMs: number | null = null;
 
-  constructor(clock: Clock, areClocksTrue: boolean) {
+  constructor(clock: Clock, areClocksTrue: boolean, isShared = false) {
+    this.#isShared = isShared;
     this.#clock = clock;
     this.#areClocksTrue = areClocksTrue;
   }
 
-  waits(owner: string, lock: string, forMs: number, mayBePassed = false): Wait {
+  waits(owner: string, lock: string, forMs: number, mayBePassed = false, holders = 1): Wait {
     const sinceMs = this.#clock();
-    const wait = { owner, lock, mayBePassed, sinceMs, untilMs: sinceMs + forMs };
+    const wait = { owner, lock, holders, mayBePassed, sinceMs, untilMs: sinceMs + forMs };
     this.#waits.add(wait);
     return wait;
   }
@@ -96,31 +104,38 @@ export class Witness {
     }
   }
 
+  /** A request reaches the object, perhaps not for the first time. */
+  asks(request: string, lock: string): void {
+    if (!this.#floors.has(request)) this.#floors.set(request, this.#fences.get(lock)?.fence ?? 0);
+  }
+
   /** A grant leaves the object. */
-  granted(owner: string, lock: string, { lease, fence }: Granted): void {
+  granted(owner: string, lock: string, { lease, fence }: Granted, request = ""): void {
     for (const wait of this.#waits) {
       if (wait.owner === owner && wait.lock === lock) wait.mayBePassed = true;
     }
     const last = this.#fences.get(lock);
     if (last?.lease === lease) return;
-    if (last !== undefined && last.fence >= fence) {
-      this.wrongs.push(`fence: ${lock} had ${last.fence} and then ${fence}`);
-    }
-    this.#fences.set(lock, { fence, lease });
+    // A grant to one of several holders may be repeated after a later one. It counts from when it was asked for.
+    const before = (this.#isShared ? this.#floors.get(request) : null) ?? last?.fence ?? 0;
+    if (before >= fence) this.wrongs.push(`fence: ${lock} had ${before} and then ${fence}`);
+    if (!this.#isShared || fence > (last?.fence ?? 0)) this.#fences.set(lock, { fence, lease });
   }
 
-  /** The owner gets the answer that it holds the lock for so long. */
-  holds(hold: Omit<Hold, "untilMs" | "limitMs">, forMs: number, maxHoldMs = forMs): void {
+  /** The owner gets the answer that it holds the lock for so long. Returns how many hold it now. */
+  holds(hold: Omit<Hold, "untilMs" | "limitMs">, forMs: number, maxHoldMs = forMs): number {
     const { lock, holder } = hold;
     const nowMs = this.#clock();
     this.#holds = this.#holds.filter(({ untilMs }) => untilMs > nowMs);
-    const other = this.#holds.find((held) => held.lock === lock);
-    if (other !== undefined && this.#areClocksTrue) {
-      this.wrongs.push(`overlap: ${holder} got ${lock} while ${other.holder} had it`);
+    const others = this.#holds.filter((held) => held.lock === lock);
+    if (isFull(hold, others) && this.#areClocksTrue) {
+      const names = others.map((other) => other.holder).join(" and ");
+      this.wrongs.push(`overlap: ${holder} got ${lock} while ${names} had it`);
     }
     const held = { ...hold, limitMs: nowMs + maxHoldMs, untilMs: nowMs + forMs };
     this.#judgeLimit(held);
     this.#holds.push(held);
+    return others.length + 1;
   }
 
   /** The owner gets the answer that it still holds the lock, for so long. */
@@ -161,10 +176,13 @@ export class Witness {
     const nowMs = this.#clock();
     const believed = [...this.#holds.filter(({ untilMs }) => untilMs > nowMs), ...partial];
     // After a change of the clock a former holder may still believe that it has the lock. Nobody waits for it any more.
-    const held = [...new Map(believed.map((one) => [one.lock, one])).values()];
+    const latest = [...new Map(believed.map((one) => [one.lock, one])).values()];
+    // Of several holders, nobody can tell then which one that is.
+    if (this.#isShared && !this.#areClocksTrue) return;
+    const held = this.#isShared ? believed : latest;
     const isOver = ({ owner, lock }: Wait) =>
       partial.some((part) => part.lock === lock && part.holder === owner);
-    const waits = [...this.#waits].filter((wait) => !isOver(wait));
+    const waits = [...this.#waits].filter((wait) => !isOver(wait) && isFull(wait, held));
     const isCycle = waits.some(({ owner }) => waitsForItself(owner, waits, held));
     if (!isCycle) this.#cycleSinceMs = null;
     else this.#cycleSinceMs ??= nowMs;
@@ -174,6 +192,12 @@ export class Witness {
       this.#cycleSinceMs = null;
     }
   }
+}
+
+/** Whether one more holder would be more than it has agreed to, or than one of the present holders has. */
+function isFull(next: Omit<Held, "holder">, held: readonly Held[]): boolean {
+  const present = held.filter(({ lock }) => lock === next.lock);
+  return [next, ...present].some(({ holders = 1 }) => present.length >= holders);
 }
 
 function waitsForItself(owner: string, waits: readonly Wait[], held: readonly Held[]): boolean {

@@ -24,5 +24,5 @@ export function workerSpace(key: string) {
   const waiting = async (count: number, lock = "a") => {
     while ((await call("GET", `/locks/${lock}`)).body.waiters.length < count) await sleep(5);
   };
-  return { ask, call, acquire, release, waiting, stub };
+  return { name, ask, call, acquire, release, waiting, stub };
 }

@@ -9,6 +9,9 @@ export const TTL_MS_MAX = 300_000;
 /** Locks that one request can acquire together. */
 export const LOCKS_A_LEASE_MAX = 8;
 
+/** Owners that can hold one lock at the same time. */
+export const HOLDERS_MAX = 100;
+
 /** Requests that can wait at the same time. */
 export const WAITERS_MAX = 10_000;
 /** How long the row of a lease is kept after its end when there is no room: until its last repeated release has arrived. */

@@ -76,7 +76,7 @@ function HeldLocks({ kv, space, times, prefix }: SpaceProps & { readonly prefix:
         <Table
           title="Held locks"
           rows={locks}
-          keyOf={({ lock }) => lock}
+          keyOf={({ lock, fence }) => `${lock} ${fence}`}
           empty={`No lock ${prefix === "" ? "" : `that begins with ${prefix} `}is held.`}
           columns={[
             {

@@ -1,0 +1,146 @@
+import { describe, it } from "vitest";
+import { memorySql } from "../../../local/testing/memory-sql.ts";
+import { SPACE, type Space, storiesIn, TTL_MS } from "./one-space.ts";
+import { FORMS, NODES } from "./simulated-space.ts";
+
+const TWO = { holders: 2 };
+const WAIT = { waitMs: 15_000 };
+/** Messages travel for some milliseconds. */
+const TRAVEL_MS = 100;
+
+async function holdersOf({ space }: Space): Promise<readonly string[]> {
+  const { locks } = await space.ask((stub) =>
+    stub.held(SPACE, { prefix: "a", after: "", limit: 100 }),
+  );
+  return locks.map(({ holder }) => holder).toSorted();
+}
+
+describe.for(FORMS)("%s, a lock with several holders", (form) => {
+  const tell = storiesIn(memorySql, form);
+
+  it("is given to as many as there is room for, also if they come at once and do not wait", ({
+    expect,
+  }) =>
+    tell(async ({ take }) => {
+      const answers = await Promise.all(
+        Array.from({ length: 20 }, (_, at) => take(`w${at}`, { holders: 12 })),
+      );
+      const fences = answers.flatMap((answer) => (answer.kind === "granted" ? answer.fence : []));
+      expect([fences.length, new Set(fences).size]).toEqual([12, 12]);
+      expect(answers.filter(({ kind }) => kind === "held")).toHaveLength(8);
+    }));
+
+  it("has a lease for each, which is repeated, extended and ended alone, also after a restart", ({
+    expect,
+  }) =>
+    tell(async (told) => {
+      const { world, space, take, granted, beat, give } = told;
+      const once = { ...TWO, requestId: "once" };
+      const ann = await granted(take("ann", TWO));
+      const { lease } = await granted(take("bob", once));
+      space.restart();
+      expect(await take("bob", once)).toMatchObject({ lease, isReplayed: true });
+      expect(await beat(lease, 2 * TTL_MS)).toMatchObject({ kind: "kept" });
+      await granted(take("cid", { ...TWO, waitMs: 30_000 }));
+      expect(await beat(ann.lease)).toMatchObject({ kind: "not_held" });
+      expect(await holdersOf(told)).toEqual(["bob", "cid"]);
+      const dan = granted(take("dan", { ...TWO, ...WAIT }));
+      await world.sleep(TRAVEL_MS);
+      const givenMs = world.clock();
+      expect(await give(lease)).toBe("released");
+      await dan;
+      expect(world.clock() - givenMs).toBeLessThan(TRAVEL_MS);
+      expect(await take("bob", once)).toMatchObject({ kind: "request_finished" });
+    }));
+
+  it("follows the lowest number among its holders, and nobody passes a waiter with a lower one", ({
+    expect,
+  }) =>
+    tell(async (told) => {
+      const { world, take, granted, give } = told;
+      const five = { holders: 5 };
+      const ann = await granted(take("ann", TWO));
+      const bob = await granted(take("bob", five));
+      expect(await take("cid", five)).toMatchObject({ kind: "held" });
+      await give(ann.lease);
+      expect(await take("dan")).toMatchObject({ kind: "held", holder: "bob" });
+      expect(await take("dan", { locks: ["a", "b"] })).toMatchObject({ kind: "held", lock: "a" });
+      const alone = granted(take("dan", WAIT));
+      await world.sleep(TRAVEL_MS);
+      const later = ["eve", "fay", "gus"].map((owner) =>
+        granted(take(owner, { ...five, ...WAIT })),
+      );
+      await world.sleep(1_000);
+      expect(await holdersOf(told)).toEqual(["bob"]);
+      await give(bob.lease);
+      const { lease } = await alone;
+      await world.sleep(1_000);
+      expect(await holdersOf(told)).toEqual(["dan"]);
+      await give(lease);
+      await Promise.all(later);
+      expect(await holdersOf(told)).toEqual(["eve", "fay", "gus"]);
+    }));
+
+  it("is part of a deadlock only while it has no room, and no owner has it twice", ({ expect }) =>
+    tell(async ({ world, take, granted, give }) => {
+      const first = await granted(take("cid", TWO));
+      await granted(take("ann", TWO));
+      await give(first.lease);
+      expect(await take("ann", { ...TWO, ...WAIT })).toMatchObject({ kind: "deadlock" });
+      await granted(take("bob", { lock: "b" }));
+      const waiting = take("ann", { lock: "b", ...WAIT });
+      await world.sleep(TRAVEL_MS);
+      await give((await granted(take("bob", { ...TWO, ...WAIT }))).lease);
+      await granted(take("cid", TWO));
+      const cycle = [
+        { owner: "bob", waitsFor: "a" },
+        { owner: "ann", waitsFor: "b" },
+      ];
+      expect(await take("bob", { ...TWO, ...WAIT })).toMatchObject({ kind: "deadlock", cycle });
+      await waiting;
+    }));
+
+  it("tells a further holder of its hold limit, and ends the lease of one that has gone", ({
+    expect,
+  }) =>
+    tell(async (told) => {
+      const { world, take, granted, beat } = told;
+      await granted(take("ann", TWO));
+      const { lease } = await granted(take("bob", { ...TWO, maxHoldMs: 500 }));
+      const cid = await granted(take("cid", { ...TWO, ...WAIT }));
+      expect(await beat(lease)).toMatchObject({ kind: "hold_limit" });
+      cid.giveBack();
+      await world.sleep(TRAVEL_MS);
+      expect(await holdersOf(told)).toEqual(["ann"]);
+    }));
+});
+
+it("a lease that an earlier version has stored is shared with nobody", ({ expect }) => {
+  const sql = memorySql();
+  return storiesIn(
+    () => sql,
+    "without Redis",
+  )(async ({ world, take }) => {
+    const endsAtMs = world.clock() + TTL_MS;
+    const json = `{"owner":"ann","request":"r","isRemembered":false,"call":"c","ttlMs":${TTL_MS},"fence":7,"lease":"o.7.x","state":"held","endsAtMs":${endsAtMs},"holdEndsAtMs":${endsAtMs},"endedBy":null}`;
+    sql.exec(
+      "CREATE TABLE leases (lock TEXT PRIMARY KEY, endsAtMs INTEGER NOT NULL, json TEXT NOT NULL) WITHOUT ROWID",
+    );
+    sql.exec("INSERT INTO leases VALUES ('a', ?, ?)", endsAtMs, json);
+    expect(await take("bob", TWO)).toMatchObject({ kind: "held", holder: "ann" });
+  });
+});
+
+it("a lock with room refuses those who do not wait while its nodes are down", ({ expect }) =>
+  storiesIn(
+    memorySql,
+    "with Redis",
+  )(async ({ world, network, take, granted }) => {
+    await granted(take("ann", { holders: 5 }));
+    for (const node of NODES) network.stop(node);
+    const patient = take("bob", { holders: 5, ...WAIT });
+    await world.sleep(TRAVEL_MS);
+    const answers = [take("cid", { holders: 5 }), patient.then(() => ({ kind: "bob first" }))];
+    expect((await Promise.race(answers)).kind).toMatch(/held|too_few_nodes/);
+    await patient;
+  }));
