@@ -14,7 +14,7 @@ import { Compactor } from "./compaction/compactor.ts";
 import { Corrupt } from "./corruption.ts";
 import { Expiry } from "./expiry.ts";
 import type { KeyRange } from "./key-range.ts";
-import { type ReadEntry, readMany } from "./read-many.ts";
+import { KEYS_AT_ONCE, type ReadEntry, readMany } from "./read-many.ts";
 import type { Sql } from "./rows/sql.ts";
 import { StoreRows } from "./rows/store-rows.ts";
 import { type Page, type Range, scan } from "./scan.ts";
@@ -22,8 +22,8 @@ import type { Shape } from "./shape.ts";
 import { TableReader } from "./storage/table-reader.ts";
 import type { TableStorage } from "./storage/table-storage.ts";
 import { type Looked, StoreState } from "./store-state.ts";
-import type { StoreBatch, StoreWrite, StoreWritten } from "./store-write.ts";
-import { type Entry, LOST } from "./table/entry.ts";
+import type { BatchOperation, StoreBatch, StoreWrite, StoreWritten } from "./store-write.ts";
+import { type Entry, LOST, withoutValue } from "./table/entry.ts";
 import type { TableMeta } from "./table/table.ts";
 import { type Verified, type VerifiedParts, verify } from "./verify.ts";
 import { Backpressure } from "./write/backpressure.ts";
@@ -135,11 +135,20 @@ export class LsmStore {
     });
   }
 
+  /** @throws Corrupt when a condition depends on damaged data */
   async writeBatch(batch: StoreBatch): Promise<StoreWritten> {
-    const work = async () => (await this.#commit({ kind: "batch", batch })) as StoreWritten;
-    // A repeat writes nothing, so backpressure does not apply to it.
-    if (this.#committer.knowsBatch(batch.op)) return await work();
-    return await this.#backpressure.during(batch.operations, work);
+    // A repeat reads and writes nothing, so neither damage nor backpressure stops it.
+    if (this.#committer.knowsBatch(batch.op)) {
+      const answer = await this.#commit({ kind: "batch", batch, looked: new Map() });
+      if (answer.kind !== "look_again") return answer;
+    }
+    return await this.#backpressure.during(batch.operations, async () => {
+      for (;;) {
+        const looked = await this.#lookForAll(batch.operations);
+        const answer = await this.#commit({ kind: "batch", batch, looked });
+        if (answer.kind !== "look_again") return answer;
+      }
+    });
   }
 
   /** @throws Corrupt */
@@ -226,6 +235,20 @@ export class LsmStore {
     // until the row is saved.
     if (orphans.length > 0) this.#rows.note({});
     return orphans;
+  }
+
+  /** The keys that have a condition. Without their values, which could fill the memory. */
+  async #lookForAll(operations: readonly BatchOperation[]): Promise<ReadonlyMap<string, Looked>> {
+    const looked = new Map<string, Looked>();
+    const look = async ({ key }: BatchOperation) => {
+      const { entry, generation } = await this.#state.look(key);
+      looked.set(key, { entry: entry && withoutValue(entry), generation });
+    };
+    const asked = operations.filter(({ condition }) => condition && condition.kind !== "none");
+    for (let at = 0; at < asked.length; at += KEYS_AT_ONCE) {
+      await Promise.all(asked.slice(at, at + KEYS_AT_ONCE).map(look));
+    }
+    return looked;
   }
 
   async #lookFor({ key, condition }: StoreWrite): Promise<Looked> {

@@ -6,7 +6,7 @@ import { type Entry, Lost, ownEntry, withoutValue } from "./table/entry.ts";
 import type { Account } from "./write/ledger.ts";
 
 /** How many keys are looked up in tables at the same time. Each needs a block, which may be as large as its value. */
-const KEYS_AT_ONCE = 10;
+export const KEYS_AT_ONCE = 10;
 
 export interface ReadEntry {
   readonly entry: Entry;

@@ -134,8 +134,13 @@ export class SstableStore extends DurableObject<WorkerEnv> {
     return this.writeBatch(batch);
   }
 
+  /** The same for a batch with conditions, which an object of an earlier version would ignore. */
+  writeBatchIf(batch: StoreBatch): Promise<OrDamaged<StoreWritten>> {
+    return this.writeBatch(batch);
+  }
+
   writeBatch({ operations, ...batch }: StoreBatch): Promise<OrDamaged<StoreWritten>> {
-    const inBytes = operations.map(({ key, content }) => ({ key: byteKey(key), content }));
+    const inBytes = operations.map((operation) => ({ ...operation, key: byteKey(operation.key) }));
     return this.#answer((store) => store.writeBatch({ ...batch, operations: inBytes }), "write");
   }
 

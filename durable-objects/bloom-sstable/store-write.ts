@@ -24,9 +24,14 @@ export interface StoreWrite {
   readonly expiresAtMs: number;
 }
 
-/** All operations are applied, or none. */
+export interface BatchOperation extends Pick<StoreWrite, "key" | "content"> {
+  /** Judged by what is stored before the batch. Default: none. */
+  readonly condition?: Precondition;
+}
+
+/** All operations are applied, or none. The `version` of a refusal is the place of the operation that caused it, from 0. */
 export interface StoreBatch {
-  readonly operations: readonly Pick<StoreWrite, "key" | "content">[];
+  readonly operations: readonly BatchOperation[];
   readonly op: Op;
   readonly expiresAtMs: number;
   /** Whether it is remembered for a minute, as a single write is, and not for a day if it has an Idempotency-Key. */

@@ -21,6 +21,7 @@ export type SstableStoreStub = Pick<
   | "writeExpiring"
   | "writeBatch"
   | "writeBatchExpiring"
+  | "writeBatchIf"
   | "list"
   | "listReversed"
   | "flush"

@@ -16,7 +16,18 @@ const SECTIONS: Readonly<Record<string, readonly string[]>> = {
   Locks: ["LockOptions", "HeldLock"],
   Messages: ["Topic", "Group", "GroupDefinition"],
   "Read through the cache": ["CachedOptions"],
-  Keys: ["Values", "KeyOptions", "WriteOptions", "SetOptions", "Watching", "WatchOptions"],
+  Keys: [
+    "Values",
+    "KeyOptions",
+    "WriteOptions",
+    "SetOptions",
+    "Watching",
+    "WatchOptions",
+    "Store",
+    "BatchPut",
+    "BatchKey",
+    "BatchOptions",
+  ],
   Sessions: ["Sessions", "Users"],
 };
 

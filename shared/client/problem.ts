@@ -31,6 +31,8 @@ export interface Problem<Code extends string = string> {
     readonly holds: string;
     readonly waitsFor: string;
   }[];
+  /** Of `precondition_failed` in a batch: the first key whose condition does not hold. */
+  readonly key?: string;
   /** Of `stale_fence`: the highest fencing token that was used. */
   readonly highest?: number;
 }

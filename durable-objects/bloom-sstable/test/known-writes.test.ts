@@ -209,6 +209,46 @@ describe("a repeated batch", () => {
   }
 });
 
+describe("the conditions of a batch", () => {
+  const ifAbsent = (
+    { lsm }: TestStore,
+    key: string,
+    id: string,
+    expiresAtMs = ASKED.expiresAtMs,
+  ) => {
+    const operations = [{ key, content: CONTENT, condition: { kind: "absent" } } as const];
+    return lsm.writeBatch({ operations, expiresAtMs, op: { id, body: key, nonce: `n.${key}` } });
+  };
+
+  it("may be others after a refusal, until a batch with this Idempotency-Key is applied", async ({
+    expect,
+  }) => {
+    let nowMs = START_MS;
+    const store = new TestStore({ sql: nodeSql(), clock: () => nowMs });
+    await store.put("taken", "1");
+    // Remembered for longer, so that the refusal is still in memory when its time is over.
+    await ifAbsent(store, "taken", "late", START_MS + 600_000);
+    const together = await Promise.all([
+      ifAbsent(store, "taken", "once"),
+      ifAbsent(store, "free", "once"),
+    ]);
+    expect(together).toMatchObject([{ kind: "refused" }, { kind: "written" }]);
+    await store.put("taken", null);
+    nowMs += 120_000;
+    expect(await ifAbsent(store, "taken", "once", nowMs + 1)).toEqual({ kind: "mismatch" });
+  });
+
+  it("take an expired value for none, also one in a table", async ({ expect }) => {
+    let nowMs = START_MS;
+    const store = new TestStore({ sql: nodeSql(), clock: () => nowMs });
+    await store.write({ key: "a", text: "1", ttlMs: 1_000 });
+    await store.lsm.flush();
+    expect(await ifAbsent(store, "a", "early")).toMatchObject({ kind: "refused" });
+    nowMs += 1_000;
+    expect(await ifAbsent(store, "a", "late")).toMatchObject({ kind: "written" });
+  });
+});
+
 describe("when both rows are damaged", () => {
   it("of a fencing token, writes with one are refused until a day after a deletion", async ({
     expect,

@@ -4,6 +4,7 @@
  * only then makes them visible to readers.
  */
 import {
+  conditionIn,
   fencesIn,
   isAnswered,
   judge,
@@ -29,7 +30,13 @@ const TIDY_MS = 10_000;
 
 export type Wanted =
   | { readonly kind: "write"; readonly write: StoreWrite; readonly looked: Looked }
-  | { readonly kind: "batch"; readonly batch: StoreBatch };
+  | {
+      readonly kind: "batch";
+      readonly batch: StoreBatch;
+      readonly looked: ReadonlyMap<string, Looked>;
+    };
+
+type WantedBatch = Extract<Wanted, { readonly kind: "batch" }>;
 
 export type Committed = StoreWritten | { readonly kind: "look_again" } | Corrupt;
 
@@ -115,8 +122,8 @@ export class Committer {
   }
 
   #knownBatch(op: Op): KnownOp | Corrupt | null {
-    const recent = this.#recent.get(op);
-    return recent ?? (op.body === "" ? null : this.#rows.ops.batch(op.id));
+    // The applied batch comes first: a refusal under the same Idempotency-Key must not hide it.
+    return (op.body === "" ? null : this.#rows.ops.batch(op.id)) ?? this.#recent.get(op) ?? null;
   }
 
   /** All writes that may arrive again, except batches that are remembered for a day. */
@@ -138,7 +145,7 @@ export class Committer {
     const answers = group.map((wanted) =>
       wanted.kind === "write"
         ? this.#judge(wanted, staged, nowMs)
-        : this.#judgeBatch(wanted.batch, staged, nowMs),
+        : this.#judgeBatch(wanted, staged, nowMs),
     );
     if (staged.ops.length === 0 && staged.batches.length === 0) return answers;
     const rows = logRows(this.#state.sequence, staged.entries);
@@ -160,12 +167,11 @@ export class Committer {
   ): Committed {
     const { key, content, op } = write;
     const known = staged.ops.find((one) => isAnswered(one, op)) ?? this.#recent.get(op);
-    const latest = staged.latest.get(key);
-    const found = latest === undefined ? this.#state.now(key, looked) : { entry: latest };
+    const found = this.#entryOf(key, looked, staged);
     if (found === null) return { kind: "look_again" };
     const version = versionOf(found.entry, staged.nowMs);
     const isFenced = write.condition.fence !== undefined;
-    const fences = isFenced ? (staged.fences.get(key) ?? this.#rows.fences.of(key)) : [];
+    const fences = isFenced ? this.#fencesOf(key, staged) : [];
     if (fences instanceof Corrupt) return fences;
     const ops = known === undefined ? fences : [known, ...fences];
     const verdict = judge({ version, ops }, write, nowMs);
@@ -185,9 +191,11 @@ export class Committer {
     return { kind: "written", version: written, isCreated: version === null, isReplayed: false };
   }
 
-  #judgeBatch(batch: StoreBatch, staged: Staged, nowMs: number): Committed {
+  #judgeBatch(wanted: WantedBatch, staged: Staged, nowMs: number): Committed {
+    const { batch } = wanted;
     const { op } = batch;
-    const isSame = ({ id }: KnownOp) => id === op.id;
+    const isSame = ({ id, effect, nonce }: KnownOp) =>
+      id === op.id && (effect !== "refused" || conditionIn(nonce) === conditionIn(op.nonce));
     const known = staged.batches.find(isSame) ?? staged.ops.find(isSame) ?? this.#knownBatch(op);
     if (known instanceof Corrupt) return known;
     const asked = { ...batch, condition: { kind: "none" } } as const;
@@ -195,11 +203,55 @@ export class Committer {
     if (verdict.kind === "answered") return verdict.written;
     if (verdict.kind === "expired") return verdict;
     if (this.#recent.isFull()) return { kind: "too_many_ops" };
+    const objection = this.#judgeConditions(wanted, staged, nowMs);
+    if (objection !== null) return objection;
     const version = staged.add(batch.operations);
     const done = knownOp(asked, "updated", version);
     if (op.body === "" || batch.isBrief) staged.ops.push(done);
     else staged.batches.push({ ...done, untilMs: batch.expiresAtMs + BATCHES_KEPT_MS });
     return { kind: "written", version, isCreated: false, isReplayed: false } as RecordWritten;
+  }
+
+  /** Null when all conditions of a batch hold. Only then are its fencing tokens staged. */
+  #judgeConditions(
+    { batch, looked }: WantedBatch,
+    staged: Staged,
+    nowMs: number,
+  ): Committed | null {
+    const { op, expiresAtMs } = batch;
+    const fenced = new Map<string, readonly KnownOp[]>();
+    for (const [at, { key, condition }] of batch.operations.entries()) {
+      if (condition === undefined) continue;
+      const found =
+        condition.kind === "none" ? { entry: null } : this.#entryOf(key, looked.get(key), staged);
+      if (found === null) return { kind: "look_again" };
+      const ops = condition.fence === undefined ? [] : this.#fencesOf(key, staged);
+      if (ops instanceof Corrupt) return ops;
+      const write = { op, condition, expiresAtMs };
+      const version = versionOf(found.entry, staged.nowMs);
+      const verdict = judge({ version, ops }, write, nowMs);
+      if (verdict.kind === "answered") return verdict.written;
+      if (verdict.kind === "expired") return verdict;
+      if (version === null) this.#expiry.tellGone(found.entry);
+      if (verdict.kind === "refused") {
+        staged.ops.push(knownOp(write, "refused", String(at)));
+        return { kind: "refused", version: String(at), isReplayed: false };
+      }
+      if (condition.fence !== undefined) fenced.set(key, fencesIn(verdict.ops));
+    }
+    for (const [key, fences] of fenced) staged.fences.set(key, fences);
+    return null;
+  }
+
+  /** The entry of a key after the writes before this one. Null when the key must be looked up again. */
+  #entryOf(key: string, looked: Looked | undefined, staged: Staged): Pick<Looked, "entry"> | null {
+    const entry = staged.latest.get(key);
+    if (entry !== undefined) return { entry };
+    return looked === undefined ? null : this.#state.now(key, looked);
+  }
+
+  #fencesOf(key: string, staged: Staged): readonly KnownOp[] | Corrupt {
+    return staged.fences.get(key) ?? this.#rows.fences.of(key);
   }
 }
 

@@ -19,6 +19,12 @@ export const refuse = problemsOf({
     retryable: false,
     outcome: "not_applied",
   },
+  precondition_failed: {
+    status: 412,
+    title: "Precondition failed",
+    detail:
+      "The condition for `key` does not hold, so nothing of the batch was applied. Read the keys, and decide again.",
+  },
   stalled: {
     status: 503,
     title: "The store cannot keep up",

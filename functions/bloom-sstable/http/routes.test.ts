@@ -1,6 +1,9 @@
 import { describe, it } from "vitest";
 import type { Damaged, OrDamaged } from "../../../durable-objects/bloom-sstable/sstable-store.ts";
-import type { StoreWritten } from "../../../durable-objects/bloom-sstable/store-write.ts";
+import type {
+  StoreBatch,
+  StoreWritten,
+} from "../../../durable-objects/bloom-sstable/store-write.ts";
 import { honoOf } from "../../http/hono-routes.ts";
 import { mounted } from "../../http/mounted.ts";
 import { bloomSstableRoutes } from "./routes.ts";
@@ -61,5 +64,32 @@ describe("several keys", () => {
     const [a, b] = ["a", "b"].map((key) => ({ key, status: 404 }));
     expect(await reply.json()).toEqual({ items: [a, b, a] });
     expect(calls).toEqual([["a", "b"]]);
+  });
+});
+
+describe("a store of an earlier version", () => {
+  async function sent(put: object) {
+    const ops: StoreBatch["op"][] = [];
+    const writeBatchExpiring = async ({ op }: StoreBatch) => {
+      ops.push(op);
+      return { kind: "answered", answer: WRITTEN };
+    };
+    const writeBatchIf = async () => ({ kind: "answered", answer: STALLED });
+    const env = { SSTABLE_STORE: { getByName: () => ({ writeBatchExpiring, writeBatchIf }) } };
+    const app = mounted(honoOf(bloomSstableRoutes), { caller: () => ({ tenant: "test" }) });
+    const headers = { "Content-Type": "application/json", "Idempotency-Key": "once" };
+    const body = JSON.stringify({
+      operations: [{ put: { ttlMs: 5_000, valueBase64: "", key: "a", ...put } }],
+    });
+    await app.request("/stores/s/batch", { method: "POST", headers, body }, env);
+    return ops;
+  }
+
+  it("has stored the hash by which a repeat of its batch is recognised", async ({ expect }) => {
+    expect(await sent({})).toMatchObject([{ body: "fccca4e3207dfc5f77a891cba230496f" }]);
+  });
+
+  it("gets no batch with a condition through a call that it knows", async ({ expect }) => {
+    expect(await sent({ ifAbsent: true })).toEqual([]);
   });
 });

@@ -17,11 +17,14 @@ import {
 } from "../../http/key-value/schema.ts";
 import { PAGE_END } from "../../http/key-value/until-found.ts";
 import { alwaysHeld } from "../../http/openapi/always-held.ts";
-import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
+import { VALUE_BYTES_MAX } from "../../http/request/body.ts";
+import { IDEMPOTENCY_KEY, KV_FENCE } from "../../http/request/headers.ts";
 import { NAME, Name, NextNames, namesPage } from "../../http/request/names.ts";
+import { isUtf8Within } from "../../http/request/utf8-text.ts";
 
 const BATCH_BYTES_MAX = 1_024 * 1_024;
 const BATCH_MAX = 1_000;
+const VERSION_CHARACTERS_MAX = 128;
 
 const StoreParams = z.strictObject({ store: Name });
 const OBJECT_PROBLEMS = {
@@ -57,18 +60,44 @@ export const MGET = {
   },
 } as const satisfies EndpointSpec;
 
+const TARGET = {
+  key: PlainKey,
+  ifVersion: z.string().min(1).max(VERSION_CHARACTERS_MAX).optional().meta({
+    description: "Only if the stored value has this version. `*`: only if something is stored",
+  }),
+  ifAbsent: z.boolean().optional().meta({ description: "Only if nothing is stored" }),
+};
+const JsonValue = z
+  .unknown()
+  .refine(
+    (value) => isUtf8Within(JSON.stringify(value) ?? "", VALUE_BYTES_MAX),
+    `must be at most ${VALUE_BYTES_MAX} bytes`,
+  )
+  .meta({ description: "Any JSON value. It is stored with the type `application/json`" });
+
+/** A repeat is recognised by a hash of the parsed body, also after an upgrade: keep the order of the fields. */
 const Put = z.strictObject({
   put: z.strictObject({
-    key: PlainKey,
+    ...TARGET,
     valueBase64: ValueBase64,
     contentType: ContentType,
     ttlMs: TtlMs,
   }),
 });
-const Delete = z.strictObject({ delete: z.strictObject({ key: PlainKey }) });
+const PutJson = z.strictObject({
+  put: z.strictObject({ ...TARGET, value: JsonValue, ttlMs: TtlMs }),
+});
+const Delete = z.strictObject({ delete: z.strictObject(TARGET) });
 const WITH_KEY = { properties: { key: KEY_RULE } };
 const OPERATION_RULE =
-  'must be {"put":{"key":…,"valueBase64":…}} or {"delete":{"key":…}}, with a valid key and value';
+  'must be {"put":{"key":…,"value":…}}, {"put":{"key":…,"valueBase64":…}} or {"delete":{"key":…}}, with a valid key and value';
+
+const Operation = z.union([Put, PutJson, Delete], OPERATION_RULE).refine((operation) => {
+  const { ifVersion, ifAbsent } = "put" in operation ? operation.put : operation.delete;
+  return ifVersion === undefined || !ifAbsent;
+}, "cannot have both ifVersion and ifAbsent");
+
+export type Operation = z.output<typeof Operation>;
 
 export const BATCH = {
   operation: "bloom-sstable.batch",
@@ -76,10 +105,10 @@ export const BATCH = {
   scope: "write",
   mutates: true,
   params: StoreParams,
-  headers: [IDEMPOTENCY_KEY],
+  headers: [IDEMPOTENCY_KEY, KV_FENCE],
   body: z.strictObject({
     operations: z
-      .array(z.union([Put, Delete], OPERATION_RULE))
+      .array(Operation)
       .min(1)
       .max(BATCH_MAX)
       .meta(alwaysHeld({ items: { properties: { put: WITH_KEY, delete: WITH_KEY } } })),
@@ -98,10 +127,11 @@ export const BATCH = {
     },
   },
   problems: {
-    409: ["store_full"],
+    409: ["store_full", "stale_fence", "too_many_fences"],
+    412: ["precondition_failed"],
     422: ["idempotency_mismatch"],
     ...OBJECT_PROBLEMS,
-    503: ["durable_object_unavailable", "stalled", "too_many_ops"],
+    503: ["durable_object_unavailable", "stalled", "too_many_ops", "ambiguous"],
   },
 } as const satisfies EndpointSpec;
 

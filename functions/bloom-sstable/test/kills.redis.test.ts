@@ -34,13 +34,17 @@ beforeAll(async () => {
 
 afterAll(() => workers.stop());
 
-async function call(method: string, path: string, body?: string) {
+async function call(method: string, path: string, body?: string, headers = {}) {
   const reply = await fetch(`${workers.urls[0]}/bloom-sstable/stores/s/${path}`, {
     method,
-    headers: { Authorization: `Bearer ${KEY}`, "Kv-Deadline-Ms": "1000" },
+    headers: { Authorization: `Bearer ${KEY}`, "Kv-Deadline-Ms": "1000", ...headers },
     ...(body === undefined ? {} : { body }),
   });
-  return { status: reply.status, text: await reply.text() };
+  return {
+    status: reply.status,
+    version: reply.headers.get("ETag")?.slice(1, -1),
+    text: await reply.text(),
+  };
 }
 
 /** Reads as soon as the Worker answers again. */
@@ -108,6 +112,36 @@ class BriefWriter {
   }
 }
 
+/** Adds 1 to `to` and takes it from `from`, again and again. A batch without an answer is sent again, also after a kill. */
+class Mover {
+  moved = 0;
+  #open: { readonly body: string; readonly id: string } | null = null;
+
+  async writeUntil(stop: AbortSignal): Promise<void> {
+    while (!stop.aborted) {
+      const operations = await Promise.all([added("from", -1), added("to", 1)]);
+      this.#open = { body: JSON.stringify({ operations }), id: crypto.randomUUID() };
+      await this.settle(stop);
+    }
+  }
+
+  async settle(stop?: AbortSignal): Promise<void> {
+    while (this.#open !== null && !stop?.aborted) {
+      const headers = { "Content-Type": "application/json", "Idempotency-Key": this.#open.id };
+      const answer = await call("POST", "batch", this.#open.body, headers).catch(() => null);
+      if (answer?.status === 200) this.moved += 1;
+      if (answer !== null && answer.status < 500) this.#open = null;
+      else await sleep(20);
+    }
+  }
+}
+
+async function added(key: string, more: number) {
+  const { status, text, version: ifVersion } = await read(`keys/${key}`);
+  const ifAbsent = status === 404;
+  return { put: { key, value: (ifAbsent ? 0 : Number(text)) + more, ifVersion, ifAbsent } };
+}
+
 async function listed(reverse: "true" | "false"): Promise<readonly string[]> {
   const keys: string[] = [];
   for (let cursor: string | null = ""; cursor !== null; ) {
@@ -123,17 +157,21 @@ const writesOf = (writers: Writer[]): number =>
   writers.reduce((sum, { writes }) => sum + writes, 0);
 
 describe("a store whose runtime is killed under load", () => {
-  it(`has every acknowledged write after each of ${KILLS} kills, and no expired value`, async ({
+  it(`has every acknowledged write after each of ${KILLS} kills, no expired value, and each transfer once`, async ({
     expect,
   }) => {
     const writers = Array.from({ length: WRITERS }, (_, at) => new Writer(`w${at}`));
     const brief = new BriefWriter();
+    const movers = [new Mover(), new Mover()];
+    const moved = () => movers.reduce((sum, mover) => sum + mover.moved, 0);
     for (let kill = 0; kill < KILLS; kill += 1) {
       const stop = new AbortController();
       const enough = writesOf(writers) + WRITES_A_LIFE;
-      const writing = [...writers, brief].map((writer) => writer.writeUntil(stop.signal));
+      const writing = [...writers, brief, ...movers].map((writer) =>
+        writer.writeUntil(stop.signal),
+      );
       await sleep(300 + ((kill * 137) % 400));
-      while (writesOf(writers) < enough) await sleep(10);
+      while (writesOf(writers) < enough || moved() === 0) await sleep(10);
       workers.kill(0);
       stop.abort();
       await Promise.all(writing);
@@ -142,6 +180,9 @@ describe("a store whose runtime is killed under load", () => {
         expect(stored, `writer ${at}, kill ${kill}`).toBeGreaterThanOrEqual(writer.acknowledged);
         expect(stored, `writer ${at}, kill ${kill}`).toBeLessThanOrEqual(writer.issued);
       }
+      for (const mover of movers) await mover.settle();
+      const sums = [(await read("keys/from")).text, (await read("keys/to")).text];
+      expect(sums.map(Number), `kill ${kill}`).toEqual([-moved(), moved()]);
       await brief.expired();
       const keys = await listed("false");
       expect(await listed("true"), `kill ${kill}`).toEqual(keys.toReversed());

@@ -78,6 +78,8 @@ const lock: Story = async (kv, name) => {
     return fence;
   });
   expect(await kv.lock([name, `${name}-2`], (held) => held.fence > fence)).toBe(true);
+  const two = { holders: 2, waitMs: 0 };
+  expect(await kv.lock(name, () => kv.lock(name, () => "both", two), two)).toBe("both");
   await refused(
     kv.lock("a b", () => 1),
     { code: "bad_name" },
@@ -175,8 +177,28 @@ function watched(of: (kv: Kv) => Kv["ring"]): Story {
   };
 }
 
+const batch: Story = async (kv, name) => {
+  const bank = kv.store(name);
+  const open = (key: string) => ({ put: { key, value: 100, ifAbsent: true } });
+  const { version } = await bank.batch([open("ann"), open("bob")]);
+  await refused(bank.batch([open("cid"), open("bob")]), { status: 412, problem: { key: "bob" } });
+  const close = [
+    { put: { key: "ann", value: { sum: "200 €" }, ifVersion: version } },
+    { delete: { key: "bob", ifVersion: version } },
+  ];
+  const once = { idempotencyKey: "close-1" };
+  expect(await bank.batch(close, once)).toEqual(await bank.batch(close, once));
+  const left = [await bank.get("ann"), await bank.get("bob"), await bank.get("cid")];
+  expect(left).toEqual([{ sum: "200 €" }, null, null]);
+  const earlier = await kv.lock(name, (held) => held);
+  await kv.lock(name, async (held) => void (await bank.batch([open("cid")], { held })));
+  await refused(bank.batch([{ delete: { key: "cid" } }], { held: earlier }), {
+    code: "stale_fence",
+  });
+};
+
 const STORIES = {
-  ...{ leaderboard, rateLimit, lock, topic, sessions, cached },
+  ...{ leaderboard, rateLimit, lock, topic, sessions, cached, batch },
   items: values((kv) => kv.items),
   ring: watched((kv) => kv.ring),
   quorum: watched((kv) => kv.quorum),
@@ -186,7 +208,7 @@ const STORIES = {
 
 /** Differ from run to run. Only their type is compared. */
 const BY_CHANCE =
-  /^(id|publicId|version|cursor|fence|holder|reservation|consumer|device|idempotencyKey|\w+(At|Ms))$/;
+  /^(id|publicId|version|cursor|fence|proof|highest|holder|reservation|consumer|device|idempotencyKey|\w+(At|Ms))$/;
 
 /** Runs a story. Returns what each call has given, and the names of the methods that there are and that were called. */
 async function heard(story: Story, kv: Kv) {

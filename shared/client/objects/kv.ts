@@ -9,13 +9,19 @@ import { type ConsumeWish, consume } from "../consumer/consume.ts";
 import type { Message, Work } from "../consumer/consumer.ts";
 import type { JsonOf } from "../json-of.ts";
 import type { Route } from "../routes.ts";
-import type { TypedCall } from "../typed-call.ts";
+import type { CallOptions, TypedCall } from "../typed-call.ts";
 import { type ClientLockWish, type HeldLock, type LockService, withLock } from "../with-lock.ts";
 import { defining } from "./defining.ts";
 import type * as methods from "./methods.ts";
-import { type Ask, objectOf } from "./object-of.ts";
+import { type Ask, dataOf, objectOf } from "./object-of.ts";
 import { GROUP, LEADERBOARD, RATE_LIMIT, SESSIONS, TOPIC, USERS } from "./surface.ts";
-import { type KeyOptions, type ReplicaOptions, type Values, valuesOf } from "./values.ts";
+import {
+  type KeyOptions,
+  type ReplicaOptions,
+  type SetOptions,
+  type Values,
+  valuesOf,
+} from "./values.ts";
 import { type Watching, watchOf } from "./watch.ts";
 
 /** Every method throws a `KvError` when its call was refused or has failed. */
@@ -51,7 +57,28 @@ export interface Kv extends methods.Users {
   /** Many keys, spread over databases (sharding-replica). */
   readonly shards: Values<KeyOptions, ReplicaOptions> & Watching;
   /** Keys in a Durable Object, without Redis (bloom-sstable). */
-  store(store: string): Values;
+  store(store: string): Store;
+}
+
+export interface Store extends Values {
+  /** Writes and deletes up to 1,000 keys, all or none. If a condition does not hold, it throws `precondition_failed`. */
+  batch(
+    operations: readonly ({ put: BatchPut } | { delete: BatchKey })[],
+    options?: BatchOptions,
+  ): Promise<{ version: string }>;
+}
+
+export interface BatchPut extends BatchKey, Pick<KeyOptions, "ttlMs"> {
+  readonly value: unknown;
+}
+
+export interface BatchKey extends Pick<SetOptions, "ifVersion" | "ifAbsent"> {
+  readonly key: string;
+}
+
+export interface BatchOptions extends CallOptions, Pick<KeyOptions, "held"> {
+  /** Names the batch, so that it is applied once within a day. Default: a new one. */
+  readonly idempotencyKey?: string | undefined;
 }
 
 export interface Topic<Payload = unknown> extends methods.Topic<Payload> {
@@ -67,7 +94,8 @@ export interface Group<Payload = unknown> extends methods.Group<Payload> {
   ): Promise<void>;
 }
 
-export interface LockOptions extends Pick<ClientLockWish, "owner" | "ttlMs" | "maxHoldMs"> {
+export interface LockOptions
+  extends Pick<ClientLockWish, "owner" | "ttlMs" | "maxHoldMs" | "holders"> {
   /** How long to wait for the lock in all. Then it throws `held`. 0 skips what already runs. Default: until it is free. */
   readonly waitMs?: number | undefined;
   /** Abort it to stop waiting. Work that has begun goes on: it has a signal of its own. */
@@ -134,6 +162,15 @@ export function kvOf(service: Service & LockService): Kv {
     ring: watched("/coordinator-ring/keys/{key}"),
     quorum: watched("/quorum-consistency/keys/{key}"),
     shards: watched("/sharding-replica/keys/{key}", { read: "primary" }),
-    store: (store) => valuesOf(ask, "/bloom-sstable/stores/{store}/keys/{key}", store),
+    store: (store) => ({
+      ...valuesOf(ask, "/bloom-sstable/stores/{store}/keys/{key}", store),
+      async batch(operations, options) {
+        const headers = { "Kv-Fence": options?.held?.proof };
+        const input = { ...options, path: { store }, headers, body: { operations } };
+        return dataOf(await ask("POST /bloom-sstable/stores/{store}/batch", input)) as {
+          version: string;
+        };
+      },
+    }),
   };
 }

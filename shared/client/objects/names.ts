@@ -10,7 +10,7 @@ export type { JsonOf } from "../json-of.ts";
 export { KvError, type Problem, Refused } from "../problem.ts";
 export type { CallOptions } from "../typed-call.ts";
 export { type HeldLock, LockLost, LockRefused, type LockWish } from "../with-lock.ts";
-export type { Group, Kv, LockOptions, Topic } from "./kv.ts";
+export type { Group, Kv, LockOptions, Store, Topic } from "./kv.ts";
 export type {
   GroupDefinition,
   Leaderboard,

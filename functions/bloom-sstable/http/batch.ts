@@ -1,0 +1,78 @@
+/** @module Writes and deletes several keys, all or none of them. */
+import type { BatchOperation } from "../../../durable-objects/bloom-sstable/store-write.ts";
+import { fromBase64 } from "../../../shared/kernel/base64.ts";
+import { MINUTE_KEY } from "../../../shared/kernel/operation.ts";
+import { shortHash } from "../../../shared/kernel/short-hash.ts";
+import type { Precondition } from "../../../shared/protocols/records/write.ts";
+import { refuseKey } from "../../http/key-value/problems.ts";
+import { Refusal } from "../../http/problems/problem.ts";
+import { idempotencyMismatch, staleFence } from "../../http/problems/problems.ts";
+import { json } from "../../http/reply.ts";
+import { fenceOf } from "../../http/request/precondition.ts";
+import { opOf } from "../../http/request/write-op.ts";
+import { type StoreCall, writeUntilKnown } from "./ask.ts";
+import { refuse } from "./problems.ts";
+import type { Operation } from "./schema.ts";
+
+const ENCODER = new TextEncoder();
+
+/** A refused batch may be sent again under its Idempotency-Key with other conditions, as a single write may. */
+export async function writeBatch(
+  call: StoreCall,
+  sent: { readonly operations: readonly Operation[] },
+) {
+  const asked = sent.operations.map(operationOf);
+  const conditions = asked.flatMap(({ key, condition }) => (condition ? [[key, condition]] : []));
+  const idempotencyKey = call.header("Idempotency-Key");
+  const body = idempotencyKey === undefined ? "" : shortHash(JSON.stringify(sent));
+  const condition = conditions.length === 0 ? "" : JSON.stringify(conditions);
+  const op = opOf({ method: "POST", idempotencyKey, body, condition }, call.deps.newId);
+  const isBrief = idempotencyKey?.startsWith(MINUTE_KEY) ?? false;
+  const fence = fenceOf(call);
+  const operations = asked.map((one): BatchOperation => {
+    return fence === null ? one : { ...one, condition: { kind: "none", ...one.condition, fence } };
+  });
+  const isExpiring = operations.some(({ content }) => content?.ttlMs !== undefined);
+  const written = await writeUntilKnown(call, (stub, expiresAtMs) => {
+    const batch = { operations, op, isBrief, expiresAtMs };
+    if (condition !== "" || fence !== null) return stub.writeBatchIf(batch);
+    return isExpiring ? stub.writeBatchExpiring(batch) : stub.writeBatch(batch);
+  });
+  if (written instanceof Refusal) return written;
+  if ("isReplayed" in written && written.isReplayed) call.setHeader("Idempotency-Replayed", "true");
+  switch (written.kind) {
+    case "written":
+      return json({ version: written.version }, 200);
+    case "refused":
+      return refuse("precondition_failed", {
+        members: { key: asked[Number(written.version)]?.key },
+      });
+    case "mismatch":
+      return idempotencyMismatch();
+    case "stale_fence":
+      return staleFence(written.highest);
+    default:
+      return refuseKey(written.kind === "too_many_fences" ? written.kind : "ambiguous");
+  }
+}
+
+function operationOf(operation: Operation): BatchOperation {
+  const { key, ifVersion, ifAbsent } = "put" in operation ? operation.put : operation.delete;
+  const content = "put" in operation ? contentOf(operation.put) : null;
+  if (ifAbsent) return { key, content, condition: { kind: "absent" } };
+  if (ifVersion === undefined) return { key, content };
+  const condition: Precondition =
+    ifVersion === "*" ? { kind: "exists" } : { kind: "version", version: ifVersion };
+  return { key, content, condition };
+}
+
+function contentOf(put: Extract<Operation, { put: unknown }>["put"]): BatchOperation["content"] {
+  const { ttlMs } = put;
+  if ("valueBase64" in put)
+    return { type: put.contentType, value: fromBase64(put.valueBase64), ttlMs };
+  return {
+    type: "application/json",
+    value: new Uint8Array(ENCODER.encode(JSON.stringify(put.value))),
+    ttlMs,
+  };
+}

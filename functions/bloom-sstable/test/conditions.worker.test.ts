@@ -1,0 +1,89 @@
+import { env, exports } from "cloudflare:workers";
+import { describe, inject, it } from "vitest";
+import { KvError, patterns } from "../../direct/index.ts";
+import { newStore } from "./new-store.ts";
+
+function newBatches() {
+  const { call } = newStore(exports.default, inject("apiKey"));
+  const batch = (operations: readonly object[], headers: Record<string, string> = {}) =>
+    call("POST", "/batch", { body: { operations }, headers });
+  const keys = async () =>
+    (await call("GET", "/keys")).body.items.map(({ key }: { key: string }) => key);
+  return { call, batch, keys };
+}
+
+const put = (key: string, more = {}) => ({ put: { key, value: 1, ...more } });
+
+describe("a batch with conditions", () => {
+  it("moves money between two keys, while others do the same", async ({ expect }) => {
+    const bank = patterns(env, { tenant: "test" }).store(`s-${crypto.randomUUID()}`);
+    await bank.batch(["ann", "bob"].map((key) => ({ put: { key, value: 100, ifAbsent: true } })));
+
+    async function move(from: string, to: string, sum: number, idempotencyKey: string) {
+      const added = async (key: string, more: number) => {
+        const old = await bank.entry<number>(key);
+        return {
+          put: { key, value: (old?.value ?? 0) + more, ifVersion: old?.version, ifAbsent: !old },
+        };
+      };
+      try {
+        await bank.batch([await added(from, -sum), await added(to, sum)], { idempotencyKey });
+      } catch (error) {
+        if (!(error instanceof KvError) || error.code !== "precondition_failed") throw error;
+        await move(from, to, sum, idempotencyKey);
+      }
+    }
+
+    await Promise.all([
+      move("ann", "bob", 10, "t1"),
+      move("bob", "ann", 3, "t2"),
+      move("ann", "cid", 5, "t3"),
+    ]);
+    await expect(move("ann", "bob", 10, "t1")).rejects.toMatchObject({
+      code: "idempotency_mismatch",
+    });
+    expect(await Promise.all(["ann", "bob", "cid"].map((key) => bank.get(key)))).toEqual([
+      88, 107, 5,
+    ]);
+  });
+
+  it("names the key that refuses it, and a repeat gets that answer although the key has changed", async ({
+    expect,
+  }) => {
+    const { batch, keys } = newBatches();
+    const operations = [put("a"), { delete: { key: "ä", ifVersion: "*" } }];
+    const once = { "Idempotency-Key": "once" };
+    const refusal = { status: 412, body: { code: "precondition_failed", key: "ä" } };
+    expect(await batch(operations, once)).toMatchObject(refusal);
+    await batch([put("ä")]);
+    const again = await batch(operations, once);
+    expect([again, again.headers.get("Idempotency-Replayed")]).toMatchObject([refusal, "true"]);
+    expect(await keys()).toEqual(["ä"]);
+    expect((await batch(operations)).status).toBe(200);
+    expect(await keys()).toEqual(["a"]);
+  });
+
+  it("checks its fencing token for each key, and leaves it with each key only if it is applied", async ({
+    expect,
+  }) => {
+    const { call, batch, keys } = newBatches();
+    const under = (fence: number) => ({ "Kv-Fence": `jobs/a/${fence}` });
+    expect((await batch([put("a"), put("b", { ifVersion: "*" })], under(9))).status).toBe(412);
+    expect((await batch([put("a"), put("b")], under(8))).status).toBe(200);
+    const stale = { status: 409, body: { code: "stale_fence", highest: 8 } };
+    expect(await batch([put("c"), put("b")], under(7))).toMatchObject(stale);
+    expect(await call("DELETE", "/keys/a", { headers: under(7) })).toMatchObject(stale);
+    expect(await keys()).toEqual(["a", "b"]);
+  });
+
+  it.for<[string, object]>([
+    ["both conditions", { ifVersion: "1", ifAbsent: true }],
+    ["an empty version", { ifVersion: "" }],
+    ["two values", { valueBase64: "" }],
+    ["no value", { value: undefined }],
+    ["a value that is too large", { value: "ä".repeat(131_072) }],
+  ])("is refused with %s", async ([, more], { expect }) => {
+    const { status, body } = await newBatches().batch([put("a"), put("b", more)]);
+    expect([status, body.errors[0].at]).toEqual([400, expect.stringMatching(/^body.operations.1/)]);
+  });
+});
