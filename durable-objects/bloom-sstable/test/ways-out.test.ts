@@ -92,14 +92,14 @@ describe("the log", () => {
   });
 
   it("has rows that fit into SQLite, also with very small entries", async ({ expect }) => {
-    const store = new TestStore({ sql: nodeSql() });
+    const store = new TestStore({ sql: nodeSql(), clock: () => 0 });
     const batch = (number: number) => ({
       operations: Array.from({ length: 1_000 }, (_, at) => ({
         key: `${number}-${at}`,
         content: { type: "application/octet-stream", value: new Uint8Array() },
       })),
       op: { id: `${number}`, body: "", nonce: "" },
-      expiresAtMs: Date.now() + 5_000,
+      expiresAtMs: 5_000,
     });
     const numbers = Array.from({ length: 40 }, (_, at) => at);
     const written = await Promise.all(numbers.map((number) => store.lsm.writeBatch(batch(number))));
