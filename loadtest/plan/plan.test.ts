@@ -14,7 +14,9 @@ describe("the plan of a run", () => {
     expect(planSessions(journeys(2), { ...options, repeats: 4 }, false)).toHaveLength(8);
   });
 
-  it("sends all tiers as one load, and repeats only the lightest", async ({ expect }) => {
+  it("repeats only the lightest tier, and sends the others last, as one load", async ({
+    expect,
+  }) => {
     const tiers = ["heavy", "light", "medium"] as const;
     const plan = planSessions(journeys(1), { ...options, tiers, repeats: 2 }, true);
     const wanted: WantedLoad[] = [];
@@ -27,9 +29,11 @@ describe("the plan of a run", () => {
       }, session);
     }
     expect(wanted.filter(({ kind }) => kind === "response")).toMatchObject([
-      { callers: 1, requests: 50_000, tiers: ["light", "medium", "heavy"] },
       { callers: 1, requests: 1_000, tiers: ["light"] },
+      { callers: 1, requests: 1_000, tiers: ["light"] },
+      { callers: 1, requests: 50_000, tiers: ["medium", "heavy"] },
     ]);
-    expect(plan.map(requestsAtMost)).toEqual([58_008, 9_008]);
+    expect(wanted.at(-1)?.kind).toBe("response");
+    expect(plan.map(requestsAtMost)).toEqual([9_008, 9_008, 50_000]);
   });
 });

@@ -33,6 +33,8 @@ export interface PlannedSession extends Pick<LabOptions, "tiers" | "vus" | "limi
   readonly repeats: number;
   /** A warm-up is only needed if the Worker has just started. */
   readonly hasWarmup: boolean;
+  /** It has only one load: the heavier tiers. */
+  readonly isLong: boolean;
 }
 
 /** Afterwards the code is compiled and the connections to the stores are open. */
@@ -47,7 +49,10 @@ const TAIL_REQUESTS = 340;
 const STEADY_MS_MIN = 1_000;
 const STEADY_MS_MAX = 4_000;
 
-/** The patterns take turns, so that a machine that gets slower treats all alike. Only the lightest tier is repeated. */
+/**
+ * The patterns take turns, so that a machine that gets slower treats all alike. Only the lightest tier is repeated. The heavier
+ * ones get a last session of their own, so they change no other number.
+ */
 export function planSessions(
   journeys: readonly DiscoveredJourney[],
   options: Pick<LabOptions, "tiers" | "vus" | "limit" | "repeats">,
@@ -56,12 +61,14 @@ export function planSessions(
   const { vus, limit } = options;
   const repeats = options.repeats ?? usualRepeats(journeys.length, isRemote);
   const all = TIERS.map(({ id }) => id).filter((id) => options.tiers.includes(id));
-  return Array.from({ length: repeats }, (_, repeat) => {
-    const tiers = repeat === 0 ? all : all.slice(0, 1);
-    // The Worker of a deployment runs already, and its requests cost money.
-    const plan = { repeat, repeats, tiers, vus, limit, hasWarmup: !isRemote };
-    return journeys.map((journey) => ({ journey, ...plan }));
-  }).flat();
+  const [lightest, heavier] = [all.slice(0, 1), all.slice(1)];
+  const rounds = [
+    ...Array.from({ length: repeats }, (_, repeat) => ({ repeat, tiers: lightest, isLong: false })),
+    ...(heavier.length === 0 ? [] : [{ repeat: 0, tiers: heavier, isLong: true }]),
+  ];
+  // The Worker of a deployment runs already, and its requests cost money.
+  const same = { repeats, vus, limit, hasWarmup: !isRemote };
+  return rounds.flatMap((round) => journeys.map((journey) => ({ journey, ...round, ...same })));
 }
 
 /** Sends the loads of a session. */
@@ -69,6 +76,7 @@ export async function drive(send: SendLoad, plan: PlannedSession): Promise<void>
   const { hasWarmup, tiers, vus, limit } = plan;
   if (hasWarmup) await send(WARMUP);
   const levels = [await send({ kind: "response", tiers, callers: 1, requests: requestsOf(tiers) })];
+  if (plan.isLong) return;
   for (const callers of levelsUpTo(vus)) {
     const bounds = { forMs: LEVEL_MS, requests: LEVEL_REQUESTS_MAX };
     const level = await send({ kind: "capacity", callers, ...bounds });
@@ -88,8 +96,8 @@ export async function drive(send: SendLoad, plan: PlannedSession): Promise<void>
 }
 
 /** The most requests that a session sends. Each caller opens its connection with one more. */
-export function requestsAtMost({ hasWarmup, tiers, vus }: PlannedSession): number {
-  const callers = [...levelsUpTo(vus), ...STEADY_PARTS.map(() => vus)];
+export function requestsAtMost({ hasWarmup, isLong, tiers, vus }: PlannedSession): number {
+  const callers = isLong ? [] : [...levelsUpTo(vus), ...STEADY_PARTS.map(() => vus)];
   const timed = sumOf(callers, (count) => count + LEVEL_REQUESTS_MAX);
   return (hasWarmup ? WARMUP.requests + WARMUP.callers : 0) + requestsOf(tiers) + timed;
 }

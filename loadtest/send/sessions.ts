@@ -170,13 +170,13 @@ function withoutLoads(
 }
 
 /** The result of one session as text for the terminal. */
-function describeSession(session: Session, { repeat, repeats }: PlannedSession): string {
+function describeSession(session: Session, { repeat, repeats, isLong }: PlannedSession): string {
   const { pattern, loads, failures, doubts } = session;
   const numbers = loads.filter(({ requests }) => requests.durationUs.length > 0).map(singleLoad);
   const alone = numbers.find(({ load }) => load.kind === "response");
   const rates = numbers.flatMap((one) => (one.load.kind === "capacity" ? [one.perSecond] : []));
   const parts = [
-    `  ${pattern.padEnd(20)} repeat ${repeat + 1} of ${repeats}`,
+    `  ${pattern.padEnd(20)} ${isLong ? "heavier tiers" : `repeat ${repeat + 1} of ${repeats}`}`,
     ...(alone === undefined ? [] : [`one caller ${alone.meanMs.toFixed(2)} ms`]),
     ...(rates.length === 0 ? [] : [`at most ${whole(Math.max(...rates))}/s`]),
   ];

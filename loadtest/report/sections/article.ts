@@ -5,8 +5,7 @@ import { ARTICLE, ARTICLE_ERRORS, ARTICLE_SOURCE } from "../article.ts";
 import { element, type Markup } from "../markup.ts";
 import { details, number, paragraph, table } from "./table.ts";
 
-const ONE_LOAD =
-  "The largest number of requests was sent once, and the smaller ones are its first requests. Only the smallest was repeated.";
+const ONE_LOAD = "The 50,000 requests were sent once, and the 10,000 are the first of them.";
 
 /** What the marks in the charts are. */
 export function chartsNote({ run, patterns }: Results): Markup {
