@@ -65,22 +65,22 @@ export async function withBoard<Reply extends { readonly kind: string }>(
   options: RedisCallOptions,
   send: (board: Board, day: number) => Promise<Reply | Correction>,
 ): Promise<Reply | NoSuchBoard> {
-  let day = dayOf(access.attempts.clock());
+  let nowMs = access.attempts.clock();
   const reply = await withConfig<Board, Reply>(
     access,
     boardConfig(access, name),
     options,
     async (board) => {
-      const sent = await send(board, day);
+      const sent = await send(board, dayOf(nowMs, board.timeZone));
       if (!isOtherDay(sent)) return sent;
-      day = dayOf(sent.storeNowMs);
+      nowMs = sent.storeNowMs;
       return { kind: "again" };
     },
   );
   return reply ?? { kind: "no_such_board" };
 }
 
-/** Calls `send` with the day until the store agrees. */
+/** Calls `send` with the day of UTC until the store agrees. */
 export async function withDay<Reply extends { readonly kind: string }>(
   access: LeaderboardAccess,
   send: (day: number) => Promise<Reply | OtherDay>,

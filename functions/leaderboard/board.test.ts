@@ -19,6 +19,7 @@ const someDefinition = fc.record({
   tie: fc.constantFrom(...TIES),
   windows: fc.subarray([...WINDOWS]),
   rankMode: fc.constantFrom(...RANK_MODES),
+  timeZone: fc.constantFrom(undefined, "Europe/Berlin"),
 });
 
 describe("board configuration", () => {
@@ -29,6 +30,23 @@ describe("board configuration", () => {
         expect(parseBoard(text)).toEqual({ ...definition, revision: "r-1", createdAtMs, text });
       }),
     );
+  });
+
+  it("has the first format unless it needs the second, and the same for UTC as for no zone", ({
+    expect,
+  }) => {
+    const wanted = [
+      {},
+      { timeZone: "UTC" },
+      { timeZone: "Asia/Tokyo" },
+      { rankMode: "dense" },
+    ] as const;
+    expect(wanted.map((one) => definitionText(definitionOf(one)))).toEqual([
+      "1 desc set member - ordinal",
+      "1 desc set member - ordinal",
+      "2 desc set member - ordinal Asia/Tokyo",
+      "2 desc set member - dense UTC",
+    ]);
   });
 
   it("refuses a text that is not its format", ({ expect }) => {

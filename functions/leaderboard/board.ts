@@ -3,8 +3,10 @@
  * A board's configuration, and the text it is stored as.
  *
  *     <revision> <createdAtMs> 1 desc best earliest daily,weekly ordinal
+ *     <revision> <createdAtMs> 2 desc best earliest daily,weekly dense Europe/Berlin
  *
- * The `1` is the version of this format; `-` stands for no windows. Scripts compare the whole stored text with the one
+ * The `1` or `2` is the version of the format; `-` stands for no windows. Only a board with dense ranks or a time zone has
+ * version 2, so that earlier Workers refuse those and serve all others. Scripts compare the whole stored text with the one
  * that the Worker has cached, so a Worker never acts on a configuration that has been replaced.
  */
 import { MalformedReply } from "../../shared/redis/reply.ts";
@@ -14,7 +16,7 @@ import { WINDOWS, type Window } from "./windows.ts";
 export const ORDERS = ["desc", "asc"] as const satisfies readonly Order[];
 export const MODES = ["set", "best", "increment"] as const;
 export const TIES = ["earliest", "latest", "member"] as const;
-export const RANK_MODES = ["ordinal", "competition"] as const;
+export const RANK_MODES = ["ordinal", "competition", "dense"] as const;
 
 export type Mode = (typeof MODES)[number];
 export type Tie = (typeof TIES)[number];
@@ -28,6 +30,8 @@ export interface BoardDefinition {
   /** Without repeats, in the order of `WINDOWS`. */
   readonly windows: readonly Window[];
   readonly rankMode: RankMode;
+  /** Whose midnight begins a period. Default: UTC. */
+  readonly timeZone?: string | undefined;
 }
 
 export interface Board extends BoardDefinition {
@@ -38,19 +42,21 @@ export interface Board extends BoardDefinition {
   readonly text: string;
 }
 
-const FORMAT = "1";
+const UTC = "UTC";
 
 export function definitionText(definition: BoardDefinition): string {
-  const { order, mode, tie, rankMode } = definition;
+  const { order, mode, tie, rankMode, timeZone = UTC } = definition;
   const windows = definition.windows.length === 0 ? "-" : definition.windows.join(",");
-  return [FORMAT, order, mode, tie, windows, rankMode].join(" ");
+  const fields = [order, mode, tie, windows, rankMode].join(" ");
+  return rankMode === "dense" || timeZone !== UTC ? `2 ${fields} ${timeZone}` : `1 ${fields}`;
 }
 
 /** @throws MalformedReply when the text is not of this format */
 export function parseBoard(text: string): Board {
-  const [revision, createdAt, format, order, mode, tie, windows, rankMode] = text.split(" ");
+  const [revision, createdAt, format, order, mode, tie, windows, rankMode, timeZone] =
+    text.split(" ");
   const createdAtMs = Number(createdAt);
-  if (!revision || format !== FORMAT || !Number.isSafeInteger(createdAtMs)) {
+  if (!revision || format !== (timeZone ? "2" : "1") || !Number.isSafeInteger(createdAtMs)) {
     throw new MalformedReply();
   }
   return {
@@ -61,6 +67,7 @@ export function parseBoard(text: string): Board {
     tie: oneOf(TIES, tie),
     windows: windows === "-" ? [] : (windows ?? "").split(",").map((name) => oneOf(WINDOWS, name)),
     rankMode: oneOf(RANK_MODES, rankMode),
+    ...(timeZone && timeZone !== UTC ? { timeZone } : {}),
     text,
   };
 }
@@ -79,8 +86,8 @@ export interface Difference {
 
 /** The fields in which the wanted definition differs from the board. */
 export function differences(board: BoardDefinition, wanted: BoardDefinition): Difference[] {
-  const fields = ["order", "mode", "tie", "windows", "rankMode"] as const;
+  const fields = ["order", "mode", "tie", "windows", "rankMode", "timeZone"] as const;
   return fields
-    .filter((field) => String(board[field]) !== String(wanted[field]))
-    .map((field) => ({ field, present: JSON.stringify(board[field]) }));
+    .filter((field) => String(board[field] ?? UTC) !== String(wanted[field] ?? UTC))
+    .map((field) => ({ field, present: JSON.stringify(board[field] ?? UTC) }));
 }

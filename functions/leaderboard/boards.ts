@@ -66,7 +66,7 @@ async function clear(access: LeaderboardAccess, name: string, revision: string):
           keys.metadata,
           keys.members,
           keys.sequence,
-          ...everyRankingId(day).map(keys.ranking),
+          ...everyRankingId(day).flatMap((id) => [keys.ranking(id), keys.scores(id)]),
         ],
         [revision, expiresAtMs, expiresAtMs + ANSWER_MARGIN_MS, day],
         { timeoutMs },

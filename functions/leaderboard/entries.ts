@@ -7,6 +7,7 @@
  * the place of each member. A score that is sent again unchanged keeps its place.
  *
  * Ordinal ranks are positions. A competition rank (1, 2, 2, 4) is one more than the number of strictly better scores.
+ * A dense rank (1, 2, 2, 3) counts each of them once.
  * The first of several equal entries may be on an earlier page, so the store counts the better ones.
  */
 import type { Board } from "./board.ts";
@@ -27,7 +28,7 @@ export interface Stretch {
   readonly total: number;
   /** Position of the first entry, from 0. */
   readonly from: number;
-  /** How many entries are strictly better than the first; equals `from` where ranks are ordinal. */
+  /** How many entries or scores count as better than the first: one less than its rank. */
   readonly better: number;
   readonly elements: readonly string[];
   readonly storedScores: readonly number[];
@@ -50,7 +51,8 @@ export function entriesOf(
   return elements.map((element, i) => {
     const stored = storedScores[i] ?? 0;
     const isTied = i > 0 && stored === storedScores[i - 1];
-    if (board.rankMode === "ordinal" || (i > 0 && !isTied)) rank = from + i + 1;
+    if (board.rankMode === "ordinal") rank = from + i + 1;
+    else if (i > 0 && !isTied) rank = board.rankMode === "dense" ? rank + 1 : from + i + 1;
     return {
       rank,
       member: element.slice(skip),

@@ -49,7 +49,14 @@ export async function removeMember(
       const ids = everyRankingId(day);
       return runRemoveMember(
         access.redis,
-        [operation, keys.board, keys.metadata, keys.members, ...ids.map(keys.ranking)],
+        [
+          operation,
+          keys.board,
+          keys.metadata,
+          keys.members,
+          ...ids.map(keys.ranking),
+          ...ids.map(keys.scores),
+        ],
         [member, expiresAtMs, expiresAtMs + ANSWER_MARGIN_MS, day, ...ids],
         { timeoutMs },
       );

@@ -90,7 +90,7 @@ export async function readAround(
     const { board, keys, rankingId, day } = target;
     const reply = await runAround(
       access.redis,
-      [keys.board, keys.ranking(rankingId), keys.metadata, keys.members],
+      [keys.board, keys.ranking(rankingId), keys.metadata, keys.members, keys.scores(rankingId)],
       [board.text, day, board.rankMode, board.tie, rankingId, member, radius],
       { timeoutMs },
     );
@@ -156,7 +156,7 @@ function ranks(
 ) {
   return runRanks(
     access.redis,
-    [keys.board, keys.ranking(rankingId), keys.members],
+    [keys.board, keys.ranking(rankingId), keys.members, keys.scores(rankingId)],
     [board.text, day, board.rankMode, board.tie, rankingId, countsEntries, ...members],
     { timeoutMs },
   );
@@ -183,7 +183,7 @@ async function page(
       : (["", start.storedScore, start.element] as const);
   const reply = await runPage(
     access.redis,
-    [keys.board, keys.ranking(rankingId), keys.metadata],
+    [keys.board, keys.ranking(rankingId), keys.metadata, keys.scores(rankingId)],
     [board.text, day, board.rankMode, placeCharacters(board), limit, ...place],
     { timeoutMs },
   );

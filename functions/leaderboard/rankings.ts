@@ -23,11 +23,14 @@ export interface RankingChoice {
 }
 
 /** The rankings that a submit changes: the all-time one first, then the windows in the order of the board. */
-export function openRankings({ windows }: Pick<Board, "windows">, day: number): Ranking[] {
+export function openRankings(
+  { windows, timeZone }: Pick<Board, "windows" | "timeZone">,
+  day: number,
+): Ranking[] {
   return [
     { id: ALL_TIME, expiresAtMs: null },
     ...windows
-      .map((window) => periodOf(window, day))
+      .map((window) => periodOf(window, day, timeZone))
       .map(({ id, expiresAtMs }) => ({ id, expiresAtMs })),
   ];
 }
@@ -44,18 +47,21 @@ export interface EndingPeriod {
 }
 
 /** The ranking of a period, which is the current or the previous one of its window. Else null. */
-export function rankingOfPeriod({ window, endsAtMs }: EndingPeriod, day: number): Ranking | null {
-  const periods = [periodOf(window, day), previousPeriodOf(window, day)];
+export function rankingOfPeriod(
+  { window, endsAtMs }: EndingPeriod,
+  day: number,
+  timeZone?: string,
+): Ranking | null {
+  const periods = [periodOf(window, day, timeZone), previousPeriodOf(window, day, timeZone)];
   return periods.find((period) => period.endsAtMs === endsAtMs) ?? null;
 }
 
-/** All rankings that any board can have on this day, the all-time one first. */
+/** All rankings that any board can have on this day of UTC. The first seven are those of boards in UTC, the all-time one first. */
 export function everyRankingId(day: number): string[] {
-  const periods = WINDOWS.flatMap((window) => [
-    periodOf(window, day),
-    previousPeriodOf(window, day),
-  ]);
-  return [ALL_TIME, ...periods.map(({ id }) => id)];
+  const periods = [day, day - 1, day + 1].flatMap((local) =>
+    WINDOWS.flatMap((window) => [periodOf(window, local), previousPeriodOf(window, local)]),
+  );
+  return [ALL_TIME, ...new Set(periods.map(({ id }) => id))];
 }
 
 /** Null when the board has no such window. */
@@ -69,7 +75,11 @@ export function chosenRankingId(
 }
 
 /** Null for the all-time ranking. */
-export function chosenPeriod({ window, period }: RankingChoice, day: number): Period | null {
+export function chosenPeriod(
+  { window, period }: RankingChoice,
+  day: number,
+  timeZone?: string,
+): Period | null {
   if (window === undefined) return null;
-  return (period === "current" ? periodOf : previousPeriodOf)(window, day);
+  return (period === "current" ? periodOf : previousPeriodOf)(window, day, timeZone);
 }

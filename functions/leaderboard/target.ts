@@ -7,15 +7,16 @@ import { type LeaderboardAccess, type NoSuchBoard, readBoard, withBoard } from "
 import type { Board } from "./board.ts";
 import { chosenPeriod, chosenRankingId, type RankingChoice } from "./rankings.ts";
 import type { Correction } from "./redis/corrections.ts";
-import { ALL_TIME, type BoardKeys, boardKeys } from "./redis/keys.ts";
+import { type BoardKeys, boardKeys } from "./redis/keys.ts";
+import { spanOf } from "./windows.ts";
 
 /** One ranking of a board, by the cached configuration. */
 export interface Target {
   readonly board: Board;
   readonly keys: BoardKeys;
   readonly rankingId: string;
-  /** Empty for the all-time ranking, which no clock chooses. */
-  readonly day: number | "";
+  /** As `spanOf` writes it. Empty for the all-time ranking, which no clock chooses. */
+  readonly day: string;
   readonly ending: Ending;
 }
 
@@ -44,8 +45,13 @@ export async function readRanking<Reply extends { readonly kind: string }>(
     withBoard<Reply | NoSuchWindow>(access, name, { timeoutMs }, async (board, day) => {
       const rankingId = chosenRankingId(board, choice, day);
       if (rankingId === null) return await missingWindow(access, name, board, timeoutMs);
-      const period = chosenPeriod(choice, day);
-      const target = { board, keys, rankingId, day: rankingId === ALL_TIME ? ("" as const) : day };
+      const period = chosenPeriod(choice, day, board.timeZone);
+      const target = {
+        board,
+        keys,
+        rankingId,
+        day: period === null ? "" : spanOf(day, board.timeZone),
+      };
       const ending = period === null ? {} : { endsAtMs: period.endsAtMs };
       return await send({ ...target, ending }, timeoutMs);
     }),

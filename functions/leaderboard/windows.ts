@@ -4,11 +4,14 @@
  *
  * Invariants:
  *
- * 1. Every window begins and ends at midnight UTC. So two clocks that agree on the day agree on the period of every
- *    window.
+ * 1. Every window begins and ends at midnight of the board's time zone, by default UTC. So two clocks that agree on the
+ *    day agree on the period of every window.
  * 2. The periods of a window cover all days, each exactly once.
  * 3. No two periods share an id, whatever their windows.
  */
+import { boundedCache } from "../../shared/kernel/bounded-cache.ts";
+import { offsetsOf, startOfDay } from "../../shared/kernel/time-zone.ts";
+
 export const WINDOWS = ["daily", "weekly", "monthly"] as const;
 
 export type Window = (typeof WINDOWS)[number];
@@ -24,25 +27,42 @@ export interface Period {
 
 const DAY_MS = 86_400_000;
 
-/** Days since 1970 UTC. */
-export function dayOf(nowMs: number): number {
-  return Math.floor(nowMs / DAY_MS);
+/** The date in a time zone, as days since 1970. It is at most one day from that of UTC. */
+export function dayOf(nowMs: number, timeZone?: string): number {
+  const day = Math.floor(nowMs / DAY_MS);
+  return [day + 1, day].find((one) => startMsOf(one, timeZone) <= nowMs) ?? day - 1;
 }
 
-export function periodOf(window: Window, day: number): Period {
+/** `<first millisecond> <first millisecond of the next day>`: scripts check that the store's clock is in it. */
+export function spanOf(day: number, timeZone?: string): string {
+  return `${startMsOf(day, timeZone)} ${startMsOf(day + 1, timeZone)}`;
+}
+
+/** To find one takes longer than all else that a request does. */
+const starts = boundedCache<number>({ entriesMax: 5_000, ttlMs: DAY_MS });
+
+function startMsOf(day: number, timeZone: string | undefined): number {
+  if (timeZone === undefined) return day * DAY_MS;
+  const name = `${day} ${timeZone}`;
+  const startMs = starts.get(name, 0) ?? startOfDay(day * DAY_MS, offsetsOf(timeZone));
+  starts.set(name, startMs, 0);
+  return startMs;
+}
+
+export function periodOf(window: Window, day: number, timeZone?: string): Period {
   const [first, next] = daysOf(window, day);
   const [, afterNext] = daysOf(window, next);
   return {
     id: idOf(window, first),
-    endsAtMs: next * DAY_MS,
-    expiresAtMs: afterNext * DAY_MS,
+    endsAtMs: startMsOf(next, timeZone),
+    expiresAtMs: startMsOf(afterNext, timeZone),
   };
 }
 
 /** The period before the one that holds `day`. */
-export function previousPeriodOf(window: Window, day: number): Period {
+export function previousPeriodOf(window: Window, day: number, timeZone?: string): Period {
   const [first] = daysOf(window, day);
-  return periodOf(window, first - 1);
+  return periodOf(window, first - 1, timeZone);
 }
 
 /** First day of the period that holds `day`, and first day of the one after it. */

@@ -53,6 +53,20 @@ const leaderboard: Story = async (kv, name) => {
   await refused(kv.leaderboard(name, BOARD).top(), { code: "board_differs" });
 };
 
+const schoolBoard: Story = async (kv, name) => {
+  const definition = { ...BOARD, rankMode: "dense", windows: ["daily"] } as const;
+  const board = kv.leaderboard(name, { ...definition, timeZone: "Asia/Tokyo" });
+  await board.submitAll([9, 7, 7, 5].map((score, i) => ({ member: `pupil-${i}`, score })));
+  expect((await all(board.top({ limit: 2 }))).map(({ rank }) => rank)).toEqual([1, 2, 2, 3]);
+  const { endsAt = 0 } = await board.top({ window: "daily" });
+  expect(new Date(endsAt).toISOString()).toMatch(/T15:00:00/);
+  await refused(kv.leaderboard(name, definition).top(), {
+    errors: [{ at: "body.timeZone" }],
+    code: "board_differs",
+  });
+  await refused(kv.leaderboard(name, { ...BOARD, timeZone: "Mars" }).top(), { code: "bad_body" });
+};
+
 const rateLimit: Story = async (kv, name) => {
   await refused(kv.rateLimit(name).check("ada"), { code: "no_such_policy" });
   const limit = kv.rateLimit(name, POLICY);
@@ -198,7 +212,7 @@ const batch: Story = async (kv, name) => {
 };
 
 const STORIES = {
-  ...{ leaderboard, rateLimit, lock, topic, sessions, cached, batch },
+  ...{ leaderboard, schoolBoard, rateLimit, lock, topic, sessions, cached, batch },
   items: values((kv) => kv.items),
   ring: watched((kv) => kv.ring),
   quorum: watched((kv) => kv.quorum),

@@ -1,4 +1,5 @@
 import * as z from "zod";
+import { isTimeZone } from "../../../shared/kernel/time-zone.ts";
 import { isUtf8Within } from "./utf8-text.ts";
 
 /** Of a name, but that it may not be `.` or `..`: for patterns that hold one. */
@@ -49,6 +50,12 @@ function isForeignId(id: string): boolean {
   const isPlain = id !== "" && id !== "." && id !== "..";
   return isPlain && isUtf8Within(id, FOREIGN_ID_BYTES_MAX) && !CONTROL.test(id);
 }
+
+const TIME_ZONE_LENGTH_MAX = 64;
+
+export const TimeZone = z.string().max(TIME_ZONE_LENGTH_MAX).refine(isTimeZone, {
+  error: "must be a time zone of the IANA database, such as Europe/Berlin, or UTC",
+});
 
 /** Whether names are wrong and nothing else. */
 export function isBadName(error: z.ZodError): boolean {

@@ -85,6 +85,25 @@ export const leaderboardRoutes = [
 ];
 
 function boardReply(board: string, stored: Board) {
-  const { order, mode, tie, windows, rankMode, revision, createdAtMs: createdAt } = stored;
-  return { board, order, mode, tie, windows, rankMode, revision, createdAt };
+  const {
+    order,
+    mode,
+    tie,
+    windows,
+    rankMode,
+    timeZone,
+    revision,
+    createdAtMs: createdAt,
+  } = stored;
+  return {
+    board,
+    order,
+    mode,
+    tie,
+    windows,
+    rankMode,
+    ...(timeZone && { timeZone }),
+    revision,
+    createdAt,
+  };
 }

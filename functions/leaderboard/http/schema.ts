@@ -4,7 +4,14 @@
  */
 import * as z from "zod";
 import { alwaysHeld } from "../../http/openapi/always-held.ts";
-import { ForeignId, Name, NextNames, namesPage, queryInteger } from "../../http/request/names.ts";
+import {
+  ForeignId,
+  Name,
+  NextNames,
+  namesPage,
+  queryInteger,
+  TimeZone,
+} from "../../http/request/names.ts";
 import { MODES, ORDERS, RANK_MODES, TIES } from "../board.ts";
 import { PAGE_ENTRIES_MAX, RADIUS_MAX, RANKS_MAX } from "../ranking.ts";
 import { PERIODS } from "../rankings.ts";
@@ -48,7 +55,11 @@ const Windows = z.array(z.enum(WINDOWS)).max(WINDOWS.length);
 
 const RankMode = z.enum(RANK_MODES).meta({
   description:
-    "How ranks are counted. `ordinal`: 1, 2, 3, 4. `competition`: equal scores share the better rank, 1, 2, 2, 4",
+    "How ranks are counted. `ordinal`: 1, 2, 3, 4. `competition`: equal scores share the better rank, 1, 2, 2, 4. `dense`: 1, 2, 2, 3",
+});
+
+const BoardZone = TimeZone.optional().meta({
+  description: "At whose midnight the windows begin, such as `Europe/Berlin`. Default: `UTC`",
 });
 
 export const BoardBody = z.strictObject({
@@ -60,10 +71,10 @@ export const BoardBody = z.strictObject({
     .prefault([])
     .meta({
       ...alwaysHeld({ uniqueItems: true }),
-      description:
-        "Further rankings beside the all-time one: by day, by ISO week or by month, in UTC",
+      description: "Further rankings beside the all-time one: by day, by ISO week or by month",
     }),
   rankMode: RankMode.default("ordinal"),
+  timeZone: BoardZone,
 });
 
 export const BoardReply = z.strictObject({
@@ -71,6 +82,7 @@ export const BoardReply = z.strictObject({
   ...definition,
   windows: Windows,
   rankMode: RankMode,
+  timeZone: BoardZone,
   revision: z
     .string()
     .meta({ description: "Changes when the board is created and when it is reset" }),

@@ -17,15 +17,20 @@ local function record(member, before, after)
   return after
 end
 local function add(i, to, new, from, old)
-  local key = KEYS[5 + i]
+  local key, scores = KEYS[5 + i], KEYS[5 + rankings + i]
   redis.call('ZADD', key, digits(new), to)
   undo[#undo + 1] = to == from and { 'ZADD', key, digits(old), from } or { 'ZREM', key, to }
-  if not from and ARGV[13 + 2 * i] ~= '0' then redis.call('PEXPIREAT', key, ARGV[13 + 2 * i]) end
+  if scores and redis.call('ZADD', scores, digits(new), digits(new)) == 1 then undo[#undo + 1] = { 'ZREM', scores, digits(new) } end
+  if from or ARGV[13 + 2 * i] == '0' then return end
+  for _, one in ipairs({ key, scores }) do redis.call('PEXPIREAT', one, ARGV[13 + 2 * i]) end
 end
 local function remove(i, to, _, from, old)
-  if not from or to == from then return end
-  redis.call('ZREM', KEYS[5 + i], from)
-  undo[#undo + 1] = { 'ZADD', KEYS[5 + i], digits(old), from }
+  local function take(key, element)
+    redis.call('ZREM', key, element)
+    undo[#undo + 1] = { 'ZADD', key, digits(old), element }
+  end
+  if from and to ~= from then take(KEYS[5 + i], from) end
+  if from and is_dense and redis.call('ZCOUNT', KEYS[5 + i], digits(old), digits(old)) == 0 then take(KEYS[5 + rankings + i], digits(old)) end
 end
 
 local answer
@@ -54,7 +59,7 @@ local function apply()
       metadata[#metadata + 1], metadata[#metadata + 2] = member, ARGV[at + 2]
     end
     local stored, ahead = digits(entry.score[1]), nil
-    if ARGV[10] == 'competition' then ahead = redis.call('ZCOUNT', KEYS[6], '-inf', '(' .. stored)
+    if ARGV[10] ~= 'ordinal' then ahead = redis.call('ZCOUNT', KEYS[is_dense and 6 + rankings or 6], '-inf', '(' .. stored)
     else ahead = redis.call('ZRANK', KEYS[6], entry.element[1] or member) end
     total = total + (previous and 0 or 1)
     local applied = (ARGV[8] ~= 'best' or is_better) and 1 or 0

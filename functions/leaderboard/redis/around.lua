@@ -1,15 +1,16 @@
 #!lua flags=no-writes,allow-key-locking
 -- Reads a member and its neighbours in one ranking. Near the top or the end the other side has more entries.
 --
--- KEYS[1] board  KEYS[2] ranking  KEYS[3] metadata  KEYS[4] members
--- ARGV[1] board as the Worker has it cached  ARGV[2] day, or '' for the all-time ranking  ARGV[3] rank mode
+-- KEYS[1] board  KEYS[2] ranking  KEYS[3] metadata  KEYS[4] members  KEYS[5] scores of the ranking
+-- ARGV[1] board as the Worker has it cached  ARGV[2] day as `<from_ms> <until_ms>`, or '' for the all-time ranking  ARGV[3] rank mode
 -- ARGV[4] tie  ARGV[5] id of the ranking  ARGV[6] member  ARGV[7] radius
 --
 -- Returns { 'page', ... } as page.lua does, { 'no_such_member' }, { 'stale', board } or { 'day', now }. Writes nothing.
 if ARGV[2] ~= '' then
   local time = redis.call('TIME')
   local now = time[1] * 1000 + math.floor(time[2] / 1000)
-  if math.floor(now / 86400000) ~= tonumber(ARGV[2]) then return { 'day', now } end
+  local from_ms, until_ms = string.match(ARGV[2], '(%d+) (%d+)')
+  if now < tonumber(from_ms) or now >= tonumber(until_ms) then return { 'day', now } end
 end
 
 local element, skip = ARGV[6], 0
@@ -31,7 +32,7 @@ local total, size = redis.call('ZCARD', KEYS[2]), 2 * ARGV[7] + 1
 local from = math.max(0, math.min(position - ARGV[7], total - size))
 local entries = redis.call('ZRANGE', KEYS[2], from, from + size - 1, 'WITHSCORES')
 local better, members = from, {}
-if ARGV[3] == 'competition' then better = redis.call('ZCOUNT', KEYS[2], '-inf', '(' .. entries[2]) end
+if ARGV[3] ~= 'ordinal' then better = redis.call('ZCOUNT', KEYS[ARGV[3] == 'dense' and 5 or 2], '-inf', '(' .. entries[2]) end
 for i = 1, #entries, 2 do members[#members + 1] = string.sub(entries[i], skip + 1) end
 local metadata = redis.call('HMGET', KEYS[3], '\255', unpack(members))
 return stale(table.remove(metadata, 1)) or { 'page', total, from, better, entries, metadata }

@@ -3,9 +3,9 @@
 --
 -- KEYS[1] operation  string: the answer of this call
 -- KEYS[2] board      string
--- KEYS[3..]          its other keys: metadata, members, sequence, rankings; KEYS[6] is the all-time ranking
+-- KEYS[3..]          its other keys: metadata, members, sequence, rankings and their scores; KEYS[6] is the all-time ranking
 -- ARGV[1] random part of the new revision, or '' to delete the board  ARGV[2] expires_at_ms  ARGV[3] answer_until_ms
--- ARGV[4] day whose windows and previous windows are in KEYS
+-- ARGV[4] day of UTC whose windows and previous windows, in any time zone, are in KEYS
 --
 -- Returns { 'cleared', members removed }, { 'no_such_board', 0 } or, with nothing done, { 'expired' | 'day', now }.
 --

@@ -18,6 +18,8 @@ export interface BoardKeys {
   readonly sequence: string;
   /** sorted set: the entries, best first. */
   ranking(id: string): string;
+  /** sorted set: each score of a ranking once. Only there with `rankMode: "dense"`. */
+  scores(id: string): string;
   /** string: the answer to a write, kept until no copy of the write can arrive any more. */
   operation(id: string): string;
 }
@@ -30,6 +32,7 @@ export function boardKeys(space: BoardSpace, board: string): BoardKeys {
     members: `${base}:members`,
     sequence: `${base}:sequence`,
     ranking: (id) => `${base}:ranking:${id}`,
+    scores: (id) => `${base}:scores:${id}`,
     operation: (id) => `${base}:operation:${id}`,
   };
 }

@@ -1,8 +1,8 @@
 #!lua flags=no-writes,allow-key-locking
 -- Finds some members in one ranking. This is the first half of ranks.lua and of among.lua.
 --
--- KEYS[1] board  KEYS[2] ranking  KEYS[3] members  KEYS[4] metadata, for among.lua
--- ARGV[1] board as the Worker has it cached  ARGV[2] day, or '' for the all-time ranking  ARGV[3] rank mode
+-- KEYS[1] board  KEYS[2] ranking  KEYS[3] members  KEYS[4] metadata for among.lua, scores of the ranking for ranks.lua
+-- ARGV[1] board as the Worker has it cached  ARGV[2] day as `<from_ms> <until_ms>`, or '' for the all-time ranking  ARGV[3] rank mode
 -- ARGV[4] tie  ARGV[5] id of the ranking  ARGV[6] 1 to count the entries, else 0  ARGV[7..] members
 --
 -- Returns { 'day', now } on another day. Else `elements` and `scores` are what the ranking has of the members, with a score of
@@ -12,7 +12,8 @@
 if ARGV[2] ~= '' then
   local time = redis.call('TIME')
   local now = time[1] * 1000 + math.floor(time[2] / 1000)
-  if math.floor(now / 86400000) ~= tonumber(ARGV[2]) then return { 'day', now } end
+  local from_ms, until_ms = string.match(ARGV[2], '(%d+) (%d+)')
+  if now < tonumber(from_ms) or now >= tonumber(until_ms) then return { 'day', now } end
 end
 
 local members = { unpack(ARGV, 7) }

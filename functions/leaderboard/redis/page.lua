@@ -1,8 +1,8 @@
 #!lua flags=no-writes,allow-key-locking
 -- Reads entries of one ranking: from a position on, or after an entry that may have moved since.
 --
--- KEYS[1] board  KEYS[2] ranking  KEYS[3] metadata
--- ARGV[1] board as the Worker has it cached  ARGV[2] day, or '' for the all-time ranking  ARGV[3] rank mode
+-- KEYS[1] board  KEYS[2] ranking  KEYS[3] metadata  KEYS[4] scores of the ranking
+-- ARGV[1] board as the Worker has it cached  ARGV[2] day as `<from_ms> <until_ms>`, or '' for the all-time ranking  ARGV[3] rank mode
 -- ARGV[4] length of the place in front of a member  ARGV[5] limit
 -- ARGV[6] position of the first entry; or '', and of the last entry read ARGV[7] stored score  ARGV[8] element
 --
@@ -14,7 +14,8 @@
 if ARGV[2] ~= '' then
   local time = redis.call('TIME')
   local now = time[1] * 1000 + math.floor(time[2] / 1000)
-  if math.floor(now / 86400000) ~= tonumber(ARGV[2]) then return { 'day', now } end
+  local from_ms, until_ms = string.match(ARGV[2], '(%d+) (%d+)')
+  if now < tonumber(from_ms) or now >= tonumber(until_ms) then return { 'day', now } end
 end
 -- Redis orders equal scores by bytes, but Lua compares strings by locale.
 local function is_after(element, other)
@@ -47,5 +48,5 @@ if table.remove(metadata, 1) ~= string.match(ARGV[1], '^%S+') then
   local board = redis.call('GET', KEYS[1])
   if board ~= ARGV[1] then return { 'stale', board } end
 end
-if ARGV[3] == 'competition' and #members > 0 then better = redis.call('ZCOUNT', KEYS[2], '-inf', '(' .. entries[2]) end
+if ARGV[3] ~= 'ordinal' and #members > 0 then better = redis.call('ZCOUNT', KEYS[ARGV[3] == 'dense' and 4 or 2], '-inf', '(' .. entries[2]) end
 return { 'page', total, from, better, entries, metadata }

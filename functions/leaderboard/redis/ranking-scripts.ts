@@ -15,7 +15,7 @@ import pageSource from "./page.lua";
 import ranksSource from "./ranks.lua";
 
 /** The cached board, the day (empty for the all-time ranking), and how ranks are counted. */
-type Guard = [board: string, day: number | "", rankMode: string];
+type Guard = [board: string, day: string, rankMode: string];
 
 interface Found {
   readonly kind: "stretch";
@@ -24,7 +24,7 @@ interface Found {
 
 /** Entries from a position on, or those after an entry: then `position` is empty. */
 export const runPage = defineScript<
-  [board: string, ranking: string, metadata: string],
+  [board: string, ranking: string, metadata: string, scores: string],
   [
     ...Guard,
     placeCharacters: number,
@@ -38,7 +38,7 @@ export const runPage = defineScript<
 
 /** A member's entry and its neighbours. */
 export const runAround = defineScript<
-  [board: string, ranking: string, metadata: string, members: string],
+  [board: string, ranking: string, metadata: string, members: string, scores: string],
   [...Guard, tie: string, rankingId: string, member: string, radius: number],
   Found | { readonly kind: "no_such_member" } | Correction
 >(aroundSource, (reply) => {
@@ -57,7 +57,7 @@ type MembersWanted = [
 
 /** Rank and score of each member, in the order of the call. `total` is null unless it was asked for. */
 export const runRanks = defineScript<
-  [board: string, ranking: string, members: string],
+  [board: string, ranking: string, members: string, scores: string],
   MembersWanted,
   | {
       readonly kind: "ranks";

@@ -12,7 +12,7 @@ end
 local ranks = {}
 for i, score in ipairs(scores) do
   local ahead = false
-  if score and ARGV[3] == 'competition' then ahead = redis.call('ZCOUNT', KEYS[2], '-inf', '(' .. score)
+  if score and ARGV[3] ~= 'ordinal' then ahead = redis.call('ZCOUNT', KEYS[ARGV[3] == 'dense' and 4 or 2], '-inf', '(' .. score)
   elseif score then ahead = redis.call('ZRANK', KEYS[2], elements[i]) end
   ranks[2 * i - 1], ranks[2 * i] = ahead and ahead + 1, score
 end

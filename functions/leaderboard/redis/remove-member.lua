@@ -3,8 +3,9 @@
 --
 -- KEYS[1] operation  string: the answer of this call
 -- KEYS[2] board  KEYS[3] metadata  KEYS[4] members
--- KEYS[5..]          rankings: the all-time one, and the current and the previous day, week and month
--- ARGV[1] member  ARGV[2] expires_at_ms  ARGV[3] answer_until_ms  ARGV[4] day of the periods
+-- KEYS[5..]          rankings: the all-time one, and the current and the previous day, week and month of UTC; then those that
+--                    other time zones can have; then the scores of each ranking
+-- ARGV[1] member  ARGV[2] expires_at_ms  ARGV[3] answer_until_ms  ARGV[4] day of UTC for the periods
 -- ARGV[5..]          ids of the rankings, in the order of KEYS
 --
 -- Returns { 'removed' | 'no_such_board' } or, with nothing done, { 'expired', now }, { 'day', now }.
@@ -22,12 +23,13 @@ local answer = board and 'removed' or 'no_such_board'
 local function remember() return redis.pcall('SET', KEYS[1], answer, 'PXAT', ARGV[3]).ok end
 local is_remembered = remember()
 if board then
-  local tie, windows = string.match(board, '^%S+ %S+ 1 %S+ %S+ (%S+) (%S+)')
+  local tie, windows, rank_mode, zone = string.match(board, '^%S+ %S+ %d %S+ %S+ (%S+) (%S+) (%S+) ?(%S*)')
   local element_in = {}
   if tie == 'member' then
     for i, window in ipairs({ '', 'daily', 'daily', 'weekly', 'weekly', 'monthly', 'monthly' }) do
       if string.find(windows, window, 1, true) then element_in[ARGV[4 + i]] = ARGV[1] end
     end
+    for i = 12, zone ~= '' and #ARGV or 0 do element_in[ARGV[i]] = ARGV[1] end
   else
     -- The bare name is never removed here: it could look like the element of another member.
     for place, id in string.gmatch(redis.call('HGET', KEYS[4], ARGV[1]) or '', '%S+ (%S+) ([^;]+);') do
@@ -35,8 +37,11 @@ if board then
     end
     redis.call('HDEL', KEYS[4], ARGV[1])
   end
-  for i = 5, #KEYS do
-    if element_in[ARGV[i]] then redis.call('ZREM', KEYS[i], element_in[ARGV[i]]) end
+  for i = 5, #ARGV do
+    local element = element_in[ARGV[i]]
+    local score = element and rank_mode == 'dense' and redis.call('ZSCORE', KEYS[i], element)
+    if element then redis.call('ZREM', KEYS[i], element) end
+    if score and redis.call('ZCOUNT', KEYS[i], score, score) == 0 then redis.call('ZREMRANGEBYSCORE', KEYS[i + #ARGV - 4], score, score) end
   end
   redis.call('HDEL', KEYS[3], ARGV[1])
 end

@@ -21,7 +21,7 @@ end
 
 if not board then return finish('no_such_board') end
 local is_known
-if string.match(board, '^%S+ %S+ 1 %S+ %S+ (%S+)') == 'member' then is_known = redis.call('ZSCORE', KEYS[5], ARGV[1])
+if string.match(board, '^%S+ %S+ %d %S+ %S+ (%S+)') == 'member' then is_known = redis.call('ZSCORE', KEYS[5], ARGV[1])
 else is_known = redis.call('HEXISTS', KEYS[4], ARGV[1]) == 1 end
 if not is_known then return finish('no_such_member') end
 local reply = finish('replaced')

@@ -11,6 +11,7 @@ import type { Board, Mode } from "../board.ts";
 import type { Ranking } from "../rankings.ts";
 import { mirrored } from "../score.ts";
 import type { Submission } from "../submission/submission.ts";
+import { spanOf } from "../windows.ts";
 import { type Answer, parseAnswer } from "./answer.ts";
 import applySource from "./apply-scores.lua";
 import { type Correction, correctionOf } from "./corrections.ts";
@@ -54,6 +55,7 @@ export function sendSubmit(
       keys.members,
       keys.sequence,
       ...rankings.map(({ id }) => keys.ranking(id)),
+      ...(board.rankMode === "dense" ? rankings.map(({ id }) => keys.scores(id)) : []),
     ],
     [
       board.text,
@@ -62,7 +64,7 @@ export function sendSubmit(
       expiresAtMs + ANSWER_MARGIN_MS,
       operation.fingerprint,
       operation.nonce,
-      day,
+      spanOf(day, board.timeZone),
       call.mode,
       board.tie,
       board.rankMode,
@@ -99,7 +101,7 @@ const runSubmit = defineScript<
     refusalUntilMs: number,
     fingerprint: string,
     nonce: string,
-    day: number,
+    day: string,
     mode: string,
     tie: string,
     rankMode: string,

@@ -2,9 +2,9 @@
 -- Submits scores to a board and its windows, all or none, and answers the rank of each. apply-scores.lua is the second half.
 --
 -- KEYS[1] operation  string: `<fingerprint> <nonce>@<revision of the board> <answer>`
--- KEYS[2] board  [3] metadata  [4] members  [5] sequence  [6..] rankings: all time, then windows
+-- KEYS[2] board  [3] metadata  [4] members  [5] sequence  [6..] rankings: all time, then windows; with dense ranks then the scores of each
 -- ARGV[1] board as the Worker has it cached  [2] expires_at_ms  [3] answer_until_ms  [4] refusal_until_ms  [5] fingerprint
---   [6] nonce  [7] day  [8] mode  [9] tie  [10] rank mode  [11] members_max  [12] ` id id `: other rankings to keep
+--   [6] nonce  [7] day: `<from_ms> <until_ms>`  [8] mode  [9] tie  [10] rank mode  [11] members_max  [12] ` id id `: other rankings to keep
 --   [13] order; then for each ranking: id, expires_at_ms (0: never); then for each score: member, stored score, metadata or ''
 -- TTLs: the operation until answer_until_ms (a refusal: refusal_until_ms), a window until its expires_at_ms, others none.
 --
@@ -30,7 +30,8 @@ if seen[2] ~= ARGV[1] then return { 'stale', seen[2] } end
 local time = redis.call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
 if now > tonumber(ARGV[2]) then return { 'expired', now } end
-if math.floor(now / 86400000) ~= tonumber(ARGV[7]) then return { 'day', now } end
+local day_from_ms, day_until_ms = string.match(ARGV[7], '(%d+) (%d+)')
+if now < tonumber(day_from_ms) or now >= tonumber(day_until_ms) then return { 'day', now } end
 
 local revision = string.match(ARGV[1], '^%S+')
 local function finish(answer, until_ms)
@@ -38,7 +39,8 @@ local function finish(answer, until_ms)
   return { 'answer', answer, 0 }
 end
 
-local rankings, sequenced, ranking_of = #KEYS - 5, ARGV[9] ~= 'member', {}
+local is_dense = ARGV[10] == 'dense'
+local rankings, sequenced, ranking_of = (#KEYS - 5) / (is_dense and 2 or 1), ARGV[9] ~= 'member', {}
 for i = 1, rankings do ranking_of[ARGV[12 + 2 * i]] = i end
 local first, members, entries = 14 + 2 * rankings, {}, {}
 for at = first, #ARGV, 3 do members[#members + 1] = ARGV[at] end

@@ -64,11 +64,11 @@ export async function restoreScores(
       async (board, day) => {
         const isWindow = period === null || board.windows.includes(period.window);
         if (!isWindow) return await missingWindow(access, name, board, timeoutMs);
-        const ranking = period === null ? FOREVER : rankingOfPeriod(period, day);
+        const ranking = period === null ? FOREVER : rankingOfPeriod(period, day, board.timeZone);
         if (ranking === null && day === dayOfStore) return { kind: "no_such_period" };
         if (ranking === null) {
           const storeNowMs = await clockOfStore(access, timeoutMs);
-          dayOfStore = dayOf(storeNowMs);
+          dayOfStore = dayOf(storeNowMs, board.timeZone);
           return { kind: "other_day", storeNowMs };
         }
         return await sendSubmit(access.redis, keys, {

@@ -31,7 +31,7 @@ const KINDS = ORDERS.flatMap((order) =>
 
 const DEFINITIONS: readonly BoardDefinition[] = KINDS.map((kind, i) => ({
   ...kind,
-  rankMode: RANK_MODES[i % 2] ?? "ordinal",
+  rankMode: RANK_MODES[(i + Math.floor(i / 3)) % 3] ?? "ordinal",
   windows: WINDOWS.slice(0, (i + 1) % 4),
 }));
 
@@ -190,9 +190,10 @@ async function compareMembers(
   const friends = names.filter((_, which) => which % 4 === entries.length % 4);
   const among = await rankAmong(stand.request(), "board", choice, friends);
   const ranked = entries.filter(({ member }) => friends.includes(member));
-  const isShared = definition.rankMode === "competition";
+  const scores = ranked.map(({ score }) => score);
+  const counted = definition.rankMode === "dense" ? [...new Set(scores)] : scores;
   const ahead = (which: number) =>
-    isShared ? ranked.findIndex(({ score }) => score === ranked[which]?.score) : which;
+    definition.rankMode === "ordinal" ? which : counted.indexOf(scores[which] ?? 0);
   expect(among).toMatchObject({
     entries: ranked.map((entry, which) => ({ ...entry, rank: 1 + ahead(which) })),
     unknown: friends.filter((friend) => !ranked.some(({ member }) => member === friend)),

@@ -52,18 +52,16 @@ export function createOracle(definition: BoardDefinition) {
     const entry = entries.get(member);
     if (entry === undefined) return null;
     const isBefore = (other: OracleEntry) =>
-      definition.rankMode === "competition"
-        ? isBetter(other.score, entry.score)
-        : isAhead(other, entry);
-    return 1 + [...entries.values()].filter(isBefore).length;
+      definition.rankMode === "ordinal"
+        ? isAhead(other, entry)
+        : isBetter(other.score, entry.score);
+    const before = [...entries.values()].filter(isBefore).map(({ score }) => score);
+    return 1 + (definition.rankMode === "dense" ? new Set(before).size : before.length);
   };
 
   const sorted = (id: string): OracleRank[] => {
     const entries = [...ranking(id).values()].sort((a, b) => (isAhead(a, b) ? -1 : 1));
-    return entries.map(({ member, score }, i) => {
-      const firstEqual = entries.findIndex((other) => other.score === score);
-      return { rank: 1 + (definition.rankMode === "ordinal" ? i : firstEqual), member, score };
-    });
+    return entries.map(({ member, score }) => ({ rank: rankIn(id, member) ?? 0, member, score }));
   };
 
   return {

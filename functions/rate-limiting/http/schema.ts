@@ -7,7 +7,7 @@ import type { Place } from "../../../shared/protocols/rate-limiting/steps.ts";
 import { isScanCursor } from "../../../shared/redis/scan.ts";
 import { DefinitionRevision } from "../../http/definition-revision.ts";
 import { alwaysHeld } from "../../http/openapi/always-held.ts";
-import { EXAMPLE, Name, NextNames, pageCursor } from "../../http/request/names.ts";
+import { EXAMPLE, Name, NextNames, pageCursor, TimeZone } from "../../http/request/names.ts";
 import { isUtf8Within } from "../../http/request/utf8-text.ts";
 import { CHECKS_MAX } from "../check.ts";
 import {
@@ -19,7 +19,7 @@ import {
   quotaOf,
   WINDOW_MS_MAX,
 } from "../policy.ts";
-import { isTimeZone, PERIODS } from "../quota/periods.ts";
+import { PERIODS } from "../quota/periods.ts";
 
 /** In bytes of UTF-8. */
 const KEY_BYTES_MAX = 512;
@@ -70,25 +70,16 @@ const Burst = Units.meta({
     "How many units may pass at once. Only with `gcra` and `token-bucket`. Default: the limit",
 });
 
-const TIME_ZONE_LENGTH_MAX = 64;
-
 const calendar = {
   period: z
     .enum(PERIODS)
     .optional()
     .meta({ description: "Only with `quota`: when it starts anew. A week begins on Monday" }),
-  timeZone: z
-    .string()
-    .max(TIME_ZONE_LENGTH_MAX)
-    .refine(isTimeZone, {
-      error: "must be a time zone of the IANA database, such as Europe/Berlin, or UTC",
-    })
-    .optional()
-    .meta({
-      description:
-        "Only with `quota`: at whose midnight a period begins, such as `Europe/Berlin`. Default: `UTC`",
-      examples: ["Europe/Berlin"],
-    }),
+  timeZone: TimeZone.optional().meta({
+    description:
+      "Only with `quota`: at whose midnight a period begins, such as `Europe/Berlin`. Default: `UTC`",
+    examples: ["Europe/Berlin"],
+  }),
 };
 
 const isQuota = (algorithm: PolicyDefinition["algorithm"]) => algorithm === "quota";

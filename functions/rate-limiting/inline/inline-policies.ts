@@ -4,6 +4,7 @@
  * callers.
  */
 import { assert } from "../../../shared/kernel/assert.ts";
+import { isTimeZone } from "../../../shared/kernel/time-zone.ts";
 import { CHECKS_MAX } from "../check.ts";
 import {
   ALGORITHMS,
@@ -18,7 +19,7 @@ import {
   type QuotaDefinition,
   quotaOf,
 } from "../policy.ts";
-import { isTimeZone, PERIODS } from "../quota/periods.ts";
+import { PERIODS } from "../quota/periods.ts";
 import { counterOf } from "./counter-names.ts";
 
 /** A policy that the app brings itself. It shares nothing with a stored policy of the same name. */

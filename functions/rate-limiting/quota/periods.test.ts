@@ -1,6 +1,7 @@
 import fc from "fast-check";
 import { describe, it } from "vitest";
-import { isTimeZone, knownPeriods, PERIODS, type Period, periodsAround } from "./periods.ts";
+import { isTimeZone } from "../../../shared/kernel/time-zone.ts";
+import { knownPeriods, PERIODS, type Period, periodsAround } from "./periods.ts";
 
 const HOUR_MS = 3_600_000;
 /** Since then all clocks differ from UTC by full quarters of an hour. */

@@ -107,7 +107,7 @@ interface KnownBoard extends Definition {
   readonly copiedCreatedAt?: number | undefined;
 }
 
-const FIELDS = ["order", "mode", "tie", "windows", "rankMode"];
+const FIELDS = ["order", "mode", "tie", "windows", "rankMode", "timeZone"];
 
 /** Checks each line against the boards of the service and of the lines before, and remembers what the writes need. */
 function createChecks(client: Client, part: Part) {
@@ -133,7 +133,9 @@ function createChecks(client: Client, part: Part) {
       await validate(client, line, { operation: "leaderboard.put-board", body });
       const windows = WINDOWS.filter((window) => body.windows?.includes(window));
       const wanted = { rankMode: "ordinal" as const, ...body, windows };
-      const conflict = stored && differenceOf(`The board ${board}`, FIELDS, { stored, wanted });
+      const inUtc = (one: object) => ({ timeZone: "UTC", ...one });
+      const both = stored && { stored: inUtc(stored), wanted: inUtc(wanted) };
+      const conflict = both && differenceOf(`The board ${board}`, FIELDS, both);
       if (conflict && !isBackup) throw new EntryRefused(line, `${conflict} Delete it first.`);
       if (conflict) say?.(`${conflict} It gets the entries all the same.`);
       boards.set(board, {

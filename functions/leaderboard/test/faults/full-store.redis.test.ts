@@ -76,9 +76,10 @@ describe("a submit to a store that runs full", () => {
     expect,
   }) => {
     for (const tie of TIES) {
+      const rankMode = tie === "latest" ? "dense" : "ordinal";
       const outcomes = new Set<string>();
       for (let bytesLeft = 0; !outcomes.has("done"); bytesLeft += 12) {
-        const { setLimit, send, shown } = await createFullStand({ tie });
+        const { setLimit, send, shown } = await createFullStand({ tie, rankMode });
         const before = await shown();
         setLimit({ bytesLeft, key: null, error: QUOTA });
         const seen = await send().catch((error: unknown) => error);
