@@ -1,10 +1,10 @@
 import type { CallerOperation } from "../../shared/kernel/operation.ts";
 import { IDEMPOTENCY_KEY } from "../http/request/headers.ts";
+import { FOREIGN_ID_RULE, isForeignId } from "../http/request/utf8-text.ts";
 import type { Change } from "./changes.ts";
-import { isName, NAME_RULE } from "./fields.ts";
 import { invalidError, refusalError } from "./http/middleware-refusals.ts";
 import { QUANTITY_MAX } from "./policy.ts";
-import type { Session } from "./record.ts";
+import { articleName, type Session } from "./record.ts";
 import type { Updated, UpdateWish } from "./update.ts";
 
 /** The quantity of each article, by its SKU. */
@@ -21,6 +21,8 @@ type Items = Readonly<Record<string, number>>;
 export interface Cart {
   /** As the request has read it, or as its last change has left it. Takes no round trip. */
   readonly items: Items;
+  /** The SKUs of `items`, in the order of adding. An object cannot keep the order of keys that are numbers. */
+  readonly skus: readonly string[];
   /**
    * Adds 1 to 999 (default 1), or takes away with a minus. At zero the article leaves the cart. A repeat with the same
    * `idempotencyKey` adds nothing, and returns the first answer.
@@ -52,6 +54,10 @@ export class SessionCart implements Cart {
     return Object.fromEntries(this.#known.cart);
   }
 
+  get skus(): readonly string[] {
+    return this.#known.cart.map(([sku]) => sku);
+  }
+
   async add(...[sku, quantity = 1, options]: Parameters<Cart["add"]>): Promise<Items> {
     const name = nameOf(sku);
     if (!Number.isInteger(quantity) || !isQuantity(Math.abs(quantity))) {
@@ -78,7 +84,7 @@ export class SessionCart implements Cart {
     return await this.#change(
       this.#known.cart.map(([sku, quantity]) => ({
         kind: "add",
-        name: `c:${sku}`,
+        name: articleName(sku),
         value: -quantity,
       })),
     );
@@ -100,8 +106,9 @@ export class SessionCart implements Cart {
 }
 
 function nameOf(sku: string): Change["name"] {
-  if (!isName(sku)) throw invalidError("bad_name", `sku ${NAME_RULE}`);
-  return `c:${sku}`;
+  // In JavaScript it can be undefined.
+  if (typeof sku === "string" && isForeignId(sku)) return articleName(sku);
+  throw invalidError("bad_name", `sku ${FOREIGN_ID_RULE}`);
 }
 
 function isQuantity(quantity: number): boolean {

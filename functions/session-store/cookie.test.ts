@@ -106,6 +106,22 @@ describe("the name and the attributes of the cookie", () => {
     }
   });
 
+  it("stay secure with SESSION_LAN_HTTP, but for plain http to the local network", ({ expect }) => {
+    const plain = ["10.1.2.3", "172.16.0.1", "172.31.0.1:80", "192.168.1.20:8787", "mac.local:1"];
+    const secure = [
+      "172.32.0.1",
+      "192.169.0.1",
+      "110.1.2.3",
+      "10.1.2.3.example",
+      "a.local.example",
+    ];
+    const hosts = [...plain, ...secure, "shop.example", "shop.example/a.local", "a.local@example"];
+    const plainAt = (scheme: string, allowsLanHttp: boolean) =>
+      hosts.filter((host) => !cookieContext(`${scheme}://${host}/`, allowsLanHttp).isSecure);
+    expect(plainAt("http", true)).toEqual(plain);
+    expect([plainAt("https", true), plainAt("http", false)]).toEqual([[], []]);
+  });
+
   it("keep it from scripts, other sites and other paths", ({ expect }) => {
     const secure = cookieContext("https://a.example/");
     expect(setCookie(secure, "x", 1_999)).toBe(

@@ -69,12 +69,19 @@ export interface CookieContext {
  */
 const PLAIN =
   /^http:\/\/(?:(?:[^/:@]+\.)?localhost|127\.\d{1,3}\.\d{1,3}\.\d{1,3}|\[::1\])(?::\d+)?\//;
+/** Plain http to a private address (RFC 1918) or a name of the local network (RFC 6762). */
+const LAN =
+  /^http:\/\/(?:(?:10\.\d+|172\.(?:1[6-9]|2\d|3[01])|192\.168)\.\d+\.\d+|[^/:@]+\.local)(?::\d+)?\//;
 const SECURE_CONTEXT: CookieContext = { name: "__Host-sid", isSecure: true };
 const PLAIN_CONTEXT: CookieContext = { name: "sid", isSecure: false };
 
-/** `__Host-sid`, but `sid` for plain http to this machine: browsers refuse the prefix `__Host-` there. */
-export function cookieContext(url: string): CookieContext {
-  return PLAIN.test(url) ? PLAIN_CONTEXT : SECURE_CONTEXT;
+/**
+ * `__Host-sid`, but `sid` for plain http to this machine: browsers refuse the prefix `__Host-` there.
+ *
+ * @param allowsLanHttp the same for the local network. The address alone is not enough: a proxy that ends TLS sends such ones
+ */
+export function cookieContext(url: string, allowsLanHttp = false): CookieContext {
+  return PLAIN.test(url) || (allowsLanHttp && LAN.test(url)) ? PLAIN_CONTEXT : SECURE_CONTEXT;
 }
 
 /**

@@ -28,13 +28,7 @@ export function encodeFields(values: readonly (readonly [string, unknown])[]): E
 
 const FIELD = /^(?!\.{1,2}$)[A-Za-z0-9._~:@-]{1,128}$/;
 
-export const NAME_RULE =
-  'must be 1 to 128 characters of A-Z a-z 0-9 . _ ~ : @ -, and not "." or ".."';
-
-/** Of a field or an article. In JavaScript it can be undefined, which would pass as its text. */
-export function isName(name: unknown): boolean {
-  return typeof name === "string" && FIELD.test(name);
-}
+const NAME_RULE = 'must be 1 to 128 characters of A-Z a-z 0-9 . _ ~ : @ -, and not "." or ".."';
 
 /**
  * The JSON text of one field that an app sets.

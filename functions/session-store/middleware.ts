@@ -8,11 +8,12 @@ import { checkCallbacks } from "../http/any-app/check-callbacks.ts";
 import { joinHeaders } from "../http/any-app/own-response.ts";
 import { watched } from "../http/any-app/watched.ts";
 import type { SessionAccess } from "./access.ts";
-import { cookieContext, setCookie } from "./cookie.ts";
+import { setCookie } from "./cookie.ts";
 import { CurrentSession } from "./current-session.ts";
 import { envAccess } from "./http/env-access.ts";
 import { refuseAfter, refuseBefore } from "./http/middleware-refusals.ts";
 import {
+  cookieContextOf,
   currentSessions,
   isFromPageOf,
   keepFromCaches,
@@ -182,7 +183,7 @@ async function finish(c: Context, successor: string | null): Promise<void> {
   if (refused !== null) refuseAfter(c, refused);
   // The session has ended, and the browser may already have the cookie of a newer one: leave that alone.
   if (current.isLost) return;
-  const context = cookieContext(c.req.url);
+  const context = cookieContextOf(c);
   const text = current.setCookie(context);
   if (text !== null) sendCookie(c, text);
   else if (successor !== null && !sendsCookie(c)) {

@@ -4,7 +4,8 @@
  * overwrite each other.
  *
  *     d:<field>        JSON text
- *     c:<sku>          quantity
+ *     c:<sku>          quantity; `%`, `=` and spaces in the SKU are percent-encoded
+ *     o:<sku>          the version that put it into the cart, below 1 if that was in an adopted session; earlier versions wrote none
  *     m:token          hash of the current token
  *     p:<token hash>   `<valid until> <kid>`: an older token in its grace period, and the id of the secret that its
  *                      successor is derived from
@@ -44,7 +45,7 @@ export interface Session extends Lifetime {
   readonly isGuest?: true;
   /** Sorted by field. */
   readonly data: readonly (readonly [field: string, json: string])[];
-  /** Sorted by SKU. */
+  /** In the order of adding. */
   readonly cart: readonly CartLine[];
   readonly version: string;
   /** Too early by half of the idle limit at most, and by no more than a day. */
@@ -53,15 +54,33 @@ export interface Session extends Lifetime {
 
 export type CartLine = readonly [sku: string, quantity: number];
 
+/** The name of an article's quantity in the hash. Answers separate articles by spaces and `=`. */
+export function articleName(sku: string): `c:${string}` {
+  return `c:${sku.replace(/[% =]/g, encodeURIComponent)}`;
+}
+
+/** SKU, quantity and version of an article, as they are stored. Those without a version come first. */
+export type StoredLine = readonly (string | undefined)[];
+
+/** The cart in the order of adding. */
+export function cartOf(lines: readonly StoredLine[]): CartLine[] {
+  const addedIn = ([, , version]: StoredLine) => Number(version ?? Number.MIN_SAFE_INTEGER);
+  return lines
+    .toSorted((a, b) => addedIn(a) - addedIn(b) || byName(a, b))
+    .map(([sku, quantity]) => [decodeURIComponent(text(sku)), integer(quantity)]);
+}
+
 /** Decodes the hash. @throws MalformedReply when a fact is missing */
 export function sessionOf(flat: RedisReply | undefined): Session {
   const facts = new Map<string, string>();
   const data: [string, string][] = [];
-  const cart: [string, number][] = [];
+  const cart: [string, string][] = [];
+  const added = new Map<string, string>();
   for (const [name, value] of fieldPairs(flat)) {
     const rest = name.slice(2);
     if (name.startsWith("d:")) data.push([rest, value]);
-    else if (name.startsWith("c:")) cart.push([rest, integer(value)]);
+    else if (name.startsWith("c:")) cart.push([rest, value]);
+    else if (name.startsWith("o:")) added.set(rest, value);
     else if (name.startsWith("m:")) facts.set(rest, value);
   }
   const fact = (name: string) => text(facts.get(name));
@@ -70,7 +89,7 @@ export function sessionOf(flat: RedisReply | undefined): Session {
     userId: fact("user"),
     ...(facts.has("guest") ? { isGuest: true } : {}),
     data: data.sort(byName),
-    cart: cart.sort(byName),
+    cart: cartOf(cart.map(([sku, quantity]) => [sku, quantity, added.get(sku)])),
     version: fact("version"),
     createdAtMs: integer(fact("created")),
     lastSeenAtMs: integer(fact("seen")),
@@ -89,6 +108,6 @@ export function fieldPairs(flat: RedisReply | undefined): [string, string][] {
   ]);
 }
 
-function byName([a]: readonly [string, unknown], [b]: readonly [string, unknown]): number {
+function byName([a = ""]: StoredLine, [b = ""]: StoredLine): number {
   return a < b ? -1 : 1;
 }

@@ -9,9 +9,11 @@
  * 3. Unknown fields are ignored, so that a rollback to an older Worker works with newer secrets. Each known field is
  *    required, so that a misspelt one is noticed.
  */
+
 import type * as z from "zod";
 import { ApiKeys, DatabaseUrl, Origins, SessionOrigins } from "./config-schema.ts";
 import { type LimitStoreChoice, readLimitStore } from "./limit-store.ts";
+import { allowsLanHttp } from "./origins.ts";
 import { SESSION_SECRETS, type SessionSecret } from "./session-secrets.ts";
 import {
   type Bindings,
@@ -38,6 +40,7 @@ export interface Config extends StoresConfig, Pick<ReadStores, "isWithoutRedis">
   readonly sessionSecrets: readonly [SessionSecret, ...SessionSecret[]] | null;
   /** Origins of browsers that may call with a session cookie, beside the service's own. */
   readonly sessionOrigins: readonly string[];
+  readonly allowsLanHttp: boolean;
   readonly limitStore: LimitStoreChoice;
   /** Addresses to which line-streams sends messages. */
   readonly webhooks: readonly Webhook[];
@@ -70,6 +73,7 @@ export function readConfig(env: Bindings): Config {
     corsOrigins: given(corsOrigins) ?? [],
     sessionSecrets: given(sessionSecrets),
     sessionOrigins: given(sessionOrigins) ?? [],
+    allowsLanHttp: allowsLanHttp(env),
     limitStore: readLimitStore(env),
     webhooks: given(webhooks) ?? [],
     durability: isSpread ? "replicated" : "single-database",

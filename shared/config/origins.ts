@@ -41,3 +41,8 @@ function asBrowsersSendIt(text: string): string {
   const { origin, href } = new URL(text);
   return href === `${origin}/` ? origin : text;
 }
+
+/** Whether session cookies also work over plain http in the local network. For development: the local stack sets it. */
+export function allowsLanHttp(env: unknown): boolean {
+  return String(Object(env).SESSION_LAN_HTTP) === "true";
+}

@@ -1,6 +1,6 @@
 import * as z from "zod";
 import { isTimeZone } from "../../../shared/kernel/time-zone.ts";
-import { isUtf8Within } from "./utf8-text.ts";
+import { FOREIGN_ID_BYTES_MAX, FOREIGN_ID_RULE, isForeignId } from "./utf8-text.ts";
 
 /** Of a name, but that it may not be `.` or `..`: for patterns that hold one. */
 export const NAME_CHARACTERS = "[A-Za-z0-9._~:@-]{1,128}";
@@ -26,10 +26,6 @@ export const Name = z
     ...EXAMPLE,
   });
 
-const FOREIGN_ID_BYTES_MAX = 256;
-
-const CONTROL = /\p{Cc}/u;
-
 /**
  * An id that another system gave (user, member, owner, consumer): `auth0|62c1`, `ann+shop@example.com`. 1 to 256 bytes of
  * UTF-8 without control characters, and not `.` or `..`, which URL parsers fold away.
@@ -37,7 +33,7 @@ const CONTROL = /\p{Cc}/u;
 export const ForeignId = z
   .string()
   .refine(isForeignId, {
-    error: `must be 1 to ${FOREIGN_ID_BYTES_MAX} bytes of UTF-8 without control characters, and not "." or ".."`,
+    error: FOREIGN_ID_RULE,
     params: { [BAD_NAME]: true },
   })
   .meta({
@@ -45,11 +41,6 @@ export const ForeignId = z
     pattern: "^(?!\\.{1,2}$)[^\\u0000-\\u001f\\u007f-\\u009f]{1,256}$",
     ...EXAMPLE,
   });
-
-function isForeignId(id: string): boolean {
-  const isPlain = id !== "" && id !== "." && id !== "..";
-  return isPlain && isUtf8Within(id, FOREIGN_ID_BYTES_MAX) && !CONTROL.test(id);
-}
 
 const TIME_ZONE_LENGTH_MAX = 64;
 

@@ -9,3 +9,15 @@ export function isUtf8Within(text: string, bytesMax: number): boolean {
   // No character takes more than three bytes for each unit of its length.
   return text.length * 3 <= bytesMax || encoder.encode(text).length <= bytesMax;
 }
+
+export const FOREIGN_ID_BYTES_MAX = 256;
+export const FOREIGN_ID_RULE =
+  'must be 1 to 256 bytes of UTF-8 without control characters, and not "." or ".."';
+
+const CONTROL = /\p{Cc}/u;
+
+/** The rule of `ForeignId`, for middleware that carries no schemas. */
+export function isForeignId(id: string): boolean {
+  const isPlain = id !== "" && id !== "." && id !== "..";
+  return isPlain && isUtf8Within(id, FOREIGN_ID_BYTES_MAX) && !CONTROL.test(id);
+}

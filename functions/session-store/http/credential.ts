@@ -27,12 +27,12 @@ export const SESSION_COOKIE: CredentialSpec = {
 export function presentedCookie(
   call: Pick<Call, "deps" | "method" | "url" | "header">,
 ): SessionCookie | null | "bad_origin" {
-  const { sessionOrigins } = call.deps.config;
+  const { sessionOrigins, allowsLanHttp } = call.deps.config;
   const secrets = signingSecretsOf(call.deps.config);
   const { method, url } = call;
   const header = (name: string) => call.header(name);
   if (!isTrusted({ method, url, header }, sessionOrigins)) return "bad_origin";
-  return cookieIn(call.header("Cookie"), cookieContext(url).name, (text) =>
+  return cookieIn(call.header("Cookie"), cookieContext(url, allowsLanHttp).name, (text) =>
     opened(call.deps, text, secrets),
   );
 }

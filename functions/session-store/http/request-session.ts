@@ -4,10 +4,16 @@
  * what the reply tells the browser.
  */
 import type { Context } from "hono";
-import { originsIn } from "../../../shared/config/origins.ts";
+import { allowsLanHttp, originsIn } from "../../../shared/config/origins.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import type { SessionAccess } from "../access.ts";
-import { cookieContext, cookieIn, openCookie, type SessionCookie } from "../cookie.ts";
+import {
+  type CookieContext,
+  cookieContext,
+  cookieIn,
+  openCookie,
+  type SessionCookie,
+} from "../cookie.ts";
 import type { CurrentSession } from "../current-session.ts";
 import { isTrusted } from "./origin.ts";
 
@@ -33,11 +39,15 @@ export function isFromPageOf(c: Context, origins: readonly string[] | string): b
   return isTrusted({ method, url, header: (name) => c.req.header(name) }, listed);
 }
 
+export function cookieContextOf(c: Context): CookieContext {
+  return cookieContext(c.req.url, allowsLanHttp(c.env));
+}
+
 /** The session cookie that counts in this request; null when it has none that is valid. */
 export function presentedCookie(c: Context, access: SessionAccess): SessionCookie | null {
   const begun = begunSessions.get(c);
   if (begun !== undefined) return openCookie(begun, access);
-  return cookieIn(c.req.header("Cookie"), cookieContext(c.req.url).name, (text) =>
+  return cookieIn(c.req.header("Cookie"), cookieContextOf(c).name, (text) =>
     openCookie(text, access),
   );
 }
@@ -56,7 +66,7 @@ export function sendsCookie(c: Context): boolean {
 }
 
 function isOurs(c: Context, cookie: string): boolean {
-  return cookie.startsWith(`${cookieContext(c.req.url).name}=`);
+  return cookie.startsWith(`${cookieContextOf(c).name}=`);
 }
 
 const VARIES = /(?:^|,)\s*(?:cookie|\*)\s*(?:,|$)/i;

@@ -19,7 +19,7 @@ import { type Device, listSessions } from "../devices.ts";
 import { endOtherSessions, endSession } from "../end.ts";
 import { encodeFields } from "../fields.ts";
 import { readSession } from "../read.ts";
-import { type CartLine, type Lifetime, lifeMsOf, type Session } from "../record.ts";
+import { articleName, type CartLine, type Lifetime, lifeMsOf, type Session } from "../record.ts";
 import { rotateSession } from "../rotate.ts";
 import { updateSession } from "../update.ts";
 import { cookieOf, presentedCookie } from "./credential.ts";
@@ -124,22 +124,22 @@ export const sessionStoreRoutes = [
   endpoint("PUT /session/cart/{sku}", PUT_ARTICLE, async (call) => {
     const { quantity } = call.body;
     const { sku } = call.params;
-    const changes: Change[] = [{ kind: "set", name: `c:${sku}`, value: String(quantity) }];
+    const changes: Change[] = [{ kind: "set", name: articleName(sku), value: String(quantity) }];
     const updated = await update(call, { changes, needsCart: true });
-    return updated instanceof Refusal ? updated : json({ cart: cartReply(updated.cart) }, 200);
+    return updated instanceof Refusal ? updated : json(cartReply(updated.cart), 200);
   }),
   endpoint("POST /session/cart/{sku}/add", ADD_ARTICLE, async (call) => {
     const { quantity } = call.body;
     const { sku } = call.params;
-    const changes: Change[] = [{ kind: "add", name: `c:${sku}`, value: quantity }];
+    const changes: Change[] = [{ kind: "add", name: articleName(sku), value: quantity }];
     const idempotencyKey = call.header(IDEMPOTENCY_KEY.name);
     const caller =
       idempotencyKey === undefined ? null : { idempotencyKey, scope: `cart/${sku}/add` };
     const updated = await update(call, { changes, needsCart: true, caller });
-    return updated instanceof Refusal ? updated : json({ cart: cartReply(updated.cart) }, 200);
+    return updated instanceof Refusal ? updated : json(cartReply(updated.cart), 200);
   }),
   endpoint("DELETE /session/cart/{sku}", REMOVE_ARTICLE, async (call) => {
-    const changes: Change[] = [{ kind: "unset", name: `c:${call.params.sku}` }];
+    const changes: Change[] = [{ kind: "unset", name: articleName(call.params.sku) }];
     const updated = await update(call, { changes });
     return updated instanceof Refusal ? updated : empty(204);
   }),
@@ -159,7 +159,11 @@ function unknownSecret({ isRemoved = false }: UnknownSecret): Refusal {
 /** Adds the cookie to the reply, if there is one. */
 function sendCookie(call: Call, next: Successor): void {
   if (next.cookie === null) return;
-  const text = setCookie(cookieContext(call.url), next.cookie, next.lifeMs);
+  const text = setCookie(
+    cookieContext(call.url, call.deps.config.allowsLanHttp),
+    next.cookie,
+    next.lifeMs,
+  );
   call.addCookie(text);
 }
 
@@ -167,7 +171,7 @@ function sendCookie(call: Call, next: Successor): void {
 async function signOut(call: Call) {
   const ended = await endSession(accessOf(call), cookieOf(call));
   if (ended.kind === "left_behind") return refuse("no_session");
-  call.addCookie(forgetCookie(cookieContext(call.url)));
+  call.addCookie(forgetCookie(cookieContext(call.url, call.deps.config.allowsLanHttp)));
   return empty(204);
 }
 
@@ -245,12 +249,12 @@ function sessionJson(session: Session): string {
   const { userId, isGuest: guest, version, lastSeenAtMs: lastSeenAt } = session;
   const fields = session.data.map(([field, json]) => `"${field}":${json}`);
   const before = JSON.stringify({ ...lifetimeReply(session), userId, guest });
-  const after = JSON.stringify({ cart: cartReply(session.cart), version, lastSeenAt });
+  const after = JSON.stringify({ ...cartReply(session.cart), version, lastSeenAt });
   return `${before.slice(0, -1)},"data":{${fields.join(",")}},${after.slice(1)}`;
 }
 
-function cartReply(lines: readonly CartLine[]): Record<string, number> {
-  return Object.fromEntries(lines);
+function cartReply(lines: readonly CartLine[]) {
+  return { cart: Object.fromEntries(lines), skus: lines.map(([sku]) => sku) };
 }
 
 function deviceReply({ publicId, device, createdAtMs, lastSeenAtMs, isCurrent }: Device) {

@@ -131,7 +131,7 @@ export const AddBody = z.strictObject({
     }),
 });
 
-export const SkuParams = z.strictObject({ sku: Name });
+export const SkuParams = z.strictObject({ sku: ForeignId });
 
 export const SessionParams = z.strictObject({ publicId: Name });
 
@@ -169,6 +169,8 @@ const Cart = z
   .record(z.string(), Quantity)
   .meta({ description: `Each article (SKU) and its quantity; at most ${SKUS_MAX} articles` });
 
+const Skus = z.array(z.string()).meta({ description: "Those of `cart`, in the order of adding" });
+
 const Version = z.string().meta({
   description:
     "Counts the changes of fields and cart. An edit that changes nothing and a rotation keep it. Two sessions can have the same version: send the ETag as If-Match, not this",
@@ -183,13 +185,14 @@ export const SessionReply = z.strictObject({
     .meta({ description: "True for a visitor who has not signed in, else left out" }),
   data: z.record(z.string(), z.unknown()),
   cart: Cart,
+  skus: Skus,
   version: Version,
   lastSeenAt: LastSeen,
 });
 
 export const VersionReply = z.strictObject({ version: Version });
 
-export const CartReply = z.strictObject({ cart: Cart });
+export const CartReply = z.strictObject({ cart: Cart, skus: Skus });
 
 const listed = {
   publicId: PublicId,

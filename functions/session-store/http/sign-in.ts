@@ -8,7 +8,7 @@ import { joinHeaders } from "../../http/any-app/own-response.ts";
 import { watched } from "../../http/any-app/watched.ts";
 import { APP_TENANT } from "../../runtime/app-redis.ts";
 import type { SessionAccess } from "../access.ts";
-import { cookieContext, openCookie, setCookie } from "../cookie.ts";
+import { openCookie, setCookie } from "../cookie.ts";
 import { type Created, createSession, type SessionWish } from "../create.ts";
 import { CurrentSession } from "../current-session.ts";
 import { fieldJson } from "../fields.ts";
@@ -19,6 +19,7 @@ import { envAccess } from "./env-access.ts";
 import { answeringFailures } from "./middleware-refusals.ts";
 import {
   begunSessions,
+  cookieContextOf,
   currentSessions,
   isFromPageOf,
   keepFromCaches,
@@ -130,7 +131,7 @@ async function begin(
   if (created.kind === "other_user") created = await createSession(access, wish);
   if (created.kind !== "created") return created;
   joinHeaders(c);
-  sendCookie(c, setCookie(cookieContext(c.req.url), created.cookie, lifeMsOf(created)));
+  sendCookie(c, setCookie(cookieContextOf(c), created.cookie, lifeMsOf(created)));
   keepFromCaches(c);
   const cookie = openCookie(created.cookie, access);
   if (cookie === null) return created;

@@ -17,6 +17,11 @@ for i = first, #ARGV, 3 do
   local function size(value) return value and #name - 2 + #value or 0 end
   grown.bytes = grown.bytes + size(new) - size(old)
   local kind = string.sub(name, 1, 2)
+  local place = 'o:' .. string.sub(name, 3)
+  if kind == 'c:' and new and not old then
+    s[place] = digits(s['m:version'] + 1)
+    set[#set + 1] = place; set[#set + 1] = s[place]
+  elseif kind == 'c:' and old and not new then unset[#unset + 1] = place end
   grown[kind] = grown[kind] + (new and 1 or 0) - (old and 1 or 0)
   s[name] = new
 end
@@ -29,7 +34,8 @@ local changed = #set + #unset > 0
 if changed then s['m:version'] = digits(s['m:version'] + 1) end
 local text = 'done ' .. s['m:version']
 for name, quantity in pairs(ARGV[13] == 'cart' and s or {}) do
-  if quantity and string.sub(name, 1, 2) == 'c:' then text = text .. ' ' .. string.sub(name, 3) .. '=' .. quantity end
+  local sku = quantity and string.match(name, '^c:(.*)')
+  if sku then text = text .. ' ' .. table.concat({ sku, quantity, s['o:' .. sku] }, '=') end
 end
 local reply = finish(text, ARGV[3])
 

@@ -53,6 +53,8 @@ if KEYS[4] then
     adopted = 's:' .. s['m:public']
     for name, value in pairs(s) do
       if string.find(name, '^[cd]:') then facts[name] = value end
+      -- The versions of the new session begin at 1.
+      if string.find(name, '^o:') then facts[name] = string.format('%.0f', value - s['m:version']) end
     end
   end
 end

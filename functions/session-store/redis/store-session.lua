@@ -2,11 +2,11 @@
 -- The second half of create.lua, with its KEYS, ARGV, variables and functions: stores the session. If the user then has too
 -- many, it ends those that were used least lately.
 local function digits(number) return string.format('%.0f', number) end
-local parts, bytes, count = {}, 0, { ['d:'] = 0, ['c:'] = 0, ['m:'] = 0 }
+local parts, bytes, count = {}, 0, { ['d:'] = 0, ['c:'] = 0, ['m:'] = 0, ['o:'] = 0 }
 for name, value in pairs(facts) do
   local kind = string.sub(name, 1, 2)
   count[kind] = count[kind] + 1
-  if kind ~= 'm:' then bytes = bytes + #name - 2 + #value end
+  if kind == 'd:' or kind == 'c:' then bytes = bytes + #name - 2 + #value end
   parts[#parts + 1] = name
   parts[#parts + 1] = value
 end

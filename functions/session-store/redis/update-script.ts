@@ -13,7 +13,7 @@ import { keysOf, type NoSession, type SessionAccess, type SuccessorFacts } from 
 import { type Change, changeArguments } from "../changes.ts";
 import type { SessionCookie } from "../cookie.ts";
 import { FIELDS_MAX, QUANTITY_MAX, SESSION_BYTES_MAX, SKUS_MAX } from "../policy.ts";
-import type { CartLine } from "../record.ts";
+import { type CartLine, cartOf } from "../record.ts";
 import { tokenHash } from "../tokens.ts";
 import applySource from "./apply-changes.lua";
 import updateSource from "./update.lua";
@@ -126,14 +126,5 @@ function answerOf(answer: string): UpdateAnswer {
   if (refusal !== undefined) return { kind: refusal };
   if (kind === "version") return { kind, version: text(version) };
   if (kind !== "done") throw new MalformedReply();
-  return { kind, version: text(version), cart: lines.map(lineOf).sort(bySku) };
-}
-
-function lineOf(line: string): CartLine {
-  const [sku, quantity] = line.split("=");
-  return [text(sku), integer(quantity)];
-}
-
-function bySku([a]: CartLine, [b]: CartLine): number {
-  return a < b ? -1 : 1;
+  return { kind, version: text(version), cart: cartOf(lines.map((line) => line.split("="))) };
 }

@@ -12,7 +12,7 @@
 -- Expiry: the operation at answer_until_ms (after a refusal at refusal_until_ms; without changes there is none); the session
 -- moves with its idle limit, never beyond its absolute one.
 --
--- Returns { 'answer', text, replayed, kid, life_ms } with the text `done <version> <sku>=<quantity> ...`,
+-- Returns { 'answer', text, replayed, kid, life_ms } with the text `done <version> <sku>=<quantity>=<added in> ...`,
 -- `version <version> <asked>`, `too_large`, `too_many_fields`, `cart_full` or `quantity_range`. `kid` as in read.lua; life_ms,
 -- from the beginning to the absolute limit, comes only with a kid.
 -- Returns { 'no_session' }, { 'mismatch' } or { 'expired', now } when it changed nothing.

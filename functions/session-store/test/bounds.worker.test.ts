@@ -64,7 +64,7 @@ describe("the limits of a session", () => {
       ["PUT", "/session/cart/a", { quantity: 999 }, 200, ""],
       ["PUT", "/session/cart/a", { quantity: 1_000 }, 400, "bad_body", "body.quantity"],
       ["PUT", "/session/cart/a", { quantity: 1.5 }, 400, "bad_body"],
-      ["PUT", "/session/cart/a%20b", { quantity: 1 }, 400, "bad_name", "path.sku"],
+      ["PUT", "/session/cart/a%09b", { quantity: 1 }, 400, "bad_name", "path.sku"],
       ["POST", "/session/rotate", { reason: "other" }, 400, "bad_body", "body.reason"],
       ["DELETE", "/sessions/a%20b", undefined, 400, "bad_name", "path.publicId"],
     ];

@@ -28,6 +28,23 @@ const corsOf = (headers: Headers) =>
     [...headers].filter(([name]) => name.startsWith("access-control-") || name === "vary"),
   );
 
+describe("a browser in the local network", () => {
+  it("has a session over plain http only with SESSION_LAN_HTTP", async ({ expect }) => {
+    const lan = "http://192.168.1.20:8787/session-store";
+    const allowing = shell({ SESSION_LAN_HTTP: "true" });
+    const begun = await allowing.call(`${lan}/sessions`, {
+      method: "POST",
+      headers: { "Content-Type": "application/json" },
+      body: JSON.stringify({ userId: `cookies-${crypto.randomUUID()}` }),
+    });
+    const [cookie = ""] = begun.headers.getSetCookie();
+    expect(cookie).toMatch(/^sid=(?!.*Secure)/);
+    const headers = { Authorization: "", Cookie: cookie.replace(/;.*/, "") };
+    expect((await allowing.call(`${lan}/session`, { headers })).status).toBe(200);
+    expect((await shell().call(`${lan}/session`, { headers })).status).toBe(401);
+  });
+});
+
 describe("browsers of other origins", () => {
   const bindings = { SESSION_ORIGINS: APP, CORS_ORIGINS: "*" };
   const preflight = (path: string, method: string, origin = APP) =>

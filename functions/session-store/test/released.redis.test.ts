@@ -64,6 +64,15 @@ describe("data of a released version", () => {
     expect(await calls.lives(next)).toBe(false);
   });
 
+  it("has its articles before those that are added now", async ({ expect }) => {
+    const cookie = await stored("shopper", "s".repeat(22));
+    const changes = [{ kind: "add", name: "c:cup", value: 1 }] as const;
+    const cart = Object.entries({ pen: 2, cup: 1 });
+    expect(await calls.update(cookie, { changes, needsCart: true })).toMatchObject({ cart });
+    const adopted = await calls.begin({ userId: "shopper", adopts: cookie });
+    expect(await calls.read(adopted)).toMatchObject({ session: { cart } });
+  });
+
   it("keeps the answers to repeated requests", async ({ expect }) => {
     const userId = "repeated";
     const cookie = await stored(userId, "r".repeat(22));

@@ -33,6 +33,7 @@ describe("a session over HTTP", () => {
       userId,
       data: { theme: "dark", n: 1.5, list: [1, null] },
       cart: {},
+      skus: [],
       version: "1",
       lastSeenAt: begun.body["createdAt"],
     });
@@ -80,7 +81,7 @@ describe("a session over HTTP", () => {
     expect(await add(4, key)).toMatchObject({ body: { cart: { cup: 7, pen: 2 } } });
     await browser.call("DELETE", "/session/cart/pen");
     const again = await add(4, key);
-    expect(again.body).toEqual({ cart: { cup: 7, pen: 2 } });
+    expect(again.body).toEqual({ cart: { cup: 7, pen: 2 }, skus: ["pen", "cup"] });
     expect(again.headers.get("Idempotency-Replayed")).toBe("true");
     expect(await add(5, key)).toMatchObject({
       status: 422,
@@ -89,6 +90,17 @@ describe("a session over HTTP", () => {
     expect(await add(993)).toMatchObject({ status: 422, body: { code: "quantity_range" } });
     expect(await browser.call("DELETE", "/session/cart/none")).toMatchObject({ status: 204 });
     expect(await browser.call("GET", "/session")).toMatchObject({ body: { cart: { cup: 7 } } });
+  });
+
+  it("takes the article numbers of a catalogue, percent-encoded", async ({ expect }) => {
+    const browser = await signedIn();
+    const skus = ["Tür 80/200", "4711", "50%"];
+    const paths = skus.map((sku) => `/session/cart/${encodeURIComponent(sku)}`);
+    for (const path of paths) await browser.call("PUT", path, { body: { quantity: 1 } });
+    expect((await browser.call("GET", "/session")).body).toMatchObject({ skus });
+    await browser.call("DELETE", `${paths[2]}`);
+    const added = await browser.call("POST", `${paths[0]}/add`, { body: { quantity: 1 } });
+    expect(added.body).toEqual({ cart: { "Tür 80/200": 2, 4711: 1 }, skus: skus.slice(0, 2) });
   });
 
   it("has a minus button: at zero the article leaves the cart, and a further click is no error", async ({
@@ -101,14 +113,17 @@ describe("a session over HTTP", () => {
       browser.call("POST", "/session/cart/pen/add", { body: { quantity }, headers });
     const click = { "Idempotency-Key": "click" };
     expect(await minus(-1, click)).toMatchObject({ status: 200, body: { cart: { pen: 1 } } });
-    expect((await minus(-1, click)).body).toEqual({ cart: { cup: 5, pen: 1 } });
+    expect((await minus(-1, click)).body).toEqual({
+      cart: { cup: 5, pen: 1 },
+      skus: ["pen", "cup"],
+    });
     const last = await minus(-1);
-    expect(last.body).toEqual({ cart: { cup: 5 } });
+    expect(last.body).toEqual({ cart: { cup: 5 }, skus: ["cup"] });
     const late = await minus(-1);
     expect(late).toMatchObject({ status: 200, body: last.body });
     expect(late.headers.get("ETag")).toBe(last.headers.get("ETag"));
-    expect((await minus(3)).body).toEqual({ cart: { cup: 5, pen: 3 } });
-    expect((await minus(-999)).body).toEqual({ cart: { cup: 5 } });
+    expect((await minus(3)).body).toEqual({ cart: { cup: 5, pen: 3 }, skus: ["cup", "pen"] });
+    expect((await minus(-999)).body).toEqual({ cart: { cup: 5 }, skus: ["cup"] });
     for (const quantity of [0, -1_000, 1_000, -0.5]) {
       expect(await minus(quantity), String(quantity)).toMatchObject({ status: 400 });
     }

@@ -70,8 +70,8 @@ describe("a session", () => {
     await update(cookie, { changes: [{ kind: "set", name: "c:cup", value: "9" }] });
     expect(await add(3)).toMatchObject({
       cart: [
-        ["cup", 9],
         ["pen", 5],
+        ["cup", 9],
       ],
     });
     expect(await add(995)).toMatchObject({ kind: "quantity_range" });

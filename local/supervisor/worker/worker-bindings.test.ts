@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseEnv } from "node:util";
 import { describe, it, onTestFinished } from "vitest";
+import { allowsLanHttp } from "../../../shared/config/origins.ts";
 import { loadSecrets } from "../secrets.ts";
 import { allRedis, topology } from "../topology.ts";
 import { removeDevVars, workerBindings, writeDevVars } from "./worker-bindings.ts";
@@ -32,6 +33,10 @@ describe("the Worker's bindings", () => {
     expect(plain["UPSTASH_REDIS_REST_URL"]).toBe("http://127.0.0.1:7413");
     expect(named["UPSTASH_REDIS_REST_URL"]).toBe("http://127.0.0.1:7413/~isolate-2");
     expect(named["REDIS_NODES"]).toContain('"http://127.0.0.1:7414/~isolate-2"');
+  });
+
+  it("let a phone in the same network sign in", ({ expect }) => {
+    expect(allowsLanHttp(workerBindings(around(true), "local"))).toBe(true);
   });
 
   it("name three voters, a spare and four pairs, each with its own token", ({ expect }) => {

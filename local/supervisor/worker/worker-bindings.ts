@@ -89,6 +89,7 @@ export function workerBindings(
     SESSION_SECRETS: JSON.stringify({ local: secrets.sessionSecret }),
     CORS_ORIGINS: around.origins.join(" "),
     SESSION_ORIGINS: around.origins.join(" "),
+    SESSION_LAN_HTTP: "true",
   };
 }
 

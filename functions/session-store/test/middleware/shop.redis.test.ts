@@ -163,7 +163,7 @@ describe("the cart of a route", () => {
     const cases: [number, string, (current: CurrentSession) => unknown][] = [
       [409, "cart_full", ({ cart }) => cart.add("pen")],
       [422, "quantity_range", ({ cart }) => cart.add("0", 999)],
-      [400, "bad_name", ({ cart }) => cart.add("a=1 b")],
+      [400, "bad_name", ({ cart }) => cart.add("a\tb")],
       [400, "bad_name", ({ cart }) => cart.set("..", 1)],
       [400, "bad_name", ({ cart }) => cart.remove(undefined as never)],
       [400, "bad_body", ({ cart }) => cart.add("0", 0)],
