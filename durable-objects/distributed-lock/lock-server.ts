@@ -2,9 +2,12 @@
  * @module
  * The Durable Object `LockServer`, one for each space. The class is a shell around `lock-space.ts`. Open requests
  * keep it in memory; when nobody waits, everything it needs is in its rows.
+ *
+ * The platform does not tell the names of objects. So one more object, `<instance>/<tenant>`, has a key for each space.
  */
 import { DurableObject } from "cloudflare:workers";
 import { storeNodes } from "../../shared/config/databases.ts";
+import { exportedNamespace } from "../../shared/config/exported-objects.ts";
 import type { WorkerEnv } from "../../shared/config/setting.ts";
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { after } from "../../shared/kernel/time.ts";
@@ -32,6 +35,12 @@ import { StepQueue } from "./step-queue.ts";
 const clock = () => Date.now();
 const newId = () => crypto.randomUUID().replaceAll("-", "");
 
+const LISTED = "listed";
+
+interface Lists {
+  getByName(name: string): { addSpace(space: string): Promise<void> };
+}
+
 needsNoBinding("LockServer");
 
 export class LockServer extends DurableObject<WorkerEnv> {
@@ -40,6 +49,7 @@ export class LockServer extends DurableObject<WorkerEnv> {
   readonly #gatherTime = new GatherTime(() => this.ctx.storage.sync());
   readonly #turn = new SharedTurn(after, this.#gatherTime);
   #space: LockSpace | null = null;
+  #isListed = false;
 
   constructor(ctx: DurableObjectState, env: WorkerEnv) {
     super(ctx, env);
@@ -49,6 +59,7 @@ export class LockServer extends DurableObject<WorkerEnv> {
 
   /** Answers when the lock is granted or the wait is over. Safe to repeat (`AcquireRequest`). */
   async acquire(of: SpaceRef, asked: AcquireRequest): Promise<Acquired & Effort> {
+    this.#list(of);
     return await this.#of(of).acquire(asked);
   }
 
@@ -57,6 +68,7 @@ export class LockServer extends DurableObject<WorkerEnv> {
    * them.
    */
   async acquireAll(of: SpaceRef, asked: AcquireRequest): Promise<Acquired & Effort> {
+    this.#list(of);
     return await this.#of(of).acquire(asked);
   }
 
@@ -109,6 +121,35 @@ export class LockServer extends DurableObject<WorkerEnv> {
 
   async check(resource: string, fence: number): Promise<Checked> {
     return this.#rows.check(resource, fence, clock());
+  }
+
+  /** Of the list of spaces. Safe to repeat. */
+  async addSpace(space: string): Promise<void> {
+    this.ctx.storage.kv.put(space, true);
+  }
+
+  /** Of the list of spaces: the names behind `after`, in their order. */
+  async spaces({ prefix, after, limit }: LockPage): Promise<string[]> {
+    const page = this.ctx.storage.kv.list({ prefix, startAfter: after, limit });
+    return Array.from(page, ([space]) => space);
+  }
+
+  /** Puts the space into the list, once in its life. No lock waits for it: after a failure the next request tries again. */
+  #list({ instance, tenant, space }: SpaceRef): void {
+    if (this.#isListed) return;
+    this.#isListed = true;
+    const { kv } = this.ctx.storage;
+    const add = async () => {
+      if (kv.get(LISTED)) return;
+      const lists =
+        (this.env as { LOCK_SERVER?: Lists }).LOCK_SERVER ??
+        exportedNamespace<Lists>("LOCK_SERVER");
+      await lists?.getByName(`${instance}/${tenant}`).addSpace(space);
+      kv.put(LISTED, true);
+    };
+    add().catch(() => {
+      this.#isListed = false;
+    });
   }
 
   /** An object cannot rely on knowing its own name, so each call says which space this is. */

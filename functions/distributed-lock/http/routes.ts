@@ -2,8 +2,10 @@
  * @module
  * The HTTP routes of the locks. A route parses, makes one call and chooses a status.
  */
+import type { LockServer } from "../../../durable-objects/distributed-lock/lock-server.ts";
 import type { TooFewNodes } from "../../../durable-objects/distributed-lock/vote.ts";
 import { attemptRead } from "../../../shared/kernel/attempts.ts";
+import { after } from "../../../shared/kernel/time.ts";
 import { spaceKeys } from "../../../shared/protocols/distributed-lock/places.ts";
 import { endpoint } from "../../http/endpoint.ts";
 import type { ProblemDetails } from "../../http/problems/problem.ts";
@@ -11,6 +13,7 @@ import { staleFence } from "../../http/problems/problems.ts";
 import { STORE_LIMITS } from "../../http/problems/store-limits.ts";
 import { empty, json, unlessGone } from "../../http/reply.ts";
 import { mayHaveGone, outliving } from "../../http/waiting-client.ts";
+import { askObject, objectBinding } from "../../runtime/object-call.ts";
 import {
   type AcquireWish,
   acquire,
@@ -22,7 +25,9 @@ import {
 import { refuse } from "./problems.ts";
 import { accessOf, type SpaceCall } from "./request-access.ts";
 import { ACQUIRE, ACQUIRE_ALL, CHECK, FORCE, HEARTBEAT, RELEASE } from "./schema.ts";
-import { FORCED, GRAPH, LIST, STATE } from "./view-schema.ts";
+import { FORCED, GRAPH, LIST, SPACES, STATE } from "./view-schema.ts";
+
+const SPACE_LIST = objectBinding<Pick<LockServer, "spaces">>("LOCK_SERVER");
 
 /** Two heartbeats in a row may be lost. */
 const HEARTBEATS_A_LEASE = 3;
@@ -157,6 +162,18 @@ export const distributedLockRoutes = [
       return { ...entry, at, ...(holder === null ? {} : { holder }) };
     });
     return json({ forced, next: forced.at(-1)?.seq ?? after }, 200);
+  }),
+  endpoint("GET /spaces", SPACES, async ({ deps, principal, query: { prefix, cursor, limit } }) => {
+    const { config, isolate, traffic, attempts } = deps;
+    const name = `${config.instance}/${principal.tenant}`;
+    const list = { of: SPACE_LIST, objects: isolate.objects, name };
+    const scope = { traffic, deadline: attempts.deadline, after };
+    const page = { prefix, after: cursor, limit: limit + 1 };
+    const names = await attemptRead(attempts, (timeoutMs) =>
+      askObject(scope, list, { outcome: "not_applied", timeoutMs }, (stub) => stub.spaces(page)),
+    );
+    const spaces = names.slice(0, limit).map((space) => ({ space }));
+    return json({ spaces, cursor: names.length > limit ? (names[limit - 1] ?? null) : null }, 200);
   }),
   endpoint("GET /{space}/graph", GRAPH, async (call) => {
     const { space } = accessOf(call);

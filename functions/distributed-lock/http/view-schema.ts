@@ -5,7 +5,7 @@
 import * as z from "zod";
 import { FORCED_MAX, LISTED_MAX } from "../../../shared/protocols/distributed-lock/bounds.ts";
 import type { EndpointSpec } from "../../http/endpoint.ts";
-import { LogPage, NAME, namesPage } from "../../http/request/names.ts";
+import { LogPage, NAME, NextNames, namesPage } from "../../http/request/names.ts";
 import { LockParams, NODES_PROBLEMS, OBJECT_PROBLEMS, redisPlaces, SpaceParams } from "./schema.ts";
 
 export const STATE = {
@@ -64,6 +64,21 @@ export const LIST = {
         ),
         cursor: z.string().nullable(),
       }),
+    },
+  },
+  problems: OBJECT_PROBLEMS,
+} as const satisfies EndpointSpec;
+
+export const SPACES = {
+  operation: "distributed-lock.list-spaces",
+  summary: "List the spaces in which a lock was ever asked for, by name",
+  scope: "read",
+  mutates: false,
+  query: namesPage((cursor) => NAME.test(cursor)),
+  replies: {
+    200: {
+      description: "One page",
+      schema: z.object({ spaces: z.array(SpaceParams), cursor: NextNames }),
     },
   },
   problems: OBJECT_PROBLEMS,

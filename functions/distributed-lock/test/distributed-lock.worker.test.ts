@@ -1,8 +1,29 @@
 import { runInDurableObject } from "cloudflare:test";
+import { exports } from "cloudflare:workers";
 import { describe, inject, it } from "vitest";
 import { workerSpace } from "./worker-space.ts";
 
 const newSpace = () => workerSpace(inject("apiKey"));
+
+it("spaces are listed from their first acquire on, by the beginning of their names", async ({
+  expect,
+}) => {
+  const prefix = `s-${crypto.randomUUID()}`;
+  const named = (end: string) => workerSpace(inject("apiKey"), prefix + end);
+  const list = async (query: string) => {
+    const headers = { Authorization: `Bearer ${inject("apiKey")}` };
+    const url = `http://x/distributed-lock/spaces?prefix=${prefix}${query}`;
+    return (await exports.default.fetch(url, { headers })).json();
+  };
+  await named("-only-read").call("GET", "/locks/a");
+  await named("-b").acquire("ann");
+  await named("-a").call("POST", "/acquire", { locks: ["a", "b"], owner: "ann", ttlMs: 5_000 });
+  const [a, b] = [{ space: `${prefix}-a` }, { space: `${prefix}-b` }];
+  await expect.poll(() => list(""), { timeout: 20_000 }).toEqual({ spaces: [a, b], cursor: null });
+  expect(await list("&limit=1")).toEqual({ spaces: [a], cursor: a.space });
+  expect(await list(`&limit=1&cursor=${a.space}`)).toEqual({ spaces: [b], cursor: null });
+  expect(await list("-b")).toEqual({ spaces: [b], cursor: null });
+});
 
 describe("a lock", () => {
   it("has one holder, who can extend and release it", async ({ expect }) => {

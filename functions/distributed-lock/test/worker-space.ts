@@ -2,8 +2,7 @@ import { env, exports } from "cloudflare:workers";
 import { sleep } from "../../../shared/kernel/time.ts";
 
 /** A space of the running Worker, and what callers do in it. */
-export function workerSpace(key: string) {
-  const name = `s-${crypto.randomUUID()}`;
+export function workerSpace(key: string, name = `s-${crypto.randomUUID()}`) {
   const ask = (method: string, path: string, body?: unknown, signal?: AbortSignal) =>
     exports.default.fetch(`http://x/distributed-lock/${name}${path}`, {
       method,
