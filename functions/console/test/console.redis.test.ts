@@ -62,7 +62,7 @@ interface DataModule {
   /** Stores what must be there when the page of the data is opened. */
   readonly prepare?: (kv: Client) => Promise<void>;
   /** Uses what that page offers. */
-  readonly useData: (page: Page) => Promise<void>;
+  readonly useData: (page: Page, kv: Client) => Promise<void>;
 }
 
 /** Null: there is nothing to try but the page itself. */
@@ -276,7 +276,7 @@ describe.runIf(HAS_BROWSER)("the console", () => {
       await page.goto(`${deployed.url}/#key=${started.stack.key}`);
       await page.getByText("All stores answer").waitFor();
       await page.getByRole("link", { name: "Coordinator ring" }).click();
-      await page.getByRole("heading", { name: "Nodes" }).waitFor();
+      await page.getByText("Search with an empty field to list all.").waitFor();
       await page.getByRole("link", { name: "See it work" }).click();
       await page.getByText("It writes and reads six keys").waitFor();
       expect([...methods]).not.toContain("PUT");
@@ -294,8 +294,10 @@ describe.runIf(HAS_BROWSER)("the console", () => {
       await page.getByRole("button", { name: "Sign in" }).click();
       await page.getByText("The traffic is hidden. This call needs an API key with").waitFor();
       await page.getByRole("link", { name: "Quorum consistency" }).click();
+      await page.getByText("Nodes", { exact: true }).click();
       await page.getByRole("alert").getByText('the scope "operator:read"').waitFor();
       await page.goto(`${deployed.url}/#/sharding-replica`);
+      await page.getByText("Shards", { exact: true }).click();
       await page.getByText("shard-1").first().waitFor();
       expect(await violations(page)).toEqual([]);
       await page.close();
@@ -391,7 +393,7 @@ describe.runIf(HAS_BROWSER)("the console", () => {
           await data?.prepare?.(createClient(started.stack));
           await page.getByRole("link", { name: "Data", exact: true }).click();
           await page.getByRole("heading", { level: 2 }).first().waitFor();
-          await data?.useData(page);
+          await data?.useData(page, createClient(started.stack));
           expect(await violations(page)).toEqual([]);
           expect(errors).toEqual([]);
           await page.close();

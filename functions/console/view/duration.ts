@@ -18,8 +18,3 @@ export function duration(ms: number): string {
 export function seconds(ms: number): string {
   return `${(ms / 1000).toFixed(1)} s`;
 }
-
-/** When a value expires, in a list: "in 59 seconds". */
-export function lifeLeft(expiresInMs: number | undefined): string {
-  return expiresInMs === undefined ? "never" : `in ${duration(expiresInMs)}`;
-}

@@ -14,8 +14,10 @@ interface JsonResponse {
 /** For the `fetch` of a client whose answers are read with `exactData`. Leaves what is not JSON alone. */
 export async function readableTwice<Reply extends JsonResponse>(response: Reply): Promise<Reply> {
   if (!response.headers.get("Content-Type")?.includes("json")) return response;
-  const text = await response.text();
-  Object.defineProperty(response, "text", { value: async () => text });
+  // Not before somebody asks: the value of a key is read as bytes, also if it is JSON.
+  const read = response.text.bind(response);
+  let text: Promise<string> | undefined;
+  Object.defineProperty(response, "text", { value: () => (text ??= read()) });
   return response;
 }
 

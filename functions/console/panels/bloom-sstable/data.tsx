@@ -1,23 +1,165 @@
-/** @module A store for operators: how it is doing, what is stored in it, and what one can do about it. */
-import type { DataProps } from "../../app/panels.ts";
-import { Find } from "../../view/find.tsx";
-import { StoreHealth } from "./data/store-health.tsx";
-import { StoredKeys } from "./data/stored-keys.tsx";
+/** @module The stores with their keys, and for operators how a store is doing. */
 
-/** The place behind `data/` is the store, and then how the listed keys begin. */
-export function Data({ kv, at: [store, prefix = ""] }: DataProps) {
+import { useSignal } from "@preact/signals";
+import type { AnswerOf } from "../../../../shared/client/index.ts";
+import type { DataProps } from "../../app/panels.ts";
+import { Action } from "../../view/action.tsx";
+import { Browser } from "../../view/data/browser.tsx";
+import { Command } from "../../view/data/command.tsx";
+import { Keys } from "../../view/data/keys.tsx";
+import { Loaded } from "../../view/data/loaded.tsx";
+import { counted, Facts, Fold, Table } from "../../view/data/parts.tsx";
+import { must } from "../../view/must.ts";
+import { sizeText } from "./size-text.ts";
+
+const STORE = "/bloom-sstable/stores/{store}";
+
+type OfStore = Pick<DataProps, "kv"> & { readonly store: string };
+type Stats = NonNullable<AnswerOf<`GET ${typeof STORE}/stats`>["data"]>;
+type Verified = NonNullable<AnswerOf<`POST ${typeof STORE}/verify`>["data"]>;
+type Checked = Pick<Verified, "blocks" | "corrupt" | "cursor">;
+
+/** From this part of the limit of memory on, writes are slowed down. */
+const SCARCE = 0.8;
+/** Damage beyond it is not listed: the store is lost then. */
+const DAMAGE_MAX = 500;
+
+export function Data({ kv }: DataProps) {
+  return (
+    <Browser
+      title="Stores"
+      about="Choose a store to see its keys. A store is there as soon as your application writes to its name."
+      load={(query) => kv.request("GET /bloom-sstable/stores", { query })}
+      entries={({ stores }) => stores.map(({ store }) => ({ name: store }))}
+      opensAnyName
+    >
+      {(store) => (
+        <>
+          <Keys
+            kv={kv}
+            of={STORE}
+            store={store}
+            lives={() => `in the Durable Object of ${store}.`}
+          />
+          <Fold title="Sizes, merging and damage">
+            <Health kv={kv} store={store} />
+          </Fold>
+        </>
+      )}
+    </Browser>
+  );
+}
+
+/** The buttons are there also when nothing can be read. */
+function Health({ kv, store }: OfStore) {
+  const path = { store };
+  const compact = (dropDamage: boolean) =>
+    kv.request(`POST ${STORE}/compact`, { path, body: { dropDamage } });
   return (
     <>
-      <h2>Find a store</h2>
-      <p class="soft">
-        Stores are not listed: a store is there as soon as your application writes to its name.
+      <Loaded load={() => kv.request(`GET ${STORE}/stats`, { path })}>{numbers}</Loaded>
+      <div class="actions">
+        <Command
+          label="Write memory into a table"
+          run={() => kv.request(`POST ${STORE}/flush`, { path })}
+        />
+        <Command
+          label="Merge all tables"
+          says={`All tables of ${store} are read and written anew. This frees the space of deleted and replaced values, and loses nothing. Requests go on, but may be slower until it is done.`}
+          run={() => compact(false)}
+          done="It has begun."
+        />
+      </div>
+      <Verify kv={kv} store={store} />
+      <Fold title="When data is damaged, and you cannot write it again">
+        <Command
+          label="Continue without the damaged data"
+          isHarmful
+          says={`${store} continues without what is damaged. The keys stored there get their previous values, or none, and deleted keys may come back. This cannot be undone.`}
+          run={() => compact(true)}
+        />
+      </Fold>
+    </>
+  );
+}
+
+/** Only what is known: a store that was just started has read nothing yet. */
+function numbers(stats: Stats) {
+  const { damage, stalls, ledgerBytes, ledgerLimitBytes, levels, bloom, cache } = stats;
+  const sum = (name: "tables" | "bytes") => levels.reduce((all, level) => all + level[name], 0);
+  const ratio = (value: number | null, what: string) =>
+    value !== null && `${value.toFixed(1)} ${what}`;
+  const share = (part: number, rest: number, what: string) =>
+    part + rest > 0 && `${Math.floor((100 * part) / (part + rest))} % ${what}`;
+  return (
+    <>
+      {damage !== null && (
+        <p class="problem">
+          Stored data is damaged, and merging has stopped: {damage.detail} ({damage.table}). Writes
+          will be refused once too many tables wait to be merged.
+        </p>
+      )}
+      {ledgerBytes > ledgerLimitBytes * SCARCE && (
+        <p class="problem">Memory is scarce. Writes are slowed down, or refused for a moment.</p>
+      )}
+      <Facts
+        of={{
+          "In memory": `${sizeText(stats.memtableBytes + stats.immutableBytes)}: the latest writes. They are in the log on the disk, too.`,
+          "In tables": `${sizeText(sum("bytes"))} in ${counted(sum("tables"), "sorted table")} on the disk.`,
+          "Memory of all stores": `${sizeText(ledgerBytes)} of ${sizeText(ledgerLimitBytes)}, which stores that run in one place share.`,
+          "Slowed down": `${counted(stalls, "write")} since the store was last started.`,
+          "Written to disk": ratio(stats.writeAmplification, "bytes for each byte of the callers."),
+          Space: ratio(
+            stats.spaceAmplification,
+            "times the last level. Above 2, merge all tables.",
+          ),
+          "A read takes": ratio(stats.readAmplification, "blocks, if its key is not in memory."),
+          Filters: share(
+            bloom.negatives,
+            bloom.falsePositives,
+            "of the tables without the wanted key were skipped unread.",
+          ),
+          Cache: share(cache.l1.hits, cache.l1.misses, "of the needed blocks were in memory."),
+        }}
+      />
+    </>
+  );
+}
+
+function Verify({ kv, store }: OfStore) {
+  const checked = useSignal<Checked | null>(null);
+  const run = async () => {
+    let all: Checked = { blocks: 0, corrupt: [], cursor: "" };
+    while (all.cursor !== null) {
+      const query = { cursor: all.cursor };
+      const page: Checked = await must(
+        kv.request(`POST ${STORE}/verify`, { path: { store }, query }),
+      );
+      const corrupt = [...all.corrupt, ...page.corrupt].slice(0, DAMAGE_MAX);
+      all = { blocks: all.blocks + page.blocks, corrupt, cursor: page.cursor };
+      checked.value = all;
+    }
+  };
+  const { blocks = 0, corrupt = [], cursor } = checked.value ?? {};
+  return (
+    <>
+      <div class="actions">
+        <Action run={run}>Check everything for damage</Action>
+      </div>
+      <p class={corrupt.length > 0 ? "bad" : undefined} role="status">
+        {cursor !== undefined &&
+          `${counted(blocks, "block")} and the log were read${cursor === null ? "" : " so far"}. Damaged: ${corrupt.length || "nothing"}.`}
       </p>
-      <Find label="Name of the store" at={["bloom-sstable", "data"]} />
-      {store !== undefined && (
-        <>
-          <StoreHealth key={store} kv={kv} store={store} />
-          <StoredKeys kv={kv} store={store} prefix={prefix} />
-        </>
+      {corrupt.length > 0 && (
+        <Table
+          title="Damage"
+          rows={corrupt}
+          columns={{
+            Table: ({ table }) => table,
+            Block: ({ block }) => block,
+            What: ({ detail }) => detail,
+          }}
+        />
       )}
     </>
   );

@@ -1,98 +1,93 @@
-/** @module The items for operators: one by its id, and what the cache does. */
+/** @module The items, and for operators what the cache does. */
 import type { DataProps } from "../../app/panels.ts";
-import { Action } from "../../view/action.tsx";
-import { Confirm } from "../../view/confirm.tsx";
-import { Find } from "../../view/find.tsx";
-import { Loaded } from "../../view/loaded.tsx";
-import { must } from "../../view/must.ts";
-import { Table } from "../../view/table.tsx";
+import { Browser } from "../../view/data/browser.tsx";
+import { Command } from "../../view/data/command.tsx";
+import { Loaded } from "../../view/data/loaded.tsx";
+import { Facts, Fold } from "../../view/data/parts.tsx";
+import { ShownValue, unless412, valueIn } from "../../view/data/shown-value.tsx";
+import { jsonIn } from "../../view/data/value.ts";
 
-export function Data({ kv, at: [id] }: DataProps) {
+const ITEM = "/cache-aside/items/{id}";
+
+export function Data({ kv }: DataProps) {
+  const create = (id: string, json: string) => {
+    const input = { path: { id }, headers: { "If-None-Match": "*" }, body: jsonIn(json) };
+    return unless412(
+      `${id} exists already, and keeps its value.`,
+      kv.request(`PUT ${ITEM}`, input),
+    );
+  };
   return (
     <>
-      <h2>Find an item</h2>
-      <Find label="Id" at={["cache-aside", "data"]} />
-      {id !== undefined && <Item kv={kv} id={id} />}
-      <Counts kv={kv} />
+      <Browser
+        title="Items"
+        about="The list comes from Postgres. Choose an item to read it through the cache."
+        load={(query) => kv.request("GET /cache-aside/items", { query: { ...query, limit: 20 } })}
+        entries={({ items }) =>
+          items.map(({ id, value }) => ({ name: id, preview: JSON.stringify(value).slice(0, 90) }))
+        }
+        isCostly
+        tools={
+          <Command
+            label="New item"
+            fields={{ id: { label: "Id" }, json: { label: "Value, in JSON", kind: "lines" } }}
+            button="Store"
+            run={(text) => create(text("id"), text("json"))}
+            done="It is stored."
+            opens="id"
+          />
+        }
+      >
+        {(id) => <Item kv={kv} id={id} />}
+      </Browser>
+      <Fold title="What the cache does">
+        <Loaded load={() => kv.request("GET /cache-aside/stats")}>
+          {({ hits, misses, stale, coalesced, databaseQueries, outboxPending, breaker }) => (
+            <Facts
+              of={{
+                "Reads answered from the cache": hits,
+                "Reads answered with a value that was due for renewal": stale,
+                "Reads that loaded the item from Postgres": misses,
+                "Reads that waited for another one to load the item": coalesced,
+                "Queries to Postgres for items": databaseQueries,
+                "Changed items whose old value may still be cached": outboxPending ?? (
+                  <b class="bad">Postgres does not answer.</b>
+                ),
+                Redis: breaker !== "closed" && (
+                  <b class="bad">does not answer. Reads go to Postgres, and writes fail.</b>
+                ),
+              }}
+            />
+          )}
+        </Loaded>
+      </Fold>
     </>
   );
 }
 
-type Kv = Pick<DataProps, "kv">;
-
-function Item({ kv, id }: Kv & { readonly id: string }) {
+function Item({ kv, id }: Pick<DataProps, "kv"> & { readonly id: string }) {
   const path = { id };
   const load = async () => {
-    const answer = await kv.request("GET /cache-aside/items/{id}", { path });
-    if (answer.error !== undefined) return answer;
-    const { headers } = answer.response;
-    return {
-      data: {
-        value: answer.data,
-        age: headers.get("Age"),
-        version: headers.get("ETag")?.replaceAll('"', ""),
-      },
-    };
+    const { data, error, response } = await kv.request(`GET ${ITEM}`, { path });
+    if (error !== undefined) return { error };
+    const value = valueIn(new TextEncoder().encode(JSON.stringify(data)), response);
+    return { data: { value, age: response.headers.get("Age") } };
   };
   return (
-    <Loaded of={[kv, id]} load={load}>
-      {({ value, age, version }, again) => (
-        <>
-          <pre>{JSON.stringify(value, null, 2)}</pre>
-          <p>
-            Version {version}, read from Postgres {age} s ago.
-          </p>
-          <div class="actions">
-            <Action
-              run={() =>
-                must(kv.request("POST /cache-aside/invalidate", { body: { ids: [id] } })).then(
-                  again,
-                )
-              }
-            >
-              Read it from Postgres again
-            </Action>
-            <Confirm
-              label={`Delete ${id}`}
-              says={`${id} is deleted from Postgres and from the cache. This cannot be undone.`}
-              run={() => must(kv.request("DELETE /cache-aside/items/{id}", { path })).then(again)}
-            />
-          </div>
-        </>
-      )}
-    </Loaded>
-  );
-}
-
-function Counts({ kv }: Kv) {
-  return (
-    <Loaded of={[kv]} load={() => kv.request("GET /cache-aside/stats")}>
-      {({ hits, misses, stale, coalesced, databaseQueries, outboxPending, breaker }, again) => (
-        <>
-          <h2>What the cache does</h2>
-          <Table
-            title="What the cache does"
-            rows={[
-              ["Reads answered from the cache", hits],
-              ["Reads answered with a value that was due for renewal", stale],
-              ["Reads that loaded the item from Postgres", misses],
-              ["Reads that waited for another one to load the item", coalesced],
-              ["Queries to Postgres for items", databaseQueries],
-              ["Changed items whose old value may still be cached", outboxPending ?? "unknown"],
-            ]}
-            keyOf={([name]) => String(name)}
-            empty=""
-            columns={[
-              { name: "What", cell: ([name]) => name },
-              { name: "How often", isNumber: true, cell: ([, count]) => count },
-            ]}
+    <Loaded load={load}>
+      {({ value, age }) => (
+        <ShownValue
+          name={id}
+          value={value}
+          lives={`in Postgres. This copy was read from there ${age ?? 0} s ago.`}
+          put={(text, headers) => kv.request(`PUT ${ITEM}`, { path, headers, body: jsonIn(text) })}
+          remove={(headers) => kv.request(`DELETE ${ITEM}`, { path, headers })}
+        >
+          <Command
+            label="Read it from Postgres again"
+            run={() => kv.request("POST /cache-aside/invalidate", { body: { ids: [id] } })}
           />
-          {outboxPending === null && <p class="problem">Postgres does not answer.</p>}
-          {breaker !== "closed" && (
-            <p class="problem">Redis does not answer. Reads go to Postgres, and writes fail.</p>
-          )}
-          <Action run={again}>Count again</Action>
-        </>
+        </ShownValue>
       )}
     </Loaded>
   );

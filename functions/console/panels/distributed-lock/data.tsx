@@ -1,193 +1,125 @@
-/** @module The locks of a space for operators: who holds them, who waits, and how to end a lease. */
-
-import { useSignal } from "@preact/signals";
+/** @module The spaces and their locks: who holds them, who waits, and how to end a lease. */
 import type { DataProps } from "../../app/panels.ts";
-import { linkTo } from "../../app/place.ts";
-import { Action } from "../../view/action.tsx";
-import { Confirm } from "../../view/confirm.tsx";
-import { seconds } from "../../view/duration.ts";
-import { Find } from "../../view/find.tsx";
-import { Loaded } from "../../view/loaded.tsx";
-import { latestOf } from "../../view/log.ts";
+import { Browser } from "../../view/data/browser.tsx";
+import { Command } from "../../view/data/command.tsx";
+import { Loaded } from "../../view/data/loaded.tsx";
+import { latestOf } from "../../view/data/log.ts";
+import { counted, Fold, Table, when } from "../../view/data/parts.tsx";
+import { duration } from "../../view/duration.ts";
 import { must } from "../../view/must.ts";
-import { Pages } from "../../view/pages.tsx";
-import { Table } from "../../view/table.tsx";
 
-const HERE = ["distributed-lock", "data"] as const;
+const SPACE = "/distributed-lock/{space}";
+const FOREIGN = "another Redlock client";
 
-export function Data({ kv, at: [space, lock] }: DataProps) {
-  return (
-    <>
-      <h2>Space</h2>
-      <Find label="Name" at={HERE} />
-      {space === undefined ? (
-        <p class="soft">
-          Locks are in spaces, whose names your programs choose. Enter one of them.
-        </p>
-      ) : (
-        <Space key={space} kv={kv} space={space} lock={lock} />
-      )}
-    </>
-  );
-}
-
-interface SpaceProps extends Pick<DataProps, "kv"> {
-  readonly space: string;
-  /** Another number loads again. */
-  readonly times: number;
-}
-
-function Space({
-  kv,
-  space,
-  lock,
-}: Pick<SpaceProps, "kv" | "space"> & { readonly lock: string | undefined }) {
-  const times = useSignal(0);
-  const reload = async () => {
-    times.value += 1;
-  };
-  const of = { kv, space, times: times.value };
-  return (
-    <>
-      <h2>Locks in {space}</h2>
-      <Find label="Name, or how it begins" at={[...HERE, space]} />
-      {lock !== undefined && <OneLock {...of} name={lock} onEnd={reload} />}
-      <HeldLocks {...of} prefix={lock ?? ""} />
-      <div class="actions">
-        <Action run={reload}>Reload</Action>
-      </div>
-      <h2>Leases that were ended by force</h2>
-      <Forced {...of} />
-    </>
-  );
-}
-
-function HeldLocks({ kv, space, times, prefix }: SpaceProps & { readonly prefix: string }) {
-  const load = async (cursor: string) => {
-    const query = { prefix, cursor };
-    const page = await must(
-      kv.request("GET /distributed-lock/{space}/locks", { path: { space }, query }),
+export function Data({ kv }: DataProps) {
+  const forced = (space: string) =>
+    latestOf(
+      (query) => kv.request(`GET ${SPACE}/forced`, { path: { space }, query }),
+      (page) => page.forced,
     );
-    return { rows: page.locks, cursor: page.cursor };
-  };
   return (
-    <Pages of={[kv, space, times, prefix]} load={load}>
-      {(locks) => (
-        <Table
-          title="Held locks"
-          rows={locks}
-          keyOf={({ lock, fence }) => `${lock} ${fence}`}
-          empty={`No lock ${prefix === "" ? "" : `that begins with ${prefix} `}is held.`}
-          columns={[
-            {
-              name: "Lock",
-              cell: ({ lock }) => <a href={linkTo(...HERE, space, lock)}>{lock}</a>,
-            },
-            { name: "Holder", cell: ({ holder }) => holder },
-            { name: "Fencing token", isNumber: true, cell: ({ fence }) => fence },
-            { name: "Ends in", isNumber: true, cell: ({ expiresInMs }) => seconds(expiresInMs) },
-            { name: "Waiting", isNumber: true, cell: ({ waiting }) => waiting },
-          ]}
-        />
+    <Browser
+      title="Spaces"
+      about="Locks are in spaces, whose names your programs choose. Choose one to see which of its locks are held."
+      load={(query) => kv.request("GET /distributed-lock/spaces", { query })}
+      entries={({ spaces }) => spaces.map(({ space }) => ({ name: space }))}
+      opensAnyName
+    >
+      {(space) => (
+        <>
+          <Browser
+            title="Held locks"
+            about="Choose a lock to see who holds it and who waits."
+            load={(query) => kv.request(`GET ${SPACE}/locks`, { path: { space }, query })}
+            entries={({ locks }) =>
+              locks.map(({ lock, waiting }) => ({
+                name: lock,
+                note: waiting > 0 ? `${waiting} in line` : undefined,
+                preview: locks.flatMap((one) => (one.lock === lock ? [one.holder] : [])).join(", "),
+              }))
+            }
+            opensAnyName
+          >
+            {(name) => <Lock kv={kv} space={space} name={name} />}
+          </Browser>
+          <Fold title="Leases that were ended by force">
+            <Loaded load={() => forced(space)}>
+              {(rows) => (
+                <Table
+                  title="Leases that were ended by force"
+                  rows={rows}
+                  columns={{
+                    When: ({ at }) => when(at),
+                    Lock: ({ lock }) => lock,
+                    Holder: ({ holder }) => holder ?? FOREIGN,
+                    "By the API key": ({ byKey }) => byKey,
+                  }}
+                />
+              )}
+            </Loaded>
+          </Fold>
+        </>
       )}
-    </Pages>
+    </Browser>
   );
 }
 
-interface OneLockProps extends SpaceProps {
-  readonly name: string;
-  /** Called when its lease was ended. */
-  readonly onEnd: () => Promise<void>;
-}
-
-function OneLock({ kv, space, times, name, onEnd }: OneLockProps) {
-  const path = { space, name };
-  const read = () => kv.request("GET /distributed-lock/{space}/locks/{name}", { path });
-  const end = async (shown: { readonly fence?: number | undefined }) => {
+function Lock({ kv, ...path }: Pick<DataProps, "kv"> & Readonly<Record<"space" | "name", string>>) {
+  const { name } = path;
+  const read = () => kv.request(`GET ${SPACE}/locks/{name}`, { path });
+  const end = async (shownFence: number) => {
     const { state, fence } = await must(read());
-    if (state !== "free" && fence !== shown.fence) {
-      throw new Error("Somebody else has the lock by now, and keeps it. Close this, and reload.");
-    }
-    await must(kv.request("DELETE /distributed-lock/{space}/locks/{name}", { path }));
-    await onEnd();
+    if (state === "free" || fence === shownFence)
+      return kv.request(`DELETE ${SPACE}/locks/{name}`, { path });
+    throw new Error("Somebody else has the lock by now, and keeps it. Cancel to see who.");
   };
+  // The list has a row for each holder, and this name before all longer ones.
+  const holders = () =>
+    kv.request(`GET ${SPACE}/locks`, { path, query: { prefix: name, limit: 1_000 } });
   return (
-    <Loaded of={[kv, space, times, name]} load={read}>
+    <Loaded load={read}>
       {({ state, holder, fence, expiresInMs = 0, waiters, waiting }) => (
         <>
-          <p>
-            {state === "held" && (
-              <>
-                <b>{holder ?? "Another Redlock client"}</b> holds {name} for another{" "}
-                {seconds(expiresInMs)}
-                {holder !== undefined && `, with token ${fence}`}.
-              </>
-            )}
-            {state === "free" && `Nobody holds ${name}.`}
-            {state === "delayed" &&
-              `The last lease of ${name} has expired. The lock opens in ${seconds(expiresInMs)}.`}
-          </p>
+          {state === "free" && <p>Nobody holds it.</p>}
+          {state === "delayed" && (
+            <p>Its last lease has expired. It opens in {duration(expiresInMs)}.</p>
+          )}
+          {state === "held" && (
+            <Loaded load={holders}>
+              {({ locks }) => (
+                <Table
+                  title={`Who holds ${name}`}
+                  rows={locks.filter(({ lock }) => lock === name)}
+                  empty={`It is held by ${holder ?? FOREIGN} for another ${duration(expiresInMs)}.`}
+                  columns={{
+                    Holder: (one) => one.holder,
+                    "Fencing token": (one) => one.fence,
+                    "Ends in": (one) => duration(one.expiresInMs),
+                  }}
+                />
+              )}
+            </Loaded>
+          )}
           <Table
             title={`Who waits for ${name}`}
             rows={waiters}
-            keyOf={({ owner, waitedMs }) => `${owner} ${waitedMs}`}
             empty="Nobody waits for it."
-            columns={[
-              { name: "Next in line", cell: ({ owner }) => owner },
-              { name: "Waits for", isNumber: true, cell: ({ waitedMs }) => seconds(waitedMs) },
-            ]}
+            columns={{
+              "Next in line": ({ owner }) => owner,
+              "Has waited": ({ waitedMs }) => duration(waitedMs),
+            }}
           />
-          {waiting > waiters.length && <p>{waiting - waiters.length} more are in line.</p>}
+          {waiting > waiters.length && <p>And {counted(waiting - waiters.length, "other")}.</p>}
           {state !== "free" && (
-            <div class="actions">
-              <Confirm
-                label={`End the lease of ${name}`}
-                says={whatEnds({ name, holder, next: waiters[0]?.owner })}
-                run={() => end({ fence })}
-              />
-            </div>
+            <Command
+              label="End by force"
+              isHarmful
+              says={`Whoever holds ${name} loses it at once, and learns of it only from the next heartbeat. Until then nothing but the fencing token keeps it from writing. ${waiters[0]?.owner ?? "The next one who asks"} gets the lock. This cannot be undone.`}
+              run={() => end(fence)}
+            />
           )}
         </>
       )}
     </Loaded>
-  );
-}
-
-interface Ending {
-  readonly name: string;
-  readonly holder: string | undefined;
-  readonly next: string | undefined;
-}
-
-function whatEnds({ name, holder = "The holder", next = "The next one who asks" }: Ending): string {
-  return `${holder} loses ${name} at once, and learns of it only from its next heartbeat. Until then nothing but the fencing token keeps it from writing. ${next} gets the lock. This cannot be undone.`;
-}
-
-function Forced({ kv, space, times }: SpaceProps) {
-  const load = async () => {
-    const rows = await latestOf(async (query) => {
-      const path = { space };
-      const page = await must(kv.request("GET /distributed-lock/{space}/forced", { path, query }));
-      return { entries: page.forced, next: page.next };
-    });
-    return { rows, cursor: null };
-  };
-  return (
-    <Pages of={[kv, space, times]} load={load}>
-      {(forced) => (
-        <Table
-          title="Leases that were ended by force"
-          rows={forced}
-          keyOf={({ seq }) => String(seq)}
-          empty="None."
-          columns={[
-            { name: "When", cell: ({ at }) => new Date(at).toLocaleString() },
-            { name: "Lock", cell: ({ lock }) => lock },
-            { name: "Holder", cell: ({ holder }) => holder ?? "another Redlock client" },
-            { name: "By the API key", cell: ({ byKey }) => byKey },
-          ]}
-        />
-      )}
-    </Pages>
   );
 }

@@ -1,53 +1,211 @@
-/** @module The boards for operators: who is on them, and what one can remove. */
+/** @module The boards: who is on them, and what one can change or remove. */
+
+import { useSignal } from "@preact/signals";
+import type { AnswerOf } from "../../../../shared/client/index.ts";
 import type { DataProps } from "../../app/panels.ts";
 import { linkTo } from "../../app/place.ts";
-import { Find } from "../../view/find.tsx";
-import { must } from "../../view/must.ts";
-import { Pages } from "../../view/pages.tsx";
-import { Table } from "../../view/table.tsx";
-import { StoredBoard } from "./stored-board.tsx";
+import { Browser } from "../../view/data/browser.tsx";
+import { Command } from "../../view/data/command.tsx";
+import { Loaded } from "../../view/data/loaded.tsx";
+import { counted, Fold, Table, when } from "../../view/data/parts.tsx";
+import { jsonIn } from "../../view/data/value.ts";
+import { duration } from "../../view/duration.ts";
 
-const PLACE = ["leaderboard", "data"] as const;
+const BOARD = "/leaderboard/boards/{board}";
+const RANKINGS = {
+  "all-time": "All time",
+  daily: "Today",
+  weekly: "This week",
+  monthly: "This month",
+} as const;
+const MODES = {
+  set: "A submit replaces the score.",
+  best: "The better score stays.",
+  increment: "A submit adds to the score.",
+} as const;
 
-export function Data({ kv, at: [wanted = "", ranking, member] }: DataProps) {
+type Board = NonNullable<AnswerOf<`GET ${typeof BOARD}`>["data"]>;
+type Entries = NonNullable<AnswerOf<`GET ${typeof BOARD}/top`>["data"]>["entries"];
+
+interface Ranking extends Pick<DataProps, "kv"> {
+  readonly path: { readonly board: string };
+  /** Without a window: the ranking of all time. */
+  readonly query: { readonly window?: Board["windows"][number] };
+}
+
+export function Data({ kv, at: [, ranking] }: DataProps) {
+  return (
+    <Browser
+      title="Boards"
+      about="Choose a board to see who is on it."
+      load={(query) => kv.request("GET /leaderboard/boards", { query })}
+      entries={({ boards }) => boards.map(({ board }) => ({ name: board }))}
+    >
+      {(board) => (
+        <Loaded load={() => kv.request(`GET ${BOARD}`, { path: { board } })}>
+          {(found) => <StoredBoard kv={kv} found={found} ranking={ranking} />}
+        </Loaded>
+      )}
+    </Browser>
+  );
+}
+
+function StoredBoard({
+  kv,
+  found,
+  ranking,
+}: Pick<DataProps, "kv"> & { readonly found: Board; readonly ranking: string | undefined }) {
+  const { board, windows, order, mode } = found;
+  const window = windows.find((one) => one === ranking);
+  const shown = window ?? "all-time";
+  const [path, query] = [{ board }, window === undefined ? {} : { window }];
   return (
     <>
-      <h2>Boards</h2>
-      <Find label="Beginning of the name" at={PLACE} />
-      <Pages
-        of={[kv, wanted]}
-        load={async (cursor) => {
-          const query = { prefix: wanted, cursor };
-          const page = await must(kv.request("GET /leaderboard/boards", { query }));
-          return { rows: page.boards, cursor: page.cursor };
-        }}
+      {windows.length > 0 && (
+        <nav class="tabs" aria-label="Rankings">
+          {(["all-time", ...windows] as const).map((name) => (
+            <a
+              key={name}
+              href={linkTo("leaderboard", "data", board, name)}
+              aria-current={name === shown ? "page" : undefined}
+            >
+              {RANKINGS[name]}
+            </a>
+          ))}
+        </nav>
+      )}
+      <Loaded
+        key={shown}
+        load={() => kv.request(`GET ${BOARD}/top`, { path, query: { ...query, limit: 1 } })}
       >
-        {(boards, again) => (
-          <>
-            <Table
-              title="Boards"
-              rows={boards}
-              keyOf={({ board }) => board}
-              empty={wanted === "" ? "No boards yet." : `No board begins with ${wanted}.`}
-              columns={[
-                {
-                  name: "Board",
-                  cell: ({ board }) => <a href={linkTo(...PLACE, board)}>{board}</a>,
-                },
-              ]}
-            />
-            {wanted !== "" && (
-              <StoredBoard
-                kv={kv}
-                board={wanted}
-                ranking={ranking}
-                member={member}
-                onDelete={again}
-              />
-            )}
-          </>
+        {({ total, endsAt }) => (
+          <p>
+            {counted(total, "member")}. The {order === "desc" ? "highest" : "lowest"} score is the
+            best. {MODES[mode]}
+            {endsAt !== undefined &&
+              ` This ranking ends in ${duration(Math.max(0, endsAt - Date.now()))}: ${when(endsAt)}.`}
+          </p>
         )}
-      </Pages>
+      </Loaded>
+      <Browser
+        title="Members"
+        about="The best come first. Choose a member to see its neighbours."
+        opensAnyName
+        under={shown}
+        order={shown}
+        load={({ prefix: _, ...from }) =>
+          kv.request(`GET ${BOARD}/top`, { path, query: { ...query, ...from, limit: 100 } })
+        }
+        entries={({ entries }) =>
+          entries.map(({ member, rank, score }) => ({ name: member, note: `#${rank} · ${score}` }))
+        }
+      >
+        {(member) => <Member {...{ kv, path, query, member }} />}
+      </Browser>
+      <Fold title="Rank friends among themselves">
+        <Friends key={shown} {...{ kv, path, query }} />
+      </Fold>
+      <Fold title="Empty or delete the board">
+        <div class="actions">
+          <Command
+            label="Remove all entries"
+            isHarmful
+            says={`Everybody on ${board} loses the score, in all rankings. This cannot be undone. The board stays, and new scores count.`}
+            run={() => kv.request(`POST ${BOARD}/reset`, { path })}
+          />
+          <Command
+            label={`Delete ${board}`}
+            isHarmful
+            says={`The board ${board} is deleted with all its entries. This cannot be undone. Submits to it are refused until somebody creates it again.`}
+            run={() => kv.request(`DELETE ${BOARD}`, { path })}
+            closes
+          />
+        </div>
+      </Fold>
     </>
+  );
+}
+
+function Member({ kv, path: { board }, query, member }: Ranking & { readonly member: string }) {
+  const path = { board, member };
+  return (
+    <Loaded
+      load={() =>
+        kv.request(`GET ${BOARD}/members/{member}/around`, { path, query: { ...query, radius: 2 } })
+      }
+    >
+      {({ entries }) => (
+        <>
+          {ranks(`${member} and its neighbours`, entries, member)}
+          <div class="actions">
+            <Command
+              label="Change the metadata"
+              fields={{
+                json: {
+                  label: `Metadata of ${member}, in JSON`,
+                  value: JSON.stringify(entries.find((one) => one.member === member)?.metadata),
+                },
+              }}
+              run={(text) =>
+                kv.request(`PATCH ${BOARD}/members/{member}`, {
+                  path,
+                  body: { metadata: jsonIn(text("json")) },
+                })
+              }
+            />
+            <Command
+              label="Remove"
+              isHarmful
+              says={`${member} loses the score in all rankings of ${board}. This cannot be undone. A new submit puts the member on the board again.`}
+              run={() => kv.request(`DELETE ${BOARD}/members/{member}`, { path })}
+              closes
+            />
+          </div>
+        </>
+      )}
+    </Loaded>
+  );
+}
+
+function Friends({ kv, path, query }: Ranking) {
+  const names = useSignal("");
+  const members = names.value.split(",").flatMap((name) => name.trim() || []);
+  return (
+    <>
+      <p>
+        <label>
+          Members, with commas between them{" "}
+          <input onChange={({ currentTarget }) => (names.value = currentTarget.value)} />
+        </label>
+      </p>
+      {members.length > 0 && (
+        <Loaded
+          key={names.value}
+          load={() => kv.request(`POST ${BOARD}/rank-among`, { path, query, body: { members } })}
+        >
+          {({ entries, unknown }) => (
+            <>
+              {ranks("Friends only", entries)}
+              {unknown.length > 0 && <p>Without a score here: {unknown.join(", ")}.</p>}
+            </>
+          )}
+        </Loaded>
+      )}
+    </>
+  );
+}
+
+function ranks(title: string, entries: Entries, marked?: string) {
+  return (
+    <Table
+      title={title}
+      rows={entries}
+      columns={{
+        Rank: ({ rank }) => rank,
+        Member: ({ member }) => (member === marked ? <b>{member}</b> : member),
+        Score: ({ score }) => score,
+        Metadata: ({ metadata }) => <code>{JSON.stringify(metadata)}</code>,
+      }}
+    />
   );
 }

@@ -1,152 +1,117 @@
-/** @module The three nodes for operators: what they have missed, and how to bring them up to date. */
+/** @module The keys of the three nodes, and for operators what each node has missed. */
+
 import { useSignal } from "@preact/signals";
 import type { DataProps } from "../../app/panels.ts";
-import { Confirm } from "../../view/confirm.tsx";
-import { Find } from "../../view/find.tsx";
-import { KeyList } from "../../view/keys/key-list.tsx";
-import { Loaded } from "../../view/loaded.tsx";
-import { must } from "../../view/must.ts";
-import { Progress } from "../../view/progress.tsx";
-import { Table } from "../../view/table.tsx";
-
-type Kv = Pick<DataProps, "kv">;
+import { Command } from "../../view/data/command.tsx";
+import { Keys } from "../../view/data/keys.tsx";
+import { type Answer, Loaded } from "../../view/data/loaded.tsx";
+import { Fold, Table, when } from "../../view/data/parts.tsx";
 
 const STATES = {
-  ok: "has the newest version",
+  ok: "has it",
   behind: "has an older version",
   unreachable: "does not answer",
   recovering: "has lost its data, and gets it again",
 } as const;
 
-const PLACE = ["quorum-consistency", "data"] as const;
-
-export function Data({ kv, at: [key] }: DataProps) {
+export function Data({ kv }: DataProps) {
+  const lives = (key: string) => (
+    <Loaded
+      load={() => kv.request("GET /quorum-consistency/keys/{key}/replicas", { path: { key } })}
+    >
+      {({ replicas }) =>
+        `on three nodes: ${replicas.map(({ node, state }) => `${node} ${STATES[state]}`).join(", ")}.`
+      }
+    </Loaded>
+  );
   return (
     <>
-      <Nodes kv={kv} />
-      <h2>Which version does each node have?</h2>
-      <Find label="Key, or how it begins" at={PLACE} />
-      {key !== undefined && <Replicas kv={kv} name={key} />}
-      <KeyList
-        at={PLACE}
-        prefix={key}
-        load={(query) => must(kv.request("GET /quorum-consistency/keys", { query }))}
-        put={(key, value) =>
-          kv.request("PUT /quorum-consistency/keys/{key}", { path: { key }, ...value })
-        }
-      />
+      <Keys kv={kv} of="/quorum-consistency" lives={lives} />
+      <Fold title="Nodes">
+        <Nodes kv={kv} />
+      </Fold>
     </>
   );
 }
 
-function Nodes({ kv }: Kv) {
-  const operation = useSignal<string | null>(null);
-  const ended = useSignal(0);
-  const begin = async (begun: Promise<{ readonly operation: string }>) => {
-    operation.value = (await begun).operation;
+function Nodes({ kv }: Pick<DataProps, "kv">) {
+  const latest = useSignal<string | null>(null);
+  const operation = latest.value;
+  const follow = async (begun: Promise<Answer<{ readonly operation: string }>>) => {
+    latest.value = (await begun).data?.operation ?? operation;
+    return begun;
   };
-  const replay = (node: string) =>
-    begin(must(kv.request("POST /quorum-consistency/hints/replay", { body: { node } })));
-  const repair = () => begin(must(kv.request("POST /quorum-consistency/repair", { body: {} })));
-  const discard = () =>
-    begin(must(kv.request("POST /quorum-consistency/bootstrap", { body: { discard: true } })));
   return (
     <>
-      <h2>Nodes</h2>
-      {operation.value !== null && (
-        <Progress
-          key={operation.value}
+      <Loaded
+        load={() => kv.request("GET /quorum-consistency/hints")}
+        againInMs={({ nodes }) => (nodes.some(({ pending }) => pending > 0) ? 2_000 : undefined)}
+      >
+        {({ nodes }) => (
+          <Table
+            title="Nodes"
+            rows={nodes}
+            keyOf={({ node }) => node}
+            columns={{
+              Node: ({ node }) => node,
+              "Keys that it has missed": ({ pending, overflowed }) =>
+                overflowed ? "very many" : pending,
+              Since: ({ oldestAt }) => oldestAt !== null && when(oldestAt),
+            }}
+            actions={({ node, pending }) =>
+              pending > 0 && (
+                <Command
+                  label={`Send ${node} what it has missed`}
+                  says={`${node} gets the newest version of ${pending} keys at once, instead of soon. Reads and writes go on.`}
+                  run={() =>
+                    follow(kv.request("POST /quorum-consistency/hints/replay", { body: { node } }))
+                  }
+                  done="It has begun."
+                />
+              )
+            }
+          />
+        )}
+      </Loaded>
+      {operation !== null && (
+        <Loaded
+          key={operation}
           load={() =>
-            kv.request("GET /quorum-consistency/operations/{operation}", {
-              path: { operation: operation.value ?? "" },
-            })
+            kv.request("GET /quorum-consistency/operations/{operation}", { path: { operation } })
           }
-          onEnd={() => {
-            ended.value += 1;
-          }}
-        />
+          againInMs={({ state }) => (state === "running" ? 1_000 : undefined)}
+        >
+          {({ state, moved, total, detail }) => (
+            <p role="status" class={state === "failed" ? "bad" : undefined}>
+              {state === "running" && <progress value={moved} max={total || 1} aria-label="Done" />}{" "}
+              {detail}
+            </p>
+          )}
+        </Loaded>
       )}
-      <Missed key={ended.value} kv={kv} replay={replay} />
       <div class="actions">
-        <Confirm
+        <Command
           label="Compare all records"
           says="Every record is read on all three nodes, and each node gets what it lacks. Reads and writes go on. It costs some Redis commands for each record."
-          run={repair}
+          run={() => follow(kv.request("POST /quorum-consistency/repair", { body: {} }))}
+          done="It has begun."
         />
       </div>
-      <details class="more">
-        <summary>When two nodes have lost their data</summary>
+      <Fold title="When two nodes have lost their data">
         <p>
           Nobody can tell which writes were acknowledged, so reads and writes are refused. If no
           node can be restored, begin again with empty nodes.
         </p>
-        <Confirm
+        <Command
           label="Delete all keys"
+          isHarmful
           says="All keys of quorum-consistency are deleted on all nodes, for all users of this service. They cannot be restored."
-          run={discard}
+          run={() =>
+            follow(kv.request("POST /quorum-consistency/bootstrap", { body: { discard: true } }))
+          }
+          done="It has begun."
         />
-      </details>
+      </Fold>
     </>
-  );
-}
-
-function Missed({ kv, replay }: Kv & { readonly replay: (node: string) => Promise<void> }) {
-  return (
-    <Loaded of={[kv]} load={() => kv.request("GET /quorum-consistency/hints")}>
-      {({ nodes }) => (
-        <Table
-          title="Nodes"
-          rows={nodes}
-          keyOf={({ node }) => node}
-          empty="There are no nodes."
-          columns={[
-            { name: "Node", cell: ({ node }) => node },
-            {
-              name: "Keys to get",
-              isNumber: true,
-              cell: ({ pending, overflowed }) => (overflowed ? "very many" : pending),
-            },
-            {
-              name: "Since",
-              cell: ({ oldestAt }) =>
-                oldestAt === null ? "" : new Date(oldestAt).toLocaleString(),
-            },
-            {
-              name: "Change",
-              cell: ({ node, pending }) =>
-                pending > 0 && (
-                  <Confirm
-                    label={`Send ${node} what it has missed`}
-                    says={`${node} gets the newest version of ${pending} keys at once, instead of soon. Reads and writes go on.`}
-                    run={() => replay(node)}
-                  />
-                ),
-            },
-          ]}
-        />
-      )}
-    </Loaded>
-  );
-}
-
-function Replicas({ kv, name }: Kv & { readonly name: string }) {
-  const load = () =>
-    kv.request("GET /quorum-consistency/keys/{key}/replicas", { path: { key: name } });
-  return (
-    <Loaded of={[kv, name]} load={load}>
-      {({ replicas }) => (
-        <Table
-          title={`Versions of ${name}`}
-          rows={replicas}
-          keyOf={({ node }) => node}
-          empty="There are no nodes."
-          columns={[
-            { name: "Node", cell: ({ node }) => node },
-            { name: "State", cell: ({ state }) => STATES[state] },
-            { name: "Version", cell: ({ version }) => version ?? "no such key" },
-          ]}
-        />
-      )}
-    </Loaded>
   );
 }

@@ -1,59 +1,141 @@
-/** @module The policies for operators, and what a key has used. */
+/** @module The policies, who is limited now, and what a key has used. */
+
+import type { AnswerOf } from "../../../../shared/client/index.ts";
 import type { DataProps } from "../../app/panels.ts";
-import { linkTo } from "../../app/place.ts";
-import { Find } from "../../view/find.tsx";
-import { Loaded } from "../../view/loaded.tsx";
-import { Table } from "../../view/table.tsx";
+import { Browser } from "../../view/data/browser.tsx";
+import { Command } from "../../view/data/command.tsx";
+import { Loaded } from "../../view/data/loaded.tsx";
+import { Facts } from "../../view/data/parts.tsx";
+import { duration } from "../../view/duration.ts";
+import { must } from "../../view/must.ts";
 import { spanOf } from "./span.ts";
-import { StoredPolicy } from "./stored-policy.tsx";
 
-const PLACE = ["rate-limiting", "data"] as const;
-/** The service tells at most 1,000 at once. */
-const SHOWN_MAX = 100;
+const POLICY = "/rate-limiting/policies/{policy}";
 
-export function Data({ kv, at: [wanted = "", key] }: DataProps) {
+type Kv = Pick<DataProps, "kv">;
+type Policy = NonNullable<AnswerOf<`GET ${typeof POLICY}`>["data"]>;
+
+export function Data({ kv }: DataProps) {
+  return (
+    <Browser
+      title="Policies"
+      about="Choose a policy to see who is limited now, and what a key has used."
+      load={() => kv.request("GET /rate-limiting/policies")}
+      entries={({ policies }) =>
+        policies.map((one) => ({ name: one.policy, preview: `${one.limit} ${spanOf(one)}` }))
+      }
+    >
+      {(policy) => (
+        <Loaded load={() => kv.request(`GET ${POLICY}`, { path: { policy } })}>
+          {(stored) => <StoredPolicy kv={kv} stored={stored} />}
+        </Loaded>
+      )}
+    </Browser>
+  );
+}
+
+function StoredPolicy({ kv, stored }: Kv & { readonly stored: Policy }) {
+  const { policy, revision, period, burst, windowMs, ...rest } = stored;
+  const path = { policy };
+  const changeLimit = async (limit: number) => {
+    const current = await must(kv.request(`GET ${POLICY}`, { path }));
+    if (current.revision !== revision)
+      throw new Error("Somebody has changed the policy meanwhile. Cancel to see it.");
+    const span = period === undefined ? { windowMs } : { period };
+    // Without a burst the policy gets that of the new limit.
+    const body = { ...rest, ...span, limit, ...(burst !== rest.limit && { burst }) };
+    return kv.request(`PUT ${POLICY}`, { path, body });
+  };
   return (
     <>
-      <h2>Policies</h2>
-      <Find label="Part of the name" at={PLACE} />
-      <Loaded of={[kv]} load={() => kv.request("GET /rate-limiting/policies")}>
-        {({ policies }, again) => {
-          const found = policies.filter(({ policy }) => policy.includes(wanted));
-          const one = found.find(({ policy }) => policy === wanted);
-          return (
-            <>
-              <Table
-                title="Policies"
-                rows={found.slice(0, SHOWN_MAX)}
-                keyOf={({ policy }) => policy}
-                empty={wanted === "" ? "No policies yet." : `No policy has ${wanted} in its name.`}
-                columns={[
-                  {
-                    name: "Policy",
-                    cell: ({ policy }) => <a href={linkTo(...PLACE, policy)}>{policy}</a>,
-                  },
-                  {
-                    name: "Each key may send",
-                    cell: (policy) => `${policy.limit} ${spanOf(policy)}`,
-                  },
-                  { name: "At once", isNumber: true, cell: ({ burst }) => burst },
-                  {
-                    name: "While Redis is down",
-                    cell: ({ onError }) => (onError === "open" ? "all pass" : "all get 503"),
-                  },
-                  { name: "Algorithm", cell: ({ algorithm }) => algorithm },
-                ]}
-              />
-              {found.length > SHOWN_MAX && (
-                <p>{found.length - SHOWN_MAX} more. Search for a part of the name.</p>
-              )}
-              {one !== undefined && (
-                <StoredPolicy kv={kv} policy={one} name={key} onChange={again} />
-              )}
-            </>
-          );
+      <Facts
+        of={{
+          "Each key may send": `${rest.limit} ${spanOf(stored)}`,
+          "At once": burst !== rest.limit && burst,
+          Algorithm: rest.algorithm,
+          "While Redis is down": rest.onError === "open" ? "all pass" : "all get 503",
         }}
-      </Loaded>
+      />
+      <div class="actions">
+        <Command
+          label="Change the limit"
+          fields={{
+            limit: {
+              label: `How many may each key send ${spanOf(stored)}?`,
+              value: `${rest.limit}`,
+              kind: "number",
+            },
+          }}
+          run={(text) => changeLimit(Number(text("limit")))}
+        />
+        <Command
+          label={`Delete ${policy}`}
+          isHarmful
+          says={`The policy ${policy} is deleted, with what all keys have used. Programs that ask for it get 404 until somebody creates it again.`}
+          run={() => kv.request(`DELETE ${POLICY}`, { path })}
+          closes
+        />
+      </div>
+      <Browser
+        title="Limited keys"
+        about="These keys have nothing left now. Search for any other key to see what it has used."
+        load={({ prefix: _, ...query }) => kv.request(`GET ${POLICY}/limited`, { path, query })}
+        entries={({ keys }) =>
+          keys.map(({ key, retryAfterMs }) => ({
+            name: key,
+            note: `for ${duration(retryAfterMs)}`,
+          }))
+        }
+        isCostly
+        opensAnyName
+      >
+        {(name) => <KeyUse kv={kv} stored={stored} name={name} />}
+      </Browser>
     </>
+  );
+}
+
+function KeyUse({
+  kv,
+  stored: { policy, period },
+  name: key,
+}: Kv & { readonly stored: Policy; readonly name: string }) {
+  const path = { policy, key };
+  return (
+    <Loaded load={() => kv.request(`GET ${POLICY}/keys/{key}`, { path })}>
+      {({ allowed, remaining, resetMs, retryAfterMs }) => (
+        <>
+          <p>
+            {allowed
+              ? `It may send ${remaining} more now.`
+              : `It is refused. Its next request may pass in ${duration(retryAfterMs)}.`}{" "}
+            {period === undefined
+              ? resetMs > 0 &&
+                `Everything it has used is back in ${duration(resetMs)}, if it sends nothing until then.`
+              : `The next ${period} begins in ${duration(resetMs)}.`}
+          </p>
+          <div class="actions">
+            <Command
+              label="Give back"
+              fields={{
+                units: { label: `How many requests shall ${key} get back?`, kind: "number" },
+              }}
+              run={(text) =>
+                kv.request(`POST ${POLICY}/settle`, {
+                  path,
+                  body: { key, units: -Number(text("units")) },
+                })
+              }
+            />
+            <Command
+              label="Reset"
+              isHarmful
+              says={`The service forgets what ${key} has used of ${policy}. Its next requests pass as if they were the first.`}
+              run={() => kv.request(`DELETE ${POLICY}/keys/{key}`, { path })}
+            />
+          </div>
+        </>
+      )}
+    </Loaded>
   );
 }

@@ -1,82 +1,75 @@
-/** @module For operators: where a user is signed in, and how to end that. */
+/** @module Who is signed in, on which devices, and how to end that. */
 import type { DataProps } from "../../app/panels.ts";
-import { Confirm } from "../../view/confirm.tsx";
-import { Find } from "../../view/find.tsx";
-import { Loaded } from "../../view/loaded.tsx";
-import { must } from "../../view/must.ts";
-import { Table } from "../../view/table.tsx";
+import { Browser } from "../../view/data/browser.tsx";
+import { Command } from "../../view/data/command.tsx";
+import { Loaded } from "../../view/data/loaded.tsx";
+import { counted, Table, when } from "../../view/data/parts.tsx";
 
-export function Data({ kv, at: [userId] }: DataProps) {
+const SESSIONS = "/session-store/users/{userId}/sessions";
+
+export function Data({ kv }: DataProps) {
   return (
-    <>
-      <h2>Where is a user signed in?</h2>
-      <Find label="User" at={["session-store", "data"]} />
-      {userId === undefined ? (
-        <p class="soft">Enter the userId that your backend has sent with the sign-in.</p>
-      ) : (
-        <Sessions kv={kv} userId={userId} />
-      )}
-    </>
+    <Browser
+      title="Users"
+      about="Those who are signed in, by the userId that your backend has sent. Choose one to see the devices."
+      load={({ prefix: _, ...query }) => kv.request("GET /session-store/users", { query })}
+      entries={({ users }) =>
+        users.map(({ userId, guest, sessions }) => ({
+          name: userId,
+          note: guest ? "guest" : counted(sessions, "session"),
+        }))
+      }
+      isCostly
+      opensAnyName
+    >
+      {(userId) => <Sessions kv={kv} userId={userId} />}
+    </Browser>
   );
 }
 
 function Sessions({ kv, userId }: Pick<DataProps, "kv"> & { readonly userId: string }) {
-  const path = { userId };
   return (
-    <Loaded
-      of={[kv, userId]}
-      load={() => kv.request("GET /session-store/users/{userId}/sessions", { path })}
-    >
-      {({ sessions }, again) => (
+    <Loaded load={() => kv.request(`GET ${SESSIONS}`, { path: { userId } })}>
+      {({ sessions }) => (
         <>
           <Table
             title={`Sessions of ${userId}`}
             rows={sessions}
             keyOf={({ publicId }) => publicId}
             empty={`${userId} is not signed in anywhere.`}
-            columns={[
-              { name: "Device", cell: ({ device }) => device ?? "no name" },
-              { name: "Signed in", cell: ({ createdAt }) => timeOf(createdAt) },
-              { name: "Last seen", cell: ({ lastSeenAt }) => timeOf(lastSeenAt) },
-              {
-                name: "Change",
-                cell: ({ publicId, device }) => (
-                  <Confirm
-                    label={`End ${device ?? "this session"}`}
-                    says={`${userId} is signed out on ${device ?? "this device"} with the next request. The fields and the cart of this session are deleted.`}
-                    run={() =>
-                      must(
-                        kv.request("DELETE /session-store/users/{userId}/sessions/{publicId}", {
-                          path: { userId, publicId },
-                        }),
-                      ).then(again)
-                    }
-                  />
-                ),
-              },
-            ]}
+            columns={{
+              Device: ({ device }) => device ?? "no name",
+              "Signed in": ({ createdAt }) => when(createdAt),
+              "Last seen": ({ lastSeenAt }) => when(lastSeenAt),
+            }}
+            actions={({ publicId, device }) => (
+              <Command
+                label="End"
+                button="End the session"
+                isHarmful
+                says={`${userId} is signed out on ${device ?? "this device"} with the next request. The fields and the cart of this session are deleted.`}
+                run={() =>
+                  kv.request(`DELETE ${SESSIONS}/{publicId}`, { path: { userId, publicId } })
+                }
+                done="The session is ended."
+              />
+            )}
           />
           <p class="soft">
             A user may have been here up to 15 minutes after “last seen”, and up to a day in a
             session that stays signed in for long.
           </p>
           {sessions.length > 1 && (
-            <Confirm
+            <Command
               label="End all sessions"
+              isHarmful
               says={`${userId} is signed out on every device with the next request. The fields and carts of these sessions are deleted.`}
-              run={() =>
-                must(kv.request("DELETE /session-store/users/{userId}/sessions", { path })).then(
-                  again,
-                )
-              }
+              run={() => kv.request(`DELETE ${SESSIONS}`, { path: { userId } })}
+              done="All sessions are ended."
             />
           )}
         </>
       )}
     </Loaded>
   );
-}
-
-function timeOf(ms: number): string {
-  return new Date(ms).toLocaleString();
 }

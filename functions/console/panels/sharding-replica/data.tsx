@@ -1,76 +1,189 @@
-/** @module Sharding for operators: the shards with their slots and lag, the slots that move, and where a key is. */
-import { useRef } from "preact/hooks";
+/** @module The keys of all shards, and for operators the shards with their lag, and the slots that move. */
 import type { DataProps } from "../../app/panels.ts";
-import { Confirm } from "../../view/confirm.tsx";
-import { Find } from "../../view/find.tsx";
-import { KeyList, type KeysQuery } from "../../view/keys/key-list.tsx";
-import type { GivenValue } from "../../view/keys/store-value.tsx";
-import { Loaded } from "../../view/loaded.tsx";
-import { must } from "../../view/must.ts";
-import { ShardTable } from "./shard-table.tsx";
+import { Command } from "../../view/data/command.tsx";
+import { Keys } from "../../view/data/keys.tsx";
+import { Loaded } from "../../view/data/loaded.tsx";
+import { Fold, Table } from "../../view/data/parts.tsx";
+import { isMoving, lagInWords, lossInWords, type Migration, type Shard } from "./shards.ts";
 
-const PLACE = ["sharding-replica", "data"] as const;
+type Kv = Pick<DataProps, "kv">;
 
-export function Data({ kv, at: [key] }: DataProps) {
+const PHASES: Readonly<Record<Migration["phase"], string>> = {
+  dual: "The new owners get ready.",
+  copying: "The records are being copied.",
+  verifying: "Both copies are being compared.",
+  switching:
+    "The slots get their new owner. The old copies stay for some seconds, so that it can be undone.",
+  cleaning: "The old copies are being deleted.",
+  done: "The last migration is done.",
+  rolling_back: "The slots are moving back.",
+  rolled_back: "The last migration was undone.",
+};
+const CAN_BE_UNDONE: ReadonlySet<string> = new Set(["dual", "copying", "verifying", "switching"]);
+const MEANWHILE = "Reads and writes go on. You can undo it until the old copies are deleted.";
+/** The service waits until no Worker uses the old primary any more. */
+const FAIL_OVER_MS = 20_000;
+
+export function Data({ kv }: DataProps) {
+  const lives = (key: string) => (
+    <Loaded load={() => kv.request("GET /sharding-replica/shards/locate", { query: { key } })}>
+      {({ slot, shard, migratingTo }) =>
+        `in slot ${slot} on ${shard}${migratingTo ? `, which is moving to ${migratingTo}` : ""}.`
+      }
+    </Loaded>
+  );
   return (
     <>
-      <ShardTable kv={kv} />
-      <h2>Where is a key?</h2>
-      <Find label="Key, or how it begins" at={PLACE} />
-      {key !== undefined && <KeyPlace kv={kv} name={key} />}
-      <Keys kv={kv} prefix={key} />
-      <h2>Do keys answer 503 data_lost?</h2>
-      <p>
-        Then a Redis came back without its data. Restore its backup, or let a replica take over. If
-        neither is possible, accept the loss.
-      </p>
-      <AcceptLoss kv={kv} />
+      <Keys kv={kv} of="/sharding-replica" lives={lives} />
+      <Fold title="Shards">
+        <Shards kv={kv} />
+        <Moving kv={kv} />
+        <Fold title="When keys answer 503 data_lost">
+          <p>
+            Then a Redis came back without its data. Restore its backup, or let a replica take over.
+            If neither is possible, accept the loss.
+          </p>
+          <Command
+            label="Accept the loss"
+            isHarmful
+            says="Slots whose data is lost are served again, as if their keys had never existed. Slots that still have their data stay as they are. This cannot be undone."
+            run={() => kv.request("POST /sharding-replica/bootstrap", { body: { discard: true } })}
+          />
+        </Fold>
+      </Fold>
     </>
   );
 }
 
-type Kv = Pick<DataProps, "kv">;
-
-/** Replicas answer the list. The session of the last write keeps them from leaving it out. */
-function Keys({ kv, prefix }: Kv & { readonly prefix: string | undefined }) {
-  const session = useRef<{ readonly "Kv-Session"?: string }>({});
-  const put = async (key: string, { headers, ...value }: GivenValue) => {
-    const answer = await kv.request("PUT /sharding-replica/keys/{key}", {
-      path: { key },
-      headers: { ...headers, ...session.current },
-      ...value,
-    });
-    const sent = answer.response?.headers.get("Kv-Session") ?? null;
-    if (sent !== null) session.current = { "Kv-Session": sent };
-    return answer;
-  };
-  const load = (query: KeysQuery) =>
-    must(kv.request("GET /sharding-replica/keys", { query, headers: session.current }));
-  return <KeyList at={PLACE} prefix={prefix} load={load} put={put} />;
-}
-
-function KeyPlace({ kv, name }: Kv & { readonly name: string }) {
+function Shards({ kv }: Kv) {
+  const down = <b class="bad">down</b>;
   return (
     <Loaded
-      of={[kv, name]}
-      load={() => kv.request("GET /sharding-replica/shards/locate", { query: { key: name } })}
+      load={() => kv.request("GET /sharding-replica/shards")}
+      againInMs={({ shards }) => (shards.some(isMoving) ? 1_000 : 10_000)}
     >
-      {({ slot, shard, migratingTo }) => (
-        <p>
-          <b>{name}</b> belongs to slot {slot} on {shard}
-          {migratingTo !== undefined && `, which is moving to ${migratingTo}`}.
-        </p>
+      {({ shards }) => (
+        <>
+          <Table
+            title="Shards"
+            rows={shards}
+            keyOf={({ id }) => id}
+            columns={{
+              Shard: ({ id }) => id,
+              State: ({ state }) => state,
+              Slots: ({ slots }) => slots,
+              Primary: ({ primary }) => (primary.state === "up" ? "up" : down),
+              Replicas: ({ replicas }) =>
+                replicas.map(({ id, state, lagMs }) => (
+                  <div key={id}>
+                    {id}: {state === "up" ? lagInWords(lagMs) : down}
+                  </div>
+                )),
+            }}
+            actions={({ id, slots, replicas, primary }) => (
+              <>
+                {slots > 0 && replicas.length > 0 && <FailOver kv={kv} id={id} primary={primary} />}
+                {slots > 0 && !shards.some(isMoving) && (
+                  <Command
+                    label={`Remove ${id}`}
+                    isHarmful
+                    says={`All slots of ${id} move to the other shards, with all their keys. ${MEANWHILE}`}
+                    run={() => kv.request("DELETE /sharding-replica/shards/{id}", { path: { id } })}
+                    done="The slots begin to move."
+                  />
+                )}
+              </>
+            )}
+          />
+          <div class="actions">
+            <Command
+              label="Add a shard"
+              says={`It takes an equal share of the slots from the other shards, with all their keys. ${MEANWHILE}`}
+              fields={{
+                id: {
+                  label: "Its id in REDIS_SHARDS",
+                  value: shards.find(({ slots }) => slots === 0)?.id,
+                },
+              }}
+              run={(text) =>
+                kv.request("POST /sharding-replica/shards", { body: { id: text("id").trim() } })
+              }
+              done="The slots begin to move."
+            />
+          </div>
+        </>
       )}
     </Loaded>
   );
 }
 
-function AcceptLoss({ kv }: Kv) {
+function FailOver({ kv, id, primary }: Kv & Pick<Shard, "id" | "primary">) {
+  const risk =
+    primary.state === "up"
+      ? `answers, so nothing gets lost. Writes to ${id} wait for up to 2 seconds.`
+      : "does not answer, so its last writes can be lost for good. This takes up to 15 seconds.";
   return (
-    <Confirm
-      label="Accept the loss"
-      says="Slots whose data is lost are served again, as if their keys had never existed. Slots that still have their data stay as they are. This cannot be undone."
-      run={() => must(kv.request("POST /sharding-replica/bootstrap", { body: { discard: true } }))}
+    <Command
+      label={`Fail over ${id}`}
+      isHarmful
+      says={`The most advanced replica of ${id} becomes its primary. The old primary ${risk}`}
+      run={() =>
+        kv.request("POST /sharding-replica/shards/{id}/failover", {
+          path: { id },
+          deadlineMs: FAIL_OVER_MS,
+        })
+      }
+      done={({ promoted, lostAtMost: { writes, sinceMs, slots } }) =>
+        [
+          `${promoted} is the primary of ${id}.`,
+          writes === 0 && slots === 0 ? "No write is lost." : lossInWords(sinceMs),
+          slots > 0 ? `${slots} slots that had just moved here are lost.` : "",
+          "Write the new primary into REDIS_SHARDS and deploy. Empty the old one before it comes back.",
+        ].join(" ")
+      }
     />
+  );
+}
+
+function Moving({ kv }: Kv) {
+  const path = { migration: "latest" };
+  const load = async () => {
+    const { data = null, error } = await kv.request(
+      "GET /sharding-replica/migrations/{migration}",
+      { path },
+    );
+    // A key that may not see migrations still sees the shards.
+    return !error || /^(no_such_migration|missing_scope)$/.test(error.code) ? { data } : { error };
+  };
+  return (
+    <Loaded
+      load={load}
+      againInMs={(migration) =>
+        /^(done|rolled_back)$/.test(migration?.phase ?? "done") ? 10_000 : 1_000
+      }
+    >
+      {(migration) => {
+        if (migration === null) return null;
+        const { phase, movedSlots, totalSlots, copiedKeys, longestPauseMs, trouble } = migration;
+        return (
+          <>
+            <p>
+              {PHASES[phase]} {movedSlots} of {totalSlots} slots have moved, with {copiedKeys} keys.
+              The longest time that a slot took no writes was {longestPauseMs} ms.
+            </p>
+            {trouble !== null && <p class="problem">It does not continue: {trouble}</p>}
+            {CAN_BE_UNDONE.has(phase) && (
+              <Command
+                label="Undo the migration"
+                says="All slots go back to where they were. What was written in the meantime is kept."
+                run={() =>
+                  kv.request("POST /sharding-replica/migrations/{migration}/rollback", { path })
+                }
+              />
+            )}
+          </>
+        );
+      }}
+    </Loaded>
   );
 }

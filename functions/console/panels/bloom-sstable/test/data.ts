@@ -1,8 +1,24 @@
 import type { Page } from "playwright-core";
-import { storeValue } from "../../../test/stored-value.ts";
+import type { Client } from "../../../../../shared/client/index.ts";
+import { choose, press, search, useKeys } from "../../../test/data-steps.ts";
+import { must } from "../../../view/must.ts";
 
-export async function useData(page: Page): Promise<void> {
-  await page.getByLabel("Name of the store").fill("codes");
-  await page.keyboard.press("Enter");
-  await storeValue(page);
+export async function prepare(kv: Client): Promise<void> {
+  for (const store of ["codes", "colours"]) {
+    const input = { path: { store, key: "a" }, body: Uint8Array.of(0xff, 1) };
+    await must(kv.request("PUT /bloom-sstable/stores/{store}/keys/{key}", input));
+  }
+}
+
+export async function useData(page: Page, kv: Client): Promise<void> {
+  await page.getByRole("link", { name: "colours" }).waitFor();
+  await search(page, "Stores", "col");
+  await page.getByText("1 begins with “col”.").waitFor();
+  await choose(page, "Stores", "codes");
+  await page.getByRole("link", { name: "a (bytes)" }).press("Enter");
+  await page.getByText("ff 01").waitFor();
+  await useKeys(page, kv, "/bloom-sstable/stores/{store}", /in the Durable Object of codes/);
+  await page.getByText("Sizes, merging and damage").press("Enter");
+  await press(page, "Check everything for damage");
+  await page.getByText("were read. Damaged: nothing.").waitFor();
 }

@@ -1,8 +1,6 @@
 import type { Page } from "playwright-core";
-import { storeValue } from "../../../test/stored-value.ts";
+import type { Client } from "../../../../../shared/client/index.ts";
+import { useKeys } from "../../../test/data-steps.ts";
 
-export async function useData(page: Page): Promise<void> {
-  await page.getByRole("button", { name: "List all keys" }).click();
-  await page.getByRole("button", { name: "Read again" }).last().waitFor();
-  await storeValue(page);
-}
+export const useData = (page: Page, kv: Client) =>
+  useKeys(page, kv, "/coordinator-ring", /in partition \d+ on node-.* leads it/);

@@ -1,38 +1,41 @@
 import type { Page } from "playwright-core";
 import type { Client } from "../../../../../shared/client/index.ts";
+import { choose, command, press, search, seeRefusal } from "../../../test/data-steps.ts";
 import { must } from "../../../view/must.ts";
 
 export async function prepare(kv: Client): Promise<void> {
   const path = { board: "arena" };
   const board = { order: "desc", mode: "best", tie: "earliest", windows: ["daily"] } as const;
   await must(kv.request("PUT /leaderboard/boards/{board}", { path, body: board }));
-  const scores = ["ann", "bob", "cid"].map((member, index) => ({ member, score: 30 - index }));
-  await must(
-    kv.request("POST /leaderboard/boards/{board}/scores/batch", { path, body: { scores } }),
-  );
+  const members = ["ann", "bob", "cid", ...Array.from({ length: 97 }, (_, index) => `p${index}`)];
+  const submit = (scores: { member: string; score: number }[]) =>
+    must(kv.request("POST /leaderboard/boards/{board}/scores/batch", { path, body: { scores } }));
+  await submit(members.map((member, index) => ({ member, score: 130 - index })));
+  await submit([{ member: "pz", score: 0 }]);
 }
 
 export async function useData(page: Page): Promise<void> {
-  await page.getByLabel("Beginning of the name").fill("arena");
-  await page.keyboard.press("Enter");
+  await choose(page, "Boards", "arena");
   await page.getByRole("link", { name: "Today" }).click();
-  await page.getByText(/^This ranking ends in [\d.]+ (hour|minute|second)s?: /).waitFor();
+  await page.getByText(/This ranking ends in [\d.]+ (hour|minute|second)s?: /).waitFor();
 
-  await page.getByLabel("Friends").fill("cid, dan, bob");
+  await search(page, "Members", "p");
+  await page.getByText("97 in the first 100 begin with “p”. There may be more.").waitFor();
+  await press(page, "Look further");
+  await page.getByText("98 begin with “p”.").waitFor();
+
+  await page.getByText("Rank friends").press("Enter");
+  await page.getByLabel("Members, with commas").fill("cid, dan, bob");
   await page.keyboard.press("Enter");
   const friends = page.getByRole("region", { name: "Friends only" });
-  await friends.getByRole("row", { name: "1 bob 29" }).waitFor();
-  await friends.getByRole("row", { name: "2 cid 28" }).waitFor();
+  await friends.getByRole("row", { name: "1 bob 129" }).waitFor();
+  await friends.getByRole("row", { name: "2 cid 128" }).waitFor();
   await page.getByText("Without a score here: dan.").waitFor();
 
-  await page.getByLabel("Member", { exact: true }).fill("bob");
-  await page.keyboard.press("Enter");
-  const metadata = page.getByLabel("Metadata of bob");
-  await metadata.fill("red");
-  await page.keyboard.press("Enter");
-  await page.getByText("This is no JSON.").waitFor();
-  await metadata.fill('{"car":"red"}');
-  await page.keyboard.press("Enter");
-  // In the table of the best, among the friends and the neighbours.
-  await page.getByRole("row", { name: 'bob 29 {"car":"red"}' }).nth(2).waitFor();
+  await choose(page, "Members", "bob");
+  await command(page, "Change the metadata", { Metadata: "red" });
+  await seeRefusal(page, "This is no JSON.");
+  await command(page, "Change the metadata", { Metadata: '{"car":"red"}' });
+  // Among the friends and the neighbours.
+  await page.getByRole("row", { name: 'bob 129 {"car":"red"}' }).nth(1).waitFor();
 }

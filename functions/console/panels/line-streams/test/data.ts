@@ -1,19 +1,49 @@
 import type { Page } from "playwright-core";
+import { expect } from "vitest";
 import type { Client } from "../../../../../shared/client/index.ts";
+import { choose, command, press } from "../../../test/data-steps.ts";
 import { must } from "../../../view/must.ts";
 
+const GROUP = "/line-streams/topics/{topic}/groups/{group}";
+const path = { topic: "reminders", group: "mail" };
+const PHONE = { width: 390, height: 844 };
+
+const poll = async (kv: Client) =>
+  (
+    await must(
+      kv.request(`POST ${GROUP}/poll`, { path, body: { consumer: "ann", max: 1, waitMs: 0 } }),
+    )
+  ).messages;
+
+/** A message that has become a dead letter. */
 export async function prepare(kv: Client): Promise<void> {
-  const path = { topic: "reminders" };
   await must(kv.request("PUT /line-streams/topics/{topic}", { path, body: { partitions: 2 } }));
+  await must(
+    kv.request(`PUT ${GROUP}`, {
+      path,
+      body: { from: "earliest", visibilityMs: 60_000, maxDeliveries: 1 },
+    }),
+  );
+  const body = { payload: { remind: "x".repeat(200) } };
+  await must(kv.request("POST /line-streams/topics/{topic}/messages", { path, body }));
+  const receipts = (await poll(kv)).map(({ receipt }) => receipt);
+  await must(kv.request(`POST ${GROUP}/nack`, { path, body: { receipts, delayMs: 0 } }));
+  await poll(kv);
 }
 
-export async function useData(page: Page): Promise<void> {
-  await page.getByRole("link", { name: "reminders" }).click();
-  await page.getByText("0 messages in 2 partitions.").waitFor();
-  await page.getByText("Send a message for later").click();
-  await page.getByLabel("Message, in JSON").fill('{"pay":7}');
-  await page.getByLabel("In how many minutes?").fill("1.5");
-  await page.keyboard.press("Enter");
-  await page.getByText("0 messages in 2 partitions. 1 more is for later.").waitFor();
+export async function useData(page: Page, kv: Client): Promise<void> {
+  await page.setViewportSize(PHONE);
+  await choose(page, "Topics", "reminders");
+  await command(page, "Send a message", { Message: '{"pay":7}', "In how many minutes?": "1.5" });
+  await page.getByText("in 2 partitions. 1 more is for later.").waitFor();
   await page.getByText(/^The groups get it on /).waitFor();
+
+  await choose(page, "Groups", "mail");
+  const box = await page.getByRole("button", { name: "Discard" }).boundingBox();
+  expect(box && box.x + box.width).toBeLessThan(PHONE.width);
+  await press(page, "Send again");
+  await page.getByText("None. Every message was done").waitFor();
+  // The focus has not gone with the button.
+  await page.getByRole("region", { name: "Groups: mail" }).and(page.locator(":focus")).waitFor();
+  expect(await poll(kv)).toMatchObject([{ payload: { remind: expect.any(String) } }]);
 }

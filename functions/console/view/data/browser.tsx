@@ -1,0 +1,168 @@
+/**
+ * @module
+ * The frame of all data views: a list of names with a search, and beside it the one that is open. That may have a list of its
+ * own. Each open name is a part of the address: `#/bloom-sstable/data/<store>/<key>`.
+ */
+import { useSignal } from "@preact/signals";
+import type { ComponentChildren } from "preact";
+import { useContext, useEffect, useRef } from "preact/hooks";
+import { linkTo, place } from "../../app/place.ts";
+import { Here, Notice } from "./command.tsx";
+import { type Answer, Paged, type Pages, refresh } from "./loaded.tsx";
+
+export interface Entry {
+  readonly name: string;
+  /** Beside the name. */
+  readonly note?: string | undefined;
+  /** Below it. */
+  readonly preview?: string | undefined;
+  readonly isBad?: boolean;
+}
+
+export interface Query {
+  readonly prefix: string;
+  readonly cursor?: string;
+}
+
+export interface BrowserProps<Page> {
+  /** What it lists: "Keys". */
+  readonly title: string;
+  /** Says what these are while none is open. */
+  readonly about: string;
+  /** May ignore the prefix: then the list is searched here, as far as it is read. */
+  readonly load: (query: Query) => Promise<Answer<Page>>;
+  readonly entries: (page: Page) => readonly Entry[];
+  /** The list begins anew when this changes. */
+  readonly order?: string;
+  /** A part of the address before the open name. */
+  readonly under?: string;
+  /** A name can be opened also if the list does not have it, or not in its first pages. */
+  readonly opensAnyName?: boolean;
+  /** Listing takes many commands, or sets nodes up. On a deployment it waits until somebody searches. */
+  readonly isCostly?: boolean;
+  /** Buttons above the list. */
+  readonly tools?: ComponentChildren;
+  /** What is shown of the open one. */
+  readonly children: (name: string) => ComponentChildren;
+}
+
+export function Browser<Page extends object>(props: BrowserProps<Page>) {
+  const { title, about, load, entries, order, under, opensAnyName, isCostly, tools } = props;
+  const outer = useContext(Here);
+  const top = [place.value[0] ?? "", "data"];
+  const at = [...(outer ?? top), ...(under === undefined ? [] : [under])];
+  const open = place.value[at.length];
+  const search = useSignal(isCostly && !LOCAL_STACK ? null : "");
+  const prefix = search.value;
+  const isFound = ({ name }: Entry) => name.startsWith(prefix ?? "");
+  const [list, opened] = [useRef<HTMLElement>(null), useRef<HTMLElement>(null)];
+  const before = useRef(open);
+  // On a narrow screen only one of the two is shown.
+  useEffect(() => {
+    if (before.current !== open) (open === undefined ? list : opened).current?.focus();
+    before.current = open;
+  }, [open]);
+  const submit = (event: SubmitEvent & { readonly currentTarget: HTMLFormElement }) => {
+    event.preventDefault();
+    const text = String(new FormData(event.currentTarget).get("prefix"));
+    if (text === prefix) refresh();
+    search.value = text;
+  };
+  const link = ({ name, note, preview, isBad }: Entry) => (
+    <li key={name} class={name === prefix ? "exact" : undefined}>
+      <a href={linkTo(...at, name)} aria-current={name === open ? "true" : undefined}>
+        <b>{name}</b> <small class={isBad ? "bad" : undefined}>{note}</small>{" "}
+        {preview !== undefined && <span>{preview}</span>}
+      </a>
+    </li>
+  );
+  const found = (pages: Pages<Entry>, more: ComponentChildren) => {
+    const shown = [...new Map(pages.rows.filter(isFound).map((row) => [row.name, row])).values()];
+    return (
+      <>
+        <ul>{shown.map(link)}</ul>
+        <footer>
+          <p role="status">{howFar(pages, shown.length, prefix ?? "")}</p>
+          {more}
+        </footer>
+      </>
+    );
+  };
+  const [Title, Name] = outer === null ? (["h2", "h2"] as const) : (["h3", "h3"] as const);
+  return (
+    <div class={open === undefined ? "browser" : "browser has-open"}>
+      <section class="names" aria-label={title} ref={list} tabIndex={-1}>
+        <div class="top">
+          <Title>{title}</Title>
+          <Here.Provider value={at}>{tools}</Here.Provider>
+        </div>
+        <form onSubmit={submit}>
+          <input
+            name="prefix"
+            type="search"
+            placeholder="Begins with"
+            aria-label={`Search ${title.toLowerCase()}`}
+            autocapitalize="off"
+            spellcheck={false}
+          />
+          <button type="submit" class="action">
+            Search
+          </button>
+        </form>
+        {prefix === null ? (
+          <footer>Search with an empty field to list all.</footer>
+        ) : (
+          <Paged
+            key={`${order} ${prefix}`}
+            load={(from) => load({ prefix, ...from })}
+            rows={entries}
+            isFound={isFound}
+          >
+            {found}
+          </Paged>
+        )}
+        {opensAnyName && prefix && (
+          <a class="any-name" href={linkTo(...at, prefix)}>
+            Open exactly “{prefix}”
+          </a>
+        )}
+      </section>
+      {open === undefined ? (
+        <p class="about">{about}</p>
+      ) : (
+        <section
+          class="opened"
+          key={open}
+          aria-label={`${title}: ${open}`}
+          ref={opened}
+          tabIndex={-1}
+        >
+          <a class="back" href={linkTo(...at)}>
+            ← {title}
+          </a>
+          <div class="top">
+            <Name>{open}</Name>
+            {outer === null && (
+              <button type="button" class="action" onClick={refresh}>
+                Refresh
+              </button>
+            )}
+          </div>
+          <Here.Provider value={[...at, open]}>{props.children(open)}</Here.Provider>
+        </section>
+      )}
+      {outer === null && <Notice />}
+    </div>
+  );
+}
+
+/** A search that has not come to the end must not look like one that has. */
+function howFar({ rows, requests, cursor }: Pages<Entry>, found: number, prefix: string): string {
+  const begin = prefix === "" ? "" : ` ${found > 1 ? "begin" : "begins"} with “${prefix}”`;
+  if (cursor === null) return `${found || "None"}${begin || (found > 0 ? " in all" : "")}.`;
+  const pages = requests === 1 ? "page" : `${requests} pages`;
+  const looked = rows.some(({ name }) => !name.startsWith(prefix))
+    ? rows.length.toLocaleString("en")
+    : pages;
+  return `${found || "None"} in the first ${looked}${begin}. There may be more.`;
+}

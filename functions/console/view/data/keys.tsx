@@ -1,0 +1,135 @@
+/** @module The browser of keys, for the four patterns that have them. */
+import { useSignal } from "@preact/signals";
+import type { ComponentChildren } from "preact";
+import type { Client } from "../../../../shared/client/index.ts";
+import { duration } from "../duration.ts";
+import { Browser } from "./browser.tsx";
+import { Command } from "./command.tsx";
+import { Loaded } from "./loaded.tsx";
+import { ShownValue, unless412, valueIn } from "./shown-value.tsx";
+import { isJson, previewOf } from "./value.ts";
+
+export interface KeysProps {
+  readonly kv: Client;
+  readonly of:
+    | "/coordinator-ring"
+    | "/quorum-consistency"
+    | "/sharding-replica"
+    | "/bloom-sstable/stores/{store}";
+  /** Only a store has its keys in order. */
+  readonly store?: string;
+  /** One line that says where a key is stored. */
+  readonly lives: (key: string) => ComponentChildren;
+}
+
+const PAGE = 20;
+const SECOND_MS = 1_000;
+
+const NEW_KEY = {
+  key: { label: "Key" },
+  value: { label: "Value, as JSON or text", kind: "lines", isOptional: true },
+  seconds: { label: "Seconds until it expires, or nothing", kind: "number", isOptional: true },
+} as const;
+
+export function Keys(props: KeysProps) {
+  const { kv, of, store = "" } = props;
+  const isReversed = useSignal(false);
+  const order = isReversed.value ? ({ reverse: "true" } as const) : {};
+  const create = (text: (name: keyof typeof NEW_KEY) => string) => {
+    const [key, body, seconds] = [text("key"), text("value"), text("seconds")];
+    const query = seconds === "" ? {} : { ttlMs: Math.round(Number(seconds) * SECOND_MS) };
+    const type = isJson(body) ? "application/json" : "text/plain; charset=utf-8";
+    const headers = { "If-None-Match": "*", "Content-Type": type };
+    const write = kv.request(`PUT ${of}/keys/{key}`, {
+      path: { store, key },
+      query,
+      headers,
+      body,
+    });
+    return unless412(`${key} exists already, and keeps its value.`, write);
+  };
+  return (
+    <Browser
+      title="Keys"
+      about="Choose a key to see its value, change it, and learn where it lives."
+      load={(from) =>
+        kv.request(`GET ${of}/keys`, {
+          path: { store },
+          query: { ...from, ...readingOf(of), ...order, limit: PAGE },
+        })
+      }
+      entries={({ items }) =>
+        (store === "" ? items.toSorted((a, b) => (a.key < b.key ? -1 : 1)) : items).map(
+          ({ key, valueBase64 = "", expiresInMs }) => ({
+            name: key,
+            note: expiresInMs === undefined ? undefined : `${duration(expiresInMs)} left`,
+            preview: previewOf(valueBase64),
+          }),
+        )
+      }
+      order={order.reverse ?? ""}
+      opensAnyName
+      isCostly={store === ""}
+      tools={
+        <>
+          {store !== "" && (
+            <button
+              type="button"
+              class="action"
+              aria-pressed={isReversed.value}
+              onClick={() => (isReversed.value = !isReversed.value)}
+            >
+              Last first
+            </button>
+          )}
+          <Command
+            label="New key"
+            fields={NEW_KEY}
+            button="Store"
+            run={create}
+            done="It is stored."
+            opens="key"
+          />
+        </>
+      }
+    >
+      {(key) => <Key {...props} name={key} />}
+    </Browser>
+  );
+}
+
+function Key({ kv, of, store = "", lives, name: key }: KeysProps & { readonly name: string }) {
+  const path = { store, key };
+  const read = async () => {
+    const { data, error } = await kv.request(`GET ${of}/keys/{key}`, {
+      path,
+      query: readingOf(of),
+    });
+    return { error, data: data && valueIn(new Uint8Array(await data.arrayBuffer()), data) };
+  };
+  return (
+    <Loaded load={read}>
+      {(value) => (
+        <ShownValue
+          name={key}
+          value={value}
+          lives={lives(key)}
+          put={(body, condition, query) =>
+            kv.request(`PUT ${of}/keys/{key}`, {
+              path,
+              query,
+              headers: { ...condition, "Content-Type": value.type },
+              body,
+            })
+          }
+          remove={(headers) => kv.request(`DELETE ${of}/keys/{key}`, { path, headers })}
+        />
+      )}
+    </Loaded>
+  );
+}
+
+/** A replica may lack what was changed a moment ago. */
+function readingOf(of: KeysProps["of"]) {
+  return of === "/sharding-replica" ? ({ read: "primary" } as const) : {};
+}
