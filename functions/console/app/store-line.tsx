@@ -40,11 +40,14 @@ export function StoreLine({ apiKey }: { readonly apiKey: string }) {
         {trouble === "" ? `All stores ${faults === null ? "answer" : "work"}` : trouble}
       </span>
       {LOCAL_STACK && faults !== null && isAnswered && !!trouble && (
-        <Action run={() => faults.repairAll()}>Repair everything</Action>
+        <Action run={() => faults.repairAll().then(keepFocus)}>Repair everything</Action>
       )}
     </div>
   );
 }
+
+/** The button goes with the last fault. */
+const keepFocus = () => document.querySelector("main")?.focus({ preventScroll: true });
 
 /** Empty: nothing. Null: it is not known yet. */
 function whatIsBroken({ broken }: Faults): string | null {

@@ -1,4 +1,5 @@
 /** @module What `/metrics` tells about each pattern, as rates between two readings. */
+import { PATTERNS } from "../../../shared/patterns.ts";
 
 export interface Traffic {
   readonly perSecond: number;
@@ -7,61 +8,39 @@ export interface Traffic {
   readonly p95Ms: number | null;
 }
 
-/** Counters by pattern. */
-export type Reading = ReadonlyMap<string, Counts>;
-
-interface Counts {
-  readonly requests: number;
-  readonly errors: number;
-  /** How many requests took at most so many seconds. */
-  readonly atMostS: ReadonlyMap<number, number>;
-}
+/** The value of each series, by its name with its labels. */
+export type Reading = ReadonlyMap<string, number>;
 
 const DURATION = "edge_kv_request_duration_seconds";
-const SAMPLE = /^(\w+)\{(.*)\} (\S+)$/;
 const P95 = 0.95;
 
 export function readMetrics(text: string): Reading {
-  const all = new Map<string, { requests: number; errors: number; atMostS: Map<number, number> }>();
-  for (const line of text.split("\n")) {
-    const [, name, labels = "", value = ""] = SAMPLE.exec(line) ?? [];
-    const pattern = /pattern="([^"]*)"/.exec(labels)?.[1];
-    if (name === undefined || pattern === undefined) continue;
-    const counts = all.get(pattern) ?? { requests: 0, errors: 0, atMostS: new Map() };
-    all.set(pattern, counts);
-    const count = Number(value);
-    if (name === `${DURATION}_count`) counts.requests += count;
-    if (name === "edge_kv_requests_total" && /status="5/.test(labels)) counts.errors += count;
-    const bound = /le="([^"]*)"/.exec(labels)?.[1];
-    if (name === `${DURATION}_bucket` && bound !== undefined) {
-      const seconds = bound === "+Inf" ? Number.POSITIVE_INFINITY : Number(bound);
-      counts.atMostS.set(seconds, (counts.atMostS.get(seconds) ?? 0) + count);
-    }
-  }
-  return all;
+  const samples = [...text.matchAll(/^(\w+\{.*\}) (\S+)$/gm)];
+  return new Map(samples.map(([, series = "", value]) => [series, Number(value)]));
 }
 
 /** @param seconds between the two readings */
 export function trafficBetween(before: Reading, after: Reading, seconds: number) {
-  const traffic = new Map<string, Traffic>();
-  for (const [pattern, counts] of after) {
-    const earlier = before.get(pattern);
-    const requests = counts.requests - (earlier?.requests ?? 0);
-    traffic.set(pattern, {
+  const grown = [...after].map(([series, value]) => ({
+    series,
+    by: value - (before.get(series) ?? 0),
+  }));
+  const trafficOf = (pattern: string): Traffic => {
+    const own = grown.filter(({ series }) => series.includes(`pattern="${pattern}"`));
+    const sum = (name: string, label = "") =>
+      own
+        .filter(({ series }) => series.startsWith(`${name}{`) && series.includes(label))
+        .reduce((all, { by }) => all + by, 0);
+    const requests = sum(`${DURATION}_count`);
+    const bounds = new Set(own.flatMap(({ series }) => /le="([\d.]+)"/.exec(series)?.[1] ?? []));
+    const enough = [...bounds].filter(
+      (le) => sum(`${DURATION}_bucket`, `le="${le}"`) >= requests * P95,
+    );
+    return {
       perSecond: requests / seconds,
-      errorsPerSecond: (counts.errors - (earlier?.errors ?? 0)) / seconds,
-      p95Ms: p95Ms(counts, earlier, requests),
-    });
-  }
-  return traffic;
-}
-
-function p95Ms(counts: Counts, earlier: Counts | undefined, requests: number): number | null {
-  if (requests <= 0) return null;
-  const bounds = [...counts.atMostS.keys()].sort((a, b) => a - b);
-  const found = bounds.find((bound) => {
-    const within = (counts.atMostS.get(bound) ?? 0) - (earlier?.atMostS.get(bound) ?? 0);
-    return within >= requests * P95;
-  });
-  return found === undefined ? null : found * 1000;
+      errorsPerSecond: sum("edge_kv_requests_total", 'status="5') / seconds,
+      p95Ms: requests > 0 ? Math.min(...enough.map(Number)) * 1000 : null,
+    };
+  };
+  return new Map<string, Traffic>(PATTERNS.map(({ id }) => [id, trafficOf(id)]));
 }
