@@ -1,5 +1,6 @@
 /** @module Writes and deletes several keys, all or none of them. */
 import type { BatchOperation } from "../../../durable-objects/bloom-sstable/store-write.ts";
+import { assert } from "../../../shared/kernel/assert.ts";
 import { fromBase64 } from "../../../shared/kernel/base64.ts";
 import { MINUTE_KEY } from "../../../shared/kernel/operation.ts";
 import { shortHash } from "../../../shared/kernel/short-hash.ts";
@@ -56,9 +57,10 @@ export async function writeBatch(
   }
 }
 
-function operationOf(operation: Operation): BatchOperation {
-  const { key, ifVersion, ifAbsent } = "put" in operation ? operation.put : operation.delete;
-  const content = "put" in operation ? contentOf(operation.put) : null;
+function operationOf({ put, delete: target = put }: Operation): BatchOperation {
+  assert(target !== undefined, "an operation is a put or a delete");
+  const { key, ifVersion, ifAbsent } = target;
+  const content = put === undefined ? null : contentOf(put);
   if (ifAbsent) return { key, content, condition: { kind: "absent" } };
   if (ifVersion === undefined) return { key, content };
   const condition: Precondition =
@@ -66,13 +68,9 @@ function operationOf(operation: Operation): BatchOperation {
   return { key, content, condition };
 }
 
-function contentOf(put: Extract<Operation, { put: unknown }>["put"]): BatchOperation["content"] {
-  const { ttlMs } = put;
-  if ("valueBase64" in put)
-    return { type: put.contentType, value: fromBase64(put.valueBase64), ttlMs };
-  return {
-    type: "application/json",
-    value: new Uint8Array(ENCODER.encode(JSON.stringify(put.value))),
-    ttlMs,
-  };
+function contentOf(put: NonNullable<Operation["put"]>): BatchOperation["content"] {
+  const { valueBase64, contentType: type, ttlMs } = put;
+  if (valueBase64 !== undefined) return { type, value: fromBase64(valueBase64), ttlMs };
+  const value = new Uint8Array(ENCODER.encode(JSON.stringify(put.value)));
+  return { type: "application/json", value, ttlMs };
 }

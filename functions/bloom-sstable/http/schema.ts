@@ -73,31 +73,41 @@ const JsonValue = z
     (value) => isUtf8Within(JSON.stringify(value) ?? "", VALUE_BYTES_MAX),
     `must be at most ${VALUE_BYTES_MAX} bytes`,
   )
-  .meta({ description: "Any JSON value. It is stored with the type `application/json`" });
+  .meta({
+    description:
+      "Any JSON value, in place of valueBase64. It is stored with the type `application/json`",
+  });
 
 /** A repeat is recognised by a hash of the parsed body, also after an upgrade: keep the order of the fields. */
-const Put = z.strictObject({
-  put: z.strictObject({
+const Put = z
+  .strictObject({
     ...TARGET,
-    valueBase64: ValueBase64,
+    valueBase64: ValueBase64.optional(),
+    value: JsonValue.optional(),
     contentType: ContentType,
     ttlMs: TtlMs,
-  }),
-});
-const PutJson = z.strictObject({
-  put: z.strictObject({ ...TARGET, value: JsonValue, ttlMs: TtlMs }),
-});
-const Delete = z.strictObject({ delete: z.strictObject(TARGET) });
+  })
+  .refine(({ value, valueBase64, contentType }) => {
+    if (value === undefined) return valueBase64 !== undefined;
+    return valueBase64 === undefined && contentType === ContentType.parse(undefined);
+  }, "must have either value, or valueBase64 with its contentType");
 const WITH_KEY = { properties: { key: KEY_RULE } };
 const OPERATION_RULE =
-  'must be {"put":{"key":…,"value":…}}, {"put":{"key":…,"valueBase64":…}} or {"delete":{"key":…}}, with a valid key and value';
+  'must be {"put":{"key":…,"valueBase64":…}} or {"delete":{"key":…}}, with a valid key and value';
 
-const Operation = z.union([Put, PutJson, Delete], OPERATION_RULE).refine((operation) => {
-  const { ifVersion, ifAbsent } = "put" in operation ? operation.put : operation.delete;
-  return ifVersion === undefined || !ifAbsent;
-}, "cannot have both ifVersion and ifAbsent");
+const PutOrDelete = z
+  .strictObject({ put: Put.optional(), delete: z.strictObject(TARGET).optional() })
+  .refine((operation) => Object.keys(operation).length === 1, OPERATION_RULE)
+  .refine(
+    ({ put, delete: target = put }) => target?.ifVersion === undefined || !target.ifAbsent,
+    "cannot have both ifVersion and ifAbsent",
+  )
+  .meta(alwaysHeld({ minProperties: 1, maxProperties: 1 }));
 
-export type Operation = z.output<typeof Operation>;
+/** The first form includes it. It is in released documents, and tools that compare documents would miss it. */
+const PlainDelete = z.strictObject({ delete: z.strictObject({ key: PlainKey }) });
+
+export type Operation = z.output<typeof PutOrDelete>;
 
 export const BATCH = {
   operation: "bloom-sstable.batch",
@@ -108,7 +118,7 @@ export const BATCH = {
   headers: [IDEMPOTENCY_KEY, KV_FENCE],
   body: z.strictObject({
     operations: z
-      .array(Operation)
+      .array(z.union([PutOrDelete, PlainDelete], OPERATION_RULE))
       .min(1)
       .max(BATCH_MAX)
       .meta(alwaysHeld({ items: { properties: { put: WITH_KEY, delete: WITH_KEY } } })),

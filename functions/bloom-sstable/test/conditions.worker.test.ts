@@ -76,10 +76,18 @@ describe("a batch with conditions", () => {
     expect(await keys()).toEqual(["a", "b"]);
   });
 
+  it.for([{}, { ...put("a"), delete: { key: "a" } }])(
+    "is refused with the operation %j",
+    async (operation, { expect }) => {
+      expect((await newBatches().batch([operation])).status).toBe(400);
+    },
+  );
+
   it.for<[string, object]>([
     ["both conditions", { ifVersion: "1", ifAbsent: true }],
     ["an empty version", { ifVersion: "" }],
     ["two values", { valueBase64: "" }],
+    ["a type for JSON", { contentType: "text/plain" }],
     ["no value", { value: undefined }],
     ["a value that is too large", { value: "ä".repeat(131_072) }],
   ])("is refused with %s", async ([, more], { expect }) => {
