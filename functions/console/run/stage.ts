@@ -36,8 +36,6 @@ export interface Stage {
   readonly trace: Trace;
   /** A request that deletes what the panel stores. It is sent when the panel is closed, or else by the next page. */
   atEnd(...deletion: Deletion): void;
-  /** Runs when the panel is closed: deletes what it has stored. */
-  onClose(cleanUp: () => Promise<unknown>): void;
 }
 
 type Answer = { readonly error?: { readonly retryable: boolean } | undefined };
@@ -104,7 +102,6 @@ export function openStage(key: string): OpenStage {
   const client = pacedClient(key, closing.signal);
   const { request, sent } = journalOf(client.request, now);
   const trouble = signal<string | null>(null);
-  const cleanUps: (() => Promise<unknown>)[] = [];
   const prefix = `console-${newId().slice(0, 6)}`;
   const deletions = keepDeletions(prefix, closing.signal);
   const stage: Stage = {
@@ -141,14 +138,10 @@ export function openStage(key: string): OpenStage {
       };
       await Promise.all(Array.from({ length: CROWD_AT_ONCE }, sender));
     },
-    onClose(cleanUp) {
-      cleanUps.push(cleanUp);
-    },
   };
   const close = () => {
     closing.abort();
     deleting(deletions.sendAll(client.request as AnyCall));
-    for (const cleanUp of cleanUps) cleanUp().catch(() => undefined);
   };
   return { stage, sent, trouble, close };
 }

@@ -388,6 +388,7 @@ describe.runIf(HAS_BROWSER)("the console", () => {
             join(PANELS, id, "test", "promise.ts")
           );
           await seePromise(page);
+          expect(await page.evaluate("document.activeElement.tagName")).toBe("BUTTON");
           expect(await violations(page)).toEqual([]);
           const data = await dataModuleOf(id);
           await data?.prepare?.(createClient(started.stack));

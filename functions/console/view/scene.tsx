@@ -9,13 +9,11 @@ import type { DemoProps } from "../app/panels.ts";
 import type { Stage } from "../run/stage.ts";
 import { Action } from "./action.tsx";
 
-export type Tone = "good" | "bad" | undefined;
-
 export interface Figure {
   readonly label: string;
   readonly value: ComponentChildren;
   /** `good` or `bad` only for a claim that was checked. */
-  readonly tone?: Tone;
+  readonly tone?: "good" | "bad" | undefined;
 }
 
 export interface Button {
@@ -30,7 +28,6 @@ export interface SceneProps {
   readonly says: ComponentChildren;
   /** How the promise was broken, if it was. This is said instead, in red. */
   readonly broken?: string | false;
-  readonly tone?: Tone;
   /** The first that is there is the main one. A button keeps the focus as long as it keeps its place in the list. */
   readonly buttons?: readonly (Button | false)[];
   /** In the place of the main button. */
@@ -51,12 +48,12 @@ export function demoOf<Story>(
   };
 }
 
-export function Scene(props: SceneProps) {
-  const { drawing, says, broken, tone, buttons = [], actions, figures, timeline } = props;
+function Scene(props: SceneProps) {
+  const { drawing, says, broken, buttons = [], actions, figures, timeline } = props;
   const main = buttons.find((button) => button !== false);
   return (
     <div class="scene">
-      <p class={`says ${broken ? "bad" : (tone ?? "")}`} role="status">
+      <p class={broken ? "says bad" : "says"} role="status">
         {broken ? `${broken} The promise is broken.` : withBold(says)}
       </p>
       <div class="actions">

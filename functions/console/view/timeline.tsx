@@ -4,21 +4,11 @@ import { useEffect, useRef } from "preact/hooks";
 import type { Mark, Tick, Trace } from "../run/trace.ts";
 import { nowMs } from "./clock.ts";
 
-export interface Lane {
-  readonly name: string;
-  readonly ticks: readonly Tick[];
-  /** A short text at the end of the lane. */
-  readonly note?: string | undefined;
-}
-
-export type { Mark, Tick };
-
-export interface TimelineProps {
+interface TimelineProps {
   /** Says what a stroke is, and what its colour means. */
   readonly title: string;
-  readonly lanes: readonly Lane[];
-  readonly marks?: readonly Mark[];
-  readonly spanMs?: number;
+  readonly trace: Trace;
+  readonly lanes: readonly string[];
 }
 
 const SPAN_MS = 20_000;
@@ -28,24 +18,8 @@ const ROW_HEIGHT = 14;
 const CHARACTER_WIDTH = 7;
 /** Text begins so far left of a lane. */
 const NAMES_WIDTH = 74;
-const NOTES_WIDTH = 118;
-const NARROW = 560;
 
-export interface TracedProps {
-  readonly title: string;
-  readonly trace: Trace;
-  readonly lanes: readonly string[];
-}
-
-/** The timeline of a trace. */
-export function Traced({ title, trace, lanes }: TracedProps) {
-  // Reading the clock draws it again.
-  void nowMs.value;
-  const traced = lanes.map((name) => ({ name, ticks: trace.ticksOf(name) }));
-  return <Timeline title={title} marks={trace.marks.value} lanes={traced} />;
-}
-
-export function Timeline({ title, lanes, marks = [], spanMs = SPAN_MS }: TimelineProps) {
+export function Timeline({ title, trace, lanes }: TimelineProps) {
   const width = useSignal(720);
   const frame = useRef<HTMLElement>(null);
   useEffect(() => {
@@ -55,30 +29,25 @@ export function Timeline({ title, lanes, marks = [], spanMs = SPAN_MS }: Timelin
     if (frame.current !== null) observer.observe(frame.current);
     return () => observer.disconnect();
   }, [width]);
-  const hasNotes = width.value >= NARROW && lanes.some((lane) => "note" in lane);
-  const right = width.value - (hasNotes ? NOTES_WIDTH : 2);
-  const fromMs = nowMs.value - spanMs;
+  const [right, fromMs] = [width.value - 2, nowMs.value - SPAN_MS];
   const x = (atMs: number) =>
-    NAMES_WIDTH + Math.min(1, Math.max(0, atMs - fromMs) / spanMs) * (right - NAMES_WIDTH);
-  const labels = inRows(
-    marks.filter(({ atMs }) => atMs > fromMs).map((mark) => ({ ...mark, x: x(mark.atMs) })),
-    width.value,
-  );
+    NAMES_WIDTH + Math.min(1, Math.max(0, atMs - fromMs) / SPAN_MS) * (right - NAMES_WIDTH);
+  const marks = trace.marks.value.filter(({ atMs }) => atMs > fromMs);
+  const labels = inRows(marks.map((mark) => ({ ...mark, x: x(mark.atMs) })), right);
   const top = ROW_HEIGHT * Math.max(1, ...labels.map(({ row }) => row + 1)) + 4;
   const height = top + lanes.length * LANE_HEIGHT;
+  const ticksOf = (lane: string) =>
+    trace.ticksOf(lane).filter(({ atMs, untilMs = atMs }) => untilMs > fromMs);
   return (
     <figure class="timeline" ref={frame}>
       <figcaption>{title}</figcaption>
       <svg width={width.value} height={height} aria-hidden="true">
         {lanes.map((lane, row) => (
-          <LanePart
-            key={lane.name}
-            lane={lane}
-            y={top + row * LANE_HEIGHT}
-            right={right}
-            x={x}
-            fromMs={fromMs}
-          />
+          <g key={lane} transform={`translate(0 ${top + (row + 0.5) * LANE_HEIGHT})`}>
+            <text y={4}>{lane}</text>
+            <line class="lane" x1={NAMES_WIDTH} x2={right} />
+            {pathsOf(ticksOf(lane), x)}
+          </g>
         ))}
         {labels.map(({ atMs, label, isGood, x, end, row }) => (
           <g key={`${atMs} ${label}`} class={isGood ? "mark good" : "mark"}>
@@ -97,12 +66,8 @@ export function Timeline({ title, lanes, marks = [], spanMs = SPAN_MS }: Timelin
   );
 }
 
-interface Label extends Mark {
-  readonly x: number;
-}
-
 /** Each label in the first row in which it covers no other. One that would leave the picture stands left of its line. */
-function inRows(labels: readonly Label[], edge: number) {
+function inRows(labels: readonly (Mark & { readonly x: number })[], edge: number) {
   const ends: number[] = [];
   return labels.map((label) => {
     const width = label.label.length * CHARACTER_WIDTH;
@@ -115,37 +80,12 @@ function inRows(labels: readonly Label[], edge: number) {
   });
 }
 
-interface LanePartProps {
-  readonly lane: Lane;
-  readonly y: number;
-  readonly right: number;
-  readonly x: (atMs: number) => number;
-  readonly fromMs: number;
-}
-
-function LanePart({ lane: { name, ticks, note }, y, right, x, fromMs }: LanePartProps) {
-  const middle = y + LANE_HEIGHT / 2;
-  // One for each colour: hundreds of elements would slow down the requests.
+/** One for each colour: hundreds of elements would slow down the requests. */
+function pathsOf(ticks: readonly Tick[], x: (atMs: number) => number) {
   const paths = new Map<string, string>();
   for (const { atMs, untilMs = atMs, colour } of ticks) {
-    if (untilMs < fromMs) continue;
     const width = Math.max(1.6, x(untilMs) - x(atMs) - 1);
-    paths.set(colour, `${paths.get(colour) ?? ""}M${x(atMs)} ${middle - 7}h${width}v14h${-width}z`);
+    paths.set(colour, `${paths.get(colour) ?? ""}M${x(atMs)} -7h${width}v14h${-width}z`);
   }
-  return (
-    <g>
-      <text x={0} y={middle + 4}>
-        {name}
-      </text>
-      <line class="lane" x1={NAMES_WIDTH} x2={right} y1={middle} y2={middle} />
-      {[...paths].map(([fill, d]) => (
-        <path key={fill} d={d} style={{ fill }} />
-      ))}
-      {note !== undefined && (
-        <text class="note" x={right + 8} y={middle + 4}>
-          {note}
-        </text>
-      )}
-    </g>
-  );
+  return [...paths].map(([fill, d]) => <path key={fill} d={d} style={{ fill }} />);
 }

@@ -2,7 +2,7 @@
 import { seconds } from "../../view/duration.ts";
 import { Frame, Label, Picture, WIDTH } from "../../view/parts.tsx";
 import { demoOf, type Figure } from "../../view/scene.tsx";
-import { Traced } from "../../view/timeline.tsx";
+import { Timeline } from "../../view/timeline.tsx";
 import { sizeText } from "./size-text.ts";
 import { BATCH, Orders, type StoreStats } from "./story.ts";
 
@@ -30,7 +30,7 @@ export const Demo = demoOf(
         { label: "Write 10,000 orders", run: () => story.write(), disabled: story.isBusy },
       ],
       figures: figuresOf(story),
-      timeline: <Traced title={TITLE} trace={trace} lanes={["orders", "new table", "merge"]} />,
+      timeline: <Timeline title={TITLE} trace={trace} lanes={["orders", "new table", "merge"]} />,
     };
   },
 );

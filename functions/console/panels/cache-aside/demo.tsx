@@ -1,7 +1,7 @@
 /** @module The cache at work: readers look at a price that changes, and 200 of them ask for one that is not cached. */
 import { Dots, Label, Picture } from "../../view/parts.tsx";
 import { demoOf, outageOf } from "../../view/scene.tsx";
-import { Traced } from "../../view/timeline.tsx";
+import { Timeline } from "../../view/timeline.tsx";
 import { countOf, READERS, type Rush, verdictOn } from "./rush.ts";
 import { shopWithAPrice } from "./story.ts";
 
@@ -37,7 +37,7 @@ export const Demo = demoOf(shopWithAPrice, (story, stage) => {
       story.fresh.figure("outdated prices", "reads"),
       { label: "the last confirmed price", value: story.price.value },
     ],
-    timeline: <Traced title={TITLE} trace={stage.trace} lanes={LANES} />,
+    timeline: <Timeline title={TITLE} trace={stage.trace} lanes={LANES} />,
   };
 });
 

@@ -4,7 +4,7 @@ import type { Stage } from "../../run/stage.ts";
 import { BreakNode } from "../../stack/break-node.tsx";
 import { seconds } from "../../view/duration.ts";
 import { demoOf, type SceneProps } from "../../view/scene.tsx";
-import { Traced } from "../../view/timeline.tsx";
+import { Timeline } from "../../view/timeline.tsx";
 import { RingDrawing } from "./drawing.tsx";
 import { type RingStory, writeAndReadBack } from "./story.ts";
 
@@ -53,7 +53,7 @@ export function sceneOf(story: RingStory, { faults, trace }: Stage, hasMore = tr
       { label: "databases that work", value: `${ids.length - broken.size} of ${ids.length}` },
     ],
     timeline: (
-      <Traced
+      <Timeline
         title="Each stroke is a confirmed write, in the colour of its leader"
         trace={trace}
         lanes={keys.map(({ name }) => `key ${name}`)}

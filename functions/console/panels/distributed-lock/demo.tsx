@@ -2,7 +2,7 @@
 import { linkTo, place } from "../../app/place.ts";
 import type { Stage } from "../../run/stage.ts";
 import { demoOf, type SceneProps } from "../../view/scene.tsx";
-import { Traced } from "../../view/timeline.tsx";
+import { Timeline } from "../../view/timeline.tsx";
 import { penAndPaper } from "./deadlock.ts";
 import { TiesDrawing, WindowsDrawing, WorkersDrawing } from "./drawing.tsx";
 import { token } from "./locks.ts";
@@ -49,7 +49,7 @@ export const Demo = demoOf(start, ({ workers, pair, windows }, stage) => {
       workers.fenced.share("late writes refused"),
       pair.refused.share("deadlocks refused"),
     ],
-    timeline: <Traced title={TITLE} trace={stage.trace} lanes={WORKERS} />,
+    timeline: <Timeline title={TITLE} trace={stage.trace} lanes={WORKERS} />,
   };
 });
 
@@ -76,7 +76,7 @@ function ofWindows(windows: Windows): SceneProps {
       { label: "this window has", value: mine === null ? "–" : token(mine.fence) },
       windows.rising.share("hand-overs with a higher token"),
     ],
-    timeline: <Traced title={TITLE} trace={windows.trace} lanes={SIDES} />,
+    timeline: <Timeline title={TITLE} trace={windows.trace} lanes={SIDES} />,
   };
 }
 

@@ -1,7 +1,7 @@
 /** @module The topic at work: orders, three workers whom one can kill, and an order that nobody can do. */
 import { seconds } from "../../view/duration.ts";
 import { demoOf, outageOf } from "../../view/scene.tsx";
-import { Traced } from "../../view/timeline.tsx";
+import { Timeline } from "../../view/timeline.tsx";
 import { TopicDrawing } from "./drawing.tsx";
 import { lostOf } from "./orders.ts";
 import { Shop, WORKERS } from "./story.ts";
@@ -46,7 +46,7 @@ export const Demo = demoOf(
         shop.inOrder.figure("in the wrong order", "orders"),
         { label: "hand-over took", value: handOverMs === null ? "–" : seconds(handOverMs) },
       ],
-      timeline: <Traced title={TITLE} trace={stage.trace} lanes={WORKERS} />,
+      timeline: <Timeline title={TITLE} trace={stage.trace} lanes={WORKERS} />,
     };
   },
 );

@@ -3,7 +3,7 @@ import { BreakNode } from "../../stack/break-node.tsx";
 import { colourOf } from "../../view/colours.ts";
 import { Frame, Label, Picture, Shape } from "../../view/parts.tsx";
 import { demoOf } from "../../view/scene.tsx";
-import { Traced } from "../../view/timeline.tsx";
+import { Timeline } from "../../view/timeline.tsx";
 import { KEYS, Quorum } from "./story.ts";
 
 export const effort = "It writes and reads four keys, about 30 requests a second while it is open.";
@@ -43,7 +43,7 @@ export const Demo = demoOf(
         { label: `slowest write${before}`, value: `${Math.round(slowestMs)} ms` },
         { label: "keys that a node still has to get", value: story.missed.value },
       ],
-      timeline: <Traced title={TITLE} trace={trace} lanes={[...KEYS, ...nodes]} />,
+      timeline: <Timeline title={TITLE} trace={trace} lanes={[...KEYS, ...nodes]} />,
     };
   },
 );

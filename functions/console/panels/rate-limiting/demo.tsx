@@ -3,7 +3,7 @@ import { nowMs } from "../../view/clock.ts";
 import { seconds } from "../../view/duration.ts";
 import { Dots, Label, Line, Picture } from "../../view/parts.tsx";
 import { demoOf, type Figure } from "../../view/scene.tsx";
-import { Traced } from "../../view/timeline.tsx";
+import { Timeline } from "../../view/timeline.tsx";
 import { countOf, type Flood, LIMIT, REQUESTS, RULE, verdictOn } from "./flood.ts";
 import { CUSTOMERS, customersWithALimit } from "./story.ts";
 
@@ -33,7 +33,7 @@ export const Demo = demoOf(customersWithALimit, (story, { trace }) => {
       nextOf(flood),
       story.others.share("requests of others that passed"),
     ],
-    timeline: <Traced title={TITLE} trace={trace} lanes={lanes} />,
+    timeline: <Timeline title={TITLE} trace={trace} lanes={lanes} />,
   };
 });
 

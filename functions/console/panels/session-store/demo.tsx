@@ -2,7 +2,7 @@
 import { duration } from "../../view/duration.ts";
 import { Frame, Label, Line, Picture, type Point, Shape } from "../../view/parts.tsx";
 import { demoOf, outageOf } from "../../view/scene.tsx";
-import { Traced } from "../../view/timeline.tsx";
+import { Timeline } from "../../view/timeline.tsx";
 import type { Device } from "./device.ts";
 import { Shopper } from "./story.ts";
 
@@ -44,7 +44,7 @@ export const Demo = demoOf(
           value: life ? duration(life.idleMs) : "–",
         },
       ],
-      timeline: <Traced title={TITLE} trace={stage.trace} lanes={LANES} />,
+      timeline: <Timeline title={TITLE} trace={stage.trace} lanes={LANES} />,
     };
   },
 );

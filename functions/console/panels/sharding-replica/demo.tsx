@@ -2,7 +2,7 @@
 import type { Stage } from "../../run/stage.ts";
 import { must } from "../../view/must.ts";
 import { type Button, demoOf } from "../../view/scene.tsx";
-import { Traced } from "../../view/timeline.tsx";
+import { Timeline } from "../../view/timeline.tsx";
 import { ShardsDrawing } from "./drawing.tsx";
 import { isBehind, isMoving, type Shard, SPARE } from "./shards.ts";
 import { Shop } from "./story.ts";
@@ -32,7 +32,7 @@ export const Demo = demoOf(
           value: totalSlots ? `${movedSlots} of ${totalSlots}` : "–",
         },
       ],
-      timeline: <Traced title={TITLE} trace={stage.trace} lanes={["customers", "others"]} />,
+      timeline: <Timeline title={TITLE} trace={stage.trace} lanes={["customers", "others"]} />,
     };
   },
 );
