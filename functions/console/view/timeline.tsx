@@ -33,7 +33,10 @@ export function Timeline({ title, trace, lanes }: TimelineProps) {
   const x = (atMs: number) =>
     NAMES_WIDTH + Math.min(1, Math.max(0, atMs - fromMs) / SPAN_MS) * (right - NAMES_WIDTH);
   const marks = trace.marks.value.filter(({ atMs }) => atMs > fromMs);
-  const labels = inRows(marks.map((mark) => ({ ...mark, x: x(mark.atMs) })), right);
+  const labels = inRows(
+    marks.map((mark) => ({ ...mark, x: x(mark.atMs) })),
+    right,
+  );
   const top = ROW_HEIGHT * Math.max(1, ...labels.map(({ row }) => row + 1)) + 4;
   const height = top + lanes.length * LANE_HEIGHT;
   const ticksOf = (lane: string) =>

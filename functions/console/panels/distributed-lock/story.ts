@@ -78,17 +78,15 @@ export class Workers {
     await this.#lock.release(data.lease);
   }
 
-  /** Whether it was refused for its token. */
-  async #write(lease: Lease): Promise<boolean> {
-    const { kv, answered } = this.#stage;
+  async #write(lease: Lease) {
     const isLate = lease.fence < (this.file.value?.fence ?? 0);
     const headers = { "Kv-Fence": `${SPACE}/${this.#lock.name}/${lease.fence}` };
     const write = { path: this.#path, headers, body: `${lease.owner} ${lease.fence}` };
-    const { error } = await answered(() => kv.request("PUT /quorum-consistency/keys/{key}", write));
+    const { error } = await this.#stage.kv.request("PUT /quorum-consistency/keys/{key}", write);
+    const isRefused = error?.code === "stale_fence";
     if (error === undefined) this.file.value = lease;
-    else if (error.code !== "stale_fence") throw new Error(error.detail);
-    if (isLate) this.fenced.check(error !== undefined);
-    return error !== undefined;
+    if (isLate && (error === undefined || isRefused)) this.fenced.check(isRefused);
+    return { error, isRefused };
   }
 
   async #writeLate(lease: Lease): Promise<void> {
@@ -102,7 +100,7 @@ export class Workers {
     this.frozen.value = { lease, does: "awake" };
     this.says.value = `**${later.owner} has written to the file** with ${token(later.fence)}. ${owner} wakes up, knows nothing of that, and writes with ${token(fence)} …`;
     await pause(READING_MS);
-    if (await this.#write(lease)) {
+    if ((await answered(() => this.#write(lease))).isRefused) {
       const path = this.#path;
       const read = await answered(() => kv.request("GET /quorum-consistency/keys/{key}", { path }));
       const [by, kept] = (await read.data?.text())?.split(" ") ?? [];

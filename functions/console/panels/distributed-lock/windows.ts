@@ -51,7 +51,8 @@ export class Windows {
       const wish = { ttlMs: WINDOW_TTL_MS, waitMs: WAIT_MS, requestId };
       const { data, error } = await this.#lock.acquire("window", wish);
       if (error?.code !== "held") requestId = newId();
-      if (data === undefined) return;
+      if (error?.retryable === false) throw new Error(error.detail);
+      if (data === undefined) return error.code === "held" ? undefined : stage.pause(1_000);
       if (!isShown()) return void (await this.#lock.release(data.lease));
       const isInherited = this.#other.untilMs < performance.now();
       if (this.#other.fence > 0) this.rising.check(data.fence > this.#other.fence);
@@ -107,7 +108,7 @@ export class Windows {
         else this.#other.untilMs = Number.POSITIVE_INFINITY;
         if (!document.hidden) this.#visibleAtMs = performance.now();
         const goesOn = isShown() && performance.now() - this.#visibleAtMs < UNSEEN_MAX_MS;
-        await (goesOn ? new Promise((resolve) => setTimeout(resolve, pauseMs)) : pause(pauseMs));
+        await (goesOn ? new Promise((resolve) => setTimeout(resolve, pauseMs)) : pause(250));
       }
     });
   }

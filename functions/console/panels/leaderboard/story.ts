@@ -6,6 +6,7 @@
 import { signal } from "@preact/signals";
 import { newId } from "../../../../shared/client/new-id.ts";
 import type { Stage } from "../../run/stage.ts";
+import { must } from "../../view/must.ts";
 import { type Entry, type Points, withResult, wrongPlaces } from "./expected.ts";
 
 /** The player whom the user watches. */
@@ -76,7 +77,8 @@ export class Players {
     this.isLost.value = this.results.value > 0;
     this.#points = new Map();
     const body = { order: "desc", mode: "increment", tie: "member" } as const;
-    await answered(() => kv.request("PUT /leaderboard/boards/{board}", { path: this.#path, body }));
+    const board = { path: this.#path, body };
+    await must(answered(() => kv.request("PUT /leaderboard/boards/{board}", board)));
     await this.#play(allWin(1_000), 1);
     this.says.value =
       "50 players collect points, and you are one of them. Phones send a result again when they hear no answer. It must count once.";
