@@ -1,12 +1,12 @@
 import { it } from "vitest";
-import { useTestStores } from "../../../../../local/testing/use-stores.ts";
-import { judgeGcra } from "../../../../rate-limiting/gcra.ts";
-import { createStand } from "../../../../rate-limiting/test/stand.ts";
-import { POLICY, RULE } from "../flood.ts";
+import { useTestStores } from "../../../local/testing/use-stores.ts";
+import { POLICY, RULE } from "../../console/panels/rate-limiting/flood.ts";
+import { judgeGcra } from "../gcra.ts";
+import { createStand } from "./stand.ts";
 
 const { redis } = useTestStores("redis");
 
-it("the policy of the demonstration does what its sentence says", async ({ expect }) => {
+it("the policy of the console's demonstration does what its sentence says", async ({ expect }) => {
   const said = /may send (\d+) requests at once, and then one more every (\d+) seconds/.exec(RULE);
   const [atOnce, everyMs] = [Number(said?.[1]), Number(said?.[2]) * 1000];
   let sinceMs = 0;
