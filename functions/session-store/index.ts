@@ -18,6 +18,7 @@ export {
   session,
   signIn,
 } from "./middleware.ts";
+export { type SecondaryStorage, secondaryStorage } from "./secondary-storage.ts";
 
 /**
  * The routes that create, read and change sessions. Browsers call most of them with their cookie, your backend the others.
