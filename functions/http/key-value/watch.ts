@@ -7,7 +7,8 @@
  *
  * 1. A wait registers with the monitor before it reads, and a write tells the monitor after it has ended. So the wait either
  *    reads that write or is woken by it.
- * 2. Each wait begins with a read. So a change whose wake-up is lost is found by the next wait, at most `WAIT_MS_MAX` later.
+ * 2. Each wait begins with a read, also if the monitor is full or away. So a change whose wake-up is lost is found by the next
+ *    wait, at most `WAIT_MS_MAX` later.
  * 3. A request reads at most twice, and holds no value while it waits.
  */
 import * as z from "zod";
@@ -106,7 +107,11 @@ async function watch(call: Call, key: string, waitMs: number, read: () => Promis
   const readMs = deps.attempts.deadline.remainingMs();
   const waiter = { topic: topicOf(call), group: key, waiter: deps.newId() };
   const monitor = monitorOf(call, deps);
-  if ((await monitor.register(waiter, "")) !== "registered") return refuse("too_many_waiters");
+  const registering = monitor.register(waiter, "");
+  if ((await registering.catch(() => null)) !== "registered") {
+    const { reply, isChanged } = judged(call, await read());
+    return isChanged ? reply : await registering.then(() => refuse("too_many_waiters"));
+  }
   const leave = () => deps.afterReply((later) => monitorOf(call, later).done(waiter, false), true);
   const unlisten = onAbort(call.signal(), leave);
   try {

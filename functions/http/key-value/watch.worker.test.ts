@@ -130,6 +130,17 @@ describe("a wait for a change", () => {
     );
   });
 
+  it("tells a change also if the monitor is full or away", async ({ expect }) => {
+    const key = newKey();
+    await kv.quorum.set(key, 1);
+    const full: Calls = { register: async () => "too_many_waiters" };
+    const away: Calls = { register: () => Promise.reject(new Error("away")) };
+    for (const calls of [full, away]) {
+      const client = clientOf(envWith(() => calls));
+      expect(await wait("quorum-consistency", key, { version: "old", client })).toBe("1");
+    }
+  });
+
   it("costs writes of other keys nothing, and wakes no other tenant", async ({ expect }) => {
     const key = newKey();
     const getByName = vi.fn((name: string) => env.STREAM_MONITOR.getByName(name));
