@@ -204,7 +204,7 @@ async function delay(
     needsUpkeep(access, name, { of: topic, inMs: retentionMs ?? 0 });
   }
   const groups = groupNames.get(topic) ?? "";
-  // A key of the user's own can cancel the messages, so its day begins when the last of them is due.
+  // A key of the user's own can cancel the messages, so its answer is kept for as much longer as they wait.
   const isOwn = operation.answerMs === CALLER_ANSWER_MS;
   const waitsMs = isOwn ? Math.max(...messages.map(({ delayMs = 0 }) => delayMs)) : 0;
   const reply = await runDelay(
@@ -225,7 +225,7 @@ async function delay(
       expiresAtMs + ANSWER_MARGIN_MS,
       operation.fingerprint,
       // By this cancel.lua knows the answer: that for appended messages has the same form.
-      `delayed:${operation.nonce}`,
+      `delayed:${waitsMs}:${operation.nonce}`,
       DELAYED_MAX,
       groups,
       ...messages.flatMap(({ key, payload, delayMs = 0 }, which) => {

@@ -16,6 +16,9 @@ if mark[1] ~= ARGV[1] then return { 'stale', mark[1] } end
 local revision, created_ms = string.match(ARGV[1], '^%S+ (%S+) (%d+)')
 local appended_ms, appended_to = string.match(answer, '^%d+ (%d+)%-'), string.match(answer, '%-%d+ (%S+)$')
 if not appended_to and tonumber(appended_ms or created_ms) >= tonumber(created_ms) then appended_to = revision end -- the first version wrote none
+-- An answer that is only kept for delayed/cancel.lua no longer holds its key.
+local kept_ms = string.match(nonce, '^delayed:(%d+):')
+if kept_ms and redis.call('PTTL', KEYS[1]) <= tonumber(kept_ms) then known = nil end
 if known and appended_to == revision then
   if fingerprint ~= ARGV[5] then return { 'mismatch' } end
   if appended_ms then return { 'answer', answer, 1, 1 } end

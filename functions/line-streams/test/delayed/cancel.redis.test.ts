@@ -96,6 +96,18 @@ describe("cancelling", () => {
     expect(await store("PTTL", answerOf(`${MINUTE_KEY}1`))).toBeLessThan(2 * MINUTE_MS);
   });
 
+  it("does not keep a key used for longer than a day", async ({ expect }) => {
+    const first = await send("daily", { a: MINUTE_MS });
+    await store("PEXPIRE", answerOf("daily"), 10 * MINUTE_MS);
+    expect(await send("daily", { a: MINUTE_MS })).toEqual({ ...first, isReplay: true });
+    // The day is over, and what is left is the time that the message had to wait.
+    await store("PEXPIRE", answerOf("daily"), MINUTE_MS);
+    expect(await send("daily", { b: MINUTE_MS })).toMatchObject({ isReplay: false });
+    expect(await takeBack("daily")).toEqual(counts(1, 0));
+    storeAheadMs += MINUTE_MS;
+    expect(await takeLater()).toEqual(["a"]);
+  });
+
   it("knows no key of appended messages, of an earlier version or of a deleted topic", async ({
     expect,
   }) => {
@@ -103,7 +115,7 @@ describe("cancelling", () => {
     await send("deleted", { b: 1_000 });
     const sent = await send("earlier", { c: 1_000 });
     const answer = `${await store("GET", answerOf("earlier"))}`;
-    await store("SET", answerOf("earlier"), answer.replace("delayed:", ""), "KEEPTTL");
+    await store("SET", answerOf("earlier"), answer.replace(/delayed:\d+:/, ""), "KEEPTTL");
     expect(await send("earlier", { c: 1_000 })).toEqual({ ...sent, isReplay: true });
     expect([await takeBack("at-once"), await takeBack("earlier")]).toEqual([UNKNOWN, UNKNOWN]);
     await removeTopic(stand.request(), topic);
