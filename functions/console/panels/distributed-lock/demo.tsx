@@ -5,7 +5,6 @@ import { demoOf, type SceneProps } from "../../view/scene.tsx";
 import { Timeline } from "../../view/timeline.tsx";
 import { penAndPaper } from "./deadlock.ts";
 import { TiesDrawing, WindowsDrawing, WorkersDrawing } from "./drawing.tsx";
-import { token } from "./locks.ts";
 import { WORKERS, Workers } from "./story.ts";
 import { SIDES, WINDOW_TTL_MS, Windows } from "./windows.ts";
 
@@ -73,7 +72,10 @@ function ofWindows(windows: Windows): SceneProps {
     ],
     figures: [
       { label: "windows in line", value: line.length },
-      { label: "this window has", value: mine === null ? "–" : token(mine.fence) },
+      {
+        label: "token of this window",
+        value: mine === null ? "–" : `…${String(mine.fence).slice(-3)}`,
+      },
       windows.rising.share("hand-overs with a higher token"),
     ],
     timeline: <Timeline title={TITLE} trace={windows.trace} lanes={SIDES} />,
