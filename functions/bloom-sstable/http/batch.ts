@@ -17,16 +17,16 @@ import type { Operation } from "./schema.ts";
 
 const ENCODER = new TextEncoder();
 
-/** A refused batch may be sent again under its Idempotency-Key with other conditions, as a single write may. */
+/** A refusal is the answer to the same batch only. So `idempotency_mismatch` always means that a batch was applied. */
 export async function writeBatch(
   call: StoreCall,
   sent: { readonly operations: readonly Operation[] },
 ) {
   const asked = sent.operations.map(operationOf);
-  const conditions = asked.flatMap(({ key, condition }) => (condition ? [[key, condition]] : []));
+  const hasConditions = asked.some((one) => one.condition !== undefined);
   const idempotencyKey = call.header("Idempotency-Key");
   const body = idempotencyKey === undefined ? "" : shortHash(JSON.stringify(sent));
-  const condition = conditions.length === 0 ? "" : JSON.stringify(conditions);
+  const condition = hasConditions ? body : "";
   const op = opOf({ method: "POST", idempotencyKey, body, condition }, call.deps.newId);
   const isBrief = idempotencyKey?.startsWith(MINUTE_KEY) ?? false;
   const fence = fenceOf(call);
@@ -36,7 +36,7 @@ export async function writeBatch(
   const isExpiring = operations.some(({ content }) => content?.ttlMs !== undefined);
   const written = await writeUntilKnown(call, (stub, expiresAtMs) => {
     const batch = { operations, op, isBrief, expiresAtMs };
-    if (condition !== "" || fence !== null) return stub.writeBatchIf(batch);
+    if (hasConditions || fence !== null) return stub.writeBatchIf(batch);
     return isExpiring ? stub.writeBatchExpiring(batch) : stub.writeBatch(batch);
   });
   if (written instanceof Refusal) return written;

@@ -109,6 +109,14 @@ const PlainDelete = z.strictObject({ delete: z.strictObject({ key: PlainKey }) }
 
 export type Operation = z.output<typeof PutOrDelete>;
 
+/** A batch must fit into one row of the log, and JSON can be longer than it was sent: `1e20` has 21 digits. */
+function fitsWhenStored(operations: readonly Operation[]): boolean {
+  const texts = operations.map(({ put, delete: target = put }) => {
+    return `${target?.key}${put?.valueBase64 ?? JSON.stringify(put?.value) ?? ""}`;
+  });
+  return isUtf8Within(texts.join(""), BATCH_BYTES_MAX);
+}
+
 export const BATCH = {
   operation: "bloom-sstable.batch",
   summary: "Write and delete several keys together, all or none of them",
@@ -121,6 +129,7 @@ export const BATCH = {
       .array(z.union([PutOrDelete, PlainDelete], OPERATION_RULE))
       .min(1)
       .max(BATCH_MAX)
+      .refine(fitsWhenStored, `must be at most ${BATCH_BYTES_MAX} bytes with numbers written out`)
       .meta(alwaysHeld({ items: { properties: { put: WITH_KEY, delete: WITH_KEY } } })),
   }),
   bodyBytesMax: BATCH_BYTES_MAX,

@@ -63,6 +63,30 @@ describe("a batch with conditions", () => {
     expect(await keys()).toEqual(["a"]);
   });
 
+  it("is judged after a refusal if only its values are new: a mismatch means that one was applied", async ({
+    expect,
+  }) => {
+    const { batch } = newBatches();
+    const send = async (value: number) =>
+      (await batch([put("a", { value, ifVersion: "*" })], { "Idempotency-Key": "once" })).status;
+    expect(await send(1)).toBe(412);
+    await batch([put("a")]);
+    expect([await send(2), await send(3), await send(2)]).toEqual([200, 422, 200]);
+  });
+
+  it("is refused if its JSON values grow beyond the size of a batch when they are stored", async ({
+    expect,
+  }) => {
+    const name = `s-${crypto.randomUUID()}`;
+    const operations = Array.from({ length: 12 }, (_, at) => put(`k${at}`, { value: "NUMBERS" }));
+    const reply = await exports.default.fetch(`http://x/bloom-sstable/stores/${name}/batch`, {
+      method: "POST",
+      headers: { Authorization: `Bearer ${inject("apiKey")}`, "Content-Type": "application/json" },
+      body: JSON.stringify({ operations }).replaceAll('"NUMBERS"', `[${"1e20,".repeat(10_000)}0]`),
+    });
+    expect([reply.status, await reply.json()]).toMatchObject([400, { code: "bad_body" }]);
+  });
+
   it("checks its fencing token for each key, and leaves it with each key only if it is applied", async ({
     expect,
   }) => {
