@@ -19,10 +19,25 @@ const REFUSED: Readonly<Record<string, string>> = {
   "sharding-replica.remove-shard": "unknown_shard",
 };
 
+/** Stores what two examples need and no other one makes: a watched key, and a delayed message with its idempotency key. */
+async function prepare(url: string, { headers, body }: RequestInit): Promise<void> {
+  const send = async (to: string, method: string, value: object, more = {}) => {
+    const init = { method, body: JSON.stringify(value) };
+    const all = { ...headers, "Content-Type": "application/json", ...more };
+    await (await exports.default.fetch(to, { ...init, headers: all })).text();
+  };
+  if (url.endsWith("/watch")) await send(url.replace(/\/watch$/, ""), "PUT", { isOn: true });
+  if (url.endsWith("/cancel")) {
+    const key = { "Idempotency-Key": JSON.parse(String(body)).idempotencyKey };
+    await send(url.replace(/cancel$/, "messages"), "POST", { payload: 1, delayMs: 600_000 }, key);
+  }
+}
+
 describe("the examples of the OpenAPI document", () => {
   it("work one after another, and change nothing that they did not make", async ({ expect }) => {
     const answers = await tryExamples({
       async fetch(url, init) {
+        await prepare(url, init);
         if (!url.endsWith("/health/ready")) return exports.default.fetch(url, init);
         const { text, status, headers } = await startShell({ env: withOwnHub(env), key: "" }).call(
           url,

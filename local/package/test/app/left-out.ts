@@ -38,7 +38,7 @@ const none = undefined;
 const ofClient: LeftOut<Omit<ClientOptions, "fetch">> = { key: none, deadlineMs: none };
 const ofCall: LeftOut<CallOptions> = { deadlineMs: none, signal: none };
 const ofLock: LeftOut<ClientLockWish> = {
-  ...{ owner: none, ttlMs: none, waitMs: none, maxHoldMs: none, signal: none },
+  ...{ owner: none, ttlMs: none, waitMs: none, maxHoldMs: none, holders: none, signal: none },
 };
 const ofConsume: LeftOut<ConsumeWish> = {
   ...{ parallel: none, consumer: none, retryMs: none, signal: none, onError: none },
