@@ -43,11 +43,11 @@ describe("timing in turns", () => {
 
 describe("the verdict", () => {
   it.for([
-    ["slower", [1.02, 1.06, 1.1, 1.08]],
-    ["faster", [0.98, 0.94, 0.9, 0.92]],
+    ["slower", [1.03, 1.06, 1.1, 1.08]],
+    ["faster", [0.97, 0.94, 0.9, 0.92]],
     ["same", [1.04, 1.04, 1.04, 1.3]],
-    ["same", [1.2, 1.2, 1.2, 0.99]],
-    ["same", [0.8, 0.8, 0.8, 1.01]],
+    ["same", [1.2, 1.2, 1.2, 1.02]],
+    ["same", [0.8, 0.8, 0.8, 0.98]],
   ] as const)("is %s for the pairs %j", ([verdict, ratios], { expect }) => {
     expect(verdictOf(timings(...ratios))).toBe(verdict);
   });

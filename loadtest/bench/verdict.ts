@@ -18,11 +18,11 @@ const differsBy = (timings: readonly Timing[], part: number) =>
 
 export const isSuspect = (timings: readonly Timing[]): boolean => differsBy(timings, SUSPECT);
 
-/** Names a difference if its median is large enough, and every pair has found it. */
+/** Names a difference if its median is large enough, and every pair has found at least half of that. */
 export function verdictOf(timings: readonly Timing[]): Verdict {
   if (!differsBy(timings, NAMED)) return "same";
-  if (timings.every(({ ratio }) => ratio > 1)) return "slower";
-  return timings.every(({ ratio }) => ratio < 1) ? "faster" : "same";
+  if (timings.every(({ ratio }) => ratio > 1 + NAMED / 2)) return "slower";
+  return timings.every(({ ratio }) => ratio < 1 - NAMED / 2) ? "faster" : "same";
 }
 
 /** A table of all operations, and one sentence. */
