@@ -28,7 +28,8 @@ interface Counter {
 
 /**
  * The option `secondaryStorage` of better-auth. Every read sees the last write, so a sign-out holds in all Workers at once,
- * unless better-auth's `cookieCache` is on. Keys are stored as hashes, because they are tokens, and can have any characters.
+ * unless better-auth's `cookieCache` is on. Keys are stored as hashes, because they can have any characters.
+ * Values are not hidden, and contain session tokens.
  *
  * @param values `kv.store(name)`, which needs no Redis; or `kv.quorum`, `kv.ring` or `kv.shards`
  */

@@ -116,6 +116,26 @@ describe("a copy of", () => {
     expect(lines.filter((line) => line.includes('{"id":76561198012345679}'))).toHaveLength(1);
   });
 
+  it("a board has its time zone and dense ranks, and fits no board in UTC", async ({ expect }) => {
+    const path = { board: "zoned" };
+    const inUtc = { ...JSON.parse(boardLine("zoned", "earliest")), windows: ["monthly"] };
+    const dense = { ...inUtc, rankMode: "dense" };
+    await imported("leaderboard", [JSON.stringify({ ...dense, timeZone: "Asia/Kathmandu" })]);
+    const scores = [3, 3, 1].map((score, n) => ({ member: `m${n}`, score }));
+    await client.request("POST /leaderboard/boards/{board}/scores/batch", {
+      path,
+      body: { scores },
+    });
+    const lines = await expectSame(expect, ["leaderboard", "zoned"], () =>
+      client.request("DELETE /leaderboard/boards/{board}", { path }),
+    );
+    expect(lines.at(-1)).toContain("T18:15:00.000Z");
+    const query = { window: "monthly" } as const;
+    const top = await client.request("GET /leaderboard/boards/{board}/top", { path, query });
+    expect(top.data?.entries.map(({ rank }) => rank)).toEqual([1, 1, 2]);
+    await expect(imported("leaderboard", [JSON.stringify(dense)])).rejects.toThrow("timeZone");
+  });
+
   it("a board with several pages has each entry once, and is whole although it changes", async ({
     expect,
   }) => {

@@ -162,7 +162,7 @@ export const RestoreBody = ScoresBody.extend({
 const Rank = z.int().min(1);
 const EndsAt = z.int().optional().meta({
   description:
-    "Only with `window`: when the period ends, or has ended. Unix time in milliseconds. Windows end at midnight UTC, weeks with Sunday",
+    "Only with `window`: when the period ends, or has ended. Unix time in milliseconds. Windows end at midnight of the board's time zone, weeks with Sunday",
 });
 const Total = z.int().min(0).meta({ description: "Number of entries in the ranking" });
 
