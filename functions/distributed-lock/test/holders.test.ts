@@ -115,19 +115,49 @@ describe.for(FORMS)("%s, a lock with several holders", (form) => {
     }));
 });
 
-it("a lease that an earlier version has stored is shared with nobody", ({ expect }) => {
+/** What commit d3e4d707 (format 5) stored when ann took the lock, at the beginning of a simulation. */
+const ROWS_OF_FORMAT_5 = `
+  CREATE TABLE server (
+    one INTEGER PRIMARY KEY CHECK (one = 1), object TEXT NOT NULL, fence INTEGER, waitsUntilMs INTEGER NOT NULL
+  );
+  CREATE TABLE leases (
+    lock TEXT PRIMARY KEY, endsAtMs INTEGER NOT NULL, json TEXT NOT NULL
+  ) WITHOUT ROWID;
+  CREATE TABLE requests (
+    lock TEXT NOT NULL, owner TEXT NOT NULL, request TEXT NOT NULL, endedAtMs INTEGER NOT NULL,
+    PRIMARY KEY (lock, owner, request)
+  ) WITHOUT ROWID;
+  CREATE INDEX requests_by_end ON requests (endedAtMs);
+  CREATE TABLE places (
+    lock TEXT NOT NULL, owner TEXT NOT NULL, request TEXT NOT NULL, arrivedAtMs INTEGER NOT NULL,
+    endedAtMs INTEGER NOT NULL, PRIMARY KEY (lock, owner, request)
+  ) WITHOUT ROWID;
+  CREATE TABLE resources (name TEXT PRIMARY KEY, highest INTEGER NOT NULL) WITHOUT ROWID;
+  CREATE TABLE forced (
+    seq INTEGER PRIMARY KEY, atMs INTEGER NOT NULL, lock TEXT NOT NULL, holder TEXT NOT NULL, fence INTEGER NOT NULL,
+    byKey TEXT NOT NULL
+  );
+  INSERT INTO server VALUES (1, 'id3', 1001003, 0);
+  INSERT INTO leases VALUES ('a', 1019800, '{"owner":"ann","request":"id2","isRemembered":false,"call":"id1","ttlMs":20000,"fence":1000003,"lease":"id3.1000003.id4","state":"held","endsAtMs":1019800,"holdEndsAtMs":1060002,"endedBy":null}');
+`;
+
+it("a lease that an earlier version has stored goes on, and is shared with nobody", ({
+  expect,
+}) => {
   const sql = memorySql();
+  sql.exec(ROWS_OF_FORMAT_5);
   return storiesIn(
     () => sql,
     "without Redis",
-  )(async ({ world, take }) => {
-    const endsAtMs = world.clock() + TTL_MS;
-    const json = `{"owner":"ann","request":"r","isRemembered":false,"call":"c","ttlMs":${TTL_MS},"fence":7,"lease":"o.7.x","state":"held","endsAtMs":${endsAtMs},"holdEndsAtMs":${endsAtMs},"endedBy":null}`;
-    sql.exec(
-      "CREATE TABLE leases (lock TEXT PRIMARY KEY, endsAtMs INTEGER NOT NULL, json TEXT NOT NULL) WITHOUT ROWID",
-    );
-    sql.exec("INSERT INTO leases VALUES ('a', ?, ?)", endsAtMs, json);
+  )(async (told) => {
+    const { take, granted, beat, give } = told;
+    const lease = "id3.1000003.id4";
     expect(await take("bob", TWO)).toMatchObject({ kind: "held", holder: "ann" });
+    expect(await beat(lease)).toMatchObject({ kind: "kept" });
+    await give(lease);
+    expect((await granted(take("bob", TWO))).fence).toBeGreaterThan(1_001_003);
+    await granted(take("cid", TWO));
+    expect(await holdersOf(told)).toEqual(["bob", "cid"]);
   });
 });
 

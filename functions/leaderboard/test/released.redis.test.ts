@@ -1,7 +1,8 @@
 import { describe, inject, it } from "vitest";
+import { withStoreClock } from "../../../local/testing/store-clock.ts";
 import { readBoard } from "../access.ts";
 import { readRange, readRank } from "../ranking.ts";
-import { ALL_TIME, createCalls } from "./calls.ts";
+import { ALL_TIME, createCalls, windowed } from "./calls.ts";
 import { createStand, type Stand } from "./stand.ts";
 
 /** What the submit of version 543c6cd writes for a new member of a board without windows. */
@@ -15,6 +16,29 @@ const RELEASED_RESET = `
 local board = redis.call('GET', KEYS[1])
 redis.call('UNLINK', unpack(KEYS, 2))
 return redis.call('SET', KEYS[1], 'another-1' .. string.match(board, ' .*$'))`;
+
+/**
+ * What commit d3e4d707 (format 5) stored for a board with a daily window and three scores. The year of the window is moved,
+ * because the clock of a store can only be set ahead. It is a script because one field's name is not UTF-8.
+ */
+const BOARD_OF_FORMAT_5 = `
+redis.call('SET', KEYS[1], 'aa94bda767334089a0a7ee08592f25a2-1798263865152 1798263865152 1 desc set earliest daily competition')
+redis.call('HSET', KEYS[2], '\\255', 'aa94bda767334089a0a7ee08592f25a2-1798263865152')
+redis.call('HSET', KEYS[3],
+  'cid', '-7 0000000000000001 all;-7 0000000000000001 2040-12-26;',
+  '\\255', '3 aa94bda767334089a0a7ee08592f25a2-1798263865152',
+  'bob', '-7 0000000000000002 all;-7 0000000000000002 2040-12-26;',
+  'ann', '-3 0000000000000003 all;-3 0000000000000003 2040-12-26;')
+redis.call('SET', KEYS[4], '1000')
+redis.call('ZADD', KEYS[5],
+  '-7', '0000000000000001:cid',
+  '-7', '0000000000000002:bob',
+  '-3', '0000000000000003:ann')
+redis.call('ZADD', KEYS[6],
+  '-7', '0000000000000001:cid',
+  '-7', '0000000000000002:bob',
+  '-3', '0000000000000003:ann')
+return redis.call('PEXPIRE', KEYS[6], 152134413)`;
 
 /** A Worker of version 543c6cd, which still runs beside the new one. */
 function releasedWorker(stand: Stand, name: string) {
@@ -64,6 +88,34 @@ describe("a board of a released version", () => {
       const rank = await readRank(stand.request(), "board", ALL_TIME, member);
       expect(rank).toEqual({ kind: "rank", rank: i + 1, score: 7, total: members.length });
     }
+  });
+
+  it("keeps its ranks and its day, which ends at midnight UTC", async ({ expect }) => {
+    const aheadMs = Math.round((Date.parse("2040-12-26T12:00Z") - Date.now()) / 1_000) * 1_000;
+    const stand = createStand(inject("redis"), {
+      wrap: (port) => withStoreClock(port, () => aheadMs),
+    });
+    const { board, metadata, members, sequence, ranking } = stand.keys("board");
+    const keys = [board, metadata, members, sequence, ranking("all"), ranking("2040-12-26")];
+    const { redis } = stand.request({ deadlineMs: 60_000 });
+    await redis.command(["EVAL", BOARD_OF_FORMAT_5, keys.length, ...keys]);
+    const read = (choice = ALL_TIME) =>
+      readRange(stand.request(), "board", choice, { from: 1, to: 9 });
+    const ranked = (...rows: readonly (readonly [number, string, number])[]) =>
+      rows.map(([rank, member, score]) => ({ rank, member, score }));
+
+    const before = ranked([1, "cid", 7], [1, "bob", 7], [3, "ann", 3]);
+    expect(await read()).toMatchObject({ entries: before });
+    const endsAtMs = Date.parse("2040-12-27T00:00Z");
+    expect(await read(windowed("daily"))).toMatchObject({ entries: before, endsAtMs });
+
+    await createCalls(stand).submit("board", [
+      ["ann", 7],
+      ["dan", 5],
+    ]);
+    const after = ranked([1, "cid", 7], [1, "bob", 7], [1, "ann", 7], [4, "dan", 5]);
+    expect(await read()).toMatchObject({ entries: after });
+    expect(await read(windowed("daily"))).toMatchObject({ entries: after });
   });
 
   it("shows nothing from before a reset by an old Worker", async ({ expect }) => {

@@ -46,6 +46,48 @@ async function stored(userId: string, publicId: string): Promise<string> {
   return sealCookie({ tenant: "test", ...name, token }, stand.instance, OLD_SECRET);
 }
 
+/** What commit d3e4d707 (format 5) stored for a new session that got 2 pens and then 3 of ink. */
+const WITH_CART = {
+  cookie: {
+    tenant: "test",
+    userHash: "06c648eab10b533b8b1f9a32a3b239ec",
+    publicId: "c04d244948a54f11b6fccd",
+    token: "3a0253c0b0b44cb88acf6bed53e92540b34373b4ff9",
+  },
+  session: {
+    "m:public": "c04d244948a54f11b6fccd",
+    "m:token": "da222301648296bb5d68dea8f07f68e3c912f5c9d1f06db3b3a73b78b1ed2790",
+    "m:user": "shopper",
+    "m:epoch": "0",
+    "m:created": "1798263867393",
+    "m:seen": "1798263867393",
+    "m:until": "1798265667393",
+    "m:absolute": "1798307067393",
+    "m:version": "3",
+    "m:bytes": "8",
+    "m:fields": "0",
+    "m:skus": "2",
+    "c:pen": "2",
+    "c:ink": "3",
+  },
+  user: { "s:c04d244948a54f11b6fccd": "1798263867393 1798263867393 1798265667393 null" },
+};
+
+/** Writes it with its times moved to the present. */
+async function storedWithCart(): Promise<string> {
+  const keys = sessionKeys(space, WITH_CART.cookie);
+  const laterMs = Date.now() - Number(WITH_CART.session["m:created"]);
+  const moved = (text: string) => text.replace(/\b\d{13}\b/g, (ms) => String(Number(ms) + laterMs));
+  for (const [hash, end] of [
+    ["session", "m:until"],
+    ["user", "m:absolute"],
+  ] as const) {
+    await redis.command(["HSET", keys[hash], ...Object.entries(WITH_CART[hash]).flat().map(moved)]);
+    await redis.command(["PEXPIREAT", keys[hash], moved(WITH_CART.session[end])]);
+  }
+  return sealCookie(WITH_CART.cookie, stand.instance, OLD_SECRET);
+}
+
 describe("data of a released version", () => {
   it("opens whole, and can be changed, listed and ended", async ({ expect }) => {
     const userId = "released";
@@ -65,9 +107,11 @@ describe("data of a released version", () => {
   });
 
   it("has its articles before those that are added now", async ({ expect }) => {
-    const cookie = await stored("shopper", "s".repeat(22));
+    const cookie = await storedWithCart();
+    const before = Object.entries({ ink: 3, pen: 2 });
+    expect(await calls.read(cookie)).toMatchObject({ session: { cart: before } });
     const changes = [{ kind: "add", name: "c:cup", value: 1 }] as const;
-    const cart = Object.entries({ pen: 2, cup: 1 });
+    const cart = [...before, ["cup", 1]];
     expect(await calls.update(cookie, { changes, needsCart: true })).toMatchObject({ cart });
     const adopted = await calls.begin({ userId: "shopper", adopts: cookie });
     expect(await calls.read(adopted)).toMatchObject({ session: { cart } });
