@@ -11,13 +11,7 @@ import newSource from "./poll/poll-new.lua";
 import waitSource from "./poll/poll-wait.lua";
 import { rowsOf } from "./rows.ts";
 
-const POLL_SOURCE = joinedSource(
-  appendDueSource,
-  pollSource,
-  againSource,
-  newSource,
-  waitSource,
-);
+const POLL_SOURCE = joinedSource(appendDueSource, pollSource, againSource, newSource, waitSource);
 
 export interface DeliveredMessage extends MessagePlace {
   readonly deliveries: number;
