@@ -1,25 +1,14 @@
-/**
- * @module
- * The console in a real browser, over a whole local stack. What a panel promises is tried by the module `test/promise.ts` in
- * its folder, and what one can do with the data of a pattern by `test/data.ts`.
- */
+/** @module The console in a real browser: sign-in, first page, tour, and what holds for all its pages. */
 import { createHash } from "node:crypto";
-import { once } from "node:events";
-import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { gzipSync } from "node:zlib";
-import type { Browser, BrowserContext, Locator, Page } from "playwright-core";
-import { afterAll, beforeAll, describe, it } from "vitest";
-import { HAS_BROWSER, launchBrowser } from "../../../local/testing/browser.ts";
-import { prepareDataDir } from "../../../local/testing/prepared-data.ts";
-import { freeBases, type StartedStack, startStack } from "../../../local/testing/started-stack.ts";
-import { type Client, createClient } from "../../../shared/client/index.ts";
-import { PATTERNS, type PatternId } from "../../../shared/patterns.ts";
+import type { Locator } from "playwright-core";
+import { beforeAll, describe, it } from "vitest";
+import { HAS_BROWSER } from "../../../local/testing/browser.ts";
+import { createClient } from "../../../shared/client/index.ts";
+import { PATTERNS } from "../../../shared/patterns.ts";
 import { type DeployedConsole, deployConsole } from "./deployed.ts";
+import { useConsole, violations, WAIT_MS } from "./in-browser.ts";
 
-const PANELS = join(import.meta.dirname, "..", "panels");
-const WAIT_MS = 30_000;
 /** Longer than the pauses of every loop. */
 const HIDDEN_MS = 1_500;
 const HIDE = 'Object.defineProperty(document, "hidden", { value: true, configurable: true })';
@@ -35,78 +24,11 @@ const TABS_MAX = 40;
 /** It opens ten pages. */
 const TOUR_MS = 180_000;
 
-const AXE = readFileSync(new URL(import.meta.resolve("axe-core/axe.min.js")), "utf8");
-/** What is right is not described: that would take most of the time. */
-const AXE_RUN = 'axe.run({ resultTypes: ["violations"] }).then(({ violations }) => violations)';
-
 const GO_BACK_TO_IT =
   'dispatchEvent(new PageTransitionEvent("pagehide")); dispatchEvent(new PageTransitionEvent("pageshow", { persisted: true }))';
 
-/** Panels that are tried at the same time, because none needs what another one breaks. */
-const TOGETHER: readonly (readonly PatternId[])[] = [
-  ["coordinator-ring", "sharding-replica"],
-  ["quorum-consistency", "line-streams"],
-  ["distributed-lock", "session-store"],
-  ["rate-limiting", "leaderboard"],
-  ["cache-aside"],
-  // It kills the Worker.
-  ["bloom-sstable"],
-];
-
-interface PromiseModule {
-  /** Presses the main button of an open panel, and waits until it says what it claims. */
-  readonly seePromise: (page: Page) => Promise<void>;
-}
-
-interface DataModule {
-  /** Stores what must be there when the page of the data is opened. */
-  readonly prepare?: (kv: Client) => Promise<void>;
-  /** Uses what that page offers. */
-  readonly useData: (page: Page, kv: Client) => Promise<void>;
-}
-
-/** Null: there is nothing to try but the page itself. */
-async function dataModuleOf(id: PatternId): Promise<DataModule | null> {
-  const path = join(PANELS, id, "test", "data.ts");
-  return existsSync(path) ? await import(path) : null;
-}
-
 describe.runIf(HAS_BROWSER)("the console", () => {
-  const dataDir = mkdtempSync(join(tmpdir(), "console-"));
-  let started: StartedStack;
-  let browser: Browser;
-  /** Each keeps its files and their compiled code from page to page. Two, because one has only six connections to a host. */
-  let profiles: readonly [BrowserContext, BrowserContext];
-
-  /** Parts of drawings jump to their places: to move them would take much of the CPU time. */
-  const newProfile = () => browser.newContext({ reducedMotion: "reduce" });
-
-  beforeAll(async () => {
-    await prepareDataDir(dataDir);
-    [started, browser] = await Promise.all([
-      startStack({ bases: await freeBases(), dataDir }),
-      launchBrowser(),
-    ]);
-    profiles = [await newProfile(), await newProfile()];
-  });
-  afterAll(async () => {
-    // Either is missing if the start has failed.
-    await browser?.close();
-    started?.process.kill("SIGINT");
-    if (started?.process.exitCode === null) await once(started.process, "exit");
-    rmSync(dataDir, { recursive: true, force: true });
-  });
-
-  const newPage = () => profiles[0].newPage();
-
-  const open = async (place = "", profile = profiles[0]) => {
-    const page = await profile.newPage();
-    page.setDefaultTimeout(WAIT_MS);
-    const { url, key } = started.stack;
-    await page.goto(`${url}/#key=${key}`);
-    if (place !== "") await page.goto(`${url}/#/${place}`);
-    return page;
-  };
+  const { dataDir, started, newProfile, newPage, open } = useConsole();
 
   it("signs in with the printed link, and keeps the key out of the address", async ({ expect }) => {
     const { url, key } = started.stack;
@@ -370,38 +292,6 @@ describe.runIf(HAS_BROWSER)("the console", () => {
     expect(await statusOf(stays.topic)).toBe(200);
     await Promise.all([next.close(), stays.page.close()]);
   });
-
-  it("has each of its panels tried", ({ expect }) => {
-    const ids = PATTERNS.map(({ id }) => id);
-    expect(TOGETHER.flat().toSorted()).toEqual(ids.toSorted());
-  });
-
-  for (const ids of TOGETHER) {
-    describe("a panel", () => {
-      it.concurrent.for(PATTERNS.filter(({ id }) => ids.includes(id)))(
-        "$title: the main button shows the promise, and the page of the data works",
-        async ({ id }, { expect }) => {
-          const page = await open(id, profiles[ids.indexOf(id)]);
-          const errors: string[] = [];
-          page.on("pageerror", ({ message }) => errors.push(message));
-          const { seePromise }: PromiseModule = await import(
-            join(PANELS, id, "test", "promise.ts")
-          );
-          await seePromise(page);
-          expect(await page.evaluate("document.activeElement.tagName")).toBe("BUTTON");
-          expect(await violations(page)).toEqual([]);
-          const data = await dataModuleOf(id);
-          await data?.prepare?.(createClient(started.stack));
-          await page.getByRole("link", { name: "Data", exact: true }).click();
-          await page.getByRole("heading", { level: 2 }).first().waitFor();
-          await data?.useData(page, createClient(started.stack));
-          expect(await violations(page)).toEqual([]);
-          expect(errors).toEqual([]);
-          await page.close();
-        },
-      );
-    });
-  }
 });
 
 /** Presses Tab until it has the focus. */
@@ -411,12 +301,4 @@ async function tabTo(target: Locator): Promise<void> {
     if (tabs === TABS_MAX) throw new Error(`Tab does not reach ${target}`);
     await target.page().keyboard.press("Tab");
   }
-}
-
-/** What is wrong for people who use a keyboard or a screen reader. */
-async function violations(page: Page): Promise<readonly string[]> {
-  if (!(await page.evaluate("'axe' in window"))) await page.evaluate(AXE);
-  const found: { readonly id: string; readonly nodes: readonly { readonly html: string }[] }[] =
-    await page.evaluate(AXE_RUN);
-  return found.map(({ id, nodes }) => `${id}: ${nodes[0]?.html}`);
 }

@@ -1,0 +1,80 @@
+/**
+ * @module
+ * The panels in a real browser. What a panel promises is tried by the module `test/promise.ts` in its folder, and what one can do
+ * with the data of a pattern by `test/data.ts`.
+ */
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import type { Page } from "playwright-core";
+import { describe, it } from "vitest";
+import { HAS_BROWSER } from "../../../local/testing/browser.ts";
+import { type Client, createClient } from "../../../shared/client/index.ts";
+import { PATTERNS, type PatternId } from "../../../shared/patterns.ts";
+import { useConsole, violations } from "./in-browser.ts";
+
+const PANELS = join(import.meta.dirname, "..", "panels");
+
+/** Panels that are tried at the same time, because none needs what another one breaks. */
+const TOGETHER: readonly (readonly PatternId[])[] = [
+  ["coordinator-ring", "sharding-replica"],
+  ["quorum-consistency", "line-streams"],
+  ["distributed-lock", "session-store"],
+  ["rate-limiting", "leaderboard"],
+  ["cache-aside"],
+  // It kills the Worker.
+  ["bloom-sstable"],
+];
+
+interface PromiseModule {
+  /** Presses the main button of an open panel, and waits until it says what it claims. */
+  readonly seePromise: (page: Page) => Promise<void>;
+}
+
+interface DataModule {
+  /** Stores what must be there when the page of the data is opened. */
+  readonly prepare?: (kv: Client) => Promise<void>;
+  /** Uses what that page offers. */
+  readonly useData: (page: Page, kv: Client) => Promise<void>;
+}
+
+/** Null: there is nothing to try but the page itself. */
+async function dataModuleOf(id: PatternId): Promise<DataModule | null> {
+  const path = join(PANELS, id, "test", "data.ts");
+  return existsSync(path) ? await import(path) : null;
+}
+
+describe.runIf(HAS_BROWSER)("the console", () => {
+  const { started, open } = useConsole();
+
+  it("has each of its panels tried", ({ expect }) => {
+    const ids = PATTERNS.map(({ id }) => id);
+    expect(TOGETHER.flat().toSorted()).toEqual(ids.toSorted());
+  });
+
+  for (const ids of TOGETHER) {
+    describe("a panel", () => {
+      it.concurrent.for(PATTERNS.filter(({ id }) => ids.includes(id)))(
+        "$title: the main button shows the promise, and the page of the data works",
+        async ({ id }, { expect }) => {
+          const page = await open(id, ids.indexOf(id));
+          const errors: string[] = [];
+          page.on("pageerror", ({ message }) => errors.push(message));
+          const { seePromise }: PromiseModule = await import(
+            join(PANELS, id, "test", "promise.ts")
+          );
+          await seePromise(page);
+          expect(await page.evaluate("document.activeElement.tagName")).toBe("BUTTON");
+          expect(await violations(page)).toEqual([]);
+          const data = await dataModuleOf(id);
+          await data?.prepare?.(createClient(started.stack));
+          await page.getByRole("link", { name: "Data", exact: true }).click();
+          await page.getByRole("heading", { level: 2 }).first().waitFor();
+          await data?.useData(page, createClient(started.stack));
+          expect(await violations(page)).toEqual([]);
+          expect(errors).toEqual([]);
+          await page.close();
+        },
+      );
+    });
+  }
+});
