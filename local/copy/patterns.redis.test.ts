@@ -119,7 +119,7 @@ describe("a copy of", () => {
   it("a board has its time zone and dense ranks, and fits no board in UTC", async ({ expect }) => {
     const path = { board: "zoned" };
     const inUtc = { ...JSON.parse(boardLine("zoned", "earliest")), windows: ["monthly"] };
-    const dense = { ...inUtc, rankMode: "dense" };
+    const dense = { ...inUtc, rankMode: "competition", dense: true };
     await imported("leaderboard", [JSON.stringify({ ...dense, timeZone: "Asia/Kathmandu" })]);
     const scores = [3, 3, 1].map((score, n) => ({ member: `m${n}`, score }));
     await client.request("POST /leaderboard/boards/{board}/scores/batch", {

@@ -54,7 +54,12 @@ const leaderboard: Story = async (kv, name) => {
 };
 
 const schoolBoard: Story = async (kv, name) => {
-  const definition = { ...BOARD, rankMode: "dense", windows: ["daily"] } as const;
+  const definition = {
+    ...BOARD,
+    rankMode: "competition",
+    dense: true,
+    windows: ["daily"],
+  } as const;
   const board = kv.leaderboard(name, { ...definition, timeZone: "Asia/Tokyo" });
   await board.submitAll([9, 7, 7, 5].map((score, i) => ({ member: `pupil-${i}`, score })));
   expect((await all(board.top({ limit: 2 }))).map(({ rank }) => rank)).toEqual([1, 2, 2, 3]);

@@ -40,7 +40,8 @@ export const leaderboardRoutes = [
   }),
   endpoint("PUT /boards/{board}", PUT_BOARD, async (call) => {
     const { board } = call.params;
-    const wanted = call.body;
+    const { dense, ...body } = call.body;
+    const wanted = dense ? { ...body, rankMode: "dense" as const } : body;
     const created = await createBoard(accessOf(call), board, wanted);
     switch (created.kind) {
       case "created":
@@ -101,7 +102,7 @@ function boardReply(board: string, stored: Board) {
     mode,
     tie,
     windows,
-    rankMode,
+    ...(rankMode === "dense" ? ({ rankMode: "competition", dense: true } as const) : { rankMode }),
     ...(timeZone && { timeZone }),
     revision,
     createdAt,

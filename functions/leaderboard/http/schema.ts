@@ -53,35 +53,47 @@ const definition = {
 
 const Windows = z.array(z.enum(WINDOWS)).max(WINDOWS.length);
 
-const RankMode = z.enum(RANK_MODES).meta({
+/** Programs rely on these two values in replies, so dense ranks have a field of their own. */
+const RankMode = z.enum(RANK_MODES).exclude(["dense"]).meta({
   description:
-    "How ranks are counted. `ordinal`: 1, 2, 3, 4. `competition`: equal scores share the better rank, 1, 2, 2, 4. `dense`: 1, 2, 2, 3",
+    "How ranks are counted. `ordinal`: 1, 2, 3, 4. `competition`: equal scores share the better rank, 1, 2, 2, 4",
+});
+
+const Dense = z.literal(true).optional().meta({
+  description: "With `rankMode` `competition`: no rank is skipped, 1, 2, 2, 3",
 });
 
 const BoardZone = TimeZone.optional().meta({
   description: "At whose midnight the windows begin, such as `Europe/Berlin`. Default: `UTC`",
 });
 
-export const BoardBody = z.strictObject({
-  ...definition,
-  windows: Windows.refine((windows) => new Set(windows).size === windows.length, {
-    error: "must not contain a window twice",
+export const BoardBody = z
+  .strictObject({
+    ...definition,
+    windows: Windows.refine((windows) => new Set(windows).size === windows.length, {
+      error: "must not contain a window twice",
+    })
+      .transform((windows) => WINDOWS.filter((window) => windows.includes(window)))
+      .prefault([])
+      .meta({
+        ...alwaysHeld({ uniqueItems: true }),
+        description: "Further rankings beside the all-time one: by day, by ISO week or by month",
+      }),
+    rankMode: RankMode.default("ordinal"),
+    dense: Dense,
+    timeZone: BoardZone,
   })
-    .transform((windows) => WINDOWS.filter((window) => windows.includes(window)))
-    .prefault([])
-    .meta({
-      ...alwaysHeld({ uniqueItems: true }),
-      description: "Further rankings beside the all-time one: by day, by ISO week or by month",
-    }),
-  rankMode: RankMode.default("ordinal"),
-  timeZone: BoardZone,
-});
+  .refine(({ dense, rankMode }) => !dense || rankMode === "competition", {
+    error: "needs the rankMode competition",
+    path: ["dense"],
+  });
 
 export const BoardReply = z.strictObject({
   board: Name,
   ...definition,
   windows: Windows,
   rankMode: RankMode,
+  dense: Dense,
   timeZone: BoardZone,
   revision: z
     .string()

@@ -35,6 +35,15 @@ describe("boards over HTTP", () => {
     });
   });
 
+  it("with dense ranks have a rankMode that earlier programs know", async ({ expect }) => {
+    const body = { ...DEFINITION, rankMode: "competition", dense: true };
+    expect(await call("PUT", newName(), { body })).toMatchObject({ status: 201, body });
+    expect(await call("PUT", newName(), { body: { ...DEFINITION, dense: true } })).toMatchObject({
+      status: 400,
+      body: { errors: [{ at: "body.dense", message: "needs the rankMode competition" }] },
+    });
+  });
+
   it("take a revision, which replaces nothing", async ({ expect }) => {
     const board = newName();
     const put = (revision: number, body: object) =>

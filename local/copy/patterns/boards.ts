@@ -107,7 +107,7 @@ interface KnownBoard extends Definition {
   readonly copiedCreatedAt?: number | undefined;
 }
 
-const FIELDS = ["order", "mode", "tie", "windows", "rankMode", "timeZone"];
+const FIELDS = ["order", "mode", "tie", "windows", "rankMode", "dense", "timeZone"];
 
 /** Checks each line against the boards of the service and of the lines before, and remembers what the writes need. */
 function createChecks(client: Client, part: Part) {
