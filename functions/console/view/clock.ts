@@ -1,7 +1,8 @@
-/** @module The time of the drawings. It goes on ten times a second while somebody looks at the page. */
+/** @module The time of the drawings. It goes on while somebody looks at the page. */
 import { signal } from "@preact/signals";
 
-const EVERY_MS = 100;
+/** For people who want less motion, a timeline moves in steps. */
+const EVERY_MS = matchMedia("(prefers-reduced-motion: reduce)").matches ? 500 : 100;
 
 /** On the clock of `performance.now()`. */
 export const nowMs = signal(performance.now());
