@@ -5,6 +5,7 @@
  */
 import { throwIfStopped } from "../../local/command/stop-signals.ts";
 import type { Operation } from "../../local/costs/operations.ts";
+import { median } from "../numbers/quantile.ts";
 
 export type Side = "old" | "new";
 
@@ -45,10 +46,4 @@ export async function timeInTurns(
     ratio: median(warm.map(({ ratio }) => ratio)),
     oldMs: median(warm.map(({ oldMs }) => oldMs)),
   };
-}
-
-export function median(numbers: readonly number[]): number {
-  const sorted = numbers.toSorted((a, b) => a - b);
-  const at = (place: number) => sorted[place] ?? Number.NaN;
-  return (at(sorted.length >> 1) + at((sorted.length - 1) >> 1)) / 2;
 }

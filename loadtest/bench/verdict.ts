@@ -3,7 +3,8 @@
  * Says whether an operation is slower, from its timings in several pairs of processes. One pair is not enough: two processes of
  * the same bundle differ by a few percent for as long as they run.
  */
-import { median, type Timing } from "./turns.ts";
+import { median } from "../numbers/quantile.ts";
+import type { Timing } from "./turns.ts";
 
 /** An operation that has differed by less so far is not measured again. */
 const SUSPECT = 0.035;
