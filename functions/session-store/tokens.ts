@@ -7,15 +7,16 @@
  * so nobody has to store it.
  */
 import { sha256 } from "@noble/hashes/sha2.js";
-import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
+import { bytesToHex } from "@noble/hashes/utils.js";
 import { mac } from "../../shared/config/signatures.ts";
 
 /** The length of 256 bits as base64url. */
 export const TOKEN_CHARACTERS = 43;
+const ENCODER = new TextEncoder();
 
 /** What the store keeps of a token. */
 export function tokenHash(token: string): string {
-  return bytesToHex(sha256(utf8ToBytes(token)));
+  return bytesToHex(sha256(ENCODER.encode(token)));
 }
 
 /** The token that follows `token` when a Worker rotates it with `secret`. */

@@ -21,6 +21,7 @@
  *
  * A sequence contains a time. A highest sequence that belongs to no stripe is the time of the latest expiry.
  */
+import { fromBase64Url, toBase64Url } from "../../shared/kernel/base64.ts";
 import {
   CLOCKS_DIFFER_MS_MAX,
   SEQUENCES_PER_MS,
@@ -104,7 +105,7 @@ export class Session {
 
   toString(): string {
     for (;;) {
-      const text = base64Url(this.#bytes());
+      const text = toBase64Url(new Uint8Array(this.#bytes()));
       if (text.length <= SESSION_CHARACTERS_MAX) return text;
       this.#shorten(text.length - SESSION_CHARACTERS_MAX);
     }
@@ -189,10 +190,11 @@ function stripesOf(seen: Seen): number {
   return seen === "primary_only" ? 0 : seen.size;
 }
 
+/** Each request writes and reads hundreds of these. `&` is exact up to 2^53, and much faster than `%` beyond 2^31. */
 function pushNumber(bytes: number[], value: number): void {
   let rest = value;
-  for (; rest >= 128; rest = Math.floor(rest / 128)) bytes.push((rest % 128) + 128);
-  bytes.push(rest);
+  for (; rest >= 128; rest = Math.floor(rest / 128)) bytes.push((rest & 127) + 128);
+  bytes.push(rest | 0);
 }
 
 class Reader {
@@ -217,9 +219,9 @@ class Reader {
 
   number(): number {
     let value = 0;
-    for (let place = 0; place < NUMBER_BYTES_MAX; place += 1) {
+    for (let place = 0, weight = 1; place < NUMBER_BYTES_MAX; place += 1, weight *= 128) {
       const byte = this.byte();
-      value += (byte % 128) * 128 ** place;
+      value += (byte & 127) * weight;
       if (byte < 128) {
         this.isBroken ||= value > Number.MAX_SAFE_INTEGER;
         return value;
@@ -228,42 +230,4 @@ class Reader {
     this.isBroken = true;
     return 0;
   }
-}
-
-const ALPHABET = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-
-const NO_BITS = 255;
-/** The six bits of each character, by its code. */
-const BITS = new Uint8Array(128).fill(NO_BITS);
-for (let bits = 0; bits < ALPHABET.length; bits += 1) BITS[ALPHABET.charCodeAt(bits)] = bits;
-
-/** Faster than `btoa` for a few bytes, which is what most sessions have. */
-function base64Url(bytes: readonly number[]): string {
-  let text = "";
-  for (let at = 0; at < bytes.length; at += 3) {
-    const three = ((bytes[at] ?? 0) << 16) | ((bytes[at + 1] ?? 0) << 8) | (bytes[at + 2] ?? 0);
-    const characters = Math.min(4, bytes.length - at + 1);
-    for (let place = 0; place < characters; place += 1) {
-      text += ALPHABET[(three >> (18 - 6 * place)) & 63];
-    }
-  }
-  return text;
-}
-
-/** Each request has a session, so this does without `atob`, which would need two more copies. */
-function fromBase64Url(text: string): Uint8Array | null {
-  if (text === "" || text.length % 4 === 1) return null;
-  const bytes = new Uint8Array(Math.floor((text.length * 3) / 4));
-  let [held, count, at] = [0, 0, 0];
-  for (let place = 0; place < text.length; place += 1) {
-    const bits = BITS[text.charCodeAt(place)] ?? NO_BITS;
-    if (bits === NO_BITS) return null;
-    held = ((held << 6) | bits) & 0xfff;
-    count += 6;
-    if (count < 8) continue;
-    count -= 8;
-    bytes[at] = (held >> count) & 0xff;
-    at += 1;
-  }
-  return bytes;
 }

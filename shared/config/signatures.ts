@@ -5,7 +5,7 @@
 import { hmac } from "@noble/hashes/hmac.js";
 import { sha256 } from "@noble/hashes/sha2.js";
 import { utf8ToBytes } from "@noble/hashes/utils.js";
-import { toBase64 } from "../kernel/base64.ts";
+import { toBase64Url } from "../kernel/base64.ts";
 import type { SessionSecret } from "./session-secrets.ts";
 
 export function secretOf(secrets: readonly SessionSecret[], kid: string): string | null {
@@ -14,7 +14,7 @@ export function secretOf(secrets: readonly SessionSecret[], kid: string): string
 
 /** HMAC-SHA-256 as base64url. Each text begins with its purpose, so that a MAC for one never fits another. */
 export function mac(secret: string, text: string): string {
-  return base64url(hmac(sha256, utf8ToBytes(secret), utf8ToBytes(text)));
+  return toBase64Url(hmac(sha256, utf8ToBytes(secret), utf8ToBytes(text)));
 }
 
 /** Compares in constant time, so that its duration does not tell how many characters of a guess are right. */
@@ -23,9 +23,4 @@ export function isSame(a: string, b: string): boolean {
   let difference = 0;
   for (let i = 0; i < a.length; i += 1) difference |= a.charCodeAt(i) ^ b.charCodeAt(i);
   return difference === 0;
-}
-
-/** RFC 4648 section 5, without padding: fits into URLs and cookies as it is. */
-export function base64url(bytes: Uint8Array): string {
-  return toBase64(bytes).replaceAll("+", "-").replaceAll("/", "_").replace(/=+$/, "");
 }

@@ -6,9 +6,11 @@
 
 /** What a runtime may have built in (ECMAScript, "Uint8Array to/from Base64"); it is ten times faster. */
 interface Native {
-  readonly prototype: { toBase64?(this: Uint8Array): string };
-  fromBase64?(text: string): Uint8Array<ArrayBuffer>;
+  readonly prototype: { toBase64?(this: Uint8Array, form?: typeof URL_SAFE): string };
+  fromBase64?(text: string, form?: typeof URL_SAFE): Uint8Array<ArrayBuffer>;
 }
+
+const URL_SAFE = { alphabet: "base64url", omitPadding: true } as const;
 
 const native = Uint8Array as unknown as Native;
 
@@ -28,4 +30,21 @@ export function toBase64(bytes: Uint8Array): string {
 export function fromBase64(text: string): Uint8Array<ArrayBuffer> {
   if (native.fromBase64 !== undefined) return native.fromBase64(text);
   return Uint8Array.from(atob(text), (character) => character.charCodeAt(0));
+}
+
+/** RFC 4648 section 5, without padding: fits into URLs, headers and cookies as it is. */
+export function toBase64Url(bytes: Uint8Array): string {
+  return (
+    native.prototype.toBase64?.call(bytes, URL_SAFE) ??
+    toBase64(bytes).replaceAll("+", "-").replaceAll("/", "_").replace(/=+$/, "")
+  );
+}
+
+/** Null for any other text than that of `toBase64Url`. Unused bits of the last character are ignored. */
+export function fromBase64Url(text: string): Uint8Array | null {
+  if (text.length % 4 === 1 || !/^[\w-]*$/.test(text)) return null;
+  return (
+    native.fromBase64?.(text, URL_SAFE) ??
+    fromBase64(text.replaceAll("-", "+").replaceAll("_", "/"))
+  );
 }

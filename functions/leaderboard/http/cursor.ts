@@ -7,7 +7,7 @@
  *
  *     1 <revision> <ranking id> <stored score> <element>
  */
-import { fromBase64, toBase64 } from "../../../shared/kernel/base64.ts";
+import { fromBase64Url, toBase64Url } from "../../../shared/kernel/base64.ts";
 import { isScore } from "../score.ts";
 
 export interface Cursor {
@@ -31,25 +31,22 @@ const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 export function encodeCursor({ revision, rankingId, storedScore, element }: Cursor): string {
   const text = [FORMAT, revision, rankingId, storedScore, element].join(" ");
-  return toBase64(encoder.encode(text))
-    .replaceAll("+", "-")
-    .replaceAll("/", "_")
-    .replaceAll("=", "");
+  return toBase64Url(encoder.encode(text));
 }
 
 /** Null for text that `encodeCursor` does not write. */
 export function decodeCursor(text: string): Cursor | null {
-  if (!/^[A-Za-z0-9_-]+$/.test(text) || text.length > CURSOR_CHARACTERS_MAX) return null;
-  const fields = FIELDS.exec(plainTextOf(text));
+  const bytes = text.length > CURSOR_CHARACTERS_MAX ? null : fromBase64Url(text);
+  const fields = bytes && FIELDS.exec(plainTextOf(bytes));
   if (fields === null) return null;
   const [, revision = "", rankingId = "", score = "", element = ""] = fields;
   const cursor = { revision, rankingId, storedScore: Number(score), element };
   return isScore(cursor.storedScore) && encodeCursor(cursor) === text ? cursor : null;
 }
 
-function plainTextOf(text: string): string {
+function plainTextOf(bytes: Uint8Array): string {
   try {
-    return decoder.decode(fromBase64(text.replaceAll("-", "+").replaceAll("_", "/")));
+    return decoder.decode(bytes);
   } catch {
     return "";
   }

@@ -11,8 +11,8 @@
  * store, and fits no other subscription.
  */
 import type { SessionSecret } from "../../../shared/config/session-secrets.ts";
-import { base64url, isSame, mac, secretOf } from "../../../shared/config/signatures.ts";
-import { fromBase64 } from "../../../shared/kernel/base64.ts";
+import { isSame, mac, secretOf } from "../../../shared/config/signatures.ts";
+import { fromBase64Url, toBase64Url } from "../../../shared/kernel/base64.ts";
 import type { GroupName } from "../access.ts";
 import type { Group } from "../group.ts";
 
@@ -37,7 +37,7 @@ export function sealTicket(
   scope: TicketScope,
   { kid, secret }: SessionSecret,
 ): string {
-  const name = base64url(new TextEncoder().encode(consumer));
+  const name = toBase64Url(new TextEncoder().encode(consumer));
   const version = issued === null ? "1" : `2.${issued.revision}.${issued.atMs}`;
   const head = [version, kid, expiresAtMs, name].join(".");
   return `${head}.${sealOf(head, tenant, scope, secret)}.${tenant}`;
@@ -54,10 +54,9 @@ export function openTicket(
   const secret = secretOf(secrets, kid);
   if (secret === null) return null;
   const head = [version, kid, expiresAt, name].join(".");
-  if (!isSame(sealOf(head, tenant, scope, secret), seal)) return null;
-  const consumer = new TextDecoder().decode(
-    fromBase64(name.replaceAll("-", "+").replaceAll("_", "/")),
-  );
+  const bytes = fromBase64Url(name);
+  if (bytes === null || !isSame(sealOf(head, tenant, scope, secret), seal)) return null;
+  const consumer = new TextDecoder().decode(bytes);
   const issued = revision === undefined ? null : { revision, atMs: Number(issuedAt) };
   return { tenant, consumer, expiresAtMs: Number(expiresAt), issued };
 }
