@@ -75,7 +75,7 @@ export async function runLab(
       limit: options.limit,
       patterns: journeys.map(measuredPattern),
       sessions: [...sessions],
-      outages: readOutages(options.out, join(RESULTS_DIR, "example")),
+      outages: readOutages(options.out, RESULTS_DIR),
       verdict: judgeRun(sessions, unfinished),
     };
     if (sessions.length > 0) await store(folder, run, baseline);

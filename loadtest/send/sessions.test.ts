@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
 import type { Session } from "../run-file/schema.ts";
 import { syntheticRun } from "../test/synthetic-run.ts";
-import { undisturbed } from "./sessions.ts";
+import { timesAgain, undisturbed } from "./sessions.ts";
 
 const plan = { patterns: ["leaderboard"], disturbed: "leaderboard", repeats: 2 } as const;
 const [disturbed, quiet] = syntheticRun(plan).sessions;
@@ -28,6 +28,15 @@ describe("a session that other programs disturb", () => {
     const { doubts } = disturbed;
     expect(await kept(2, disturbed, disturbed, disturbed)).toMatchObject({ attempts: 3, doubts });
     expect(await kept(0, disturbed)).toMatchObject({ attempts: 1, doubts, discarded: [] });
+  });
+
+  it("is measured again as long as the run can still be trustworthy, but not on a deployment", ({
+    expect,
+  }) => {
+    const saved = { ...quiet, discarded: Array(6).fill("other programs used 30 % of the CPU") };
+    expect(timesAgain({ kind: "local" }, [saved, saved])).toBe(6);
+    expect(timesAgain({ kind: "local" }, [quiet, disturbed])).toBe(0);
+    expect(timesAgain({ kind: "remote" }, [])).toBe(0);
   });
 
   it("is kept if the pattern failed in it, and so is a later one", async ({ expect }) => {

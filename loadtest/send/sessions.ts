@@ -19,9 +19,8 @@ import { LoadFailedError } from "./generator.ts";
 import { runSession } from "./run-session.ts";
 import { requireAnswer, type Target } from "./target.ts";
 
-/** How often a run, and one session of it, is measured again. On a busy machine the next try is often no better, and the user waits. */
-const AGAIN_MAX = 4;
-const AGAIN_EACH_MAX = 2;
+/** How often a session is measured again. That waits out about two minutes of a busy neighbour. */
+const AGAIN_MAX = 6;
 
 export interface SessionsContext {
   readonly k6Path: string;
@@ -46,8 +45,6 @@ export async function measureSessions(
 ): Promise<MeasuredSessions> {
   const sessions: Session[] = [];
   const failed = new Set<string>();
-  // Measuring again would cost more than the user agreed to.
-  let againLeft = context.target.kind === "remote" ? 0 : AGAIN_MAX;
   for (const [place, planned] of plan.entries()) {
     const { pattern } = planned.journey.meta;
     if (failed.has(pattern)) continue;
@@ -58,8 +55,7 @@ export async function measureSessions(
       return measureOnce(planned, { ...context, runId }, progress, signal);
     };
     try {
-      const session = await undisturbed(attempt, Math.min(AGAIN_EACH_MAX, againLeft), say);
-      againLeft -= session.discarded.length;
+      const session = await undisturbed(attempt, timesAgain(context.target, sessions), say);
       sessions.push(session);
       progress.end();
       say(describeSession(session, planned));
@@ -76,6 +72,10 @@ export async function measureSessions(
   }
   return { sessions, stopped: null };
 }
+
+/** Never on a deployment, where it would cost more than the user agreed to; and not when the run is untrustworthy already. */
+export const timesAgain = ({ kind }: Pick<Target, "kind">, before: readonly Session[]): number =>
+  kind === "remote" || before.some(({ doubts }) => doubts.length > 0) ? 0 : AGAIN_MAX;
 
 /**
  * Measures again while other programs use much CPU, and returns the last session. One in which the pattern failed is returned at

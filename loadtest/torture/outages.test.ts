@@ -29,14 +29,14 @@ const [early, late] = [new Date("2026-01-01T10:00:00Z"), new Date("2026-01-02T10
 
 describe("the outages that torture has measured", () => {
   it("are read back, the newest of each pattern", ({ expect }) => {
-    const [here, example] = [newFolder(), newFolder()];
+    const [here, other] = [newFolder(), newFolder()];
     // A Worker that restarts says nothing about a lost node.
     const restart = { ...fault, kind: "worker", waitMs: 9_000 } as const;
     writeOutage(here, { ...report, faults: [fault, restart] }, late);
-    writeOutage(example, { ...report, faults: [fault, fault] }, early);
+    writeOutage(other, { ...report, faults: [fault, fault] }, early);
     const locks = { ...report, pattern: "distributed-lock" };
-    writeOutage(example, { ...locks, faults: [{ ...fault, waitMs: null }] }, early);
-    const found = readOutages(here, example, join(root, "missing"));
+    writeOutage(other, { ...locks, faults: [{ ...fault, waitMs: null }] }, early);
+    const found = readOutages(here, other, join(root, "missing"));
     expect(found).toMatchObject([
       { pattern: "quorum-consistency", longestMs: 310, faults: 1, measuredAt: late.toISOString() },
       { pattern: "distributed-lock", longestMs: 200 },
