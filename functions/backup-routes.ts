@@ -8,7 +8,7 @@ import * as z from "zod";
 import { NAME_FORM } from "../shared/config/main-redis.ts";
 import { attemptRead } from "../shared/kernel/attempts.ts";
 import { parseJson } from "../shared/kernel/json/parse-json.ts";
-import { SCAN_START, scanKeys } from "../shared/redis/scan.ts";
+import { isScanCursor, SCAN_START, scanKeys } from "../shared/redis/scan.ts";
 import { listStores } from "./bloom-sstable/stores.ts";
 import { storesOf } from "./cache-aside/http/request-access.ts";
 import { listItemTenants } from "./cache-aside/postgres/item-list.ts";
@@ -22,13 +22,20 @@ import type { Deps } from "./runtime/deps.ts";
 
 /** The number of a source, and where that goes on. */
 const CURSOR = /^(?:0|1\d*|[23][ -~]*)$/;
+const Cursor = z
+  .string()
+  .regex(CURSOR)
+  .refine(
+    (text) => !/^1\d+$/.test(text) || isScanCursor(text.slice(1)),
+    "must be the `cursor` of the previous page",
+  );
 
 const TENANTS = {
   operation: "service.tenants",
   summary: "List the tenants that have an API key, boards, policies, topics, items or stores",
   scope: "operator",
   mutates: false,
-  query: z.strictObject({ cursor: z.string().regex(CURSOR).default("0") }),
+  query: z.strictObject({ cursor: Cursor.default("0") }),
   replies: {
     200: {
       description: "One page. It can be empty, and a tenant can be in several",

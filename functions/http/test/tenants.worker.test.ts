@@ -207,4 +207,13 @@ describe("a key with the scope operator", () => {
     expect(await allowed("ops")).toEqual(new Set(["operator", "operator:read"]));
     expect(await allowed("eye")).toEqual(new Set(["operator:read"]));
   });
+
+  it("gets 400 for a cursor of the tenants that Redis would refuse", async ({ expect }) => {
+    const fetch = serviceWith({ ...env, API_KEYS: JSON.stringify([keyOf("ops", "operator")]) });
+    const statusOf = async (scan: bigint) => {
+      const headers = { Authorization: "Bearer ops" };
+      return (await fetch(`http://kv/tenants?cursor=1${scan}`, { headers })).status;
+    };
+    expect([await statusOf(2n ** 64n - 1n), await statusOf(2n ** 64n)]).toEqual([200, 400]);
+  });
 });
