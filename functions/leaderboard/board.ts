@@ -79,15 +79,21 @@ function oneOf<Value extends string>(values: readonly Value[], text: string | un
 }
 
 export interface Difference {
-  readonly field: keyof BoardDefinition;
+  readonly field: keyof BoardDefinition | "dense";
   /** The value on the board, as JSON. */
   readonly present: string;
 }
 
 /** The fields in which the wanted definition differs from the board. */
 export function differences(board: BoardDefinition, wanted: BoardDefinition): Difference[] {
-  const fields = ["order", "mode", "tie", "windows", "rankMode", "timeZone"] as const;
+  const fields = ["order", "mode", "tie", "windows", "rankMode", "dense", "timeZone"] as const;
+  const [present, other] = [asCallersWrite(board), asCallersWrite(wanted)];
   return fields
-    .filter((field) => String(board[field] ?? UTC) !== String(wanted[field] ?? UTC))
-    .map((field) => ({ field, present: JSON.stringify(board[field] ?? UTC) }));
+    .filter((field) => String(present[field]) !== String(other[field]))
+    .map((field) => ({ field, present: JSON.stringify(present[field]) }));
+}
+
+function asCallersWrite({ rankMode, timeZone = UTC, ...same }: BoardDefinition) {
+  const dense = rankMode === "dense";
+  return { ...same, timeZone, dense, rankMode: dense ? "competition" : rankMode };
 }

@@ -37,7 +37,12 @@ describe("boards over HTTP", () => {
 
   it("with dense ranks have a rankMode that earlier programs know", async ({ expect }) => {
     const body = { ...DEFINITION, rankMode: "competition", dense: true };
-    expect(await call("PUT", newName(), { body })).toMatchObject({ status: 201, body });
+    const board = newName();
+    expect(await call("PUT", board, { body })).toMatchObject({ status: 201, body });
+    expect(await call("PUT", board, { body: { ...body, dense: undefined } })).toMatchObject({
+      status: 409,
+      body: { errors: [{ at: "body.dense", message: "is true on the board" }] },
+    });
     expect(await call("PUT", newName(), { body: { ...DEFINITION, dense: true } })).toMatchObject({
       status: 400,
       body: { errors: [{ at: "body.dense", message: "needs the rankMode competition" }] },
