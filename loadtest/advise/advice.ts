@@ -42,10 +42,15 @@ export const adviceOf = (results: readonly PatternResult[]): Advice[] =>
 
 /** Lower is better, and the most important is the first. Outages are measured once, with random faults. */
 const CRITERIA: readonly [string, string, (result: PatternResult) => Estimate | undefined][] = [
-  ["shorter outages", "longer outages", ({ outage }) => within(outage?.longestMs, 2)],
+  ["shorter outages", "longer outages", ({ outage }) => within(outageMs(outage), 2)],
   ["faster", "slower", ({ response }) => response[0]?.meanMs],
   ["cheaper", "more expensive", ({ usdPerMillion }) => within(usdPerMillion ?? undefined, 1.1)],
 ];
+
+/** Shorter waits say nothing about a fault: clients of torture also wait so long for each other. */
+const OUTAGE_MS_MIN = 500;
+const outageMs = (outage: PatternResult["outage"]): number | undefined =>
+  outage === null ? undefined : Math.max(OUTAGE_MS_MIN, outage.longestMs);
 
 /** In what `a` is certainly better (-1) or worse (1) than `b`. */
 const differences = (a: PatternResult, b: PatternResult) =>

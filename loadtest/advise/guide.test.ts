@@ -75,7 +75,8 @@ describe("the advice for a job", () => {
     expect,
   }) => {
     const alike = { "quorum-consistency": 3_000, "coordinator-ring": 4_200 };
-    for (const outages of [alike, {}, { "quorum-consistency": 300 }]) {
+    const short = { "quorum-consistency": 550, "coordinator-ring": 260 };
+    for (const outages of [alike, short, {}, { "quorum-consistency": 300 }]) {
       for (const [slow, fast] of [SURVIVORS, SURVIVORS.toReversed()]) {
         if (slow === undefined) continue;
         const advice = job(guideOfRun(survivorsOf(slow, outages)), "survival");
