@@ -17,7 +17,7 @@ type SameWork = readonly [pinned: string, part: number];
 
 const KEYS: Readonly<Record<string, SameWork>> = { read: ["read", 1], write: ["write", 1] };
 
-const SAME_WORK: Readonly<Record<PatternId, Readonly<Record<string, SameWork>>>> = {
+const SAME_WORK: Partial<Record<PatternId, Readonly<Record<string, SameWork>>>> = {
   "coordinator-ring": KEYS,
   "quorum-consistency": KEYS,
   "bloom-sstable": KEYS,
@@ -74,7 +74,7 @@ export function usdPerMillion(
   const counted = countedCommands(sessions);
   let usd = 0;
   for (const [place, operation] of operations.entries()) {
-    const [name, part] = SAME_WORK[id][operation.id] ?? ["", 0];
+    const [name, part] = SAME_WORK[id]?.[operation.id] ?? ["", 0];
     const counts = pinned[name];
     if (counts === undefined) return null;
     const redisCommands =

@@ -23,7 +23,11 @@ export interface ArticleFigures {
 /** At 50,000 requests, 99.6 % of those to bloom-sstable failed. */
 export const ARTICLE_ERRORS = { pattern: "bloom-sstable", tier: "heavy", rate: 0.996 } as const;
 
-export const ARTICLE: Readonly<Record<PatternId, Readonly<Record<TierId, ArticleFigures>>>> = {
+/** None for a pattern that the article does not have, and for more than one caller, as runs of the first format have. */
+export const articleOf = (id: PatternId, tier: TierId, callers = 1): ArticleFigures[] =>
+  callers === 1 && ARTICLE[id] ? [ARTICLE[id][tier]] : [];
+
+const ARTICLE: Partial<Record<PatternId, Record<TierId, ArticleFigures>>> = {
   "coordinator-ring": {
     light: { perSecond: 300, meanMs: 3.3, p95Ms: 4.9, p99Ms: 5.9, memoryMib: 77 },
     medium: { perSecond: 248, meanMs: 4, p95Ms: 5.3, p99Ms: 6.6, memoryMib: 69 },

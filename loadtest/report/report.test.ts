@@ -37,6 +37,15 @@ const firstScreenOf = (html: string): string => html.slice(0, html.indexOf("<h2>
 const NO_NUMBER = /NaN|Infinity|undefined|null/;
 
 describe("the report", () => {
+  it("shows a pattern that the article does not have, without figures of it", ({ expect }) => {
+    const run = JSON.parse(JSON.stringify(small).replaceAll('"cache-aside"', '"counter"'));
+    const { html, svgs } = report(run, null);
+    expect(svgs.get("1-throughput.svg")).toContain("counter");
+    expect(html).not.toMatch(NO_NUMBER);
+    const beside = html.slice(html.indexOf("This run beside the source article"));
+    expect(beside.match(/>(leaderboard|counter)</g)).toEqual([">leaderboard<"]);
+  });
+
   it("has the same bytes when it is written again from the run file", ({ expect }) => {
     const [first, second] = [join(folder, "first"), join(folder, "second")];
     writeRun(join(first, "run.json"), small);

@@ -4,7 +4,7 @@
  */
 import { pinnedCounts } from "../../../local/costs/pinned-counts.ts";
 import { costRange, dollarsOf } from "../../../local/costs/table.ts";
-import { callersText, limitText, ms, percent, whole } from "../../numbers/format.ts";
+import { callersText, limitText, ms, percent, rateText, whole } from "../../numbers/format.ts";
 import type { Estimate } from "../../numbers/interval.ts";
 import { STORES } from "../../numbers/resources.ts";
 import {
@@ -15,12 +15,13 @@ import {
   type SteadyResult,
 } from "../../numbers/results.ts";
 import { TIERS, type TierId } from "../../protocol/tiers.ts";
-import { ARTICLE, type ArticleFigures } from "../article.ts";
+import { type ArticleFigures, articleOf } from "../article.ts";
 import type { Chart } from "./draw.ts";
 import { type Line, type Panel, panelsChart } from "./panels.ts";
 import { type Row, rowsChart } from "./rows.ts";
 
 const STEPS: Readonly<Record<TierId, string>> = { light: "1k", medium: "10k", heavy: "50k" };
+const NOT_SAMPLED = { ends: [], label: "not sampled" };
 
 /** In the order of the page. Charts that the run has no numbers for are left out. */
 export function chartsOf({ patterns, limit }: Results): Chart[] {
@@ -30,20 +31,16 @@ export function chartsOf({ patterns, limit }: Results): Chart[] {
       title: `Answers per second with ${callersText(callersOf(patterns))}`,
       note: "Right answers. Thin lines are 95 % intervals.",
       better: "higher",
-      row: ({ perSecond }, article) => ({
-        ...estimateRow(perSecond, (value) => `${whole(value)}/s`),
-        article: [article.perSecond],
-      }),
+      row: ({ perSecond }) => estimateRow(perSecond, rateText),
+      article: ({ perSecond }) => [perSecond],
     }),
     barChart(patterns, {
       id: "2-response-time",
       title: "Mean response time",
       note: "Milliseconds from sending a request to the end of its answer.",
       better: "lower",
-      row: ({ meanMs }, article) => ({
-        ...estimateRow(meanMs, (value) => `${ms(value)} ms`),
-        article: [article.meanMs],
-      }),
+      row: ({ meanMs }) => estimateRow(meanMs, (value) => `${ms(value)} ms`),
+      article: ({ meanMs }) => [meanMs],
     }),
     byLoad(patterns, {
       id: "3-throughput-by-load",
@@ -66,18 +63,16 @@ export function chartsOf({ patterns, limit }: Results): Chart[] {
       note: "Milliseconds that 95 % and 99 % of the requests did not exceed.",
       better: "lower",
       row: tailRow,
+      article: ({ p95Ms, p99Ms }) => [p95Ms, p99Ms],
     }),
     barChart(patterns, {
       id: "6-memory",
       title: "Memory of the Worker",
       note: "Highest resident memory of its process. ◆ is the largest container.",
       better: "lower",
-      row: ({ workerMib }, { memoryMib }) => ({
-        ends: workerMib === null ? [] : [workerMib],
-        interval: null,
-        article: [memoryMib],
-        label: workerMib === null ? "not sampled" : `${whole(workerMib)} MiB`,
-      }),
+      row: ({ workerMib: mib }) =>
+        mib === null ? NOT_SAMPLED : { ends: [mib], label: `${whole(mib)} MiB` },
+      article: ({ memoryMib }) => [memoryMib],
     }),
     priceChart(patterns),
     byLoad(patterns, {
@@ -95,15 +90,17 @@ export function chartsOf({ patterns, limit }: Results): Chart[] {
 
 interface BarChart extends Pick<Chart, "id" | "title" | "note"> {
   readonly better: "higher" | "lower";
-  row(response: ResponseResult, article: ArticleFigures): Omit<Row, "name">;
+  row(response: ResponseResult): Omit<Row, "name">;
+  article?(figures: ArticleFigures): number[];
 }
 
 /** A bar for each pattern, from its lightest load of one caller. */
 function barChart(patterns: readonly PatternResult[], chart: BarChart): Chart {
   const rows = patterns.flatMap(({ pattern, response: [response] }) => {
     if (response === undefined) return [];
-    const row = chart.row(response, ARTICLE[pattern.id][response.tier]);
-    return { name: pattern.id, ...row, article: hasOneCaller([response]) ? row.article : [] };
+    const figures = articleOf(pattern.id, response.tier, response.callers);
+    const article = figures.flatMap((one) => chart.article?.(one) ?? []);
+    return { name: pattern.id, ...chart.row(response), article };
   });
   const { id, title, note } = chart;
   return { id, title, note, ...rowsChart(bestFirst(rows, chart.better)) };
@@ -116,10 +113,6 @@ function bestFirst(rows: readonly Row[], better: "higher" | "lower"): Row[] {
   return rows.toSorted((a, b) => sign * Math.sign(length(a) - length(b) || 0));
 }
 
-/** The article measured one caller. Runs of the first format have more, and cannot be compared with it. */
-const hasOneCaller = (response: readonly ResponseResult[]): boolean =>
-  response.every(({ callers }) => callers === 1);
-
 const estimateRow = (estimate: Estimate, text: (value: number) => string) => ({
   ends: [estimate.value],
   interval: estimate,
@@ -128,11 +121,12 @@ const estimateRow = (estimate: Estimate, text: (value: number) => string) => ({
 
 /** No chart of the article, but the other half of the question. */
 function priceChart(patterns: readonly PatternResult[]): Chart {
-  const rows = patterns.map(({ pattern: { id } }) => {
-    const operations = pinnedCounts()[id] ?? {};
+  const rows = patterns.flatMap(({ pattern: { id } }) => {
+    const operations = pinnedCounts()[id];
+    if (operations === undefined) return [];
     const prices = Object.values(operations).map(dollarsOf);
     const ends = [Math.min(...prices), Math.max(...prices)];
-    return { name: id, ends, interval: null, article: [], label: costRange(operations) };
+    return { name: id, ends, label: costRange(operations) };
   });
   return {
     id: "10-price",
@@ -144,20 +138,18 @@ function priceChart(patterns: readonly PatternResult[]): Chart {
 
 function cpuRow({ cpuUs }: ResponseResult): Omit<Row, "name"> {
   const { worker = null } = cpuUs;
-  if (worker === null) return { ends: [], interval: null, article: [], label: "not sampled" };
+  if (worker === null) return NOT_SAMPLED;
   const stores = STORES.reduce((sum, role) => sum + (cpuUs[role] ?? 0), 0);
   return {
     ends: [worker / 1_000, (worker + stores) / 1_000],
-    interval: null,
-    article: [],
     label: `${ms(worker / 1_000)} + ${ms(stores / 1_000)} ms`,
   };
 }
 
-function tailRow({ p95Ms, p99Ms }: ResponseResult, article: ArticleFigures): Omit<Row, "name"> {
+function tailRow({ p95Ms, p99Ms }: ResponseResult): Omit<Row, "name"> {
   const ends = [p95Ms, p99Ms].flatMap((estimate) => (estimate === null ? [] : [estimate.value]));
   const label = ends.length === 0 ? "too few requests" : `${ends.map(ms).join(" and ")} ms`;
-  return { ends, interval: null, article: [article.p95Ms, article.p99Ms], label };
+  return { ends, label };
 }
 
 interface ByLoad extends Pick<Chart, "id" | "title"> {
@@ -176,15 +168,17 @@ function byLoad(patterns: readonly PatternResult[], chart: ByLoad): Chart {
       step: STEPS[one.tier],
       value: chart.estimate(one).value,
     }));
-    const article = TIERS.map(({ id }) => ({
-      step: STEPS[id],
-      value: chart.article(ARTICLE[pattern.id][id]),
-    }));
+    const article = TIERS.flatMap(({ id }) =>
+      articleOf(pattern.id, id, response[0]?.callers).map((figures) => ({
+        step: STEPS[id],
+        value: chart.article(figures),
+      })),
+    );
     return {
       name: pattern.id,
       note: `${points.map(({ value }) => chart.text(value)).join(" → ")}${chart.unit}`,
       lines: [
-        { style: "article", points: hasOneCaller(response) ? article : [] },
+        { style: "article", points: article },
         { style: "main", points },
       ],
     };

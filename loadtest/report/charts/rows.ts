@@ -8,9 +8,9 @@ export interface Row {
   readonly name: string;
   /** Ascending ends of the parts of the bar; at most two. Empty if nothing was measured. */
   readonly ends: readonly number[];
-  readonly interval: Estimate | null;
+  readonly interval?: Estimate;
   /** What the source article measured. */
-  readonly article: readonly number[];
+  readonly article?: readonly number[];
   /** The numbers in words, in a column at the right. */
   readonly label: string;
 }
@@ -39,10 +39,8 @@ function drawRows(rows: readonly Row[], width: number, rowPx: number): Drawing {
   const parts = rows.flatMap(({ ends }, y) =>
     ends.map((x2, place) => ({ y, x1: ends[place - 1] ?? 0, x2, fill: FILLS[place] ?? "" })),
   );
-  const intervals = rows.flatMap(({ interval }, y) =>
-    interval === null ? [] : [{ y, ...interval }],
-  );
-  const article = rows.flatMap((row, y) => row.article.map((x) => ({ x, y })));
+  const intervals = rows.flatMap(({ interval }, y) => (interval ? [{ y, ...interval }] : []));
+  const article = rows.flatMap(({ article = [] }, y) => article.map((x) => ({ x, y })));
   const highest = Math.max(1e-9, ...rows.map(endOf));
   const shift = (above - 4) / 2;
   return draw({
@@ -93,5 +91,5 @@ function drawRows(rows: readonly Row[], width: number, rowPx: number): Drawing {
   });
 }
 
-const endOf = ({ ends, interval, article }: Row): number =>
+const endOf = ({ ends, interval, article = [] }: Row): number =>
   Math.max(0, ...ends, ...article, interval?.high ?? 0);

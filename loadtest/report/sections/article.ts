@@ -1,7 +1,7 @@
 /** @module This run beside the numbers of the source article. */
 import { callersText, compact, percent, whole } from "../../numbers/format.ts";
 import { callersOf, type PatternResult, type Results } from "../../numbers/results.ts";
-import { ARTICLE, ARTICLE_ERRORS, ARTICLE_SOURCE } from "../article.ts";
+import { ARTICLE_ERRORS, ARTICLE_SOURCE, articleOf } from "../article.ts";
 import { element, type Markup } from "../markup.ts";
 import { details, number, paragraph, table } from "./table.ts";
 
@@ -33,8 +33,9 @@ export function articleSection(patterns: readonly PatternResult[]): Markup | nul
       null,
       ["Pattern", number("Requests"), ...columns.map(number)],
       patterns.flatMap(({ pattern: { id }, response }) =>
-        response.map((one) => {
-          const theirs = ARTICLE[id][one.tier];
+        response.flatMap((one) => {
+          const [theirs] = articleOf(id, one.tier);
+          if (theirs === undefined) return [];
           const pairs: [number, number | undefined][] = [
             [theirs.perSecond, one.perSecond.value],
             [theirs.meanMs, one.meanMs.value],
@@ -45,7 +46,7 @@ export function articleSection(patterns: readonly PatternResult[]): Markup | nul
           const cells = pairs.map(
             ([article, run]) => `${compact(article)} · ${run === undefined ? "–" : compact(run)}`,
           );
-          return [id, whole(one.requests), ...cells];
+          return [[id, whole(one.requests), ...cells]];
         }),
       ),
     ),
