@@ -33,7 +33,7 @@ import { later, NO_BALLOT, newBallot } from "./ballot.ts";
 import { MAJORITY, type Quorum } from "./poll.ts";
 import type { RecordHead, VotedRecord } from "./record.ts";
 import { accept, prepare } from "./round.ts";
-import { NoAgreement, type Setback } from "./setback.ts";
+import { NoAgreement, reasonAfter, type Setback } from "./setback.ts";
 import type { Voter } from "./voter.ts";
 
 /** What a call makes of the newest record. */
@@ -110,7 +110,7 @@ export async function agree<Answer>(
     if (outcome === "again") continue;
     if (outcome === "forgotten") break;
     if (outcome.kind === "agreed") return outcome;
-    reason = outcome.reason;
+    reason = reasonAfter(reason, outcome, attempts.clock() >= expiresAtMs);
     memory.needsRecord = false;
     if (outcome.isFinal && memory.proposed.size === 0) break;
     const isBehind = outcome.epoch > memory.epoch;

@@ -1,7 +1,7 @@
 import { SILENCE_PAUSE_MS } from "./agree.ts";
 import { backOff } from "./back-off.ts";
 import { poll, type Question, type Quorum } from "./poll.ts";
-import { NoAgreement, type Setback } from "./setback.ts";
+import { NoAgreement, reasonAfter, type Setback } from "./setback.ts";
 
 const POLLS_MAX = 50;
 
@@ -15,11 +15,14 @@ export async function pollUntilAnswered<Answer extends { readonly kind: string }
   question: Question<Answer, Setback | { readonly kind: "answered"; readonly verdict: Verdict }>,
 ): Promise<Verdict> {
   const { attempts } = quorum;
+  let reason: Setback["reason"] = "deadline";
   for (let polls = 1; ; polls += 1) {
     const { verdict } = await poll(quorum, question);
     if (verdict.kind === "answered") return verdict.verdict;
-    if (verdict.isFinal || polls === POLLS_MAX || attempts.deadline.remainingMs() <= 0) {
-      throw new NoAgreement(verdict.reason, "not_applied");
+    const isTimeOver = attempts.deadline.remainingMs() <= 0;
+    reason = reasonAfter(reason, verdict, isTimeOver);
+    if (verdict.isFinal || polls === POLLS_MAX || isTimeOver) {
+      throw new NoAgreement(reason, "not_applied");
     }
     await backOff(attempts, polls, SILENCE_PAUSE_MS);
   }

@@ -81,3 +81,12 @@ export function setbackOf(replies: readonly Reply<AnyAnswer>[]): Setback {
     isFinal: isForeign || refused >= MAJORITY,
   };
 }
+
+/** The reason to tell after one more round. One that the end of the time has cut short says less than the one before it. */
+export function reasonAfter(
+  before: NoAgreementReason,
+  { reason }: Setback,
+  isTimeOver: boolean,
+): NoAgreementReason {
+  return isTimeOver && reason === "deadline" && before === "too_few_nodes" ? before : reason;
+}
