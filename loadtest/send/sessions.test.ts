@@ -34,9 +34,10 @@ describe("a session that other programs disturb", () => {
     expect,
   }) => {
     const saved = { ...quiet, discarded: Array(6).fill("other programs used 30 % of the CPU") };
-    expect(timesAgain({ kind: "local" }, [saved, saved])).toBe(6);
-    expect(timesAgain({ kind: "local" }, [quiet, disturbed])).toBe(0);
-    expect(timesAgain({ kind: "remote" }, [])).toBe(0);
+    expect(timesAgain({ isLong: false }, { kind: "local" }, [saved, saved])).toBe(6);
+    expect(timesAgain({ isLong: true }, { kind: "local" }, [])).toBe(2);
+    expect(timesAgain({ isLong: false }, { kind: "local" }, [quiet, disturbed])).toBe(0);
+    expect(timesAgain({ isLong: false }, { kind: "remote" }, [])).toBe(0);
   });
 
   it("is kept if the pattern failed in it, and so is a later one", async ({ expect }) => {

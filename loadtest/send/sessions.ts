@@ -19,8 +19,8 @@ import { LoadFailedError } from "./generator.ts";
 import { runSession } from "./run-session.ts";
 import { requireAnswer, type Target } from "./target.ts";
 
-/** How often a session is measured again. That waits out about two minutes of a busy neighbour. */
-const AGAIN_MAX = 6;
+/** How often a session is measured again, to wait out a busy neighbour. A short one takes 20 s, a long one minutes. */
+const AGAIN_MAX = { short: 6, long: 2 } as const;
 
 export interface SessionsContext {
   readonly k6Path: string;
@@ -55,7 +55,8 @@ export async function measureSessions(
       return measureOnce(planned, { ...context, runId }, progress, signal);
     };
     try {
-      const session = await undisturbed(attempt, timesAgain(context.target, sessions), say);
+      const timesMax = timesAgain(planned, context.target, sessions);
+      const session = await undisturbed(attempt, timesMax, say);
       sessions.push(session);
       progress.end();
       say(describeSession(session, planned));
@@ -74,8 +75,14 @@ export async function measureSessions(
 }
 
 /** Never on a deployment, where it would cost more than the user agreed to; and not when the run is untrustworthy already. */
-export const timesAgain = ({ kind }: Pick<Target, "kind">, before: readonly Session[]): number =>
-  kind === "remote" || before.some(({ doubts }) => doubts.length > 0) ? 0 : AGAIN_MAX;
+export function timesAgain(
+  { isLong }: Pick<PlannedSession, "isLong">,
+  { kind }: Pick<Target, "kind">,
+  before: readonly Session[],
+): number {
+  if (kind === "remote" || before.some(({ doubts }) => doubts.length > 0)) return 0;
+  return AGAIN_MAX[isLong ? "long" : "short"];
+}
 
 /**
  * Measures again while other programs use much CPU, and returns the last session. One in which the pattern failed is returned at
