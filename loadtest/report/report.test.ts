@@ -46,6 +46,15 @@ describe("the report", () => {
     expect(beside.match(/>(leaderboard|counter)</g)).toEqual([">leaderboard<"]);
   });
 
+  it("of the example is up to date: else run loadtest/report.ts on its run.json", ({ expect }) => {
+    const example = join(RESULTS_DIR, "example");
+    const { html, summaries } = report(readRun(join(example, "run.json")), null);
+    const outdated = [["report.html", html], ...summaries]
+      .filter(([name = "", text]) => readFileSync(join(example, name), "utf8") !== text)
+      .map(([name]) => name);
+    expect(outdated).toEqual([]);
+  });
+
   it("has the same bytes when it is written again from the run file", ({ expect }) => {
     const [first, second] = [join(folder, "first"), join(folder, "second")];
     writeRun(join(first, "run.json"), small);
