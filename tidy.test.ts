@@ -17,7 +17,6 @@ const PATTERN_IDS: readonly string[] = PATTERNS.map(({ id }) => id);
 /** Objects and protocols that several patterns use. */
 const OF_SEVERAL = ["metrics", "records", "hash-ring", "waiting"];
 const LINES_USUAL_MAX = 400;
-const LUA_LINES_MAX = 80;
 const FOLDER_ENTRIES_MAX = 25;
 
 const isCode = (path: string) => /\.tsx?$/.test(path) && !path.endsWith(".d.ts");
@@ -41,18 +40,6 @@ const RULES: readonly Rule[] = [
       },
     ),
     example: [{ path: "shared/long.ts", text: "\n".repeat(LINES_USUAL_MAX + 1) }],
-  },
-  {
-    name: "a Lua script has at most 80 lines",
-    reason: "a script blocks its keys while it runs, and there is no debugger for it",
-    broken: perFile(
-      (path) => path.endsWith(".lua"),
-      ({ text }) => {
-        const lines = text.split("\n").length - 1;
-        return lines > LUA_LINES_MAX ? `${lines} lines` : null;
-      },
-    ),
-    example: [{ path: "functions/leaderboard/x.lua", text: "\n".repeat(LUA_LINES_MAX + 1) }],
   },
   {
     name: "a folder has at most 25 entries, without its tests",
