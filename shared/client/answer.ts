@@ -2,6 +2,7 @@
  * @module
  * Turns whatever comes back, or does not, into data or a problem.
  */
+import { isSameZoneError, SAME_ZONE_ADVICE } from "../kernel/same-zone-fetch.ts";
 import type { ClientCode, Problem } from "./problem.ts";
 import type { ApiRequest } from "./request.ts";
 import { isRaw, isRead, isStream } from "./routes.ts";
@@ -25,6 +26,8 @@ export async function readAnswer(request: ApiRequest, response: Response): Promi
   }
   if (status === 204 || status === 304) return { data: undefined, response };
   const text = await response.text();
+  if (!ok && !isOurs && isSameZoneError(text))
+    return { error: sameZone(request, status), response };
   const told = parsed(text);
   const isProblem = !ok && Object(told).retryable !== undefined;
   if (isProblem) return { error: told as Problem, response };
@@ -70,6 +73,12 @@ function foreign(request: ApiRequest, { status, headers, type }: Response, text:
       ? `redirects to ${to}. Use that address, or sign in there.`
       : `answered with status ${status} and ${headers.get("Content-Type") ?? "no readable content"}, not as this service does: "${said}". ${ADVICE}`,
   });
+}
+
+/** Cloudflare rejected the request itself, so a write has no outcome. */
+function sameZone({ url }: ApiRequest, status: number): Problem<ClientCode> {
+  const detail = `${new URL(url).origin} was not reached. ${SAME_ZONE_ADVICE}`;
+  return { code: "not_the_service", status, retryable: false, detail };
 }
 
 /** @param problem its detail goes on after the address */

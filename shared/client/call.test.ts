@@ -245,6 +245,18 @@ describe("whatever comes back", () => {
     });
   }
 
+  it.for([
+    [404, "error code: 1042"],
+    [530, "error code: 1042\n"],
+    [404, '{"title":"Error 1042","error_code":1042,"retryable":false}'],
+    [404, '<title>Cloudflare</title><span class="cf-error-code">1042</span>'],
+  ] as const)("names both remedies for Cloudflare's %i %s", async ([status, body], { expect }) => {
+    const { service, asked } = answering(() => new Response(body, { status }));
+    const { error } = await run(service, SUBMIT);
+    expect(error?.detail).toMatch(/1042.*global_fetch_strictly_public.*service binding/);
+    expect([error?.code, error?.outcome, asked.length]).toEqual(["not_the_service", undefined, 1]);
+  });
+
   it("is not taken for a value if it is the sign-in page of a network", async ({ expect }) => {
     const { service } = answering(page(200, "Guest Wi-Fi"));
     const { error } = await run(service, "GET /quorum-consistency/keys/{key}", {

@@ -1,0 +1,19 @@
+/**
+ * @module
+ * Recognises Cloudflare's error 1042: a Worker's `fetch` does not reach another Worker of its zone or `workers.dev` account.
+ * The `fetch` resolves, usually with status 404, so only the body tells it from a response of the other Worker.
+ */
+
+/** The plain-text, JSON and HTML forms of Cloudflare's error pages. */
+const ERROR_1042 = /^error code: 1042\b|"error_code":\s*1042\b|class="cf-error-code">1042</;
+
+/** Cloudflare sends the same code for a `workers.dev` address without a Worker, hence the last sentence. */
+export const SAME_ZONE_ADVICE =
+  "Cloudflare error 1042: a Worker cannot fetch another Worker of the same zone or workers.dev account. " +
+  'Add "global_fetch_strictly_public" to compatibility_flags of the calling Worker, or use a service binding. ' +
+  "Otherwise, check that a Worker is deployed at this address.";
+
+/** @param body of a response that is not 2xx, or its beginning */
+export function isSameZoneError(body: string): boolean {
+  return ERROR_1042.test(body);
+}
