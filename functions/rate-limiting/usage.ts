@@ -5,7 +5,7 @@
 import { attemptRead } from "../../shared/kernel/attempts.ts";
 import type { Place } from "../../shared/protocols/rate-limiting/steps.ts";
 import { MalformedReply } from "../../shared/redis/reply.ts";
-import { type Look, untilFound } from "../http/key-value/until-found.ts";
+import { type Look, SCAN_REQUESTS_MAX, scanPage } from "../http/key-value/until-found.ts";
 import { type LimiterAccess, timeLeft, writeOnce } from "./access.ts";
 import { noteChange } from "./blocked.ts";
 import { judgeGcra, levelOf } from "./gcra.ts";
@@ -36,8 +36,8 @@ export async function lookAtUsage(
 
 export type LimitedKey = { readonly key: string } & Pick<Verdict, "resetMs" | "retryAfterMs">;
 
-/** A page ends with the look that has brought it to so many keys. */
-const PAGE_KEYS = 100;
+/** Calls to Durable Objects have a separate and much higher limit, so one page can visit all objects of a tenant. */
+const OBJECT_STEPS_MAX = 40;
 
 /**
  * The keys whose check of cost 1 would be refused, of a policy that has levels. No check keeps a list for this, so it looks
@@ -64,7 +64,8 @@ export function listLimited(
     );
     return { items, next };
   };
-  return untilFound(attempts.deadline, look, PAGE_KEYS);
+  const stepsMax = store.dependency === "redis" ? SCAN_REQUESTS_MAX / 2 : OBJECT_STEPS_MAX;
+  return scanPage(attempts.deadline, look, stepsMax);
 }
 
 /** Forgets what a key has used. One round trip. Other isolates may refuse from memory for up to `BLOCKED_MS_MAX` more. */

@@ -12,8 +12,15 @@ import type { Deadline } from "../../../shared/kernel/deadline.ts";
 export const PAGE_END =
   "`cursor` is null on the last page. An earlier page is empty only if the deadline came before anything was found: send its `cursor` to go on";
 
-/** The same of lists that look through the whole store. */
-export const SCAN_PAGE: string = `One page, in no order. An entry can be in two pages. ${PAGE_END}`;
+/** The same for lists that use `scanPage`. */
+export const SCAN_PAGE =
+  "One page, in no order. An entry can be in two pages. A page covers a bounded part of the store and may be empty: continue until `cursor` is null";
+
+/** The Workers Free plan allows an invocation 50 subrequests. The rest is left for retries and for the app. */
+export const SCAN_REQUESTS_MAX = 30;
+
+/** A page of a scan ends with the step that brings it to this many items. */
+const SCAN_ITEMS = 100;
 
 /** The part of the time that is kept for the last look and the reply. */
 const KEPT_PART = 1 / 4;
@@ -30,10 +37,12 @@ export async function untilFound<Item, Place, Found extends Look<Item, Place>>(
   deadline: Deadline,
   look: (from: Place | null) => Promise<Found>,
   enough = 1,
+  stepsMax = Number.POSITIVE_INFINITY,
 ): Promise<Found> {
   const keptMs = KEPT_PART * deadline.remainingMs();
   let found = await look(null);
-  while (found.items.length < enough && found.next !== null && deadline.remainingMs() > keptMs) {
+  for (let steps = 1; steps < stepsMax && deadline.remainingMs() > keptMs; steps += 1) {
+    if (found.items.length >= enough || found.next === null) break;
     try {
       const further = await look(found.next);
       found = { ...further, items: [...found.items, ...further.items] };
@@ -43,6 +52,18 @@ export async function untilFound<Item, Place, Found extends Look<Item, Place>>(
     }
   }
   return found;
+}
+
+/**
+ * One page of a list that has no index and scans the whole store. Its cost grows with the store and not with the result,
+ * so a page ends after `stepsMax` steps even if it is empty.
+ */
+export function scanPage<Item, Place>(
+  deadline: Deadline,
+  step: (from: Place | null) => Promise<Look<Item, Place>>,
+  stepsMax: number,
+): Promise<Look<Item, Place>> {
+  return untilFound(deadline, step, SCAN_ITEMS, stepsMax);
 }
 
 /** How many names a further look takes at once, however few items the caller wants. */

@@ -1,4 +1,4 @@
-import { describe } from "vitest";
+import { describe, it } from "vitest";
 import { useTestStores } from "../../../../local/testing/use-stores.ts";
 import { hash32 } from "../../../../shared/kernel/hash32.ts";
 import { KEYS_LOOKED_AT, type Place } from "../../../../shared/protocols/rate-limiting/steps.ts";
@@ -9,7 +9,7 @@ import { type Policy, type PolicyDefinition, quotaOf } from "../../policy.ts";
 import { type LimitedKey, listLimited } from "../../usage.ts";
 import { createCalls } from "../calls.ts";
 import { createStand, definitionOf, type Stand } from "../stand.ts";
-import { itOnBoth } from "./both-stores.ts";
+import { itOnBoth, roundTrips } from "./both-stores.ts";
 
 const { redis } = useTestStores("redis");
 
@@ -74,5 +74,24 @@ describe("the list of limited keys", () => {
     const pages = await pagesOf(stand, policy);
     expect(keysIn(pages)).toEqual(keys.sort());
     expect(pages.length).toBeGreaterThan(1);
+  });
+
+  it("stays below the Free plan's 50 subrequests per page in a large database", async ({
+    expect,
+  }) => {
+    const stand = createStand(redis);
+    const policy = await stored(stand, "api", HOURLY);
+    const access = stand.request({ deadlineMs: 50_000 });
+    for (let batch = 0; batch < 20; batch += 1) {
+      const checks = Array.from({ length: KEYS_LOOKED_AT }, (_, i) => ({
+        ...levelOf(access, policy, `${batch}.${i}`),
+        cost: i === 0 ? 2 : 1,
+      }));
+      await judgeGcra(access.store, checks, { charges: true });
+    }
+    const firstPage = () => listLimited(stand.request({ deadlineMs: 50_000 }), policy, placeOf(""));
+    await firstPage();
+    expect(await roundTrips(redis, firstPage)).toBe(30);
+    expect(keysIn(await pagesOf(stand, policy))).toHaveLength(20);
   });
 });
