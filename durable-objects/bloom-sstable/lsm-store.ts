@@ -25,7 +25,7 @@ import { type Looked, StoreState } from "./store-state.ts";
 import type { BatchOperation, StoreBatch, StoreWrite, StoreWritten } from "./store-write.ts";
 import { type Entry, LOST, withoutValue } from "./table/entry.ts";
 import type { TableMeta } from "./table/table.ts";
-import { type Verified, type VerifiedParts, verify } from "./verify.ts";
+import { VERIFY_BYTES, type Verified, type VerifiedParts, verify } from "./verify.ts";
 import { Backpressure } from "./write/backpressure.ts";
 import { type Committed, Committer, type Wanted } from "./write/committer.ts";
 import { flush } from "./write/flush.ts";
@@ -208,10 +208,10 @@ export class LsmStore {
     return this.#state.levels.flat();
   }
 
-  /** Checks the rows, then the tables, for about a second. `after` is where the previous call stopped. */
-  verify(after: string): Promise<Verified> {
+  /** Checks the next part of the rows and tables. `after` is where the previous call stopped. */
+  verify(after: string, bytesMax: number = VERIFY_BYTES): Promise<Verified> {
     const { clock, sleep } = this.#parts;
-    return verify(this.parts, after, { clock, pause: () => sleep(0) });
+    return verify(this.parts, after, { clock, pause: () => sleep(0), bytesMax });
   }
 
   /** Deletes what a crash or a failed call left behind. Checks once after each. */

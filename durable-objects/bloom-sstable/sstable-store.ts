@@ -14,6 +14,7 @@ import { storeKey } from "../../shared/redis/keys.ts";
 import { upstashDatabase } from "../../shared/redis/upstash.ts";
 import { GatherTime } from "../gather-time.ts";
 import { needsNoBinding } from "../no-binding.ts";
+import { workForOneAlarm } from "./compaction/alarm-work.ts";
 import { Corrupt, type CorruptPlace } from "./corruption.ts";
 import { Listing } from "./listing.ts";
 import { LsmStore } from "./lsm-store.ts";
@@ -35,8 +36,6 @@ import { Ledger } from "./write/ledger.ts";
 /** Shared by all stores in this isolate, because they share its memory. */
 const LEDGER = new Ledger();
 
-/** How long one alarm works before the next one continues. */
-const ALARM_MS = 10_000;
 /** Of the values in a reply. Base64 in JSON adds a third, and a reply can have 4 MiB. */
 const PAGE_BYTES_MAX = 3 * 1_024 * 1_024;
 /** How often to check whether replaced tables are still being read. */
@@ -188,7 +187,7 @@ export class SstableStore extends DurableObject<WorkerEnv> {
     });
   }
 
-  /** Checks the stored data for about a second. `after` is where the previous call stopped. */
+  /** Checks the next part of the stored data. `after` is where the previous call stopped. */
   verify(after: string): Promise<OrDamaged<Verified>> {
     return this.#answer((store) => store.verify(after));
   }
@@ -202,7 +201,7 @@ export class SstableStore extends DurableObject<WorkerEnv> {
     if (!(this.#store instanceof LsmStore)) return;
     this.#isAtWork = true;
     try {
-      await work(this.#store);
+      await workForOneAlarm(this.#store, { clock, sleep });
     } finally {
       this.#isAtWork = false;
     }
@@ -286,10 +285,4 @@ export class SstableStore extends DurableObject<WorkerEnv> {
       throw error;
     }
   }
-}
-
-async function work(store: LsmStore): Promise<void> {
-  const untilMs = clock() + ALARM_MS;
-  while ((await store.work()) && clock() <= untilMs) await sleep(0);
-  await store.removeOrphans();
 }

@@ -6,9 +6,13 @@ import { entriesOfBlock } from "./table/block.ts";
 import { Lost } from "./table/entry.ts";
 import type { TableMeta } from "./table/table.ts";
 
-/** After this time no further table is checked in this call, because the caller waits. */
+/**
+ * A call starts no further table after this many bytes or this much time, because the caller is waiting. The time only bounds
+ * reads from R2: on Cloudflare the clock stands still while an object computes or reads its own rows.
+ */
+export const VERIFY_BYTES = 32 * 1_024 * 1_024;
 const VERIFY_MS = 1_000;
-/** How much of a table is read at once. */
+/** How much of a table is read at once. A page of rows counts as the same amount. */
 const SPAN_BYTES = 256 * 1_024;
 
 export interface VerifiedParts {
@@ -23,19 +27,26 @@ export interface Verified {
   readonly after: string | null;
 }
 
+interface VerifyOptions {
+  readonly clock: () => number;
+  /** Called before each read. */
+  readonly pause: () => Promise<void>;
+  readonly bytesMax: number;
+}
+
 /**
  * Checks the rows beside the tables first, then the tables in the order of their ids. `after` is where the previous
  * call stopped. Ids are random, so tables that a compaction writes in the meantime may be skipped. A compaction checks
  * every block that it reads.
- *
- * @param options `pause` is called before each read
  */
 export async function verify(
   { state, rows }: VerifiedParts,
   after: string,
-  { clock, pause }: { readonly clock: () => number; readonly pause: () => Promise<void> },
+  { clock, pause, bytesMax }: VerifyOptions,
 ): Promise<Verified> {
   const untilMs = clock() + VERIFY_MS;
+  let bytes = 0;
+  const isSpent = () => bytes >= bytesMax || clock() >= untilMs;
   const corrupt = after === "" ? [...damagedRows(rows)] : [];
   const lost = new Set<number>();
   let blocks = 0;
@@ -79,7 +90,8 @@ export async function verify(
     const page = damagedTwins(rows, next);
     corrupt.push(...page.corrupt);
     next = page.after;
-    if (next !== null && clock() >= untilMs) return { blocks, corrupt, after: next };
+    bytes += SPAN_BYTES;
+    if (next !== null && isSpent()) return { blocks, corrupt, after: next };
   }
   return await state.pins.during(async () => {
     const tables = state.levels
@@ -88,8 +100,8 @@ export async function verify(
       .sort((a, b) => (a.id < b.id ? -1 : 1));
     for (const [place, table] of tables.entries()) {
       await noting(() => verifyTable(table));
-      const isLast = place === tables.length - 1;
-      if (!isLast && clock() >= untilMs) return { blocks, corrupt, after: table.id };
+      bytes += table.sizeBytes;
+      if (place < tables.length - 1 && isSpent()) return { blocks, corrupt, after: table.id };
     }
     return { blocks, corrupt, after: null };
   });

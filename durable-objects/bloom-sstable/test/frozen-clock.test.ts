@@ -1,0 +1,66 @@
+import { describe, it } from "vitest";
+import { nodeSql } from "../../../local/testing/node-sql.ts";
+import { workForOneAlarm } from "../compaction/alarm-work.ts";
+import { SHAPE } from "../shape.ts";
+import { sqliteTables } from "../storage/sqlite-tables.ts";
+import { TestStore } from "./store.ts";
+
+const KIB = 1_024;
+const KEYS = Array.from({ length: 200 }, (_, i) => `key ${i}`);
+const clock = () => Date.UTC(2026, 0, 1);
+
+/** Two overlapping tables, which a compaction turns into 50 small ones. */
+async function uncompacted() {
+  const sql = nodeSql();
+  const tables = sqliteTables(sql);
+  const written = { tables: 0 };
+  const store = new TestStore({
+    sql,
+    clock,
+    shape: { ...SHAPE, blockBytes: KIB, tableBytes: 4 * KIB },
+    storage: {
+      ...tables,
+      write(id, bytes) {
+        written.tables += 1;
+        return tables.write(id, bytes);
+      },
+    },
+  });
+  for (const letter of "ab") {
+    await Promise.all(KEYS.map((key) => store.put(key, letter.repeat(KIB))));
+    await store.lsm.flush();
+  }
+  store.lsm.compactAll({ dropsDamage: false });
+  return { store, written };
+}
+
+describe("while the clock stands still, as it does on Cloudflare", () => {
+  it("an alarm writes 16 tables and leaves the rest to the next ones", async ({ expect }) => {
+    const { store, written } = await uncompacted();
+    const perAlarm = [];
+    while (store.lsm.hasWork) {
+      written.tables = 0;
+      await workForOneAlarm(store.lsm, { clock, sleep: async () => {} });
+      perAlarm.push(written.tables);
+    }
+    expect(perAlarm).toEqual([16, 16, 16, 2]);
+    expect(await store.list("", null, 1_000)).toEqual(
+      KEYS.toSorted().map((key) => [key, "b".repeat(KIB)]),
+    );
+  });
+
+  it("verify stops after its bytes, and the next calls check the rest", async ({ expect }) => {
+    const { store } = await uncompacted();
+    await store.rest();
+    const whole = await store.lsm.verify("");
+    expect(whole.after).toBeNull();
+    const blocks = [];
+    for (let after: string | null = ""; after !== null; ) {
+      const part = await store.lsm.verify(after, 40 * KIB);
+      blocks.push(part.blocks);
+      after = part.after;
+    }
+    expect(Math.max(...blocks)).toBeLessThanOrEqual(40);
+    expect(blocks.reduce((sum, count) => sum + count)).toBe(whole.blocks);
+  });
+});
