@@ -11,7 +11,8 @@
  *    `closed`, the store has until shortly before the deadline, and then the check fails.
  */
 import { UpstreamError } from "../../shared/kernel/errors.ts";
-import type { Hold } from "../../shared/protocols/rate-limiting/steps.ts";
+import { warnOnce } from "../../shared/kernel/warn-once.ts";
+import type { Hold, Rate } from "../../shared/protocols/rate-limiting/steps.ts";
 import { type LimiterAccess, timeLeft } from "./access.ts";
 import { memoryKey, noteChange, recall, saysExactlyWhen } from "./blocked.ts";
 import { type GcraCheck, judgeGcra, levelOf } from "./gcra.ts";
@@ -163,11 +164,24 @@ async function judge(
     return [{ policy: first.policy, verdict }];
   }
   const reply = await judgeGcra(access.store, asked, { leftMs, charges: hold ?? true });
-  if (reply.wasStale) for (const { policy } of checks) doubtPolicy(access, policy.name);
+  if (reply.wasStale) {
+    for (const [i, { policy }] of checks.entries()) {
+      if (access.space.isInline) warnIfOverruled(policy, reply.rates[i]);
+      else doubtPolicy(access, policy.name);
+    }
+  }
   return checks.flatMap(({ policy }, i) => {
     const verdict = reply.verdicts[i];
     return verdict === undefined ? [] : [{ policy: { ...policy, ...reply.rates[i] }, verdict }];
   });
+}
+
+/** A stored policy is read again when a newer one shows up. One in the code stays overruled, as after a rollback. */
+function warnIfOverruled({ name, revision }: Policy, applied: Rate | undefined): void {
+  if (applied === undefined || applied.revision <= revision) return;
+  warnOnce(
+    `rateLimit: the policy "${name}" has revision ${revision} here, but callers counted by revision ${applied.revision} keep its limit of ${applied.limit}. This is expected during a deployment. After a rollback, deploy the policy with revision ${applied.revision + 1}.`,
+  );
 }
 
 /** Whether a check passes when the store does not answer. */

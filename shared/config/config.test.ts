@@ -52,7 +52,7 @@ describe("the configuration", () => {
       webhooks: [],
       durability: "replicated",
       isWithoutRedis: false,
-      limitStore: { kind: "redis" },
+      limitStore: { kind: "redis", isSaid: false },
       faults: NO_FAULTS,
     });
   });

@@ -18,17 +18,16 @@ const OF_REDIS = [
 ];
 
 export type LimitStoreChoice =
-  | { readonly kind: "redis" }
-  /** `isSaid` is false where there is merely no Redis. */
-  | { readonly kind: "objects"; readonly isSaid: boolean }
+  /** `isSaid` is false where the choice only follows from whether there is a Redis. */
+  | { readonly kind: "redis" | "objects"; readonly isSaid: boolean }
   | { readonly kind: "malformed"; readonly sentence: string };
 
 export function readLimitStore(env: Bindings): LimitStoreChoice {
   const said = textSetting(env, "RATE_LIMIT_STORE", STORE);
   if (said.kind === "malformed") return said;
   if (said.kind === "set") {
-    return said.value === "redis" ? { kind: "redis" } : { kind: "objects", isSaid: true };
+    return { kind: said.value === "redis" ? "redis" : "objects", isSaid: true };
   }
   const hasRedis = OF_REDIS.some((name) => textSetting(env, name, STORE).kind !== "unset");
-  return hasRedis ? { kind: "redis" } : { kind: "objects", isSaid: false };
+  return { kind: hasRedis ? "redis" : "objects", isSaid: false };
 }

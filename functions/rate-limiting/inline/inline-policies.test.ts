@@ -1,4 +1,4 @@
-import { describe, it } from "vitest";
+import { describe, it, vi } from "vitest";
 import { inlinePolicies } from "./inline-policies.ts";
 
 /** As a program in JavaScript calls it: no compiler has seen the policies. */
@@ -43,5 +43,22 @@ describe("a policy of an app", () => {
       expect(() => policiesOf({ ...MINUTE, name })).toThrow("each policy needs its own `name`");
     }
     expect(() => inlinePolicies({} as [], "test")).toThrow("`policies` must have 1 to 8 entries");
+  });
+
+  it("logs once that a setting has no effect with its algorithm", ({ expect, onTestFinished }) => {
+    const warn = vi.spyOn(console, "warn").mockReturnValue(undefined);
+    onTestFinished(() => warn.mockRestore());
+    for (let request = 0; request < 2; request += 1) {
+      policiesOf({ ...MINUTE, name: "a", burst: 5 });
+      policiesOf({ ...MINUTE, name: "b", algorithm: "sliding-window", burst: 100 });
+      policiesOf({ ...MINUTE, name: "c", algorithm: "sliding-window", burst: 5 });
+      policiesOf({ ...MINUTE, name: "d", timeZone: "Asia/Tokyo" });
+      policiesOf({ ...DAY, name: "e", windowMs: 1_000 });
+    }
+    expect(warn.mock.calls.flat()).toEqual([
+      expect.stringContaining('`burst` of the policy "c" has no effect'),
+      expect.stringContaining('`timeZone` of the policy "d" has no effect'),
+      expect.stringContaining('`windowMs` of the policy "e" has no effect'),
+    ]);
   });
 });

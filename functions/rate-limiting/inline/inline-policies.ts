@@ -5,6 +5,7 @@
  */
 import { assert } from "../../../shared/kernel/assert.ts";
 import { isTimeZone } from "../../../shared/kernel/time-zone.ts";
+import { warnOnce } from "../../../shared/kernel/warn-once.ts";
 import { CHECKS_MAX } from "../check.ts";
 import {
   ALGORITHMS,
@@ -57,7 +58,7 @@ interface Named {
   readonly onError?: OnError | undefined;
   /**
    * Raise it with every deployment that changes the policy: while the old and the new version both run, the higher
-   * revision counts for both. Default 1. It has no effect in a policy that a function chooses.
+   * revision counts for both. So it also stays in force after a rollback, and the log says so. Default 1. It has no effect in a policy that a function chooses.
    */
   readonly revision?: number | undefined;
 }
@@ -121,7 +122,11 @@ function definitionOf(policy: InlinePolicy | InlineQuota): PolicyDefinition {
   checkOneOf(policy, "algorithm", [...ALGORITHMS, "quota"]);
   checkNumbers(policy, { limit, revision });
   if (onError !== "closed") checkOneOf(policy, "onError", ON_ERROR);
+  if (!hasBurst(algorithm) && "burst" in policy && policy.burst !== limit) {
+    warnOfIgnored(policy, ["burst"]);
+  }
   if (policy.algorithm === "quota") {
+    warnOfIgnored(policy, ["windowMs"]);
     const { period, timeZone = "UTC" } = policy;
     checkOneOf(policy, "period", PERIODS);
     assert(
@@ -130,9 +135,20 @@ function definitionOf(policy: InlinePolicy | InlineQuota): PolicyDefinition {
     );
     return quotaOf({ algorithm: "quota", limit, onError, period, timeZone });
   }
+  warnOfIgnored(policy, ["period", "timeZone"]);
   const { windowMs, burst = limit } = policy;
   checkNumbers(policy, { windowMs, burst });
   return { algorithm, limit, windowMs, burst: hasBurst(algorithm) ? burst : limit, onError };
+}
+
+/** A stored policy with such a setting is rejected. The middleware has always accepted it, so it only warns. */
+function warnOfIgnored(policy: InlinePolicy | InlineQuota, settings: readonly string[]): void {
+  for (const setting of settings) {
+    if (Reflect.get(policy, setting) === undefined) continue;
+    warnOnce(
+      `rateLimit: \`${setting}\` of the policy "${policy.name}" has no effect with the algorithm ${policy.algorithm}. Remove it, or choose another algorithm.`,
+    );
+  }
 }
 
 /** A value of `env` is a text, also when it looks like a number. */

@@ -7,6 +7,7 @@ import type { LimitStoreChoice } from "../../../shared/config/limit-store.ts";
 import type { Attempts } from "../../../shared/kernel/attempts.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { hash32 } from "../../../shared/kernel/hash32.ts";
+import { warnOnce } from "../../../shared/kernel/warn-once.ts";
 import type { CallOf, ReplyOf, StepName } from "../../../shared/protocols/rate-limiting/steps.ts";
 import { NotConfigured } from "../../http/problems/not-configured.ts";
 import {
@@ -33,6 +34,9 @@ export interface LimitCounterStub {
 
 const LIMIT_COUNTER: ObjectBinding<LimitCounterStub> = objectBinding("LIMIT_COUNTER");
 
+const MOVED_TO_REDIS =
+  "rate-limiting counts in Redis because Redis is configured and RATE_LIMIT_STORE is not set. Counts and policies in the Durable Object LimitCounter do not apply, so every limit and quota counted there starts from zero. Set RATE_LIMIT_STORE to durable-objects to keep using them, or to redis to confirm the choice.";
+
 /**
  * Whether a deployment counts in objects, and not in Redis.
  *
@@ -40,7 +44,10 @@ const LIMIT_COUNTER: ObjectBinding<LimitCounterStub> = objectBinding("LIMIT_COUN
  */
 export function countsInObjects(choice: LimitStoreChoice, objects: ObjectLookup): boolean {
   if (choice.kind === "malformed") throw new NotConfigured(choice.sentence);
-  if (choice.kind === "redis") return false;
+  if (choice.kind === "redis") {
+    if (!choice.isSaid && objects(LIMIT_COUNTER) !== null) warnOnce(MOVED_TO_REDIS);
+    return false;
+  }
   if (objects(LIMIT_COUNTER) !== null) return true;
   const unbound = notBound(LIMIT_COUNTER);
   if (choice.isSaid) throw unbound;

@@ -110,4 +110,18 @@ describe("a limiter that changes with a deployment", () => {
     expect((await fresh(0))[0]).toBe(429);
     expect((await old(0))[0]).toBe(429);
   });
+
+  itOnBoth("logs once that the newer limit outlasts a rollback", async ({ expect }) => {
+    const newer = await deployed({ limit: 100, windowMs: HOUR_MS, revision: 2 });
+    await newer(0);
+    expect(console.warn).not.toHaveBeenCalled();
+    const rolledBack = await deployed({ limit: 1, windowMs: HOUR_MS });
+    expect([await rolledBack(0), await rolledBack(0)]).toEqual([
+      [200, 98],
+      [200, 97],
+    ]);
+    expect(console.warn).toHaveBeenCalledExactlyOnceWith(
+      expect.stringMatching(/"api" has revision 1 .* limit of 100\..* with revision 3\./),
+    );
+  });
 });
