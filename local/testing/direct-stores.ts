@@ -8,6 +8,7 @@ import { Client } from "pg";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import type { PostgresPort, PostgresRow } from "../../shared/postgres/port.ts";
 import type { RedisArgument, RedisPort, RedisReply } from "../../shared/redis/port.ts";
+import { refusalOf } from "../../shared/redis/refusal.ts";
 import { isErrorResponse } from "../neon-http/postgres/error.ts";
 import { temporaryPostgres } from "../neon-http/test/temporary-postgres.ts";
 
@@ -44,7 +45,7 @@ export function directRedis(port: number, password?: string): DirectRedis {
           outcome: "unknown",
         });
       if (!(error instanceof ReplyError)) throw error;
-      const storeCode = error.message.split(" ", 1)[0] ?? "";
+      const storeCode = refusalOf(error.message)?.storeCode ?? "";
       const outcome = "not_applied";
       throw new UpstreamError({ dependency: "redis", fault: "refused", outcome, storeCode });
     }

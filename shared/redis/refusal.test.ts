@@ -29,6 +29,24 @@ describe("an error of the store", () => {
     }
   });
 
+  it("inside a script on Upstash keeps its code, and may have come after a first change", ({
+    expect,
+  }) => {
+    const trace = "\nstack traceback:\n\t[G]: in function 'call'\n\t@user_script:2: in main chunk";
+    const codes = {
+      "ERR DB capacity quota exceeded. Threshold: 268435456 bytes, Usage: 268447091 bytes.": "OOM",
+      "@user_script:9: ERR DB capacity quota exceeded.": "OOM",
+      "ERR max requests limit exceeded. Limit: 500000, Usage: 500006.": "MAX_REQUESTS",
+      "READONLY Write commands are not allowed from read-only scripts": "READONLY",
+      "WRONGTYPE Operation against a key holding the wrong kind of value": "WRONGTYPE",
+      "attempt to compare nil with string": "ERR",
+    };
+    for (const [error, storeCode] of Object.entries(codes)) {
+      const refusal = refusalOf(`ERR Error running script: @user_script:2: ${error}${trace}`);
+      expect(refusal, error).toEqual({ storeCode, outcome: "unknown" });
+    }
+  });
+
   it("that says that the store cannot work now has changed nothing", ({ expect }) => {
     for (const storeCode of ["LOADING", "BUSY", "MASTERDOWN", "READONLY", "OOM"]) {
       expect(refusalOf(`${storeCode} why`)).toEqual({ storeCode, outcome: "not_applied" });

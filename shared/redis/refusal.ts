@@ -49,8 +49,19 @@ const REDIS_CODE = /^[A-Z]{2,}/;
 /** How Redis ends an error that stopped a script. The script may have changed something before. */
 const STOPPED_SCRIPT = / script: \S+, on @\w+:\d+\.$/;
 
+/**
+ * How Upstash starts such an error. The original error and a stack trace follow (upstash/redis-js,
+ * `functions.integration.test.ts`). An error that is raised again has more than one position.
+ */
+const STOPPED_UPSTASH_SCRIPT = /^ERR Error running script: (?:@\w+:\d+: )*/;
+
 /** Null when the text is no error of Redis. */
 export function refusalOf(error: string): Refusal | null {
+  const inner = error.replace(STOPPED_UPSTASH_SCRIPT, "");
+  if (inner !== error) {
+    // Whatever the code: Upstash checks each command of a script, so earlier ones may have taken effect.
+    return { storeCode: refusalOf(inner)?.storeCode ?? "ERR", outcome: "unknown" };
+  }
   const code = REDIS_CODE.exec(error)?.[0];
   if (code === undefined) return null;
   const limit = LIMITS.find(([start]) => error.startsWith(start));
