@@ -2,17 +2,26 @@
 -- Makes a digest of each slot. Two shards have the same digest if every key has the same last change.
 -- KEYS for each slot  live, expiring
 -- ARGV  records that are deleted before this time do not count: one shard may have deleted them already
--- Returns for each the number of keys, and the SHA-1 of the keys with their sequences.
+-- Returns for each the number of keys, and a polynomial hash of their sequences. A sequence identifies one change of one
+--   key in its slot, so the names need no hashing. Upstash is not known to have a hash function for scripts.
+local PRIME, BASE = 34359738337, 48271 -- their product is below 2^53, so every step is exact
 local digests = {}
 for i = 1, #KEYS / 2 do
-  local index = redis.call('ZRANGE', KEYS[2 * i - 1], 0, -1, 'WITHSCORES')
+  local count, hash = 0, 0
+  local function add(sequence)
+    count = count + 1
+    hash = (hash * BASE + sequence % PRIME) % PRIME
+  end
+  local live = redis.call('ZRANGE', KEYS[2 * i - 1], 0, -1, 'WITHSCORES')
+  for at = 2, #live, 2 do
+    add(live[at])
+  end
   local expiring = redis.call('ZRANGE', KEYS[2 * i], 0, -1, 'WITHSCORES')
-  for at = 1, #expiring, 2 do
-    if tonumber(string.match(expiring[at], '^%d+')) >= tonumber(ARGV[1]) then
-      index[#index + 1] = expiring[at]
-      index[#index + 1] = expiring[at + 1]
+  for at = 2, #expiring, 2 do
+    if tonumber(string.match(expiring[at - 1], '^%d+')) >= tonumber(ARGV[1]) then
+      add(expiring[at])
     end
   end
-  digests[i] = #index / 2 .. ' ' .. redis.sha1hex(table.concat(index, ' '))
+  digests[i] = string.format('%.0f %.0f', count, hash)
 end
 return digests

@@ -42,7 +42,7 @@ function changed(part: string | RegExp, by: string): Plant {
 
 /** Also makes all digests equal. The directory then cannot notice the bug itself, so the callers must. */
 const BLIND = (plant: Plant): Plant => {
-  const blind = changed("#index / 2 .. ' ' .. redis.sha1hex(table.concat(index, ' '))", "''");
+  const blind = changed("string.format('%.0f %.0f', count, hash)", "''");
   return (script, args) => {
     const planted = plant(script, args);
     return planted === "left_out" ? planted : blind(planted, args);

@@ -59,7 +59,7 @@ function unreachable(): never {
 }
 
 const isOwning = ({ shard, args }: Call) => shard === "d" && args[1] === "own";
-const isDigest = ({ script }: Call) => script.source.includes("sha1hex");
+const isDigest = ({ script }: Call) => script.source.includes("return digests");
 
 beforeEach(async () => {
   instead = () => undefined;
