@@ -71,7 +71,7 @@ export const figureNames = (patterns: readonly PatternResult[]): string[] => [
   "A million cost",
 ];
 
-/** Mean response time, capacity, and the price as `README.md` gives it. */
+/** Mean response time, capacity, and the range of prices in `docs/costs.md`. */
 export const figuresOf = ({ pattern, response: [light], capacity }: PatternResult): string[] => [
   light === undefined ? "–" : timeText(light.meanMs.value),
   capacity?.perSecond ? rateText(capacity.perSecond.value) : "–",

@@ -126,11 +126,11 @@ describe("the report", () => {
     expect(first).toMatch(/API limits<\/th><td[^>]*><a [^>]*><b>rate-limiting<\/b>/);
   });
 
-  it("links each pattern to its page and its panel, and has the prices of the README", ({
+  it("links each pattern to its page and its panel, and has the prices of the costs page", ({
     expect,
   }) => {
     const first = firstScreenOf(report(full, null).html);
-    const readme = readFileSync(join(ROOT, "README.md"), "utf8");
+    const costs = readFileSync(join(ROOT, "docs", "costs.md"), "utf8");
     for (const { id } of PATTERNS) {
       const page = first.match(new RegExp(`href="([^"]*/${id}/[^"]*)"`))?.[1] ?? "none";
       expect(existsSync(join(RESULTS_DIR, "a-run", page)), id).toBe(true);
@@ -138,7 +138,9 @@ describe("the report", () => {
     }
     const prices = first.match(/\$[^<]*/g) ?? [];
     expect(prices).toHaveLength(JOBS.length);
-    for (const price of prices) expect(readme).toContain(`| ${price} |`);
+    for (const end of prices.flatMap((range) => range.split(" to "))) {
+      expect(costs).toContain(`| ${end} |`);
+    }
   });
 
   it("says at the top why its numbers cannot be trusted", ({ expect }) => {

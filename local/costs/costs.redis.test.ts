@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { describe, it } from "vitest";
-import { pagesWith } from "./costs.ts";
+import { costsPageWith } from "./costs.ts";
 import { measureOperations } from "./measure.ts";
 import { pinnedCounts } from "./pinned-counts.ts";
 
@@ -12,8 +12,7 @@ describe("what an operation costs", () => {
   });
 
   it("is what the pages say", ({ expect }) => {
-    for (const { path, text } of pagesWith(pinnedCounts())) {
-      expect(readFileSync(path, "utf8"), path).toBe(text);
-    }
+    const { path, text } = costsPageWith(pinnedCounts());
+    expect(readFileSync(path, "utf8"), path).toBe(text);
   });
 });

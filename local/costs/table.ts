@@ -1,6 +1,6 @@
 /**
  * @module
- * The costs as they stand in `docs/costs.md`, and in short in `README.md`.
+ * The costs as they stand in `docs/costs.md`.
  */
 import { LOGGED_ONE_IN } from "../../shared/config/log-sample.ts";
 import type { Measured, OperationCounts } from "./measure.ts";
