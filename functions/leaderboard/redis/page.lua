@@ -27,7 +27,7 @@ local function is_after(element, other)
 end
 local function position_after(score, element)
   local stored = redis.call('ZSCORE', KEYS[2], element)
-  if stored and tonumber(stored) == tonumber(score) then return redis.call('ZRANK', KEYS[2], element) + 1 end
+  if stored and stored - score == 0 then return redis.call('ZRANK', KEYS[2], element) + 1 end
   local low = redis.call('ZCOUNT', KEYS[2], '-inf', '(' .. score)
   local high = low + redis.call('ZCOUNT', KEYS[2], score, score)
   while low < high do

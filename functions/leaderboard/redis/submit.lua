@@ -56,7 +56,7 @@ for n, member in ipairs(members) do
 end
 for i = 1, sequenced and 0 or rankings do
   for n, score in ipairs(redis.call('ZMSCORE', KEYS[5 + i], unpack(members))) do
-    entries[members[n]].score[i] = tonumber(score or nil)
+    entries[members[n]].score[i] = score and score + 0 or nil -- gopher-lua's tonumber rejects 1e+15
   end
 end
 
