@@ -28,6 +28,7 @@ const REQUEST_HEADERS = [
   IF_NONE_MATCH.name,
   DEADLINE.name,
   LAST_EVENT_ID.name,
+  "Kv-Content-Type",
   "Kv-Fence",
   "Kv-Session",
 ].join(", ");

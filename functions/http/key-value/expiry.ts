@@ -3,9 +3,9 @@
  * Values that expire: what a write says of it, and what a read tells.
  */
 import * as z from "zod";
+import { LIMITS } from "../../../shared/limits.ts";
 
-/** 366 days. */
-export const TTL_MS_MAX = 366 * 24 * 60 * 60_000;
+export const TTL_MS_MAX: number = LIMITS.ttlMs;
 
 const TTL = {
   description:

@@ -3,6 +3,7 @@
  * What every key-value pattern accepts and answers: raw bytes under a key, with an opaque version.
  */
 import * as z from "zod";
+import { LIMITS } from "../../../shared/limits.ts";
 import type { EndpointSpec } from "../endpoint.ts";
 import { alwaysHeld } from "../openapi/always-held.ts";
 import { VALUE_BYTES_MAX } from "../request/body.ts";
@@ -15,9 +16,10 @@ import {
 } from "../request/headers.ts";
 import { EXAMPLE, type Name } from "../request/names.ts";
 import { isUtf8Within } from "../request/utf8-text.ts";
+import { KV_CONTENT_TYPE } from "./content-type.ts";
 import { EXPIRES_IN, EXPIRES_IN_MS, ExpiryQuery } from "./expiry.ts";
 
-export const KEY_BYTES_MAX = 512;
+export const KEY_BYTES_MAX: number = LIMITS.keyBytes;
 
 /** One path segment with any characters. `.` and `..` are refused because URL parsers remove them from a path. */
 export const PlainKey = z
@@ -139,6 +141,7 @@ export function keyValueSpecs<ReadQuery extends z.ZodType, Param extends string 
       operation: `${pattern}.put`,
       summary: "Write the value of a key",
       query: ExpiryQuery,
+      headers: [...write.headers, KV_CONTENT_TYPE],
       takesBytes: true,
       bodyBytesMax: VALUE_BYTES_MAX,
       replies: {

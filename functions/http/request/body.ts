@@ -3,10 +3,11 @@
  * Reads a request body of limited size: as bytes, or as text that is valid UTF-8.
  */
 import { joinedBytes } from "../../../shared/kernel/joined-bytes.ts";
+import { LIMITS } from "../../../shared/limits.ts";
 import { Overloaded } from "./overloaded.ts";
 
 export const JSON_BODY_BYTES_MAX = 4 * 1024 * 1024;
-export const VALUE_BYTES_MAX = 256 * 1024;
+export const VALUE_BYTES_MAX: number = LIMITS.valueBytes;
 
 export type ReadBody =
   | { readonly kind: "text"; readonly text: string }

@@ -1,11 +1,11 @@
-/**
- * How deep arrays and objects of a body may be nested. Schemas are checked recursively: more could exhaust the stack.
- */
-export const JSON_DEPTH_MAX = 128;
+import { LIMITS } from "../../../shared/limits.ts";
 
-export function isTooDeep(text: string, value: unknown): boolean {
-  const isShort = text.length <= 2 * JSON_DEPTH_MAX;
-  return !isShort && exceeds(value, JSON_DEPTH_MAX);
+/** How deep arrays and objects of a body may be nested. */
+export const JSON_DEPTH_MAX: number = LIMITS.jsonDepth;
+
+export function isTooDeep(text: string, value: unknown, depthMax = JSON_DEPTH_MAX): boolean {
+  const isShort = text.length <= 2 * depthMax;
+  return !isShort && exceeds(value, depthMax);
 }
 
 /** Recurses at most `levels` deep, whatever it is given. */

@@ -1,3 +1,5 @@
+import { LIMITS } from "../../../shared/limits.ts";
+
 const encoder = new TextEncoder();
 
 /** Has no UTF-8 form, so two texts that differ only in it would become one. Only JSON can contain it. */
@@ -10,7 +12,7 @@ export function isUtf8Within(text: string, bytesMax: number): boolean {
   return text.length * 3 <= bytesMax || encoder.encode(text).length <= bytesMax;
 }
 
-export const FOREIGN_ID_BYTES_MAX = 256;
+export const FOREIGN_ID_BYTES_MAX: number = LIMITS.foreignIdBytes;
 export const FOREIGN_ID_RULE =
   'must be 1 to 256 bytes of UTF-8 without control characters, and not "." or ".."';
 

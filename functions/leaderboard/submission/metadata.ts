@@ -7,7 +7,9 @@
  * The check stops as soon as there are more nodes than bytes are allowed. So a body of megabytes, or one that is
  * nested a million deep, costs no more than a small one.
  */
-export const METADATA_BYTES_MAX = 1_024;
+import { LIMITS } from "../../../shared/limits.ts";
+
+export const METADATA_BYTES_MAX: number = LIMITS.metadataBytes;
 
 /** Of a board, in megabytes: it is one record, and this is the largest that Upstash takes. Upstash enforces it. */
 export const BOARD_METADATA_MB_MAX = 100;

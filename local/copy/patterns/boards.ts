@@ -10,6 +10,7 @@
 import * as z from "zod";
 import type { Client, Operations } from "../../../shared/client/index.ts";
 import { parseExactly } from "../../../shared/kernel/json/kept-numbers.ts";
+import { LIMITS } from "../../../shared/limits.ts";
 import {
   type Copied,
   differenceOf,
@@ -22,16 +23,7 @@ import {
 } from "../copied.ts";
 import { createBoardReader, WINDOWS } from "./board-pages.ts";
 import { createScoreWriter } from "./board-scores.ts";
-import {
-  anyText,
-  createdAt,
-  faultOf,
-  LIMITS,
-  name,
-  shapeOf,
-  sizeFault,
-  time,
-} from "./line-shape.ts";
+import { anyText, createdAt, faultOf, name, shapeOf, sizeFault, time } from "./line-shape.ts";
 
 /** The `tie` of boards where the last one to reach a score is ahead. */
 const LATEST = "latest";
@@ -46,7 +38,7 @@ const boardShape = z.looseObject(
 
 const entryShape = shapeOf({
   board: name("board"),
-  member: anyText("member", LIMITS.memberBytes).regex(
+  member: anyText("member", LIMITS.foreignIdBytes).regex(
     /^\P{Cc}*$/u,
     "member must not have control characters",
   ),

@@ -6,6 +6,7 @@ import * as z from "zod";
 import type { Client } from "../../../shared/client/index.ts";
 import { exactData } from "../../../shared/kernel/json/exact-answer.ts";
 import { parseExactly } from "../../../shared/kernel/json/kept-numbers.ts";
+import { LIMITS } from "../../../shared/limits.ts";
 import {
   type Copied,
   type Part,
@@ -14,7 +15,7 @@ import {
   unlessPresent,
   writeEach,
 } from "../copied.ts";
-import { faultOf, LIMITS, name, shapeOf, sizeFault } from "./line-shape.ts";
+import { faultOf, name, shapeOf, sizeFault } from "./line-shape.ts";
 
 const PAGE_ITEMS = 500;
 

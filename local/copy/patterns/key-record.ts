@@ -6,7 +6,8 @@
  *     {"key":"logo","contentType":"image/png","valueBase64":"iVBORw0KGgo=","expiresAt":"2027-01-31T12:00:00.000Z"}
  */
 import * as z from "zod";
-import { anyText, faultOf, LIMITS, shapeOf, text, time } from "./line-shape.ts";
+import { LIMITS } from "../../../shared/limits.ts";
+import { anyText, faultOf, shapeOf, text, time } from "./line-shape.ts";
 
 export interface KeyRecord {
   readonly key: string;

@@ -4,6 +4,7 @@
  */
 import { hash } from "node:crypto";
 import type { Client } from "../../../shared/client/index.ts";
+import { LIMITS } from "../../../shared/limits.ts";
 import {
   type Copied,
   isTooOld,
@@ -15,7 +16,6 @@ import {
   writeEach,
 } from "../copied.ts";
 import { type KeyRecord, parseRecord, recordLine } from "./key-record.ts";
-import { LIMITS } from "./line-shape.ts";
 
 /** Each page is one call, which must answer within the deadline. */
 const PAGE_RECORDS = 500;

@@ -4,22 +4,13 @@
  */
 import * as z from "zod";
 import { NAME_FORM } from "../../../shared/config/main-redis.ts";
+import { LIMITS } from "../../../shared/limits.ts";
 
 export const text = (field: string) =>
   z.string({
     error: ({ input }) =>
       `${field} ${input === undefined ? "is missing" : "must be text in double quotes"}`,
   });
-
-/** The limits of the service, so that a file is refused before anything is written. A test compares them. */
-export const LIMITS = {
-  keyBytes: 512,
-  memberBytes: 256,
-  valueBytes: 256 * 1_024,
-  metadataBytes: 1_024,
-  jsonDepth: 128,
-  ttlMs: 366 * 86_400_000,
-} as const;
 
 const isPathPart = (value: string) => !/^\.{0,2}$/.test(value) && !/\p{Cs}/u.test(value);
 
