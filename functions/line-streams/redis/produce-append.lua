@@ -26,7 +26,8 @@ end
 local is_done, reply = pcall(function()
   for at = 10, #ARGV, 4 do
     local id = redis.call('XADD', KEYS[2 * ARGV[at]], '*', 'p', ARGV[at + 3], 'k', ARGV[at + 2])
-    ids[#ids + 1], now = ARGV[at + 1] .. ' ' .. id, now or tonumber(string.match(id, '^%d+'))
+    ids[#ids + 1] = ARGV[at + 1] .. ' ' .. id
+    now = now or tonumber(string.match(id, '^%d+'))
     if is_expired() then error('expired') end
   end
   return finish(table.concat(ids, ';') .. ' ' .. revision, ARGV[3])

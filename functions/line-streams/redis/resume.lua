@@ -28,7 +28,7 @@ for i = 1, (#KEYS - 2) / 3 do
     local is_later = nonce and nonce ~= '-' and nonce ~= ARGV[8] and now - pending[3] >= tonumber(ARGV[7])
     if is_later or nonce == ARGV[8] and unheard[i .. ' ' .. id] then
       local counted = pending[4] < SENT_MAX and deliveries - 1 or deliveries
-      redis.call('HSET', held, id, string.format('- %d %s', counted, ARGV[5]))
+      redis.call('HSET', held, id, string.format('- %d %s', tonumber(counted), ARGV[5]))
       redis.call('ZADD', due, now, id)
       resumed = resumed + 1
     end

@@ -51,7 +51,7 @@ local function put_back(i, ids)
     local found = stored[i][id] or {}
     local deliveries, holder = string.match(found.record or redis.call('HGET', KEYS[3 * i + 2], id), '^%S+ (%S+) (%S+)$')
     if ARGV[4] == 'return' and found.is_counted then deliveries = deliveries - 1 end
-    records[2 * n - 1], records[2 * n] = id, string.format('- %d %s', deliveries, holder)
+    records[2 * n - 1], records[2 * n] = id, string.format('- %d %s', tonumber(deliveries), holder)
     dues[2 * n - 1], dues[2 * n] = due_ms, id
   end
   if ARGV[4] ~= 'extend' then redis.call('HSET', KEYS[3 * i + 2], unpack(records)) end

@@ -29,7 +29,8 @@ for at = 6, #ARGV, 2 do
     redis.call('HDEL', KEYS[4], name)
     redis.call('ZREM', KEYS[3], name)
     local run = runs[which] or { first = id, count = 0 }
-    runs[which], run.last, run.count, redriven = run, id, run.count + 1, redriven + 1
+    runs[which], run.last, run.count = run, id, run.count + 1
+    redriven = redriven + 1
   elseif id then is_full[which] = true end
 end
 
@@ -41,7 +42,7 @@ for which, run in pairs(runs) do
     local oldest_last, oldest_count, rest = string.match(listed, '^;%S+ (%S+) (%d+)[^;]*(.*)$')
     last, count, listed = oldest_last, count + oldest_count, rest
   end
-  redis.pcall('HSET', mark, 'redriven', string.format('%s %d%s', last, count, listed))
+  redis.pcall('HSET', mark, 'redriven', string.format('%s %d%s', last, tonumber(count), listed))
 end
 if redriven > 0 or next(is_full) == nil then redis.pcall('SET', KEYS[1], redriven, 'PXAT', ARGV[3]) end
 return { 'redriven', redriven, is_awaited, next(is_full) and 1 or 0 }

@@ -25,7 +25,8 @@ end
 
 -- When the store is full, the group has not read the new messages of the partition, and others stay due.
 local function keep(i, part)
-  local is_stored = pcall(function() return redis.call('ZADD', due_of(i), unpack(part.dues)), redis.call('HSET', held_of(i), unpack(part.records)) end)
+  local is_stored = type(redis.pcall('ZADD', due_of(i), unpack(part.dues))) == 'number'
+    and type(redis.pcall('HSET', held_of(i), unpack(part.records))) == 'number'
   if is_stored then
     for _, holder in ipairs(part.holders) do held_by[consumer] = held_by[consumer] + 1 held_by[holder] = held_by[holder] - 1 end
     told = told .. part.told

@@ -4,7 +4,10 @@ local until_ms, marks = tonumber(group[5] or 0), 3 * #parts + 7
 if #out > 0 or ARGV[7] == '0' then return { 'messages', -1, until_ms > now and 1 or 0, out, now, math.min(room, free) <= 0 and 1 or 0 } end
 if is_ordered or next_due <= now then
   next_due = math.huge
-  for i = 1, #parts do next_due = math.min(next_due, redis.call('ZRANGE', due_of(i), 0, 0, 'WITHSCORES')[2] or next_due) end
+  for i = 1, #parts do
+    local first_ms = redis.call('ZRANGE', due_of(i), 0, 0, 'WITHSCORES')[2]
+    if first_ms then next_due = math.min(next_due, tonumber(first_ms)) end
+  end
 end
 -- No wait is longer, but a sleep is. Without delayed messages, `delayed_ms` is only the time to look for them again.
 if sleeps and redis.call('EXISTS', KEYS[marks - 2]) == 1 or not sleeps and delayed_ms <= now + ARGV[16] then next_due = math.min(next_due, delayed_ms) end

@@ -45,7 +45,7 @@ for i = 1, #ARGV - 16 do
   local part = { ids = {}, dues = {}, records = {}, unread = {}, holders = {}, rows = {}, told = '' }
   parts[i] = part
   local first = not is_ordered and not is_quiet and redis.call('ZRANGE', due_of(i), 0, room - 1, 'WITHSCORES') or {}
-  next_due = math.min(next_due, first[2] or math.huge)
+  next_due = math.min(next_due, tonumber(first[2] or math.huge))
   for n = 1, #first, 2 do if tonumber(first[n + 1]) <= now then part.ids[#part.ids + 1] = first[n] end end
 end
 local seen = { 's ' .. consumer, string.format('%.0f', now), 'consumers', (group[4] or 0) + (group[3] and 0 or 1) }
