@@ -14,6 +14,7 @@
  *    it looks for messages. So nobody has to wake up for it, and a topic without delayed messages costs nothing more.
  * 6. The stored answer to a call is what finds its delayed messages again. Cancelling and appending each take a message from
  *    the same set, in one step: so exactly one of the two happens to it.
+ * 7. A send that succeeds will be delivered. So once one of its messages is cancelled, a replay of that send is rejected.
  */
 import { attemptWrite, type Expired, type WriteAttempt } from "../../shared/kernel/attempts.ts";
 import {

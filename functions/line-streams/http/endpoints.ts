@@ -75,7 +75,7 @@ export const PRODUCE = {
     },
   },
   problems: {
-    409: ["partition_full", "too_many_topics"],
+    409: ["already_cancelled", "partition_full", "too_many_topics"],
     413: ["too_large"],
     422: ["idempotency_mismatch"],
     429: ["backlog_full", "delayed_full"],

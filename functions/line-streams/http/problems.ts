@@ -32,6 +32,13 @@ export const refuse = problemsOf({
       "No delayed message is known by this idempotency key. A key is forgotten a day after its last message was due.",
     outcome: "not_applied",
   },
+  already_cancelled: {
+    status: 409,
+    title: "Already cancelled",
+    detail:
+      "The send with this idempotency key was cancelled, so nothing was sent. Use a new idempotency key to send the message again.",
+    outcome: "not_applied",
+  },
   topic_differs: {
     status: 409,
     title: "Topic differs",

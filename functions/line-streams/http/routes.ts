@@ -90,6 +90,7 @@ export const lineStreamsRoutes = [
         return refuse("too_large", LARGE_BATCH);
       case "idempotency_mismatch":
         return idempotencyMismatch();
+      case "already_cancelled":
       case "backlog_full":
       case "delayed_full":
       case "partition_full":

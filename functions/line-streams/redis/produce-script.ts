@@ -27,6 +27,8 @@ export type Appended =
   | { readonly kind: "beyond_length" }
   /** The topic keeps no more messages for later. */
   | { readonly kind: "delayed_full" }
+  /** The idempotency key belongs to a send of which at least one message was cancelled. */
+  | { readonly kind: "already_cancelled" }
   | { readonly kind: "idempotency_mismatch" };
 
 interface Calm {
@@ -61,6 +63,7 @@ export const runProduce = defineScript<
 export function producedOf(reply: RedisReply): Appended | Stale | Expired {
   const [kind, answer, isReplay, isAwaited] = list(reply);
   if (kind === "mismatch") return { kind: "idempotency_mismatch" };
+  if (kind === "already_cancelled") return { kind };
   if (kind !== "answer") return staleOrExpired(reply);
   const answered = text(answer);
   if (isRefusal(answered)) return { kind: answered };

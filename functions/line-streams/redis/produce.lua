@@ -5,7 +5,7 @@
 -- ARGV[1] topic as the Worker has cached it  [2] expires_at_ms  [3] answer_until_ms  [4] refusal_until_ms  [5] fingerprint  [6] nonce
 --
 -- Returns { 'answer', text, replayed, a poll may wait, for how many ms there is nothing to trim } with text `partition id;... revision of the topic`
---   or the name of a refusal; or, if nothing was done, { 'mismatch' }, { 'stale', topic }, { 'expired', now }.
+--   or the name of a refusal; or, if nothing was done, { 'mismatch' }, { 'already_cancelled' }, { 'stale', topic }, { 'expired', now }.
 -- A repeat finds its operation and gets the first answer, unless the topic was made anew since. The operation is kept until answer_until_ms
 -- (a refusal: refusal_until_ms), all else has no TTL.
 local known, mark, refused, now = redis.call('GET', KEYS[1]), redis.call('HMGET', KEYS[3], 'config', 'waiting'), '', nil
@@ -21,6 +21,8 @@ local kept_ms = string.match(nonce, '^delayed:(%d+):')
 if kept_ms and redis.call('PTTL', KEYS[1]) <= tonumber(kept_ms) then known = nil end
 if known and appended_to == revision then
   if fingerprint ~= ARGV[5] then return { 'mismatch' } end
+  -- cancel.lua has noted how many messages it removed. The first result would promise that they still arrive.
+  if appended_ms and string.find(nonce, ',%d+$') then return { 'already_cancelled' } end
   if appended_ms then return { 'answer', answer, 1, 1 } end
   refused = ',' .. string.sub(nonce, 1, 2048)
 end

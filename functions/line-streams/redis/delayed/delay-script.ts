@@ -41,7 +41,7 @@ export type Cancelled =
 /** Deletes the messages of one call of `runDelay` that still wait. */
 export const runCancel = defineScript<
   [operation: string, sent: string, topic: string, delayed: string, messages: string],
-  [expiresAtMs: number, refusalUntilMs: number],
+  [expiresAtMs: number, answerUntilMs: number],
   Cancelled | Expired
 >(cancelSource, (reply) => {
   const [kind, cancelled, tooLate] = list(reply);

@@ -11,6 +11,7 @@ import { createStand, type Stand } from "../stand.ts";
 
 const MINUTE_MS = 60_000;
 const UNKNOWN = { kind: "no_such_message" };
+const REJECTED = { kind: "already_cancelled" };
 
 let stand: Stand;
 let calls: Calls;
@@ -60,10 +61,11 @@ async function takeLater(from = calls): Promise<string[]> {
 
 describe("cancelling", () => {
   it("takes back the messages of one call for good, and says so again", async ({ expect }) => {
-    const sent = await send("order-1", { a: 1_000 });
+    await send("order-1", { a: 1_000 });
     await send("order-2", { b: 1_000 });
     expect(await takeBack("order-1")).toEqual(counts(1, 0));
-    expect(await send("order-1", { a: 1_000 })).toEqual({ ...sent, isReplay: true });
+    expect(await send("order-1", { a: 1_000 })).toEqual(REJECTED);
+    expect(await send("order-1", { a: 2_000 })).toEqual({ kind: "idempotency_mismatch" });
     expect(await takeLater()).toEqual(["b"]);
     expect(await takeBack("order-1")).toEqual(counts(1, 0));
     expect(await store("HKEYS", stand.keys(topic).delayedMessages)).toEqual(["last"]);
@@ -81,12 +83,43 @@ describe("cancelling", () => {
   });
 
   it("takes back what is left of several messages", async ({ expect }) => {
-    await send("order", { a: 1_000, b: 1.5 * MINUTE_MS, c: 1.5 * MINUTE_MS });
+    const texts = { a: 1_000, b: 1.5 * MINUTE_MS, c: 1.5 * MINUTE_MS };
+    await send("order", texts);
     expect(await takeLater()).toEqual(["a"]);
     expect(await takeBack("order")).toEqual(counts(2, 1));
+    expect(await send("order", texts)).toEqual(REJECTED);
     expect(await takeLater()).toEqual([]);
     expect(await takeBack("order")).toEqual(counts(2, 1));
   });
+
+  it("too late leaves the send valid, so its replay succeeds", async ({ expect }) => {
+    const sent = await send("order", { a: 1_000 });
+    expect(await takeLater()).toEqual(["a"]);
+    expect(await takeBack("order")).toEqual(counts(0, 1));
+    expect(await send("order", { a: 1_000 })).toEqual({ ...sent, isReplay: true });
+  });
+
+  it.for([
+    ["a day has passed", () => store("PEXPIRE", answerOf("order"), 30_000)],
+    [
+      "the topic was recreated",
+      async () => {
+        await removeTopic(stand.request(), topic);
+        await calls.newGroup(topic);
+      },
+    ],
+  ] as const)(
+    "frees the key once %s, and a late copy spares the new send",
+    async ([, freeKey], { expect }) => {
+      const tap = createTap(() => stand.request().redis);
+      await send("order", { a: 30_000 });
+      expect(await takeBack("order", through(tap.wrap))).toEqual(counts(1, 0));
+      await freeKey();
+      expect(await send("order", { a: 30_000 })).toMatchObject({ isReplay: false });
+      await tap.again();
+      expect(await takeLater()).toEqual(["a"]);
+    },
+  );
 
   it("is possible for as long as a message waits", async ({ expect }) => {
     await send("order", { a: 1_000, b: DELAYED_MS_MAX });

@@ -35,6 +35,25 @@ describe("a message for later", () => {
     expect((await call("GET", topic)).body.delayed).toBe(0);
   });
 
+  it("cannot be sent again with the key of a cancelled send", async ({ expect }) => {
+    const topic = newName();
+    const send = () =>
+      call("POST", `${topic}/messages`, {
+        body: { payload: 1, delayMs: 60_000 },
+        headers: { "Idempotency-Key": "cart-7" },
+      });
+    await send();
+    await call("POST", `${topic}/cancel`, { body: { idempotencyKey: "cart-7" } });
+    const { status, body } = await send();
+    expect(status).toBe(409);
+    expect(body).toMatchObject({
+      code: "already_cancelled",
+      retryable: false,
+      outcome: "not_applied",
+      detail: expect.stringContaining("Use a new idempotency key"),
+    });
+  });
+
   it("can be one of several, each with a delay of its own", async ({ expect }) => {
     const topic = newName();
     const messages = [
