@@ -40,6 +40,6 @@ local valid = ''
 for token, grant in string.gmatch(grants, '(%S+) (%d+)') do
   if now_us - grant < ARGV[3] * 1000 then valid = valid .. ' ' .. token .. ' ' .. grant end
 end
-local grant = time[1] .. string.format('%06d', time[2])
+local grant = time[1] .. string.format('%06d', tonumber(time[2]))
 redis.call('SET', KEYS[2], grant .. valid .. ' ' .. ARGV[1] .. ' ' .. grant, 'PX', ARGV[3])
 return { 'granted', grant }
