@@ -12,9 +12,10 @@ import { isScanCursor, SCAN_START, scanKeys } from "../shared/redis/scan.ts";
 import { listStores } from "./bloom-sstable/stores.ts";
 import { storesOf } from "./cache-aside/http/request-access.ts";
 import { listItemTenants } from "./cache-aside/postgres/item-list.ts";
-import { endpoint } from "./http/endpoint.ts";
+import { type Arrival, endpoint } from "./http/endpoint.ts";
 import { endpointOf } from "./http/hono-routes.ts";
 import { fieldErrors, PLAIN } from "./http/perform.ts";
+import { Refusal } from "./http/problems/problem.ts";
 import { invalid } from "./http/problems/problems.ts";
 import { empty, json } from "./http/reply.ts";
 import { NextNames } from "./http/request/names.ts";
@@ -52,6 +53,7 @@ const VALIDATE = {
   operation: "service.validate",
   summary: "Check the form of a JSON body for an operation. Nothing is stored",
   scope: "write",
+  onBehalfOf: ({ query }: Arrival) => (query instanceof Refusal ? undefined : query["operation"]),
   mutates: false,
   query: z.strictObject({
     operation: z.string().meta({ examples: ["line-streams.put-topic"] }),

@@ -4,12 +4,21 @@
  * goes to stdout. The API key itself goes to stderr and is stored nowhere: the value holds only its hash.
  */
 import { createHash, randomBytes } from "node:crypto";
-import { MAIN_TENANT, SCOPES, SCOPES_DEFAULT } from "../shared/config/callers.ts";
+import {
+  isKeyScope,
+  isMixed,
+  MAIN_TENANT,
+  SCOPES,
+  SCOPES_DEFAULT,
+  TENANT_SCOPES,
+} from "../shared/config/callers.ts";
+import { PATTERNS } from "../shared/patterns.ts";
 import { readCommandLine } from "./command/command-line.ts";
 import { commandText } from "./command/origin.ts";
 
 const SECRET_BYTES = 32;
 const NAMES = ["API_KEYS", "SESSION_SECRETS"];
+const PATTERN_IDS: readonly string[] = PATTERNS.map(({ id }) => id);
 
 const { options, operands } = readCommandLine({
   usage: commandText("make-secret"),
@@ -28,21 +37,33 @@ const { options, operands } = readCommandLine({
       default: SCOPES_DEFAULT.join(),
       help: `what the API key may do: any of ${SCOPES.join(", ")}`,
     },
+    patterns: {
+      kind: "text",
+      value: "A,B",
+      isList: true,
+      help: "limit the API key to these patterns, as a key in a web page should be; without it, all",
+      problem: (list) =>
+        list.split(",").every((id) => PATTERN_IDS.includes(id))
+          ? null
+          : `must name some of ${PATTERN_IDS.join(", ")}`,
+    },
   },
   operands: { name: "NAME", help: NAMES.join(" or ") },
 });
 const [name] = operands;
-const known: readonly string[] = SCOPES;
-const unknown = options.scopes.split(",").find((scope) => !known.includes(scope));
-if (unknown !== undefined) {
-  process.stderr.write(`There is no scope "${unknown}". Choose from ${SCOPES.join(", ")}.\n`);
+const listed = options.scopes.split(",");
+const patterns = options.patterns?.split(",") ?? null;
+const scopes = patterns?.flatMap((id) => listed.map((scope) => `${id}:${scope}`)) ?? listed;
+const problem = scopesProblem();
+if (problem !== null) {
+  process.stderr.write(`${problem}\n`);
   process.exitCode = 2;
 } else if (name === "API_KEYS") {
   const key = `ekv_${randomBytes(SECRET_BYTES).toString("base64url")}`;
   const sha256 = createHash("sha256").update(key).digest("hex");
-  const { id, tenant, scopes } = options;
+  const { id, tenant } = options;
   process.stderr.write(`Your API key (keep it: it is not shown again): ${key}\n`);
-  process.stdout.write(`${JSON.stringify([{ id, sha256, tenant, scopes: scopes.split(",") }])}\n`);
+  process.stdout.write(`${JSON.stringify([{ id, sha256, tenant, scopes }])}\n`);
 } else if (name === "SESSION_SECRETS") {
   const kid = `k${randomBytes(4).toString("hex")}`;
   process.stdout.write(
@@ -51,4 +72,15 @@ if (unknown !== undefined) {
 } else {
   process.stderr.write(`Name the secret to make: ${NAMES.join(" or ")}\n`);
   process.exitCode = 2;
+}
+
+function scopesProblem(): string | null {
+  const unknown = listed.find((scope) => !isKeyScope(scope));
+  if (unknown !== undefined) {
+    return `There is no scope "${unknown}". Choose from ${SCOPES.join(", ")}.`;
+  }
+  if (!scopes.every(isKeyScope)) {
+    return `With --patterns, choose the scopes from ${TENANT_SCOPES.join(", ")}.`;
+  }
+  return isMixed(scopes) ? "Either all scopes of a key name a pattern, or none does." : null;
 }

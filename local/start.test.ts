@@ -52,6 +52,23 @@ describe("npx node local/make-secret.ts", () => {
     expect([code, stdout]).toEqual([2, ""]);
     expect(stderr).toContain('There is no scope "raed"');
   });
+
+  it("limits a key to patterns", async ({ expect }) => {
+    const limit = ["--scopes", "read", "--patterns", "leaderboard,cache-aside"];
+    const { stdout } = await run("make-secret.ts", "API_KEYS", ...limit);
+    expect(JSON.parse(stdout)[0].scopes).toEqual(["leaderboard:read", "cache-aside:read"]);
+  });
+
+  it.for([
+    ["--patterns=leaderbord", "must name some of"],
+    ["--patterns=", "--patterns"],
+    ["--patterns=leaderboard --scopes=read,operator", "choose the scopes from read, write, admin"],
+    ["--scopes=read,leaderboard:read", "Either all scopes of a key name a pattern"],
+  ] as const)("makes no key with %s", async ([options, message], { expect }) => {
+    const { code, stdout, stderr } = await run("make-secret.ts", "API_KEYS", ...options.split(" "));
+    expect([code, stdout]).toEqual([2, ""]);
+    expect(stderr).toContain(message);
+  });
 });
 
 describe("npm run local -- --only", () => {

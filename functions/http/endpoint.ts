@@ -159,6 +159,8 @@ export interface EndpointSpec {
    * another credential opens.
    */
   readonly scope: Scope | null;
+  /** The operation that a call is about. A key that is limited to patterns needs `scope` for the pattern of that one. */
+  readonly onBehalfOf?: (arrival: Arrival) => string | undefined;
   /** What opens the endpoint instead of an API key. */
   readonly credential?: CredentialSpec;
   /** What opens the endpoint as well as an API key. */

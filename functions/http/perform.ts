@@ -7,9 +7,11 @@
  * about what would be valid.
  */
 import * as z from "zod";
+import { hasScope, isLimited } from "../../shared/config/callers.ts";
 import { parseJson } from "../../shared/kernel/json/parse-json.ts";
 import type { Deps } from "../runtime/deps.ts";
 import type { Arrival, Call, Endpoint, EndpointSpec } from "./endpoint.ts";
+import { rejectScriptLoad } from "./key-value/stored-bytes.ts";
 import { logFailure } from "./log.ts";
 import { causeOf } from "./metrics/cause.ts";
 import { NotConfigured } from "./problems/not-configured.ts";
@@ -19,6 +21,7 @@ import {
   badHeader,
   badPath,
   invalid,
+  limitedKey,
   malformedJson,
   missingScope,
   problemOf,
@@ -65,7 +68,8 @@ export async function perform(endpoint: Performable, arrival: Arrival): Promise<
       refuseCaller(call, arrival) ??
       refuseParams(call, arrival) ??
       refuseQuery(call, arrival) ??
-      refuseHeaders(call);
+      refuseHeaders(call) ??
+      rejectScriptLoad(call);
     if (refusal !== null) return performed(call, refusal);
     if (spec.takesBytes || spec.body !== undefined) {
       memory = new RequestMemory(arrival.deps);
@@ -181,7 +185,11 @@ function refuseCaller(call: CheckedCall, arrival: Arrival): Refusal | null {
   }
   const principal = arrival.caller();
   if (principal instanceof Refusal) return principal;
-  if (!principal.scopes.has(scope)) return missingScope(scope, arrival);
+  const operation = call.spec.onBehalfOf?.(arrival) ?? call.spec.operation;
+  if (!hasScope(principal.scopes, scope, operation)) {
+    const held = [...principal.scopes];
+    return held.some(isLimited) ? limitedKey(held, scope, operation) : missingScope(scope, arrival);
+  }
   call.principal = principal;
   return null;
 }

@@ -3,7 +3,7 @@
  * The form of each binding. Callers see the messages, so they name the rule and never the value.
  */
 import * as z from "zod";
-import { SCOPES } from "./callers.ts";
+import { isKeyScope, isMixed, type KeyScope, SCOPES } from "./callers.ts";
 import { isOrigin, originsIn } from "./origins.ts";
 import { Instance, isUniqueBy } from "./stores.ts";
 
@@ -11,13 +11,30 @@ const Sha256 = z
   .string("it must be text")
   .regex(/^[0-9a-f]{64}$/, "it must be 64 lower-case hexadecimal digits");
 
+const Scopes = z
+  .array(
+    z.custom<KeyScope>(
+      isKeyScope,
+      `it must be one of ${SCOPES.join(", ")}, or a pattern with read, write or admin, such as leaderboard:read`,
+    ),
+  )
+  .min(1)
+  .refine((scopes) => !isMixed(scopes), "either all scopes of a key name a pattern, or none does");
+
+/** Other unknown fields are ignored. Whoever writes this one believes that it limits the key. */
+const NoPatterns = z
+  .never("to limit a key, name the pattern in each of its scopes, such as leaderboard:read")
+  .optional();
+
 export const ApiKeys = z
   .array(
     z.object({
       id: Instance,
       sha256: Sha256,
       tenant: Instance,
-      scopes: z.array(z.enum(SCOPES, `it must be one of ${SCOPES.join(", ")}`)).min(1),
+      scopes: Scopes,
+      pattern: NoPatterns,
+      patterns: NoPatterns,
     }),
     "it must be a list",
   )

@@ -208,6 +208,21 @@ describe("the configuration", () => {
     }
   });
 
+  it.for([
+    [{ scopes: ["leaderbord:read"] }, "scopes.0 is malformed: it must be one of"],
+    [{ scopes: ["leaderboard"] }, "scopes.0 is malformed: it must be one of"],
+    [{ scopes: ["leaderboard:operator"] }, "scopes.0 is malformed: it must be one of"],
+    [{ scopes: ["read", "leaderboard:read"] }, "scopes is malformed: either all scopes"],
+    [{ patterns: ["leaderboard"] }, "patterns is malformed: to limit a key"],
+    [{ patterns: [] }, "patterns is malformed: to limit a key"],
+    [{ pattern: "leaderboard" }, "pattern is malformed: to limit a key"],
+  ] as const)("rejects an API key that only looks limited: %j", ([fields, fault], { expect }) => {
+    const API_KEYS = JSON.stringify([{ ...KEY, ...fields }]);
+    const { faults, apiKeys } = readConfig({ ...WHOLE, API_KEYS });
+    expect(apiKeys).toBeNull();
+    expect(faults.apiKeys).toContain(`API_KEYS.0.${fault}`);
+  });
+
   it("ignores fields it does not know, so that an older Worker runs under newer secrets", ({
     expect,
   }) => {

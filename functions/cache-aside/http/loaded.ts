@@ -3,6 +3,7 @@
  * The routes for values that callers load from somewhere else. Postgres has no part in them.
  */
 import * as z from "zod";
+import { hasScope } from "../../../shared/config/callers.ts";
 import { type Call, type EndpointSpec, endpoint } from "../../http/endpoint.ts";
 import { TTL_MS_MAX } from "../../http/key-value/expiry.ts";
 import { json, jsonText } from "../../http/reply.ts";
@@ -89,7 +90,7 @@ const PUT_LOADED = {
 export const loadedRoutes = [
   endpoint("GET /{id}", GET_LOADED, async (call) => {
     const item = loadedOf(call, call.params.id);
-    const mayStore = call.principal.scopes.has("write");
+    const mayStore = hasScope(call.principal.scopes, "write", call.spec.operation);
     const found = await readLoaded(readingOf(call.deps), item, { mayStore });
     switch (found.kind) {
       case "value":

@@ -226,6 +226,35 @@ describe.runIf(HAS_BROWSER)("the console", () => {
     });
   });
 
+  it("shares its origin with stored values, and none of them runs there", async ({ expect }) => {
+    const { url, key } = started.stack;
+    const page = await newPage();
+    // As if a cookie opened the routes.
+    const headers = { Authorization: `Bearer ${key}` };
+    await page.setExtraHTTPHeaders(headers);
+    const store = async (type: string, body: string) => {
+      const at = `${url}/bloom-sstable/stores/pages/keys/${crypto.randomUUID()}`;
+      await fetch(at, { method: "PUT", headers: { ...headers, "Content-Type": type }, body });
+      return at;
+    };
+    const code = "localStorage.setItem('ran', 'yes')";
+    const svg = `<svg xmlns="http://www.w3.org/2000/svg" width="7"><script>${code}</script></svg>`;
+    const [image, script] = [
+      await store("image/svg+xml", svg),
+      await store("text/javascript", code),
+    ];
+    for (const at of [image, await store("text/plain;a=b,text/html", `<script>${code}</script>`)]) {
+      await expect(page.goto(at)).rejects.toThrow("Download is starting");
+    }
+    await page.goto(`${url}/docs`);
+    await expect(page.addScriptTag({ url: script })).rejects.toThrow("Failed to load script");
+    const width = `Object.assign(self.image = new Image(), { src: "${image}" }).decode().then(() => image.width)`;
+    expect(await page.evaluate(width)).toBe(7);
+    expect(await page.evaluate(`fetch("${script}").then((reply) => reply.text())`)).toBe(code);
+    expect(await page.evaluate("localStorage.getItem('ran')")).toBeNull();
+    await page.close();
+  });
+
   it("sends the examples of the API reference as they stand", async ({ expect }) => {
     const page = await open();
     const errors: string[] = [];

@@ -28,6 +28,7 @@ import { opOf } from "../request/write-op.ts";
 import { EXPIRES_IN } from "./expiry.ts";
 import { refuseKey } from "./problems.ts";
 import type { keyValueSpecs } from "./schema.ts";
+import { inertHeaders } from "./stored-bytes.ts";
 
 /**
  * The result of a write. `ambiguous`: it was refused, perhaps because an earlier attempt of the same write succeeded.
@@ -110,7 +111,8 @@ function bytesOf(found: Found): number {
 export function readReply(call: Call, found: Found) {
   if (found instanceof Refusal) return found;
   if (found === null) return refuseKey("not_found");
-  const headers = { ETag: `"${found.version}"` };
+  // A 304 has them too: they update a copy that the browser has cached.
+  const headers = { ETag: `"${found.version}"`, ...inertHeaders(found.contentType) };
   if (found.expiresInMs !== undefined) call.setHeader(EXPIRES_IN, String(found.expiresInMs));
   if (isUnchanged(call, found.version)) return empty(304, headers);
   const bytes = "value" in found ? found.value : fromBase64(found.valueBase64);

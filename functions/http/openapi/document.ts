@@ -71,7 +71,7 @@ export function openApiDocument(endpoints: readonly MountedEndpoint[]): OpenApiD
           type: "http",
           scheme: "bearer",
           description:
-            "An API key of this deployment, with one of the scopes that the operation names. `admin` instead of `operator`, and `read` instead of `operator:read`, are enough only while all keys have one tenant. A key that lists `operator` uses its other scopes in the tenant that the header `Kv-Tenant` names",
+            "An API key of this deployment, with one of the scopes that the operation names. A scope such as `leaderboard:read` counts only for the operations of that pattern. `admin` instead of `operator`, and `read` instead of `operator:read`, are enough only while all keys have one tenant. A key that lists `operator` uses its other scopes in the tenant that the header `Kv-Tenant` names",
         },
         ticket: {
           type: "apiKey",

@@ -2,7 +2,7 @@
  * @module
  * The problems that any endpoint may answer. Those of a pattern stand in its own `http/problems.ts`.
  */
-import { ENOUGH_FOR_ONE_TENANT, type Scope } from "../../../shared/config/callers.ts";
+import { ENOUGH_FOR_ONE_TENANT, isKeyScope, type Scope } from "../../../shared/config/callers.ts";
 import { RETRY_TIME_MIN_MS } from "../../../shared/kernel/attempts.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import type { Deps } from "../../runtime/deps.ts";
@@ -104,6 +104,14 @@ export function missingScope(scope: Scope, { isByKey }: Pick<Arrival, "isByKey">
   const enough = ENOUGH_FOR_ONE_TENANT.get(scope);
   const why = enough && `It concerns all tenants: "${enough}" is enough only while there is one. `;
   const detail = `This call needs ${needed} "${scope}". ${why ?? ""}${toDo}`;
+  return new Refusal({ status: 403, code: "missing_scope", title: "Missing scope", detail });
+}
+
+/** Does not suggest adding the scope: the key may be public. */
+export function limitedKey(held: readonly string[], scope: Scope, operation: string): Refusal {
+  const ofPattern = `${operation.split(".", 1)[0]}:${scope}`;
+  const needed = isKeyScope(ofPattern) ? `"${scope}" or "${ofPattern}"` : `"${scope}"`;
+  const detail = `This call needs an API key with the scope ${needed}. This key is limited to ${held.join(", ")}: use another one.`;
   return new Refusal({ status: 403, code: "missing_scope", title: "Missing scope", detail });
 }
 

@@ -5,7 +5,7 @@
  */
 import { sha256 } from "@noble/hashes/sha2.js";
 import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
-import type { Scope } from "../../../shared/config/callers.ts";
+import type { KeyScope } from "../../../shared/config/callers.ts";
 import type { BoundedCache } from "../../../shared/kernel/bounded-cache.ts";
 
 export interface Principal {
@@ -13,8 +13,8 @@ export interface Principal {
   readonly keyId: string;
   /** The names that a caller uses belong to their tenant. */
   readonly tenant: string;
-  /** With all that they include. */
-  readonly scopes: ReadonlySet<Scope>;
+  /** With all that they include. Check them with `hasScope`: they may be limited to patterns. */
+  readonly scopes: ReadonlySet<KeyScope>;
   /** An API key that lists `operator` itself: with `Kv-Tenant` it uses its other scopes in any tenant. */
   readonly isForAnyTenant?: boolean;
 }

@@ -5,8 +5,13 @@
 import { env } from "cloudflare:workers";
 import { sha256 } from "@noble/hashes/sha2.js";
 import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
+import { Hono } from "hono";
 import { describe, it } from "vitest";
+import { PATTERNS } from "../../../shared/patterns.ts";
 import { createApp } from "../../app.ts";
+import { cacheAside } from "../../cache-aside/index.ts";
+import { leaderboard } from "../../leaderboard/index.ts";
+import { monitoring } from "../../monitoring/index.ts";
 import { createDepsFor } from "../../runtime/deps.ts";
 import { endpoint } from "../endpoint.ts";
 import { honoOf } from "../hono-routes.ts";
@@ -215,5 +220,80 @@ describe("a key with the scope operator", () => {
       return (await fetch(`http://kv/tenants?cursor=1${scan}`, { headers })).status;
     };
     expect([await statusOf(2n ** 64n - 1n), await statusOf(2n ** 64n)]).toEqual([200, 400]);
+  });
+});
+
+describe("a key that is limited to patterns", () => {
+  const ALL = ["read", "write", "admin"];
+  const needsKey = (operation: Operation) => scopeOf(operation) !== "";
+  const isOpenedBy = (scopes: readonly string[], operation: Operation) =>
+    scopes.includes(`${operation.tags[0]}:${scopeOf(operation)}`);
+
+  // With one tenant, `read` and `admin` would include the operator scopes.
+  it.for([
+    [["leaderboard:read"]],
+    [["leaderboard:write", "cache-aside:read"]],
+    ...PATTERNS.map(({ id }) => [ALL.map((scope) => `${id}:${scope}`)]),
+  ])("%s gets 403 from every other endpoint", async ([scopes = []], { expect }) => {
+    const fetch = serviceWith({ ...env, API_KEYS: JSON.stringify([keyOf("page", ...scopes)]) });
+    // It has a test of its own below.
+    const only = (one: Operation) => needsKey(one) && one.operationId !== "service.validate";
+    // A query that no endpoint accepts: a call that passes the key check ends with 400, and changes nothing.
+    const harmless: Fetch = (url, init) =>
+      fetch(init.method ? `${url.split("?")[0]}?x=1` : url, init);
+    const answers = await tryExamples({ fetch: harmless, key: "page", only });
+    expect(idsOf(answers)).toEqual(expect.arrayContaining(["service.metrics", "service.tenants"]));
+    expect(answers.map(({ operation, status }) => [operation.operationId, status])).toEqual(
+      answers.map(({ operation }) => [
+        operation.operationId,
+        isOpenedBy(scopes, operation) ? 400 : 403,
+      ]),
+    );
+  });
+
+  const context = { waitUntil() {}, passThroughOnException() {}, props: {} };
+  const headers = { Authorization: "Bearer page" };
+  const envWith = (...scopes: readonly string[]) => ({
+    ...env,
+    API_KEYS: JSON.stringify([keyOf("page", ...scopes)]),
+  });
+
+  it("is limited in mounted routes, wherever they are mounted", async ({ expect }) => {
+    const app = new Hono()
+      .route("/ranks", leaderboard())
+      .route("/leaderboard", cacheAside())
+      .route("/", monitoring());
+    const get = (path: string, more = {}) =>
+      app.request(path, { headers: { ...headers, ...more } }, envWith("leaderboard:read"), context);
+    expect((await get("/ranks/boards")).status).toBe(200);
+    expect((await get("/ranks/boards", { "Kv-Tenant": "bob" })).status).toBe(403);
+    expect((await get("/metrics")).status).toBe(403);
+    expect(await (await get("/leaderboard/items")).json()).toMatchObject({
+      status: 403,
+      code: "missing_scope",
+      detail:
+        'This call needs an API key with the scope "read" or "cache-aside:read". This key is limited to leaderboard:read: use another one.',
+    });
+  });
+
+  it("validates the definitions of its own patterns, as an import does", async ({ expect }) => {
+    const fetch = serviceWith(envWith("line-streams:write"));
+    const statusOf = async (operation: string) => {
+      const query = new URLSearchParams({ operation, body: '{"partitions":4}' });
+      return (await fetch(`http://kv/validate?${query}`, { headers })).status;
+    };
+    expect(await statusOf("line-streams.put-topic")).toBe(204);
+    expect(await statusOf("leaderboard.put-board")).toBe(403);
+  });
+
+  it("may fill the cache only with cache-aside:write", async ({ expect }) => {
+    const grantFor = async (...scopes: readonly string[]) => {
+      const url = `http://kv/cache-aside/loaded/${crypto.randomUUID()}`;
+      return await (await serviceWith(envWith(...scopes))(url, { headers })).json();
+    };
+    expect(await grantFor("cache-aside:read", "leaderboard:write")).toEqual({ grant: null });
+    expect(await grantFor("cache-aside:read", "cache-aside:write")).toEqual({
+      grant: expect.any(String),
+    });
   });
 });
