@@ -60,7 +60,7 @@ const OPTIONS = {
   "dev-vars": {
     kind: "text",
     value: "FILE",
-    help: "write the variables for your own Worker into this file, such as .dev.vars, until the stop",
+    help: "add the variables for your own Worker to this file, such as .dev.vars, while the stack runs",
   },
   only: {
     kind: "text",

@@ -70,7 +70,8 @@ async function bundledWorker(
   say: (line: string) => void,
 ): Promise<ProcessPlan> {
   // Not `.local/console`: wrangler makes that anew for each `dev` and `deploy`, also while this stack runs.
-  const consoleDir = join(dataDir, "pages");
+  // It is deleted at each start, so its name must not be one that a user's folder may have.
+  const consoleDir = join(dataDir, "edge-kv-console");
   await rm(consoleDir, { recursive: true, force: true });
   if (IS_PACKAGE) {
     await cp(join(root, "console-local"), consoleDir, { recursive: true });

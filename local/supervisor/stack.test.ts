@@ -1,5 +1,15 @@
 import { once } from "node:events";
-import { existsSync, mkdtempSync, readdirSync, renameSync, rmSync, statSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { createServer } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -23,12 +33,17 @@ const BACK_WITHIN = { timeout: 10_000, interval: 20 };
 const STOPPED_WITHIN_MS = 5000;
 
 const dataDir = mkdtempSync(join(tmpdir(), "stack-"));
+const USER_PAGE = join(dataDir, "pages", "index.tsx");
+const DEV_VARS = join(dataDir, ".dev.vars");
 let bases: PortBases;
 let running: StartedStack;
 
 beforeAll(async () => {
   bases = await freeBases();
-  running = await startStack({ bases, dataDir });
+  mkdirSync(join(dataDir, "pages"));
+  writeFileSync(USER_PAGE, "mine");
+  writeFileSync(DEV_VARS, "MINE=1\n");
+  running = await startStack({ bases, dataDir, more: ["--dev-vars", DEV_VARS] });
 });
 
 afterAll(async () => {
@@ -64,6 +79,13 @@ const stateOf = async (id: string) => (await control("GET", `/processes/${id}`))
 const isAlive = (pid: number) => identify(pid) !== null;
 
 describe("a running stack", () => {
+  it("has added its variables to the user's .dev.vars, and kept the user's files", ({ expect }) => {
+    const text = readFileSync(DEV_VARS, "utf8");
+    expect(text).toContain(`UPSTASH_REDIS_REST_URL='${stack().redis.main.url}'\n`);
+    expect(text).toContain("\nMINE=1\n");
+    expect(readFileSync(USER_PAGE, "utf8")).toBe("mine");
+  });
+
   it("writes its addresses and tokens to stack.json, which only its owner can read", async ({
     expect,
   }) => {
@@ -368,6 +390,7 @@ describe("the end of a stack", () => {
   it("by Ctrl-C takes at most 5 s and leaves no process and no stack.json", async ({ expect }) => {
     await control("POST", "/processes/node-1/pause");
     const pids = await everyPid();
+    writeFileSync(DEV_VARS, "MODEL_API_KEY=2\n", { flag: "a" });
     const startMs = performance.now();
     running.process.kill("SIGINT");
     running.process.kill("SIGINT");
@@ -378,6 +401,7 @@ describe("the end of a stack", () => {
     for (const name of ["stack.json", "processes.json", "lock.json", "dev.vars"]) {
       expect(existsSync(join(dataDir, name))).toBe(false);
     }
+    expect(readFileSync(DEV_VARS, "utf8")).toBe("MINE=1\nMODEL_API_KEY=2\n");
   });
 });
 

@@ -8,12 +8,13 @@
  */
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
-import { commandText, IS_PACKAGE, RESULTS_DIR } from "../command/origin.ts";
+import { commandText, DATA_DIR, RESULTS_DIR } from "../command/origin.ts";
 import type { TypedCommand } from "../command/typed-again.ts";
 import { removeStackFile, type StackFile, writeStackFile } from "../stack-file.ts";
 import { controlRoutes } from "./control/control-routes.ts";
 import { startControlServer } from "./control/control-server.ts";
 import { controlOrigins } from "./control/page-access.ts";
+import { checkDataFolder } from "./data-folder.ts";
 import { type OpenHost, openHost } from "./host.ts";
 import {
   basesProblem,
@@ -30,15 +31,14 @@ import { applyLocalSchema } from "./schema.ts";
 import { describeStack, planStack, type StackPlan } from "./stack-plan.ts";
 import { StackProcesses } from "./stack-processes.ts";
 import { portUses } from "./topology.ts";
+import { addDevVars, removeDevVars } from "./worker/dev-vars.ts";
 import {
   databaseUrl,
   devVarsOf,
-  removeDevVars,
   type Surroundings,
   sqlUrl,
   workerBindings,
   workerUrl,
-  writeDevVars,
 } from "./worker/worker-bindings.ts";
 
 const LINK_WAIT_MS = 3000;
@@ -77,6 +77,7 @@ export async function serveStack(options: StackOptions): Promise<void> {
   const { typed = { usage: commandText("start"), argv: [] } } = options;
   const badBases = basesProblem(bases);
   if (badBases !== null) throw new Error(badBases);
+  if (dataDir !== DATA_DIR) checkDataFolder(dataDir);
   const lock = await lockDataFolder(dataDir, workerUrl(bases));
   let host: OpenHost | null = null;
   try {
@@ -142,8 +143,8 @@ async function serve(plan: StackPlan, told: Surroundings, options: StackOptions)
     // First, because a process that starts now would bring stack.json back.
     const stopping = processes.stop();
     removeStackFile(dataDir);
-    if (devVarsPath !== undefined) removeDevVars(devVarsPath);
-    removeDevVars(devVarsOf(dataDir));
+    for (const path of [devVarsOf(dataDir), ...(devVarsPath === undefined ? [] : [devVarsPath])])
+      for (const note of removeDevVars(path, workerBindings(told, "dev"))) say(note);
     await Promise.all([control?.close(), stopping]);
   }
 }
@@ -164,12 +165,11 @@ async function untilAllLinked(
 
 function leaveDevVars(around: Surroundings, { dataDir, devVarsPath, say }: StackOptions): boolean {
   const bindings = workerBindings(around, "dev");
-  writeDevVars(devVarsOf(dataDir), bindings);
-  if (devVarsPath === undefined) return false;
-  if (writeDevVars(devVarsPath, bindings)) return true;
-  const others = IS_PACKAGE
-    ? `The variables are in ${devVarsOf(dataDir)}: copy those that your Worker needs.`
-    : '"npx wrangler dev" reads it, so it may not reach this stack; "npm run dev" does.';
-  say(`${devVarsPath} is your own file and was not changed. ${others}`);
-  return false;
+  const add = (path: string) => {
+    const { isWritten, notes } = addDevVars(path, bindings);
+    for (const note of notes) say(note);
+    return isWritten;
+  };
+  add(devVarsOf(dataDir));
+  return devVarsPath !== undefined && add(devVarsPath);
 }

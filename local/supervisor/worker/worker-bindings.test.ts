@@ -1,14 +1,13 @@
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { parseEnv } from "node:util";
 import { describe, it, onTestFinished } from "vitest";
 import { allowsLanHttp } from "../../../shared/config/origins.ts";
 import { loadSecrets } from "../secrets.ts";
 import { allRedis, topology } from "../topology.ts";
-import { removeDevVars, workerBindings, writeDevVars } from "./worker-bindings.ts";
+import { workerBindings } from "./worker-bindings.ts";
 
 function folder(): string {
   const dir = mkdtempSync(join(tmpdir(), "worker-bindings-"));
@@ -113,25 +112,6 @@ describe("secrets", () => {
 });
 
 describe(".dev.vars", () => {
-  it("reads back as the bindings, is private, and goes when the stack stops", ({ expect }) => {
-    const path = join(folder(), ".dev.vars");
-    const bindings = workerBindings(around(false), "dev");
-    expect(writeDevVars(path, bindings)).toBe(true);
-    expect(writeDevVars(path, bindings)).toBe(true);
-    expect(parseEnv(readFileSync(path, "utf8"))).toEqual(bindings);
-    expect(statSync(path).mode & 0o777).toBe(0o600);
-    removeDevVars(path);
-    expect(existsSync(path)).toBe(false);
-  });
-
-  it("is not changed when the user wrote it", ({ expect }) => {
-    const path = join(folder(), ".dev.vars");
-    writeFileSync(path, "MINE=1\n");
-    expect(writeDevVars(path, {})).toBe(false);
-    removeDevVars(path);
-    expect(readFileSync(path, "utf8")).toBe("MINE=1\n");
-  });
-
   it("is never committed", ({ expect }) => {
     const root = join(import.meta.dirname, "..", "..", "..");
     const ignored = execFileSync("git", ["check-ignore", ".dev.vars", ".local"], { cwd: root });

@@ -2,7 +2,6 @@
  * @module
  * The bindings of the Worker in a local stack: those of a deployment, with local URLs and tokens.
  */
-import { readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { controlPort, type PortBases, sqlPort } from "../ports.ts";
 import { keyHash, type Secrets } from "../secrets.ts";
@@ -95,30 +94,3 @@ export function workerBindings(
 
 /** Every stack leaves its bindings for `wrangler dev` here. */
 export const devVarsOf = (dataDir: string): string => join(dataDir, "dev.vars");
-
-const DEV_VARS_MARK = "# Made by the local stack that runs; removed when it stops.";
-
-/**
- * Writes bindings in the format of `wrangler dev`, mode 0600. Returns false, and does not change the file, if the user
- * wrote it.
- */
-export function writeDevVars(path: string, bindings: Readonly<Record<string, string>>): boolean {
-  if (isForeign(path)) return false;
-  const lines = Object.entries(bindings).map(([name, value]) => `${name}='${value}'`);
-  const draft = `${path}.${process.pid}`;
-  writeFileSync(draft, `${[DEV_VARS_MARK, ...lines].join("\n")}\n`, { mode: 0o600 });
-  renameSync(draft, path);
-  return true;
-}
-
-export function removeDevVars(path: string): void {
-  if (!isForeign(path)) rmSync(path, { force: true });
-}
-
-function isForeign(path: string): boolean {
-  try {
-    return !readFileSync(path, "utf8").startsWith(DEV_VARS_MARK);
-  } catch {
-    return false;
-  }
-}

@@ -6,7 +6,7 @@ import { describe, it, onTestFinished } from "vitest";
 import { copyBundle } from "../../testing/prepared-data.ts";
 import { bundleWorker, sourcesHash } from "./worker-bundle.ts";
 
-/** Cloudflare takes 3 MB on the free plan, but each new isolate has to load what there is. */
+/** Cloudflare accepts far more, but each new isolate has to load what there is. */
 const UPLOAD_KIB_MAX = 405;
 
 function project(files: Readonly<Record<string, string>>): string {

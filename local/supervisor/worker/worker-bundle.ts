@@ -27,6 +27,8 @@ const SOURCE_FILES = ["wrangler.toml", "package-lock.json"];
 const BUILD_TIMEOUT_MS = 60_000;
 /** To be changed when this module makes a different bundle from the same sources. */
 const FORMAT = "1";
+/** A bundle or its draft. Anything else in the folder is the user's. */
+const BUNDLE_NAME = /^[0-9a-f]{32}(\.draft-\d+)?$/;
 
 export interface BundleOptions {
   readonly stopped?: AbortSignal;
@@ -55,7 +57,7 @@ export async function bundleWorker(
   ]);
   for (const other of await readdir(bundlesDir)) {
     const path = join(bundlesDir, other);
-    if (path !== draft) await rm(path, { recursive: true, force: true });
+    if (path !== draft && BUNDLE_NAME.test(other)) await rm(path, { recursive: true, force: true });
   }
   await rename(draft, dir);
   return { dir, isCached: false };

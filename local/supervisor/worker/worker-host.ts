@@ -87,11 +87,13 @@ function miniflareOptions(host: WorkerHostConfig) {
   const options = JSON.parse(
     readFileSync(join(bundleDir, "options.json"), "utf8"),
   ) as BundleOptions;
+  // The default with Redis anyway. Naming it stops the warning that is meant for a deployment that has just added Redis.
+  const defaults = host.bindings["UPSTASH_REDIS_REST_URL"] ? { RATE_LIMIT_STORE: "redis" } : {};
   const worker = {
     ...options,
     name: WORKER_NAME,
     modules: bundleModules(bundleDir),
-    bindings: { ...options.bindings, ...host.bindings },
+    bindings: { ...defaults, ...options.bindings, ...host.bindings },
     serviceBindings: { ...NETWORK, ...(consoleDir === undefined ? {} : { ASSETS: CONSOLE_NAME }) },
     unsafeDirectSockets: [{ host: HOST, port }],
   };

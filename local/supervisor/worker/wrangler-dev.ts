@@ -9,13 +9,13 @@ import { onStopSignal } from "../../command/stop-signals.ts";
 import { FAULTS_VARIABLE } from "../../console/console-files.ts";
 import { endWithThisProcess } from "../processes/end-with-parent.ts";
 import type { ProcessPlan } from "../processes/managed-process.ts";
+import { addDevVars } from "./dev-vars.ts";
 import {
   controlUrl,
   devVarsOf,
   LOOPBACK,
   type Surroundings,
   workerBindings,
-  writeDevVars,
 } from "./worker-bindings.ts";
 
 const PROBE_EVERY_MS = 100;
@@ -38,7 +38,7 @@ export function wranglerDevPlan(
     id: "worker",
     kind: "worker",
     launch: () => {
-      writeDevVars(devVarsOf(dev.dataDir), workerBindings(dev.around, "dev"));
+      addDevVars(devVarsOf(dev.dataDir), workerBindings(dev.around, "dev"));
       const [command, ...args] = commandLine(dev);
       return {
         command,

@@ -1,0 +1,161 @@
+/**
+ * @module
+ * Adds the variables of a running stack to a `.dev.vars` file, which the user may edit at any time, and removes them again.
+ *
+ * 1. Only lines that a stack wrote, and that nobody has edited since, are ever removed. A header lists their checksums, so
+ *    that the next start also recognizes them after a crash.
+ * 2. All other bytes stay as they are. A variable that the user sets is not added.
+ * 3. The file is changed in place, so it keeps its mode, owner and links.
+ */
+import { createHash } from "node:crypto";
+import * as fs from "node:fs";
+import { basename, dirname, join } from "node:path";
+import { scanEnvFile } from "../../command/env-file.ts";
+import { withoutLegacyLines } from "./legacy-dev-vars.ts";
+
+type Bindings = Readonly<Record<string, string>>;
+
+export interface AddedDevVars {
+  readonly isWritten: boolean;
+  /** What the user should know about the file. Without values. */
+  readonly notes: readonly string[];
+}
+
+/** One character per byte, so that text in any encoding survives. */
+const ENCODING = "latin1";
+const BOM = "\xEF\xBB\xBF";
+
+const HEADER = /^# The local stack (created this file|added lines) and .*: ([0-9a-f ]+)$/;
+
+/** The part of a file that is not ours. */
+interface UserContent {
+  readonly bom: string;
+  readonly text: string;
+  /** There would be no file without a stack. */
+  readonly isAbsent: boolean;
+}
+
+/** Replaces the lines of any earlier stack. If the file cannot be used, it is left unchanged and a note says why. */
+export function addDevVars(path: string, bindings: Bindings): AddedDevVars {
+  try {
+    return { isWritten: true, notes: add(path, bindings) };
+  } catch (error) {
+    const reason = error instanceof Error ? error.message : String(error);
+    return { isWritten: false, notes: [`The variables were not added to ${path}: ${reason}`] };
+  }
+}
+
+/** Leaves the lines of another stack that has taken over the file. Returns notes for the user. */
+export function removeDevVars(path: string, bindings: Bindings): readonly string[] {
+  try {
+    const content = fs.statSync(path, { throwIfNoEntry: false })?.isFile() ? read(path) : null;
+    const own = linesOf(bindings).map(checksum);
+    const user = userContent(content, (listed) => listed.every((sum) => own.includes(sum)));
+    if (content === null || user.bom + user.text === content) return [];
+    if (user.isAbsent) fs.rmSync(fs.realpathSync(path));
+    else write(path, { from: content, to: user.bom + user.text });
+    return [];
+  } catch (error) {
+    return [`The stack's variables were not removed from ${path}: ${String(error)}`];
+  }
+}
+
+function add(path: string, bindings: Bindings): readonly string[] {
+  const content = read(path);
+  const user = userContent(content, () => true);
+  const text = withoutLegacyLines(user.text, linesOf(bindings));
+  const isAbsent = user.isAbsent || (user.text !== "" && text === "");
+  const { entries, skipped } = scanEnvFile(Buffer.from(text, ENCODING).toString());
+  if (text.includes("\0")) throw new Error("it is not UTF-8, so wrangler cannot read it.");
+  if (entries.length === 0 && skipped.length > 0) throw new Error("it has no NAME=value lines.");
+
+  const userValues = new Map(entries.map(({ name, rawValue }) => [name, unquoted(rawValue)]));
+  const lines = linesOf(bindings, (name) => !userValues.has(name));
+  const action = isAbsent ? "created this file" : "added lines";
+  const header = `# The local stack ${action} and removes its own lines when it stops: ${lines.map(checksum).join(" ")}`;
+  const added = lines.length === 0 ? [] : [header, ...lines];
+  // Ours come first: the last line may lack its newline, and of two lines with one name the later one wins.
+  const newline = text.includes("\r\n") ? "\r\n" : "\n";
+  write(path, {
+    from: content,
+    to: user.bom + added.map((line) => line + newline).join("") + text,
+  });
+
+  const overridden = Object.entries(bindings)
+    .filter(([name, value]) => (userValues.get(name) ?? value) !== value)
+    .map(([name]) => name);
+  const notes = skipped.map(
+    ({ line }) => `${path}, line ${line + added.length}, is not NAME=value: wrangler ignores it.`,
+  );
+  if (overridden.length > 0)
+    notes.push(
+      `${path} keeps your own ${overridden.join(", ")}. To use the stack's values, remove those lines and restart.`,
+    );
+  if (isAbsent && basename(path) === ".dev.vars" && fs.existsSync(join(dirname(path), ".env")))
+    notes.push(
+      `Wrangler ignores .env while ${path} exists. Add the variables that you need to it.`,
+    );
+  return notes;
+}
+
+/** `shouldRemove` gets the checksums that a header lists. */
+function userContent(
+  content: string | null,
+  shouldRemove: (listed: readonly string[]) => boolean,
+): UserContent {
+  if (content === null) return { bom: "", text: "", isAbsent: true };
+  const bom = content.startsWith(BOM) ? BOM : "";
+  const pending = new Set<string>();
+  let isCreated = false;
+  let text = "";
+  for (const line of content.slice(bom.length).split(/(?<=\n)/)) {
+    const [, action, sums] = HEADER.exec(line.trimEnd()) ?? [];
+    const listed = sums?.split(" ");
+    if (listed !== undefined && shouldRemove(listed)) {
+      for (const sum of listed) pending.add(sum);
+      isCreated ||= action === "created this file";
+    } else if (!pending.delete(checksum(line))) text += line;
+  }
+  return { bom, text, isAbsent: isCreated && text === "" };
+}
+
+function linesOf(bindings: Bindings, isWanted = (_name: string) => true): readonly string[] {
+  return Object.entries(bindings)
+    .filter(([name]) => isWanted(name))
+    .map(([name, value]) => Buffer.from(`${name}='${value}'`).toString(ENCODING));
+}
+
+/** Ignores the line ending, which an editor may convert. */
+function checksum(line: string): string {
+  return createHash("sha256").update(line.trimEnd()).digest("hex").slice(0, 8);
+}
+
+function unquoted(rawValue: string): string {
+  return rawValue.trim().replace(/^(['"`])(.*)\1$/s, "$2");
+}
+
+function read(path: string): string | null {
+  const stats = fs.statSync(path, { throwIfNoEntry: false });
+  if (stats === undefined) return null;
+  if (!stats.isFile()) throw new Error("it is not a regular file.");
+  return fs.readFileSync(path, ENCODING);
+}
+
+function write(path: string, { from, to }: { readonly from: string | null; readonly to: string }) {
+  if (to === from) return;
+  const file = fs.openSync(path, fs.constants.O_WRONLY | fs.constants.O_CREAT, 0o600);
+  // Truncates last, so that the old content still has its space on a full disk.
+  const overwrite = (content: string) => {
+    const written = fs.writeSync(file, content, 0, ENCODING);
+    if (written < content.length) throw new Error("the disk is full.");
+    fs.ftruncateSync(file, written);
+  };
+  try {
+    overwrite(to);
+  } catch (error) {
+    overwrite(from ?? "");
+    throw error;
+  } finally {
+    fs.closeSync(file);
+  }
+}
