@@ -35,7 +35,11 @@ const EXIT_USAGE = 2;
 
 function main(): number {
   const { options, operands } = readCommandLine(COMMAND);
-  const [path] = operands;
+  const [path, second] = operands;
+  if (second !== undefined) {
+    process.stderr.write(`Unexpected argument "${second}". To compare two runs, use --compare.\n`);
+    return EXIT_USAGE;
+  }
   if (path === undefined) {
     process.stderr.write(
       `The run.json is missing. Example: ${commandText("report")} loadtest/results/example/run.json\n`,

@@ -1,4 +1,12 @@
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, it } from "vitest";
@@ -62,6 +70,21 @@ describe("the report", () => {
     writeRun(join(second, "run.json"), readRun(join(first, "run.json")));
     writeReport(second, readRun(join(second, "run.json")), readRun(join(first, "baseline.json")));
     expect(files(second)).toEqual(files(first));
+  });
+
+  it("removes its own outdated charts, and neither deletes nor overwrites other files", ({
+    expect,
+  }) => {
+    const out = join(folder, "shared");
+    const [own, stale] = [join(out, "charts/1-intro.svg"), join(out, "charts/99-old.svg")];
+    mkdirSync(join(out, "charts"), { recursive: true });
+    for (const path of [own, join(out, "summary.md")]) writeFileSync(path, "mine");
+    expect(() => writeReport(out, small, null)).toThrow("would overwrite summary.md in");
+    rmSync(join(out, "summary.md"));
+    writeReport(out, small, null);
+    writeFileSync(stale, readFileSync(join(out, "charts/4-cpu.svg")));
+    writeReport(out, earlier, null);
+    expect([readFileSync(own, "utf8"), existsSync(stale)]).toEqual(["mine", false]);
   });
 
   it("loads nothing from elsewhere: no script, no import, and no address but in links", ({

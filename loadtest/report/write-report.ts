@@ -1,23 +1,53 @@
-import { mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Run } from "../run-file/schema.ts";
-import { BASELINE_FILE, writeRun } from "../run-file/store.ts";
+import { BASELINE_FILE, RunFileError, writeRun } from "../run-file/store.ts";
 import { report } from "./page.ts";
 
 export const REPORT_FILE = "report.html";
 const CHARTS_DIR = "charts";
 
+/** How the files of an earlier report are told from the user's own. */
+const PAGE_MARK = "<title>Load lab: run ";
+const CHART_MARK = '<svg xmlns="http://www.w3.org/2000/svg" class="chart" ';
+const CHART_NAME = /^\d+-[a-z-]+\.svg$/;
+
 /**
  * Writes the page, the charts and the summaries to the folder of the run. Also stores a copy of the run that it is compared with, so that the
  * report can be written again from this folder alone.
+ *
+ * @throws RunFileError, before anything is written, if that would overwrite files that are not from a report
  */
 export function writeReport(folder: string, run: Run, baseline: Run | null): void {
   const { html, svgs, summaries } = report(run, baseline);
-  const charts = join(folder, CHARTS_DIR);
-  rmSync(charts, { recursive: true, force: true });
-  mkdirSync(charts, { recursive: true });
+  const charts = [...svgs].map(([name, svg]) => [join(CHARTS_DIR, name), svg] as const);
+  const files = new Map([[REPORT_FILE, html], ...summaries, ...charts]);
+  checkOverwrites(folder, files, baseline !== null);
+  mkdirSync(join(folder, CHARTS_DIR), { recursive: true });
+  removeCharts(join(folder, CHARTS_DIR));
   if (baseline !== null) writeRun(join(folder, BASELINE_FILE), baseline);
-  writeFileSync(join(folder, REPORT_FILE), html);
-  for (const [name, text] of summaries) writeFileSync(join(folder, name), text);
-  for (const [name, svg] of svgs) writeFileSync(join(charts, name), svg);
+  for (const [name, text] of files) writeFileSync(join(folder, name), text);
+}
+
+function checkOverwrites(folder: string, files: ReadonlyMap<string, string>, hasBaseline: boolean) {
+  const read = (name: string) =>
+    existsSync(join(folder, name)) ? readFileSync(join(folder, name), "utf8") : null;
+  if (read(REPORT_FILE)?.includes(PAGE_MARK)) return;
+  const foreign = [...files]
+    .filter(([name, text]) => (read(name) ?? text) !== text)
+    .map(([name]) => name);
+  if (hasBaseline && read(BASELINE_FILE)?.includes('"verdict"') === false)
+    foreign.push(BASELINE_FILE);
+  if (foreign.length === 0) return;
+  throw new RunFileError(
+    `The report would overwrite ${foreign.join(", ")} in ${folder}, which has no earlier report. Choose another folder with --out.`,
+  );
+}
+
+/** Those of an earlier report, which may have had more. */
+function removeCharts(folder: string): void {
+  for (const name of readdirSync(folder).filter((one) => CHART_NAME.test(one))) {
+    const path = join(folder, name);
+    if (readFileSync(path, "utf8").startsWith(CHART_MARK)) rmSync(path);
+  }
 }
