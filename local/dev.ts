@@ -15,7 +15,7 @@ import { runWranglerDev, wranglerDevPlan } from "./supervisor/worker/wrangler-de
 
 const PORT_DEFAULT = 8787;
 
-const { options, passedOn } = readCommandLine({
+const { options, given, passedOn } = readCommandLine({
   usage: "npm run dev",
   summary:
     "Runs the Worker with wrangler dev, which reloads it after every change, over the local Redis and Postgres.",
@@ -48,6 +48,8 @@ if (running === null) {
 } else {
   const port = options.port ?? devPort(Number(new URL(running.url).port));
   process.stdout.write(`Using Redis and Postgres of the running stack (pid ${running.pid}).\n`);
+  for (const name of ["redis-port", "single-database", "cors"].filter((one) => given.has(one)))
+    process.stderr.write(`note: --${name} is ignored, because the running stack decides that.\n`);
   const { url: faultsUrl } = running.faults;
   process.exitCode = await runWranglerDev({ root: ROOT, dataDir, port, faultsUrl, passedOn });
 }

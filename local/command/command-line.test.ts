@@ -32,6 +32,14 @@ describe("parseCommandLine", () => {
     });
   });
 
+  it("notes an option whose earlier value is dropped", ({ expect }) => {
+    expect(parseCommandLine(COMMAND, ["--data", "a", "--data=b", "-q", "-q"])).toMatchObject({
+      options: { data: "b" },
+      given: new Set(["data", "quiet"]),
+      notes: ["--data is given more than once. Only the last value is used."],
+    });
+  });
+
   it("answers --help wherever it stands, with every option and its default", ({ expect }) => {
     const outcome = parseCommandLine(OPEN, ["--nonsense", "--help"]);
     expect(outcome.kind).toBe("help");

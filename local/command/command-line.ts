@@ -59,6 +59,8 @@ type ValueOf<Spec extends OptionSpec> = Spec["kind"] extends "flag"
 
 export interface Parsed<Options extends Readonly<Record<string, OptionSpec>>> {
   readonly options: { readonly [Name in keyof Options]: ValueOf<Options[Name]> };
+  /** The options that were typed, as opposed to those that have their default. */
+  readonly given: ReadonlySet<string>;
   readonly operands: readonly string[];
   readonly passedOn: readonly string[];
 }
@@ -66,7 +68,7 @@ export interface Parsed<Options extends Readonly<Record<string, OptionSpec>>> {
 export type ParseOutcome<Options extends Readonly<Record<string, OptionSpec>>> =
   | { readonly kind: "help"; readonly text: string }
   | { readonly kind: "wrong"; readonly message: string }
-  | ({ readonly kind: "run" } & Parsed<Options>);
+  | ({ readonly kind: "run"; readonly notes: readonly string[] } & Parsed<Options>);
 
 /** Exit code of a command that was called with wrong arguments. */
 const EXIT_USAGE = 2;
@@ -80,7 +82,10 @@ export function readCommandLine<const Options extends Readonly<Record<string, Op
   // `| head` closes the pipe early, which is no error.
   process.stdout.on("error", () => undefined);
   const outcome = parseCommandLine(command, argv);
-  if (outcome.kind === "run") return outcome;
+  if (outcome.kind === "run") {
+    for (const note of outcome.notes) process.stderr.write(`note: ${note}\n`);
+    return outcome;
+  }
   if (outcome.kind === "help") {
     process.stdout.write(outcome.text);
     process.exit(0);
@@ -117,6 +122,8 @@ export function parseCommandLine<const Options extends Readonly<Record<string, O
   });
   const values: Record<string, unknown> = defaults(command.options);
   const operands: string[] = [];
+  const given = new Set<string>();
+  const notes: string[] = [];
   for (const token of tokens) {
     if (token.kind === "positional") operands.push(token.value);
     if (token.kind !== "option") continue;
@@ -129,14 +136,19 @@ export function parseCommandLine<const Options extends Readonly<Record<string, O
     );
     if (read.kind === "wrong") return read;
     const [spec, before] = [command.options[token.name], values[token.name]];
-    const isMore = spec?.kind === "text" && spec.isList && before !== null;
+    const isMore = spec?.kind === "text" && spec.isList && given.has(token.name);
+    // Not an error: it is how a user overrides an option that a script in package.json sets.
+    if (given.has(token.name) && !isMore && before !== read.value)
+      notes.push(`--${token.name} is given more than once. Only the last value is used.`);
+    given.add(token.name);
     values[token.name] = isMore ? `${before},${read.value}` : read.value;
   }
   const [operand] = operands;
   if (operand !== undefined && command.operands === undefined) {
     return { kind: "wrong", message: `Unexpected argument "${operand}".` };
   }
-  return { kind: "run", options: values as Parsed<Options>["options"], operands, passedOn };
+  const options = values as Parsed<Options>["options"];
+  return { kind: "run", options, given, operands, passedOn, notes };
 }
 
 function defaults(options: Readonly<Record<string, OptionSpec>>): Record<string, unknown> {
