@@ -96,8 +96,10 @@ export async function startObservedStack(options: ObservedStackOptions): Promise
     },
     async costs() {
       const stats = await direct.info("commandstats");
-      const commands = [...stats.matchAll(/^cmdstat_([^:|]+)[^:]*:calls=(\d+)/gm)].flatMap(
-        ([, name = "", calls]) => (NOT_COUNTED.has(name) ? [] : [[name, Number(calls)] as const]),
+      // redis-http sends XINFO CONSUMERS itself, to enforce the limit on pending entries.
+      const lines = stats.matchAll(/^cmdstat_(?!xinfo\|consumers)([^:|]+)[^:]*:calls=(\d+)/gm);
+      const commands = [...lines].flatMap(([, name = "", calls]) =>
+        NOT_COUNTED.has(name) ? [] : [[name, Number(calls)] as const],
       );
       const { statements } = postgres.http.counters();
       return { ...Object.fromEntries(commands), statements };
@@ -118,7 +120,11 @@ function startWorker(
     name: "observed",
     modules: [{ type: "ESModule" as const, path: "index.js", contents: code }],
     compatibilityDate: "2026-10-23",
-    compatibilityFlags: ["enable_request_signal", "no_nodejs_global_timers"],
+    compatibilityFlags: [
+      "enable_request_signal",
+      "no_nodejs_global_timers",
+      "global_fetch_strictly_public",
+    ],
     bindings: { ...bindings, ...stores },
     durableObjects: Object.fromEntries(classes),
   };

@@ -3,7 +3,15 @@
  * What is missing in the files that a project has already, as text to paste. It looks for names and parses nothing.
  */
 import { posix } from "node:path";
-import { declaration, IGNORED, joiningLines, objectsOf, type PatternId } from "./project.ts";
+import {
+  declaration,
+  IGNORED,
+  IMMEDIATE_UPDATES,
+  joiningLines,
+  objectsOf,
+  type PatternId,
+  PUBLIC_FETCH_FLAG,
+} from "./project.ts";
 
 export interface ProjectFile {
   /** From the folder of the project, with `/`. */
@@ -43,6 +51,29 @@ export function missingInConfig(config: ProjectFile, ids: readonly PatternId[]):
   );
   const exports = `"exports": {\n  ${fields.join(",\n  ")}\n}`;
   return [...steps, step(`Add to ${config.path}, or to its "exports":`, [exports])];
+}
+
+/** The Worker runs without these settings. They also affect the user's own code, so they are only recommended. */
+export function recommendedForConfig({ path, text }: ProjectFile): string[] {
+  const lacks = (...words: string[]) => !words.some((word) => hasWord(active(text), word));
+  const flag = step(
+    `To call other Workers of your zone or workers.dev account, add to compatibility_flags in ${path}:`,
+    [`"${PUBLIC_FETCH_FLAG}"`],
+  );
+  const isToml = path.endsWith(".toml");
+  const strategy = step(
+    `So that a deploy updates busy Durable Objects at once, not up to five minutes later, add to ${isToml ? "the end of" : '"durable_objects" in'} ${path}:`,
+    [isToml ? IMMEDIATE_UPDATES : '"code_update_strategy": { "mode": "immediate" }'],
+  );
+  const store = step(
+    `So that the limiter keeps its counts when the Worker gets a Redis, add to the vars in ${path} ("redis" if it already counts there):`,
+    [isToml ? 'RATE_LIMIT_STORE = "durable-objects"' : '"RATE_LIMIT_STORE": "durable-objects"'],
+  );
+  return [
+    ...(lacks("RATE_LIMIT_STORE") ? [store] : []),
+    ...(lacks(PUBLIC_FETCH_FLAG, "global_fetch_private_origin") ? [flag] : []),
+    ...(lacks("code_update_strategy") ? [strategy] : []),
+  ];
 }
 
 export function missingInMain(main: ProjectFile, ids: readonly PatternId[]): string[] {

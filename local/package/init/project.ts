@@ -46,6 +46,11 @@ export const SCRIPTS = {
 
 export const IGNORED = ["node_modules", ".wrangler", ".dev.vars"] as const;
 
+/** Without it, a fetch of another Worker of the same zone fails with Cloudflare's error 1042. */
+export const PUBLIC_FETCH_FLAG = "global_fetch_strictly_public";
+
+export const IMMEDIATE_UPDATES = '[durable_objects.code_update_strategy]\nmode = "immediate"';
+
 export function needsStack(ids: readonly PatternId[]): boolean {
   return ids.some((id) => !TEMPLATES[id].isAlone);
 }
@@ -87,6 +92,8 @@ export function wranglerToml(name: string, ids: readonly PatternId[]): string {
   return `name = "${name}"
 main = "src/index.ts"
 compatibility_date = "2026-10-23"
+# Lets the Worker fetch other Workers of your zone or workers.dev account.
+compatibility_flags = ["${PUBLIC_FETCH_FLAG}"]
 
 [vars]
 # The limiter keeps its counts there, also when the Worker gets a Redis for another pattern.
@@ -94,6 +101,9 @@ RATE_LIMIT_STORE = "durable-objects"
 
 [dev]
 port = ${PORT}
+
+# By default a busy Durable Object keeps its old code and secrets for up to five minutes after a deploy.
+${IMMEDIATE_UPDATES}
 
 ${objectsOf(ids).map(declaration).join("\n\n")}
 `;

@@ -108,6 +108,21 @@ describe("a project that is there", () => {
     expect(said).toContain("raise compatibility_date to 2025-11-17");
   });
 
+  it("is told the settings for a deployment, which a new project has", ({ expect }) => {
+    const settings = ["global_fetch_strictly_public", "code_update_strategy", "RATE_LIMIT_STORE"];
+    const { init, read, root } = machine();
+    init();
+    const config = read("app/wrangler.toml");
+    expect(settings.filter((name) => config.includes(name))).toEqual(settings);
+    expect(settings.filter((name) => init().said.includes(name))).toEqual([]);
+    const without = config.replace(new RegExp(`^.*(${settings.join("|")}|mode =).*$`, "gm"), "");
+    writeFileSync(join(root, "app/wrangler.toml"), without);
+    const { said, isComplete } = init();
+    expect(settings.filter((name) => said.includes(name))).toEqual(settings);
+    expect(isComplete).toBe(true);
+    expect(machine(OWN).init().said).toContain('"code_update_strategy": { "mode": "immediate" }');
+  });
+
   it("needs nothing by hand if it only has the package", ({ expect }) => {
     const own = { "app/package.json": '{"dependencies":{"edge-kv-patterns":"file:../kv.tgz"}}' };
     const { said, isComplete } = machine(own).init();

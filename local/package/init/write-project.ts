@@ -12,6 +12,7 @@ import {
   missingInIgnored,
   missingInMain,
   type ProjectFile,
+  recommendedForConfig,
   step,
 } from "./by-hand.ts";
 import * as project from "./project.ts";
@@ -90,6 +91,7 @@ export function writeProject(wish: InitWish): InitOutcome {
     ),
     ...list("Left as they were:", left),
     ...byHand,
+    ...(config ? recommendedForConfig(config) : []),
     ...nextSteps(wish, { ids, manifest, source, hasPort }),
   ];
   return { said: `${said.join("\n\n")}\n`, isComplete: byHand.length === 0 };
