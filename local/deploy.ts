@@ -12,6 +12,7 @@ import { commandText, IS_PACKAGE, ROOT } from "./command/origin.ts";
 import { withArguments } from "./command/typed-again.ts";
 import { neededText } from "./deploy/accounts.ts";
 import {
+  type ConfigFaults,
   type Deployment,
   deploymentNotes,
   deploymentProblems,
@@ -20,6 +21,7 @@ import {
 } from "./deploy/deployment.ts";
 import { knownValues, textsOf } from "./deploy/known-values.ts";
 import { forgottenParts, longValues } from "./deploy/long-lists.ts";
+import { rejectOptionsTakenByNpm, uncheckedOptionNotes } from "./deploy/misplaced-options.ts";
 import {
   databasesWithReadRegions,
   redisDatabases,
@@ -33,7 +35,7 @@ import { readSchema } from "./supervisor/schema.ts";
 
 const USAGE = commandText("deploy");
 
-const { options, passedOn } = readCommandLine({
+const { options, given, passedOn } = readCommandLine({
   usage: USAGE,
   summary:
     "Checks the secrets and bindings, creates the tables in Postgres, then runs wrangler deploy.",
@@ -60,6 +62,10 @@ const { options, passedOn } = readCommandLine({
           : "must be aws, gcp or azure with a region, such as aws:eu-central-1",
     },
     "dry-run": { kind: "flag", help: "check what can be checked without network, upload nothing" },
+    temporary: {
+      kind: "flag",
+      help: "deploy without signing in, to an account that Cloudflare deletes after an hour",
+    },
     "secrets-file": {
       kind: "text",
       value: "FILE",
@@ -79,6 +85,10 @@ Without either, the Worker creates them at its first use.
 
 With UPSTASH_EMAIL and UPSTASH_API_KEY in the environment, the Redis databases are checked for read regions.`,
 });
+// They have the same effect after `--`, so the checks must know.
+const isDryRun = options["dry-run"] || passedOn.includes("--dry-run");
+const isTemporary = options.temporary || passedOn.includes("--temporary");
+
 try {
   process.exitCode = await deploy();
 } catch (error) {
@@ -89,7 +99,13 @@ try {
 }
 
 async function deploy(): Promise<number> {
-  const { "dry-run": isDryRun, "secrets-file": path, name, region } = options;
+  const { "secrets-file": path, name, region } = options;
+  const names = Object.keys(options);
+  rejectOptionsTakenByNpm(
+    names.filter((one) => !given.has(one)),
+    process.env,
+  );
+  for (const note of uncheckedOptionNotes(passedOn)) say(`note: ${note}`);
   if (IS_PACKAGE && name === null) {
     const example = withArguments(USAGE, "--name my-key-values");
     throw new Error(
@@ -101,7 +117,7 @@ async function deploy(): Promise<number> {
   if (options.env === null && env) say(`note: CLOUDFLARE_ENV of this shell chooses [env.${env}].`);
   const file = path === null ? null : await readSecretsFile(path);
   for (const note of file?.notes ?? []) say(`note: ${note}`);
-  const deployment = await gather(env || null, file?.values ?? {});
+  const deployment = await gather(env || null, file?.values ?? null);
   if (deployment === null) return 1;
   const target: SchemaTarget = isDryRun
     ? { kind: "none" }
@@ -124,12 +140,19 @@ async function deploy(): Promise<number> {
       `note: the tables are not created in ${databaseName(target.url)} (DATABASE_URL of this shell); --apply-schema creates them`,
     );
   if (target.kind === "database") await applySchema(target.url);
-  const args = [...(isDryRun ? ["--dry-run"] : []), ...passedOn];
+  const flags = (["dry-run", "temporary"] as const)
+    .filter((flag) => options[flag] && !passedOn.includes(`--${flag}`))
+    .map((flag) => `--${flag}`);
+  const args = [...flags, ...passedOn];
   const code = await upload(ROOT, { env, name, region, secrets: file?.values ?? null, args });
   const unchecked = uncheckedSecrets(deployment);
   if (code === 0 && unchecked.length > 0)
     say(
-      `\nNot checked: ${unchecked.join(", ")}.\nA dry run does not ask Cloudflare for secrets, and a real deploy stops if one is missing. To check them here, add --secrets-file FILE.`,
+      `\nNot checked: ${unchecked.join(", ")}.\n${
+        isTemporary
+          ? "A new temporary account has no secrets, and the service needs at least API_KEYS. Deploy again with --secrets-file FILE."
+          : "A dry run does not ask Cloudflare for secrets, and a real deploy stops if a required one is missing. To check them here, add --secrets-file FILE."
+      }`,
     );
   if (code === 0 && !isDryRun) {
     const smoke = withArguments(commandText("smoke"), "--target URL --key KEY");
@@ -141,9 +164,8 @@ async function deploy(): Promise<number> {
 /** `null` when the deployment cannot be checked; the reason has been printed. */
 async function gather(
   env: string | null,
-  file: Readonly<Record<string, string>>,
+  file: Readonly<Record<string, string>> | null,
 ): Promise<Deployment | null> {
-  const isDryRun = options["dry-run"];
   const topLevel = await readWorkerConfig(ROOT, null);
   if (env !== null && !topLevel.environments.includes(env)) {
     const there = topLevel.environments.join(", ") || "none";
@@ -151,7 +173,12 @@ async function gather(
     return null;
   }
   const own = env === null ? topLevel : await readWorkerConfig(ROOT, env);
-  const set = isDryRun ? null : await listSecrets(ROOT, { env, name: options.name });
+  if (own.defersObjectUpdates)
+    say(
+      `note: busy Durable Objects keep their old code and secrets for a while after this deploy. To update them at once, add to wrangler.toml: [${env === null ? "" : `env.${env}.`}durable_objects.code_update_strategy] with mode = "immediate"`,
+    );
+  // `secret list --temporary` would create the account, and accept its terms without the prompt that the upload shows.
+  const set = isDryRun || isTemporary ? null : await listSecrets(ROOT, { env, name: options.name });
   if (set?.kind === "failed") {
     process.stderr.write(
       `${set.said}\nThe secrets of the Worker could not be listed. Are you signed in?\n\n${neededText()}`,
@@ -159,11 +186,13 @@ async function gather(
     return null;
   }
   if (set?.kind === "new") say(`The Worker ${options.name ?? own.name} is not deployed yet.`);
+  const isNew = set?.kind === "new" || (isTemporary && file !== null);
   return {
     env,
     name: options.name,
-    secrets: set === null ? null : set.kind === "listed" ? set.names : [],
-    known: knownValues({ file, vars: own.vars, shell: process.env }),
+    isTemporary,
+    secrets: set?.kind === "listed" ? set.names : isNew ? [] : null,
+    known: knownValues({ file: file ?? {}, vars: own.vars, shell: process.env }),
     bindings: { topLevel: topLevel.bindings, own: own.bindings },
   };
 }
@@ -173,12 +202,9 @@ async function findProblems(deployment: Deployment): Promise<readonly Problem[]>
     ...unknownNames(deployment).filter(({ isTypo }) => isTypo),
     ...longValues(deployment),
     ...forgottenParts(deployment),
-    ...deploymentProblems(deployment, (values) => ({
-      ...readConfig(values).faults,
-      locationHint: optional(readLocationHint(values)),
-    })),
+    ...deploymentProblems(deployment, configFaults),
   ];
-  if (options["dry-run"] || problems.length > 0) return problems;
+  if (isDryRun || problems.length > 0) return problems;
   const databases = redisDatabases(textsOf(deployment.known));
   const { UPSTASH_EMAIL: email, UPSTASH_API_KEY: apiKey } = process.env;
   return [
@@ -187,6 +213,15 @@ async function findProblems(deployment: Deployment): Promise<readonly Problem[]>
       ? []
       : await databasesWithReadRegions(databases, { email, apiKey })),
   ];
+}
+
+function configFaults(values: Readonly<Record<string, string>>): ConfigFaults {
+  const { faults, limitStore } = readConfig(values);
+  return {
+    ...faults,
+    locationHint: optional(readLocationHint(values)),
+    limitStore: limitStore.kind === "malformed" ? limitStore.sentence : null,
+  };
 }
 
 function schemaProblems({ kind }: SchemaTarget): readonly Problem[] {

@@ -14,7 +14,7 @@ function lowestBase(provider: Provider): string {
 
 /** The accounts with their prices, and the secrets. */
 export function neededText(): string {
-  return `A deployment needs three accounts. At rest, each costs $0 a month on its free plan (prices of ${PRICES_OF}).
+  return `A deployment of all ten patterns needs three accounts. At rest, each costs $0 a month on its free plan (prices of ${PRICES_OF}).
 
 1. Cloudflare. To sign in: npx wrangler login
    Free: ${freePerDay("workerRequests")} requests a day. The paid plan costs ${lowestBase("Cloudflare")} a month, also at rest.
@@ -23,6 +23,8 @@ export function neededText(): string {
    Free: ${freePerDay("redisCommands")} commands a day. Paid by the command, it costs $0 at rest. A fixed plan costs ${lowestBase("Upstash")} a month or more.
 3. Neon: one Postgres project, in the same region. It gives you the secret DATABASE_URL.
    Free: awake for ${Math.floor(NEON.freeHoursPerDay)} hours a day. It sleeps at rest, so a paid plan costs only its storage.
+
+Locks, rate limits and bloom-sstable need only Cloudflare. To try it without an account, add --temporary.
 
 You make two more secrets yourself:
    ${commandText("make-secret")} API_KEYS

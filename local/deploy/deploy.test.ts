@@ -35,7 +35,7 @@ describe("npm run deploy", () => {
     expect,
   }) => {
     const { code, output, calls } = await deploy({
-      secretList: listing(REQUIRED_SECRETS.slice(2)),
+      secretList: listing(["REDIS_NODES", ...REQUIRED_SECRETS.slice(2)]),
     });
     expect(code).toBe(1);
     expect(calls).toEqual(["secret list --format json"]);
@@ -44,12 +44,59 @@ describe("npm run deploy", () => {
     expect(output).toContain("Not deployed: 2 problems to fix.");
   });
 
+  it("uploads without Redis and Postgres, and says what will not work", async ({ expect }) => {
+    const { code, output, calls } = await deploy({
+      secretList: listing(["API_KEYS"]),
+      argv: ["--secrets-file", secretsFile("DATABASE_URL=\nLOCK_STORE=durable-objects")],
+    });
+    expect(output).toContain("only distributed-lock, rate-limiting and bloom-sstable work");
+    expect(output).toContain("DATABASE_URL is not set");
+    expect(output).not.toMatch(/share one Redis|reads no secret|keep their old code/);
+    expect([code, calls.length]).toEqual([0, 2]);
+  });
+
+  it.for([[["--temporary"]], [["--", "--temporary"]]] as const)(
+    "deploys to a temporary account without signing in: %j",
+    async ([argv], { expect }) => {
+      const { code, calls, output } = await deploy({ secretList: "exit 1", argv });
+      expect([code, calls]).toEqual([0, ["deploy --temporary"]]);
+      expect(output).toContain("the service needs at least API_KEYS");
+    },
+  );
+
+  it("checks the secrets file before it creates a temporary account", async ({ expect }) => {
+    const argv = ["--temporary", "--secrets-file", secretsFile("CORS_ORIGINS=*")];
+    const { code, calls, output } = await deploy({ secretList: "exit 1", argv });
+    expect(output).toContain("API_KEYS is not set\n  To fix it: add it to the secrets file");
+    expect([code, calls]).toEqual([1, []]);
+  });
+
+  it("does not deploy when npm has taken --dry-run for itself", async ({ expect }) => {
+    const environment = { npm_config_dry_run: "true" };
+    const { code, calls, output } = await deploy({ secretList: ALL_SET, environment });
+    expect(output).toContain("npm run deploy -- --dry-run");
+    expect([code, calls]).toEqual([1, []]);
+  });
+
+  it("heeds a --dry-run for wrangler, and notes options that bypass the checks", async ({
+    expect,
+  }) => {
+    const { calls, output } = await deploy({
+      secretList: ALL_SET,
+      argv: ["--apply-schema", "--", "--dry-run", "--name=other"],
+      environment: { DATABASE_URL },
+    });
+    expect(output).toContain("--name after -- goes to wrangler only");
+    expect(output).not.toContain("Applying");
+    expect(calls).toEqual(["deploy --dry-run --name=other"]);
+  });
+
   it("tells a Worker that was never deployed from a failed login", async ({ expect }) => {
     const fresh = await deploy({
       secretList: 'echo "Worker \\"edge-kv-patterns\\" not found." >&2; exit 1',
     });
     expect(fresh.output).toContain("is not deployed yet");
-    expect(fresh.output).toContain("Not deployed: 5 problems to fix.");
+    expect(fresh.output).toContain("Not deployed: 1 problem to fix.");
     const stranger = await deploy({ secretList: 'echo "You are not authenticated" >&2; exit 1' });
     expect(stranger.output).toContain("You are not authenticated");
     expect(stranger.output).toContain("npx wrangler login");
@@ -62,7 +109,7 @@ describe("npm run deploy", () => {
     expect,
   }) => {
     const secrets = secretsFile(
-      "UPSTASH_REDIS_REST_URL=http://localhost:1\nUPSTASH_REDIS_REST_TOKEN=hush\nDATABASE_URL=postgres://hush\nAPI_KEYS=[{]\nSESSION_SECRETS={}\nSESSION_ORIGINS=*\nLOCATION_HINT=europe\n",
+      "UPSTASH_REDIS_REST_URL=http://localhost:1\nUPSTASH_REDIS_REST_TOKEN=hush\nDATABASE_URL=postgres://hush\nAPI_KEYS=[{]\nSESSION_SECRETS={}\nSESSION_ORIGINS=*\nLOCATION_HINT=europe\nRATE_LIMIT_STORE=objects\n",
     );
     const { code, output, calls } = await deploy({
       secretList: listing([]),
@@ -72,6 +119,7 @@ describe("npm run deploy", () => {
     expect(output).toContain("API_KEYS is not valid JSON");
     expect(output).toContain("SESSION_SECRETS is malformed: it must hold at least one secret");
     expect(output).toContain("SESSION_ORIGINS is malformed: each must be an origin");
+    expect(output).toContain("RATE_LIMIT_STORE is malformed");
     expect(output).toContain("LOCATION_HINT is malformed");
     expect(output).toContain("DATABASE_URL");
     expect(output).toContain("points to this machine or its network (localhost)");

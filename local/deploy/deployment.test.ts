@@ -45,7 +45,7 @@ describe("what keeps a deployment from working", () => {
     ).toEqual([]);
   });
 
-  it.for(SECRETS)(
+  it.for(SECRETS.filter((name) => name !== "DATABASE_URL"))(
     "is %s when it is not set, told with the command that sets it",
     (name, { expect }) => {
       const [problem, ...others] = problems({ secrets: SECRETS.filter((one) => one !== name) });
@@ -76,6 +76,12 @@ describe("what keeps a deployment from working", () => {
       { what: "API_KEYS is empty" },
     ]);
     expect(problems({ known: known({ API_KEYS: "", API_KEYS_2: "[…]" }) })).toEqual([]);
+  });
+
+  it("is not a store that is left out, unless an empty value would disconnect it", ({ expect }) => {
+    const blank = known({ DATABASE_URL: "" });
+    expect(problems({ secrets: ["API_KEYS"], known: blank })).toEqual([]);
+    expect(problems({ known: blank })).toMatchObject([{ what: "DATABASE_URL is empty" }]);
   });
 
   it("is a missing secret, reported with the command that makes its value", ({ expect }) => {

@@ -19,6 +19,8 @@ export interface Deployment {
   readonly name?: string | null;
   /** Names of the secrets that are set at Cloudflare; `null` if unknown, so that none counts as missing. */
   readonly secrets: readonly string[] | null;
+  /** It goes to a temporary account, which gets its secrets from the secrets file. */
+  readonly isTemporary?: boolean;
   /** What this deploy uploads, and what else is known here. */
   readonly known: KnownValues;
   /** Names of the bindings at the top level, and in this environment, which does not inherit them. */
@@ -63,13 +65,17 @@ export function deploymentProblems(
 
 /** What the deployment does not promise. No reason not to deploy. */
 export function deploymentNotes(deployment: Deployment): readonly string[] {
-  return [...singleDatabaseNotes(deployment), ...operatorNotes(deployment)];
+  return [
+    ...omittedStoreNotes(deployment),
+    ...singleDatabaseNotes(deployment),
+    ...operatorNotes(deployment),
+  ];
 }
 
-/** Required secrets that a dry run could not look at: it does not ask Cloudflare. */
+/** Secrets that could not be looked at, because Cloudflare was not queried. */
 export function uncheckedSecrets({ secrets, known }: Deployment): readonly string[] {
   if (secrets !== null) return [];
-  return REQUIRED.filter((name) => partNames(name).every((part) => known[part] === undefined));
+  return MAIN_SECRETS.filter((name) => partNames(name).every((part) => known[part] === undefined));
 }
 
 const Keys = z.array(z.object({ tenant: z.string(), scopes: z.array(z.string()) }));
@@ -83,13 +89,29 @@ function operatorNotes({ known }: Deployment): readonly string[] {
   ];
 }
 
-function singleDatabaseNotes(deployment: Deployment): readonly string[] {
+function omittedStoreNotes(deployment: Deployment): readonly string[] {
   if (deployment.secrets === null) return [];
+  const withoutRedis =
+    "UPSTASH_REDIS_REST_URL and UPSTASH_REDIS_REST_TOKEN are not set: only distributed-lock, rate-limiting and bloom-sstable work without Redis. The other patterns return 503 not_configured.";
+  const withoutPostgres =
+    "DATABASE_URL is not set: without Postgres, the items of cache-aside return 503 not_configured.";
+  return [
+    ...(hasRedis(deployment) ? [] : [withoutRedis]),
+    ...(isSet(deployment, "DATABASE_URL") ? [] : [withoutPostgres]),
+  ];
+}
+
+function singleDatabaseNotes(deployment: Deployment): readonly string[] {
+  if (deployment.secrets === null || !hasRedis(deployment)) return [];
   const unset = ["REDIS_NODES", "REDIS_SHARDS"].filter((name) => !isSet(deployment, name));
   if (unset.length === 0) return [];
   return [
     `${unset.join(" and ")} not set: all patterns share one Redis database, and their data is lost if it is lost (Kv-Durability: single-database).`,
   ];
+}
+
+function hasRedis(deployment: Deployment): boolean {
+  return [...MAIN_REDIS, "REDIS_NODES", "REDIS_SHARDS"].some((name) => isSet(deployment, name));
 }
 
 /** At Cloudflare after this deploy; a list in any of its parts. */
@@ -118,29 +140,45 @@ export function correction(deployment: Deployment, name: string): string {
   return `this is ${name} of this shell. If it is meant for the Worker, correct it, and set all of it: ${secretCommand(deployment, "put", name)}. Otherwise: unset ${name}`;
 }
 
-/** The same, with the command that makes the first value if there is one. */
-function firstValueCommand(deployment: Deployment, name: string): string {
-  const put = secretCommand(deployment, "put", name);
+/** How to set a missing secret, with the command that makes its value if there is one. */
+function firstValueFix(deployment: Deployment, name: string): string {
   const isMade = name === "API_KEYS" || name === "SESSION_SECRETS";
-  return isMade ? `${commandText("make-secret")} ${name} | ${put}` : put;
+  const make = `${commandText("make-secret")} ${name}`;
+  if (deployment.isTemporary)
+    return `add it to the secrets file${isMade ? `. This makes a value: ${make}` : ""}`;
+  const put = secretCommand(deployment, "put", name);
+  return isMade ? `${make} | ${put}` : put;
 }
 
-export const REQUIRED: readonly string[] = [
-  "UPSTASH_REDIS_REST_URL",
-  "UPSTASH_REDIS_REST_TOKEN",
+const MAIN_REDIS = ["UPSTASH_REDIS_REST_URL", "UPSTASH_REDIS_REST_TOKEN"];
+
+/** What a deployment needs for all ten patterns. */
+export const MAIN_SECRETS: readonly string[] = [
+  ...MAIN_REDIS,
   "DATABASE_URL",
   "API_KEYS",
   "SESSION_SECRETS",
 ];
 
+/** A deployment may leave out Postgres, and Redis as a whole. Sessions and tickets need Redis, and so does their secret. */
+function isRequired(deployment: Deployment, name: string): boolean {
+  return name === "API_KEYS" || (name !== "DATABASE_URL" && hasRedis(deployment));
+}
+
 function missingSecrets(deployment: Deployment): readonly Problem[] {
   const { secrets, known } = deployment;
-  return REQUIRED.filter((name) => !isSet(deployment, name)).flatMap((name) => {
-    // It would replace the one that is set.
-    if (known[name]?.value.trim() === "")
-      return [{ what: `${name} is empty`, fix: correction(deployment, name) }];
-    if (secrets === null) return [];
-    return [{ what: `${name} is not set`, fix: firstValueCommand(deployment, name) }];
+  return MAIN_SECRETS.filter((name) => !isSet(deployment, name)).flatMap((name) => {
+    const isEmpty = known[name]?.value.trim() === "";
+    const empty = { what: `${name} is empty`, fix: correction(deployment, name) };
+    if (isRequired(deployment, name)) {
+      if (isEmpty) return [empty];
+      const unset = { what: `${name} is not set`, fix: firstValueFix(deployment, name) };
+      return secrets === null ? [] : [unset];
+    }
+    if (!isEmpty || !secrets?.includes(name)) return [];
+    // A blank line of a template must not disconnect a store that is in use.
+    const remove = secretCommand(deployment, "delete", name);
+    return [{ ...empty, fix: `${empty.fix}. To deploy without it, first run: ${remove}` }];
   });
 }
 

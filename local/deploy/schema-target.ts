@@ -22,6 +22,8 @@ export function schemaTarget({
   readonly known: string | undefined;
   readonly isAsked: boolean;
 }): SchemaTarget {
+  // An empty value means that the deployment has no Postgres.
+  if (known?.trim() === "") return { kind: isAsked ? "unknown" : "none" };
   if (fromFile !== undefined) return { kind: "database", url: fromFile };
   if (known === undefined) return { kind: isAsked ? "unknown" : "none" };
   return { kind: isAsked ? "database" : "unasked", url: known };

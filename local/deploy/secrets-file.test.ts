@@ -60,9 +60,42 @@ describe("a secrets file", () => {
       "is not valid JSON at line 1, column 19: expected double-quoted property name",
     ],
     [Buffer.from("TOKEN=a\nNAME=Zo\xeb", "latin1"), "is not text in UTF-8: see line 2"],
+    ['{"TOKEN":12345678901234567891}', "the number in TOKEN would lose digits"],
     [Buffer.from("TOKEN=a", "utf16le"), "Save it as UTF-8"],
   ] as const)("is refused like %j", async ([content, said], { expect }) => {
     await expect(readSecretsFile(secretsFile(content))).rejects.toThrow(said);
+  });
+
+  it.for([
+    ["CORS_ORIGINS＝hush", 'it has the character "＝" (U+FF1D)'],
+    ["CORS\u200B_ORIGINS=hush", "(U+200B)"],
+    ["CORS_ORIGINS hush", "write NAME=value"],
+    ["CORS_ORIGINS:hush", "write NAME=value"],
+    ["set CORS_ORIGINS=hush", "write NAME=value"],
+    ['"CORS_ORIGINS"="hush"', "write NAME=value"],
+    ["hush", "write NAME=value"],
+  ] as const)(
+    "is rejected for the line %j, which stays secret",
+    async ([line, said], { expect }) => {
+      const path = secretsFile(`A='two\r\nlines' # comment\r\n\r\n${line}\r\nB=1\r\n`);
+      const message = await readSecretsFile(path).then(() => "accepted", String);
+      expect(message).toContain("line 4, cannot be read");
+      expect(message).toContain(said);
+      expect(message).not.toContain("hush");
+    },
+  );
+
+  it.for([
+    ["A=1\nA=2", "A is set more than once"],
+    ['{"A":"1","B":{"B":"}"},"\\u0041":"2"}', "A is set more than once"],
+    ['{"A":"1","B":null}', "B is null, so it is not uploaded"],
+    ["A=#1", "line 1: the value of A ends before the #"],
+    ["A='1\nB=2", "line 1: the value of A starts with a quote"],
+    ["A='1\nB=2'", "line 1: the value of A includes later lines"],
+    ["A=1 # one\n// two", "line 2 is ignored as a comment"],
+  ] as const)("gets a note for what %j loses", async ([content, said], { expect }) => {
+    const { notes } = await readSecretsFile(secretsFile(content));
+    expect(notes.slice(1)).toEqual([expect.stringContaining(said)]);
   });
 });
 

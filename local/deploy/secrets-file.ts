@@ -2,8 +2,10 @@
  * @module
  * The file of `npm run deploy -- --secrets-file`: a JSON object, or lines as in `.dev.vars`. What is read here is what is
  * checked and uploaded: variables of the shell do not replace its values, and `$` is a character like any other.
+ * Whatever part of the file is not uploaded causes an error or a note.
  */
 import { parseJson } from "../../shared/kernel/json/parse-json.ts";
+import { type EnvEntry, scanEnvFile } from "../command/env-file.ts";
 import { readTextFile } from "../command/text-file.ts";
 import { parseDevVars } from "./wrangler.ts";
 
@@ -14,11 +16,13 @@ export interface SecretsFile {
   readonly notes: readonly string[];
 }
 
+type Contents = Omit<SecretsFile, "path">;
+
 /** Throws with a sentence for users. */
 export async function readSecretsFile(path: string): Promise<SecretsFile> {
   const text = readTextFile(path);
   const isJson = text.trimStart().startsWith("{");
-  const values = isJson ? jsonValues(text, path) : await parseDevVars(text);
+  const { values, notes } = isJson ? readJson(text, path) : await readLines(text, path);
   const names = Object.keys(values);
   if (names.length === 0) {
     throw new Error(`${path} names no secrets. Write a line NAME=value for each.`);
@@ -28,34 +32,90 @@ export async function readSecretsFile(path: string): Promise<SecretsFile> {
     values,
     notes: [
       `${path} sets ${names.join(", ")}.`,
-      ...(isJson ? [] : cutValues(text)),
+      ...notes,
       ...names.filter((name) => REFERENCE.test(values[name] ?? "")).map(literalReference),
     ],
   };
 }
 
 /** Values that are not text are uploaded as JSON. */
-function jsonValues(text: string, path: string): Readonly<Record<string, string>> {
+function readJson(text: string, path: string): Contents {
   const parsed = parseJson(text);
   if (parsed.kind === "malformed") throw new Error(`${path} ${parsed.fault}.`);
-  return Object.fromEntries(
-    Object.entries(parsed.value as Readonly<Record<string, unknown>>)
-      .filter(([, value]) => value !== null)
-      .map(([name, value]) => [name, typeof value === "string" ? value : JSON.stringify(value)]),
-  );
+  const entries = Object.entries(parsed.value as Readonly<Record<string, unknown>>);
+  const [rounded] =
+    entries.find(([, value]) => Number.isInteger(value) && !Number.isSafeInteger(value)) ?? [];
+  if (rounded !== undefined)
+    throw new Error(`${path}: the number in ${rounded} would lose digits. Put it in quotes.`);
+  const values = entries
+    .filter(([, value]) => value !== null)
+    .map(([name, value]) => [name, typeof value === "string" ? value : JSON.stringify(value)]);
+  const nulls = entries
+    .filter(([, value]) => value === null)
+    .map(([name]) => `${name} is null, so it is not uploaded and keeps any value that it has.`);
+  return {
+    values: Object.fromEntries(values),
+    notes: [...nulls, ...duplicates(topLevelKeys(text))],
+  };
 }
 
-/** `NAME=some#thing`: a comment begins at the `#` unless the value is in quotes. */
-const CUT_VALUE = /^\s*(?:export\s+)?([\w.-]+)\s*=\s*[^\s'"`#][^#]*[^\s#]#/;
+/** Of valid JSON, with the duplicates that `JSON.parse` drops. */
+function topLevelKeys(json: string): readonly string[] {
+  const keys: string[] = [];
+  let depth = 0;
+  for (const [token, string, colon] of json.matchAll(/("(?:\\.|[^"\\])*")(\s*:)?|[{}]/g)) {
+    if (string === undefined) depth += token === "{" ? 1 : -1;
+    else if (colon !== undefined && depth === 1) keys.push(JSON.parse(string));
+  }
+  return keys;
+}
 
-function cutValues(text: string): readonly string[] {
-  return text.split(/\r\n?|\n/).flatMap((line, index) => {
-    const name = CUT_VALUE.exec(line)?.[1];
-    if (name === undefined) return [];
+/** Comments in the style of other formats. */
+const FOREIGN_COMMENT = /^(\/\/\s|;)/;
+
+async function readLines(text: string, path: string): Promise<Contents> {
+  const { entries, skipped } = scanEnvFile(text);
+  // A line may be a secret, so only its number is printed.
+  const errors = skipped
+    .filter((line) => !FOREIGN_COMMENT.test(line.text))
+    .map((line) => `${path}, line ${line.line}, cannot be read: ${syntaxAdvice(line.text)}`);
+  if (errors.length > 0) throw new Error(errors.join("\n"));
+  return {
+    values: await parseDevVars(text),
+    notes: [
+      ...skipped.map(({ line }) => `line ${line} is ignored as a comment.`),
+      ...entries.flatMap(valueNotes),
+      ...duplicates(entries.map(({ name }) => name)),
+    ],
+  };
+}
+
+function syntaxAdvice(line: string): string {
+  const [character] = /[^\t -~]/u.exec(line.split("=")[0] ?? "") ?? [];
+  if (character === undefined)
+    return "write NAME=value, put a value that spans lines in quotes, or start a comment with #.";
+  const code = (character.codePointAt(0) ?? 0).toString(16).toUpperCase().padStart(4, "0");
+  return `it has the character "${character}" (U+${code}). Write the name and the = in ASCII, or start a comment with #.`;
+}
+
+function valueNotes({ name, line, rawValue, comment }: EnvEntry): readonly string[] {
+  const value = rawValue.trim();
+  const isQuoted = /^(['"`]).*\1$/s.test(value);
+  const about = `line ${line}: the value of ${name}`;
+  if (!isQuoted && comment !== "" && !/\s$/.test(rawValue))
     return [
-      `line ${index + 1}: the value of ${name} ends before the #, where a comment begins. If the # belongs to it, put the value in single quotes.`,
+      `${about} ends before the #, where a comment begins. If the # belongs to it, put the value in single quotes.`,
     ];
-  });
+  if (!isQuoted && /^['"`]/.test(value))
+    return [`${about} starts with a quote but does not end with it, so the quote is uploaded.`];
+  if (/\n\s*(export\s+)?[A-Z][A-Z0-9_]*=/.test(value))
+    return [`${about} includes later lines that look like secrets of their own. Check its quotes.`];
+  return [];
+}
+
+function duplicates(names: readonly string[]): readonly string[] {
+  const repeated = new Set(names.filter((name, index) => names.indexOf(name) !== index));
+  return [...repeated].map((name) => `${name} is set more than once. Only the last value is used.`);
 }
 
 /** What shells and other readers of such files replace. */

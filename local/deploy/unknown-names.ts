@@ -8,14 +8,15 @@ import { CONTINUED_LISTS, partNames } from "../../shared/config/parts.ts";
 import { given, jsonSetting } from "../../shared/config/setting.ts";
 import { WEBHOOK_FIELDS } from "../../shared/config/webhooks.ts";
 import { editDistance, nearest } from "../command/command-line.ts";
-import { correction, type Deployment, type Problem, REQUIRED } from "./deployment.ts";
+import { correction, type Deployment, MAIN_SECRETS, type Problem } from "./deployment.ts";
 import { textsOf } from "./known-values.ts";
 
 const SETTINGS = [
-  ...REQUIRED,
+  ...MAIN_SECRETS,
   ...CONTINUED_LISTS.flatMap(partNames),
   "INSTANCE",
   "RATE_LIMIT_STORE",
+  "LOCK_STORE",
   "LOCATION_HINT",
 ];
 

@@ -2,6 +2,7 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, it, onTestFinished, vi } from "vitest";
+import { unstable_readConfig } from "wrangler";
 import { QUIET_WRANGLER } from "../command/shell-environment.ts";
 import { upload } from "./wrangler.ts";
 
@@ -12,6 +13,14 @@ interface Binding {
   readonly type: string;
   readonly text?: string;
 }
+
+describe.for(["wrangler.toml", "examples/shop/wrangler.toml"])("%s", (path) => {
+  it("lets the Worker call other Workers, and updates busy objects at once", ({ expect }) => {
+    const config = unstable_readConfig({ config: join(ROOT, path) });
+    expect(config.compatibility_flags).toContain("global_fetch_strictly_public");
+    expect(config.durable_objects.code_update_strategy).toEqual({ mode: "immediate" });
+  });
+});
 
 describe("wrangler", () => {
   it("uploads secrets byte for byte, whatever the shell has under their names", async ({

@@ -13,6 +13,8 @@ export interface WorkerConfig {
   readonly vars: Readonly<Record<string, string>>;
   /** Names of every binding but variables and secrets. */
   readonly bindings: readonly string[];
+  /** Whether a deploy leaves busy Durable Objects on their old code and secrets for a while, as it does by default. */
+  readonly defersObjectUpdates: boolean;
   /** The `[env.<name>]` there are. */
   readonly environments: readonly string[];
 }
@@ -64,6 +66,7 @@ export async function readWorkerConfig(root: string, env: string | null): Promis
   ];
   return {
     name: config.name ?? "",
+    defersObjectUpdates: config.durable_objects.code_update_strategy?.mode !== "immediate",
     environments: config.definedEnvironments ?? [],
     vars: Object.fromEntries(
       Object.entries(config.vars).map(([name, value]) => [

@@ -1,0 +1,28 @@
+/** @module Options that were meant for `deploy`, but stand on the wrong side of a `--`. */
+
+/**
+ * In `npm run deploy --dry-run`, npm takes the option for its own and runs the script without it. That would be a real deploy.
+ *
+ * @param absent the options of the command that it did not receive
+ */
+export function rejectOptionsTakenByNpm(absent: readonly string[], env: NodeJS.ProcessEnv): void {
+  const taken = absent.find((name) => {
+    const value = env[`npm_config_${name.replaceAll("-", "_")}`] ?? "";
+    return value !== "" && value !== "false";
+  });
+  if (taken === undefined) return;
+  throw new Error(
+    `npm took --${taken} as its own option, and did not pass it on. Put -- before the options: npm run deploy -- --${taken}`,
+  );
+}
+
+/** They decide what is deployed, so the checks depend on them. */
+const CHECKED = ["--env", "-e", "--name", "--secrets-file"];
+
+/** `passedOn`: the arguments for wrangler. */
+export function uncheckedOptionNotes(passedOn: readonly string[]): readonly string[] {
+  return CHECKED.filter((name) => passedOn.some((one) => one.split("=")[0] === name)).map(
+    (name) =>
+      `${name} after -- goes to wrangler only, so the checks ignore it. Put it before the --.`,
+  );
+}
