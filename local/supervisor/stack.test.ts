@@ -379,7 +379,7 @@ describe("the end of a stack", () => {
     running.process.kill("SIGKILL");
     await once(running.process, "exit");
     expect(readStack(dataDir)).toBeNull();
-    running = await startStack({ bases, dataDir });
+    running = await startStack({ bases, dataDir, more: ["--dev-vars", DEV_VARS] });
     expect(pids.filter(isAlive)).toEqual([]);
     expect(running.output()).toContain("Stopped processes that a killed stack had left running: ");
     expect(stack().key).toBe(key);
