@@ -22,7 +22,7 @@ end
 
 local function fenceOf(value)
   if not value or string.sub(value, 1, #prefix) ~= prefix then return nil end
-  return tonumber(string.match(value, '^%d+', #prefix + 1))
+  return tonumber(string.match(value, '^%d+', #prefix + 1) or '')
 end
 
 local function set(key, value, ttlMs)
