@@ -12,7 +12,14 @@ import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { after, sleep } from "../../shared/kernel/time.ts";
 import { UPKEEP_MS_MIN } from "../../shared/protocols/line-streams/bounds.ts";
-import type { MonitorObject, SocketWait, Wake } from "../../shared/protocols/waiting/monitor.ts";
+import {
+  EXPIRED,
+  type MonitorObject,
+  type Registration,
+  type SocketWait,
+  WAITERS_HEADER,
+  type Wake,
+} from "../../shared/protocols/waiting/monitor.ts";
 import { wakeBy } from "../alarm.ts";
 import { needsNoBinding } from "../no-binding.ts";
 import { type ObjectStores, objectStores } from "../stores.ts";
@@ -66,8 +73,9 @@ export class StreamMonitor extends DurableObject<WorkerEnv> implements MonitorOb
     group: string,
     waiter: string,
     consumer?: string,
-  ): Promise<"registered" | "too_many_waiters"> {
-    return this.#room.register(group, waiter, consumer);
+    mayQueue?: boolean,
+  ): Promise<Registration> {
+    return this.#room.register(group, waiter, consumer, mayQueue);
   }
 
   /** `next` over a WebSocket: its one message is the answer. The waiter sends a message when its time is over. */
@@ -80,12 +88,15 @@ export class StreamMonitor extends DurableObject<WorkerEnv> implements MonitorOb
     this.ctx.acceptWebSocket(ours);
     ours.serializeAttachment({ group, waiter, consumer, untilMs } satisfies Attached);
     void this.#answer(ours, this.#room.next(group, waiter, null, dueInMs));
-    return new Response(null, { status: 101, webSocket: theirs });
+    const headers = { [WAITERS_HEADER]: String(this.#room.size) };
+    return new Response(null, { status: 101, webSocket: theirs, headers });
   }
 
-  override webSocketMessage(socket: WebSocket): void {
+  override webSocketMessage(socket: WebSocket, message?: string | ArrayBuffer): void {
     const wait = attachedTo(socket);
-    if (wait !== null) this.#room.endWait(wait.group, wait.waiter);
+    if (wait === null) return;
+    if (message === EXPIRED) this.#room.expired(wait.group, wait.waiter);
+    else this.#room.endWait(wait.group, wait.waiter);
   }
 
   override webSocketClose(socket: WebSocket): void {

@@ -1,5 +1,6 @@
 import { describe, it } from "vitest";
 import { WAITERS_MAX, type Wake } from "../../shared/protocols/waiting/monitor.ts";
+import { LOOKS_AT_ONCE_MAX } from "./look-queue.ts";
 import { LOOK_MS_MAX, WaitRoom } from "./wait-room.ts";
 
 /** A room whose time passes when the test says so. */
@@ -164,6 +165,81 @@ describe("a second look", () => {
     wait("g", "a");
     await settled();
     expect(answers.get("a")).toBe("unknown");
+  });
+});
+
+describe("many waiters", () => {
+  /** `count` waiters of one group, all waiting. */
+  function crowd(count: number) {
+    const scene = stage();
+    const ids = Array.from({ length: count }, (_, index) => `w${index}`);
+    for (const id of ids) {
+      scene.room.register("hot", id, "", true);
+      scene.wait("hot", id);
+    }
+    return { ...scene, ids };
+  }
+
+  const causes: Record<string, (scene: ReturnType<typeof crowd>) => void> = {
+    "a write": ({ room }) => room.wakeAll("hot"),
+    "an expiry": ({ room, ids }) => {
+      for (const id of ids) room.expired("hot", id);
+    },
+  };
+  it.for(Object.entries(causes))(
+    "all look after %s, in order, and never more than 32 at once",
+    async ([, cause], { expect }) => {
+      const scene = crowd(WAITERS_MAX);
+      const { room, answers, ids, timers } = scene;
+      cause(scene);
+      for (const [finished, id] of ids.entries()) {
+        await settled();
+        expect(answers.size).toBe(Math.min(WAITERS_MAX, finished + 32));
+        // A further write must not let anybody jump the queue.
+        room.wakeAll("hot");
+        room.done("hot", id, false);
+      }
+      expect([...answers]).toEqual(ids.map((id) => [id, "look"]));
+      expect(timers.size).toBe(0);
+    },
+  );
+
+  it("make a new waiter queue, but not behind the waiters of another key", async ({ expect }) => {
+    const { room, wait, answers } = crowd(100);
+    room.wakeAll("hot");
+    expect(room.register("hot", "again", "", true)).toBe("queued");
+    expect(room.register("cold", "other", "", true)).toBe("queued");
+    expect(room.register("cold", "of an older Worker", "")).toBe("registered");
+    room.done("cold", "of an older Worker", false);
+    wait("hot", "again");
+    wait("cold", "other");
+    room.wakeAll("hot");
+    room.done("hot", "w0", false);
+    room.done("hot", "w1", false);
+    await settled();
+    expect([...answers.keys()].slice(LOOKS_AT_ONCE_MAX)).toEqual(["w32", "other"]);
+  });
+
+  it("do not miss a change when their wait ends in the queue", async ({ expect }) => {
+    const { room, answers } = crowd(100);
+    room.wakeAll("hot");
+    room.endWait("hot", "w99");
+    await settled();
+    expect(answers.get("w99")).toBe("look");
+  });
+
+  it("are not held up by waiters that never come back", async ({ expect }) => {
+    const { room, answers, pass } = crowd(100);
+    room.wakeAll("hot");
+    await pass(LOOK_MS_MAX);
+    expect(answers.size).toBe(2 * LOOKS_AT_ONCE_MAX);
+  });
+
+  it("are woken one at a time by a message", async ({ expect }) => {
+    const { room, answers } = crowd(WAITERS_MAX);
+    room.wakeOneOfEach();
+    await settled();
+    expect(answers.size).toBe(1);
   });
 });
 

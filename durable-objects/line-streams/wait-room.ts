@@ -13,9 +13,16 @@
  *    it is removed after `LOOK_MS_MAX`.
  * 3. A wake-up wakes one waiter of a group, not all. A waiter that finds more than it can take says so, and the next one
  *    is woken.
+ * 4. A change of a key wakes all its waiters, but only as slots become free (`look-queue.ts`). While one is queued, others
+ *    are looking and have timers, so the object does not hibernate and lose the queue.
  */
 import type { After, Timer } from "../../shared/kernel/time.ts";
-import { WAITERS_MAX, type Wake } from "../../shared/protocols/waiting/monitor.ts";
+import {
+  type Registration,
+  WAITERS_MAX,
+  type Wake,
+} from "../../shared/protocols/waiting/monitor.ts";
+import { LookQueue } from "./look-queue.ts";
 
 /** How long a waiter that is looking may take to come back. */
 export const LOOK_MS_MAX = 5_000;
@@ -30,6 +37,8 @@ interface Waiter {
   answer: ((wake: Wake) => void) | null;
   /** It has to look once more when it comes back. */
   mustLookAgain: boolean;
+  /** The same, because its key has changed. Every waiter of the key is told, so this is not passed on. */
+  hasChanged: boolean;
   /** It was woken because a message was due. If it takes that one, another waiter has to find out when the next is due. */
   wasDue: boolean;
   timer: Timer;
@@ -50,6 +59,7 @@ export class WaitRoom {
   readonly #clock: () => number;
   /** By group. */
   readonly #rooms = new Map<string, Room>();
+  readonly #looks = new LookQueue<Waiter>();
   #size = 0;
 
   constructor(parts: { readonly after: After; readonly clock: () => number }) {
@@ -61,8 +71,8 @@ export class WaitRoom {
     return this.#size;
   }
 
-  /** From now on the waiter counts as looking. */
-  register(group: string, id: string, consumer?: string): "registered" | "too_many_waiters" {
+  /** From now on the waiter counts as looking, unless it is `queued`. Only one that `mayQueue` can be. */
+  register(group: string, id: string, consumer?: string, mayQueue = false): Registration {
     if (this.#size >= WAITERS_MAX) return "too_many_waiters";
     this.#remove(group, id);
     const room = this.#rooms.get(group) ?? { waiters: new Map(), due: null };
@@ -74,11 +84,16 @@ export class WaitRoom {
       isDismissed: false,
       answer: null,
       mustLookAgain: false,
+      hasChanged: false,
       wasDue: false,
       timer: NEVER,
     };
     room.waiters.set(id, waiter);
     this.#size += 1;
+    if (mayQueue && this.#looks.isFull) {
+      this.#expectBack(waiter);
+      return "queued";
+    }
     this.#startLook(waiter);
     return "registered";
   }
@@ -93,8 +108,11 @@ export class WaitRoom {
     if (waiter === undefined || waiter.answer !== null) return Promise.resolve("unknown");
     if (dueInMs !== null) this.due(group, dueInMs);
     if (waiter.isDismissed) return Promise.resolve("dismissed");
-    if (waiter.mustLookAgain) {
-      waiter.mustLookAgain = false;
+    const hasLooked = this.#looks.isLooking(waiter);
+    const mustLook = waiter.mustLookAgain || waiter.hasChanged;
+    waiter.mustLookAgain = false;
+    waiter.hasChanged = false;
+    if (mustLook && hasLooked) {
       this.#startLook(waiter);
       return Promise.resolve("look");
     }
@@ -102,14 +120,24 @@ export class WaitRoom {
     waiter.timer.cancel();
     return new Promise((resolve) => {
       waiter.answer = resolve;
-      if (waitMs !== null) waiter.timer = this.#after(waitMs, () => this.#wake(waiter, "over"));
+      if (waitMs !== null) waiter.timer = this.#after(waitMs, () => this.endWait(group, id));
+      if (hasLooked) this.#looks.remove(waiter);
+      else this.#looks.enqueue(waiter);
+      this.#admit();
     });
   }
 
-  /** The time of a waiter is over. */
+  /** The time of a waiter is over. One that is still queued looks now, or it would miss the change. */
   endWait(group: string, id: string): void {
     const waiter = this.#rooms.get(group)?.waiters.get(id);
-    if (waiter?.answer) this.#wake(waiter, "over");
+    if (waiter?.answer) this.#wake(waiter, this.#looks.isQueued(waiter) ? "look" : "over");
+  }
+
+  /** The value that the waiter has read has expired: it looks in its turn. */
+  expired(group: string, id: string): void {
+    const waiter = this.#rooms.get(group)?.waiters.get(id);
+    if (waiter?.answer) this.#looks.enqueue(waiter);
+    this.#admit();
   }
 
   consumerOf(group: string, id: string): string | undefined {
@@ -120,6 +148,7 @@ export class WaitRoom {
   done(group: string, id: string, hasMore: boolean): void {
     const waiter = this.#remove(group, id);
     if (hasMore || waiter?.mustLookAgain || waiter?.wasDue) this.wakeOne(group);
+    this.#admit();
   }
 
   /** The waiters of this consumer begin no further look. They pass on their wake-ups when they are done. */
@@ -140,12 +169,13 @@ export class WaitRoom {
     else if (looking !== undefined) looking.mustLookAgain = true;
   }
 
-  /** Each waiter of the group has to look: their key has changed. */
+  /** Each waiter of the group has to look, in its turn: their key has changed. */
   wakeAll(group: string): void {
     for (const waiter of this.#rooms.get(group)?.waiters.values() ?? []) {
-      if (waiter.answer === null) waiter.mustLookAgain = true;
-      else this.#wake(waiter);
+      if (waiter.answer === null) waiter.hasChanged = true;
+      else this.#looks.enqueue(waiter);
     }
+    this.#admit();
   }
 
   /** There may be messages for every group. */
@@ -173,6 +203,13 @@ export class WaitRoom {
     this.wakeOne(group);
   }
 
+  /** Wakes queued waiters while slots are free. */
+  #admit(): void {
+    for (let next = this.#looks.dequeue(); next !== undefined; next = this.#looks.dequeue()) {
+      this.#wake(next);
+    }
+  }
+
   #wake(waiter: Waiter, wake: Wake = "look"): void {
     const { answer } = waiter;
     this.#startLook(waiter);
@@ -181,6 +218,11 @@ export class WaitRoom {
 
   #startLook(waiter: Waiter): void {
     waiter.answer = null;
+    this.#looks.start(waiter);
+    this.#expectBack(waiter);
+  }
+
+  #expectBack(waiter: Waiter): void {
     waiter.timer.cancel();
     waiter.timer = this.#after(LOOK_MS_MAX, () => this.done(waiter.group, waiter.id, true));
   }
@@ -192,6 +234,7 @@ export class WaitRoom {
     waiter.timer.cancel();
     waiter.answer?.("over");
     room.waiters.delete(id);
+    this.#looks.remove(waiter);
     this.#size -= 1;
     if (room.waiters.size === 0) {
       room.due?.timer.cancel();

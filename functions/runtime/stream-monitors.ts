@@ -3,11 +3,14 @@
  * The monitor as Durable Objects, one for each topic. A poll waits on a WebSocket and keeps its own timer, so that the
  * object can hibernate: its time is billed while a call of it waits.
  */
-import type {
-  Monitor,
-  MonitorObject,
-  SocketWait,
-  Wake,
+import type { Timer } from "../../shared/kernel/time.ts";
+import {
+  EXPIRED,
+  type Monitor,
+  type MonitorObject,
+  type SocketWait,
+  WAITERS_HEADER,
+  type Wake,
 } from "../../shared/protocols/waiting/monitor.ts";
 import type { KeySpace } from "../../shared/redis/keys.ts";
 import {
@@ -25,6 +28,8 @@ const STREAM_MONITOR = objectBinding<StreamMonitorStub>("STREAM_MONITOR");
 const CALL_MS = 1_000;
 /** How much longer than its wait a call may take. */
 const ANSWER_MS = 1_000;
+/** After a restart of the object, 1,000 waiters come back within 10 s, and a single one at once. */
+const RECONNECT_MS_PER_WAITER = 10;
 
 /** Without the binding, polls cannot wait, and everything else works. */
 export function streamMonitor(
@@ -49,18 +54,18 @@ export function streamMonitor(
     appended: (topic) => tell(topic, (stub) => stub.appended()),
     changed: (topic, keys) => tell(topic, (stub) => stub.changed(keys)),
     due: (topic, group, dueInMs) => tell(topic, (stub) => stub.due(group, dueInMs)),
-    register: ({ topic, group, waiter }, consumer) =>
-      ask(topic, CALL_MS, (stub) => stub.register(group, waiter, consumer)),
+    register: ({ topic, group, waiter }, consumer, mayQueue) =>
+      ask(topic, CALL_MS, (stub) => stub.register(group, waiter, consumer, mayQueue)),
     dismiss: (topic, group, consumer) => tell(topic, (stub) => stub.dismiss(group, consumer)),
-    async next({ topic, group, waiter }, waitMs, dueInMs) {
+    async next({ topic, group, waiter }, waitMs, dueInMs, expiresInMs = Number.POSITIVE_INFINITY) {
       const wake = await ask(topic, waitMs + ANSWER_MS, async (stub) => {
-        const socket = await socketTo(stub, { group, waiter, waitMs, dueInMs });
-        return socket && (await wakeOver(socket, scope, waitMs));
+        const connection = await connect(stub, { group, waiter, waitMs, dueInMs });
+        return connection && (await wakeOver(connection, scope, { waitMs, expiresInMs }));
       });
       if (wake !== null) return wake;
       // An object of an earlier version takes no sockets.
       return await ask(topic, waitMs + ANSWER_MS, (stub) =>
-        stub.next(group, waiter, waitMs, dueInMs),
+        stub.next(group, waiter, Math.min(waitMs, expiresInMs), dueInMs),
       );
     },
     done: ({ topic, group, waiter }, hasMore) =>
@@ -68,26 +73,49 @@ export function streamMonitor(
   };
 }
 
-async function socketTo(stub: StreamMonitorStub, wait: SocketWait): Promise<WebSocket | null> {
+interface Connection {
+  readonly socket: WebSocket;
+  /** Calls that wait on the same object. */
+  readonly waiters: number;
+}
+
+async function connect(stub: StreamMonitorStub, wait: SocketWait): Promise<Connection | null> {
   const url = `http://monitor/?${encodeURIComponent(JSON.stringify(wait))}`;
   const reply = await stub.fetch(url, { headers: { Upgrade: "websocket" } }).catch(() => null);
-  return reply?.webSocket ?? null;
+  if (!reply?.webSocket) return null;
+  return { socket: reply.webSocket, waiters: Number(reply.headers.get(WAITERS_HEADER)) };
 }
 
 /** The object also answers when the time is over, so that a wake-up at that moment is not lost. */
-function wakeOver(socket: WebSocket, { after }: ObjectCallScope, waitMs: number): Promise<Wake> {
-  return new Promise((resolve) => {
-    const timer = after(waitMs, () => socket.send("over"));
-    const end = (wake: Wake) => {
-      timer.cancel();
-      resolve(wake);
-    };
+async function wakeOver(
+  { socket, waiters }: Connection,
+  { after }: ObjectCallScope,
+  { waitMs, expiresInMs }: { readonly waitMs: number; readonly expiresInMs: number },
+): Promise<Wake> {
+  const timers: Timer[] = [];
+  const elapsed = (ms: number) => new Promise<void>((resolve) => timers.push(after(ms, resolve)));
+  const answer = new Promise<Wake | null>((resolve) => {
     socket.addEventListener("message", ({ data }) => {
-      end(data as Wake);
+      resolve(data as Wake);
       socket.close(1000);
     });
-    socket.addEventListener("close", () => end("unknown"));
-    socket.addEventListener("error", () => end("unknown"));
+    socket.addEventListener("close", () => resolve(null));
+    socket.addEventListener("error", () => resolve(null));
     socket.accept();
   });
+  const send = (message: string) => {
+    if (socket.readyState === WebSocket.OPEN) socket.send(message);
+  };
+  const over = elapsed(waitMs).then(() => send("over"));
+  if (expiresInMs < waitMs) timers.push(after(expiresInMs, () => send(EXPIRED)));
+  try {
+    const wake = await answer;
+    if (wake !== null) return wake;
+    // A restart closes all sockets at once. The jitter keeps their waiters from coming back together.
+    const jitterMs = Math.random() * (waiters - 1) * RECONNECT_MS_PER_WAITER;
+    if (jitterMs > 0) await Promise.race([over, elapsed(jitterMs)]);
+    return "unknown";
+  } finally {
+    for (const timer of timers) timer.cancel();
+  }
 }

@@ -10,6 +10,7 @@
  * 2. Each wait begins with a read, also if the monitor is full or away. So a change whose wake-up is lost is found by the next
  *    wait, at most `WAIT_MS_MAX` later.
  * 3. A request reads at most twice, and holds no value while it waits.
+ * 4. The monitor limits how many waits read at once. A request leaves it only after its last read, which admits the next one.
  */
 import * as z from "zod";
 import { onAbort } from "../../../shared/client/waiting.ts";
@@ -107,24 +108,36 @@ async function watch(call: Call, key: string, waitMs: number, read: () => Promis
   const readMs = deps.attempts.deadline.remainingMs();
   const waiter = { topic: topicOf(call), group: key, waiter: deps.newId() };
   const monitor = monitorOf(call, deps);
-  const registering = monitor.register(waiter, "");
-  if ((await registering.catch(() => null)) !== "registered") {
+  const registering = monitor.register(waiter, "", true);
+  const registration = await registering.catch(() => null);
+  if (registration === null || registration === "too_many_waiters") {
     const { reply, isChanged } = judged(call, await read());
     return isChanged ? reply : await registering.then(() => refuse("too_many_waiters"));
   }
+  const wait = deadlineAfter(deps.clock, waitMs);
+  const readAfterWait = () => {
+    deps.extendDeadline(readMs - deps.attempts.deadline.remainingMs());
+    return read();
+  };
+  const readInTurn = async () => {
+    // As after a failed registration, the key is read even if the monitor is unavailable.
+    await monitor.next(waiter, waitMs, null).catch(() => null);
+    return await readAfterWait();
+  };
   const leave = () => deps.afterReply((later) => monitorOf(call, later).done(waiter, false), true);
   const unlisten = onAbort(call.signal(), leave);
   try {
-    const { reply, isChanged, expiresInMs } = await read().then((found) => judged(call, found));
-    if (isChanged) return reply;
-    const wake = await monitor.next(waiter, Math.min(waitMs, expiresInMs + 1), null);
-    if (wake === "over" && expiresInMs > waitMs) return reply;
+    const reading = registration === "queued" ? readInTurn : read;
+    const { reply, isChanged, expiresInMs } = await reading().then((found) => judged(call, found));
+    const leftMs = wait.remainingMs();
+    if (isChanged || leftMs <= 0) return reply;
+    const wake = await monitor.next(waiter, leftMs, null, expiresInMs + 1);
+    if (wake === "over" && expiresInMs > leftMs) return reply;
+    return readReply(call, await readAfterWait());
   } finally {
     unlisten();
     leave();
   }
-  deps.extendDeadline(readMs - deps.attempts.deadline.remainingMs());
-  return readReply(call, await read());
 }
 
 /** Only the reply to a change has the value. */

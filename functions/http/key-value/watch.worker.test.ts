@@ -1,9 +1,14 @@
 import { evictDurableObject, runInDurableObject } from "cloudflare:test";
 import { env } from "cloudflare:workers";
 import { describe, it, vi } from "vitest";
+import { deadlineAfter } from "../../../shared/kernel/deadline.ts";
+import { type After, after } from "../../../shared/kernel/time.ts";
+import { storeTraffic } from "../../../shared/kernel/traffic.ts";
 import type { MonitorObject } from "../../../shared/protocols/waiting/monitor.ts";
 import { patterns } from "../../direct/index.ts";
 import { clientOf, newName, TRANSPORTS } from "../../direct/test/transports.ts";
+import { objectsOf } from "../../runtime/object-call.ts";
+import { streamMonitor } from "../../runtime/stream-monitors.ts";
 
 const PATTERNS = [
   ["ring", "coordinator-ring"],
@@ -151,6 +156,73 @@ describe("a wait for a change", () => {
     expect(getByName.mock.calls.map(([name]) => name)).toEqual([
       `${env.INSTANCE}/other//quorum-consistency`,
     ]);
+  });
+});
+
+describe("many waits for one key", () => {
+  const pattern = "sharding-replica";
+
+  it("are woken 32 at a time, and all get the value", async ({ expect }) => {
+    const key = newKey();
+    const waits = Array.from({ length: 40 }, () => wait(pattern, key, { waitMs: 50_000 }));
+    await untilWaiting(pattern, key, 40);
+    // Until none is still queued for its first read.
+    const probe = () => monitorOf(pattern).register(key, "probe", "", true);
+    await vi.waitUntil(async () => (await probe()) === "registered", PATIENT);
+    await monitorOf(pattern).done(key, "probe", false);
+    await untilWaiting(pattern, key, 40);
+    await clientOf(envWith(() => ({ changed: async () => {} }))).shards.set(key, 1);
+    const stillWaiting = await runInDurableObject(monitorOf(pattern), async (object, state) => {
+      await object.changed([key]);
+      return socketsOf(state, key).length;
+    });
+    expect(stillWaiting).toBe(8);
+    expect(await Promise.all(waits)).toEqual(Array(40).fill("1"));
+  });
+
+  it("read only in their turn, and pass it on only after reading", async ({ expect }) => {
+    const key = newKey();
+    const requests = vi.spyOn(globalThis, "fetch");
+    const reads = () =>
+      requests.mock.calls.filter(([, init]) => String(init?.body).includes(key.slice(-12))).length;
+    const seen: string[] = [];
+    const own = envWith((stub) => ({
+      async register(group, waiter, consumer, mayQueue) {
+        await stub.register(group, waiter, consumer);
+        return mayQueue ? "queued" : "registered";
+      },
+      async fetch(...given) {
+        seen.push(`waits after ${reads()} reads`);
+        await stub.changed([key]);
+        return await stub.fetch(...given);
+      },
+      async done(...given) {
+        seen.push(`leaves after ${reads()} reads`);
+        await stub.done(...given);
+      },
+    }));
+    await wait(pattern, key, { client: clientOf(own) });
+    requests.mockRestore();
+    expect(seen).toEqual(["waits after 0 reads", "waits after 1 reads", "leaves after 2 reads"]);
+  });
+
+  it("come back with jitter, by their number, when the monitor restarts", async ({ expect }) => {
+    const [group, topic, delays] = [newKey(), "/restarted", [] as number[]];
+    const recorded: After = (ms, work) => {
+      delays.push(ms);
+      return after(ms, work);
+    };
+    const deadline = deadlineAfter(Date.now, 60_000);
+    const scope = { traffic: storeTraffic(Date.now), deadline, after: recorded };
+    const monitor = streamMonitor(objectsOf(env), { instance: "i", tenant: "t" }, scope);
+    const object = env.STREAM_MONITOR.getByName(`i/t/${topic}`);
+    for (const waiter of ["a", "b", "c", "d"]) await object.register(group, waiter);
+    const random = vi.spyOn(Math, "random").mockReturnValue(0.5);
+    const wake = monitor.next({ topic, group, waiter: "a" }, 50_000, null);
+    await vi.waitUntil(() => delays.includes(50_000), PATIENT);
+    await runInDurableObject(object, (_, state) => socketsOf(state, group)[0]?.close(1012));
+    expect([await wake, delays.at(-1)]).toEqual(["unknown", 15]);
+    random.mockRestore();
   });
 });
 

@@ -1,0 +1,60 @@
+/**
+ * @module
+ * Limits how many waiters read their store at once, so that one change of a watched key does not cause a thundering herd.
+ * The next waiter is admitted when one finishes, so the pace follows what the Workers and the store can handle.
+ *
+ * Within a group the order is first in, first out. Groups take turns: a popular key does not hold up the others.
+ */
+
+/** Concurrent reads beyond which waiters queue. */
+export const LOOKS_AT_ONCE_MAX = 32;
+
+export class LookQueue<Waiter extends { readonly group: string }> {
+  readonly #looking = new Set<Waiter>();
+  /** By group, in the order of their turns. No set is empty. */
+  readonly #queued = new Map<string, Set<Waiter>>();
+
+  get isFull(): boolean {
+    return this.#looking.size >= LOOKS_AT_ONCE_MAX;
+  }
+
+  isLooking(waiter: Waiter): boolean {
+    return this.#looking.has(waiter);
+  }
+
+  isQueued(waiter: Waiter): boolean {
+    return this.#queued.get(waiter.group)?.has(waiter) ?? false;
+  }
+
+  /** A waiter that is already queued keeps its place. */
+  enqueue(waiter: Waiter): void {
+    const queue = this.#queued.get(waiter.group) ?? new Set();
+    this.#queued.set(waiter.group, queue.add(waiter));
+  }
+
+  /** Dequeues the waiter whose turn it is. Undefined if nobody is queued or no slot is free. */
+  dequeue(): Waiter | undefined {
+    const [first] = this.#queued;
+    if (first === undefined || this.isFull) return undefined;
+    const [group, queue] = first;
+    const [waiter] = queue;
+    if (waiter !== undefined) queue.delete(waiter);
+    this.#queued.delete(group);
+    if (queue.size > 0) this.#queued.set(group, queue);
+    return waiter;
+  }
+
+  /** Gives the waiter a slot, even if none is free. */
+  start(waiter: Waiter): void {
+    this.remove(waiter);
+    this.#looking.add(waiter);
+  }
+
+  /** Frees the waiter's slot, or its place in the queue. */
+  remove(waiter: Waiter): void {
+    this.#looking.delete(waiter);
+    const queue = this.#queued.get(waiter.group);
+    queue?.delete(waiter);
+    if (queue?.size === 0) this.#queued.delete(waiter.group);
+  }
+}
