@@ -40,7 +40,11 @@ const TENANTS = {
   replies: {
     200: {
       description: "One page. It can be empty, and a tenant can be in several",
-      schema: z.object({ tenants: z.array(z.string()), cursor: NextNames }),
+      schema: z.object({
+        tenants: z.array(z.string()),
+        cursor: NextNames,
+        callerTenant: z.string().meta({ description: "The tenant in which this request ran" }),
+      }),
     },
   },
   problems: {
@@ -64,12 +68,13 @@ const VALIDATE = {
 } as const;
 
 export const backupRoutes = (routes: () => readonly RouterRoute[]) => [
-  endpoint("GET /tenants", TENANTS, async ({ deps, query: { cursor } }) => {
+  endpoint("GET /tenants", TENANTS, async ({ deps, principal, query: { cursor } }) => {
     const at = Number(cursor[0]);
     const { names = [], next = null } = (await SOURCES[at]?.(deps, cursor.slice(1))) ?? {};
     const tenants = [...new Set(names)].filter((name) => NAME_FORM.form.test(name));
     const following = at + 1 < SOURCES.length ? `${at + 1}` : null;
-    return json({ tenants, cursor: next === null ? following : `${at}${next}` }, 200);
+    const nextCursor = next === null ? following : `${at}${next}`;
+    return json({ tenants, cursor: nextCursor, callerTenant: principal.tenant }, 200);
   }),
   endpoint("GET /validate", VALIDATE, ({ query }) => {
     const spec = routes()

@@ -181,6 +181,8 @@ export interface EndpointSpec {
   readonly takesBytes?: true;
   /** Default 4 MiB. */
   readonly bodyBytesMax?: number;
+  /** How deep a JSON body may be nested. Default 128. */
+  readonly bodyDepthMax?: number;
   /** Request headers that mean something here. */
   readonly headers?: readonly RequestHeader[];
   readonly replies: Readonly<Record<number, ReplySpec>>;

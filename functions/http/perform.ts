@@ -242,8 +242,9 @@ function refuseBody(call: CheckedCall, body: string | Uint8Array<ArrayBuffer>): 
   const { spec } = call;
   const parsed = spec.isBodyOptional && body === "" ? NO_FIELDS : parseJson(body);
   if (parsed.kind === "malformed") return malformedJson(parsed.fault);
-  if (isTooDeep(body, parsed.value)) {
-    return malformedJson(`has arrays or objects nested more than ${JSON_DEPTH_MAX} deep`);
+  const { bodyDepthMax = JSON_DEPTH_MAX } = spec;
+  if (isTooDeep(body, parsed.value, bodyDepthMax)) {
+    return malformedJson(`has arrays or objects nested more than ${bodyDepthMax} deep`);
   }
   const checked = spec.body?.safeParse(parsed.value, PLAIN);
   if (checked?.error) {

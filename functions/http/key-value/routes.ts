@@ -25,6 +25,7 @@ import { empty, json, typed } from "../reply.ts";
 import { fenceOf, isUnchanged, preconditionOf } from "../request/precondition.ts";
 import { withReplyMemory } from "../request/reply-memory.ts";
 import { opOf } from "../request/write-op.ts";
+import { contentTypeOf } from "./content-type.ts";
 import { EXPIRES_IN } from "./expiry.ts";
 import { refuseKey } from "./problems.ts";
 import type { keyValueSpecs } from "./schema.ts";
@@ -53,11 +54,6 @@ export interface KeyValuePattern<ReadQuery, Params> {
   readonly write: (call: Call<Params>, write: RecordWrite) => Promise<WriteOutcome | Refusal>;
 }
 
-const DEFAULT_TYPE = "application/octet-stream";
-
-/** Every copy of a value carries its type. */
-const TYPE_CHARACTERS_MAX = 255;
-
 /** `GET`, `HEAD`, `PUT` and `DELETE /keys/{key}`, to be mounted under the path of the pattern. */
 export function keyValueRoutes<ReadQuery, Param extends string>(
   specs: ReturnType<typeof keyValueSpecs<ZodType<ReadQuery>, Param>>,
@@ -65,11 +61,8 @@ export function keyValueRoutes<ReadQuery, Param extends string>(
 ) {
   return [
     endpoint("PUT /keys/{key}", specs.put, (call) => {
-      const contentType = call.header("Content-Type") || DEFAULT_TYPE;
-      if (contentType.length > TYPE_CHARACTERS_MAX) {
-        const message = `must have at most ${TYPE_CHARACTERS_MAX} characters`;
-        return badHeader({ at: "header.Content-Type", message });
-      }
+      const contentType = contentTypeOf(call);
+      if (contentType instanceof Refusal) return contentType;
       const content = { valueBase64: toBase64(call.bodyBytes), contentType };
       const { ttlMs } = call.query;
       const expiry = ttlMs === undefined ? {} : { ttlMs };
