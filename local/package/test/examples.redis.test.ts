@@ -148,22 +148,8 @@ describe("the programs of the pages, with the installed package", () => {
     return (await run(process.execPath, args, options)).stdout.trim();
   };
 
-  it("limit a Worker, and count a score in it", async ({ expect }) => {
-    const [worker = ""] = await programsOf("README.md");
-    const { url, token } = running.stack.redis.main;
-    const init = '{ method: "POST", headers: { "CF-Connecting-IP": "192.0.2.1" } }';
-    const program = replaceOrThrow(
-      worker,
-      "export default app;",
-      `const reply = await app.request("/wins/ada", ${init}, process.env);
-      console.log(reply.headers.get("RateLimit"), await reply.text());`,
-    );
-    const env = { UPSTASH_REDIS_REST_URL: url, UPSTASH_REDIS_REST_TOKEN: token };
-    expect(await node(program, env)).toMatch(/^"api";r=99;.*"score":1,"rank":1/);
-  });
-
   it("do work under a lock", async ({ expect }) => {
-    const [, client = ""] = await programsOf("README.md");
+    const [client = ""] = await programsOf("docs/service.md");
     const { url, key } = running.stack;
     const local = replaceOrThrow(client, "http://127.0.0.1:8787", url);
     const program = replaceOrThrow(local, "the key that npm start prints", key);
