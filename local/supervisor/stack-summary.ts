@@ -2,6 +2,7 @@
 import { relative } from "node:path";
 import { MAIN_TENANT } from "../../shared/config/callers.ts";
 import type { StackFile, StackRedis } from "../stack-file.ts";
+import { pageKeyOf } from "./page-key.ts";
 import { devVarsOf, LOOPBACK } from "./worker/worker-bindings.ts";
 
 export function stackSummary(told: {
@@ -35,7 +36,7 @@ export function stackSummary(told: {
 ${lines.join("\n")}
 
 To call this service as the README pages do, paste this line into another shell:
-export URL=${file.url} KEY=${file.key} CONTROL=${file.faults.url}
+export URL=${file.url} KEY=${file.key} CONTROL=${file.faults.url} PAGE_KEY=${pageKeyOf(file.key)}
 `;
 }
 

@@ -76,6 +76,12 @@ describe("the Worker's bindings", () => {
     const sha256 = createHash("sha256").update(stack.secrets.key).digest("hex");
     expect(JSON.parse(API_KEYS ?? "")).toEqual([
       { id: "local", sha256, tenant: "main", scopes: ["read", "write", "admin", "operator"] },
+      {
+        id: "page",
+        sha256: expect.not.stringMatching(sha256),
+        tenant: "main",
+        scopes: ["leaderboard:read"],
+      },
     ]);
   });
 });

@@ -3,6 +3,7 @@
  * The bindings of the Worker in a local stack: those of a deployment, with local URLs and tokens.
  */
 import { join } from "node:path";
+import { PAGE_KEY_SCOPES, pageKeyOf } from "../page-key.ts";
 import { controlPort, type PortBases, sqlPort } from "../ports.ts";
 import { keyHash, type Secrets } from "../secrets.ts";
 import type { RedisNode, Topology } from "../topology.ts";
@@ -83,6 +84,12 @@ export function workerBindings(
         sha256: keyHash(secrets.key),
         tenant: around.tenant,
         scopes: ["read", "write", "admin", "operator"],
+      },
+      {
+        id: "page",
+        sha256: keyHash(pageKeyOf(secrets.key)),
+        tenant: around.tenant,
+        scopes: PAGE_KEY_SCOPES,
       },
     ]),
     SESSION_SECRETS: JSON.stringify({ local: secrets.sessionSecret }),
