@@ -27,10 +27,7 @@ export interface AppRedis {
   };
 }
 
-/**
- * Under which the counts and sessions of an app are stored that names no tenant. To callers these sessions belong to `main`
- * (`session-store/http/user-session-routes.ts`).
- */
+/** Under which the counts of an app are stored that names no tenant. */
 export const APP_TENANT = "app";
 
 /** What the platform has, for code that takes it as arguments. */

@@ -10,6 +10,7 @@ import type { RedisPort } from "../../shared/redis/port.ts";
 import { type SessionCookie, sealCookie } from "./cookie.ts";
 import type { SessionPolicy } from "./policy.ts";
 import { type SessionKeys, sessionKeys } from "./redis/keys.ts";
+import { type LegacyOwner, linkedTenantOf } from "./tenants.ts";
 import { successorOf } from "./tokens.ts";
 
 export interface SessionStores {
@@ -48,6 +49,16 @@ export interface UnknownSecret {
 
 export function keysOf({ instance }: SessionAccess, cookie: SessionCookie): SessionKeys {
   return sessionKeys({ instance, tenant: cookie.tenant }, cookie);
+}
+
+/** The same keys in the linked tenant, where the user can have more sessions; null if there is none. */
+export function linkedKeysOf(
+  access: SessionAccess,
+  cookie: SessionCookie,
+  owner: LegacyOwner | undefined,
+): SessionKeys | null {
+  const tenant = linkedTenantOf(cookie.tenant, owner);
+  return tenant === null ? null : keysOf(access, { ...cookie, tenant });
 }
 
 /** A random token of 256 bits. */

@@ -14,6 +14,7 @@ import type { SessionName } from "./redis/keys.ts";
 import { TOKEN_CHARACTERS } from "./tokens.ts";
 
 export interface SessionCookie extends SessionName {
+  /** As stored: see `tenants.ts`. */
   readonly tenant: string;
   readonly token: string;
 }
@@ -29,7 +30,7 @@ const VERSION = "1";
 const SEPARATOR = "+";
 
 const COOKIE = new RegExp(
-  `^1\\+([A-Za-z][A-Za-z0-9_-]{0,31})\\+([A-Za-z0-9._~:@-]{1,128})\\+([0-9a-f]{32})\\+([A-Za-z0-9_-]{22})\\+([A-Za-z0-9_-]{${TOKEN_CHARACTERS}})\\+([A-Za-z0-9_-]{43})$`,
+  `^1\\+([A-Za-z][A-Za-z0-9_-]{0,31})\\+([A-Za-z0-9._~:@-]{1,128}|app!)\\+([0-9a-f]{32})\\+([A-Za-z0-9_-]{22})\\+([A-Za-z0-9_-]{${TOKEN_CHARACTERS}})\\+([A-Za-z0-9_-]{43})$`,
 );
 
 export function sealCookie(

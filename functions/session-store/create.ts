@@ -23,6 +23,7 @@ import { type ChosenLife, FIELDS_MAX, SESSION_BYTES_MAX } from "./policy.ts";
 import type { Lifetime } from "./record.ts";
 import { sendCreation } from "./redis/create-script.ts";
 import { userHashOf } from "./redis/keys.ts";
+import { type LegacyOwner, storedTenantOf, visibleTenants } from "./tenants.ts";
 import { createdToken } from "./tokens.ts";
 
 /** Within this time every Worker has a new signing secret. */
@@ -67,12 +68,18 @@ export type Created =
  * Creates a session in one round trip, and returns its cookie. If the user then has more than `SESSIONS_MAX`, the session
  * that was used least lately ends.
  */
-export async function createSession(access: SessionAccess, wish: SessionWish): Promise<Created> {
-  const { tenant, userId, data, adopts = null } = wish;
+export async function createSession(
+  access: SessionAccess,
+  wish: SessionWish,
+  legacyOwner?: LegacyOwner,
+): Promise<Created> {
+  const { userId, data, adopts = null } = wish;
+  const tenant = storedTenantOf(wish.tenant);
   if (sizeBytes(data) > SESSION_BYTES_MAX) return { kind: "too_large" };
   if (data.length > FIELDS_MAX) return { kind: "too_many_fields" };
   const [newest] = access.secrets;
-  const adopted = adopts?.tenant === tenant ? adopts : null;
+  const visible = visibleTenants(wish.tenant, legacyOwner);
+  const adopted = adopts !== null && visible.includes(adopts.tenant) ? adopts : null;
   const caller = callerOf(wish, adopted);
   const operation =
     adopted === null
@@ -86,6 +93,7 @@ export async function createSession(access: SessionAccess, wish: SessionWish): P
   const { reply } = await attemptWrite("redis", access.attempts, (attempt) =>
     sendCreation(access, {
       ...wish,
+      tenant,
       adopts: adopted,
       publicId,
       token,

@@ -10,9 +10,9 @@ import {
 } from "./cookie.ts";
 import { type Ended, endSession } from "./end.ts";
 import { fieldJson } from "./fields.ts";
-import { answeringFailures } from "./http/middleware-refusals.ts";
+import { answeringFailures, logReturned, refusalError } from "./http/middleware-refusals.ts";
 import { lifeMsOf, type Session } from "./record.ts";
-import { type Rotated, type RotationReason, rotateSession } from "./rotate.ts";
+import { ROTATION_REASONS, type Rotated, type RotationReason, rotateSession } from "./rotate.ts";
 import { type Updated, type UpdateWish, updateSession } from "./update.ts";
 
 /** Why changes of fields are not stored. */
@@ -92,22 +92,65 @@ export class CurrentSession {
   /**
    * Gives the session a new cookie, which the reply sends. Use `login` whenever privileges change: the old cookie then
    * ends at once. With `periodic` it stays valid for 30 seconds.
+   *
+   * @throws HTTPException 401 `no_session` if the session has ended, or 503 `signing_secret_unknown`
    */
+  async rotateOrThrow(reason: RotationReason): Promise<void> {
+    const rotated = await this.#rotate(reason);
+    if (rotated.kind === "unknown_secret") throw refusalError("signing_secret_unknown", "applied");
+    if (rotated.kind === "no_session") {
+      throw refusalError("no_session", rotated.isAmbiguous ? "unknown" : "not_applied");
+    }
+  }
+
+  /** Like `rotateOrThrow`, but logs a failure and returns it. Only `rotated` is a success. */
   async rotate(reason: RotationReason): Promise<Rotated["kind"]> {
+    const { kind } = await this.#rotate(reason);
+    if (kind !== "rotated")
+      logReturned("rotate()", kind, "Check the result, or use rotateOrThrow().");
+    return kind;
+  }
+
+  async #rotate(reason: RotationReason = "periodic"): Promise<Rotated> {
+    // A misspelled "login" would leave the old cookie valid.
+    if (!ROTATION_REASONS.includes(reason)) {
+      throw new TypeError(
+        `the reason must be "login" or "periodic", not ${JSON.stringify(reason)}`,
+      );
+    }
     const rotated = await answeringFailures(() =>
       rotateSession(this.#access(), this.#cookie, reason),
     );
-    if (rotated.kind !== "rotated") return rotated.kind;
+    if (rotated.kind !== "rotated") return rotated;
     this.#next = rotated.cookie;
     this.#cookie = openCookie(rotated.cookie, this.#access()) ?? this.#cookie;
-    return rotated.kind;
+    return rotated;
   }
 
   /**
-   * Signs out. Field changes of this request are dropped. `left_behind` means that the session is still open: a login
-   * has replaced its cookie since this request was sent.
+   * Signs out. Field changes of this request are dropped. It also succeeds if the session has already ended.
+   *
+   * @throws HTTPException 401 `no_session` if the session is still open, because a login has replaced its cookie since this
+   * request was sent
    */
+  async endOrThrow(): Promise<void> {
+    if ((await this.#end()) === "left_behind") throw refusalError("no_session");
+  }
+
+  /** Like `endOrThrow`, but logs the failure and returns `left_behind`. */
   async end(): Promise<Ended["kind"]> {
+    const kind = await this.#end();
+    if (kind === "left_behind") {
+      logReturned(
+        "end()",
+        kind,
+        "The session is still open. Check the result, or use endOrThrow().",
+      );
+    }
+    return kind;
+  }
+
+  async #end(): Promise<Ended["kind"]> {
     const { kind } = await answeringFailures(() => endSession(this.#access(), this.#cookie));
     this.#isEnded = kind !== "left_behind";
     return kind;
@@ -128,7 +171,7 @@ export class CurrentSession {
     });
   }
 
-  /** Stores them, all or none. Returns null, or why they are not stored. */
+  /** Stores them, all or none. Returns null, or why they are not stored, which is also logged. */
   async save(): Promise<Unsaved | null> {
     const changes = this.changes();
     this.#changed.clear();
@@ -140,6 +183,7 @@ export class CurrentSession {
       case "no_session":
       case "too_large":
       case "too_many_fields":
+        logReturned("save()", kind, "The changed fields were not stored.");
         return kind;
       default:
         throw new TypeError(`a change of fields got the impossible answer ${kind}`);

@@ -1,9 +1,16 @@
 import { attemptRead } from "../../shared/kernel/attempts.ts";
-import { type NoSession, type SessionAccess, type Successor, successorCookie } from "./access.ts";
+import {
+  linkedKeysOf,
+  type NoSession,
+  type SessionAccess,
+  type Successor,
+  successorCookie,
+} from "./access.ts";
 import type { SessionCookie } from "./cookie.ts";
 import { lifeMsOf } from "./record.ts";
 import { type ListedSession, sendList } from "./redis/list-script.ts";
 import { touchIfDue } from "./redis/touch.ts";
+import type { LegacyOwner } from "./tenants.ts";
 
 export interface Device extends Omit<ListedSession, "expiresAtMs"> {
   /** Whether it is the session of the caller. */
@@ -19,9 +26,14 @@ export type Devices =
   | NoSession;
 
 /** Lists where the user is signed in, in one round trip. Counts as use of the session, like a read. */
-export async function listSessions(access: SessionAccess, cookie: SessionCookie): Promise<Devices> {
+export async function listSessions(
+  access: SessionAccess,
+  cookie: SessionCookie,
+  legacyOwner?: LegacyOwner,
+): Promise<Devices> {
+  const linked = linkedKeysOf(access, cookie, legacyOwner);
   const found = await attemptRead(access.attempts, (timeoutMs) =>
-    sendList(access, cookie, timeoutMs),
+    sendList(access, cookie, { linked, timeoutMs }),
   );
   if (found.kind === "no_session") return found;
   touchIfDue(access, cookie, found);

@@ -13,6 +13,7 @@
 import { attemptWrite } from "../../shared/kernel/attempts.ts";
 import { workerOperationId } from "../../shared/kernel/operation.ts";
 import {
+  linkedKeysOf,
   markAmbiguous,
   type NoSession,
   newToken,
@@ -24,6 +25,7 @@ import type { SessionCookie } from "./cookie.ts";
 import { sendEndOthers } from "./redis/end-others-script.ts";
 import { sendEnd } from "./redis/end-script.ts";
 import { sessionKeys } from "./redis/keys.ts";
+import type { LegacyOwner } from "./tenants.ts";
 
 export type Ended =
   | { readonly kind: "ended" }
@@ -37,9 +39,12 @@ export async function endSession(
   access: SessionAccess,
   cookie: SessionCookie,
   publicId: string = cookie.publicId,
+  legacyOwner?: LegacyOwner,
 ): Promise<Ended> {
+  const isOwn = publicId === cookie.publicId;
+  const linked = isOwn ? null : linkedKeysOf(access, { ...cookie, publicId }, legacyOwner);
   const written = await attemptWrite("redis", access.attempts, (attempt) =>
-    sendEnd(access, cookie, publicId, attempt),
+    sendEnd(access, cookie, { publicId, linked, attempt }),
   );
   return markAmbiguous(written);
 }
@@ -53,12 +58,14 @@ export type OthersEnded =
 export async function endOtherSessions(
   access: SessionAccess,
   cookie: SessionCookie,
+  legacyOwner?: LegacyOwner,
 ): Promise<OthersEnded> {
+  const linked = linkedKeysOf(access, cookie, legacyOwner);
   const [newest] = access.secrets;
   const freshToken = newToken(access);
   const operationId = workerOperationId(access.newId());
   const { reply } = await attemptWrite("redis", access.attempts, (attempt) =>
-    sendEndOthers(access, cookie, { operationId, freshToken, attempt }),
+    sendEndOthers(access, cookie, { operationId, freshToken, linked, attempt }),
   );
   if (reply.kind === "no_session") return reply;
   const { kind, ended, freshLifeMs: lifeMs } = reply;

@@ -1,4 +1,5 @@
 import { roundedJson } from "../../shared/kernel/json/kept-numbers.ts";
+import { isTooDeep, JSON_DEPTH_MAX } from "../http/request/json-depth.ts";
 import type { Fields } from "./changes.ts";
 
 export type EncodedFields =
@@ -40,6 +41,13 @@ export function fieldJson(field: string, value: unknown): string {
   if (!FIELD.test(field)) throw new TypeError(`the field name "${field}" ${NAME_RULE}`);
   const json = jsonOf(field, value);
   if (json === undefined) throw new TypeError(`the value of the field "${field}" must be JSON`);
+  // In a request body, two more objects surround the value.
+  const asSent = `[[${json}]]`;
+  if (isTooDeep(asSent, JSON.parse(asSent))) {
+    throw new TypeError(
+      `the value of the field "${field}" must be nested at most ${JSON_DEPTH_MAX - 2} deep`,
+    );
+  }
   return json;
 }
 

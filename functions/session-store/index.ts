@@ -11,13 +11,10 @@ export type { Caller, MountOptions } from "../http/request/caller.ts";
 export type { SessionAccess } from "./access.ts";
 export type { Cart } from "./cart.ts";
 export type { CurrentSession } from "./current-session.ts";
-export {
-  type SessionOptions,
-  type SessionVariables,
-  type SignIn,
-  session,
-  signIn,
-} from "./middleware.ts";
+export { signIn } from "./http/patching-sign-in.ts";
+export { signInOrThrow } from "./http/sign-in.ts";
+export type { SignIn } from "./http/sign-in-options.ts";
+export { type SessionOptions, type SessionVariables, session } from "./middleware.ts";
 export { type SecondaryStorage, secondaryStorage } from "./secondary-storage.ts";
 
 /**

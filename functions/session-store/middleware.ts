@@ -1,6 +1,6 @@
 /**
  * @module
- * Sessions for the routes of any Hono app: `session()` reads and stores them, `signIn()` begins one.
+ * Sessions for the routes of any Hono app: `session()` reads and stores them, `signInOrThrow()` creates one.
  */
 import type { Context, Env, MiddlewareHandler, Next } from "hono";
 import type { AnyEnv } from "../http/any-app/any-env.ts";
@@ -13,6 +13,7 @@ import { CurrentSession } from "./current-session.ts";
 import { envAccess } from "./http/env-access.ts";
 import { refuseAfter, refuseBefore } from "./http/middleware-refusals.ts";
 import {
+  admittedOrigins,
   cookieContextOf,
   currentSessions,
   isFromPageOf,
@@ -27,8 +28,6 @@ import {
 import { readSession } from "./read.ts";
 import { lifeMsOf } from "./record.ts";
 
-export { type SignIn, signIn } from "./http/sign-in.ts";
-
 export interface SessionOptions<E extends SessionEnv> {
   /**
    * The stores, the secrets and the policy for this request. Default: what `env` names with `UPSTASH_REDIS_REST_URL`,
@@ -36,20 +35,21 @@ export interface SessionOptions<E extends SessionEnv> {
    */
   readonly access?: ((c: Context<E>) => SessionAccess) | undefined;
   /**
-   * Origins whose pages may send requests that change something, besides the app's own. Default: none. In Node behind a proxy
-   * that ends TLS, name the app's own origin too, for browsers without `Sec-Fetch-Site` (Safari before 16.4): there the URLs of
-   * its requests begin with `http:`.
+   * Origins whose pages may send requests that change something, besides the app's own. They may also sign in with `adopt`
+   * in the routes behind this middleware. Default: `SESSION_ORIGINS` in `env`. In Node behind a proxy that ends TLS, name the
+   * app's own origin too, for browsers without `Sec-Fetch-Site` (Safari before 16.4): there the URLs of its requests begin with
+   * `http:`.
    */
   readonly origins?: readonly string[] | undefined;
   /**
    * Answers a request without a session, for example with a redirect to the sign-in page. Default: 401. With `next` the routes
-   * run all the same, and `c.get("session")` is undefined until `signIn` begins one.
+   * run all the same, and `c.get("session")` is undefined until a sign-in creates one.
    *
    * @example
    * // Every visitor has a cart.
    * app.use(session({
    *   async onNoSession(c, next) {
-   *     await signIn(c, { userId: crypto.randomUUID(), guest: true });
+   *     await signInOrThrow(c, { userId: crypto.randomUUID(), guest: true });
    *     await next();
    *   },
    * }));
@@ -100,9 +100,9 @@ const readWith = new WeakMap<Context, unknown>();
  *
  * @example
  * const app = new Hono()
- *   .post("/sign-in", async (c) => {
+ *   .post("/sign-in", session({ optional: true }), async (c) => {
  *     // Check here who it is.
- *     await signIn(c, { userId: "ann" });
+ *     await signInOrThrow(c, { userId: "ann" });
  *     return c.text("welcome");
  *   })
  *   .use("/my/*", session())
@@ -117,7 +117,7 @@ export function session<E extends SessionEnv = AnyEnv>(
 ): MiddlewareHandler<Known<E, SessionVariables>>;
 /**
  * With `optional: true` the routes also run for a visitor without a valid session. `c.get("session")` is then undefined, until
- * `signIn` begins one. An app that declares its own types says `Variables: Partial<SessionVariables>`.
+ * a sign-in creates one. An app that declares its own types says `Variables: Partial<SessionVariables>`.
  *
  * While Redis does not answer, a request with a cookie still gets 503, so that nobody is taken for signed out.
  *
@@ -133,12 +133,13 @@ export function session<E extends SessionEnv>(
   options: SessionOptions<E> & { readonly optional?: boolean | undefined } = {},
 ): MiddlewareHandler<E> {
   const accessOf: (c: Context<E>) => SessionAccess = options.access ?? envAccess;
-  const { origins = [], optional } = options;
+  const { origins, optional } = options;
   const letPass: SessionOptions<E>["onNoSession"] = (_, next) => next();
   const onNoSession = options.onNoSession ?? (optional === true ? letPass : undefined);
   checkCallbacks(options, ["access", "onNoSession"]);
   const serve = async (c: Context<E>, next: Next): Promise<void> => {
     if (!isFromPageOf(c, origins)) return refuseBefore(c, "bad_origin");
+    admittedOrigins.set(c, origins);
     // A `session()` around this one has read the session, and will store it. One with other stores has another session.
     if (currentSessions.get(c) && readWith.get(c) === accessOf) return await next();
     readWith.set(c, accessOf);

@@ -27,6 +27,8 @@ export const FIELDS_MAX = 1_024;
 export const SKUS_MAX = 100;
 export const QUANTITY_MAX = 999;
 export const DEVICE_CHARACTERS_MAX = 128;
+export const DEVICE: RegExp = new RegExp(`^[^\\p{Cc}\\p{Cs}]{1,${DEVICE_CHARACTERS_MAX}}$`, "u");
+export const DEVICE_RULE: string = `must be 1 to ${DEVICE_CHARACTERS_MAX} characters without control characters`;
 
 /** Open sessions of one user. */
 export const SESSIONS_MAX = 100;

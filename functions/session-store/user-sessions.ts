@@ -6,11 +6,11 @@
 import { attemptRead, attemptWrite } from "../../shared/kernel/attempts.ts";
 import { workerOperationId } from "../../shared/kernel/operation.ts";
 import { SCAN_START, scanKeys } from "../../shared/redis/scan.ts";
-import { type Look, untilFound } from "../http/key-value/until-found.ts";
+import { type Look, SCAN_REQUESTS_MAX, scanPage } from "../http/key-value/until-found.ts";
 import type { SessionAccess } from "./access.ts";
 import { openSessions } from "./devices.ts";
 import { removeAfterReply } from "./end.ts";
-import { sessionKey, sessionKeys, userHashOf, userKeys } from "./redis/keys.ts";
+import { sessionKey, sessionKeys, userKeys } from "./redis/keys.ts";
 import type { ListedSession } from "./redis/list-script.ts";
 import {
   countOfUsers,
@@ -21,16 +21,17 @@ import {
 } from "./redis/of-user-scripts.ts";
 
 export interface SessionUser {
+  /** As stored: see `tenants.ts`. */
   readonly tenant: string;
-  readonly userId: string;
+  readonly userHash: string;
 }
 
 /** Lists the open sessions of a user, the oldest first. */
 export async function listUserSessions(
   access: SessionAccess,
-  { tenant, userId }: SessionUser,
+  { tenant, userHash }: SessionUser,
 ): Promise<readonly ListedSession[]> {
-  const { user } = userKeys({ instance: access.instance, tenant }, userHashOf(userId));
+  const { user } = userKeys({ instance: access.instance, tenant }, userHash);
   const found = await attemptRead(access.attempts, (timeoutMs) =>
     sendListOfUser(access.redis, user, timeoutMs),
   );
@@ -40,9 +41,9 @@ export async function listUserSessions(
 /** Ends all sessions of a user, and returns how many were open. Sessions that begin later are not touched. */
 export async function endUserSessions(
   access: SessionAccess,
-  { tenant, userId }: SessionUser,
+  { tenant, userHash }: SessionUser,
 ): Promise<number> {
-  const keys = userKeys({ instance: access.instance, tenant }, userHashOf(userId));
+  const keys = userKeys({ instance: access.instance, tenant }, userHash);
   const operationKey = keys.operation(workerOperationId(access.newId()));
   const { reply } = await attemptWrite("redis", access.attempts, (attempt) =>
     sendEndAllOfUser(access.redis, { operationKey, userKey: keys.user, attempt }),
@@ -54,13 +55,10 @@ export async function endUserSessions(
 /** Ends one session of a user. Does nothing if the user has no such session. */
 export async function endUserSession(
   access: SessionAccess,
-  { tenant, userId }: SessionUser,
+  { tenant, userHash }: SessionUser,
   publicId: string,
 ): Promise<void> {
-  const keys = sessionKeys(
-    { instance: access.instance, tenant },
-    { userHash: userHashOf(userId), publicId },
-  );
+  const keys = sessionKeys({ instance: access.instance, tenant }, { userHash, publicId });
   await attemptWrite("redis", access.attempts, (attempt) =>
     sendEndOfUser(access.redis, keys, { publicId, attempt }),
   );
@@ -83,8 +81,7 @@ export interface UsersPlace {
 }
 
 const KEYS_LOOKED_AT = 1_000;
-/** A page ends with the look that has brought it to so many users. */
-const PAGE_USERS = 100;
+const REQUESTS_PER_STEP = 3;
 
 /**
  * The users who have open sessions, of one tenant after the other. No sign-in keeps a list for this, so it looks through the
@@ -122,7 +119,7 @@ export function listUsers(
     const isLast = which + 1 === tenants.length;
     return { items, next: isLast ? null : { which: which + 1, from: SCAN_START } };
   };
-  return untilFound(attempts.deadline, look, PAGE_USERS);
+  return scanPage(attempts.deadline, look, SCAN_REQUESTS_MAX / REQUESTS_PER_STEP);
 }
 
 type Script<Entry> = (...given: Parameters<typeof ownersOf>) => Promise<Entry[]>;

@@ -1,4 +1,5 @@
-import type { MiddlewareHandler } from "hono";
+import type { Context, MiddlewareHandler } from "hono";
+import { matchedRoutes } from "hono/route";
 import type { Router } from "hono/router";
 import { LinearRouter } from "hono/router/linear-router";
 import { PatternRouter } from "hono/router/pattern-router";
@@ -35,6 +36,16 @@ export function beginWithMiddleware(): void {
       add.call(this, method, path, target);
     };
   }
+}
+
+/**
+ * Whether the request matched one handler and no middleware, so that Hono ignores `c` if the handler returns a Response of its
+ * own. The middleware of `beginWithMiddleware` does not count: an app's unbundled tests have it, and its bundle may not.
+ */
+export function isLoneHandler(c: Context): boolean {
+  // Unlike the helper, the getter also works when the app has another copy of Hono. Hono has deprecated it.
+  const routes = c.req.matchedRoutes ?? matchedRoutes(c);
+  return routes.filter(({ handler }) => handler !== pass).length === 1;
 }
 
 /** Middlewares keep other things in such a router, and a `SmartRouter` hands what it has got to the others. */

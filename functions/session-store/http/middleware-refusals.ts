@@ -7,7 +7,7 @@ import type { Context } from "hono";
 import { HTTPException } from "hono/http-exception";
 import { type Outcome, UpstreamError } from "../../../shared/kernel/errors.ts";
 import { type Problem, problemParts, problemReply } from "../../http/problems/problem-reply.ts";
-import { FIELDS_MAX, QUANTITY_MAX, SESSION_BYTES_MAX, SKUS_MAX } from "../policy.ts";
+import { FIELDS_MAX, QUANTITY_MAX, SESSION_BYTES_MAX, SESSIONS_MAX, SKUS_MAX } from "../policy.ts";
 import { isSafe } from "./origin.ts";
 
 /** Why the middleware answers instead of the route. */
@@ -24,7 +24,7 @@ export const REFUSALS = {
     status: 403,
     title: "Bad origin",
     detail:
-      "A request that can change something must have an Origin header with an origin that this app allows. Browsers send it by themselves.",
+      "A request that can change something must have an Origin header with an origin that this app allows: its own, or one in the option `origins` or in SESSION_ORIGINS. Browsers send it by themselves.",
   },
   too_large: {
     status: 413,
@@ -51,6 +51,30 @@ export const REFUSALS = {
     title: "Idempotency key reused",
     detail:
       "This idempotency key was used before with another quantity. Use a new key for each new request.",
+  },
+  other_user: {
+    status: 409,
+    title: "Session of another user",
+    detail:
+      "The cookie of this request belongs to another user who has signed in, and nobody else gets their cart and fields. Sign that user out first (DELETE /session-store/session), or leave `adopt` out.",
+  },
+  too_many_sessions: {
+    status: 409,
+    title: "Too many sessions",
+    detail: `The user had ${SESSIONS_MAX} open sessions. Try again: the session that was used least lately then ends.`,
+    retryable: true,
+  },
+  session_ended: {
+    status: 409,
+    title: "Session ended",
+    detail:
+      "An earlier request with this Idempotency-Key began a session, and that has ended. Use a new key to begin another one.",
+  },
+  signing_secret_unknown: {
+    status: 503,
+    title: "Signing secret unknown",
+    detail:
+      "The new cookie needs a signing secret that this Worker does not have yet. Try again: every Worker has it when the deployment is complete.",
   },
   store_unavailable: {
     status: 503,
@@ -90,8 +114,13 @@ function answer(c: Context, code: Refusal, outcome: Outcome | undefined): void {
 }
 
 /** What a route's call throws when the store has refused it. */
-export function refusalError(code: Refusal): Error {
-  return problemError({ code, ...REFUSALS[code] });
+export function refusalError(code: Refusal, outcome?: Outcome): Error {
+  return problemError({ code, ...REFUSALS[code] }, outcome);
+}
+
+/** For the calls that report a failure by their return value, which the app may ignore. */
+export function logReturned(call: string, kind: string, advice: string): void {
+  console.error(`session-store: ${call} failed and returned "${kind}". ${advice}`);
 }
 
 /** The same for a wrong argument, which a route has usually taken from its request. */
@@ -99,14 +128,14 @@ export function invalidError(code: "bad_name" | "bad_body" | "bad_header", fault
   return problemError({ code, status: 400, title: "Invalid request", detail: `${fault}.` });
 }
 
-/** The call has changed nothing. The reply cannot say that of the request: the route may have placed an order before. */
-function problemError(problem: Problem): Error {
+/** `outcome` is that of the call. The reply cannot state it for the request: the route may have placed an order before. */
+function problemError(problem: Problem, outcome: Outcome = "not_applied"): Error {
   const { status, code, detail: message } = problem;
   const { body, headers } = problemParts({ ...problem, outcome: "unknown" });
   const res = new Response(body, { status, headers });
   return Object.assign(new HTTPException(status, { res, message }), {
     code,
-    outcome: "not_applied",
+    outcome,
   });
 }
 

@@ -1,5 +1,5 @@
 import { type ProblemDetails, problemsOf } from "../../http/problems/problem.ts";
-import { QUANTITY_MAX, SESSIONS_MAX } from "../policy.ts";
+import { QUANTITY_MAX } from "../policy.ts";
 import { REFUSALS } from "./middleware-refusals.ts";
 
 /** The problems that only the session store answers. */
@@ -27,32 +27,10 @@ export const refuse = problemsOf({
     ],
     outcome: "not_applied",
   },
-  other_user: {
-    status: 409,
-    title: "Session of another user",
-    detail:
-      "The cookie of this request belongs to another user who has signed in, and nobody else gets their cart and fields. Sign that user out first (DELETE /session-store/session), or leave `adopt` out.",
-  },
-  too_many_sessions: {
-    status: 409,
-    title: "Too many sessions",
-    detail: `The user had ${SESSIONS_MAX} open sessions. Try again: the session that was used least lately then ends.`,
-    retryable: true,
-  },
-  session_ended: {
-    status: 409,
-    title: "Session ended",
-    detail:
-      "An earlier request with this Idempotency-Key began a session, and that has ended. Use a new key to begin another one.",
-    outcome: "applied",
-  },
-  signing_secret_unknown: {
-    status: 503,
-    title: "Signing secret unknown",
-    detail:
-      "The new cookie needs a signing secret that this Worker does not have yet. Try again: every Worker has it when the deployment is complete.",
-    outcome: "applied",
-  },
+  other_user: REFUSALS.other_user,
+  too_many_sessions: REFUSALS.too_many_sessions,
+  session_ended: { ...REFUSALS.session_ended, outcome: "applied" },
+  signing_secret_unknown: { ...REFUSALS.signing_secret_unknown, outcome: "applied" },
 });
 
 /** What `signing_secret_unknown` says of a secret that does not come back by itself. */

@@ -15,6 +15,7 @@ import {
   type SessionCookie,
 } from "../cookie.ts";
 import type { CurrentSession } from "../current-session.ts";
+import { envOrigins } from "./env-origins.ts";
 import { isTrusted } from "./origin.ts";
 
 /** The session that the routes behind `session()` have; null for none. */
@@ -26,14 +27,21 @@ export function setCurrent(c: Context, current: CurrentSession | null): void {
   currentSessions.set(c, current);
 }
 
+/** The `origins` of the `session()` that has admitted a request. */
+export const admittedOrigins = new WeakMap<Context, Origins | undefined>();
+
 /** The cookie of the session that `signIn` has begun in a request, as the browser will send it. */
 export const begunSessions = new WeakMap<Context, string>();
+
+type Origins = readonly string[] | string;
 
 /**
  * Whether the request only reads, or a page of the app or of `origins` has sent it. An app in JavaScript may give one origin as
  * a text, and `includes` would then find parts of it. An entry is undefined when it comes from a variable that is not set.
+ *
+ * @param origins default: `SESSION_ORIGINS`
  */
-export function isFromPageOf(c: Context, origins: readonly string[] | string): boolean {
+export function isFromPageOf(c: Context, origins: Origins = envOrigins(c.env ?? {})): boolean {
   const { method, url } = c.req;
   const listed = [origins].flat().flatMap((origin) => originsIn(origin ?? ""));
   return isTrusted({ method, url, header: (name) => c.req.header(name) }, listed);

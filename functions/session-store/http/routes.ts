@@ -38,7 +38,7 @@ import {
 } from "./endpoints.ts";
 import { entityTag, versionOf } from "./entity-tag.ts";
 import { refuse, SECRET_REMOVED } from "./problems.ts";
-import { accessOf } from "./request-access.ts";
+import { accessOf, legacyOwnerOf } from "./request-access.ts";
 import { userSessionRoutes } from "./user-session-routes.ts";
 
 export const sessionStoreRoutes = [
@@ -50,7 +50,7 @@ export const sessionStoreRoutes = [
     const idempotencyKey = call.header(IDEMPOTENCY_KEY.name) ?? null;
     const adopts = adopt ? presentedCookie(call) : undefined;
     if (adopts === "bad_origin") return refuse(adopts);
-    const created = await createSession(accessOf(call), {
+    const wish = {
       ...body,
       tenant,
       data,
@@ -58,7 +58,8 @@ export const sessionStoreRoutes = [
       isGuest: guest,
       ...(adopts === undefined ? {} : { adopts }),
       idempotencyKey,
-    });
+    };
+    const created = await createSession(accessOf(call), wish, legacyOwnerOf(call));
     if ("isReplay" in created && created.isReplay) call.setHeader("Idempotency-Replayed", "true");
     switch (created.kind) {
       case "created":
@@ -80,13 +81,13 @@ export const sessionStoreRoutes = [
     }
   }),
   endpoint("GET /sessions", LIST, async (call) => {
-    const found = await listSessions(accessOf(call), cookieOf(call));
+    const found = await listSessions(accessOf(call), cookieOf(call), legacyOwnerOf(call));
     if (found.kind === "no_session") return noSession(found);
     sendCookie(call, found);
     return json({ sessions: found.devices.map(deviceReply) }, 200);
   }),
   endpoint("DELETE /sessions", END_OTHERS, async (call) => {
-    const others = await endOtherSessions(accessOf(call), cookieOf(call));
+    const others = await endOtherSessions(accessOf(call), cookieOf(call), legacyOwnerOf(call));
     if (others.kind === "no_session") return noSession(others);
     sendCookie(call, others);
     return json({ ended: others.ended }, 200);
@@ -95,7 +96,7 @@ export const sessionStoreRoutes = [
     const { publicId } = call.params;
     const cookie = cookieOf(call);
     if (publicId === cookie.publicId) return await signOut(call);
-    const ended = await endSession(accessOf(call), cookie, publicId);
+    const ended = await endSession(accessOf(call), cookie, publicId, legacyOwnerOf(call));
     if (ended.kind === "no_session") return noSession(ended);
     return ended.kind === "left_behind" ? refuse("no_session") : empty(204);
   }),

@@ -1,9 +1,11 @@
 import * as z from "zod";
 import { isScanCursor } from "../../../shared/redis/scan.ts";
 import { alwaysHeld } from "../../http/openapi/always-held.ts";
-import { ForeignId, NAME, Name, NextNames, pageCursor } from "../../http/request/names.ts";
+import { EXAMPLE, ForeignId, NAME, Name, NextNames, pageCursor } from "../../http/request/names.ts";
 import {
+  DEVICE,
   DEVICE_CHARACTERS_MAX,
+  DEVICE_RULE,
   FIELDS_MAX,
   idleRule,
   isIdleReachable,
@@ -50,10 +52,7 @@ const GivenFields = z
 
 const Device = z
   .string()
-  .regex(
-    new RegExp(`^[^\\p{Cc}\\p{Cs}]{1,${DEVICE_CHARACTERS_MAX}}$`, "u"),
-    `must be 1 to ${DEVICE_CHARACTERS_MAX} characters without control characters`,
-  )
+  .regex(DEVICE, DEVICE_RULE)
   .meta({
     description: "A name for the device, shown in the list of sessions",
     pattern: `^[^\\u0000-\\u001f\\u007f-\\u009f]{1,${DEVICE_CHARACTERS_MAX}}$`,
@@ -135,9 +134,22 @@ export const SkuParams = z.strictObject({ sku: ForeignId });
 
 export const SessionParams = z.strictObject({ publicId: Name });
 
-export const UserParams = z.strictObject({ userId: ForeignId });
+/** Wider than the rule for new sessions: earlier versions of `signIn` accepted any string, and those sessions must be revocable. */
+const StoredUserId = z.string().meta({
+  description: "The user's id, percent-encoded, with `%2B` for `+`",
+  ...EXAMPLE,
+});
 
-export const UserSessionParams = z.strictObject({ userId: ForeignId, publicId: Name });
+export const UserParams = z.strictObject({ userId: StoredUserId });
+
+export const UserSessionParams = z.strictObject({ userId: StoredUserId, publicId: Name });
+
+export const UserQuery = z.strictObject({
+  by: z.enum(["id", "hash"]).default("id").meta({
+    description:
+      "With `hash`, `userId` is the hex SHA-256 of the id. For stored ids that no URL can carry, such as `..`. `kv.sessions()` switches by itself",
+  }),
+});
 
 const PublicId = z.string().meta({
   description: "Identifies the session. It is no secret: nobody can use the session with it",

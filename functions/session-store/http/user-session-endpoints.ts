@@ -3,6 +3,7 @@ import { SCAN_PAGE } from "../../http/key-value/until-found.ts";
 import {
   EndedReply,
   UserParams,
+  UserQuery,
   UserSessionParams,
   UserSessionsReply,
   UsersQuery,
@@ -27,6 +28,7 @@ export const LIST_OF_USER = {
   scope: "read",
   mutates: false,
   params: UserParams,
+  query: UserQuery,
   replies: {
     200: {
       description: "The user's sessions; none for a user who is not known",
@@ -42,6 +44,7 @@ export const END_ALL_OF_USER = {
   scope: "write",
   mutates: true,
   params: UserParams,
+  query: UserQuery,
   replies: {
     200: { description: "The number of sessions that this request ended", schema: EndedReply },
   },
@@ -54,6 +57,7 @@ export const END_ONE_OF_USER = {
   scope: "write",
   mutates: true,
   params: UserSessionParams,
+  query: UserQuery,
   replies: {
     204: { description: "The session has ended, also if the user never had it" },
   },

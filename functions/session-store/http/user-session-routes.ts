@@ -2,13 +2,15 @@
  * @module
  * What a backend does with its API key to the sessions of a user.
  */
-import { MAIN_TENANT } from "../../../shared/config/callers.ts";
 import { SCAN_START } from "../../../shared/redis/scan.ts";
 import { type Call, endpoint } from "../../http/endpoint.ts";
+import { Refusal } from "../../http/problems/problem.ts";
+import { invalid } from "../../http/problems/problems.ts";
 import { empty, json } from "../../http/reply.ts";
-import { APP_TENANT } from "../../runtime/app-redis.ts";
+import { userHashOf } from "../redis/keys.ts";
+import { visibleTenants } from "../tenants.ts";
 import { endUserSession, endUserSessions, listUserSessions, listUsers } from "../user-sessions.ts";
-import { accessOf } from "./request-access.ts";
+import { accessOf, legacyOwnerOf } from "./request-access.ts";
 import {
   END_ALL_OF_USER,
   END_ONE_OF_USER,
@@ -27,9 +29,10 @@ export const userSessionRoutes = [
     return json({ users, cursor: next && `${next.which}${next.from}` }, 200);
   }),
   endpoint("GET /users/{userId}/sessions", LIST_OF_USER, async (call) => {
-    const { userId } = call.params;
+    const userHash = userHashIn(call);
+    if (userHash instanceof Refusal) return userHash;
     const found = await inTenants(call, (tenant) =>
-      listUserSessions(accessOf(call), { tenant, userId }),
+      listUserSessions(accessOf(call), { tenant, userHash }),
     );
     const sessions = found
       .flat()
@@ -43,18 +46,38 @@ export const userSessionRoutes = [
     return json({ sessions }, 200);
   }),
   endpoint("DELETE /users/{userId}/sessions", END_ALL_OF_USER, async (call) => {
-    const { userId } = call.params;
+    const userHash = userHashIn(call);
+    if (userHash instanceof Refusal) return userHash;
     const ended = await inTenants(call, (tenant) =>
-      endUserSessions(accessOf(call), { tenant, userId }),
+      endUserSessions(accessOf(call), { tenant, userHash }),
     );
     return json({ ended: ended.reduce((sum, count) => sum + count, 0) }, 200);
   }),
   endpoint("DELETE /users/{userId}/sessions/{publicId}", END_ONE_OF_USER, async (call) => {
-    const { userId, publicId } = call.params;
-    await inTenants(call, (tenant) => endUserSession(accessOf(call), { tenant, userId }, publicId));
+    const userHash = userHashIn(call);
+    if (userHash instanceof Refusal) return userHash;
+    const { publicId } = call.params;
+    await inTenants(call, (tenant) =>
+      endUserSession(accessOf(call), { tenant, userHash }, publicId),
+    );
     return empty(204);
   }),
 ];
+
+/** A user hash is the first half of the id's SHA-256. */
+const SHA256 = /^([0-9a-f]{32})[0-9a-f]{32}$/;
+
+function userHashIn(call: {
+  readonly params: { readonly userId: string };
+  readonly query: { readonly by: "id" | "hash" };
+}): string | Refusal {
+  const { userId } = call.params;
+  if (call.query.by === "id") return userHashOf(userId);
+  const message = "must be a SHA-256 as 64 hex digits when `by` is `hash`";
+  return (
+    SHA256.exec(userId.toLowerCase())?.[1] ?? invalid("bad_name", [{ at: "path.userId", message }])
+  );
+}
 
 function inTenants<Answer>(
   call: Call,
@@ -63,13 +86,6 @@ function inTenants<Answer>(
   return Promise.all(tenantsOf(call).map(ask));
 }
 
-/**
- * Where the caller's sessions are. Those of a `signIn` that names no tenant are stored under `app`. They belong to the
- * backend that names none either, unless an API key has the tenant `app`.
- */
 function tenantsOf(call: Call): readonly string[] {
-  const { tenant } = call.principal;
-  const keys = [...(call.deps.keyring?.principals.values() ?? [])];
-  const hasBoth = tenant === MAIN_TENANT && !keys.some((key) => key.tenant === APP_TENANT);
-  return hasBoth ? [tenant, APP_TENANT] : [tenant];
+  return visibleTenants(call.principal.tenant, legacyOwnerOf(call));
 }

@@ -18,7 +18,7 @@ export interface Creation extends ChosenLife {
   readonly data: Fields;
   readonly device: string | null;
   readonly isGuest?: boolean | undefined;
-  /** Of the same tenant. */
+  /** Of the same tenant, or a legacy session that the tenant can see. */
   readonly adopts: SessionCookie | null;
   readonly publicId: string;
   readonly token: string;
@@ -58,7 +58,7 @@ export function sendCreation(
   const { idleMs = policy.idleMs, absoluteMs = policy.absoluteMs } = creation;
   const space = { instance, tenant };
   const keys = sessionKeys(space, { userHash: userHashOf(userId), publicId });
-  const adopted = adopts === null ? null : sessionKeys(space, adopts);
+  const adopted = adopts === null ? null : sessionKeys({ instance, tenant: adopts.tenant }, adopts);
   const { timeoutMs, expiresAtMs } = attempt;
   return runCreate(
     redis,

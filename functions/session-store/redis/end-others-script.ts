@@ -6,12 +6,15 @@ import { keysOf, type NoSession, type SessionAccess } from "../access.ts";
 import type { SessionCookie } from "../cookie.ts";
 import { tokenHash } from "../tokens.ts";
 import endOthersSource from "./end-others.lua";
+import type { SessionKeys } from "./keys.ts";
 
 export interface OthersEnding {
   /** The same for every attempt of one call. */
   readonly operationId: string;
   /** Replaces the caller's token if that has been rotated. */
   readonly freshToken: string;
+  /** The user's keys in the linked tenant. */
+  readonly linked: SessionKeys | null;
   readonly attempt: WriteAttempt;
 }
 
@@ -26,12 +29,17 @@ export interface OthersEndingDone {
 export function sendEndOthers(
   access: SessionAccess,
   cookie: SessionCookie,
-  { operationId, freshToken, attempt: { timeoutMs, expiresAtMs } }: OthersEnding,
+  { operationId, freshToken, linked, attempt: { timeoutMs, expiresAtMs } }: OthersEnding,
 ): Promise<OthersEndingDone | NoSession | Expired> {
   const keys = keysOf(access, cookie);
   return runEndOthers(
     access.redis,
-    [keys.operation(operationId), keys.session, keys.user],
+    [
+      keys.operation(operationId),
+      keys.session,
+      keys.user,
+      ...(linked === null ? [] : [linked.user]),
+    ],
     [
       tokenHash(cookie.token),
       cookie.publicId,
@@ -44,7 +52,7 @@ export function sendEndOthers(
 }
 
 const runEndOthers = defineScript<
-  [operation: string, session: string, user: string],
+  [operation: string, session: string, user: string, ...linked: string[]],
   [
     tokenHash: string,
     publicId: string,

@@ -4,6 +4,7 @@
 -- KEYS[1] operation  string: `<ended> <is fresh>`, and life_ms if it is
 -- KEYS[2] session    hash, see record.ts: the caller's
 -- KEYS[3] user       hash: `epoch` and `s:<public id>`, see list-script.ts
+-- KEYS[4] user       optional: the same user in the linked tenant, see tenants.ts. All sessions there end
 -- ARGV[1] token hash  [2] public id of the caller's session  [3] hash of a fresh token  [4] expires_at_ms
 --   [5] answer_until_ms
 -- Expiry: the operation at answer_until_ms. That of the user stays: it is not before the absolute limit of any of its sessions.
@@ -42,6 +43,15 @@ for field, value in pairs(user) do
     others[#others + 1] = field
   end
 end
+local linked = {}
+for field, value in pairs(KEYS[4] and read(KEYS[4]) or {}) do
+  if field ~= 'epoch' then
+    linked[#linked + 1] = field
+    if tonumber(string.match(value, '^%S+ %S+ (%S+) ')) > now then
+      ended = ended + 1
+    end
+  end
+end
 for field in pairs(s) do
   if string.sub(field, 1, 2) == 'p:' then older[#older + 1] = field end
 end
@@ -58,4 +68,9 @@ for _, write in ipairs(writes) do
 end
 if #older > 0 then redis.call('HDEL', KEYS[2], unpack(older)) end
 if #others > 0 then redis.call('HDEL', KEYS[3], unpack(others)) end
+if #linked > 0 then
+  -- As in end-all-of-user.lua.
+  redis.pcall('HINCRBY', KEYS[4], 'epoch', 1)
+  redis.call('HDEL', KEYS[4], unpack(linked))
+end
 return { 'ended', tostring(ended), is_fresh and '1' or '0', life_ms }

@@ -5,30 +5,43 @@ import { keysOf, type SessionAccess } from "../access.ts";
 import type { SessionCookie } from "../cookie.ts";
 import { tokenHash } from "../tokens.ts";
 import endSource from "./end.lua";
+import type { SessionKeys } from "./keys.ts";
 
 export interface EndReply {
   readonly kind: "ended" | "left_behind" | "no_session";
 }
 
-/** Sends one attempt to end the session `publicId`, which may be the caller's own. */
+export interface Ending {
+  /** Of the session to end, which may be the caller's own. */
+  readonly publicId: string;
+  /** Its keys in the linked tenant. */
+  readonly linked: SessionKeys | null;
+  readonly attempt: WriteAttempt;
+}
+
+/** Sends one attempt to end a session. */
 export function sendEnd(
   access: SessionAccess,
   cookie: SessionCookie,
-  publicId: string,
-  { timeoutMs, expiresAtMs }: WriteAttempt,
+  { publicId, linked, attempt: { timeoutMs, expiresAtMs } }: Ending,
 ): Promise<EndReply | Expired> {
   const keys = keysOf(access, cookie);
   const toEnd = keysOf(access, { ...cookie, publicId });
   return runEnd(
     access.redis,
-    [keys.session, keys.user, toEnd.session],
+    [
+      keys.session,
+      keys.user,
+      toEnd.session,
+      ...(linked === null ? [] : [linked.user, linked.session]),
+    ],
     [tokenHash(cookie.token), publicId, expiresAtMs],
     { timeoutMs },
   );
 }
 
 const runEnd = defineScript<
-  [session: string, user: string, toEnd: string],
+  [session: string, user: string, toEnd: string, ...linked: string[]],
   [tokenHash: string, publicId: string, expiresAtMs: number],
   EndReply | Expired
 >(endSource, (reply) => {

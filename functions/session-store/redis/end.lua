@@ -4,6 +4,7 @@
 -- KEYS[1] session     hash, see record.ts: the caller's
 -- KEYS[2] user        hash: `epoch` and `s:<public id>`, see list-script.ts
 -- KEYS[3] session     the one to end; may be the same
+-- KEYS[4], KEYS[5]    optional: the same as KEYS[2] and KEYS[3] in the linked tenant, see tenants.ts
 -- ARGV[1] token hash  [2] public id of the one to end  [3] expires_at_ms
 -- Deletes the session. The expiry of the user stays as it is.
 --
@@ -24,5 +25,7 @@ if now > tonumber(ARGV[3]) then return { 'expired', now } end
 if user[3] then
   redis.call('DEL', KEYS[3])
   redis.call('HDEL', KEYS[2], 's:' .. ARGV[2])
+elseif KEYS[4] and redis.call('HDEL', KEYS[4], 's:' .. ARGV[2]) == 1 then
+  redis.call('DEL', KEYS[5])
 end
 return { 'ended' }

@@ -15,6 +15,7 @@ import { keysOf, type NoSession, type SessionAccess } from "../access.ts";
 import type { SessionCookie } from "../cookie.ts";
 import { fieldPairs } from "../record.ts";
 import { tokenHash } from "../tokens.ts";
+import type { SessionKeys } from "./keys.ts";
 import listSource from "./list.lua";
 import type { Life } from "./touch.ts";
 
@@ -39,14 +40,20 @@ export interface SessionsFound extends Life {
 export function sendList(
   access: SessionAccess,
   cookie: SessionCookie,
-  timeoutMs: number,
+  { linked, timeoutMs }: { readonly linked: SessionKeys | null; readonly timeoutMs: number },
 ): Promise<SessionsFound | NoSession> {
   const keys = keysOf(access, cookie);
-  return runList(access.redis, [keys.session, keys.user], [tokenHash(cookie.token)], { timeoutMs });
+  const linkedKeys = linked === null ? [] : [linked.user];
+  return runList(
+    access.redis,
+    [keys.session, keys.user, ...linkedKeys],
+    [tokenHash(cookie.token)],
+    { timeoutMs },
+  );
 }
 
 const runList = defineScript<
-  [session: string, user: string],
+  [session: string, user: string, ...linked: string[]],
   [tokenHash: string],
   SessionsFound | NoSession
 >(listSource, (reply) => {

@@ -3,6 +3,7 @@
 --
 -- KEYS[1] session  hash, see record.ts: the caller's
 -- KEYS[2] user     hash: `epoch` and `s:<public id>`, see list-script.ts
+-- KEYS[3] user     optional: the same user in the linked tenant, see tenants.ts. Its fields are appended
 -- ARGV[1] token hash
 --
 -- Returns { 'sessions', now, kid, until, absolute, { field, value, ... } of the user, idle_ms of the caller's session, if it
@@ -19,4 +20,9 @@ if s[1] ~= ARGV[1] and not (grace and tonumber(grace) > now) then return { 'no_s
 local flat, user = redis.call('HGETALL', KEYS[2]), {}
 for i = 1, #flat, 2 do user[flat[i]] = flat[i + 1] end
 if not user['s:' .. s[6]] or tonumber(s[3]) < tonumber(user.epoch or 0) then return { 'no_session' } end
+if KEYS[3] then
+  for _, part in ipairs(redis.call('HGETALL', KEYS[3])) do
+    flat[#flat + 1] = part
+  end
+end
 return { 'sessions', now, s[1] == ARGV[1] and '' or kid, s[2], s[5], flat, s[7] }

@@ -9,6 +9,7 @@ import { listSessions } from "../devices.ts";
 import { endOtherSessions, endSession } from "../end.ts";
 import type { ChosenLife } from "../policy.ts";
 import { readSession } from "../read.ts";
+import { userHashOf } from "../redis/keys.ts";
 import { type RotationReason, rotateSession } from "../rotate.ts";
 import { type UpdateWish, updateSession } from "../update.ts";
 import { endUserSession, endUserSessions, listUserSessions } from "../user-sessions.ts";
@@ -27,6 +28,8 @@ export interface BeginOptions extends ChosenLife {
 interface Timed {
   readonly deadlineMs?: number;
 }
+
+const userOf = (userId: string) => ({ tenant: "test", userHash: userHashOf(userId) });
 
 export function createCalls(stand: Stand) {
   const opened = (text: string): SessionCookie => {
@@ -90,11 +93,11 @@ export function createCalls(stand: Stand) {
       endSession(stand.request(timed), opened(text), publicId),
     endOthers: (text: string, timed: Timed = {}) =>
       endOtherSessions(stand.request(timed), opened(text)),
-    listOfUser: (userId: string) => listUserSessions(stand.request(), { tenant: "test", userId }),
+    listOfUser: (userId: string) => listUserSessions(stand.request(), userOf(userId)),
     endOfUser: (userId: string, publicId: string, timed: Timed = {}) =>
-      endUserSession(stand.request(timed), { tenant: "test", userId }, publicId),
+      endUserSession(stand.request(timed), userOf(userId), publicId),
     endAllOfUser: (userId: string, timed: Timed = {}) =>
-      endUserSessions(stand.request(timed), { tenant: "test", userId }),
+      endUserSessions(stand.request(timed), userOf(userId)),
     /** Whether the cookie opens a session. */
     async lives(text: string): Promise<boolean> {
       return (await readSession(stand.request(), opened(text))).kind === "session";

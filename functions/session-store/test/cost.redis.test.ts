@@ -4,6 +4,7 @@ import { commandsOf, tripsOf } from "../../../local/testing/measured.ts";
 import { useTestStores } from "../../../local/testing/use-stores.ts";
 import { SESSION_POLICY, SESSIONS_MAX } from "../policy.ts";
 import { createCalls, nextCookie } from "./calls.ts";
+import { ownApp } from "./own-app.ts";
 import { createStand, type Stand } from "./stand.ts";
 
 const { redis, direct } = useTestStores("redis");
@@ -60,6 +61,13 @@ describe("one round trip is enough for", () => {
       expect(await stand.settled()).toBe(0);
     });
   }
+
+  it("a sign-in behind session()", async ({ expect }) => {
+    const { send } = ownApp(redis);
+    const signIn = () => send("POST /behind-session", { body: { userId: "ann" } });
+    await signIn();
+    expect(await trips(signIn)).toBe(1);
+  });
 
   for (const [name, call] of Object.entries(BACKEND_CALLS)) {
     it(name, async ({ expect }) => {

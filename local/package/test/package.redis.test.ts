@@ -125,6 +125,33 @@ describe("a Worker with one pattern as objects", () => {
   });
 });
 
+describe("a sign-in route that returns a Response of its own", () => {
+  const startAlone = (file: string) =>
+    start(file, { ...inject("workerBindings"), INSTANCE: `own-${crypto.randomUUID()}` });
+  const get = (url: string, Cookie = "") => fetch(url, { redirect: "manual", headers: { Cookie } });
+  const cookieOf = ({ headers }: Response) => headers.getSetCookie()[0]?.split(";")[0] ?? "";
+
+  it("runs on unpatched Hono with signInOrThrow, and never loses its cookie silently", async ({
+    expect,
+  }) => {
+    const origin = await startAlone("unpatched.ts");
+    expect(await (await get(`${origin}/routes`)).json()).toEqual(["/routes"]);
+    const lone = await get(`${origin}/lone-sign-in`);
+    expect([lone.status, await lone.text()]).toEqual([
+      500,
+      expect.stringContaining("needs a middleware"),
+    ]);
+    const cookie = cookieOf(await get(`${origin}/sign-in`));
+    expect(await (await get(`${origin}/me`, cookie)).text()).toBe("ann");
+    expect(await (await get(`${origin}/count`)).json()).toBe(1);
+  });
+
+  it("needs no middleware with signIn", async ({ expect }) => {
+    const origin = await startAlone("patched.ts");
+    expect(cookieOf(await get(`${origin}/lone-sign-in`))).toMatch(/^sid=1\+/);
+  });
+});
+
 describe("work under a lock in a Worker", () => {
   it("is finished also when its request has ended", async ({ expect }) => {
     const bindings = { ...inject("workerBindings"), INSTANCE: `left-${crypto.randomUUID()}` };

@@ -13,7 +13,7 @@ import { stream } from "hono/streaming";
 import { describe, it } from "vitest";
 import { UpstreamError } from "../../../../shared/kernel/errors.ts";
 import type { RedisPort } from "../../../../shared/redis/port.ts";
-import { type SessionVariables, session, signIn } from "../../middleware.ts";
+import { type SessionVariables, session, signIn } from "../../index.ts";
 import { SESSION_BYTES_MAX } from "../../policy.ts";
 import { createStand, type Stand } from "../stand.ts";
 

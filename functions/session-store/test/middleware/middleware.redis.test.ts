@@ -4,7 +4,7 @@ import { withStoreClock } from "../../../../local/testing/store-clock.ts";
 import { createTap } from "../../../../local/testing/tap.ts";
 import { UpstreamError } from "../../../../shared/kernel/errors.ts";
 import { CurrentSession } from "../../current-session.ts";
-import { type SessionVariables, session, signIn } from "../../middleware.ts";
+import { type SessionVariables, session, signIn } from "../../index.ts";
 import { createCalls, nextCookie } from "../calls.ts";
 import { createStand, type Stand } from "../stand.ts";
 

@@ -1,7 +1,7 @@
 import { Hono } from "hono";
 import { describe, inject, it } from "vitest";
 import { UpstreamError } from "../../../../shared/kernel/errors.ts";
-import { type SessionVariables, session, signIn } from "../../middleware.ts";
+import { type SessionVariables, session, signIn } from "../../index.ts";
 import { createStand, NEW_SECRET } from "../stand.ts";
 
 const ORIGIN = "https://shop.test";

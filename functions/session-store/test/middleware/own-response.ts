@@ -13,7 +13,7 @@ import { RegExpRouter } from "hono/router/reg-exp-router";
 import { TrieRouter } from "hono/router/trie-router";
 import { Hono as Tiny } from "hono/tiny";
 import { describe, it } from "vitest";
-import { type SessionVariables, session, signIn } from "../../middleware.ts";
+import { type SessionVariables, session, signIn } from "../../index.ts";
 import { createStand, type Stand } from "../stand.ts";
 
 const ORIGIN = "https://shop.test";

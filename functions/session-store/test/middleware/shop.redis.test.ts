@@ -8,7 +8,7 @@ import { createTap } from "../../../../local/testing/tap.ts";
 import { UpstreamError } from "../../../../shared/kernel/errors.ts";
 import type { RedisPort } from "../../../../shared/redis/port.ts";
 import type { CurrentSession } from "../../current-session.ts";
-import { session, signIn } from "../../middleware.ts";
+import { session, signIn } from "../../index.ts";
 import { SKUS_MAX } from "../../policy.ts";
 import { createCalls, nextCookie } from "../calls.ts";
 import { createStand, type Stand } from "../stand.ts";

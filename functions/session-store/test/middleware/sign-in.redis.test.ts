@@ -1,6 +1,6 @@
 import { Hono } from "hono";
 import { describe, inject, it } from "vitest";
-import { type SessionVariables, session, signIn } from "../../middleware.ts";
+import { type SessionVariables, session, signIn } from "../../index.ts";
 import { createStand } from "../stand.ts";
 
 const ORIGIN = "https://shop.test";

@@ -4,7 +4,7 @@ import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
 import { Hono } from "hono";
 import { describe, it } from "vitest";
 import { startShell } from "../../../http/test/shell.ts";
-import { type SessionVariables, session, signIn } from "../../middleware.ts";
+import { type SessionVariables, session, signIn } from "../../index.ts";
 import { newUser } from "../browser.ts";
 
 /** The text of each key is the name of its tenant. */
@@ -60,13 +60,13 @@ describe("a user whom the middleware has signed in", () => {
     expect(await again.status()).toBe(401);
   });
 
-  it("belongs to the tenant app alone, if there is one", async ({ expect }) => {
+  it("belongs to main, also if an API key has the tenant app", async ({ expect }) => {
     const { sessions, status } = await signedIn();
     const [main, own] = [backendWith("main", "app"), backendWith("app", "main")];
-    expect(await main("GET", sessions)).toEqual({ sessions: [] });
-    expect(await main("DELETE", sessions)).toEqual({ ended: 0 });
+    expect(await own("GET", sessions)).toEqual({ sessions: [] });
+    expect(await own("DELETE", sessions)).toEqual({ ended: 0 });
     expect(await status()).toBe(200);
-    expect(await own("DELETE", sessions)).toEqual({ ended: 1 });
+    expect(await main("DELETE", sessions)).toEqual({ ended: 1 });
     expect(await status()).toBe(401);
   });
 });

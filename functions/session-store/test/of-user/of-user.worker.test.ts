@@ -123,8 +123,8 @@ describe("a backend with an API key", () => {
       expect(await acme.call("DELETE", id), id).toMatchObject({ status: 200 });
       expect(await one.statusOf(), id).toBe(401);
     }
-    for (const id of ["x".repeat(257), "a\u0007"]) {
-      expect(await acme.call("GET", id)).toMatchObject({ status: 400, body: { code: "bad_name" } });
+    for (const id of ["x".repeat(257), "a\u0007", "mallory\n"]) {
+      expect(await acme.call("GET", id)).toMatchObject({ status: 200, body: { sessions: [] } });
       await expect(acme.signIn(id)).rejects.toThrow("400");
     }
   });

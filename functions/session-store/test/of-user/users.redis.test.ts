@@ -1,4 +1,5 @@
 import { describe, it } from "vitest";
+import { tripsOf } from "../../../../local/testing/measured.ts";
 import { withStoreClock } from "../../../../local/testing/store-clock.ts";
 import { useTestStores } from "../../../../local/testing/use-stores.ts";
 import { createSession } from "../../create.ts";
@@ -45,13 +46,28 @@ describe("the list of users", () => {
     const stand = createStand(redis);
     const others = Array.from({ length: 3_000 }, (_, i) => [`other-${i}`, i]);
     await stand.request().redis.command(["MSET", ...others.flat()]);
-    const ids = ["main", "app", "other"].flatMap((tenant) =>
+    const ids = ["main", "shop", "other"].flatMap((tenant) =>
       Array.from({ length: 8 }, (_, i) => ({ tenant, userId: `${tenant}-${i}` })),
     );
     for (const id of ids) {
       await createSession(stand.request(), { ...id, data: [], device: null, idempotencyKey: null });
     }
-    const listed = (await usersOf(stand, ["main", "app"])).map(({ userId }) => userId);
+    const listed = (await usersOf(stand, ["main", "shop"])).map(({ userId }) => userId);
     expect(new Set(listed)).toEqual(new Set(ids.slice(0, 16).map(({ userId }) => userId)));
+  });
+
+  it("stays well below the Free plan's 50 subrequests per page", async ({ expect }) => {
+    const stand = createStand(redis);
+    const { begin } = createCalls(stand);
+    for (let batch = 0; batch < 20; batch += 1) {
+      const others = Array.from({ length: 1_000 }, (_, i) => [`filler-${batch}-${i}`, i]);
+      await stand.request().redis.command(["MSET", ...others.flat()]);
+    }
+    await Promise.all(Array.from({ length: 90 }, () => begin()));
+    const users = await usersOf(stand);
+    expect(new Set(users.map(({ userId }) => userId)).size).toBe(90);
+    const firstPage = () =>
+      listUsers(stand.request({ deadlineMs: 50_000 }), ["test"], { which: 0, from: "0" });
+    expect(await tripsOf(redis, firstPage)).toBeLessThanOrEqual(30);
   });
 });

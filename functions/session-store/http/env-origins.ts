@@ -1,0 +1,23 @@
+import { isOrigin, originsIn } from "../../../shared/config/origins.ts";
+import { partNames } from "../../../shared/config/parts.ts";
+import type { WorkerEnv } from "../../../shared/config/setting.ts";
+import { warnOnce } from "../../../shared/kernel/warn-once.ts";
+
+const known = new WeakMap<WorkerEnv, readonly string[]>();
+
+/** `SESSION_ORIGINS`, read once per isolate. As for the routes, a malformed list allows no origin. */
+export function envOrigins(env: WorkerEnv): readonly string[] {
+  const origins = known.get(env) ?? read(env);
+  known.set(env, origins);
+  return origins;
+}
+
+function read(env: WorkerEnv): readonly string[] {
+  const parts = partNames("SESSION_ORIGINS").map((name): unknown => Reflect.get(env, name) ?? "");
+  const origins = originsIn(parts.join(" "));
+  if (parts.every((part) => typeof part === "string") && origins.every(isOrigin)) return origins;
+  warnOnce(
+    "SESSION_ORIGINS is ignored: it must be a string of origins like https://host, without *.",
+  );
+  return [];
+}

@@ -1,0 +1,57 @@
+/**
+ * @module
+ * `signIn`, which works without a middleware because loading this module patches Hono's routers.
+ *
+ * Only `index.ts` may import this module. Bundlers then drop it, with the patch, from an app that does not use `signIn`.
+ */
+import type { Context } from "hono";
+import { warnOnce } from "../../../shared/kernel/warn-once.ts";
+import { beginWithMiddleware } from "../../http/any-app/first-middleware.ts";
+import type { SessionAccess } from "../access.ts";
+import { DEVICE, DEVICE_CHARACTERS_MAX, DEVICE_RULE } from "../policy.ts";
+import { logReturned } from "./middleware-refusals.ts";
+import { type SignedIn, type SignInArguments, trySignIn } from "./sign-in.ts";
+import type { SignIn, SignInWish } from "./sign-in-options.ts";
+
+beginWithMiddleware();
+
+/**
+ * Prefer `signInOrThrow`. This form differs in three ways:
+ *
+ * - It logs a rejected sign-in and returns it. Unless `kind` is `created`, no cookie is set and the visitor is still whoever
+ *   they were before. Invalid options and an unavailable store throw in both forms.
+ * - It shortens a `device` that is too long, such as a `User-Agent`, and logs that once.
+ * - It needs no middleware in front of its route, because importing it gives every Hono app in the isolate a first middleware
+ *   that does nothing. That does not reach an app in CommonJS, which has another copy of Hono.
+ *
+ * @example
+ * const { kind } = await signIn(c, { userId: "ann" });
+ * if (kind !== "created") return c.text("The sign-in failed", 400);
+ */
+export function signIn(c: Context, user: SignIn): Promise<SignedIn>;
+/** The same with stores, secrets and a policy of your own. */
+export function signIn(c: Context, access: SessionAccess, wish: SignInWish): Promise<SignedIn>;
+export async function signIn(c: Context, ...given: SignInArguments): Promise<SignedIn> {
+  const result = await trySignIn(c, given, withValidDevice);
+  if (result.kind !== "created") {
+    logReturned(
+      "signIn()",
+      result.kind,
+      ADVICE + (result.kind === "bad_origin" ? ORIGIN_ADVICE : ""),
+    );
+  }
+  return result;
+}
+
+const ADVICE = "Nobody was signed in. Check the result, or use signInOrThrow().";
+const ORIGIN_ADVICE = " To let another origin adopt a session, add it to SESSION_ORIGINS.";
+
+/** Apps that pass any text as `device` must still be able to sign their users in. */
+function withValidDevice(wish: SignInWish): SignInWish {
+  const { device } = wish;
+  if (typeof device !== "string") return { ...wish, device: null };
+  if (DEVICE.test(device)) return wish;
+  warnOnce(`session-store: signIn() shortened or cleaned a device name, which ${DEVICE_RULE}.`);
+  const characters = [...device.replace(/[\p{Cc}\p{Cs}]/gu, " ").trim()];
+  return { ...wish, device: characters.slice(0, DEVICE_CHARACTERS_MAX).join("") || null };
+}

@@ -1,0 +1,110 @@
+/**
+ * @module
+ * The options of a sign-in, checked by the same rules as the body of `POST /sessions`.
+ */
+import { MAIN_TENANT } from "../../../shared/config/callers.ts";
+import { parseJson } from "../../../shared/kernel/json/parse-json.ts";
+import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
+import { FOREIGN_ID_RULE, isForeignId } from "../../http/request/utf8-text.ts";
+import type { SessionWish } from "../create.ts";
+import { fieldJson } from "../fields.ts";
+import { type ChosenLife, DEVICE, DEVICE_RULE, lifeFault, type SessionPolicy } from "../policy.ts";
+import { invalidError } from "./middleware-refusals.ts";
+
+const TENANT = /^[A-Za-z0-9._~:@-]{1,128}$/;
+
+/** What becomes of the session that the visitor had before. */
+export interface Adoption {
+  /**
+   * Continues the cart and the fields of the request's session under the new id, and ends that session. It must be a guest's,
+   * or of the same user. Without one, or if somebody else is still signed in, the new session begins empty.
+   *
+   * In a GET route, such as the one that an identity provider redirects to, check its `state` first: browsers send no `Origin`
+   * there, so another site could send a visitor of yours into its own account, with the cart.
+   */
+  readonly adopt?: boolean | undefined;
+  /**
+   * Origins whose pages may `adopt`, besides the app's own. Default: the `origins` of the `session()` in front of the route,
+   * or else `SESSION_ORIGINS` in `env`.
+   */
+  readonly origins?: readonly string[] | undefined;
+}
+
+/** Who signs in, where the stores are those of the Worker's `env`. */
+export interface SignIn extends ChosenLife, Adoption {
+  /** 1 to 256 bytes of UTF-8 without control characters, and not `.` or `..`. */
+  readonly userId: string;
+  /** Whether it is a visitor who has not signed in; `userId` is then an id that no other visitor has. */
+  readonly guest?: boolean | undefined;
+  /** The first fields of the session, as JSON values. One that is `undefined` is left out. */
+  readonly data?: Readonly<Record<string, unknown>> | undefined;
+  /** A name for the device, shown in the list of the user's sessions: 1 to 128 characters without control characters. */
+  readonly device?: string | undefined;
+  /** Whose user it is. Only callers of this tenant can list and end the user's sessions. Default `main`, as for API keys. */
+  readonly tenant?: string | undefined;
+}
+
+export type SignInWish = SessionWish & Adoption;
+
+export function wishOf(user: SignIn): SignInWish {
+  const { userId, tenant = MAIN_TENANT, guest: isGuest, data = {}, device = null } = user;
+  const { idleMs, absoluteMs, adopt, origins } = user;
+  if (typeof data !== "object" || data === null || Symbol.iterator in data) {
+    throw new TypeError("`data` must be an object with the fields of the session");
+  }
+  const fields = Object.entries(data)
+    .filter(([, value]) => value !== undefined)
+    .map(([field, value]) => [field, fieldJson(field, value)] as const);
+  return {
+    tenant,
+    userId,
+    data: fields,
+    device,
+    isGuest,
+    idleMs,
+    absoluteMs,
+    adopt,
+    origins,
+    idempotencyKey: null,
+  };
+}
+
+/** @throws TypeError for a mistake in the program; HTTPException 400 for a value that usually comes from the request */
+export function checkWish(wish: SignInWish, policy: SessionPolicy): void {
+  const { tenant, userId, device, idempotencyKey } = wish;
+  // Of whoever has no tenant, so that they do not all share one called "null".
+  if (typeof tenant !== "string" || !TENANT.test(tenant)) {
+    throw new TypeError(
+      `the tenant "${tenant}" must be a string of 1 to 128 characters of A-Z a-z 0-9 . _ ~ : @ -`,
+    );
+  }
+  // Ids of a database are often numbers, and whoever has none would share the sessions of all others without one.
+  if (typeof userId !== "string" || userId === "") {
+    throw new TypeError(`\`userId\` must be a text, and not ${JSON.stringify(userId)}`);
+  }
+  // The string "false" from a form would make a guest session, which anybody's sign-in can adopt.
+  for (const [name, flag] of Object.entries({ guest: wish.isGuest, adopt: wish.adopt })) {
+    if (typeof (flag ?? false) !== "boolean")
+      throw new TypeError(`\`${name}\` must be true or false`);
+  }
+  const fault = lifeFault(wish, policy);
+  if (fault !== null) throw new TypeError(fault);
+  if (!isForeignId(userId)) throw invalidError("bad_name", `userId ${FOREIGN_ID_RULE}`);
+  if (!isNullOr(DEVICE, device)) throw invalidError("bad_body", `device ${DEVICE_RULE}`);
+  if (!isNullOr(IDEMPOTENCY_KEY.pattern, idempotencyKey)) {
+    throw invalidError("bad_header", `The idempotency key ${IDEMPOTENCY_KEY.rule}`);
+  }
+}
+
+/** For fields that the app has encoded itself. Responses contain their names and texts unparsed. */
+export function checkEncoded(wish: SignInWish): SignInWish {
+  for (const [field, json] of wish.data) {
+    const parsed = parseJson(json);
+    fieldJson(field, parsed.kind === "json" ? parsed.value : undefined);
+  }
+  return wish;
+}
+
+function isNullOr(pattern: RegExp, value: unknown): boolean {
+  return value === null || (typeof value === "string" && pattern.test(value));
+}

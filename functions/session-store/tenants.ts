@@ -1,0 +1,33 @@
+/**
+ * @module
+ * Maps a caller's tenant to the stored tenant, which is the one in cookies and Redis keys. They differ only for `app`.
+ *
+ * Earlier versions of `signIn` stored sessions without a tenant under `app`, where they cannot be told from those of a real
+ * tenant with that name. These legacy sessions stay valid for up to 400 days, and no new ones join them.
+ */
+import { MAIN_TENANT } from "../../shared/config/callers.ts";
+
+export const LEGACY_TENANT = "app";
+
+/** Holds the new sessions of the tenant `app`. No tenant's name can contain `!`. */
+const STORED_APP_TENANT = "app!";
+
+/** Whose the legacy sessions are: `app` if an API key has that tenant, otherwise `main`. */
+export type LegacyOwner = typeof MAIN_TENANT | typeof LEGACY_TENANT;
+
+/** Where new sessions of a tenant are stored. */
+export function storedTenantOf(tenant: string): string {
+  return tenant === LEGACY_TENANT ? STORED_APP_TENANT : tenant;
+}
+
+/** The stored tenants whose sessions a caller of `tenant` can list, end and adopt. */
+export function visibleTenants(tenant: string, owner: LegacyOwner = MAIN_TENANT): string[] {
+  const seesLegacy = tenant === owner || tenant === LEGACY_TENANT;
+  return seesLegacy ? [storedTenantOf(tenant), LEGACY_TENANT] : [tenant];
+}
+
+/** The second stored tenant in which the user of a cookie can have sessions, or null. */
+export function linkedTenantOf(stored: string, owner: LegacyOwner = MAIN_TENANT): string | null {
+  if (stored === LEGACY_TENANT) return storedTenantOf(owner);
+  return stored === owner || stored === STORED_APP_TENANT ? LEGACY_TENANT : null;
+}

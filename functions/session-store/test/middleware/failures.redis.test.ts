@@ -1,0 +1,222 @@
+import { Hono } from "hono";
+import { afterEach, beforeEach, describe, inject, it, vi } from "vitest";
+import { type CurrentSession, session, signIn, signInOrThrow } from "../../index.ts";
+import { FRONT_END, ORIGIN, ownApp } from "../own-app.ts";
+import { createStand } from "../stand.ts";
+
+const EVIL = "https://evil.test";
+const redis = inject("redis");
+
+let log: string[] = [];
+beforeEach(() => {
+  log = [];
+  for (const level of ["error", "warn"] as const) {
+    vi.spyOn(console, level).mockImplementation((line) => void log.push(String(line)));
+  }
+});
+afterEach(() => void vi.restoreAllMocks());
+
+const nested = (depth: number): unknown => JSON.parse("[".repeat(depth) + "]".repeat(depth));
+
+describe("a rejected sign-in", () => {
+  const fields = Object.fromEntries(Array.from({ length: 1_025 }, (_, i) => [`f${i}`, 1]));
+  const REJECTED = [
+    ["bad_origin", 403, { adopt: true }],
+    ["too_large", 413, { data: { text: "x".repeat(17_000) } }],
+    ["too_many_fields", 409, { data: fields }],
+  ] as const;
+
+  for (const [code, status, options] of REJECTED) {
+    it(`is ${status} ${code} with signInOrThrow, and logged by signIn`, async ({ expect }) => {
+      const { send, signedIn } = ownApp(redis);
+      const sent = {
+        body: { userId: "ann", ...options },
+        cookie: await signedIn({ userId: "bob" }),
+        origin: EVIL,
+      };
+      expect(await send("POST /or-throw", sent)).toMatchObject({
+        status,
+        json: { code },
+        cookie: "",
+      });
+      expect(log).toEqual([]);
+      expect(await send("POST /sign-in", sent)).toMatchObject({
+        status: 200,
+        text: code,
+        cookie: "",
+      });
+      expect(log).toEqual([expect.stringContaining(`signIn() failed and returned "${code}"`)]);
+    });
+  }
+});
+
+describe("signInOrThrow in a route without middleware", () => {
+  it("throws in an app's unbundled tests as it does in its bundle", async ({ expect }) => {
+    const app = new Hono().get("/", async (c) => c.json(await signInOrThrow(c, { userId: "ann" })));
+    expect((await app.request(ORIGIN, {}, ownApp(redis).env)).status).toBe(500);
+    expect(log).toEqual([expect.stringContaining("needs a middleware")]);
+  });
+});
+
+describe("a front end on another origin", () => {
+  async function adoption(route: string, origin: string, bindings: object) {
+    const { send, signedIn } = ownApp(redis, bindings);
+    const guest = await signedIn({ userId: "visitor", guest: true, data: { n: 7 } });
+    const { cookie } = await send(route, {
+      body: { userId: "ann", adopt: true },
+      cookie: guest,
+      origin,
+    });
+    return (await send("GET /session-store/session", { cookie })).json.data?.n ?? "rejected";
+  }
+
+  it("adopts if SESSION_ORIGINS or the session() in front lists it", async ({ expect }) => {
+    const listed = { SESSION_ORIGINS: "https://other.test", SESSION_ORIGINS_2: FRONT_END };
+    for (const route of ["POST /sign-in", "POST /or-throw"]) {
+      expect(await adoption(route, FRONT_END, listed)).toBe(7);
+      expect(await adoption(route, EVIL, listed)).toBe("rejected");
+      expect(await adoption(route, FRONT_END, {})).toBe("rejected");
+    }
+    expect(await adoption("POST /behind-session", FRONT_END, {})).toBe(7);
+    expect(await adoption("POST /behind-session", EVIL, { SESSION_ORIGINS: EVIL })).toBe(
+      "rejected",
+    );
+  });
+
+  it("passes session() if SESSION_ORIGINS lists it and is well-formed", async ({ expect }) => {
+    for (const [SESSION_ORIGINS, status] of [
+      [FRONT_END, 200],
+      [`${FRONT_END} *`, 403],
+    ] as const) {
+      const { send, signedIn } = ownApp(redis, { SESSION_ORIGINS });
+      const cookie = await signedIn({ userId: "ann" });
+      expect((await send("POST /me", { cookie, origin: FRONT_END })).status).toBe(status);
+    }
+    expect(log).toEqual([expect.stringContaining("SESSION_ORIGINS is ignored")]);
+  });
+});
+
+describe("the options of a sign-in", () => {
+  it("are accepted exactly where POST /sessions accepts them", async ({ expect }) => {
+    const { send } = ownApp(redis);
+    const accepted = [
+      { userId: "é".repeat(128) },
+      { device: "📱".repeat(128) },
+      { data: { deep: nested(126) } },
+    ];
+    const rejected = [
+      ...["mallory\n", ".", "..", "x".repeat(257), "é".repeat(129), "a\ud800"].map((userId) => ({
+        userId,
+      })),
+      ...["", "x".repeat(129), "a\nb", 7].map((device) => ({ device })),
+      ...["text", [1], { deep: nested(127) }, { "a b": 1 }].map((data) => ({ data })),
+      { guest: "false" },
+      { adopt: "false" },
+    ];
+    for (const options of [...accepted, ...rejected]) {
+      const body = { userId: "ann", ...options };
+      const isAccepted = async (route: string) => (await send(route, { body })).cookie !== "";
+      const expected = accepted.some((one) => one === options);
+      const doors = [
+        await isAccepted("POST /session-store/sessions"),
+        await isAccepted("POST /or-throw"),
+      ];
+      expect(doors, JSON.stringify(options)).toEqual([expected, expected]);
+    }
+    for (const route of ["POST /sign-in", "POST /or-throw"]) {
+      expect(await send(route, { body: { userId: ".." } })).toMatchObject({
+        status: 400,
+        json: { code: "bad_name" },
+      });
+    }
+  });
+
+  it("are checked for an app with its own stores, too", async ({ expect }) => {
+    const access = createStand(redis).request();
+    const wish = { tenant: "shop", userId: "ann", data: [], device: null, idempotencyKey: null };
+    for (const [options, message] of [
+      [{ data: [['a"b', "1"]] }, "the field name"],
+      [{ data: [["a", "{"]] }, "must be JSON"],
+      [{ idempotencyKey: "a b" }, "The idempotency key must"],
+      [{ tenant: undefined }, 'the tenant "undefined"'],
+    ] as const) {
+      await expect(signIn({} as never, access, { ...wish, ...options } as never)).rejects.toThrow(
+        message,
+      );
+    }
+  });
+
+  it("keep signIn working with a long device, which it shortens", async ({ expect }) => {
+    const { send } = ownApp(redis);
+    const { cookie } = await send("POST /sign-in", {
+      body: { userId: "ann", device: `a\n${"📱".repeat(200)}` },
+    });
+    const { sessions } = (await send("GET /session-store/sessions", { cookie })).json;
+    expect(sessions).toMatchObject([{ device: `a ${"📱".repeat(126)}` }]);
+    expect(log).toEqual([expect.stringContaining("shortened")]);
+  });
+});
+
+describe("the session of a request", () => {
+  /** Runs `work` in a route, after another request has replaced the cookie. */
+  async function overtaken(work: (current: CurrentSession) => Promise<unknown>) {
+    const { env, send, signedIn } = ownApp(redis);
+    const cookie = await signedIn({ userId: "ann" });
+    const app = new Hono().get("/", session(), async (c) => {
+      await send("POST /session-store/session/rotate", { cookie, body: { reason: "login" } });
+      return c.text(String(await work(c.get("session"))));
+    });
+    const reply = await app.request(ORIGIN, { headers: { Cookie: cookie } }, env);
+    return reply.ok ? await reply.text() : reply.status;
+  }
+
+  it("throws from endOrThrow and rotateOrThrow when they fail", async ({ expect }) => {
+    expect(await overtaken((current) => current.endOrThrow())).toBe(401);
+    expect(await overtaken((current) => current.rotateOrThrow("login"))).toBe(401);
+  });
+
+  it("logs the failures that end, rotate and save return", async ({ expect }) => {
+    expect(await overtaken((current) => current.end())).toBe("left_behind");
+    expect(await overtaken((current) => current.rotate("login"))).toBe("no_session");
+    const save = (current: CurrentSession) => {
+      current.set("n", 1);
+      return current.save();
+    };
+    expect(await overtaken(save)).toBe("no_session");
+    expect(log.map((line) => line.split(" ")[1])).toEqual(["end()", "rotate()", "save()"]);
+  });
+
+  it("rejects a misspelled reason for a rotation", async ({ expect }) => {
+    expect(await overtaken((current) => current.rotate("Login" as never))).toBe(500);
+    expect(log).toEqual([expect.stringContaining('must be "login" or "periodic"')]);
+  });
+
+  it("is rotated and ended by the throwing forms", async ({ expect }) => {
+    const { isOpen, env } = ownApp(redis);
+    const app = new Hono()
+      .get("/new", session({ optional: true }), async (c) => {
+        await signInOrThrow(c, { userId: "ann", guest: true, data: { n: 7 } });
+        const current = c.get("session");
+        return c.json([
+          current?.userId,
+          current?.isGuest,
+          current?.get("n"),
+          await current?.cart.add("pen"),
+          current?.cart.items,
+        ]);
+      })
+      .get("/rotate", session(), async (c) =>
+        c.json((await c.get("session").rotateOrThrow("login")) ?? null),
+      )
+      .get("/end", session(), async (c) => c.json((await c.get("session").endOrThrow()) ?? null));
+    const get = async (path: string, Cookie = "") =>
+      await app.request(ORIGIN + path, { headers: { Cookie } }, env);
+    const cookieOf = ({ headers }: Response) => headers.getSetCookie()[0]?.split(";")[0] ?? "";
+    const created = await get("/new");
+    expect(await created.json()).toEqual(["ann", true, 7, { pen: 1 }, { pen: 1 }]);
+    const rotated = cookieOf(await get("/rotate", cookieOf(created)));
+    expect([await isOpen(cookieOf(created)), await isOpen(rotated)]).toEqual([false, true]);
+    expect(cookieOf(await get("/end", rotated))).toBe("__Host-sid=");
+    expect(await isOpen(rotated)).toBe(false);
+  });
+});

@@ -1,0 +1,100 @@
+/**
+ * @module
+ * An app with the middleware and the mounted routes, on an instance of its own.
+ */
+import { Hono } from "hono";
+import type { RedisPort } from "../../../shared/redis/port.ts";
+import { list, text } from "../../../shared/redis/reply.ts";
+import type { UpstashDatabase } from "../../../shared/redis/upstash.ts";
+import { sealCookie } from "../cookie.ts";
+import { createSession, type SessionWish } from "../create.ts";
+import { session, sessionStore, signIn, signInOrThrow } from "../index.ts";
+import { sessionKeys } from "../redis/keys.ts";
+import { createCalls } from "./calls.ts";
+import { createStand, OLD_SECRET } from "./stand.ts";
+
+export const ORIGIN = "https://shop.test";
+export const FRONT_END = "https://app.shop.test";
+
+const app = new Hono()
+  .post("/sign-in", async (c) => c.text((await signIn(c, await c.req.json())).kind))
+  .post(
+    "/or-throw",
+    (_, next) => next(),
+    async (c) => c.text((await signInOrThrow(c, await c.req.json())).kind),
+  )
+  .post("/behind-session", session({ optional: true, origins: [FRONT_END] }), async (c) =>
+    c.text((await signInOrThrow(c, await c.req.json())).kind),
+  )
+  .on(["GET", "POST"], "/me", session(), (c) => c.text(c.get("session").userId))
+  .route(
+    "/session-store",
+    sessionStore({ caller: (c) => ({ tenant: c.req.header("Tenant") ?? "main" }) }),
+  );
+
+export interface Sent {
+  readonly body?: object;
+  readonly cookie?: string;
+  readonly origin?: string;
+  readonly tenant?: string;
+}
+
+export function ownApp(redis: Pick<UpstashDatabase, "url" | "token">, bindings: object = {}) {
+  const stand = createStand(redis);
+  const env = {
+    INSTANCE: stand.instance,
+    UPSTASH_REDIS_REST_URL: redis.url,
+    UPSTASH_REDIS_REST_TOKEN: redis.token,
+    SESSION_SECRETS: JSON.stringify({ [OLD_SECRET.kid]: OLD_SECRET.secret }),
+    ...bindings,
+  };
+  async function send(
+    route: string,
+    { body, cookie = "", origin = ORIGIN, tenant = "main" }: Sent = {},
+  ) {
+    const [method = "", path] = route.split(" ");
+    const headers = {
+      Cookie: cookie,
+      Origin: origin,
+      Tenant: tenant,
+      "Content-Type": "application/json",
+    };
+    const init = { method, headers, body: body === undefined ? null : JSON.stringify(body) };
+    const reply = await app.request(ORIGIN + path, init, env);
+    const said = await reply.text();
+    return {
+      status: reply.status,
+      text: said,
+      json: said.startsWith("{") ? JSON.parse(said) : null,
+      cookie: reply.headers.getSetCookie()[0]?.split(";")[0] ?? "",
+    };
+  }
+  return {
+    env,
+    send,
+    /** The cookie of a new session. */
+    signedIn: async (body: object, cookie = "") =>
+      (await send("POST /or-throw", { body, cookie })).cookie,
+    isOpen: async (cookie: string) => (await send("GET /me", { cookie })).status === 200,
+    /** The cookie of a session as earlier versions of `signIn` stored it: unchecked, and under the tenant `app`. */
+    async legacy(user: Pick<SessionWish, "userId"> & Partial<SessionWish>): Promise<string> {
+      const access = stand.request();
+      const wish = { tenant: "draft", data: [], device: null, idempotencyKey: null, ...user };
+      const created = await createSession(access, wish);
+      if (created.kind !== "created") throw new Error(created.kind);
+      const cookie = createCalls(stand).opened(created.cookie);
+      const { instance } = stand;
+      const from = sessionKeys({ instance, tenant: "draft" }, cookie);
+      const to = sessionKeys({ instance, tenant: "app" }, cookie);
+      await access.redis.command(["RENAME", from.session, to.session]);
+      await moveFields(access.redis, { from: from.user, to: to.user });
+      return `__Host-sid=${sealCookie({ ...cookie, tenant: "app" }, instance, OLD_SECRET)}`;
+    },
+  };
+}
+
+async function moveFields(redis: RedisPort, { from, to }: Readonly<Record<"from" | "to", string>>) {
+  const fields = list(await redis.command(["HGETALL", from])).map(text);
+  await redis.command(["HSET", to, ...fields]);
+  await redis.command(["DEL", from]);
+}
