@@ -39,9 +39,9 @@ export interface Group<Payload> {
 }
 
 export interface Sessions {
-  /** List the open sessions of any user. For your backend */ list(options?: CallOptions): Promise<Array<{ /** Identifies the session. It is no secret: nobody can use the session with it */ publicId: string; device: string | null; /** Milliseconds since 1970 UTC */ createdAt: number; /** Up to 15 minutes too early: use is recorded only past half of the idle limit. With an `idleMs` of its own up to half of that, and no more than a day */ lastSeenAt: number }>>;
-  /** End one session of any user. For your backend */ end(publicId: string, options?: CallOptions): Promise<void>;
-  /** End all sessions of any user, after a ban or a new password. For your backend */ endAll(options?: CallOptions): Promise<{ ended: number }>;
+  /** List the open sessions of any user. For your backend */ list(options?: CallOptions & { /** With `hash`, `userId` is the hex SHA-256 of the id. For stored ids that no URL can carry, such as `..`. `kv.sessions()` switches by itself */ by?: "id" | "hash" | undefined }): Promise<Array<{ /** Identifies the session. It is no secret: nobody can use the session with it */ publicId: string; device: string | null; /** Milliseconds since 1970 UTC */ createdAt: number; /** Up to 15 minutes too early: use is recorded only past half of the idle limit. With an `idleMs` of its own up to half of that, and no more than a day */ lastSeenAt: number }>>;
+  /** End one session of any user. For your backend */ end(publicId: string, options?: CallOptions & { /** With `hash`, `userId` is the hex SHA-256 of the id. For stored ids that no URL can carry, such as `..`. `kv.sessions()` switches by itself */ by?: "id" | "hash" | undefined }): Promise<void>;
+  /** End all sessions of any user, after a ban or a new password. For your backend */ endAll(options?: CallOptions & { /** With `hash`, `userId` is the hex SHA-256 of the id. For stored ids that no URL can carry, such as `..`. `kv.sessions()` switches by itself */ by?: "id" | "hash" | undefined }): Promise<{ ended: number }>;
 }
 
 export interface Users {
