@@ -15,6 +15,7 @@ const PAGES = [
   "README.md",
   ...PATTERNS.map(({ id }) => `functions/${id}/README.md`),
   "docs/your-worker.md",
+  "docs/service.md",
 ];
 
 /** Declared, and not bound. */
@@ -292,6 +293,17 @@ describe("limiters with one name and other numbers", () => {
     });
     socket.close();
     expect(said).toBe("hello");
+  });
+});
+
+describe("the README's example", () => {
+  it("runs without Redis", async ({ expect }) => {
+    const [code = ""] = await programsOf("README.md");
+    await writeFile(join(installed.folder, "readme.ts"), code);
+    const origin = await start("readme.ts", {}, ["LimitCounter", "LockServer"]);
+    const reply = await fetch(`${origin}/invoices`, { method: "POST" });
+    expect(reply.headers.get("RateLimit")).toMatch(/^"api";r=99;/);
+    expect(await reply.json()).toEqual({ fence: expect.any(Number) });
   });
 });
 
