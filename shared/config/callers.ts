@@ -1,5 +1,5 @@
 /** @module What API keys and the callers of mounted routes may do, and whose names and keys they use. */
-import { PATTERNS, type PatternId } from "../patterns.ts";
+import { PATTERNS } from "../patterns.ts";
 
 /** To whom names and keys belong where nobody names a tenant, so that programs find what others have stored. */
 export const MAIN_TENANT = "main";
@@ -21,7 +21,7 @@ export const TENANT_SCOPES = ["read", "write", "admin"] as const;
  * The limit is part of the scope and not a field of its own, because the Worker ignores unknown fields. A misspelled field,
  * or a rollback to a version without it, would silently make the key unlimited. An unknown scope is always an error.
  */
-export type KeyScope = Scope | `${PatternId}:${(typeof TENANT_SCOPES)[number]}`;
+export type KeyScope = Scope | `${string}:${(typeof TENANT_SCOPES)[number]}`;
 
 export function isKeyScope(value: unknown): value is KeyScope {
   return (
