@@ -2,13 +2,15 @@
 import type { BatchOperation } from "../../../durable-objects/bloom-sstable/store-write.ts";
 import { assert } from "../../../shared/kernel/assert.ts";
 import { fromBase64 } from "../../../shared/kernel/base64.ts";
+import { mayChangeNumbers, parseExactly } from "../../../shared/kernel/json/kept-numbers.ts";
 import { MINUTE_KEY } from "../../../shared/kernel/operation.ts";
 import { shortHash } from "../../../shared/kernel/short-hash.ts";
 import type { Precondition } from "../../../shared/protocols/records/write.ts";
 import { refuseKey } from "../../http/key-value/problems.ts";
 import { Refusal } from "../../http/problems/problem.ts";
-import { idempotencyMismatch, staleFence } from "../../http/problems/problems.ts";
+import { idempotencyMismatch, invalid, staleFence } from "../../http/problems/problems.ts";
 import { json } from "../../http/reply.ts";
+import { VALUE_BYTES_MAX } from "../../http/request/body.ts";
 import { fenceOf } from "../../http/request/precondition.ts";
 import { opOf } from "../../http/request/write-op.ts";
 import { type StoreCall, writeUntilKnown } from "./ask.ts";
@@ -17,12 +19,18 @@ import type { Operation } from "./schema.ts";
 
 const ENCODER = new TextEncoder();
 
+interface Batch {
+  readonly operations: readonly Operation[];
+}
+
 /** A refusal is the answer to the same batch only. So `idempotency_mismatch` always means that a batch was applied. */
-export async function writeBatch(
-  call: StoreCall,
-  sent: { readonly operations: readonly Operation[] },
-) {
-  const asked = sent.operations.map(operationOf);
+export async function writeBatch(call: StoreCall, sent: Batch) {
+  const asked = withExactNumbers(sent, call.bodyText).map(operationOf);
+  const tooLarge = asked.findIndex(({ content }) => (content?.value.length ?? 0) > VALUE_BYTES_MAX);
+  if (tooLarge >= 0) {
+    const message = `must be at most ${VALUE_BYTES_MAX} bytes`;
+    return invalid("bad_body", [{ at: `body.operations.${tooLarge}.put.value`, message }]);
+  }
   const hasConditions = asked.some((one) => one.condition !== undefined);
   const idempotencyKey = call.header("Idempotency-Key");
   const body = idempotencyKey === undefined ? "" : shortHash(JSON.stringify(sent));
@@ -55,6 +63,17 @@ export async function writeBatch(
     default:
       return refuseKey(written.kind === "too_many_fences" ? written.kind : "ambiguous");
   }
+}
+
+/** The parsed body has rounded numbers, such as ids above 2^53. This takes the JSON values from its text instead. */
+function withExactNumbers({ operations }: Batch, bodyText: string): readonly Operation[] {
+  const hasJson = operations.some(({ put }) => put?.value !== undefined);
+  if (!hasJson || !mayChangeNumbers(bodyText)) return operations;
+  const exact = parseExactly(bodyText) as Batch;
+  return operations.map((operation, at) => {
+    const { put } = operation;
+    return put ? { put: { ...put, value: exact.operations[at]?.put?.value } } : operation;
+  });
 }
 
 function operationOf({ put, delete: target = put }: Operation): BatchOperation {

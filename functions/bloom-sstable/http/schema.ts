@@ -17,11 +17,10 @@ import {
 } from "../../http/key-value/schema.ts";
 import { PAGE_END } from "../../http/key-value/until-found.ts";
 import { alwaysHeld } from "../../http/openapi/always-held.ts";
-import { VALUE_BYTES_MAX } from "../../http/request/body.ts";
 import { IDEMPOTENCY_KEY, KV_FENCE } from "../../http/request/headers.ts";
 import { NAME, Name, NextNames, namesPage } from "../../http/request/names.ts";
-import { isUtf8Within } from "../../http/request/utf8-text.ts";
 
+/** A batch must fit into one row of the log. Its values are never longer when stored than they were sent. */
 const BATCH_BYTES_MAX = 1_024 * 1_024;
 const BATCH_MAX = 1_000;
 const VERSION_CHARACTERS_MAX = 128;
@@ -67,16 +66,10 @@ const TARGET = {
   }),
   ifAbsent: z.boolean().optional().meta({ description: "Only if nothing is stored" }),
 };
-const JsonValue = z
-  .unknown()
-  .refine(
-    (value) => isUtf8Within(JSON.stringify(value) ?? "", VALUE_BYTES_MAX),
-    `must be at most ${VALUE_BYTES_MAX} bytes`,
-  )
-  .meta({
-    description:
-      "Any JSON value, in place of valueBase64. It is stored with the type `application/json`",
-  });
+const JsonValue = z.unknown().meta({
+  description:
+    "Any JSON value, in place of valueBase64. It is stored with the type `application/json`, and its numbers keep all their digits",
+});
 
 /** A repeat is recognised by a hash of the parsed body, also after an upgrade: keep the order of the fields. */
 const Put = z
@@ -109,14 +102,6 @@ const PlainDelete = z.strictObject({ delete: z.strictObject({ key: PlainKey }) }
 
 export type Operation = z.output<typeof PutOrDelete>;
 
-/** A batch must fit into one row of the log, and JSON can be longer than it was sent: `1e20` has 21 digits. */
-function fitsWhenStored(operations: readonly Operation[]): boolean {
-  const texts = operations.map(({ put, delete: target = put }) => {
-    return `${target?.key}${put?.valueBase64 ?? JSON.stringify(put?.value) ?? ""}`;
-  });
-  return isUtf8Within(texts.join(""), BATCH_BYTES_MAX);
-}
-
 export const BATCH = {
   operation: "bloom-sstable.batch",
   summary: "Write and delete several keys together, all or none of them",
@@ -129,7 +114,6 @@ export const BATCH = {
       .array(z.union([PutOrDelete, PlainDelete], OPERATION_RULE))
       .min(1)
       .max(BATCH_MAX)
-      .refine(fitsWhenStored, `must be at most ${BATCH_BYTES_MAX} bytes with numbers written out`)
       .meta(alwaysHeld({ items: { properties: { put: WITH_KEY, delete: WITH_KEY } } })),
   }),
   bodyBytesMax: BATCH_BYTES_MAX,

@@ -74,17 +74,30 @@ describe("a batch with conditions", () => {
     expect([await send(2), await send(3), await send(2)]).toEqual([200, 422, 200]);
   });
 
-  it("is refused if its JSON values grow beyond the size of a batch when they are stored", async ({
+  it("stores the numbers of JSON values as they were sent, and limits their size as sent", async ({
     expect,
   }) => {
-    const name = `s-${crypto.randomUUID()}`;
-    const operations = Array.from({ length: 12 }, (_, at) => put(`k${at}`, { value: "NUMBERS" }));
-    const reply = await exports.default.fetch(`http://x/bloom-sstable/stores/${name}/batch`, {
-      method: "POST",
-      headers: { Authorization: `Bearer ${inject("apiKey")}`, "Content-Type": "application/json" },
-      body: JSON.stringify({ operations }).replaceAll('"NUMBERS"', `[${"1e20,".repeat(10_000)}0]`),
-    });
-    expect([reply.status, await reply.json()]).toMatchObject([400, { code: "bad_body" }]);
+    const store = `http://x/bloom-sstable/stores/s-${crypto.randomUUID()}`;
+    const headers = { Authorization: `Bearer ${inject("apiKey")}` };
+    const stored = async (json: string) => {
+      const reply = await exports.default.fetch(`${store}/batch`, {
+        method: "POST",
+        headers: { ...headers, "Content-Type": "application/json" },
+        body: `{"operations":[{"delete":{"key":"b"}},{"put":{"key":"a","value":${json},"ttlMs":6e4}}]}`,
+      });
+      const text = await reply.text();
+      return reply.ok ? (await exports.default.fetch(`${store}/keys/a`, { headers })).text() : text;
+    };
+    const values = [
+      '{"id":12345678901234567891}',
+      "[1.50,-0,1e400,0.1234567890123456789]",
+      "9007199254740993",
+      `[${"1e20,".repeat(20_000)}0]`,
+    ];
+    for (const json of values) expect(await stored(json)).toBe(json);
+    expect(await stored(`1.${"0".repeat(262_143)}`)).toContain(
+      "body.operations.1.put.value must be at most 262144 bytes",
+    );
   });
 
   it("checks its fencing token for each key, and leaves it with each key only if it is applied", async ({
