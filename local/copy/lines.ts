@@ -7,6 +7,7 @@ import { isUtf8 } from "node:buffer";
 import { closeSync, createReadStream, openSync, readSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { encodingOf, unreadable } from "../command/text-file.ts";
+import { describeEncoding } from "./legacy-encodings.ts";
 
 /** Throws with a sentence for users if there is no such file, or if it is not text. */
 export async function* linesOf(path: string): AsyncGenerator<string> {
@@ -63,6 +64,7 @@ function encodingIn(path: string) {
 /** By the first bytes. */
 const BINARY: readonly (readonly [mark: RegExp, kind: string])[] = [
   [/^(504b0304|d0cf11e0)/, "a workbook or an archive. Save the sheet as CSV UTF-8, or unpack it."],
+  [/^(fffe0000|0000feff)/, "UTF-32. Save it as UTF-8."],
   [/^1f8b/, "compressed with gzip. Unpack it first."],
   [
     /^((?!00)..00(?!00)..00|00(?!00)..00(?!00)..)/,
@@ -70,18 +72,25 @@ const BINARY: readonly (readonly [mark: RegExp, kind: string])[] = [
   ],
 ];
 
+/** The encoding is guessed from so many lines that are not UTF-8. */
+const SAMPLE_LINES = 100;
+
 async function notText(path: string): Promise<Error> {
   if (encodingIn(path) !== "utf-8")
     return new Error(`${path} is damaged UTF-16. Save it as UTF-8.`);
   let number = 0;
+  const invalid: { readonly number: number; readonly bytes: Buffer }[] = [];
   const input = createReadStream(path, "latin1");
   for await (const line of createInterface({ input, crlfDelay: Infinity })) {
     number += 1;
-    if (!isUtf8(Buffer.from(line, "latin1"))) break;
+    const bytes = Buffer.from(line, "latin1");
+    if (!isUtf8(bytes)) invalid.push({ number, bytes });
+    if (invalid.length === SAMPLE_LINES) break;
   }
   input.destroy();
+  const guess = describeEncoding(invalid.map(({ bytes }) => bytes));
   return new Error(
-    `${path}, line ${number}: this is not UTF-8, but probably a Windows code page such as Windows-1252. Save the file as UTF-8; in Excel that is "CSV UTF-8".`,
+    `${path}, line ${invalid[0]?.number}: this is not UTF-8. ${guess} Save the file as UTF-8; in Excel that is "CSV UTF-8". Nothing was imported.`,
   );
 }
 

@@ -4,6 +4,8 @@
  */
 import type { Part } from "../copied.ts";
 import { linesOf } from "../lines.ts";
+import { parseScore } from "./csv-score.ts";
+import { createTotals } from "./csv-totals.ts";
 
 const SEPARATORS = [",", ";", "\t", "|"];
 /** A title may stand above the header. */
@@ -28,9 +30,11 @@ export async function* csvLines(
   if (others.length > 0) say?.(`These columns are left out: ${others.join(", ")}.`);
   let number = 0;
   let sum = 0;
+  const totals = createTotals();
+  let warning: string | null = null;
   let row: string[] = [];
-  const wrong = (what: string) =>
-    new Error(`${file}, line ${number - row.length + 1}: ${what}. Nothing was imported.`);
+  const place = () => `${file}, line ${number - row.length + 1}`;
+  const wrong = (what: string) => new Error(`${place()}: ${what}. Nothing was imported.`);
   for await (const line of linesOf(file)) {
     number += 1;
     row.push(line);
@@ -42,12 +46,19 @@ export async function* csvLines(
     if (entry?.score === sum && /^(grand )?(total|sum)\b/i.test(entry.member)) {
       throw wrong(`${entry.member} is the sum of the rows above, not a member. Remove the row`);
     }
-    sum += entry?.score ?? 0;
+    if (entry !== null) {
+      sum += entry.score;
+      warning = totals.add(entry.score) ? `${place()}: ${sumWarning(entry, board)}` : null;
+    }
     yield* row.map((_, at) => (at === 0 && entry ? JSON.stringify({ board, ...entry }) : ""));
     row = [];
   }
   if (row.length > 0) throw wrong("a quote is not closed where its cell ends");
+  if (warning !== null) say?.(warning);
 }
+
+const sumWarning = ({ member, score }: { member: string; score: number }, board: string) =>
+  `the last row may be a sum: its score ${score} is the sum of rows above it. ${member} is imported as a member. If it is a total, remove it: DELETE /leaderboard/boards/${board}/members/${encodeURIComponent(member)}`;
 
 function entryOf(cells: readonly string[], names: readonly string[]) {
   if (cells.slice(names.length).some((cell) => cell !== "")) {
@@ -58,10 +69,8 @@ function entryOf(cells: readonly string[], names: readonly string[]) {
   if (/^\d([.,]\d+)?E\+\d\d$/.test(member)) {
     return `the member ${member} looks like a long number that a spreadsheet has rounded. Format its column as text`;
   }
-  // Three zeros could be thousands.
-  const digits = /^([+-]?\d+)(?:[.,]00?)?$/.exec(score)?.[1];
-  if (digits !== undefined) return { member, score: Number(digits) };
-  return `score must be a whole number without separators or units, and not ${score}`;
+  const parsed = parseScore(score);
+  return typeof parsed === "number" ? { member, score: parsed } : parsed;
 }
 
 async function columnsOf(file: string): Promise<Columns> {
@@ -71,7 +80,9 @@ async function columnsOf(file: string): Promise<Columns> {
     line += 1;
     first ||= text.trim();
     for (const separator of SEPARATORS) {
-      const names = (cellsOf(text, separator) ?? []).map((name) => name.toLowerCase());
+      const names = (cellsOf(text, separator) ?? []).map((name) =>
+        name.normalize("NFKC").toLowerCase(),
+      );
       const isOnce = (name: string) => names.filter((one) => one === name).length === 1;
       if (isOnce("member") && isOnce("score")) return { line, separator, names };
     }
@@ -82,7 +93,7 @@ async function columnsOf(file: string): Promise<Columns> {
   // Without a header, nothing tells a number that is a member from a score.
   const separator = SEPARATORS.find((one) => {
     const [member = "", score = "", ...more] = cellsOf(first, one) ?? [];
-    return /\p{L}/u.test(member) && /^[+-]?\d+$/.test(score) && more.length === 0;
+    return /\p{L}/u.test(member) && typeof parseScore(score) === "number" && more.length === 0;
   });
   if (separator !== undefined) return { line: 0, separator, names: ["member", "score"] };
   throw new Error(
