@@ -3,8 +3,17 @@
  * The commands of docs/backups.md on a local stack, and the drill: the main Redis is emptied under traffic.
  */
 import { execFile } from "node:child_process";
+import { hash } from "node:crypto";
 import { once } from "node:events";
-import { appendFileSync, cpSync, existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import {
+  appendFileSync,
+  cpSync,
+  existsSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
@@ -73,6 +82,21 @@ const backupIn = (name: string, more: Partial<Backup> = {}): Backup => ({
   ...more,
 });
 
+function editIndex(name: string, fields: object): void {
+  const file = join(folder, name, "backup.json");
+  writeFileSync(file, JSON.stringify({ ...JSON.parse(readFileSync(file, "utf8")), ...fields }));
+}
+
+/** Copies a backup of the boards of one tenant, as a version wrote it that did not record resets. */
+function copyAsLegacy(from: string, to: string): void {
+  cpSync(join(folder, from), join(folder, to), { recursive: true });
+  const [listed] = JSON.parse(readFileSync(join(folder, to, "backup.json"), "utf8")).files;
+  const file = join(folder, to, listed.tenant, "leaderboard.jsonl");
+  const text = readFileSync(file, "utf8").replace(/,"resetAt":\d+/, "");
+  writeFileSync(file, text);
+  editIndex(to, { recordsResets: undefined, files: [{ ...listed, sha256: hash("sha256", text) }] });
+}
+
 const SUMS = { order: "desc", mode: "increment", tie: "earliest" } as const;
 const LATEST = { from: "latest", visibilityMs: 60_000, maxDeliveries: 5 } as const;
 const POLICY = { algorithm: "gcra", limit: 5, windowMs: 1_000, onError: "closed" } as const;
@@ -88,6 +112,8 @@ const scoresOf = async (kv: Client, board: string) =>
   (await kv.leaderboard(board).top()).entries.map(({ member, score }) => `${member} ${score}`);
 
 describe("a backup", () => {
+  let exportSaid: string;
+
   beforeAll(async () => {
     const kv = clientOf();
     for (const [at, keys] of keysOf(kv).entries()) {
@@ -112,7 +138,15 @@ describe("a backup", () => {
     await clientOf("of-policy").rateLimit("api", POLICY).check("cid");
     await clientOf("of-store").store("notes").set("a", 1);
     await clientOf("Of:item").items.set("a", 1);
-    await follow("Make a backup");
+    await kv.topic("unread").send(1);
+    await kv.topic("unread").send(2, { delayMs: 3_600_000 });
+    exportSaid = await follow("Make a backup");
+  });
+
+  it("says what it leaves out", ({ expect }) => {
+    expect(exportSaid).toContain("topic unread are not copied: 1 waiting, 1 delayed.");
+    expect(exportSaid).not.toContain("topic orders");
+    expect(exportSaid).toMatch(/Not in a backup:.*messages.*sessions.*stores that.*tenants/s);
   });
 
   it("has every tenant, and restores what is missing without replacing what is newer", async ({
@@ -124,7 +158,9 @@ describe("a backup", () => {
       keysOf(kv).flatMap((keys) => [keys.delete("lost"), keys.set("newer", "since")]),
     );
     await Promise.all(others.map((keys) => keys.delete("a")));
-    const { text } = await importAll(backupIn("backup"));
+    const said: string[] = [];
+    const { text } = await importAll(backupIn("backup", { say: (line) => said.push(line) }));
+    expect(said.join("\n")).toMatch(/main: Some items of cache-aside already exist.*Some keys/s);
     expect(text.match(/(?<=^ {2})\S+(?=: )/gm)).toEqual([
       "Of:item",
       "main",
@@ -137,6 +173,47 @@ describe("a backup", () => {
     }
     expect(await Promise.all(others.map((keys) => keys.get("a")))).toEqual([1, 1]);
     expect(await scoresOf(kv, "increment")).toEqual(["ann 100", "ben 50"]);
+  });
+
+  it("adds its scores to a board that was reset after it, also if an earlier version made it", async ({
+    expect,
+  }) => {
+    const kv = clientOf("resets");
+    const board = kv.leaderboard("season", SUMS);
+    const path = { board: "season" };
+    const resetAndScore = async (score: number) => {
+      await kv.request("POST /leaderboard/boards/{board}/reset", { path });
+      await board.submit("ada", score);
+    };
+    const part = { tenants: ["resets"], patterns: ["leaderboard"] } as const;
+    const restored = async (name: string) => {
+      await importAll(backupIn(name, part));
+      return await scoresOf(kv, "season");
+    };
+    await board.submit("ada", 70);
+    await exportAll(backupIn("never-reset", part));
+    await resetAndScore(4_200);
+    await exportAll(backupIn("reset", part));
+    copyAsLegacy("reset", "legacy");
+    // The clock of the machine that made a backup must not matter.
+    editIndex("never-reset", { createdAt: "2999-01-01T00:00:00Z" });
+    for (const name of ["reset", "legacy"]) expect(await restored(name)).toEqual(["ada 4200"]);
+    for (const [name, score] of Object.entries({
+      reset: 4_205,
+      legacy: 4_205,
+      "never-reset": 75,
+    })) {
+      await resetAndScore(5);
+      expect([await restored(name), await restored(name)].flat()).toEqual([
+        `ada ${score}`,
+        `ada ${score}`,
+      ]);
+    }
+    // The service still remembers that this backup was added.
+    await kv.request("DELETE /leaderboard/boards/{board}/members/{member}", {
+      path: { ...path, member: "ada" },
+    });
+    expect(await restored("never-reset")).toEqual(["ada 70"]);
   });
 
   it("fails unless what it cannot read has no database at all", async ({ expect }) => {
@@ -252,6 +329,9 @@ describe("a backup", () => {
     });
     while (!isRestored && accepted.length < SALES_MAX) await sell();
     expect(await restoring).toContain("orders exists with 4 partitions instead of 2");
+    expect(await restoring).toMatch(
+      /Not in a backup:.*tenant main, so it gets 404 for the records of of-board, of-policy\./s,
+    );
     await sell();
     consumers.push(consume("bills"));
     const counts = () =>

@@ -17,14 +17,17 @@ import { dirname, join } from "node:path";
 import * as z from "zod";
 import type { Client } from "../../shared/client/index.ts";
 import { hash32 } from "../../shared/kernel/hash32.ts";
-import { ServiceFailed } from "./copied.ts";
+import { type Part, ServiceFailed } from "./copied.ts";
 import type { Copy } from "./export-file.ts";
+import { leftOutOf, otherTenantsNotice } from "./not-restored.ts";
 import { storesAt } from "./patterns/key-values.ts";
 import { COPIED_NAMES, type CopiedPattern, copiedAt } from "./patterns/patterns.ts";
 
 export interface Backup extends Copy {
   /** Without a tenant: that of the API key. */
   readonly clientOf: (tenant?: string) => Client;
+  /** The tenant of the API key. An older service does not report it. */
+  readonly keyTenant?: string | undefined;
   /** Only these; null for all. */
   readonly tenants: readonly string[] | null;
   readonly patterns: readonly CopiedPattern[] | null;
@@ -41,6 +44,8 @@ const INDEX = "backup.json";
 const Index = z.object({
   format: z.literal(1),
   createdAt: z.string(),
+  /** A board that had been reset has `resetAt`. Earlier versions did not write it. */
+  recordsResets: z.boolean().default(false),
   files: z.array(
     z.object({
       tenant: z.string(),
@@ -88,10 +93,10 @@ export async function exportAll(backup: Backup): Promise<Ended> {
     }
   }
   await expectTenants(backup, files);
-  const index = { format: 1, createdAt: new Date().toISOString(), files };
+  const index = { format: 1, createdAt: new Date().toISOString(), recordsResets: true, files };
   writeFileSync(join(partial, INDEX), `${JSON.stringify(index, null, 2)}\n`);
   renameSync(partial, folder);
-  return { isComplete: true, text: `${folder} has ${summaryOf(files)}` };
+  return { isComplete: true, text: `${folder} has ${summaryOf(files)}\n${leftOutOf(backup)}` };
 }
 
 /** A tenant that was named and has no records must at least exist. */
@@ -110,7 +115,8 @@ async function expectTenants({ tenants, clientOf }: Backup, files: readonly List
 /** A file that fails does not keep the others from being restored. @throws Error with sentences for users */
 export async function importAll(backup: Backup): Promise<Ended> {
   const { file: folder, say } = backup;
-  const { createdAt, files } = await chosenFiles(backup);
+  const { createdAt, recordsResets, files } = await chosenFiles(backup);
+  const legacyBackupAtMs = recordsResets ? undefined : Date.parse(createdAt);
   say(`The backup is from ${createdAt}.`);
   const failures: { readonly pattern: string; readonly text: string; readonly isDown: boolean }[] =
     [];
@@ -122,7 +128,11 @@ export async function importAll(backup: Backup): Promise<Ended> {
     if (failures.some((one) => one.isDown && one.pattern === pattern)) continue;
     try {
       const file = join(folder, pathOf(source));
-      const done = await fileAt(backup, source).importFrom({ ...backup, file, copy: null });
+      const done = await fileAt(backup, { ...source, legacyBackupAtMs }).importFrom({
+        ...backup,
+        file,
+        copy: null,
+      });
       if (!done.isComplete) return { isComplete: false, text: "Not everything is restored." };
       expired += done.expired;
     } catch (error) {
@@ -131,7 +141,10 @@ export async function importAll(backup: Backup): Promise<Ended> {
       failures.push({ pattern, text: failure(source, error), isDown });
     }
   }
+  const tenants = files.map(({ tenant }) => tenant);
+  const notices = [leftOutOf(backup), ...otherTenantsNotice(tenants, backup.keyTenant)];
   if (failures.length > 0) {
+    for (const notice of notices) say(notice);
     const patterns = new Set(failures.map(({ pattern }) => pattern));
     const rest = `All other patterns are restored. Remove the cause, and repeat the command with --pattern ${[...patterns]}.`;
     throw new Error([...failures.map(({ text }) => text), rest].join("\n"));
@@ -140,12 +153,15 @@ export async function importAll(backup: Backup): Promise<Ended> {
     expired === 0
       ? ""
       : `\n${expired} of them were left out: they have expired, or their window is gone.`;
-  return { isComplete: true, text: `Restored: ${summaryOf(files)}${left}` };
+  return {
+    isComplete: true,
+    text: [`Restored: ${summaryOf(files)}${left}`, ...notices].join("\n"),
+  };
 }
 
 /** Those that have records. Throws if one is not as it was written. */
 async function chosenFiles({ file: folder, tenants, patterns }: Backup) {
-  const { createdAt, files: all } = readIndex(folder);
+  const { files: all, ...index } = readIndex(folder);
   const missing =
     tenants?.find((name) => !all.some(({ tenant }) => tenant === name)) ??
     patterns?.find(
@@ -162,7 +178,7 @@ async function chosenFiles({ file: folder, tenants, patterns }: Backup) {
     if (existsSync(file) && (await contentOf(file)).sha256 === listed.sha256) continue;
     throw new Error(`${file} is missing, or is not as the export wrote it. Nothing was imported.`);
   }
-  return { createdAt, files };
+  return { ...index, files };
 }
 
 function readIndex(folder: string) {
@@ -187,7 +203,7 @@ async function tenantsAt(client: Client): Promise<string[]> {
   return [...tenants].sort();
 }
 
-function fileAt({ clientOf, say }: Backup, source: Source) {
+function fileAt({ clientOf, say }: Backup, source: Source & Pick<Part, "legacyBackupAtMs">) {
   const { tenant } = source;
   const told = (sentence: string) => say(`Tenant ${tenant}: ${sentence}`);
   return copiedAt(clientOf(tenant), { ...source, prefix: "", isBackup: true, say: told });

@@ -40,6 +40,8 @@ export interface Part {
   readonly prefix: string;
   /** Of `--all`: its import adds what is lost, and keeps what was written since. */
   readonly isBackup?: boolean;
+  /** When the backup was made, if it is from a version that did not record the resets of boards. */
+  readonly legacyBackupAtMs?: number | undefined;
   /** Tells users what was done otherwise than the file says. */
   readonly say?: (sentence: string) => void;
 }
@@ -143,9 +145,19 @@ export function differenceOf(
   return `${thing} exists with ${field} ${text(stored, field)} instead of ${text(wanted, field)}, which cannot change.`;
 }
 
-/** A key with `If-None-Match` that exists already is no fault. */
-export const unlessPresent = (error: Told["error"]): Told["error"] =>
-  error?.code === "precondition_failed" ? undefined : error;
+/** Ends a notice that a backup did not overwrite something. */
+export const HOW_TO_REPLACE = "To replace them, import their file without --all.";
+
+/** Like `refusalOf`, for a write with `If-None-Match`. A record that already exists is no error, but the user is told. */
+export function refusalUnlessPresent(
+  error: Told["error"],
+  records: string,
+  { say }: Part,
+): string | null {
+  if (error?.code !== "precondition_failed") return refusalOf(error);
+  say?.(`Some ${records} already exist, and keep their current values. ${HOW_TO_REPLACE}`);
+  return null;
+}
 
 interface Revised {
   readonly definitionRevision?: number | undefined;

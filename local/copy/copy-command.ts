@@ -34,7 +34,7 @@ const isPattern = (name: string): name is CopiedPattern => NAMES.includes(name);
 export const COPY_OPTIONS = {
   all: {
     kind: "flag",
-    help: "a backup: every tenant, pattern and store, in a folder. Needs the scope operator",
+    help: "a backup of all tenants, in a folder, without messages, sessions or locks. Needs the scope operator",
   },
   pattern: {
     kind: "text",
@@ -78,7 +78,7 @@ export interface CopyArguments {
 
 /** What a command does. */
 export interface CopyWork {
-  one(copied: CopiedFile, copy: Copy): Promise<Ended>;
+  one(copied: CopiedFile, copy: Copy, scope: Pick<Backup, "tenants" | "keyTenant">): Promise<Ended>;
   all(backup: Backup): Promise<Ended>;
 }
 
@@ -128,13 +128,22 @@ async function start(
   if (misfit !== undefined) throw new CopyArgumentError(misfit);
   if (operands.length > 1) throw new CopyArgumentError(`Name one file, not ${operands.length}.`);
   const { url, key } = serviceOf(options);
-  if (options.all || tenants !== null) await expectOperator(clientOf({ url, key }));
+  const needsOperator = options.all || tenants !== null;
+  const keyTenant = needsOperator ? await expectOperator(clientOf({ url, key })) : undefined;
   const repeat = options.anew ? "anew" : options.unchecked ? "unchecked" : undefined;
   const [pattern] = patterns ?? [];
   if (options.all || pattern === undefined) {
     const folder = { file: resolve(operands[0] ?? "backup"), copy: copyName(key, url) };
     const inTenant = (tenant?: string) => clientOf({ url, key }, tenant);
-    return await work.all({ ...shown, ...folder, repeat, patterns, tenants, clientOf: inTenant });
+    return await work.all({
+      ...shown,
+      ...folder,
+      repeat,
+      patterns,
+      tenants,
+      keyTenant,
+      clientOf: inTenant,
+    });
   }
   const { store, prefix, board } = options;
   const place = { pattern, store: store ?? "", prefix: prefix ?? "" };
@@ -145,7 +154,7 @@ async function start(
   });
   const file = resolve(operands[0] ?? (board ? `${board}.csv` : `${store ?? pattern}.jsonl`));
   const copy = copyName(key, url, ...Object.values(place), ...(tenants ?? []));
-  return await work.one(copied, { ...shown, file, copy, repeat });
+  return await work.one(copied, { ...shown, file, copy, repeat }, { tenants, keyTenant });
 }
 
 function patternOf(name: string): CopiedPattern {
@@ -172,15 +181,16 @@ function misfitOf({ all, pattern, store, tenant, prefix, board, anew, unchecked 
   return rules.find(([isBroken]) => isBroken)?.[1];
 }
 
-/** An earlier version ignores `Kv-Tenant`, and so would mix all tenants up. */
-async function expectOperator(client: Client): Promise<void> {
-  const { error } = await client.request("GET /tenants");
+/** Returns the tenant of the API key. An earlier version ignores `Kv-Tenant`, and so would mix all tenants up. */
+async function expectOperator(client: Client): Promise<string | undefined> {
+  const { data, error } = await client.request("GET /tenants");
   if (isTooOld(error)) {
     throw new Error(
       "--all and --tenant need the whole service, in a version that has GET /tenants.",
     );
   }
-  if (error !== undefined) throw new ServiceFailed(error);
+  if (data === undefined) throw new ServiceFailed(error);
+  return data.callerTenant;
 }
 
 function serviceOf({ target, key, data }: Options) {

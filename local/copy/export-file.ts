@@ -63,6 +63,14 @@ export async function exportFile<Entry>(
       written = start;
     }
     if (page.isStart) start = written;
+    for (const [at, line] of page.lines.entries()) {
+      // Other programs can write rows into Postgres that the API would not accept.
+      const fault = copied.parse(JSON.parse(line), line);
+      if (typeof fault !== "string") continue;
+      wish.say?.(
+        `${file}, line ${written.records + at + 1}: ${fault}. The file cannot be imported. Fix that record in the service, and export again.`,
+      );
+    }
     const text = page.lines.map((line) => `${line}\n`).join("");
     appendFileSync(partial, text);
     written = {

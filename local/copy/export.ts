@@ -6,11 +6,12 @@ import { readCommandLine } from "../command/command-line.ts";
 import { commandText } from "../command/origin.ts";
 import { exportAll } from "./backup.ts";
 import { COPY_FILE, COPY_OPTIONS, runCopy } from "./copy-command.ts";
+import { leftOutOf } from "./not-restored.ts";
 
 const { options, operands } = readCommandLine({
   usage: commandText("export"),
   summary:
-    "Copies what a pattern has into a file, or with --all everything into a folder. An interrupted copy goes on when the command is repeated.",
+    "Copies what a pattern has into a file, or with --all a backup into a folder. An interrupted copy goes on when the command is repeated.",
   options: {
     ...COPY_OPTIONS,
     prefix: {
@@ -20,6 +21,7 @@ const { options, operands } = readCommandLine({
     },
   },
   operands: COPY_FILE,
+  more: leftOutOf({ patterns: null, tenants: null }),
 });
 
 await runCopy(

@@ -6,6 +6,7 @@ import { readCommandLine } from "../command/command-line.ts";
 import { commandText } from "../command/origin.ts";
 import { importAll } from "./backup.ts";
 import { COPY_FILE, COPY_OPTIONS, runCopy } from "./copy-command.ts";
+import { otherTenantsNotice } from "./not-restored.ts";
 
 const { options, operands } = readCommandLine({
   usage: commandText("import"),
@@ -29,13 +30,12 @@ await runCopy(
   { options, operands },
   {
     all: importAll,
-    async one(copied, copy) {
+    async one(copied, copy, { tenants, keyTenant }) {
       const { records, expired, isComplete } = await copied.importFrom(copy);
       const left = expired === 0 ? "" : ` ${expired} were left out: they have expired.`;
-      return {
-        isComplete,
-        text: `${records.toLocaleString("en-US")} records were written.${left}`,
-      };
+      const written = `${records.toLocaleString("en-US")} records were written.${left}`;
+      const notices = otherTenantsNotice(tenants ?? [], keyTenant);
+      return { isComplete, text: [written, ...notices].join("\n") };
     },
   },
 );

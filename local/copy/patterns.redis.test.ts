@@ -382,13 +382,27 @@ describe("a copy of", () => {
   }) => {
     const policy = { algorithm: "gcra", limit: 5, windowMs: 1_000, onError: "open" } as const;
     const limits = [];
+    const said = [];
     for (const revision of [1, 2]) {
       const name = `raised-${revision}`;
       await client.rateLimit(name, { ...policy, limit: 9, revision }).check("ann");
-      await restoredLine("rate-limiting", { policy: name, ...policy });
+      said.push(await restoredLine("rate-limiting", { policy: name, ...policy }));
       limits.push((await client.rateLimit(name).check("ann")).limit);
     }
     expect(limits).toEqual([5, 9]);
+    expect(said).toEqual(["", expect.stringContaining("has a higher revision")]);
+  });
+
+  it("a group says that it keeps a raised revision", async ({ expect }) => {
+    const line = {
+      topic: "raised",
+      group: "g",
+      from: "earliest",
+      visibilityMs: 1_000,
+      maxDeliveries: 3,
+    };
+    expect(await restoredLine("line-streams", { ...line, definitionRevision: 2 })).toBe("");
+    expect(await restoredLine("line-streams", line)).toContain("has a higher revision");
   });
 
   it("a group from earliest gets what it has skipped since it was made from latest", async ({

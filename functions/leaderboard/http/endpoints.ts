@@ -6,6 +6,7 @@ import { revisionQuery } from "../../http/definition-revision.ts";
 import type { EndpointSpec } from "../../http/endpoint.ts";
 import { PAGE_END } from "../../http/key-value/until-found.ts";
 import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
+import { JSON_DEPTH_MAX } from "../../http/request/json-depth.ts";
 import { KEYS_LOOKED_AT } from "../board-list.ts";
 import {
   AmongReply,
@@ -166,11 +167,14 @@ export const RESTORE = {
   mutates: true,
   params: BoardParams,
   body: RestoreBody,
+  // Metadata sits two levels deeper than in a single submit, and all that a submit accepts must be restorable.
+  bodyDepthMax: JSON_DEPTH_MAX + 2,
   example: { scores: [{ member: "ann", score: 120 }] },
   replies: {
     204: {
       description:
         "The ranking has these scores. Equal ones were reached in the order of the request",
+      headers: { "Idempotency-Replayed": "`true` when this requestId was already applied" },
     },
   },
   problems: {

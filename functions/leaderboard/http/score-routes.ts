@@ -53,7 +53,9 @@ export const scoreRoutes = [
     if (submissions instanceof Refusal) return submissions;
     const period = window && endsAt !== undefined ? { window, endsAtMs: endsAt } : null;
     const restored = await restoreScores(accessOf(call), board, submissions, period, how);
-    return restored.kind === "done" ? empty(204) : refuseScores(restored, inScores);
+    if (restored.kind !== "done") return refuseScores(restored, inScores);
+    if (restored.isReplay) call.setHeader("Idempotency-Replayed", "true");
+    return empty(204);
   }),
 ];
 

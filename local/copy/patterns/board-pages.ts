@@ -100,6 +100,7 @@ async function readDefinition(
   if (error?.code === "no_such_board") return { lines: [], next: afterBoard(place) };
   if (data === undefined) throw new ServiceFailed(error);
   const { revision: _, createdAt, ...definition } = data;
+  const history = { createdAt, resetAt: resetAtOf(data) };
   // The current period first: if it ends meanwhile, it is read again as the previous one.
   const windows = definition.windows.flatMap((window) => [
     { window, period: "current" as const },
@@ -107,9 +108,18 @@ async function readDefinition(
   ]);
   return {
     isStart: true,
-    lines: [JSON.stringify({ ...definition, ...(isBackup && { createdAt }) })],
+    lines: [JSON.stringify({ ...definition, ...(isBackup && history) })],
     next: { ...place, rankings: [{}, ...windows] },
   };
+}
+
+/** When the board was last reset, by the store's clock. A revision ends with the time at which it began. */
+export function resetAtOf(board: {
+  readonly revision: string;
+  readonly createdAt: number;
+}): number | undefined {
+  const beganAt = Number(/-(\d+)$/.exec(board.revision)?.[1]);
+  return beganAt > board.createdAt ? beganAt : undefined;
 }
 
 interface Reading {

@@ -22,8 +22,8 @@ import {
   validate,
 } from "../copied.ts";
 import { createBoardReader, WINDOWS } from "./board-pages.ts";
-import { createScoreWriter } from "./board-scores.ts";
-import { anyText, createdAt, faultOf, name, shapeOf, sizeFault, time } from "./line-shape.ts";
+import { createScoreWriter, type Original } from "./board-scores.ts";
+import { anyText, faultOf, name, shapeOf, sizeFault, time, timestamp } from "./line-shape.ts";
 
 /** The `tie` of boards where the last one to reach a score is ahead. */
 const LATEST = "latest";
@@ -32,7 +32,7 @@ type Definition = Operations["PUT /leaderboard/boards/{board}"]["input"]["body"]
 
 /** The service checks the definition. */
 const boardShape = z.looseObject(
-  { board: name("board"), createdAt },
+  { board: name("board"), createdAt: timestamp("createdAt"), resetAt: timestamp("resetAt") },
   "it must be an object in braces",
 );
 
@@ -42,7 +42,12 @@ const entryShape = shapeOf({
     /^\P{Cc}*$/u,
     "member must not have control characters",
   ),
-  score: z.int("score must be a whole number"),
+  score: z.int({
+    error: ({ code }) =>
+      code === "invalid_type"
+        ? "score must be a whole number"
+        : `score must be between ${Number.MIN_SAFE_INTEGER} and ${Number.MAX_SAFE_INTEGER}`,
+  }),
   metadata: z.unknown().optional(),
   window: z.enum(WINDOWS, `window must be one of ${WINDOWS.join(", ")}`).optional(),
   endsAt: time("endsAt").optional(),
@@ -86,7 +91,7 @@ export function boardsAt(client: Client, part: Part): Copied<Entry> {
         const board = checked.boards.get(first.entry.board);
         const entries = stretch as Line<EntryLine>[];
         const ordered = board?.tie === LATEST ? reachedOrder(entries) : entries;
-        leftOut += await writeScores(ordered, board?.copiedCreatedAt);
+        leftOut += await writeScores(ordered, board?.original);
       }
       return leftOut;
     },
@@ -95,8 +100,7 @@ export function boardsAt(client: Client, part: Part): Copied<Entry> {
 
 /** As the board will be when its entries are written. */
 interface KnownBoard extends Definition {
-  /** `createdAt` of the board that the file is a copy of. */
-  readonly copiedCreatedAt?: number | undefined;
+  readonly original?: Original;
 }
 
 const FIELDS = ["order", "mode", "tie", "windows", "rankMode", "dense", "timeZone"];
@@ -130,10 +134,8 @@ function createChecks(client: Client, part: Part) {
       const conflict = both && differenceOf(`The board ${board}`, FIELDS, both);
       if (conflict && !isBackup) throw new EntryRefused(line, `${conflict} Delete it first.`);
       if (conflict) say?.(`${conflict} It gets the entries all the same.`);
-      boards.set(board, {
-        ...(stored ?? wanted),
-        copiedCreatedAt: (line.entry as BoardLine).createdAt,
-      });
+      const { createdAt, resetAt } = line.entry as BoardLine;
+      boards.set(board, { ...(stored ?? wanted), original: { createdAt, resetAt } });
       return;
     }
     const { window, member } = line.entry;
@@ -155,8 +157,10 @@ function createChecks(client: Client, part: Part) {
   return { boards, replaced, check };
 }
 
-const definitionOf = ({ board: _, createdAt: __, ...definition }: Record<string, unknown>) =>
-  definition as unknown as Definition;
+function definitionOf(line: Record<string, unknown>): Definition {
+  const { board: _board, createdAt: _createdAt, resetAt: _resetAt, ...definition } = line;
+  return definition as unknown as Definition;
+}
 
 function parseEntry(json: unknown, line: string): Entry | string {
   const isEntry = ["member", "score"].some((field) => Object.hasOwn(Object(json), field));
@@ -165,7 +169,7 @@ function parseEntry(json: unknown, line: string): Entry | string {
   const entry = parsed.data as Entry;
   if (!isEntry || entry["metadata"] === undefined) return entry;
   const { metadata } = parseExactly(line) as EntryLine;
-  const limits = { bytesMax: LIMITS.metadataBytes, depth: 3 };
+  const limits = { bytesMax: LIMITS.metadataBytes, depth: 1 };
   return sizeFault("metadata", metadata, limits) ?? { ...entry, metadata };
 }
 

@@ -10,9 +10,8 @@ import { LIMITS } from "../../../shared/limits.ts";
 import {
   type Copied,
   type Part,
-  refusalOf,
+  refusalUnlessPresent,
   ServiceFailed,
-  unlessPresent,
   writeEach,
 } from "../copied.ts";
 import { faultOf, name, shapeOf, sizeFault } from "./line-shape.ts";
@@ -29,9 +28,9 @@ const shape = shapeOf({
   value: z.unknown().refine((value) => value !== undefined, "value is missing"),
 });
 
-export const itemsAt = (client: Client, { prefix, isBackup }: Part): Copied<Item> => ({
+export const itemsAt = (client: Client, part: Part): Copied<Item> => ({
   async read(cursor) {
-    const query = { prefix, cursor, limit: PAGE_ITEMS };
+    const query = { prefix: part.prefix, cursor, limit: PAGE_ITEMS };
     const answer = await client.request("GET /cache-aside/items", { query });
     if (answer.data === undefined) throw new ServiceFailed(answer.error);
     const { items, cursor: next } = await exactData(answer);
@@ -54,10 +53,10 @@ export const itemsAt = (client: Client, { prefix, isBackup }: Part): Copied<Item
         const put = {
           path: { id },
           body: value,
-          headers: isBackup ? { "If-None-Match": "*" as const } : {},
+          headers: part.isBackup ? { "If-None-Match": "*" as const } : {},
         };
         const { error } = await client.request("PUT /cache-aside/items/{id}", put);
-        return refusalOf(unlessPresent(error));
+        return refusalUnlessPresent(error, "items of cache-aside", part);
       },
     );
     return 0;

@@ -50,8 +50,8 @@ describe("a record in a file", () => {
       ],
       [{ key: "b", value: "x".repeat(262_145) }, "value must be at most 262144 bytes"],
       [
-        { key: "b", value, contentType: "ü" },
-        "contentType must be 1 to 255 printable ASCII characters",
+        { key: "b", value, contentType: "a\nb" },
+        "contentType must be 1 to 255 characters on one line",
       ],
       [{ key: "b", value, expiresAt: "2999-01-01T00:00:00Z" }, "expiresAt must be within 366 days"],
       [[1], "it must be an object in braces"],

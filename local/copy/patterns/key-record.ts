@@ -24,7 +24,10 @@ const TEXT_TYPE = "text/plain; charset=utf-8";
 const shape = shapeOf({
   key: anyText("key", LIMITS.keyBytes),
   contentType: text("contentType")
-    .regex(/^[ -~]{1,255}$/, "contentType must be 1 to 255 printable ASCII characters")
+    .refine(
+      (type) => /^[^\0\r\n\p{Cs}]+$/u.test(type) && type.length <= LIMITS.contentTypeCharacters,
+      `contentType must be 1 to ${LIMITS.contentTypeCharacters} characters on one line`,
+    )
     .optional(),
   value: text("value").optional(),
   valueBase64: z.base64("valueBase64 must be base64").optional(),

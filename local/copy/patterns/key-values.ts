@@ -10,9 +10,9 @@ import {
   isTooOld,
   type Part,
   refusalOf,
+  refusalUnlessPresent,
   ServiceFailed,
   type Told,
-  unlessPresent,
   writeEach,
 } from "../copied.ts";
 import { type KeyRecord, parseRecord, recordLine } from "./key-record.ts";
@@ -68,7 +68,11 @@ interface ListQuery {
 
 interface Put {
   readonly query: { readonly ttlMs?: number };
-  readonly headers: { readonly "Content-Type": string; readonly "If-None-Match"?: "*" };
+  readonly headers: {
+    readonly "Content-Type": string;
+    readonly "Kv-Content-Type"?: string;
+    readonly "If-None-Match"?: "*";
+  };
   readonly body: Uint8Array<ArrayBuffer>;
 }
 
@@ -106,10 +110,8 @@ export interface KeyPlace extends Part {
   readonly store: string;
 }
 
-export function keyValuesAt(
-  client: Client,
-  { pattern, store, prefix, isBackup }: KeyPlace,
-): Copied<KeyRecord> {
+export function keyValuesAt(client: Client, place: KeyPlace): Copied<KeyRecord> {
+  const { pattern, store, prefix, isBackup } = place;
   const calls: Calls = KEY_VALUE_PATTERNS[pattern](client, store);
   return {
     async read(cursor) {
@@ -140,16 +142,26 @@ export function keyValuesAt(
           async ({ key, contentType, value, expiresAtMs }) => {
             const query = lifeOf(expiresAtMs);
             const headers = {
-              "Content-Type": contentType,
+              ...typeHeaders(contentType),
               ...(isBackup && { "If-None-Match": "*" as const }),
             };
             const { error } = await calls.put(key, { query, headers, body: value });
-            return refusalOf(unlessPresent(error));
+            return refusalUnlessPresent(error, `keys of ${pattern}`, place);
           },
         );
       }
       return lines.length - alive.length;
     },
+  };
+}
+
+/** An older service ignores `Kv-Content-Type`, and stores the closest type that `fetch` can send. */
+function typeHeaders(type: string): Put["headers"] {
+  if (/^[ -~]+$/.test(type) && type === type.trim()) return { "Content-Type": type };
+  return {
+    // `fetch` sends each character as one byte, and the service reads UTF-8.
+    "Content-Type": Buffer.from(type.replace(/\p{Cc}/gu, " ")).toString("latin1"),
+    "Kv-Content-Type": encodeURIComponent(type),
   };
 }
 

@@ -4,6 +4,7 @@
  */
 import * as z from "zod";
 import { NAME_FORM } from "../../../shared/config/main-redis.ts";
+import { isKeptNumber } from "../../../shared/kernel/json/kept-numbers.ts";
 import { LIMITS } from "../../../shared/limits.ts";
 
 export const text = (field: string) =>
@@ -34,9 +35,11 @@ export function sizeFault(
 ): string | null {
   let level = [value];
   for (let deep = depth; level.length > 0; deep += 1) {
-    const nested = level.filter((one) => typeof one === "object" && one !== null);
+    const nested = level.filter(
+      (one) => typeof one === "object" && one !== null && !isKeptNumber(one),
+    );
     if (nested.length > 0 && deep >= LIMITS.jsonDepth) return `${field} is nested too deep`;
-    level = nested.flatMap((one) => Object.values(one));
+    level = nested.flatMap((one) => Object.values(Object(one)));
   }
   const isSmall = Buffer.byteLength(JSON.stringify(value)) <= bytesMax;
   return isSmall ? null : `${field} must be at most ${bytesMax} bytes`;
@@ -66,4 +69,5 @@ const REVISION = "definitionRevision must be an integer from 1 on";
 
 export const definitionRevision = z.int(REVISION).min(1, REVISION).optional();
 
-export const createdAt = z.int("createdAt must be milliseconds since 1970").min(1).optional();
+export const timestamp = (field: string) =>
+  z.int(`${field} must be milliseconds since 1970`).min(1).optional();

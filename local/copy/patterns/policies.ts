@@ -61,7 +61,12 @@ export function policiesAt(client: Client, part: Part): Copied<Policy> {
     if (stored === null) return false;
     const conflict = conflictOf(stored, line);
     if (conflict !== null) say?.(`${conflict} It stays as it is.`);
-    return conflict !== null || isRaised(stored, line);
+    const isNewer = isRaised(stored, line);
+    if (isNewer)
+      say?.(
+        `The policy ${line.policy} has a higher revision than in the backup, and keeps its settings.`,
+      );
+    return conflict !== null || isNewer;
   };
   return {
     async read() {

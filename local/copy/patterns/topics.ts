@@ -21,16 +21,22 @@ import {
   storedIn,
   validate,
 } from "../copied.ts";
-import { createdAt, definitionRevision, faultOf, name } from "./line-shape.ts";
+import { definitionRevision, faultOf, name, timestamp } from "./line-shape.ts";
 
 const PAGE_TOPICS = 20;
 
 type TopicBody = Operations["PUT /line-streams/topics/{topic}"]["input"]["body"];
 type GroupBody = Operations["PUT /line-streams/topics/{topic}/groups/{group}"]["input"]["body"];
+type Stats = Operations["GET /line-streams/topics/{topic}/stats"]["data"];
 
 /** The service checks the rest. */
 const shape = z.looseObject(
-  { topic: name("topic"), group: name("group").optional(), definitionRevision, createdAt },
+  {
+    topic: name("topic"),
+    group: name("group").optional(),
+    definitionRevision,
+    createdAt: timestamp("createdAt"),
+  },
   "it must be an object in braces",
 );
 
@@ -42,7 +48,7 @@ export const topicsAt = (client: Client, part: Part): Copied<Entry> => ({
     const { data, error } = await client.request("GET /line-streams/topics", { query });
     if (data === undefined) throw new ServiceFailed(error);
     const lines: string[] = [];
-    for (const { topic } of data.topics) lines.push(...(await linesOf(client, topic)));
+    for (const { topic } of data.topics) lines.push(...(await linesOf(client, topic, part)));
     return { lines, next: data.cursor };
   },
   parse(json) {
@@ -73,11 +79,13 @@ export const topicsAt = (client: Client, part: Part): Copied<Entry> => ({
 });
 
 /** None if the topic was deleted meanwhile. */
-async function linesOf(client: Client, topic: string): Promise<string[]> {
+async function linesOf(client: Client, topic: string, { say }: Part): Promise<string[]> {
   const path = { topic };
   const stored = await client.request("GET /line-streams/topics/{topic}", { path });
   const stats = await client.request("GET /line-streams/topics/{topic}/stats", { path });
   if (refusalOf(stored.error ?? stats.error) !== null) return [];
+  const unfinished = stats.data && unfinishedIn(stats.data);
+  if (unfinished) say?.(`The messages of the topic ${topic} are not copied: ${unfinished}.`);
   const { partitions, maxLength, retentionMs } = stored.data ?? {};
   const limits = { maxLength: maxLength ?? undefined, retentionMs: retentionMs ?? undefined };
   const lines = [JSON.stringify({ topic, partitions, ...limits })];
@@ -89,6 +97,20 @@ async function linesOf(client: Client, topic: string): Promise<string[]> {
     lines.push(JSON.stringify({ ...data, createdAt }));
   }
   return lines;
+}
+
+/** Such as `2 waiting, 1 delayed`; empty if the groups have finished all messages. */
+function unfinishedIn({ length, delayed, groups }: Stats): string {
+  const backlogs = groups.map(({ lag, pending }) => lag + pending);
+  const counts = {
+    waiting: groups.length === 0 ? length : Math.max(...backlogs),
+    delayed,
+    "dead-lettered": groups.reduce((sum, { dead }) => sum + dead, 0),
+  };
+  return Object.entries(counts)
+    .filter(([, count]) => count > 0)
+    .map(([state, count]) => `${count.toLocaleString("en-US")} ${state}`)
+    .join(", ");
 }
 
 async function putTopic(client: Client, { topic, ...settings }: Entry, part: Part) {
@@ -124,13 +146,18 @@ async function putGroup(client: Client, line: Entry, part: Part) {
   const stored = await storedGroup(client, line, part);
   const conflict = conflictOf(stored, line);
   if (conflict !== null) say?.(conflict);
+  const isNewer = isBackup && isRaised(stored, line);
+  if (isNewer)
+    say?.(
+      `The group ${line.topic}/${line.group} has a higher revision than in the backup, and keeps its settings.`,
+    );
   const {
     topic,
     group = "",
     definitionRevision,
     createdAt: _,
     ...settings
-  } = (isBackup && isRaised(stored, line) && stored) || line;
+  } = (isNewer && stored) || line;
   const body = { ...settings, ...(stored && { from: stored.from }) } as unknown as GroupBody;
   // A line has no time if an earlier version wrote it, or if the original was not from `latest`. Then a group that is not the
   // original gets all that its topic has.

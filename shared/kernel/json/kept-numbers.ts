@@ -6,6 +6,7 @@
 /** ECMA-262, "JSON.parse source text access". TypeScript does not know it yet; a runtime without it rounds. */
 interface Json {
   readonly rawJSON?: (text: string) => unknown;
+  readonly isRawJSON?: (value: unknown) => boolean;
 }
 
 /** The reviver's third argument. */
@@ -37,6 +38,11 @@ export function parseExactly(
     const isChanged = typeof value === "number" && `${value}` !== source;
     return isChanged && isKept(value) ? rawJSON(source) : value;
   });
+}
+
+/** Whether this is a number that `parseExactly` has kept. Its `typeof` is "object". */
+export function isKeptNumber(value: unknown): boolean {
+  return (JSON as Json).isRawJSON?.(value) ?? false;
 }
 
 /**

@@ -1,0 +1,53 @@
+/**
+ * @module
+ * What a user could wrongly expect to find after a restore, in the words that `export --all` and `import` print.
+ */
+import type { CopiedPattern } from "./patterns/patterns.ts";
+
+interface Selection {
+  /** Null for all. */
+  readonly patterns: readonly CopiedPattern[] | null;
+  readonly tenants: readonly string[] | null;
+}
+
+const ON_NODES = ["coordinator-ring", "quorum-consistency", "sharding-replica"] as const;
+
+/** The kinds of data that no backup has, as far as they concern the selected patterns. */
+export function leftOutOf({ patterns, tenants }: Selection): string {
+  const has = (...names: readonly CopiedPattern[]) =>
+    names.some((name) => patterns?.includes(name) ?? true);
+  const kinds: readonly (readonly [applies: boolean, text: string])[] = [
+    [has("line-streams"), "messages: waiting, delayed, unacknowledged and dead letters"],
+    [true, "sessions with their carts, locks, and remembered idempotency keys"],
+    [has("rate-limiting"), "what callers have used or reserved of their rate limits"],
+    [has("cache-aside"), "values of kv.cached, and rows whose id is not a valid item id"],
+    [has(...ON_NODES, "bloom-sstable", "cache-aside"), "versions and fencing tokens"],
+    [
+      has("bloom-sstable"),
+      "stores that GET /bloom-sstable/stores does not list: those that an old version wrote and nobody has used since. Read one key of such a store to list it",
+    ],
+    [
+      tenants === null && has(...ON_NODES, "rate-limiting"),
+      `tenants without an API key that have only keys of ${ON_NODES.join(", ")}, or policies without Redis. Export them with --tenant`,
+    ],
+  ];
+  const lines = kinds.filter(([applies]) => applies).map(([, text]) => `  - ${text}`);
+  return ["Not in a backup:", ...lines].join("\n");
+}
+
+/**
+ * A notice if records went into tenants that the API key does not see by default.
+ *
+ * @param keyTenant undefined if the service does not report it
+ */
+export function otherTenantsNotice(tenants: readonly string[], keyTenant?: string): string[] {
+  const others = [...new Set(tenants)].filter((tenant) => tenant !== keyTenant);
+  if (others.length === 0) return [];
+  const cause =
+    keyTenant === undefined
+      ? "An API key sees only its own tenant, and gets 404 for the records of any other."
+      : `This API key belongs to the tenant ${keyTenant}, so it gets 404 for the records of ${others.join(", ")}.`;
+  return [
+    `${cause} To read them, use a key of their tenant or send the header "Kv-Tenant: ${others[0]}". To copy them into the key's tenant, import their files without --all and --tenant.`,
+  ];
+}
