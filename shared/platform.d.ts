@@ -43,3 +43,4 @@ declare function setTimeout(callback: () => void, ms: number): unknown;
 declare function clearTimeout(timer: unknown): void;
 declare function btoa(bytes: string): string;
 declare function atob(text: string): string;
+declare const console: { warn(message: string): void };

@@ -10,7 +10,7 @@ import type { TableMeta } from "./table/table.ts";
  * A call starts no further table after this many bytes or this much time, because the caller is waiting. The time only bounds
  * reads from R2: on Cloudflare the clock stands still while an object computes or reads its own rows.
  */
-export const VERIFY_BYTES = 32 * 1_024 * 1_024;
+export const VERIFY_BYTES: number = 32 * 1_024 * 1_024;
 const VERIFY_MS = 1_000;
 /** How much of a table is read at once. A page of rows counts as the same amount. */
 const SPAN_BYTES = 256 * 1_024;
