@@ -100,7 +100,7 @@ async function askServer({ port, token }: StackRedis): Promise<ServerCount | nul
 
 /** Commands for connections and replication, which are not billed. */
 const NOT_BILLED =
-  /^(?:auth|hello|client|select|info|ping|replconf|psync|script|command|config)(?:\||$)/;
+  /^(?:auth|hello|client|select|info|ping|replconf|psync|script|command|config|xinfo\|consumers)(?:\||$)/;
 
 /** The calls of an `INFO commandstats` reply: lines such as `cmdstat_get:calls=21,usec=175,…`. */
 export function sumCommandStats(info: string): number {
