@@ -18,6 +18,7 @@ import {
   deploymentProblems,
   type Problem,
   uncheckedSecrets,
+  usablePatterns,
 } from "./deploy/deployment.ts";
 import { knownValues, textsOf } from "./deploy/known-values.ts";
 import { forgottenParts, longValues } from "./deploy/long-lists.ts";
@@ -155,7 +156,10 @@ async function deploy(): Promise<number> {
       }`,
     );
   if (code === 0 && !isDryRun) {
-    const smoke = withArguments(commandText("smoke"), "--target URL --key KEY");
+    // A request to a pattern without its store would raise the alarm.
+    const usable = usablePatterns(deployment);
+    const only = usable === null ? "" : ` --pattern ${usable.join()}`;
+    const smoke = withArguments(commandText("smoke"), `--target URL --key KEY${only}`);
     say(`\nNext, try every pattern at the address above: ${smoke}`);
   }
   return code;

@@ -51,6 +51,7 @@ describe("npm run deploy", () => {
     });
     expect(output).toContain("only distributed-lock, rate-limiting and bloom-sstable work");
     expect(output).toContain("DATABASE_URL is not set");
+    expect(output).toContain("--pattern distributed-lock,rate-limiting,bloom-sstable\n");
     expect(output).not.toMatch(/share one Redis|reads no secret|keep their old code/);
     expect([code, calls.length]).toEqual([0, 2]);
   });

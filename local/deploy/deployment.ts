@@ -9,6 +9,7 @@ import * as z from "zod";
 import { partNames } from "../../shared/config/parts.ts";
 import { given, jsonListSetting } from "../../shared/config/setting.ts";
 import { readStores } from "../../shared/config/stores.ts";
+import { PATTERNS, type PatternId } from "../../shared/patterns.ts";
 import { commandText } from "../command/origin.ts";
 import { type KnownValues, textsOf } from "./known-values.ts";
 
@@ -76,6 +77,14 @@ export function deploymentNotes(deployment: Deployment): readonly string[] {
 export function uncheckedSecrets({ secrets, known }: Deployment): readonly string[] {
   if (secrets !== null) return [];
   return MAIN_SECRETS.filter((name) => partNames(name).every((part) => known[part] === undefined));
+}
+
+/** The patterns that work with the stores of this deployment; `null` if all do, as far as is known. */
+export function usablePatterns(deployment: Deployment): readonly PatternId[] | null {
+  if (deployment.secrets === null) return null;
+  if (!hasRedis(deployment)) return ["distributed-lock", "rate-limiting", "bloom-sstable"];
+  if (isSet(deployment, "DATABASE_URL")) return null;
+  return PATTERNS.map(({ id }) => id).filter((id) => id !== "cache-aside");
 }
 
 const Keys = z.array(z.object({ tenant: z.string(), scopes: z.array(z.string()) }));

@@ -20,7 +20,7 @@ import {
 import type { Call } from "../../http/endpoint.ts";
 import { firstTimeoutMs } from "../../http/key-value/patience.ts";
 import { NotConfigured } from "../../http/problems/not-configured.ts";
-import type { Deps } from "../../runtime/deps.ts";
+import { type Deps, missingStore } from "../../runtime/deps.ts";
 import { askObject, objectBinding } from "../../runtime/object-call.ts";
 import { KnownRing, type MapSource } from "../ring-map.ts";
 
@@ -83,6 +83,8 @@ export function ringOf(call: Call, bytesMax?: number): RingClient {
 function isolateRing(config: Config): IsolateRing {
   const nodes = storeNodes(config);
   if (nodes === null) throw new NotConfigured(config.faults.redisNodes ?? "");
+  // Otherwise each node would merely count as unavailable, and the caller would be told to retry.
+  if (config.redisNodes === null && config.redis === null) throw missingStore(config, "redis");
   return {
     known: new KnownRing(),
     keysOf: nodeKeys(config.instance),
