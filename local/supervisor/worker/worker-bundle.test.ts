@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { describe, it, onTestFinished } from "vitest";
 import { copyBundle } from "../../testing/prepared-data.ts";
-import { bundleWorker, sourcesHash } from "./worker-bundle.ts";
+import { bundleWorker, removeOtherBundles, sourcesHash } from "./worker-bundle.ts";
 
 /** Cloudflare accepts far more, but each new isolate has to load what there is. */
 const UPLOAD_KIB_MAX = 405;
@@ -69,6 +69,13 @@ describe("bundling", () => {
     const modules = readdirSync(dir).filter((name) => /\.(?:js|lua|sql)$/.test(name));
     const upload = Buffer.concat(modules.map((name) => readFileSync(join(dir, name))));
     expect(gzipSync(upload).length / 1024).toBeLessThanOrEqual(UPLOAD_KIB_MAX);
+  });
+
+  it("removes older bundles, but not the user's files beside them", async ({ expect }) => {
+    const [old, draft] = ["a".repeat(32), `${"b".repeat(32)}.draft-1`];
+    const dir = project({ [`${old}/index.js`]: "", [`${draft}/index.js`]: "", "app.js": "mine" });
+    await removeOtherBundles(join(dir, draft));
+    expect(readdirSync(dir)).toEqual(["app.js", draft]);
   });
 
   it("fails with the output of the bundler", async ({ expect }) => {

@@ -9,7 +9,7 @@ import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { mkdir, readdir, rename, rm } from "node:fs/promises";
-import { join, relative } from "node:path";
+import { dirname, join, relative } from "node:path";
 import { promisify } from "node:util";
 import { programPath } from "../../command/origin.ts";
 import { QUIET_WRANGLER } from "../../command/shell-environment.ts";
@@ -55,12 +55,17 @@ export async function bundleWorker(
     run(root, stopped, [wrangler, "deploy", ...given, "--dry-run", "--outdir", draft]),
     run(root, stopped, [options, join(root, "wrangler.toml"), join(draft, "options.json")]),
   ]);
-  for (const other of await readdir(bundlesDir)) {
-    const path = join(bundlesDir, other);
-    if (path !== draft && BUNDLE_NAME.test(other)) await rm(path, { recursive: true, force: true });
-  }
+  await removeOtherBundles(draft);
   await rename(draft, dir);
   return { dir, isCached: false };
+}
+
+/** Removes the bundles and drafts beside this one. */
+export async function removeOtherBundles(kept: string): Promise<void> {
+  for (const name of await readdir(dirname(kept))) {
+    const path = join(dirname(kept), name);
+    if (path !== kept && BUNDLE_NAME.test(name)) await rm(path, { recursive: true, force: true });
+  }
 }
 
 /** Of everything a bundle is made from: paths and contents. */
