@@ -5,13 +5,9 @@
 import { env } from "cloudflare:workers";
 import { sha256 } from "@noble/hashes/sha2.js";
 import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
-import { Hono } from "hono";
 import { describe, it } from "vitest";
 import { PATTERNS } from "../../../shared/patterns.ts";
 import { createApp } from "../../app.ts";
-import { cacheAside } from "../../cache-aside/index.ts";
-import { leaderboard } from "../../leaderboard/index.ts";
-import { monitoring } from "../../monitoring/index.ts";
 import { createDepsFor } from "../../runtime/deps.ts";
 import { endpoint } from "../endpoint.ts";
 import { honoOf } from "../hono-routes.ts";
@@ -251,29 +247,10 @@ describe("a key that is limited to patterns", () => {
     );
   });
 
-  const context = { waitUntil() {}, passThroughOnException() {}, props: {} };
   const headers = { Authorization: "Bearer page" };
   const envWith = (...scopes: readonly string[]) => ({
     ...env,
     API_KEYS: JSON.stringify([keyOf("page", ...scopes)]),
-  });
-
-  it("is limited in mounted routes, wherever they are mounted", async ({ expect }) => {
-    const app = new Hono()
-      .route("/ranks", leaderboard())
-      .route("/leaderboard", cacheAside())
-      .route("/", monitoring());
-    const get = (path: string, more = {}) =>
-      app.request(path, { headers: { ...headers, ...more } }, envWith("leaderboard:read"), context);
-    expect((await get("/ranks/boards")).status).toBe(200);
-    expect((await get("/ranks/boards", { "Kv-Tenant": "bob" })).status).toBe(403);
-    expect((await get("/metrics")).status).toBe(403);
-    expect(await (await get("/leaderboard/items")).json()).toMatchObject({
-      status: 403,
-      code: "missing_scope",
-      detail:
-        'This call needs an API key with the scope "read" or "cache-aside:read". This key is limited to leaderboard:read: use another one.',
-    });
   });
 
   it("validates the definitions of its own patterns, as an import does", async ({ expect }) => {

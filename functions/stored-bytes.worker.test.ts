@@ -2,8 +2,8 @@ import { env } from "cloudflare:workers";
 import { Hono } from "hono";
 import { secureHeaders } from "hono/secure-headers";
 import { describe, inject, it } from "vitest";
-import { bloomSstable } from "../../bloom-sstable/index.ts";
-import { startShell } from "../test/shell.ts";
+import { bloomSstable } from "./bloom-sstable/index.ts";
+import { startShell } from "./http/test/shell.ts";
 
 const { call } = startShell({ env, key: inject("apiKey") });
 
