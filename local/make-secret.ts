@@ -20,7 +20,7 @@ const SECRET_BYTES = 32;
 const NAMES = ["API_KEYS", "SESSION_SECRETS"];
 const PATTERN_IDS: readonly string[] = PATTERNS.map(({ id }) => id);
 
-const { options, operands } = readCommandLine({
+const { options, operands, given } = readCommandLine({
   usage: commandText("make-secret"),
   summary: "Prints a new value for a secret of the Worker, to be piped into wrangler secret put.",
   options: {
@@ -50,7 +50,7 @@ const { options, operands } = readCommandLine({
   },
   operands: { name: "NAME", help: NAMES.join(" or ") },
 });
-const [name] = operands;
+const name = operands.length === 1 ? operands[0] : undefined;
 const listed = options.scopes.split(",");
 const patterns = options.patterns?.split(",") ?? null;
 const scopes = patterns?.flatMap((id) => listed.map((scope) => `${id}:${scope}`)) ?? listed;
@@ -65,12 +65,13 @@ if (problem !== null) {
   process.stderr.write(`Your API key (keep it: it is not shown again): ${key}\n`);
   process.stdout.write(`${JSON.stringify([{ id, sha256, tenant, scopes }])}\n`);
 } else if (name === "SESSION_SECRETS") {
+  for (const option of given) process.stderr.write(`--${option} only applies to API_KEYS.\n`);
   const kid = `k${randomBytes(4).toString("hex")}`;
   process.stdout.write(
     `${JSON.stringify({ [kid]: randomBytes(SECRET_BYTES).toString("base64url") })}\n`,
   );
 } else {
-  process.stderr.write(`Name the secret to make: ${NAMES.join(" or ")}\n`);
+  process.stderr.write(`Name one secret to make: ${NAMES.join(" or ")}\n`);
   process.exitCode = 2;
 }
 

@@ -53,6 +53,11 @@ describe("npx node local/make-secret.ts", () => {
     expect(stderr).toContain('There is no scope "raed"');
   });
 
+  it("says that an option does not apply to SESSION_SECRETS", async ({ expect }) => {
+    const { code, stderr } = await run("make-secret.ts", "SESSION_SECRETS", "--tenant", "acme");
+    expect([code, stderr]).toEqual([0, "--tenant only applies to API_KEYS.\n"]);
+  });
+
   it("limits a key to patterns", async ({ expect }) => {
     const limit = ["--scopes", "read", "--patterns", "leaderboard,cache-aside"];
     const { stdout } = await run("make-secret.ts", "API_KEYS", ...limit);
@@ -61,6 +66,7 @@ describe("npx node local/make-secret.ts", () => {
 
   it.for([
     ["--patterns=leaderbord", "must name some of"],
+    ["SESSION_SECRETS", "Name one secret"],
     ["--patterns=", "--patterns"],
     ["--patterns=leaderboard --scopes=read,operator", "choose the scopes from read, write, admin"],
     ["--scopes=read,leaderboard:read", "Either all scopes of a key name a pattern"],

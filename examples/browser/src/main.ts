@@ -1,5 +1,6 @@
 import { createClient } from "edge-kv-patterns/client";
 
+// Every visitor can read this key. Its only scope should be leaderboard:read.
 const { VITE_URL, VITE_KEY } = import.meta.env;
 const kv = createClient({ url: VITE_URL, key: VITE_KEY });
 
