@@ -241,6 +241,18 @@ describe("many waiters", () => {
     await settled();
     expect(answers.size).toBe(1);
   });
+
+  it("are not woken by a backlog while 32 of their group look, and no wake-up is lost", async ({
+    expect,
+  }) => {
+    const { room, answers } = crowd(100);
+    for (let batch = 0; batch < 33; batch += 1) room.wakeOneOfEach();
+    await settled();
+    expect(answers.size).toBe(32);
+    room.done("hot", "w0", false);
+    await settled();
+    expect(answers.size).toBe(33);
+  });
 });
 
 describe("the waiting room", () => {

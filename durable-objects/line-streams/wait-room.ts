@@ -12,7 +12,8 @@
  * 2. A waiter that leaves before such a second look passes it on to another one. So does a waiter that never comes back:
  *    it is removed after `LOOK_MS_MAX`.
  * 3. A wake-up wakes one waiter of a group, not all. A waiter that finds more than it can take says so, and the next one
- *    is woken.
+ *    is woken. While `LOOKS_AT_ONCE_MAX` of the group are looking, one of those takes the wake-up instead: otherwise a
+ *    backlog would wake consumers faster than the store can serve them.
  * 4. A change of a key wakes all its waiters, but only as slots become free (`look-queue.ts`). While one is queued, others
  *    are looking and have timers, so the object does not hibernate and lose the queue.
  */
@@ -22,7 +23,7 @@ import {
   WAITERS_MAX,
   type Wake,
 } from "../../shared/protocols/waiting/monitor.ts";
-import { LookQueue } from "./look-queue.ts";
+import { LOOKS_AT_ONCE_MAX, LookQueue } from "./look-queue.ts";
 
 /** How long a waiter that is looking may take to come back. */
 export const LOOK_MS_MAX = 5_000;
@@ -164,9 +165,10 @@ export class WaitRoom {
   wakeOne(group: string): void {
     const waiters = [...(this.#rooms.get(group)?.waiters.values() ?? [])];
     const waiting = waiters.find(({ answer }) => answer !== null);
-    const looking = waiters.find(({ mustLookAgain }) => !mustLookAgain);
-    if (waiting !== undefined) this.#wake(waiting);
-    else if (looking !== undefined) looking.mustLookAgain = true;
+    const looking = waiters.filter(({ answer }) => answer === null);
+    const untold = looking.find(({ mustLookAgain }) => !mustLookAgain);
+    if (waiting !== undefined && looking.length < LOOKS_AT_ONCE_MAX) this.#wake(waiting);
+    else if (untold !== undefined) untold.mustLookAgain = true;
   }
 
   /** Each waiter of the group has to look, in its turn: their key has changed. */
