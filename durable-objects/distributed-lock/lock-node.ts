@@ -46,7 +46,7 @@ export interface LockNode {
 }
 
 /**
- * The nodes of a deployment without Redis. Nodes only keep other Redlock clients out: the rows of a space keep its own callers
+ * The nodes of locks that do not use Redis. Nodes only keep other Redlock clients out: the rows of a space keep its own callers
  * apart, with nodes or without. So this one agrees to every step, and Redis can be added or removed while locks are held.
  */
 export const WITHOUT_REDIS: readonly LockNode[] = [

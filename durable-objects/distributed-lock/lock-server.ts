@@ -8,6 +8,7 @@
 import { DurableObject } from "cloudflare:workers";
 import { storeNodes } from "../../shared/config/databases.ts";
 import { exportedNamespace } from "../../shared/config/exported-objects.ts";
+import { lockStoreOf } from "../../shared/config/lock-store.ts";
 import type { WorkerEnv } from "../../shared/config/setting.ts";
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { after } from "../../shared/kernel/time.ts";
@@ -170,7 +171,7 @@ export class LockServer extends DurableObject<WorkerEnv> {
 
 function nodesOf(env: WorkerEnv, of: SpaceRef, object: string): readonly LockNode[] {
   const { config, redisNamed } = objectStores(env, clock);
-  if (config.isWithoutRedis) return WITHOUT_REDIS;
+  if (lockStoreOf(config).kind === "objects") return WITHOUT_REDIS;
   const keys = spaceKeys(of);
   const gate = new SendGate(after);
   return lockVoters(storeNodes(config) ?? []).map(({ id, database }) => {

@@ -76,11 +76,12 @@ function emptied(config: Config): Alarm {
 }
 
 /** Those that are malformed, or half of a pair. One that is left out is wrong only when a request needs it. */
-function wrongSettings({ faults, limitStore, isWithoutRedis }: Config): string[] {
+function wrongSettings({ faults, limitStore, lockStore, isWithoutRedis }: Config): string[] {
   const { redis, ...others } = faults;
   return [
     ...Object.values(others).filter((fault) => !fault?.endsWith(" is not set.")),
     isWithoutRedis ? null : redis,
     limitStore.kind === "malformed" ? limitStore.sentence : null,
+    lockStore?.kind === "malformed" ? lockStore.sentence : null,
   ].filter((fault) => fault !== null);
 }

@@ -3,6 +3,7 @@
  * Whether the deployment can serve: its alarms, the state of each dependency, and what the deployment does not promise.
  */
 import type { Config } from "../../shared/config/config.ts";
+import { lockStoreOf } from "../../shared/config/lock-store.ts";
 import { sleep } from "../../shared/kernel/time.ts";
 import type { Watched } from "../../shared/protocols/metrics/watch.ts";
 import type { Deps } from "../runtime/deps.ts";
@@ -29,16 +30,6 @@ export interface Readiness {
   readonly configuration: readonly string[];
   readonly dependencies: readonly DependencyState[];
 }
-
-const SINGLE_DATABASE = [
-  "coordinator-ring, quorum-consistency and distributed-lock have all their nodes in one Redis database. They are consistent, but they do not survive the loss of that database.",
-  "sharding-replica has all its shards in the same database. It does not spread the load, and it has no replicas.",
-  "To get what these patterns promise, set REDIS_NODES and REDIS_SHARDS: see docs/deploying.md.",
-];
-
-const WITHOUT_REDIS = [
-  "distributed-lock keeps its locks in Durable Objects alone, because no Redis is configured. It does not keep other Redlock clients out.",
-];
 
 export interface Needs {
   /** The service serves nobody without them. A Worker of one's own may. */
@@ -89,15 +80,14 @@ async function readinessOf(deps: Deps, { needsApiKeys }: Needs): Promise<Readine
     isolate.metricsHub !== null &&
     !(needsApiKeys && config.apiKeys === null) &&
     dependencies.every(({ state }) => state !== "down");
-  const ofRedis = config.durability === "single-database" ? SINGLE_DATABASE : [];
   const told = new Map(alarms.map(({ cause, detail }) => [cause + detail, { cause, detail }]));
   return {
     status: isReady ? "ready" : "not_ready",
     checkedAt: deps.clock(),
     alarms: [...told.values()],
     durability: config.durability,
-    notPromised: config.isWithoutRedis ? WITHOUT_REDIS : ofRedis,
-    configuration: Object.values(config.faults).filter((fault) => fault !== null),
+    notPromised: notPromisedBy(config),
+    configuration: faultsOf(config),
     dependencies,
   };
 }
@@ -121,3 +111,30 @@ async function hubAndPostgres(
 }
 
 const NOT_ASKED: DependencyState = { name: "postgres", state: "up", latencyMs: null };
+
+function notPromisedBy(config: Config): string[] {
+  const locksUseRedis = lockStoreOf(config).kind !== "objects";
+  const reason = config.isWithoutRedis ? "no Redis is configured" : "LOCK_STORE is durable-objects";
+  const ofLocks = locksUseRedis
+    ? []
+    : [
+        `distributed-lock keeps its locks in Durable Objects alone, because ${reason}. It does not keep other Redlock clients out.`,
+      ];
+  if (config.isWithoutRedis || config.durability === "replicated") return ofLocks;
+  const replicating = locksUseRedis
+    ? "coordinator-ring, quorum-consistency and distributed-lock"
+    : "coordinator-ring and quorum-consistency";
+  return [
+    `${replicating} have all their nodes in one Redis database. They are consistent, but they do not survive the loss of that database.`,
+    "sharding-replica has all its shards in the same database. It does not spread the load, and it has no replicas.",
+    "To get what these patterns promise, set REDIS_NODES and REDIS_SHARDS: see docs/deploying.md.",
+    ...ofLocks,
+  ];
+}
+
+function faultsOf({ faults, limitStore, lockStore }: Config): string[] {
+  const choices = [limitStore, lockStore].map((store) =>
+    store?.kind === "malformed" ? store.sentence : null,
+  );
+  return [...Object.values(faults), ...choices].filter((fault) => fault !== null);
+}

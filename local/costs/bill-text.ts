@@ -182,6 +182,10 @@ function assumptions(app: App, { amounts, operations, setup }: Bill): string[] {
       setup.withoutRedis.includes("rate-limiting") &&
       "The limiter is cheaper in Durable Objects: set RATE_LIMIT_STORE to durable-objects.",
     hasRedis &&
+      uses("distributed-lock") &&
+      setup.withoutRedis.includes("distributed-lock") &&
+      "Locks are cheaper in Durable Objects alone: set LOCK_STORE to durable-objects.",
+    hasRedis &&
       uses("coordinator-ring", "quorum-consistency", "sharding-replica", "distributed-lock") &&
       "There is one Redis database. To survive the loss of one you need more, each with its own plan.",
     uses("coordinator-ring", "quorum-consistency") &&

@@ -74,7 +74,7 @@ describe("a month", () => {
     ]);
   });
 
-  it("has locks and the limiter where they are cheapest, if they can be there", ({ expect }) => {
+  it("has locks and the limiter where they are cheapest", ({ expect }) => {
     const names = (...given: Parameters<typeof app>) =>
       billOf(app(...given), COUNTS).operations.flatMap(({ name }, at) => (at < 2 ? [name] : []));
     expect(names(1_000, ["rate-limiting", "distributed-lock"])).toEqual([
@@ -82,8 +82,8 @@ describe("a month", () => {
       "acquire and release, without Redis",
     ]);
     expect(names(2_000, ["rate-limiting", "distributed-lock", "leaderboard"])).toEqual([
-      "check, without Redis",
-      "acquire and release",
+      "check",
+      "acquire and release, without Redis",
     ]);
     expect(names(10_000_000, ["rate-limiting"])).toEqual(["check"]);
   });

@@ -41,9 +41,11 @@ export function billOf(app: App, measured: Measured, replaced: readonly PatternI
   const bill = (...withoutRedis: PatternId[]) =>
     billWith(app, { withoutRedis, replaced }, measured);
   const without = bill("rate-limiting", "distributed-lock");
-  // Locks take Redis whenever the Worker has one.
-  const possible = without.amounts.redisCommands || without.amounts.redisGb ? [] : [without];
-  return cheapest([...possible, bill(), bill("rate-limiting")]) ?? bill();
+  const mixed = [bill("rate-limiting"), bill("distributed-lock")];
+  // Where it makes no difference, a Worker that has Redis anyway needs no setting.
+  const needsRedis = without.amounts.redisCommands || without.amounts.redisGb;
+  const bills = needsRedis ? [bill(), ...mixed, without] : [without, bill(), ...mixed];
+  return cheapest(bills) ?? bill();
 }
 
 function billWith(app: App, setup: Setup, measured: Measured): Bill {

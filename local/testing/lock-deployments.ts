@@ -14,6 +14,11 @@ import { copyBundle } from "./prepared-data.ts";
 
 export const API_KEY = "key";
 
+interface Deployment {
+  readonly hasRedis: boolean;
+  readonly lockStore?: "redis" | "durable-objects";
+}
+
 /** Begins without Redis. */
 export async function startDeployments(redis: RedisAddress) {
   const dir = await mkdtemp(join(tmpdir(), "lock-deployments-"));
@@ -26,26 +31,27 @@ export async function startDeployments(redis: RedisAddress) {
   const settingsOf = (hasRedis: boolean) => ({
     UPSTASH_REDIS_REST_URL: hasRedis ? redis.url : "",
     UPSTASH_REDIS_REST_TOKEN: hasRedis ? redis.token : "",
+    LOCK_STORE: "",
   });
   const ports = { without: await reservePort(), with: await reservePort() };
   const isolates = [
     { port: ports.without, aheadMs: 0, bindings: settingsOf(false) },
     { port: ports.with, aheadMs: 0, bindings: settingsOf(true) },
   ];
-  const host = (hasRedis: boolean): Promise<HostedWorker> => {
-    const bindings = { ...common, ...(hasRedis ? settingsOf(true) : {}) };
+  const host = ({ hasRedis, lockStore = "" }: Deployment): Promise<HostedWorker> => {
+    const bindings = { ...common, ...(hasRedis ? settingsOf(true) : {}), LOCK_STORE: lockStore };
     return hostWorker({ bundleDir, persistDir: join(dir, "state"), bindings, isolates });
   };
-  let worker = await host(false);
+  let worker = await host({ hasRedis: false });
   return {
     /** Of the Worker without Redis, and of that with it. */
     urls: [`http://127.0.0.1:${ports.without}`, `http://127.0.0.1:${ports.with}`] as const,
     /** Kills the runtime with SIGKILL. It comes back by itself. */
     kill: () => worker.kill(),
     /** Starts the objects again, with the rows that they have. */
-    async deploy({ hasRedis }: { readonly hasRedis: boolean }) {
+    async deploy(deployment: Deployment) {
       await worker.stop();
-      worker = await host(hasRedis);
+      worker = await host(deployment);
     },
     async stop() {
       await worker.stop();

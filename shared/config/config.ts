@@ -31,7 +31,7 @@ import { type Webhook, Webhooks } from "./webhooks.ts";
 /** Whether a deployment survives the loss of a Redis database: `replicated` needs both REDIS_NODES and REDIS_SHARDS. */
 export type Durability = "replicated" | "single-database";
 
-export interface Config extends StoresConfig, Pick<ReadStores, "isWithoutRedis"> {
+export interface Config extends StoresConfig, Pick<ReadStores, "isWithoutRedis" | "lockStore"> {
   readonly apiKeys: z.output<typeof ApiKeys> | null;
   readonly databaseUrl: string | null;
   /** Origins of browsers that may call; `*` is any. */

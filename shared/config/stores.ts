@@ -3,6 +3,7 @@
  * The Redis databases that a deployment's bindings name. The Worker and its Durable Objects read the same bindings.
  */
 import * as z from "zod";
+import { type LockStoreChoice, readLockStore } from "./lock-store.ts";
 import { NAME_FORM, plainUrl, readMainRedis, TOKEN_FORM, URL_FORM } from "./main-redis.ts";
 import {
   type Bindings,
@@ -74,6 +75,8 @@ export interface ReadStores extends StoresConfig {
   readonly isSpread: boolean;
   /** No setting of Redis is there at all. One that is malformed, or half of a pair, is there. */
   readonly isWithoutRedis: boolean;
+  /** `LOCK_STORE`, if it is set. */
+  readonly lockStore: LockStoreChoice | undefined;
 }
 
 export function readStores(env: Bindings): ReadStores {
@@ -93,6 +96,7 @@ export function readStores(env: Bindings): ReadStores {
     },
     isSpread: isSet(redisNodes) && isSet(redisShards),
     isWithoutRedis: !isNamed && !isSet(redisNodes) && !isSet(redisShards),
+    lockStore: readLockStore(env),
   };
 }
 

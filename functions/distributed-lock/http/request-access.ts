@@ -1,4 +1,5 @@
 import { storeNodes } from "../../../shared/config/databases.ts";
+import { lockStoreOf } from "../../../shared/config/lock-store.ts";
 import type { Attempts } from "../../../shared/kernel/attempts.ts";
 import { after } from "../../../shared/kernel/time.ts";
 import type { StoreTraffic } from "../../../shared/kernel/traffic.ts";
@@ -14,14 +15,14 @@ const LOCK_SERVER = objectBinding<LockServerStub>("LOCK_SERVER");
 export type SpaceCall = Call<{ readonly space: string }>;
 
 export interface RequestAccess extends LockAccess {
-  /** Ids of the nodes that vote; none in a deployment without Redis. */
+  /** Ids of the nodes that vote; none if locks do not use Redis. */
   readonly redisNodes: readonly string[];
 }
 
 /**
  * What a request needs to use the locks.
  *
- * @throws NotConfigured when a setting of Redis or INSTANCE is there and cannot be used
+ * @throws NotConfigured when a setting of Redis, LOCK_STORE or INSTANCE is there and cannot be used
  */
 export function accessOf(call: SpaceCall): RequestAccess {
   const { deps } = call;
@@ -58,10 +59,12 @@ const VOTERS = new WeakMap<Deps["config"], readonly string[]>();
 function votersOf(deps: Deps): readonly string[] {
   const known = VOTERS.get(deps.config);
   if (known !== undefined) return known;
-  const { faults, isWithoutRedis } = deps.config;
+  const { faults } = deps.config;
   // INSTANCE is in the name of the object. With the default in its place, a held lock would look free.
   if (faults.instance !== null) throw new NotConfigured(faults.instance);
-  const nodes = isWithoutRedis ? [] : storeNodes(deps.config);
+  const store = lockStoreOf(deps.config);
+  if (store.kind === "malformed") throw new NotConfigured(store.sentence);
+  const nodes = store.kind === "objects" ? [] : storeNodes(deps.config);
   if (nodes === null) throw new NotConfigured(faults.redisNodes ?? "");
   const voters = lockVoters(nodes);
   // Throws when one is not configured. The object uses the same databases, but could not tell the caller which one.

@@ -47,24 +47,30 @@ describe("a deployment without Redis", () => {
   });
 });
 
-describe("Redis that is added, and removed again,", () => {
+describe("Redis that is added, switched off and on with LOCK_STORE, and removed again,", () => {
   it("leaves each lock with its holder, and fencing tokens go on rising", async ({ expect }) => {
     const { url, token } = inject("redis");
     const redis = new Redis({ url, token });
     const workers = deployments.urls.map(callsTo);
     let held = await callsTo(deployments.urls[0]).acquire("a", "ann");
-    for (const hasRedis of [true, false]) {
-      await deployments.deploy({ hasRedis });
+    const steps = [
+      [{ hasRedis: true }, true],
+      [{ hasRedis: true, lockStore: "durable-objects" }, false],
+      [{ hasRedis: true, lockStore: "redis" }, true],
+      [{ hasRedis: false }, false],
+    ] as const;
+    for (const [deployment, usesRedis] of steps) {
+      await deployments.deploy(deployment);
       for (const { acquire, onLock } of workers) {
         const { lease, fence, redisKey } = held;
         expect(await acquire("a", "bob")).toMatchObject({ code: "held", holder: "ann" });
         const beat = await onLock("a/heartbeat", { lease, ttlMs: 300_000 });
         expect(beat.body.expiresInMs).toBeGreaterThan(200_000);
-        if (hasRedis) expect(await redis.get(redisKey)).toBe(lease);
+        if (usesRedis) expect(await redis.get(redisKey)).toBe(lease);
         expect((await onLock("a/release", { lease })).body).toEqual({ released: true });
         held = await acquire("a", "ann");
         expect(held.fence).toBeGreaterThan(fence);
-        expect((await redis.get(redisKey)) === held.lease).toBe(hasRedis);
+        expect((await redis.get(redisKey)) === held.lease).toBe(usesRedis);
       }
     }
   });

@@ -101,6 +101,22 @@ describe("/health/ready", () => {
     ]);
   });
 
+  it("says what LOCK_STORE gives up, and alerts when it is malformed", async ({ expect }) => {
+    const readinessWith = async (LOCK_STORE: string) =>
+      (await shell({ LOCK_STORE }).call("/health/ready")).json() as Readiness;
+    const { status, notPromised } = await readinessWith("durable-objects");
+    expect([status, notPromised.filter((line) => line.includes("distributed-lock"))]).toEqual([
+      "ready",
+      [expect.stringMatching(/LOCK_STORE is durable-objects.*other Redlock clients/)],
+    ]);
+    const fault = "LOCK_STORE is malformed: it must be redis or durable-objects.";
+    expect(await readinessWith("objects")).toMatchObject({
+      status: "not_ready",
+      configuration: [fault],
+      alarms: [{ detail: expect.stringContaining(fault) }],
+    });
+  });
+
   it("names what is not configured", async ({ expect }) => {
     const answer = await shell({ UPSTASH_REDIS_REST_URL: "", REDIS_NODES: "[" }).call(
       "/health/ready",

@@ -1,0 +1,31 @@
+/**
+ * @module
+ * Where distributed-lock stores its leases. They are always in the Durable Object of their space, and by default also in Redis
+ * if there is one. `LOCK_STORE` makes the choice explicit.
+ */
+import { type Bindings, textRule, textSetting } from "./setting.ts";
+
+const STORE = textRule({
+  form: /^(?:redis|durable-objects)$/,
+  message: "it must be redis or durable-objects",
+});
+
+export type LockStoreChoice =
+  | { readonly kind: "redis" | "objects" }
+  | { readonly kind: "malformed"; readonly sentence: string };
+
+/** Undefined if `LOCK_STORE` is not set. */
+export function readLockStore(env: Bindings): LockStoreChoice | undefined {
+  const setting = textSetting(env, "LOCK_STORE", STORE);
+  if (setting.kind === "unset") return undefined;
+  if (setting.kind === "malformed") return setting;
+  return { kind: setting.value === "redis" ? "redis" : "objects" };
+}
+
+/** The choice that applies. A Redis that is only half configured counts as present: a forgotten token must not move the locks. */
+export function lockStoreOf(config: {
+  readonly lockStore: LockStoreChoice | undefined;
+  readonly isWithoutRedis: boolean;
+}): LockStoreChoice {
+  return config.lockStore ?? { kind: config.isWithoutRedis ? "objects" : "redis" };
+}
