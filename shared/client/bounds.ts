@@ -16,6 +16,8 @@ export const ATTEMPT_MS_FIRST = 2_500;
 export const SERVICE_MS_MAX = 10_000;
 /** What the way to the service and back takes of an attempt: so much, and at most a quarter of it. */
 export const TRAVEL_MS = 250;
+/** Of one header. Servers reject much longer ones, or close the connection, before the service sees them. */
+export const HEADER_CHARACTERS_MAX = 16_384;
 
 // Locks
 

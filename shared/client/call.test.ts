@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, it, vi } from "vitest";
-import { call, type Service } from "./call.ts";
+import { call, type Service, send } from "./call.ts";
+import { requestOf } from "./request.ts";
 import type { Route } from "./routes.ts";
 
 const SUBMIT = "POST /leaderboard/boards/{board}/scores";
@@ -153,6 +154,52 @@ describe("a call", () => {
     const input = { path: { key: "watched:a" }, query: { waitMs: 50_000 } };
     const { error } = await run(service, "GET /quorum-consistency/keys/{key}/watch", input);
     expect([error?.status, header("Kv-Deadline-Ms")]).toEqual([503, ["2250"]]);
+  });
+
+  it("is not retried after a pause that ended beyond its deadline", async ({ expect }) => {
+    const { service, header } = answering(() => problem(503, { retryAfterMs: 1_000 }));
+    const input = { path: { key: "watched:a" }, query: { waitMs: 50_000 } };
+    const answer = call(service, "GET /quorum-consistency/keys/{key}/watch", input);
+    await vi.advanceTimersByTimeAsync(300);
+    vi.setSystemTime(Date.now() + 10_500);
+    await vi.runAllTimersAsync();
+    expect((await answer).error).toMatchObject({ status: 503, retryable: true });
+    expect(header("Kv-Deadline-Ms")).toEqual(["2250"]);
+  });
+
+  it.for([
+    [{ timeoutMs: -500 }, "1"],
+    [{ timeoutMs: 0.2 }, "1"],
+    [{ timeoutMs: 1_000.5 }, "751"],
+    [{ timeoutMs: 1e30 }, "10000"],
+  ] as const)("always sends a valid deadline: %o", async ([patience, sent], { expect }) => {
+    const { service, header } = answering(done);
+    await send(service, requestOf(service, TOP, INPUT) ?? expect.unreachable(), patience);
+    expect(header("Kv-Deadline-Ms")).toEqual([sent]);
+  });
+
+  it.for([
+    [{ headers: { "Content-Type": 'text/plain; name="請求書"' } }, /Content-Type .* Latin-1/],
+    [{ headers: { "Kv-Session": "a\u007fb" } }, /Kv-Session .* control characters/],
+    [{ headers: { "Kv-Tenant": "x".repeat(16_385) } }, /Kv-Tenant .* 16384 characters/],
+    [{ headers: { "a b": "c" } }, /not a valid header name/],
+  ] as const)(
+    "is not sent with a header that `fetch` rejects: %#",
+    async ([input, detail], { expect }) => {
+      const { service, asked } = answering(done);
+      const { error } = await run(service, SUBMIT, input);
+      expect(error).toMatchObject({ code: "bad_header", detail: expect.stringMatching(detail) });
+      expect([error?.retryable, error?.outcome, asked.length]).toEqual([false, undefined, 0]);
+    },
+  );
+
+  it("is sent with the headers that `fetch` accepts", async ({ expect }) => {
+    const { service, header } = answering(done);
+    const headers = { "Content-Type": 'text/plain; name="é"' };
+    for (const idempotencyKey of ["from-a-file\n", 42]) {
+      await run(service, SUBMIT, { headers, idempotencyKey });
+    }
+    expect(header("Idempotency-Key")).toEqual(["from-a-file", "42"]);
   });
 
   it("does not take a field of a stored item for a wait", async ({ expect }) => {

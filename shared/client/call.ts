@@ -17,9 +17,10 @@ import {
   SERVICE_MS_MAX,
   TRAVEL_MS,
 } from "./bounds.ts";
+import { badHeader, headerProblem } from "./header-check.ts";
 import type { Problem } from "./problem.ts";
 import { type ApiRequest, type Input, requestOf } from "./request.ts";
-import { isRepeatable, isStream, type Route } from "./routes.ts";
+import { isRead, isRepeatable, isStream, type Route } from "./routes.ts";
 import { backoffMs, exchange, type Fetch, type Patience, pause } from "./waiting.ts";
 
 export interface Service {
@@ -42,14 +43,16 @@ export interface Service {
 
 /** @throws the reason of `input.signal` as soon as it is aborted, and the errors of Next.js */
 export async function call(service: Service, route: Route, input: Input): Promise<Answer> {
-  const { signal, deadlineMs = service.deadlineMs } = input;
+  const { signal } = input;
+  const deadlineMs = input.deadlineMs ?? service.deadlineMs;
   const request = requestOf(service, route, input);
   if (!request) return badPath(route);
+  signal?.throwIfAborted();
+  if (!(deadlineMs > 0)) return { error: withoutTime(request, deadlineMs) };
   const endsAtMs = service.clock() + request.waitMs + Math.min(deadlineMs, DEADLINE_MS_MAX);
   const mayRepeat = isRepeatable(route, input.body);
   let mayHaveActed = false;
   for (let attempt = 0; ; attempt += 1) {
-    signal?.throwIfAborted();
     const leftMs = endsAtMs - service.clock();
     const growingMs = request.waitMs + ATTEMPT_MS_FIRST * 2 ** attempt;
     const timeoutMs = mayRepeat ? Math.min(leftMs, growingMs) : leftMs;
@@ -66,11 +69,28 @@ export async function call(service: Service, route: Route, input: Input): Promis
     // The cache only saves its caller some work. So it is asked again only while another one is doing that work.
     const isUseless = !error.retryable || (route.includes("/loaded/") && error.code !== "deadline");
     const isUnsafe = error.outcome === "applied" || (error.outcome === "unknown" && !mayRepeat);
-    if (isLast || isUseless || isUnsafe) {
-      return { ...answer, error: toldOf(error, request, mayHaveActed) };
-    }
+    const failure = { ...answer, error: toldOf(error, request, mayHaveActed) };
+    if (isLast || isUseless || isUnsafe) return failure;
     await pause(pauseMs, signal);
+    signal?.throwIfAborted();
+    // The pause ends late if the event loop was blocked or the machine was asleep.
+    if (endsAtMs - service.clock() <= request.waitMs) return failure;
   }
+}
+
+/** The deadline of one call may have been computed, and have passed. Any other one that is not positive is a mistake. */
+function withoutTime({ route, input }: ApiRequest, deadlineMs: number): Problem {
+  const hasPassed = deadlineMs === input.deadlineMs && deadlineMs <= 0;
+  if (!hasPassed) {
+    return badHeader({ at: "deadlineMs", message: `must be a positive number, not ${deadlineMs}` });
+  }
+  return {
+    code: "deadline",
+    status: 504,
+    retryable: true,
+    detail: `deadlineMs is ${deadlineMs}, so the request was not sent.`,
+    ...(!isRead(route) && { outcome: "not_applied" }),
+  };
 }
 
 /** Sends it once. @throws the reason of `patience.signal`, and the errors of Next.js */
@@ -80,7 +100,10 @@ export async function send(
   patience: Patience,
 ): Promise<Answer> {
   const { url, method, body = null, headers, waitMs } = request;
-  const timeMs = patience.timeoutMs - waitMs;
+  const invalid = headerProblem(headers);
+  if (invalid) return { error: invalid };
+  // A heartbeat may be sent after its lease has ended. The service rejects a deadline below 1.
+  const timeMs = Math.max(1, patience.timeoutMs - waitMs);
   const serviceMs = Math.ceil(
     Math.min(SERVICE_MS_MAX, Math.max(timeMs - TRAVEL_MS, timeMs * 0.75)),
   );

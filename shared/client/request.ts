@@ -61,7 +61,7 @@ export function requestOf(
     url: `${url.replace(/\/+$/, "")}${place}${search && `?${search}`}`,
     method,
     headers: given({
-      Authorization: key && `Bearer ${key}`,
+      Authorization: key ? `Bearer ${key}` : undefined,
       "Content-Type": isJson ? "application/json" : undefined,
       "Idempotency-Key": idempotencyKey,
       ...headers,
@@ -69,8 +69,14 @@ export function requestOf(
     body: isJson ? JSON.stringify(body) : (body as BodyInit | undefined),
     idempotencyKey,
     // An operation with a key has no wait, but its body may be the caller's own.
-    waitMs: idempotencyKey === undefined ? Number(Object(body ?? query).waitMs) || 0 : 0,
+    waitMs: idempotencyKey === undefined ? waitMsOf(body ?? query) : 0,
   };
+}
+
+/** 0 for a value that cannot be a wait, so that the request lives long enough for the service to reject it. */
+function waitMsOf(fields: unknown): number {
+  const waitMs = Number(Object(fields).waitMs);
+  return Number.isSafeInteger(Math.ceil(waitMs)) ? Math.max(0, waitMs) : 0;
 }
 
 /** JSON leaves out what is undefined. */

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, it, vi } from "vitest";
-import { LockLost, LockRefused, type LockService, withLock } from "./with-lock.ts";
+import { type HeldLock, LockLost, LockRefused, type LockService, withLock } from "./with-lock.ts";
 
 const WISH = { space: "garden", name: "hose", owner: "ann", ttlMs: 100 };
 const GRANT = { lease: "l", fence: 7, redisKeys: ["k"], waitedMs: 0, expiresInMs: 100 };
@@ -83,7 +83,61 @@ describe("a wait with a limit", () => {
   });
 });
 
+describe("`held.lock`", () => {
+  const long = () => json({ ...GRANT, expiresInMs: 3_600_000 });
+  const short = () => json(GRANT);
+  const heartbeat = [() => json({ code: "not_held", retryable: false, status: 409 }, 409)];
+
+  it("inherits the owner and the space, at any depth", async ({ expect }) => {
+    const { service, asked } = serviceWith({ acquire: [long] });
+    const proofs = await withLock(service, WISH, (outer) =>
+      outer.lock("pump", (inner) =>
+        inner.lock("saw", ({ proof }) => [inner.proof, proof], { space: "shed" }),
+      ),
+    );
+    expect(proofs).toEqual(["garden/pump/7", "shed/saw/7"]);
+    expect(asked.slice(0, 3).map(({ body }) => body["owner"])).toEqual(["ann", "ann", "ann"]);
+  });
+
+  it("stops waiting when the outer lock is lost", async ({ expect }) => {
+    const { service } = serviceWith({ acquire: [short, () => new Promise(() => {})], heartbeat });
+    const nested = withLock(service, WISH, ({ lock }) => lock("pump", () => "worked"));
+    await expect(nested).rejects.toBeInstanceOf(LockLost);
+  });
+
+  it("aborts the inner signal when the outer lock is lost", async ({ expect }) => {
+    const { service } = serviceWith({ acquire: [short, long], heartbeat });
+    const startedMs = Date.now();
+    const reason = await withLock(service, WISH, ({ lock }) =>
+      lock("pump", ({ signal }) => untilAborted(signal)),
+    );
+    expect(reason).toBeInstanceOf(LockLost);
+    expect(Date.now() - startedMs).toBeLessThan(WISH.ttlMs);
+  });
+
+  it("lets its own signal end the wait, but not the work", async ({ expect }) => {
+    const { service } = serviceWith({ acquire: [long] });
+    const wait = new AbortController();
+    await withLock(service, WISH, async ({ lock }) => {
+      const work = ({ signal }: HeldLock) => {
+        wait.abort("enough");
+        return signal.aborted;
+      };
+      expect(await lock("pump", work, { signal: wait.signal })).toBe(false);
+      await expect(lock("pump", work, { signal: wait.signal })).rejects.toBe("enough");
+    });
+  });
+});
+
 describe("`withLock`", () => {
+  it("does not retry with an API key that cannot be sent, or reveal it", async ({ expect }) => {
+    const { service, asked } = serviceWith({ acquire: [() => json(GRANT)] });
+    await expect(withLock({ ...service, key: "se\ncret" }, WISH, () => {})).rejects.toThrow(
+      /^bad_header: header.Authorization must not contain line breaks or other control characters.$/,
+    );
+    expect(asked).toEqual([]);
+  });
+
   for (const [name, fails] of FAILURES) {
     it(`tells the work that the lease is lost when \`fetch\` ${name}`, async ({ expect }) => {
       const acquire = [() => json(GRANT)];

@@ -32,6 +32,7 @@ import { backoffMs, type Fetch, onAbort, type Patience, pause } from "./waiting.
  *   do not, the result is returned all the same.
  * - `fence` is the fencing token. Each later holder gets a higher one. Send it with every change, and let the
  *   resource refuse a lower one: a holder that was paused may not notice that its lease is over.
+ * - `lock` takes a further lock as the same owner, so that a deadlock is detected.
  *
  * @param limitMs of the whole wait. With it, `wish.signal` ends only the wait, and a service that is away is an error
  * @throws LockRefused, the reason of `wish.signal`, and whatever `work` throws
@@ -43,11 +44,28 @@ import { backoffMs, type Fetch, onAbort, type Patience, pause } from "./waiting.
  *   await water({ fence, signal });
  * });
  */
-export async function withLock<Result>(
+export function withLock<Result>(
   service: LockService,
   wish: ClientLockWish,
   work: (held: HeldLock) => Result | Promise<Result>,
   limitMs?: number,
+): Promise<Result> {
+  const workSignal = limitMs === undefined ? wish.signal : undefined;
+  return hold(service, wish, work, { limitMs, workSignal });
+}
+
+interface Holding {
+  /** Of the whole wait. */
+  readonly limitMs: number | undefined;
+  /** Aborts the signal of the work. */
+  readonly workSignal: AbortSignal | undefined;
+}
+
+async function hold<Result>(
+  service: LockService,
+  wish: ClientLockWish,
+  work: (held: HeldLock) => Result | Promise<Result>,
+  { limitMs, workSignal }: Holding,
 ): Promise<Result> {
   const { owner = newId(), ttlMs = LEASE_MS } = wish;
   const granted = await take(service, { ...wish, owner, ttlMs }, limitMs);
@@ -56,15 +74,16 @@ export async function withLock<Result>(
   const over = new AbortController();
   /** Its signal is that of the work. */
   const stop = new AbortController();
-  const signal = limitMs === undefined ? wish.signal : undefined;
-  const unlisten = onAbort(signal, () => stop.abort(signal?.reason));
+  const unlisten = forwardAbort(workSignal, stop);
   const body = { lease, ttlMs };
   const beating = beat(service, granted, { path, body, signal: over.signal }, (why) =>
     stop.abort(new LockLost(`The lock is lost: ${why}.`)),
   );
   try {
     const proof = `${path.space}/${path.name}/${fence}`;
-    return await work({ fence, proof, redisKey: `${redisKeys[0]}`, signal: stop.signal });
+    const { signal } = stop;
+    const lock = nestedLock(service, { space: wish.space, owner, signal });
+    return await work({ fence, proof, redisKey: `${redisKeys[0]}`, signal, lock });
   } finally {
     over.abort();
     unlisten();
@@ -72,6 +91,32 @@ export async function withLock<Result>(
     const deadlineMs = Math.max(ANSWER_MS_MIN, leftMs);
     await call({ ...service, deadlineMs }, `POST ${LOCK}/release`, { path, body: { lease } });
   }
+}
+
+/** Makes `held.lock`. The signal of the outer work ends the nested wait, and aborts the signal of the nested work. */
+function nestedLock(
+  service: LockService,
+  outer: { readonly space: string; readonly owner: string; readonly signal: AbortSignal },
+): HeldLock["lock"] {
+  return async (
+    name,
+    work,
+    { space = outer.space, waitMs = Infinity, signal, ...options } = {},
+  ) => {
+    const waiting = new AbortController();
+    const listeners = [outer.signal, signal].map((one) => forwardAbort(one, waiting));
+    const wish = { ...options, space, name, owner: outer.owner, signal: waiting.signal };
+    try {
+      return await hold(service, wish, work, { limitMs: waitMs, workSignal: outer.signal });
+    } finally {
+      for (const unlisten of listeners) unlisten();
+    }
+  };
+}
+
+/** Returns what removes the listener. `AbortSignal.any` is too new for some of the browsers. */
+function forwardAbort(from: AbortSignal | undefined, to: AbortController): () => void {
+  return onAbort(from, () => to.abort(from?.reason));
 }
 
 export interface LockService extends Pick<Service, "perform"> {
@@ -112,6 +157,16 @@ export interface ClientLockWish extends Omit<LockWish, "owner" | "ttlMs"> {
   readonly ttlMs?: number | undefined;
 }
 
+export interface LockOptions
+  extends Pick<ClientLockWish, "owner" | "ttlMs" | "maxHoldMs" | "holders"> {
+  /** How long to wait for the lock in all. Then it throws `held`. 0 skips what already runs. Default: until it is free. */
+  readonly waitMs?: number | undefined;
+  /** Abort it to stop waiting. Work that has begun goes on: it has a signal of its own. */
+  readonly signal?: AbortSignal | undefined;
+  /** Only locks of one space can be held together. Default: `main`. */
+  readonly space?: string | undefined;
+}
+
 export interface HeldLock {
   /** Fencing token, the same for several locks: send it with every change. */
   readonly fence: number;
@@ -121,6 +176,15 @@ export interface HeldLock {
   readonly redisKey: string;
   /** Aborted with a `LockLost` as soon as the lease may be over. */
   readonly signal: AbortSignal;
+  /**
+   * Takes a further lock as the same owner, by default in the same space. Where waiting would deadlock within a space, it throws
+   * `deadlock`; also for a lock that this owner holds already. If the outer lock is lost, the wait ends and the inner `signal` is aborted.
+   */
+  lock<Result>(
+    name: string | readonly string[],
+    work: (held: HeldLock) => Result | Promise<Result>,
+    options?: Omit<LockOptions, "owner">,
+  ): Promise<Result>;
 }
 
 /** The reason of the aborted signal: the lease has expired, somebody ended it, or `maxHoldMs` is over. */
@@ -151,9 +215,8 @@ async function take(service: LockService, wish: LockWish, limitMs?: number): Pro
     signal?.throwIfAborted();
     const waitMs = wish.waitMs ?? Math.ceil(Math.max(0, Math.min(LOCK_WAIT_MS, leftMs())));
     const body = { locks, owner, ttlMs, waitMs, maxHoldMs, holders, requestId };
-    const patience = { timeoutMs: waitMs + PATIENCE_MS, signal };
     const acquire: Asking = ["POST /distributed-lock/{space}/acquire", { path: { space }, body }];
-    const told = await ask(service, acquire, patience);
+    const told = await ask(service, acquire, { timeoutMs: PATIENCE_MS, signal });
     // An answer may arrive after the end of its lease.
     if (told.endsAtMs > service.clock()) return told;
     const { code = "no_answer", detail, retryable = true, retryAfterMs = 0 } = told.error ?? {};
@@ -233,15 +296,17 @@ interface Told {
   readonly endsAtMs: number;
 }
 
-/** Sends a request once. It never hangs, whatever `fetch` does. */
+/** Sends a request once. It never hangs, whatever `fetch` does. `timeoutMs` comes on top of the request's wait. */
 async function ask(
   service: LockService,
   [route, input]: Asking,
-  patience: Patience,
+  { timeoutMs, signal }: Patience,
 ): Promise<Told> {
   const sentAtMs = service.clock();
   const request = requestOf(service, route, input);
-  const { data, error } = request ? await send(service, request, patience) : badPath(route);
+  const { data, error } = request
+    ? await send(service, request, { timeoutMs: request.waitMs + timeoutMs, signal })
+    : badPath(route);
   const { waitedMs = 0, expiresInMs = 0 } = Object(data);
   return { data: Object(data), error, endsAtMs: sentAtMs + waitedMs + expiresInMs };
 }

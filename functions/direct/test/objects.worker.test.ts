@@ -158,9 +158,28 @@ describe("a definition in the code", () => {
     const limitOf = async (limit: number, revision?: number) =>
       (await kv.rateLimit(name, { ...POLICY, limit, revision }).usage("ada")).limit;
     expect([await limitOf(10), await limitOf(20, 2), await limitOf(11)]).toEqual([10, 20, 20]);
-    expect(warn).not.toHaveBeenCalled();
-    expect([await limitOf(30, 2), await limitOf(30, 2)]).toEqual([20, 20]);
+    warn.mockClear();
+    expect([await limitOf(30, 2), await limitOf(31, 2)]).toEqual([20, 20]);
     expect(warn.mock.calls).toEqual([[expect.stringContaining("Raise `revision`")]]);
+  });
+
+  it("warns once that it does not apply after a rollback", async ({ expect }) => {
+    const name = newName();
+    const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
+    const now = vi.spyOn(performance, "now");
+    for (const [minute, revision] of [1, 2, 1, 1].entries()) {
+      now.mockReturnValue(minute * 60_000);
+      await kv.rateLimit(name, { ...POLICY, revision }).usage("ada");
+      await kv
+        .topic(name)
+        .group("g", { ...GROUP, revision })
+        .deadLetters();
+    }
+    const advice = "is stored with revision 2, so this code's revision 1 does not apply";
+    expect(warn.mock.calls).toEqual([
+      [expect.stringContaining(`policy "${name}" ${advice}`)],
+      [expect.stringContaining(`group "g" of the topic "${name}" ${advice}`)],
+    ]);
   });
 });
 

@@ -20,7 +20,7 @@ export const refuse = problemsOf({
     status: 409,
     title: "Deadlock",
     detail:
-      "The owners in `cycle` would wait for each other for ever. Release the locks that this owner holds, then acquire all that it needs with one request.",
+      "The owners in `cycle` would wait for each other for ever; a single one waits for its own lock, and locks are not reentrant. Release the locks that this owner holds, then acquire all that it needs with one request.",
   },
   request_finished: {
     status: 409,

@@ -4,6 +4,7 @@
  * a minute while it is used, and when it was deleted. The service decides by `revision` whether it replaces what is stored.
  */
 
+import { warnOnce } from "../../kernel/warn-once.ts";
 import type { Answer } from "../answer.ts";
 import { STORED_MAX, TRUSTED_MS } from "../bounds.ts";
 import { call, type Service } from "../call.ts";
@@ -33,16 +34,18 @@ export function defining(
   const id = JSON.stringify([service.url, service.key, path, definition]);
   /** Returns the failure, if there is one. */
   const store = async ({ deadlineMs, signal }: Input): Promise<Answer | undefined> => {
-    const { error } = await ask(`PUT ${base}`, {
+    const { data, error } = await ask(`PUT ${base}`, {
       path,
       query: { revision },
       body,
       deadlineMs,
       signal,
     });
-    if (error?.code === "same_revision") console.warn(error.detail);
+    if (error?.code === "same_revision") warnOnce(error.detail);
     // The caller asks about its own write, and that was not sent.
     else if (error) return { error: { ...error, outcome: "not_applied" } };
+    const { definitionRevision } = Object(data);
+    if (definitionRevision > revision) warnOnce(overruled(path, { revision, definitionRevision }));
     if (stored.size >= STORED_MAX) stored.clear();
     stored.set(id, service.clock() + TRUSTED_MS);
     return undefined;
@@ -53,4 +56,12 @@ export function defining(
     const isMissing = /no_such_(board|policy|group)/.test(`${answer.error?.code}`);
     return isMissing ? ((await store(input)) ?? ask(route, input)) : answer;
   };
+}
+
+function overruled(
+  path: Record<string, unknown>,
+  { revision, definitionRevision }: { revision: number; definitionRevision: number },
+): string {
+  const names = Object.entries(path).map(([kind, name]) => `${kind} "${name}"`);
+  return `The ${names.reverse().join(" of the ")} is stored with revision ${definitionRevision}, so this code's revision ${revision} does not apply. This is expected during a deployment. After a rollback, deploy it with revision ${definitionRevision + 1}.`;
 }

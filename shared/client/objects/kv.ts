@@ -10,12 +10,14 @@ import type { Message, Work } from "../consumer/consumer.ts";
 import type { JsonOf } from "../json-of.ts";
 import type { Route } from "../routes.ts";
 import type { CallOptions, TypedCall } from "../typed-call.ts";
-import { type ClientLockWish, type HeldLock, type LockService, withLock } from "../with-lock.ts";
+import { type HeldLock, type LockOptions, type LockService, withLock } from "../with-lock.ts";
 import { defining } from "./defining.ts";
 import type * as methods from "./methods.ts";
 import { type Ask, dataOf, objectOf } from "./object-of.ts";
-import { GROUP, LEADERBOARD, RATE_LIMIT, SESSIONS, TOPIC, USERS } from "./surface.ts";
+import { GROUP, LEADERBOARD, RATE_LIMIT, TOPIC, USERS } from "./surface.ts";
+import { sessionsOf } from "./user-sessions.ts";
 import {
+  fenceOf,
   type KeyOptions,
   type ReplicaOptions,
   type SetOptions,
@@ -30,7 +32,7 @@ export interface Kv extends methods.Users {
   leaderboard(board: string, definition?: methods.LeaderboardDefinition): methods.Leaderboard;
   /** A limit for each key. With `definition`, its policy is created if it is missing, or replaced by a higher `revision`. */
   rateLimit(policy: string, definition?: methods.RateLimitDefinition): methods.RateLimit;
-  /** Runs `work` under a lock, or under all of several: waits for it, keeps it, releases it. Returns what `work` returns. */
+  /** Runs `work` under a lock, or under all of several: waits for it, keeps it, releases it. Returns what `work` returns. Inside `work`, take further locks with `held.lock`. */
   lock<Result>(
     name: string | readonly string[],
     work: (held: HeldLock) => Result | Promise<Result>,
@@ -38,7 +40,7 @@ export interface Kv extends methods.Users {
   ): Promise<Result>;
   /** A topic of messages. The first message or group creates it. */
   topic<Payload = unknown>(topic: string): Topic<Payload>;
-  /** The sessions of a user, for a ban or a new password. `session()` and `signIn()` are for the visitor's own. */
+  /** The sessions of a user, for a ban or a new password. `session()` and `signInOrThrow()` are for the visitor's own. */
   sessions(userId: string): methods.Sessions;
   /** What is cached under `id`, or what `load` returns, as JSON gives it back. That is then cached for a minute. */
   cached<Value>(
@@ -94,16 +96,6 @@ export interface Group<Payload = unknown> extends methods.Group<Payload> {
   ): Promise<void>;
 }
 
-export interface LockOptions
-  extends Pick<ClientLockWish, "owner" | "ttlMs" | "maxHoldMs" | "holders"> {
-  /** How long to wait for the lock in all. Then it throws `held`. 0 skips what already runs. Default: until it is free. */
-  readonly waitMs?: number | undefined;
-  /** Abort it to stop waiting. Work that has begun goes on: it has a signal of its own. */
-  readonly signal?: AbortSignal | undefined;
-  /** Only locks of one space can be held together. Default: `main`. */
-  readonly space?: string | undefined;
-}
-
 export function kvOf(service: Service & LockService): Kv {
   const ask: Ask = (route, input) => call(service, route as Route, input);
   const watched = (place: string, reading?: ReplicaOptions) => ({
@@ -154,7 +146,7 @@ export function kvOf(service: Service & LockService): Kv {
         };
       },
     }),
-    sessions: (userId) => objectOf(SESSIONS, ask, { userId }),
+    sessions: (userId) => sessionsOf(ask, userId),
     ...objectOf<methods.Users>(USERS, ask, {}),
     cached: (id, load, options) => cached(ask as unknown as TypedCall, id, load, options),
     forget: (ids) => forget(ask as unknown as TypedCall, ids),
@@ -165,7 +157,7 @@ export function kvOf(service: Service & LockService): Kv {
     store: (store) => ({
       ...valuesOf(ask, "/bloom-sstable/stores/{store}/keys/{key}", store),
       async batch(operations, options) {
-        const headers = { "Kv-Fence": options?.held?.proof };
+        const headers = { "Kv-Fence": fenceOf(options) };
         const input = { ...options, path: { store }, headers, body: { operations } };
         return dataOf(await ask("POST /bloom-sstable/stores/{store}/batch", input)) as {
           version: string;

@@ -9,8 +9,14 @@ export { MessageLost } from "../consumer/held-messages.ts";
 export type { JsonOf } from "../json-of.ts";
 export { KvError, type Problem, Refused } from "../problem.ts";
 export type { CallOptions } from "../typed-call.ts";
-export { type HeldLock, LockLost, LockRefused, type LockWish } from "../with-lock.ts";
-export type { Group, Kv, LockOptions, Store, Topic } from "./kv.ts";
+export {
+  type HeldLock,
+  LockLost,
+  type LockOptions,
+  LockRefused,
+  type LockWish,
+} from "../with-lock.ts";
+export type { Group, Kv, Store, Topic } from "./kv.ts";
 export type {
   GroupDefinition,
   Leaderboard,

@@ -41,7 +41,7 @@ export interface KeyOptions {
   /** The key is gone after this time. Each write decides anew. Default: never. */
   readonly ttlMs?: number | undefined;
   /** What `lock` gave to your work. If a later holder of the lock has written the key, the write throws `stale_fence`. */
-  readonly held?: HeldLock | undefined;
+  readonly held?: Omit<HeldLock, "lock"> | undefined;
 }
 
 export interface ReplicaOptions {
@@ -61,6 +61,11 @@ export interface SetOptions extends WriteOptions {
   readonly ifAbsent?: boolean | undefined;
 }
 
+/** The header `Kv-Fence`. A `held` without `proof`, such as a bare number, gives an invalid one: the write must not go unfenced. */
+export function fenceOf({ held }: Pick<KeyOptions, "held"> = {}): string | undefined {
+  return held ? `${held.proof}` : undefined;
+}
+
 type AnyOptions = KeyOptions & SetOptions & ReplicaOptions;
 
 /**
@@ -75,12 +80,12 @@ export function valuesOf(
 ): Values<KeyOptions, ReplicaOptions> {
   const isBytes = isRaw(`GET ${place}`);
   const call = (method: string, key: string, options: AnyOptions = {}, body?: unknown) => {
-    const { ttlMs, read, held, ifVersion, ifAbsent } = options;
+    const { ttlMs, read, ifVersion, ifAbsent } = options;
     const headers = {
       "Content-Type": "application/json",
       "If-Match": ifVersion === undefined ? undefined : `"${ifVersion}"`,
       "If-None-Match": ifAbsent ? "*" : undefined,
-      "Kv-Fence": held?.proof,
+      "Kv-Fence": fenceOf(options),
     };
     const path = { store, key, id: key };
     return ask(`${method} ${place}`, { ...options, path, query: { ttlMs, read }, headers, body });

@@ -1,0 +1,82 @@
+import { env } from "cloudflare:workers";
+import { describe, expect, it } from "vitest";
+import type { HeldLock } from "../../../shared/client/with-lock.ts";
+import { clientOf, newName, TRANSPORTS } from "./transports.ts";
+
+/** Resolves for everybody once `count` callers have arrived. */
+function barrier(count: number) {
+  let arrived = 0;
+  let open = () => {};
+  const opened = new Promise<void>((resolve) => {
+    open = resolve;
+  });
+  return () => {
+    arrived += 1;
+    if (arrived === count) open();
+    return opened;
+  };
+}
+
+const codeOf = (error: unknown) => Object(error).code;
+
+describe.for(Object.entries(TRANSPORTS))("`held.lock` %s", ([, transport]) => {
+  const kv = transport();
+  /** An undetected deadlock ends with `held`. */
+  const bounded = { waitMs: 10_000 };
+
+  it.for([2, 3])("rejects one of %i tasks that wait in a cycle", async (count, { expect }) => {
+    const [space, allHold] = [newName(), barrier(count)];
+    const task = (index: number) => {
+      const work = async (held: HeldLock) => {
+        await allHold();
+        return await held.lock(`l${(index + 1) % count}`, () => "done", bounded);
+      };
+      return kv.lock(`l${index}`, work, { space }).catch(codeOf);
+    };
+    const results = await Promise.all(Array.from({ length: count }, (_, index) => task(index)));
+    expect(results.sort()).toEqual(["deadlock", ...Array(count - 1).fill("done")]);
+  });
+
+  it.for([1, 5])("is not reentrant, with %i holders", async (holders, { expect }) => {
+    const name = newName();
+    const again = (held: HeldLock) => held.lock(name, () => "twice", { ...bounded, holders });
+    expect(await kv.lock(name, again, { holders }).catch(codeOf)).toBe("deadlock");
+  });
+
+  it("takes different locks in parallel, but not the same one", async ({ expect }) => {
+    const allHold = barrier(2);
+    const work = async ({ lock }: HeldLock) => {
+      await Promise.all([lock("b", allHold, bounded), lock("c", allHold, bounded)]);
+      const bothEnd = barrier(2);
+      const take = () =>
+        lock("b", bothEnd, bounded).then(
+          () => "done",
+          (error) => bothEnd().then(() => codeOf(error)),
+        );
+      return await Promise.all([take(), take()]);
+    };
+    expect((await kv.lock("a", work, { space: newName() })).sort()).toEqual(["deadlock", "done"]);
+  });
+});
+
+describe("LOCK_STORE", () => {
+  const noRedis = { UPSTASH_REDIS_REST_URL: "", UPSTASH_REDIS_REST_TOKEN: "" };
+
+  it.for<[settings: object, expected: unknown]>([
+    [{}, ["main"]],
+    [{ LOCK_STORE: "redis" }, ["main"]],
+    [{ LOCK_STORE: "durable-objects" }, []],
+    [{ LOCK_STORE: "durable-objects", REDIS_NODES: "[" }, []],
+    [
+      { LOCK_STORE: "redis", ...noRedis },
+      expect.stringContaining("UPSTASH_REDIS_REST_URL is not set"),
+    ],
+    [{ LOCK_STORE: "objects" }, expect.stringContaining("LOCK_STORE is malformed")],
+  ])("decides which nodes vote: %o", async ([settings, expected], { expect }) => {
+    const { data, error } = await clientOf({ ...env, ...settings }).request(
+      "GET /distributed-lock/{space}/locks/{name}",
+      { path: { space: newName(), name: "a" } },
+    );
+    expect(data?.redisNodes ?? error?.detail).toEqual(expected);
+  });
+});
