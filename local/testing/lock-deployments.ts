@@ -16,7 +16,7 @@ export const API_KEY = "key";
 
 interface Deployment {
   readonly hasRedis: boolean;
-  readonly lockStore?: "redis" | "durable-objects";
+  readonly lockStore?: string;
 }
 
 /** Begins without Redis. */
