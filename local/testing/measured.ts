@@ -14,8 +14,8 @@ export async function tripsOf(redis: TestRedis, work: () => Promise<unknown>): P
   return count() - before;
 }
 
-/** Asked by this module, and by redis-http to see which keys a command of a script takes. */
-const NOT_BILLED = ["info", "command|getkeys"];
+/** Asked by this module, and by redis-http to see which keys a command of a script takes and how many entries are pending. */
+const NOT_BILLED = ["info", "command|getkeys", "xinfo|consumers"];
 
 /** Commands that Redis has run since it started, those inside scripts included. */
 export async function commandsSoFar(direct: Redis): Promise<number> {

@@ -1,6 +1,6 @@
 import { beforeEach, describe, it } from "vitest";
 import { FaultyLink } from "../../../local/testing/faulty-link.ts";
-import { tripsOf } from "../../../local/testing/measured.ts";
+import { commandsOf, tripsOf } from "../../../local/testing/measured.ts";
 import { useDirectRedis, useTestStores } from "../../../local/testing/use-stores.ts";
 import { discardAll, discardIds, readLetters, redriveIds } from "../dead-letters.ts";
 import { resume } from "../http/subscribe.ts";
@@ -26,20 +26,7 @@ const OF = { group: "group" };
 
 const roundTrips = (work: () => Promise<unknown>) => tripsOf(redis, work);
 
-/** Asked by this test, and by redis-http to see which keys XREADGROUP takes. */
-const OWN = new Set(["info", "command|getkeys"]);
-
-/** Commands that Redis ran, those inside a script included. */
-async function commands(work: () => Promise<unknown>): Promise<number> {
-  const count = async () => {
-    const stats = await direct.info("commandstats");
-    const lines = [...stats.matchAll(/^cmdstat_([^:]+):calls=(\d+)/gm)];
-    return lines.reduce((sum, [, name = "", n]) => (OWN.has(name) ? sum : sum + Number(n)), 0);
-  };
-  const before = await count();
-  await work();
-  return (await count()) - before;
-}
+const commands = (work: () => Promise<unknown>) => commandsOf(direct, work);
 
 async function topicOf(partitions: number, messages = 3): Promise<string> {
   const topic = await calls.newTopic({ partitions });

@@ -8,8 +8,10 @@
  * 3. A guarded call does and returns the same as `redis.call` and `redis.pcall`.
  * 4. A command whose name is written in the script costs one table look-up. A command with keys at varying places, or
  *    with a computed name, costs one `COMMAND GETKEYS` more.
+ * 5. XREADGROUP is also held to Upstash's limit on pending entries (`pending-limit.ts`).
  */
 import type { CommandTable } from "../command-table.ts";
+import { PENDING_LIMIT } from "./pending-limit.ts";
 
 /**
  * Long strings, comments, quoted strings; and each `return` that ends a script with a call of Redis.
@@ -23,7 +25,7 @@ const TOKENS =
  * `COMMAND` counts. D: the declared keys as a set, nil when none are checked. `error` with a table
  * whose `__newindex` keeps Redis from noting a line of its own; `pcall(error, "", 3)` tells the caller's.
  */
-const GUARD = `
+const GUARD = `${PENDING_LIMIT}
 local D
 local L=" in Lua scripts when 'allow-key-locking' flag is set"
 local function text(k) if type(k)=='number' then return string.format('%.17g',k) end return k end
@@ -38,6 +40,7 @@ local function seldom(p,name,...)
   for i=p[1],last,p[3] do keys[#keys+1]=all[i] end
  else keys=redis.pcall('COMMAND','GETKEYS',name,...) if keys.err then return end end
  for i=1,#keys do local e=check(keys[i]) if e then return e end end
+ if up=='XREADGROUP' then return overfull(...) end
 end
 local function bad(name,...)
  if not D then return end

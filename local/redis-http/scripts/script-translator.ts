@@ -13,6 +13,7 @@ import type { CommandTable } from "../command-table.ts";
 import { isErrorReply, type Reply } from "../wire/reply.ts";
 import { guardScript } from "./key-guard.ts";
 import { LibraryTranslator } from "./library-translator.ts";
+import { limitedReadGroup } from "./pending-limit.ts";
 import { readShebang } from "./shebang.ts";
 import type { Translated } from "./translated.ts";
 
@@ -33,7 +34,7 @@ export class ScriptTranslator {
   readonly #libraries = new LibraryTranslator();
   #textChars = 0;
 
-  /** Any command may be given; those without a script come back as they are. */
+  /** Any command may be given; those without a script come back as they are, except XREADGROUP. */
   translate(command: Command, table: CommandTable): Translated {
     switch (command.name) {
       case "EVAL":
@@ -46,6 +47,8 @@ export class ScriptTranslator {
         return this.#script(command, table);
       case "FUNCTION":
         return this.#libraries.translate(command, table);
+      case "XREADGROUP":
+        return { command: limitedReadGroup(command) };
       default:
         return { command };
     }
