@@ -9,11 +9,7 @@
 import { type Attempts, attemptRead, attemptWrite } from "../../shared/kernel/attempts.ts";
 import { isBeyondPlan } from "../../shared/kernel/errors.ts";
 import { ANSWER_MARGIN_MS, workerOperationId } from "../../shared/kernel/operation.ts";
-import {
-  CONSUMERS_MAX,
-  deadAfterMs,
-  PENDING_MAX,
-} from "../../shared/protocols/line-streams/bounds.ts";
+import { CONSUMERS_MAX, PENDING_MAX } from "../../shared/protocols/line-streams/bounds.ts";
 import {
   partitionKeys,
   type TopicKeys,
@@ -128,7 +124,9 @@ async function replaceDead(parts: UpkeepParts, keys: TopicKeys, name: string) {
     );
     if (reply.kind !== "moved") continue;
     moved += reply.moved;
-    if (reply.left > 0) nextInMs = Math.min(nextInMs, deadAfterMs(group.visibilityMs));
+    // The pauses double, because the rest may wait hours for a retry. A poll redelivers it anyway when it is due.
+    const silentMs = nowMs - Number(fields.get(`s ${from}`));
+    if (reply.left > 0) nextInMs = Math.min(nextInMs, silentMs);
   }
   return { moved, nextInMs };
 }

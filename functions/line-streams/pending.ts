@@ -92,7 +92,7 @@ function pendingOf(
   return {
     partition,
     streamId: text(id),
-    consumer: text(consumer) === NOBODY ? null : consumerOf(text(consumer)),
+    consumer: text(consumer).startsWith(NOBODY) ? null : consumerOf(text(consumer)),
     deliveries: integer(deliveries),
     idleMs: integer(idleMs),
   };

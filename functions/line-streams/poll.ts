@@ -57,8 +57,6 @@ export interface Look {
   readonly max: number;
   /** How long the caller may wait if there is nothing. Producers then know that a poll is waiting. */
   readonly waitMs: number;
-  /** Unacknowledged messages that the consumer may have. Default: `PENDING_MAX`. */
-  readonly pendingMax?: number;
   /** Only of the group with this revision, not of a later one with its name. */
   readonly revision?: string;
   /** If the group is calm, the consumer begins to rest (`rest.ts`). */
@@ -189,7 +187,7 @@ interface LookAt extends Omit<Look, "group"> {
 
 async function lookAt(
   access: StreamsAccess,
-  { topic, group, groupName, consumer, max, pendingMax, partitions, nonce, ...wait }: LookAt,
+  { topic, group, groupName, consumer, max, partitions, nonce, ...wait }: LookAt,
   { timeoutMs, expiresAtMs }: WriteAttempt,
 ): Promise<Looked | Stale | Expired> {
   const keys = keysOf(access, topic);
@@ -219,7 +217,7 @@ async function lookAt(
       group.visibilityMs,
       group.maxDeliveries,
       group.ordered ? 1 : 0,
-      pendingMax ?? PENDING_MAX,
+      PENDING_MAX,
       CONSUMERS_MAX,
       REPLY_BYTES_MAX,
       LETTERS_MAX,

@@ -15,6 +15,7 @@ describe("WEBHOOKS", () => {
     ["url", "https://me:word@a.example/"],
     ["secret", "whsec_c2hvcnQ="],
     ["secret", "A".repeat(44)],
+    ["previousSecret", "whsec_c2hvcnQ="],
     ["topic", "a/b"],
   ])("refuses the %s %s, and does not repeat it", ([field = "", value = ""], { expect }) => {
     const { webhooks } = read({ ...hook, [field]: value }).faults;

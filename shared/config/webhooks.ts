@@ -38,6 +38,8 @@ export interface Webhook extends ConsumerSettings {
   readonly url: string;
   /** `whsec_` and the key as base64. */
   readonly secret: string;
+  /** During a rotation, requests are signed with this secret too. */
+  readonly previousSecret?: string | undefined;
 }
 
 function between(min: number, max: number) {
@@ -70,18 +72,21 @@ const consumer = {
 /** A consumer in the code, without its handler. */
 export const DeclaredConsumer: Rule<ConsumerSettings> = z.strictObject(consumer);
 
+const Secret = z
+  .string("it must be text")
+  .regex(
+    /^whsec_(?:[A-Za-z0-9+/]{4}){8,21}(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/,
+    "it must be whsec_ and 24 to 64 bytes as base64",
+  );
+
 const webhook = {
   ...consumer,
   tenant: Instance,
   url: z
     .string("it must be text")
     .refine(isAddress, "it must begin with https:// and have no user name or password"),
-  secret: z
-    .string("it must be text")
-    .regex(
-      /^whsec_(?:[A-Za-z0-9+/]{4}){8,21}(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/,
-      "it must be whsec_ and 24 to 64 bytes as base64",
-    ),
+  secret: Secret,
+  previousSecret: Secret.optional(),
 };
 
 export const WEBHOOK_FIELDS: readonly string[] = /* @__PURE__ */ Object.keys(webhook);

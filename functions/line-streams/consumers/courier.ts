@@ -8,9 +8,12 @@
  * 2. A run ends only when it holds nothing, and a look has found nothing and was not overtaken by a wake-up. It leaves an alarm
  *    for the next message that is due, and for the end of an announcement (`announce.ts`). Without either it leaves none.
  * 3. No alarm waits for a handler: the run goes on beside them. So a slow handler holds up no other message.
+ * 4. Every wake-up is followed by an alarm, and no look begins in between. Cloudflare allows 16 nested calls between objects and
+ *    counts from an object's newest event, so handlers that send to their own topic or to each other would otherwise go one
+ *    level deeper with each message. An alarm starts at the top, and also renews the subrequests (`subrequest-budget.ts`).
  */
 import { wakeBy } from "../../../durable-objects/alarm.ts";
-import { call } from "../../../shared/client/call.ts";
+import { call, type Service, send } from "../../../shared/client/call.ts";
 import { Consumer, type Message } from "../../../shared/client/consumer/consumer.ts";
 import type { Ask } from "../../../shared/client/objects/object-of.ts";
 import type { Route } from "../../../shared/client/routes.ts";
@@ -23,7 +26,9 @@ import { accessOf } from "../http/request-access.ts";
 import { lineStreams } from "../index.ts";
 import type { ConsumedGroup, Expected } from "./announce.ts";
 import { consumersOf } from "./declared.ts";
+import { Handler } from "./handler.ts";
 import { CONSUMER, Source } from "./source.ts";
+import { WebhookPause } from "./webhook-pause.ts";
 
 interface Stored {
   readonly of: ConsumedGroup;
@@ -36,11 +41,6 @@ interface Stored {
 const STORED = "consumed";
 /** Between two alarms of a run, at most. */
 const WATCH_MS = 10_000;
-/**
- * Subrequests after which a run waits for a new alarm, which Cloudflare gives new limits: the Free plan allows 50. A look
- * counts as one, and a message as two: for its handler, and to acknowledge it.
- */
-const SUBREQUESTS_AN_ALARM = 30;
 const FAILED_MS_FIRST = 1_000;
 const FAILED_MS_MAX = 300_000;
 /** Deadline of a look. */
@@ -52,6 +52,7 @@ const serviceIn = serviceOf([lineStreams]);
 export class Courier {
   readonly #ctx: DurableObjectState;
   readonly #env: WorkerEnv;
+  readonly #pause: WebhookPause;
   #source: Source | undefined;
   /** Null between two runs. */
   #stop: AbortController | null = null;
@@ -59,11 +60,13 @@ export class Courier {
   #shallLook = true;
   /** Ends the wait of the run. */
   #goOn = () => {};
-  #subrequestsLeft = 0;
+  /** Requests that wait for the next alarm. */
+  readonly #awaitingAlarm: (() => void)[] = [];
 
   constructor(ctx: DurableObjectState, env: WorkerEnv) {
     this.#ctx = ctx;
     this.#env = env;
+    this.#pause = new WebhookPause(ctx.storage.kv);
   }
 
   get hasGroup(): boolean {
@@ -92,13 +95,14 @@ export class Courier {
   }
 
   async wake(): Promise<void> {
-    if (this.#stop === null) await wakeBy(this.#ctx.storage, this.#deps().clock());
-    else this.#stir();
+    this.#shallLook = true;
+    await this.#ringNow();
   }
 
   async alarm(): Promise<void> {
     await this.#ctx.storage.setAlarm(this.#deps().clock() + WATCH_MS);
-    this.#subrequestsLeft = SUBREQUESTS_AN_ALARM;
+    this.#source?.budget.renew(this.#deps().clock());
+    for (const resume of this.#awaitingAlarm.splice(0)) resume();
     this.#stir();
     const stored = this.#stored();
     if (this.#stop !== null || stored === undefined) return;
@@ -112,13 +116,16 @@ export class Courier {
       this.#shallLook = false;
       // Undefined if the consumer was removed from the code, or the deployment that adds it has reached the sender first.
       const source = this.#sourceOf(of);
+      const pausedUntilMs = source ? this.#pause.untilMs(source.declared) : 0;
+      if (pausedUntilMs > beganAtMs)
+        return await this.#sleep({ untilMs: pausedUntilMs, failures: 0 });
       const group = await source?.begin();
       if (!source || !group) {
         const untilMs = this.#shallLook ? beganAtMs : this.#expectedAfter(beganAtMs);
         return await this.#sleep({ untilMs, failures: 0 });
       }
       const { visibilityMs, ordered: isOrdered } = group;
-      const service = serviceIn(this.#env, { tenant: of.tenant });
+      const service = this.#serviceOf(of);
       const ask: Ask = async (route, input) => {
         if (route.endsWith("/poll")) {
           const { max } = input.body as { readonly max: number };
@@ -129,14 +136,20 @@ export class Courier {
         return answer;
       };
       const path = { topic: of.topic, group: of.group };
-      const { parallel, retryMs } = source.declared;
+      const { clock, random } = this.#deps();
+      const pause = (forMs: number) => this.#pause.set(source.declared, clock() + forMs);
+      const handler = new Handler(of, source, { env: this.#env, clock, random, pause });
       await new Consumer(
         { request: ask as unknown as TypedCall, clock: service.clock, path, visibilityMs },
         {
-          ...{ consumer: CONSUMER, leaves: false, isOrdered, parallel, retryMs },
-          work: (message, signal) => source.handle(message, this.#env, signal),
-          onError: (error, message) =>
-            console.error(`${of.topic}.${of.group}: message ${message?.id} has failed.`, error),
+          consumer: CONSUMER,
+          leaves: false,
+          isOrdered,
+          parallel: source.declared.parallel,
+          retryMs: source.declared.retryMs,
+          work: (message, signal) => handler.handle(message, signal),
+          retry: (message, error) => handler.retry(message, error).then(() => this.#stir()),
+          onError: (error, message) => handler.report(error, message),
         },
       ).run(stop);
     } catch (error) {
@@ -144,24 +157,46 @@ export class Courier {
     }
   }
 
+  /** Acknowledges and extends messages. A failed attempt may lack a subrequest, so its retry gets an alarm first. */
+  #serviceOf({ tenant }: ConsumedGroup): Service {
+    const service = serviceIn(this.#env, { tenant });
+    return {
+      ...service,
+      perform: async (request, timeoutMs, signal) => {
+        const answer = await send(service, request, { timeoutMs, signal });
+        if (answer.error?.retryable) await this.#ringNow();
+        return answer;
+      },
+    };
+  }
+
   /** Answers a poll of the `Consumer`. After an empty answer it polls again, with the room that it has by then. */
-  async #poll(source: Source, room: number): Promise<readonly Message[]> {
+  async #poll(source: Source, free: number): Promise<readonly Message[]> {
     const { storage } = this.#ctx;
     const { clock } = this.#deps();
-    const isEmptyHanded = room === source.declared.parallel;
-    if (this.#subrequestsLeft <= 0 || !(this.#shallLook || isEmptyHanded)) {
+    const { budget, declared } = source;
+    const isEmptyHanded = free === declared.parallel;
+    const pausedUntilMs = this.#pause.untilMs(declared);
+    const isPaused = pausedUntilMs > clock();
+    if (isPaused && isEmptyHanded) {
+      await this.#sleep({ untilMs: pausedUntilMs, failures: 0 });
+      return [];
+    }
+    const wantsLook = !isPaused && (this.#shallLook || isEmptyHanded);
+    const room = Math.min(free, budget.room);
+    if (!wantsLook || room === 0) {
       const stirred = new Promise<void>((resolve) => {
         this.#goOn = resolve;
       });
-      if (this.#subrequestsLeft <= 0) await wakeBy(storage, clock());
+      if (wantsLook && budget.isRenewable) await this.#ringNow();
+      else if (isPaused && pausedUntilMs < Infinity) await wakeBy(storage, pausedUntilMs);
       await stirred;
       return [];
     }
     this.#shallLook = false;
     const lookedAtMs = clock();
     try {
-      const { messages, hasMore, dueInMs, subrequests } = await source.take(room, isEmptyHanded);
-      this.#subrequestsLeft -= subrequests + 2 * messages.length;
+      const { messages, hasMore, dueInMs } = await source.take(room, isEmptyHanded);
       this.#shallLook ||= hasMore;
       const dueAtMs = clock() + dueInMs;
       if (messages.length === 0 && isEmptyHanded && !this.#shallLook) {
@@ -179,6 +214,18 @@ export class Courier {
   #expectedAfter(atMs: number): number {
     const { expectedUntilMs = 0 } = this.#stored() ?? {};
     return expectedUntilMs > atMs ? expectedUntilMs : Infinity;
+  }
+
+  /** Sets an immediate alarm. No further call starts before it. */
+  #ringNow(): Promise<void> {
+    this.#source?.budget.suspend();
+    return wakeBy(this.#ctx.storage, this.#deps().clock());
+  }
+
+  async #nextAlarm(): Promise<void> {
+    const rung = new Promise<void>((resolve) => this.#awaitingAlarm.push(resolve));
+    await this.#ringNow();
+    await rung;
   }
 
   #stir(): void {
@@ -210,7 +257,8 @@ export class Courier {
   #sourceOf(of: ConsumedGroup): Source | undefined {
     const declared = consumersOf(this.#deps().config, of).find(({ group }) => group === of.group);
     const access = () => accessOf({ deps: this.#deps(), principal: of });
-    this.#source ??= declared && new Source(of, declared, access);
+    const nextAlarm = () => this.#nextAlarm();
+    this.#source ??= declared && new Source(of, declared, { access, nextAlarm });
     return this.#source;
   }
 

@@ -6,10 +6,10 @@
  * stays here. Each call that ends makes the next parked message of its key due. If this object is lost, they all come when
  * their delay is over.
  */
-import type { GroupName, StreamsAccess } from "../access.ts";
 import { type MessagePlace, messageId } from "../message-id.ts";
+import type { Receipt } from "../names/receipt.ts";
 import { type Delivery, POLL_MAX } from "../poll.ts";
-import { settle } from "../settle.ts";
+import type { Settlement } from "../settle.ts";
 
 const PARKED_MS = 60_000;
 /** More for each message that is parked already, so that to park them again never takes all the time. */
@@ -19,8 +19,10 @@ const PARKED_MAX = 50_000;
 /** The nonce of a message that was returned (`settle.lua`). */
 const RETURNED = "-";
 
+type Settle = (receipts: readonly Receipt[], settlement: Settlement) => Promise<unknown>;
+
 export class KeyLimit {
-  readonly #of: GroupName;
+  readonly #settle: Settle;
   readonly #perKey: number;
   readonly #calls = new Map<string, number>();
   /** By key and id, the oldest first. */
@@ -31,8 +33,8 @@ export class KeyLimit {
   /** The last look has left room, because its messages were parked. */
   #isSkipping = false;
 
-  constructor(of: GroupName, perKey: number) {
-    this.#of = of;
+  constructor(perKey: number, settle: Settle) {
+    this.#settle = settle;
     this.#perKey = perKey;
   }
 
@@ -49,7 +51,7 @@ export class KeyLimit {
   }
 
   /** Before a look: makes parked messages due whose key has room. Returns how many messages the look shall take. */
-  async prepare(access: StreamsAccess, room: number): Promise<number> {
+  async prepare(room: number): Promise<number> {
     const receipts = this.#freed.splice(0).flatMap((key) => {
       const [first] = this.#parked.get(key)?.values() ?? [];
       if (first === undefined) return [];
@@ -57,17 +59,13 @@ export class KeyLimit {
       return [{ ...first, nonce: RETURNED }];
     });
     if (receipts.length > 0) {
-      await settle(access, this.#of, receipts, { kind: "extend", visibilityMs: 0 });
+      await this.#settle(receipts, { kind: "extend", visibilityMs: 0 });
     }
     return this.#isSkipping ? POLL_MAX : room;
   }
 
   /** After a look: the messages whose calls may begin. Parks those of busy keys, and returns those for which there is no room. */
-  async admit(
-    access: StreamsAccess,
-    found: readonly Delivery[],
-    room: number,
-  ): Promise<readonly Delivery[]> {
+  async admit(found: readonly Delivery[], room: number): Promise<readonly Delivery[]> {
     const calls = new Map(this.#calls);
     const [admitted, parked, surplus]: [Delivery[], Delivery[], Delivery[]] = [[], [], []];
     for (const message of found) {
@@ -83,7 +81,7 @@ export class KeyLimit {
     }
     this.#isSkipping = parked.length > 0 && admitted.length < room;
     const giveBack = (messages: readonly Delivery[], delayMs: number) =>
-      messages.length > 0 && settle(access, this.#of, messages, { kind: "return", delayMs });
+      messages.length > 0 && this.#settle(messages, { kind: "return", delayMs });
     const parkedMs = PARKED_MS + PARKED_MS_EACH * this.#parkedCount;
     await Promise.all([giveBack(parked, parkedMs), giveBack(surplus, 0)]);
     return admitted;

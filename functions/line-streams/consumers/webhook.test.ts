@@ -1,24 +1,85 @@
-import { createServer } from "node:http";
+import { createHmac } from "node:crypto";
+import { createServer, type IncomingHttpHeaders, type RequestListener } from "node:http";
 import type { AddressInfo } from "node:net";
-import { describe, it, onTestFinished } from "vitest";
+import { describe, it, onTestFinished, vi } from "vitest";
 import type { After } from "../../../shared/kernel/time.ts";
 import { post } from "./webhook.ts";
 
-describe("a webhook that does not answer", () => {
-  it("has failed when its time is over", async ({ expect }) => {
+const NOW_MS = Date.parse("2026-12-24T12:00:00Z");
+const NEVER: After = () => ({ cancel() {} });
+
+/** Posts one message to a receiver. */
+async function postTo(receive: RequestListener, { after = NEVER, secrets = {} } = {}) {
+  const server = createServer(receive);
+  onTestFinished(() => server.close().closeAllConnections());
+  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
+  const hook = { tenant: "t", topic: "o", group: "g", url, secret: "whsec_AAAA", ...secrets };
+  const { signal } = new AbortController();
+  await post(hook, { id: "1", payload: "1" }, { clock: () => NOW_MS, after, signal });
+}
+
+describe("a webhook", () => {
+  it("fails when the receiver has not responded in time", async ({ expect }) => {
     let endTime = () => {};
     const after: After = (_, work) => {
       endTime = work;
       return { cancel() {} };
     };
-    const server = createServer(() => endTime());
-    onTestFinished(() => server.close().closeAllConnections());
-    await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
-    const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
-    const hook = { tenant: "t", topic: "o", group: "g", url, secret: "whsec_AAAA" };
-    const { signal } = new AbortController();
-    await expect(
-      post(hook, { id: "1", payload: "1" }, { nowMs: 0, after, signal }),
-    ).rejects.toThrow("has not answered");
+    await expect(postTo(() => endTime(), { after })).rejects.toThrow("has not answered");
+  });
+
+  it("is signed with both secrets during a rotation", async ({ expect }) => {
+    const keys = [Buffer.alloc(32, 1), Buffer.alloc(32, 2)];
+    const [secret, previousSecret] = keys.map((key) => `whsec_${key.toString("base64")}`);
+    let headers: IncomingHttpHeaders = {};
+    const receive: RequestListener = (request, response) => {
+      headers = request.headers;
+      response.end();
+    };
+    await postTo(receive, { secrets: { secret, previousSecret } });
+    const body = '{"tenant":"t","topic":"o","group":"g","id":"1","payload":1}';
+    const signed = `${headers["webhook-id"]}.${NOW_MS / 1_000}.${body}`;
+    expect(String(headers["webhook-signature"]).split(" ")).toEqual(
+      keys.map((key) => `v1,${createHmac("sha256", key).update(signed).digest("base64")}`),
+    );
+  });
+
+  it.for([
+    [429, "120", 120_000, 120_000],
+    [503, "Thu, 24 Dec 2026 12:00:30 GMT", 30_000, 30_000],
+    [503, "Thu, 24 Dec 2026 11:00:00 GMT", 0, 0],
+    [503, "99999999999", 86_400_000, 86_400_000],
+    [500, "5", 5_000, 0],
+    [429, "soon", 0, 1_000],
+    [502, "", 0, 1_000],
+    [504, "-5", 0, 1_000],
+    [404, "", 0, 0],
+    [410, "", 0, Infinity],
+  ] as const)(
+    "after %i with Retry-After '%s' retries in %d ms at the earliest and pauses for %d ms",
+    async ([status, header, retryAfterMs, pauseMs], { expect }) => {
+      await expect(
+        postTo((_, response) => response.writeHead(status, { "retry-after": header }).end()),
+      ).rejects.toMatchObject({ retryAfterMs, pauseMs });
+    },
+  );
+
+  it.for([
+    [404, "error code: 1042", /global_fetch_strictly_public/],
+    [404, "Not found", /^The webhook responded with 404\.$/],
+    [403, "", /firewall/],
+    [308, "", /set url to the final address/],
+  ] as const)("explains the response %i '%s'", async ([status, body, advice], { expect }) => {
+    await expect(postTo((_, response) => response.writeHead(status).end(body))).rejects.toThrow(
+      advice,
+    );
+  });
+
+  it("does not blame the receiver when no subrequest is left", async ({ expect }) => {
+    const limit = new Error("Too many subrequests by single Worker invocation.");
+    const spy = vi.spyOn(globalThis, "fetch").mockRejectedValue(limit);
+    onTestFinished(() => spy.mockRestore());
+    await expect(postTo(() => {})).rejects.toBe(limit);
   });
 });

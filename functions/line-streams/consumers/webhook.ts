@@ -1,18 +1,48 @@
 /**
  * @module
- * The handler that sends a message to an address of WEBHOOKS, signed as Standard Webhooks 1.0 says
- * (https://www.standardwebhooks.com).
+ * The handler that sends a message to an address of WEBHOOKS. It signs requests and treats responses as Standard Webhooks 1.0
+ * recommends (https://www.standardwebhooks.com).
  */
 import { hmac } from "@noble/hashes/hmac.js";
 import { sha256 } from "@noble/hashes/sha2.js";
 import { utf8ToBytes } from "@noble/hashes/utils.js";
 import type { ConsumerSettings, Webhook } from "../../../shared/config/webhooks.ts";
 import { fromBase64, toBase64 } from "../../../shared/kernel/base64.ts";
+import { isSubrequestLimit } from "../../../shared/kernel/errors.ts";
+import { isSameZoneError, SAME_ZONE_ADVICE } from "../../../shared/kernel/same-zone-fetch.ts";
 import { shortHash } from "../../../shared/kernel/short-hash.ts";
-import type { After } from "../../../shared/kernel/time.ts";
+import type { After, Clock } from "../../../shared/kernel/time.ts";
 
 /** Until the headers of the response. */
 const TIMEOUT_MS = 15_000;
+/** Workers send none by default, and common firewall rules block a request without one. */
+const USER_AGENT = "edge-kv-patterns-webhooks/1";
+/** A longer `Retry-After` is cut to this. */
+const RETRY_AFTER_MS_MAX = 86_400_000;
+/** The pause after a sign of overload that names no time. */
+const THROTTLE_MS = 1_000;
+const OVERLOADED = [429, 502, 504];
+/** The statuses with which Cloudflare reports error 1042. */
+const SAME_ZONE = [404, 530];
+
+export const GONE_ADVICE =
+  "The webhook responded with 410 Gone and is disabled. Its messages wait in the topic. " +
+  "To resume, change its url or raise its revision in WEBHOOKS. To drop them, remove the entry and delete the group.";
+
+/** A delivery that the receiver did not accept. The message never names the address, which may hold a token. */
+export class WebhookError extends Error {
+  override readonly name = "WebhookError";
+  /** The least time before this message is redelivered. */
+  readonly retryAfterMs: number;
+  /** For how long the receiver gets no message at all. Infinity disables the webhook. */
+  readonly pauseMs: number;
+
+  constructor(message: string, { retryAfterMs = 0, pauseMs = 0 } = {}) {
+    super(message);
+    this.retryAfterMs = retryAfterMs;
+    this.pauseMs = pauseMs;
+  }
+}
 
 interface Posted {
   readonly id: string;
@@ -20,40 +50,83 @@ interface Posted {
   readonly payload: string;
 }
 
-/** @throws Error unless the answer is 2xx. It never names the address, which may hold a token. */
+interface Posting {
+  readonly clock: Clock;
+  readonly after: After;
+  readonly signal: AbortSignal;
+}
+
+type Endpoint = Omit<Webhook, keyof ConsumerSettings>;
+
+/** @throws WebhookError unless the response is 2xx; the runtime's error if no subrequest is left */
 export async function post(
-  { tenant, topic, group, url, secret }: Omit<Webhook, keyof ConsumerSettings>,
-  { payload, ...message }: Posted,
-  {
-    nowMs,
-    after,
-    signal,
-  }: { readonly nowMs: number; readonly after: After; readonly signal: AbortSignal },
+  endpoint: Endpoint,
+  message: Posted,
+  { clock, after, signal }: Posting,
 ): Promise<void> {
+  const request = signedRequest(endpoint, message, clock());
+  // Not `AbortSignal.timeout`: its timer would keep the object awake, which is billed.
+  const late = new AbortController();
+  const timer = after(TIMEOUT_MS, () => late.abort());
+  try {
+    const init = { ...request, signal: AbortSignal.any([signal, late.signal]) };
+    const response = await fetch(endpoint.url, init).catch((error: unknown) => {
+      if (isSubrequestLimit(error)) throw error;
+      throw new WebhookError("The webhook cannot be reached, or has not answered in 15 s.");
+    });
+    const reader = response.body?.getReader();
+    const first = SAME_ZONE.includes(response.status) ? await reader?.read().catch(() => {}) : null;
+    await reader?.cancel().catch(() => {});
+    if (!response.ok) throw errorOf(response, new TextDecoder().decode(first?.value), clock());
+  } finally {
+    timer.cancel();
+  }
+}
+
+function signedRequest(
+  { tenant, topic, group, secret, previousSecret }: Endpoint,
+  { payload, ...message }: Posted,
+  nowMs: number,
+): RequestInit {
   const head = JSON.stringify({ tenant, topic, group, ...message });
   const body = `${head.slice(0, -1)},"payload":${payload}}`;
   // The same for each delivery of the message, and another one for each group.
   const id = `msg_${shortHash([tenant, topic, group, message.id].join("/"))}`;
   const seconds = String(Math.floor(nowMs / 1_000));
-  const key = fromBase64(secret.replace("whsec_", ""));
-  const signature = toBase64(hmac(sha256, key, utf8ToBytes(`${id}.${seconds}.${body}`)));
+  const signed = utf8ToBytes(`${id}.${seconds}.${body}`);
+  const signatures = (previousSecret === undefined ? [secret] : [secret, previousSecret])
+    .map((one) => fromBase64(one.replace("whsec_", "")))
+    .map((key) => `v1,${toBase64(hmac(sha256, key, signed))}`);
   const headers = {
+    accept: "*/*",
     "content-type": "application/json",
+    "user-agent": USER_AGENT,
     "webhook-id": id,
     "webhook-timestamp": seconds,
-    "webhook-signature": `v1,${signature}`,
+    "webhook-signature": signatures.join(" "),
   };
-  // Not `AbortSignal.timeout`: its timer would keep the object awake, which is billed.
-  const late = new AbortController();
-  const timer = after(TIMEOUT_MS, () => late.abort());
-  const response = await fetch(url, {
-    ...{ method: "POST", headers, body, redirect: "manual" },
-    signal: AbortSignal.any([signal, late.signal]),
-  })
-    .catch(() => null)
-    .finally(() => timer.cancel());
-  await response?.body?.cancel().catch(() => {});
-  if (response === null)
-    throw new Error("The webhook cannot be reached, or has not answered in 15 s.");
-  if (!response.ok) throw new Error(`The webhook has answered ${response.status}.`);
+  return { method: "POST", headers, body, redirect: "manual" };
+}
+
+function errorOf({ status, headers }: Response, bodyStart: string, nowMs: number): WebhookError {
+  if (status === 410) return new WebhookError(GONE_ADVICE, { pauseMs: Infinity });
+  const retryAfterMs = retryAfterMsOf(headers.get("retry-after") ?? "", nowMs);
+  const throttleMs = OVERLOADED.includes(status) ? retryAfterMs || THROTTLE_MS : 0;
+  const pauseMs = status === 503 ? retryAfterMs : throttleMs;
+  const message = `The webhook responded with ${status}. ${adviceFor(status, bodyStart)}`;
+  return new WebhookError(message.trimEnd(), { retryAfterMs, pauseMs });
+}
+
+function adviceFor(status: number, bodyStart: string): string {
+  if (isSameZoneError(bodyStart)) return SAME_ZONE_ADVICE;
+  if (status === 401 || status === 403) {
+    return `Check that the receiver has the same secret, and that its firewall allows the User-Agent ${USER_AGENT}.`;
+  }
+  return status < 400 ? "Redirects are not followed: set url to the final address." : "";
+}
+
+/** The header is a number of seconds or an HTTP date (RFC 9110, section 10.2.3). 0 if it is neither, or in the past. */
+function retryAfterMsOf(header: string, nowMs: number): number {
+  const ms = /^\d+(?:\.\d+)?$/.test(header) ? Number(header) * 1_000 : Date.parse(header) - nowMs;
+  return ms > 0 ? Math.ceil(Math.min(ms, RETRY_AFTER_MS_MAX)) : 0;
 }

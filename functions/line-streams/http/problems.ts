@@ -1,4 +1,8 @@
-import { CONSUMERS_MAX, PENDING_MAX } from "../../../shared/protocols/line-streams/bounds.ts";
+import {
+  CONSUMERS_MAX,
+  PARTITION_PENDING_MAX,
+  PENDING_MAX,
+} from "../../../shared/protocols/line-streams/bounds.ts";
 import { WAITERS_MAX } from "../../../shared/protocols/waiting/monitor.ts";
 import { SAME_REVISION, sameRevision } from "../../http/definition-revision.ts";
 import { type ProblemDetails, problemsOf } from "../../http/problems/problem.ts";
@@ -70,7 +74,7 @@ export const refuse = problemsOf({
   too_many_pending: {
     status: 429,
     title: "Too many unacknowledged messages",
-    detail: `A consumer can hold at most ${PENDING_MAX} unacknowledged messages. Acknowledge some of them first.`,
+    detail: `A consumer can hold at most ${PENDING_MAX} unacknowledged messages, and ${PARTITION_PENDING_MAX} of one partition. Acknowledge some of them first.`,
     outcome: "not_applied",
   },
   too_many_waiters: {

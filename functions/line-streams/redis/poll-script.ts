@@ -1,8 +1,9 @@
 import type { Expired } from "../../../shared/kernel/attempts.ts";
+import { withPendingLimit } from "../../../shared/protocols/line-streams/pending-limit.ts";
 import { type Stale, staleOrExpired } from "../../../shared/redis/cached-config.ts";
 import type { RedisReply } from "../../../shared/redis/port.ts";
 import { integer, list, text } from "../../../shared/redis/reply.ts";
-import { defineScript, joinedSource } from "../../../shared/redis/script.ts";
+import { defineScript } from "../../../shared/redis/script.ts";
 import type { MessagePlace } from "../message-id.ts";
 import appendDueSource from "./delayed/append-due.lua";
 import pollSource from "./poll/poll.lua";
@@ -11,7 +12,13 @@ import newSource from "./poll/poll-new.lua";
 import waitSource from "./poll/poll-wait.lua";
 import { rowsOf } from "./rows.ts";
 
-const POLL_SOURCE = joinedSource(appendDueSource, pollSource, againSource, newSource, waitSource);
+const POLL_SOURCE = withPendingLimit(
+  appendDueSource,
+  pollSource,
+  againSource,
+  newSource,
+  waitSource,
+);
 
 export interface DeliveredMessage extends MessagePlace {
   readonly deliveries: number;

@@ -1,9 +1,14 @@
 import { beforeEach, describe, inject, it } from "vitest";
-import { CONSUMERS_MAX, PENDING_MAX } from "../../../shared/protocols/line-streams/bounds.ts";
+import {
+  CONSUMERS_MAX,
+  PARTITION_PENDING_MAX,
+  PENDING_MAX,
+} from "../../../shared/protocols/line-streams/bounds.ts";
 import { GROUPS_MAX } from "../group.ts";
 import { putGroup } from "../groups.ts";
+import { readPending } from "../pending.ts";
 import { type Delivery, LETTERS_MAX } from "../poll.ts";
-import { reassign } from "../reassignments.ts";
+import { reassign, removeConsumer } from "../reassignments.ts";
 import { readStats } from "../stats.ts";
 import { TOPICS_MAX } from "../topic.ts";
 import { putTopic } from "../topics.ts";
@@ -193,5 +198,64 @@ describe("the maximum", () => {
     expect(first.length).toBeLessThan(60);
     expect(first.length + second.length).toBe(70);
     expect([...first, ...second].every(({ deliveries }) => deliveries === 1)).toBe(true);
+  });
+});
+
+describe("a consumer's pending entries in one partition", () => {
+  /** A topic with one partition, of which each consumer holds so many messages. 200 more are new. */
+  async function topicHeldBy(held: Readonly<Record<string, number>>) {
+    const topic = await calls.newTopic();
+    await calls.newGroup(topic, { visibilityMs: 60_000 });
+    for (const [consumer, count] of Object.entries(held)) {
+      await produceMany(topic, count);
+      for (let taken = 0; taken < count; taken += 100) await calls.take(topic, { consumer });
+    }
+    await produceMany(topic, 200);
+    return { topic, group: "group" };
+  }
+
+  async function holdersOf(topic: string): Promise<unknown> {
+    const summary = ["XPENDING", stand.keys(topic).stream(0), "group"] as const;
+    return Object.fromEntries(Object(await stand.request().redis.command(summary))[3]);
+  }
+
+  it("stay below Upstash's limit when it polls", async ({ expect }) => {
+    const { topic } = await topicHeldBy({ ann: 800 });
+    expect(await calls.take(topic, { max: 30 })).toHaveLength(30);
+    expect(await calls.take(topic)).toHaveLength(70);
+    expect(await calls.poll(topic)).toEqual({ kind: "too_many_pending" });
+    expect(await holdersOf(topic)).toEqual({ ann: `${PARTITION_PENDING_MAX}` });
+  });
+
+  it("stay below it when it is given the messages of another", async ({ expect }) => {
+    const of = await topicHeldBy({ ann: 800, bob: 200 });
+    const moved = await reassign(stand.request(), of, { from: "bob", to: "ann", minIdleMs: 0 });
+    expect(moved).toMatchObject({ moved: 100, left: 100 });
+    expect(await holdersOf(of.topic)).toEqual({ ann: "900", bob: "100" });
+  });
+
+  it("stay below it for the messages of removed consumers", async ({ expect }) => {
+    const of = await topicHeldBy({ ann: 600, bob: 600 });
+    for (const consumer of ["ann", "bob"]) {
+      expect(await removeConsumer(stand.request(), of, consumer)).toMatchObject({ moved: 600 });
+    }
+    expect(await holdersOf(of.topic)).toEqual({ "(nobody)": "600", "(nobody)2": "600" });
+    const query = { consumer: null, limit: 1_000, after: null };
+    expect(await readPending(stand.request(), of, query)).toMatchObject({
+      pending: Array(1_000).fill({ consumer: null }),
+    });
+  });
+
+  it("keep their redelivery time if the store rejects a read all the same", async ({ expect }) => {
+    const { topic } = await topicHeldBy({ ann: 900 });
+    // With a wrong count the script reads until the local gateway rejects it, as Upstash would.
+    const { redis } = stand.request();
+    const keys = stand.keys(topic).group("group");
+    await redis.command(["HSET", keys.group, "c ann", 0]);
+    const last = await calls.take(topic);
+    await calls.settle(topic, last.slice(0, 1), { kind: "nack", delayMs: 0 });
+    expect(told(await calls.take(topic))).toEqual(["x 2"]);
+    expect(await calls.poll(topic)).toEqual({ kind: "too_many_pending" });
+    expect(await redis.command(["ZCARD", keys.due(0)])).toBe(1_000);
   });
 });

@@ -63,6 +63,9 @@ describe("the monitor of a topic", () => {
     const key = topicKeys(space, topic).group("g").group;
     await redis("HSET", key, "s ann", Date.now() - 4 * 60_000);
     await runRound(topic);
+    // The next round comes after as long again as the consumer has been silent.
+    const atMs = await runInDurableObject(monitorOf(topic), (_, { storage }) => storage.getAlarm());
+    expect(Math.round(((atMs ?? 0) - Date.now()) / 60_000)).toBe(4);
     const acked = await call("POST", `${topic}/groups/g/ack`, {
       body: { receipts: [message.receipt] },
     });

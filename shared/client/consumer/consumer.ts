@@ -23,6 +23,13 @@ export interface ConsumerOptions {
   /** Whether it is removed from the group at the end. */
   readonly leaves: boolean;
   readonly onError: (error: unknown, message?: Message) => void;
+  /** Reports and returns a message whose `work` has thrown. Default: `onError`, and a `nack` with exponential backoff. */
+  readonly retry?: (message: Message, error: unknown) => Promise<void>;
+}
+
+/** The delay after a failed delivery: it doubles each time, up to an hour. */
+export function retryDelayMs(retryMs: number, deliveries: number): number {
+  return Math.round(Math.min(RETRY_MS_MAX, retryMs * 2 ** (deliveries - 1)));
 }
 
 /** Asks a service that is away again and again. Null if `signal` is aborted before there is an answer, which may end `ask`. */
@@ -144,14 +151,13 @@ export class Consumer {
 
   /** False if the message will be delivered again. */
   async #finish(message: Message): Promise<boolean> {
-    const { work, onError } = this.#options;
+    const { work, onError, retry } = this.#options;
     const signal = this.#held.get(message.receipt)?.lost.signal;
     if (!signal || signal.aborted) return false;
     try {
       await work(message, signal);
     } catch (error) {
-      onError(error, message);
-      await this.#return(message);
+      await (retry ? retry(message, error) : this.#return(message, error));
       return false;
     }
     const failure = await this.#acknowledge(message.receipt);
@@ -162,13 +168,13 @@ export class Consumer {
   }
 
   /** Has the message delivered again after a pause. */
-  async #return(message: Message): Promise<void> {
+  async #return(message: Message, failure: unknown): Promise<void> {
     const { request, path } = this.#group;
     const { retryMs, onError } = this.#options;
-    const delayMs = Math.min(RETRY_MS_MAX, retryMs * 2 ** (message.deliveries - 1));
+    onError(failure, message);
     const { error } = await request("POST /line-streams/topics/{topic}/groups/{group}/nack", {
       path,
-      body: { receipts: [message.receipt], delayMs: Math.round(delayMs) },
+      body: { receipts: [message.receipt], delayMs: retryDelayMs(retryMs, message.deliveries) },
     });
     if (!error) return;
     this.#hasSettled = false;

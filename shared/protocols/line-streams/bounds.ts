@@ -2,6 +2,8 @@
 export const CONSUMERS_MAX = 1_000;
 /** Unacknowledged messages of one consumer. */
 export const PENDING_MAX = 1_000;
+/** Of these, in one partition: a margin below Upstash's 1,000. `pending-limit.lua` enforces it. */
+export const PARTITION_PENDING_MAX = 900;
 
 export const VISIBILITY_MS_MIN = 1_000;
 export const VISIBILITY_MS_MAX = 3_600_000;

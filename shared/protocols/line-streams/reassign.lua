@@ -1,5 +1,6 @@
 #!lua flags=allow-key-locking
 -- Gives a consumer's messages to another one, due at once and with stale receipts. Then may remove the consumer.
+-- pending-limit.lua comes before it.
 --
 -- KEYS[1] operation  [2] group; then for each partition: stream, due, held (see functions/line-streams/redis/poll/poll.lua)
 -- ARGV[1] group as the caller has read it  [2] expires_at_ms  [3] answer_until_ms  [4] group's name  [5] from
@@ -30,28 +31,47 @@ if is_new and tonumber(group[5] or 0) >= tonumber(ARGV[12]) then return { 'too_m
 local moved, left = 0, 0
 local room = tonumber(ARGV[8])
 if not is_nobody then room = math.min(room, math.max(0, ARGV[11] - (group[3] or 0))) end
+-- Returns the name under which Redis lists the new holder's entries of this stream, and how many of `count` fit there.
+local function owner_in(stream, count)
+  if count == 0 or (group[3] or 0) + count <= PARTITION_PENDING_MAX then return ARGV[6], count end
+  local counts = pending_counts(stream, ARGV[4])
+  if not is_nobody then return ARGV[6], PARTITION_PENDING_MAX - (counts[ARGV[6]] or 0) end
+  local name, number = ARGV[6], 1
+  while counts[name] and counts[name] + count > PARTITION_PENDING_MAX do
+    number = number + 1
+    name = ARGV[6] .. number
+  end
+  return name, count
+end
 for i = 1, (#KEYS - 2) / 3 do
   local stream, due, held = KEYS[3 * i], KEYS[3 * i + 1], KEYS[3 * i + 2]
-  local ids = {}
-  for _, pending in ipairs(redis.call('XPENDING', stream, ARGV[4], '-', '+', ARGV[11], ARGV[5])) do
-    local is_idle = pending[3] >= tonumber(ARGV[7])
-    if is_idle and ARGV[10] == '1' then is_idle = tonumber(redis.call('ZSCORE', due, pending[1]) or 0) <= now end
-    if is_idle and moved + #ids < room then ids[#ids + 1] = pending[1] else left = left + 1 end
+  local entries = redis.call('XPENDING', stream, ARGV[4], '-', '+', ARGV[11], ARGV[5])
+  local owner, fits = owner_in(stream, #entries)
+  local all, ids = {}, {}
+  for n, entry in ipairs(entries) do all[n] = entry[1] end
+  local scores = #all > 0 and redis.call('ZMSCORE', due, unpack(all)) or {}
+  local due_ms_of = {}
+  for n, id in ipairs(all) do
+    due_ms_of[id] = scores[n] or now
+    local is_idle = entries[n][3] >= tonumber(ARGV[7]) and (ARGV[10] ~= '1' or tonumber(due_ms_of[id]) <= now)
+    if is_idle and moved + #ids < room and #ids < fits then ids[#ids + 1] = id else left = left + 1 end
   end
   if #ids > 0 then
     local records, dues = {}, {}
     for n, record in ipairs(redis.call('HMGET', held, unpack(ids))) do
       local nonce, deliveries = string.match(record or '- 0 -', '^(%S+) (%S+)')
       local is_returned, due_ms = nonce == '-', now
-      if ARGV[9] ~= 'keep' and is_returned then due_ms = redis.call('ZSCORE', due, ids[n]) or now end
+      if ARGV[9] ~= 'keep' and is_returned then due_ms = due_ms_of[ids[n]] end
       if ARGV[9] == 'leave' and not is_returned then deliveries = deliveries - 1 end
       records[2 * n - 1], records[2 * n] = ids[n], '- ' .. deliveries .. ' ' .. ARGV[6]
       dues[2 * n - 1], dues[2 * n] = due_ms, ids[n]
     end
-    local claim = { 'XCLAIM', stream, ARGV[4], ARGV[6], 0, unpack(ids) }
+    local claim = { 'XCLAIM', stream, ARGV[4], owner, 0, unpack(ids) }
     claim[#claim + 1] = 'JUSTID'
     -- A store that is full refuses these writes. Then the messages stay where they are.
-    local is_done = pcall(function() return redis.call('HSET', held, unpack(records)), redis.call('ZADD', due, unpack(dues)), redis.call(unpack(claim)) end)
+    local is_done = type(redis.pcall('HSET', held, unpack(records))) == 'number'
+      and type(redis.pcall('ZADD', due, unpack(dues))) == 'number'
+      and not redis.pcall(unpack(claim)).err
     if is_done then moved = moved + #ids else left = left + #ids end
   end
 end

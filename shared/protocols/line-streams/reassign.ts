@@ -6,9 +6,13 @@ import type { Expired } from "../../kernel/attempts.ts";
 import { type Stale, staleOrExpired } from "../../redis/cached-config.ts";
 import { integer, list } from "../../redis/reply.ts";
 import { defineScript } from "../../redis/script.ts";
+import { withPendingLimit } from "./pending-limit.ts";
 import reassignSource from "./reassign.lua";
 
-/** Holds the messages that were taken from one consumer and given to no other. No real consumer has a parenthesis in its name. */
+/**
+ * Holds the messages that were taken from one consumer and given to no other. No real consumer has a parenthesis in its name.
+ * It may hold any number, so Redis's list of pending entries spreads them over `(nobody)`, `(nobody)2` and so on.
+ */
 export const NOBODY = "(nobody)";
 
 export interface Moved {
@@ -49,7 +53,7 @@ export const runReassign = defineScript<
     consumersMax: number,
   ],
   Moved | TooManyConsumers | Stale | Expired
->(reassignSource, (reply) => {
+>(withPendingLimit(reassignSource), (reply) => {
   const [kind, moved, left, isAwaited] = list(reply);
   if (kind === "too_many_consumers") return { kind };
   if (kind !== "moved") return staleOrExpired(reply);

@@ -9,7 +9,13 @@ while #open > 0 and math.min(room, free) > 0 and skipped < 1000 do
   local each = is_single and 1 or math.floor(math.min(room, free) / asked)
   local read, found = { 'XREADGROUP', 'GROUP', ARGV[15], consumer, 'COUNT', each, 'STREAMS' }, {}
   for n = 1, asked do read[7 + n], read[7 + asked + n] = stream_of(open[n]), '>' end
-  for _, of in ipairs(redis.call(unpack(read)) or {}) do found[of[1]] = of[2] end
+  -- An error must not end the script: the messages taken so far would be left without a redelivery time.
+  local reply = redis.pcall(unpack(read)) or {}
+  if reply.err then
+    if string.find(reply.err, 'XReadGroup is cancelled', 1, true) then free = 0 else failure = reply end
+    break
+  end
+  for _, of in ipairs(reply) do found[of[1]] = of[2] end
   for n, i in ipairs(open) do
     local entries, given = n <= asked and found[stream_of(i)] or {}, 0
     for _, entry in ipairs(entries) do -- a redriven message is only for the group that redrove it, not for a newer one with its name

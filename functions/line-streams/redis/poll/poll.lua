@@ -38,6 +38,11 @@ if now > tonumber(ARGV[2]) then
   return known and repeated(known) or { 'expired', now }
 end
 if not group[3] and tonumber(group[4] or 0) >= tonumber(ARGV[12]) then return { 'too_many_consumers' } end
+if (group[2] or 0) + room > PARTITION_PENDING_MAX then -- see pending-limit.lua
+  for i = 1, #ARGV - 16 do
+    free = math.min(free, PARTITION_PENDING_MAX - (pending_counts(stream_of(i), ARGV[15])[consumer] or 0))
+  end
+end
 
 local parts, next_due, tells_quiet = {}, math.huge, not is_ordered and tonumber(partitions) == #ARGV - 16
 local is_quiet = tells_quiet and ARGV[7] == '0' and tonumber(group[6] or 0) > now

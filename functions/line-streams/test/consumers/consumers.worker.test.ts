@@ -1,63 +1,17 @@
-import { evictDurableObject, runDurableObjectAlarm, runInDurableObject } from "cloudflare:test";
-import { env, exports } from "cloudflare:workers";
+import { evictDurableObject, runDurableObjectAlarm } from "cloudflare:test";
+import { env } from "cloudflare:workers";
 import { afterEach, beforeEach, describe, inject, it, vi } from "vitest";
 import { topicKeys } from "../../../../shared/protocols/line-streams/keys.ts";
 import { patterns } from "../../../direct/patterns.ts";
 import type { ConsumerObject } from "../../consumers/announce.ts";
-import type { Handling } from "../../consumers/declared.ts";
-import { type ConsumedMessage, consumers } from "../../consumers/index.ts";
+import { consumers } from "../../consumers/index.ts";
 import { GROUPS_MAX } from "../../group.ts";
 import { TOPICS_MAX } from "../../topic.ts";
-import { createHttpCalls } from "../http-calls.ts";
-
-const { call, newName } = createHttpCalls(exports.default, inject("apiKey"));
-/** Shorter than an announcement, at whose end a message comes without a wake-up. */
-const PATIENT = { timeout: 18_000, interval: 10 };
-const until = (isSo: () => unknown) => vi.waitUntil(isSo, PATIENT);
+import { call, consumed, gate, redis, until } from "./fixture.ts";
 
 const logged: unknown[] = [];
 beforeEach(() => void vi.spyOn(console, "error").mockImplementation((line) => logged.push(line)));
 afterEach(() => void vi.restoreAllMocks());
-
-/** A new topic with the consumer `g`. */
-function consumed({ handle = () => {}, ...settings }: Partial<Handling<object>> = {}) {
-  const name = newName();
-  const seen: ConsumedMessage[] = [];
-  const g: Handling<object> = {
-    ...{ retryMs: 1, ...settings },
-    handle: (message, ...rest) => seen.push(message) && handle(message, ...rest),
-  };
-  consumers({ [name]: { g } });
-  const object = () => env.STREAM_MONITOR.getByName(`${env.INSTANCE}/test/${name}/g`);
-  const alarm = () => runInDurableObject(object(), (_, { storage }) => storage.getAlarm());
-  const topicIn = (bindings: object) => patterns(bindings, { tenant: "test" }).topic(name);
-  const stats = async () => (await call("GET", `${name}/stats`)).body.groups[0];
-  return {
-    ...{ name, seen, object, alarm, topicIn, stats },
-    topic: topicIn(env),
-    payloads: () => seen.map(({ payload }) => payload),
-    /** As if the time that sends have announced were over. */
-    async endAnnouncement() {
-      await runInDurableObject(object(), (_, { storage: { kv } }) =>
-        kv.put("consumed", { ...kv.get<object>("consumed"), expectedUntilMs: 0 }),
-      );
-      await runDurableObjectAlarm(object());
-    },
-  };
-}
-
-/** Handlers that go on when the test lets them. They ask, because a promise belongs to the request that made it. */
-function gate() {
-  let isOpen = false;
-  return {
-    open() {
-      isOpen = true;
-    },
-    async pass() {
-      while (!isOpen) await scheduler.wait(10);
-    },
-  };
-}
 
 /** The bindings of a sender whose calls of these methods do not arrive. */
 function losing(method: "wake" | "expect") {
@@ -320,16 +274,22 @@ describe("a consumer in the Worker", () => {
     },
   );
 
+  it("warns when the settings of a higher revision stay in force, as after a rollback", async ({
+    expect,
+  }) => {
+    const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
+    const { name, topic } = consumed();
+    const body = { from: "earliest", visibilityMs: 30_000, maxDeliveries: 3 };
+    await call("PUT", `${name}/groups/g?revision=2`, { body });
+    await topic.send(1);
+    expect(warn.mock.calls).toEqual([
+      [`${name}.g keeps its stored settings. Raise revision above 2 to change them.`],
+    ]);
+  });
+
   it("is refused when the Worker starts, if a setting cannot be right", ({ expect }) => {
     expect(() => consumers({ orders: { mails: { parallel: 0, handle() {} } } })).toThrow(
       "The consumer orders.mails: parallel: it must be an integer between 1 and 100.",
     );
   });
 });
-
-async function redis(...command: readonly (string | number)[]): Promise<unknown> {
-  const { url, token } = inject("redis");
-  const headers = { Authorization: `Bearer ${token}` };
-  const reply = await fetch(url, { method: "POST", headers, body: JSON.stringify(command) });
-  return (await reply.json<{ result: unknown }>()).result;
-}

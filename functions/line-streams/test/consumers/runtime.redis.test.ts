@@ -37,8 +37,16 @@ const posts: {
   readonly headers: IncomingHttpHeaders;
   readonly body: string;
 }[] = [];
+/** By the receivers that are busy or gone. */
+const received: unknown[] = [];
+let goneStatus = 410;
 const server = createServer(async (request, response) => {
   const { url, headers } = request;
+  if (url === "/busy" || url === "/gone") {
+    received.push(await json(request));
+    const status = url === "/busy" ? 429 : goneStatus;
+    return void response.writeHead(status, { "retry-after": "600" }).end();
+  }
   if (url !== "/") {
     const status = [307, 500][posts.push({ url, headers, body: await text(request) }) - 1] ?? 204;
     return void response.writeHead(status, { location: "/elsewhere" }).end();
@@ -55,7 +63,7 @@ let folder: string;
 let code: string;
 let worker: Miniflare;
 
-async function start(): Promise<void> {
+async function start(revision = 1): Promise<void> {
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const secret = `whsec_${SIGNING_KEY.toString("base64")}`;
   const hashOf = (key: string) => createHash("sha256").update(key).digest("hex");
@@ -76,6 +84,15 @@ async function start(): Promise<void> {
       })),
       WEBHOOKS: [
         { tenant: "ann", topic: "paid", group: "shop", url: `${url}/hook`, secret, retryMs: 1 },
+        ...["busy", "gone"].map((topic) => ({
+          tenant: "ann",
+          topic,
+          group: "shop",
+          url: `${url}/${topic}`,
+          secret,
+          retryMs: 1,
+          revision,
+        })),
       ],
     },
     durableObjects: { OBJECTS: { className: "StreamMonitor", useSQLite: true } },
@@ -124,7 +141,8 @@ async function commands(): Promise<number> {
   const direct = new Redis({ port: redis.port });
   const stats = await direct.info("commandstats");
   direct.disconnect();
-  const counts = stats.matchAll(/^cmdstat_(?!info|client|command|hello|ping)[^:]+:calls=(\d+)/gm);
+  const billed = /^cmdstat_(?!info|client|command|hello|ping|xinfo\|consumers)[^:]+:calls=(\d+)/gm;
+  const counts = stats.matchAll(billed);
   return [...counts].reduce((sum, [, count]) => sum + Number(count), 0);
 }
 
@@ -196,20 +214,24 @@ describe("consumers in a Worker that fails in one call of ten", () => {
   });
 });
 
+const callTopic = (key: string, path: string, body?: string) =>
+  worker.dispatchFetch(`http://app/topics/${path}`, {
+    headers: { authorization: `Bearer ${key}`, "content-type": "application/json" },
+    ...(body !== undefined && { method: "POST", body }),
+  });
+const groupOf = async (topic: string) =>
+  Object(await (await callTopic("ann", `${topic}/stats`)).json()).groups[0];
+const webhookAlarm = async (topic: string) =>
+  Number(await (await worker.dispatchFetch(`http://app/main/ann/${topic}/shop`)).json());
+
 describe("a webhook", () => {
   it("gets its tenant's message, signed, until it answers 2xx; a redirect is not followed", async ({
     expect,
   }) => {
-    const call = (key: string, path: string, body?: string) =>
-      worker.dispatchFetch(`http://app/topics/paid/${path}`, {
-        headers: { authorization: `Bearer ${key}`, "content-type": "application/json" },
-        ...(body !== undefined && { method: "POST", body }),
-      });
-    await call("bob", "messages", '{"payload":"of another tenant"}');
-    await call("ann", "messages", '{"key":"ada","payload":12345678901234567890}');
+    await callTopic("bob", "paid/messages", '{"payload":"of another tenant"}');
+    await callTopic("ann", "paid/messages", '{"key":"ada","payload":12345678901234567890}');
     await vi.waitUntil(() => posts.length >= 3, PATIENT);
-    const pending = async () => Object(await (await call("ann", "stats")).json()).groups[0].pending;
-    await vi.waitUntil(async () => (await pending()) === 0, PATIENT);
+    await vi.waitUntil(async () => (await groupOf("paid")).pending === 0, PATIENT);
     expect(posts.map(({ url }) => url)).toEqual(["/hook", "/hook", "/hook"]);
     for (const [at, { headers, body }] of posts.entries()) {
       const signed = `${headers["webhook-id"]}.${headers["webhook-timestamp"]}.${body}`;
@@ -219,6 +241,41 @@ describe("a webhook", () => {
       expect(Number(headers["webhook-timestamp"])).toBeCloseTo(Date.now() / 1_000, -3);
       expect(JSON.parse(body)).toMatchObject({ topic: "paid", key: "ada", deliveries: at + 1 });
       expect(body).toContain('"payload":12345678901234567890}');
+      expect(headers).toMatchObject({ "user-agent": "edge-kv-patterns-webhooks/1", accept: "*/*" });
     }
+  });
+
+  it("gets no message at all for as long as its Retry-After says", async ({ expect }) => {
+    const resumesAtMs = Date.now() + 600_000;
+    for (const payload of [1, 2]) {
+      await callTopic("ann", "busy/messages", JSON.stringify({ payload }));
+      await vi.waitUntil(async () => (await webhookAlarm("busy")) >= resumesAtMs, PATIENT);
+    }
+    expect(received.splice(0)).toMatchObject([{ payload: 1 }]);
+    expect(await groupOf("busy")).toMatchObject({ pending: 1, lag: 1 });
+    const direct = new Redis({ port: redis.port });
+    const [due = ""] = await direct.keys("*busy*:due:*");
+    const [, dueAtMs] = await direct.zrange(due, "0", "0", "WITHSCORES");
+    direct.disconnect();
+    expect(Number(dueAtMs)).toBeGreaterThanOrEqual(resumesAtMs);
+  });
+
+  it("is disabled by 410, and gets all its messages once its revision is raised", async ({
+    expect,
+  }) => {
+    const sendGone = (payload: number) =>
+      callTopic("ann", "gone/messages", JSON.stringify({ key: "ada", payload }));
+    const isAsleep = async () => received.length > 0 && (await webhookAlarm("gone")) === 0;
+    for (const payload of [1, 2]) {
+      await sendGone(payload);
+      await vi.waitUntil(isAsleep, PATIENT);
+    }
+    expect(received.splice(0)).toMatchObject([{ payload: 1 }]);
+    goneStatus = 204;
+    await worker.dispose();
+    await start(2);
+    await sendGone(3);
+    await vi.waitUntil(() => received.length === 3, PATIENT);
+    expect(received).toMatchObject(Array(3).fill({ deliveries: 1 }));
   });
 });

@@ -1,0 +1,119 @@
+/**
+ * @module
+ * Calls the function or webhook of a consumer with a message, and decides when a failed message is redelivered.
+ *
+ * Invariant: running out of subrequests costs a message no delivery, unless its call ran alone. No retry can help such a
+ * call, so it must become a dead letter in the end.
+ */
+import { type Message, retryDelayMs } from "../../../shared/client/consumer/consumer.ts";
+import { isBeyondPlan } from "../../../shared/kernel/errors.ts";
+import { after, type Clock, type Random } from "../../../shared/kernel/time.ts";
+import { warnOnce } from "../../../shared/kernel/warn-once.ts";
+import type { Settlement } from "../settle.ts";
+import type { ConsumedGroup } from "./announce.ts";
+import type { Source } from "./source.ts";
+import { type BudgetedCall, reportsSubrequestLimit } from "./subrequest-budget.ts";
+import { post, WebhookError } from "./webhook.ts";
+
+/** A webhook's retries are up to this much later, so that a backlog does not hit its receiver all at once again. */
+const JITTER = 0.1;
+
+export interface HandlerHost {
+  readonly env: object;
+  readonly clock: Clock;
+  readonly random: Random;
+  /** Starts no further call for this long. */
+  pause(forMs: number): void;
+}
+
+export class Handler {
+  readonly #of: ConsumedGroup;
+  readonly #source: Source;
+  readonly #host: HandlerHost;
+  readonly #calls = new WeakMap<Message, BudgetedCall>();
+
+  constructor(of: ConsumedGroup, source: Source, host: HandlerHost) {
+    this.#of = of;
+    this.#source = source;
+    this.#host = host;
+  }
+
+  async handle(message: Message, signal: AbortSignal): Promise<void> {
+    const { declared, budget } = this.#source;
+    const { env, clock } = this.#host;
+    const { receipt: _, ...fields } = message;
+    const leave = this.#source.enter(message.key);
+    const call = budget.startCall();
+    this.#calls.set(message, call);
+    try {
+      if ("handle" in declared) {
+        await declared.handle({ ...fields, tenant: this.#of.tenant }, env, signal);
+      } else {
+        // The stored text: a large number would not survive parsing.
+        const { payload } = this.#source.deliveryOf(message);
+        await post(declared, { ...fields, payload }, { clock, after, signal });
+      }
+    } finally {
+      call.end();
+      leave();
+    }
+  }
+
+  /** Returns a failed message to its group. If Redis is unavailable, it is redelivered after `visibilityMs`. */
+  async retry(message: Message, error: unknown): Promise<void> {
+    try {
+      if (error instanceof WebhookError) await this.#retryWebhook(message, error);
+      else await this.#retryCall(message, error);
+    } catch (failure) {
+      this.report(failure, message);
+    }
+  }
+
+  report(error: unknown, message?: Message, advice = ""): void {
+    const { topic, group } = this.#of;
+    console.error(`${topic}.${group}: message ${message?.id} has failed.${advice}`, error);
+  }
+
+  async #retryWebhook(message: Message, error: WebhookError): Promise<void> {
+    const { retryAfterMs, pauseMs } = error;
+    this.report(error, message);
+    if (pauseMs > 0) this.#host.pause(pauseMs);
+    const backoffMs = retryDelayMs(this.#source.declared.retryMs, message.deliveries);
+    const delayMs = Math.max(backoffMs, retryAfterMs) * (1 + JITTER * this.#host.random());
+    // A disabled webhook keeps the message, and all its deliveries, for when it is enabled again.
+    const settlement: Settlement =
+      pauseMs === Infinity ? { kind: "return" } : { kind: "nack", delayMs: Math.round(delayMs) };
+    await this.#source.settle(message, settlement);
+  }
+
+  async #retryCall(message: Message, error: unknown): Promise<void> {
+    const source = this.#source;
+    const call = this.#calls.get(message);
+    const delayMs = retryDelayMs(source.declared.retryMs, message.deliveries);
+    const nack: Settlement = { kind: "nack", delayMs };
+    if (call === undefined) return await source.settle(message, nack);
+    if (!reportsSubrequestLimit(error) && !source.budget.wasLoweredDuring(call)) {
+      // A handler may hide the limit behind an error of its own. Then this request is rejected too.
+      try {
+        await source.settleOnce(message, nack);
+        return this.report(error, message);
+      } catch (failure) {
+        if (!isBeyondPlan(failure)) {
+          this.report(error, message);
+          throw failure;
+        }
+      }
+    }
+    source.budget.lowerAfter(call, this.#host.clock());
+    if (call.callsPerAlarm === 1) {
+      const advice =
+        " It needs more subrequests than the Workers plan allows. Split the work, or change to the Paid plan.";
+      this.report(error, message, advice);
+      return await source.settle(message, nack);
+    }
+    warnOnce(
+      `${this.#of.topic}.${this.#of.group} ran out of subrequests (50 on the Workers Free plan) and now runs fewer calls at a time. The interrupted messages are redelivered, and that delivery does not count.`,
+    );
+    await source.settle(message, { kind: "return" });
+  }
+}

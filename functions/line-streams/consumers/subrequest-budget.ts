@@ -1,0 +1,103 @@
+/**
+ * @module
+ * Shares the subrequests of a Durable Object between a group's handlers and its own requests to Redis.
+ *
+ * The Free plan allows 50 subrequests, and every alarm resets the count. A handler's requests cannot be counted from here,
+ * so the budget limits how many calls run on one alarm, and halves that number when a call hits the limit anyway.
+ *
+ * Invariant: a call that has the alarm to itself is the only one running, so the limit is then the handler's own fault.
+ */
+import { isSubrequestLimit, SUBREQUESTS } from "../../../shared/kernel/errors.ts";
+import { STORE_LIMITS } from "../../http/problems/store-limits.ts";
+
+/** The object's own requests per alarm, not counting acknowledgements. */
+const OWN_REQUESTS_MAX = 10;
+/** How long a lowered limit lasts. One expensive message must not slow its group down for good. */
+const LOWERED_MS = 600_000;
+/** How deep to look into `error.cause`. */
+const CAUSES_MAX = 5;
+
+/** One call of a handler. */
+export interface BudgetedCall {
+  /** The limit under which it started. 1 means that it ran alone. */
+  readonly callsPerAlarm: number;
+  end(): void;
+}
+
+export class SubrequestBudget {
+  readonly #callsPerAlarmMax: number;
+  #callsPerAlarm: number;
+  #loweredUntilMs = 0;
+  #running = 0;
+  /** Calls that have run since the last alarm, including those that started before it. */
+  #calls = 0;
+  #ownRequests = 0;
+
+  constructor(callsPerAlarm: number) {
+    this.#callsPerAlarmMax = callsPerAlarm;
+    this.#callsPerAlarm = callsPerAlarm;
+  }
+
+  /** How many calls may start before the next alarm. */
+  get room(): number {
+    if (this.#ownRequests >= OWN_REQUESTS_MAX) return 0;
+    return Math.max(0, this.#callsPerAlarm - this.#calls);
+  }
+
+  /** False if an alarm would not make room either, because a running call has to end first. */
+  get isRenewable(): boolean {
+    return this.#running < this.#callsPerAlarm;
+  }
+
+  /** An alarm has fired. */
+  renew(nowMs: number): void {
+    if (nowMs >= this.#loweredUntilMs) this.#callsPerAlarm = this.#callsPerAlarmMax;
+    this.#calls = this.#running;
+    this.#ownRequests = 0;
+  }
+
+  /** Counts requests of the object itself. */
+  spend(requests: number): void {
+    this.#ownRequests += requests;
+  }
+
+  /** No further call starts before the next alarm. */
+  suspend(): void {
+    this.#ownRequests = OWN_REQUESTS_MAX;
+  }
+
+  startCall(): BudgetedCall {
+    this.#calls += 1;
+    this.#running += 1;
+    return {
+      callsPerAlarm: this.#callsPerAlarm,
+      end: () => {
+        this.#running -= 1;
+      },
+    };
+  }
+
+  /** This call has hit the limit. Calls that started under the same limit lower it only once. */
+  lowerAfter({ callsPerAlarm }: BudgetedCall, nowMs: number): void {
+    this.#callsPerAlarm = Math.min(this.#callsPerAlarm, Math.max(1, Math.floor(callsPerAlarm / 2)));
+    this.#loweredUntilMs = nowMs + LOWERED_MS;
+    this.suspend();
+  }
+
+  /** Whether another call has hit the limit since this one started. */
+  wasLoweredDuring({ callsPerAlarm }: BudgetedCall): boolean {
+    return this.#callsPerAlarm < callsPerAlarm;
+  }
+}
+
+/** Whether a handler's error, or one of its causes, reports the limit on subrequests or on their depth. */
+export function reportsSubrequestLimit(error: unknown): boolean {
+  let cause = error;
+  for (let depth = 0; depth < CAUSES_MAX && cause instanceof Error; depth += 1) {
+    // The runtime gives these errors no code, and `patterns(env)` reports the limit only in `detail`.
+    if (isSubrequestLimit(cause) || cause.message.includes("Subrequest depth limit")) return true;
+    if ("detail" in cause && cause.detail === STORE_LIMITS.get(SUBREQUESTS)?.detail) return true;
+    cause = cause.cause;
+  }
+  return false;
+}

@@ -1,0 +1,51 @@
+/**
+ * @module
+ * Remembers that a receiver wants no requests for a while (`Retry-After`) or for good (410 Gone). The pause is stored, so it
+ * survives a restart. It ends early when the webhook's `url` or `revision` changes.
+ */
+import { shortHash } from "../../../shared/kernel/short-hash.ts";
+import { warnOnce } from "../../../shared/kernel/warn-once.ts";
+import type { Declared } from "./declared.ts";
+import { GONE_ADVICE } from "./webhook.ts";
+
+const KEY = "paused";
+
+interface Stored {
+  /** A hash, because the address may hold a token. */
+  readonly endpoint: string;
+  readonly untilMs: number;
+}
+
+export class WebhookPause {
+  readonly #kv: SyncKvStorage;
+
+  constructor(kv: SyncKvStorage) {
+    this.#kv = kv;
+  }
+
+  /** A time in the past if there is no pause, and Infinity if the webhook is disabled, which is also logged. */
+  untilMs(declared: Declared): number {
+    if ("handle" in declared) return 0;
+    const stored = this.#kv.get<Stored>(KEY);
+    if (stored === undefined || stored.endpoint !== endpointOf(declared)) return 0;
+    if (stored.untilMs === Infinity)
+      warnOnce(`${declared.topic}.${declared.group}: ${GONE_ADVICE}`);
+    return stored.untilMs;
+  }
+
+  /** Never shortens a pause. */
+  set(declared: Declared, untilMs: number): void {
+    if ("handle" in declared || untilMs <= this.untilMs(declared)) return;
+    this.#kv.put<Stored>(KEY, { endpoint: endpointOf(declared), untilMs });
+  }
+}
+
+function endpointOf({
+  url,
+  revision,
+}: {
+  readonly url: string;
+  readonly revision: number;
+}): string {
+  return shortHash(`${revision} ${url}`);
+}

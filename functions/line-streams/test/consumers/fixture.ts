@@ -1,0 +1,67 @@
+/** @module What the tests of consumers inside the Worker's runtime share. */
+import { runDurableObjectAlarm, runInDurableObject } from "cloudflare:test";
+import { env, exports } from "cloudflare:workers";
+import { inject, vi } from "vitest";
+import { patterns } from "../../../direct/patterns.ts";
+import type { Handling } from "../../consumers/declared.ts";
+import { type ConsumedMessage, consumers } from "../../consumers/index.ts";
+import { createHttpCalls } from "../http-calls.ts";
+
+const http = createHttpCalls(exports.default, inject("apiKey"));
+export const { call } = http;
+/** Shorter than an announcement, at whose end a message comes without a wake-up. */
+const PATIENT = { timeout: 18_000, interval: 10 };
+export const until = (isSo: () => unknown) => vi.waitUntil(isSo, PATIENT);
+
+/** A new topic with the consumer `g`. */
+export function consumed({ handle = () => {}, ...settings }: Partial<Handling<object>> = {}) {
+  const name = http.newName();
+  const seen: ConsumedMessage[] = [];
+  const g: Handling<object> = {
+    retryMs: 1,
+    ...settings,
+    handle: (message, ...rest) => seen.push(message) && handle(message, ...rest),
+  };
+  consumers({ [name]: { g } });
+  const object = () => env.STREAM_MONITOR.getByName(`${env.INSTANCE}/test/${name}/g`);
+  const alarm = () => runInDurableObject(object(), (_, { storage }) => storage.getAlarm());
+  const topicIn = (bindings: object) => patterns(bindings, { tenant: "test" }).topic(name);
+  const stats = async () => (await call("GET", `${name}/stats`)).body.groups[0];
+  return {
+    name,
+    seen,
+    object,
+    alarm,
+    topicIn,
+    stats,
+    topic: topicIn(env),
+    payloads: () => seen.map(({ payload }) => payload),
+    /** As if the time that sends have announced were over. */
+    async endAnnouncement() {
+      await runInDurableObject(object(), (_, { storage: { kv } }) =>
+        kv.put("consumed", { ...kv.get<object>("consumed"), expectedUntilMs: 0 }),
+      );
+      await runDurableObjectAlarm(object());
+    },
+  };
+}
+
+/** Handlers that go on when the test lets them. They ask, because a promise belongs to the request that made it. */
+export function gate() {
+  let isOpen = false;
+  return {
+    open() {
+      isOpen = true;
+    },
+    async pass() {
+      while (!isOpen) await scheduler.wait(10);
+    },
+  };
+}
+
+export async function redis(...command: readonly (string | number)[]): Promise<unknown> {
+  const { url, token } = inject("redis");
+  const headers = { Authorization: `Bearer ${token}` };
+  const reply = await fetch(url, { method: "POST", headers, body: JSON.stringify(command) });
+  return (await reply.json<{ result: unknown }>()).result;
+}

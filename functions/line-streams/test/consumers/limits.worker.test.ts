@@ -1,0 +1,154 @@
+/** Limits of Cloudflare and Upstash. The local runtime does not enforce Cloudflare's, so these tests imitate them. */
+import { env } from "cloudflare:workers";
+import { afterEach, beforeEach, describe, inject, it, vi } from "vitest";
+import { PARTITION_PENDING_MAX } from "../../../../shared/protocols/line-streams/bounds.ts";
+import { topicKeys } from "../../../../shared/protocols/line-streams/keys.ts";
+import { Courier } from "../../consumers/courier.ts";
+import { call, consumed, gate, redis, until } from "./fixture.ts";
+
+let logged: unknown[] = [];
+beforeEach(() => {
+  logged = [];
+  vi.spyOn(console, "error").mockImplementation((line) => logged.push(line));
+  vi.spyOn(console, "warn").mockImplementation(() => {});
+});
+afterEach(() => void vi.restoreAllMocks());
+
+const numbered = (length: number) => Array.from({ length }, (_, payload) => ({ payload }));
+
+/** Calls `listen` whenever the object of a group receives this event. */
+function onEvent(event: "alarm" | "wake", listen: () => void): void {
+  const original = Courier.prototype[event];
+  vi.spyOn(Courier.prototype, event).mockImplementation(function (this: Courier) {
+    listen();
+    return original.call(this);
+  });
+}
+
+/** The Free plan: 50 requests after each alarm. */
+function onFreePlan() {
+  const original = globalThis.fetch;
+  const counts = { sent: 0, rejected: 0 };
+  onEvent("alarm", () => {
+    counts.sent = 0;
+  });
+  const spy = vi.spyOn(globalThis, "fetch").mockImplementation((...given) => {
+    counts.sent += 1;
+    if (counts.sent <= 50) return original(...given);
+    counts.rejected += 1;
+    return Promise.reject(new Error("Too many subrequests by single Worker invocation."));
+  });
+  return { counts, end: () => spy.mockRestore() };
+}
+
+async function makeRequests(count: number): Promise<void> {
+  const { url } = inject("redis");
+  for (let n = 0; n < count; n += 1) await (await fetch(url)).text();
+}
+
+describe("a backlog on the Free plan", () => {
+  it("interrupts no handler that makes six requests", async ({ expect }) => {
+    const { counts } = onFreePlan();
+    let done = 0;
+    const { topic } = consumed({
+      async handle() {
+        await makeRequests(6);
+        done += 1;
+      },
+    });
+    await topic.sendAll(numbered(15));
+    await until(() => done === 15);
+    expect(counts.rejected).toBe(0);
+  });
+
+  it.for([
+    ["passes the error on", (error: unknown) => error],
+    ["throws an error of its own", () => new Error("The mail was not sent.")],
+  ] as const)(
+    "costs no delivery of a handler that needs more and %s",
+    async ([, wrap], { expect }) => {
+      const { counts, end } = onFreePlan();
+      const done = new Set<unknown>();
+      const { topic, seen, stats } = consumed({
+        maxDeliveries: 1,
+        async handle({ payload }) {
+          await makeRequests(20).catch((error) => Promise.reject(wrap(error)));
+          done.add(payload);
+        },
+      });
+      await topic.sendAll(numbered(5));
+      await until(() => done.size === 5);
+      end();
+      await until(async () => (await stats()).pending === 0);
+      expect(counts.rejected).toBeGreaterThan(0);
+      expect(seen.filter(({ deliveries }) => deliveries !== 1)).toEqual([]);
+      expect(await stats()).toMatchObject({ dead: 0 });
+    },
+  );
+
+  it("makes a dead letter of a message that needs too many by itself, and says why", async ({
+    expect,
+  }) => {
+    const { end } = onFreePlan();
+    const { topic, seen, stats } = consumed({ maxDeliveries: 1, handle: () => makeRequests(51) });
+    await topic.send(1);
+    await until(() => logged.join().includes("needs more subrequests than the Workers plan"));
+    end();
+    await until(async () => (await stats()).dead === 1);
+    // With a limit of five calls per alarm, then two, then one.
+    expect(seen).toHaveLength(3);
+  });
+});
+
+describe("a handler that sends to its own topic", () => {
+  it("does not nest deeper with each message", async ({ expect }) => {
+    let depth = 0;
+    let deepest = 0;
+    onEvent("alarm", () => {
+      depth = 0;
+    });
+    onEvent("wake", () => {
+      depth += 1;
+      deepest = Math.max(deepest, depth);
+    });
+    const { open, pass } = gate();
+    const { topic, seen } = consumed({
+      // The slow call keeps the run going, so no alarm is needed to start another one.
+      parallel: 100,
+      async handle({ payload }) {
+        if (payload === "slow") await pass();
+        else if (Number(payload) < 20) await topic.send(Number(payload) + 1);
+      },
+    });
+    await topic.sendAll([{ payload: "slow" }, { payload: 1 }]);
+    await until(() => seen.length === 21);
+    open();
+    expect(deepest).toBeLessThan(4);
+  });
+});
+
+describe("more waiting messages than one consumer may hold", () => {
+  it("hold up no other key, and all keep their redelivery time", async ({ expect }) => {
+    const { open, pass } = gate();
+    const { name, topic, payloads } = consumed({
+      perKey: 1,
+      handle: ({ key }) => key === "busy" && pass(),
+    });
+    await call("PUT", name, { body: { partitions: 1 } });
+    const busy = numbered(100).map((message) => ({ ...message, key: "busy" }));
+    for (let batch = 0; batch < 11; batch += 1) await topic.sendAll(busy);
+    await topic.send("other", { key: "other" });
+    await until(() => payloads().includes("other"));
+    const keys = topicKeys({ instance: env.INSTANCE, tenant: "test" }, name);
+    const holders = async () => Object(await redis("XPENDING", keys.stream(0), "g"))[3];
+    await until(async () => (await redis("ZCARD", keys.group("g").due(0))) === 1_100);
+    expect(await holders()).toEqual([
+      ["worker", `${PARTITION_PENDING_MAX}`],
+      ["worker-2", "200"],
+    ]);
+    // Ends the run, which would otherwise work through the backlog.
+    await call("DELETE", name);
+    open();
+    await until(() => logged.join().includes("has failed"));
+  });
+});
