@@ -220,11 +220,12 @@ async function findProblems(deployment: Deployment): Promise<readonly Problem[]>
 }
 
 function configFaults(values: Readonly<Record<string, string>>): ConfigFaults {
-  const { faults, limitStore } = readConfig(values);
+  const { faults, limitStore, lockStore } = readConfig(values);
   return {
     ...faults,
     locationHint: optional(readLocationHint(values)),
     limitStore: limitStore.kind === "malformed" ? limitStore.sentence : null,
+    lockStore: lockStore?.kind === "malformed" ? lockStore.sentence : null,
   };
 }
 

@@ -110,7 +110,7 @@ describe("npm run deploy", () => {
     expect,
   }) => {
     const secrets = secretsFile(
-      "UPSTASH_REDIS_REST_URL=http://localhost:1\nUPSTASH_REDIS_REST_TOKEN=hush\nDATABASE_URL=postgres://hush\nAPI_KEYS=[{]\nSESSION_SECRETS={}\nSESSION_ORIGINS=*\nLOCATION_HINT=europe\nRATE_LIMIT_STORE=objects\n",
+      "UPSTASH_REDIS_REST_URL=http://localhost:1\nUPSTASH_REDIS_REST_TOKEN=hush\nDATABASE_URL=postgres://hush\nAPI_KEYS=[{]\nSESSION_SECRETS={}\nSESSION_ORIGINS=*\nLOCATION_HINT=europe\nLOCK_STORE=objects\nRATE_LIMIT_STORE=objects\n",
     );
     const { code, output, calls } = await deploy({
       secretList: listing([]),
@@ -121,6 +121,7 @@ describe("npm run deploy", () => {
     expect(output).toContain("SESSION_SECRETS is malformed: it must hold at least one secret");
     expect(output).toContain("SESSION_ORIGINS is malformed: each must be an origin");
     expect(output).toContain("RATE_LIMIT_STORE is malformed");
+    expect(output).toContain("LOCK_STORE is malformed");
     expect(output).toContain("LOCATION_HINT is malformed");
     expect(output).toContain("DATABASE_URL");
     expect(output).toContain("points to this machine or its network (localhost)");

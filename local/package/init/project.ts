@@ -96,8 +96,9 @@ compatibility_date = "2026-10-23"
 compatibility_flags = ["${PUBLIC_FETCH_FLAG}"]
 
 [vars]
-# The limiter keeps its counts there, also when the Worker gets a Redis for another pattern.
+# The limiter and the locks stay there, also when the Worker gets a Redis for another pattern.
 RATE_LIMIT_STORE = "durable-objects"
+LOCK_STORE = "durable-objects"
 
 [dev]
 port = ${PORT}
