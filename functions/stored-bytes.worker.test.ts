@@ -63,7 +63,7 @@ describe("a stored value", () => {
     ["application/json", null],
     ["image/png", null],
   ] as const)("of type %s has the disposition %s", async ([type, disposition], { expect }) => {
-    const read = await call(await stored(STORE, type));
+    const read = await call(await stored(STORE, type), { method: "HEAD" });
     expect(read.headers.get("Content-Type")).toBe(type);
     expect(guardsOf(read)).toEqual([SANDBOX, disposition, "nosniff"]);
   });

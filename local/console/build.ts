@@ -1,14 +1,16 @@
 /**
  * @module
- * Builds the console for `wrangler dev` and `wrangler deploy`, which run this before they read the Worker (`[build]` in
- * `wrangler.toml`).
+ * Builds the console and the API reference for `wrangler dev` and `wrangler deploy`, which run this before they read the
+ * Worker (`[build]` in `wrangler.toml`).
  */
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { DATA_DIR, ROOT } from "../command/origin.ts";
 import { readStack } from "../stack-file.ts";
+import { writePrebuiltReference } from "./api-reference.ts";
 import { addFaults, buildConsole, FAULTS_VARIABLE, WORKER_ONLY_VARIABLE } from "./console-files.ts";
 
+await writePrebuiltReference(ROOT);
 const dir = join(ROOT, ".local", "console");
 if (process.env[WORKER_ONLY_VARIABLE] === undefined) await build();
 // wrangler wants to see the folder.

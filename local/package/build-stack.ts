@@ -83,6 +83,7 @@ async function buildWorker(): Promise<void> {
   config = replaceOrThrow(config, /^main = .*$/m, 'main = "worker/index.js"');
   config = replaceOrThrow(config, /^directory = .*$/m, 'directory = "console"');
   config = replaceOrThrow(config, /^\[build\]\n(?:.+\n)+/m, "");
+  config = replaceOrThrow(config, /^(?:#.*\n)*\[alias\]\n(?:.+\n)+/m, "");
   writeFileSync(join(OUT, "wrangler.toml"), config);
 }
 

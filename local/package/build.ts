@@ -8,6 +8,7 @@ import { readFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { build } from "tsdown";
 import { ROOT } from "../command/origin.ts";
+import { prebuiltReference, REFERENCE_SOURCE } from "../console/api-reference.ts";
 
 /** The folder of the package; default: this project. */
 const [PACKAGE = ROOT] = process.argv.slice(2);
@@ -35,6 +36,12 @@ await build({
   inputOptions: { optimization: { inlineConst: false } },
   loader: { ".lua": "text", ".sql": "text" },
   deps: { neverBundle: [/^cloudflare:/] },
+  plugins: [
+    {
+      name: "prebuilt-api-reference",
+      load: (id) => (resolve(id) === join(ROOT, REFERENCE_SOURCE) ? prebuiltReference(ROOT) : null),
+    },
+  ],
   dts: { generator: "oxc" },
   checks: { pluginTimings: false },
   report: false,

@@ -4,9 +4,8 @@ import type { RouterRoute } from "hono/types";
 import * as z from "zod";
 import { endpoint } from "../endpoint.ts";
 import { jsonText, typed } from "../reply.ts";
-import { DOCS_STYLE, docsPage } from "./docs-page.ts";
-import { mountedEndpoints, openApiDocument } from "./document.ts";
-import type { OpenApiDocument } from "./format.ts";
+import { DOCS_STYLE } from "./docs-page.ts";
+import { renderDocs, renderOpenApi } from "./reference.ts";
 
 const OPENAPI = {
   operation: "service.openapi",
@@ -31,22 +30,17 @@ const CACHE_CONTROL = "public, max-age=60";
 
 /** `routes` is called at the first request: by then all routes are there. */
 export function openApiRoutes(routes: () => readonly RouterRoute[]) {
-  let document: OpenApiDocument | null = null;
   let text: string | null = null;
   let page: string | null = null;
-  const made = () => {
-    document ??= openApiDocument(mountedEndpoints(routes()));
-    return document;
-  };
   return [
     endpoint("GET /openapi.json", OPENAPI, () => {
-      text ??= JSON.stringify(made());
+      text ??= renderOpenApi(routes());
       return jsonText(text, {
         "Cache-Control": CACHE_CONTROL,
       });
     }),
-    endpoint("GET /docs", DOCS, async () => {
-      page ??= String(await docsPage(made()));
+    endpoint("GET /docs", DOCS, () => {
+      page ??= renderDocs(routes());
       return typed(page, "text/html; charset=utf-8", {
         "Cache-Control": CACHE_CONTROL,
         "Content-Security-Policy": contentSecurityPolicy(),

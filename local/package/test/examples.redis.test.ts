@@ -12,6 +12,8 @@ import { PATTERNS } from "../../../shared/patterns.ts";
 import { replaceOrThrow } from "../../../shared/testing/program-edits.ts";
 import { QUIET_WRANGLER } from "../../command/shell-environment.ts";
 import { quoted } from "../../command/typed-again.ts";
+import { REFERENCE_SOURCE } from "../../console/api-reference.ts";
+import { pageKeyOf } from "../../supervisor/page-key.ts";
 import { HAS_BROWSER, launchBrowser } from "../../testing/browser.ts";
 import { copyBundle, prepareDataDir } from "../../testing/prepared-data.ts";
 import { expectLinesWork, programsOf } from "../../testing/readme-lines.ts";
@@ -132,11 +134,22 @@ describe("the examples, with the installed package", () => {
     const { url, key } = running.stack;
     await expectLinesWork(expect, "examples/browser/README.md", { url, key, times: 1 });
     const { port } = await freeBases();
-    const env = { VITE_URL: url, VITE_KEY: key };
+    const env = { VITE_URL: url, VITE_KEY: pageKeyOf(key) };
     const { said } = start("browser", "npm run dev", env, `--port ${port} --strictPort`);
     await expect.poll(said, WITHIN).toContain("ready in");
     const page = await openPage(`http://localhost:${port}`);
     expect(await page.getByRole("listitem").innerHTML()).toBe("ann<b>4,200</b>");
+    const headers = { Authorization: `Bearer ${env.VITE_KEY}` };
+    expect((await fetch(`${url}/cache-aside/items`, { headers })).status).toBe(403);
+  });
+});
+
+describe("the service in the installed package", () => {
+  it("has its API reference ready, and renders none", async ({ expect }) => {
+    const dist = join(installed.folder, "node_modules", "edge-kv-patterns", "dist");
+    const { renderOpenApi } = await import(join(dist, REFERENCE_SOURCE.replace(/ts$/, "js")));
+    const served = await (await fetch(`${running.stack.url}/openapi.json`)).text();
+    expect(renderOpenApi([]) === served).toBe(true);
   });
 });
 

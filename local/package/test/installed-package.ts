@@ -20,6 +20,7 @@ const INSTALL_TIMEOUT_MS = 120_000;
 const RECIPE = [
   "package.json",
   "tsconfig.base.json",
+  "local/console/api-reference.ts",
   "local/package/build.ts",
   "local/package/tsconfig.json",
   "local/package/test/installed-package.ts",

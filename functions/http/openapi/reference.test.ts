@@ -1,0 +1,30 @@
+import { mkdtemp, readFile, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { describe, it, onTestFinished } from "vitest";
+import { ROOT } from "../../../local/command/origin.ts";
+import { prebuiltReference } from "../../../local/console/api-reference.ts";
+import { copyBundle } from "../../../local/testing/prepared-data.ts";
+import { createApp } from "../../app.ts";
+import { createDepsFor } from "../../runtime/deps.ts";
+import * as source from "./reference.ts";
+
+describe("the prebuilt API reference", () => {
+  it("equals what the endpoints render, without looking at them", async ({ expect }) => {
+    const code = Buffer.from(await prebuiltReference(ROOT)).toString("base64");
+    const prebuilt: typeof source = await import(`data:text/javascript;base64,${code}`);
+    const { routes } = createApp(createDepsFor());
+    expect(Object.keys(prebuilt).sort()).toEqual(Object.keys(source).sort());
+    expect(JSON.parse(prebuilt.renderOpenApi([]))).toEqual(
+      JSON.parse(source.renderOpenApi(routes)),
+    );
+    expect(prebuilt.renderDocs([])).toBe(source.renderDocs(routes));
+  });
+
+  it("is in the Worker that wrangler bundles", async ({ expect }) => {
+    const dataDir = await mkdtemp(join(tmpdir(), "api-reference-"));
+    onTestFinished(() => rm(dataDir, { recursive: true }));
+    const worker = await readFile(join(await copyBundle(dataDir), "index.js"), "utf8");
+    expect(worker.includes('"operationId":"service.openapi"')).toBe(true);
+  });
+});

@@ -1,0 +1,75 @@
+/**
+ * @module
+ * Renders `/openapi.json` and `/docs` at build time. The result is a module that takes the place of
+ * `functions/http/openapi/reference.ts`: through `[alias]` in `wrangler.toml`, and in the build of the package. Every build
+ * renders it from the current endpoints, so it is not committed and cannot be stale.
+ */
+import { mkdir, rename, writeFile } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { build } from "esbuild";
+
+/** The module to replace, from the project's root. */
+export const REFERENCE_SOURCE = "functions/http/openapi/reference.ts";
+
+const RENDER = `
+import { createApp } from "./functions/app.ts";
+import { depsFor } from "./functions/runtime/deps.ts";
+import { renderDocs, renderOpenApi } from "./${REFERENCE_SOURCE}";
+const { routes } = createApp(depsFor);
+export const openApi = renderOpenApi(routes);
+export const docs = renderDocs(routes);`;
+
+type Rendered = Readonly<Record<"openApi" | "docs", string>>;
+
+/**
+ * The document is a megabyte, mostly of repeated headers, parameters and problems, and every new isolate loads it. Cut before
+ * these fields, it has few distinct pieces. Any other cut gives the same text.
+ */
+const PIECE_START = /(?="(?:\d{3}|operationId|in|content|headers|properties|required)":)/;
+
+/** The JavaScript of the replacement. */
+export async function prebuiltReference(root: string): Promise<string> {
+  const { openApi, docs } = await render(root);
+  const pieces = asciiOf(openApi).split(PIECE_START);
+  const distinct = [...new Set(pieces)];
+  const order = pieces.map((piece) => distinct.indexOf(piece));
+  return `export function renderOpenApi() {
+  const pieces = ${JSON.stringify(distinct)};
+  return ${JSON.stringify(order)}.map((index) => pieces[index]).join("");
+}
+export function renderDocs() {
+  return ${JSON.stringify(docs)};
+}
+`;
+}
+
+/** The same JSON. A single other character would double the string's size in memory, and slow down its encoding. */
+function asciiOf(json: string): string {
+  const escaped = (unit: string) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`;
+  return json.replace(/[^ -~]/g, escaped);
+}
+
+/** Writes the replacement where `[alias]` points. In one step, because another build may be reading it. */
+export async function writePrebuiltReference(root: string): Promise<void> {
+  const path = join(root, ".local", "api-reference.js");
+  const draft = `${path}.${process.pid}`;
+  await mkdir(dirname(path), { recursive: true });
+  await writeFile(draft, await prebuiltReference(root));
+  await rename(draft, path);
+}
+
+/** The app is bundled first, because Node cannot import its Lua and SQL files. */
+async function render(root: string): Promise<Rendered> {
+  const { outputFiles } = await build({
+    stdin: { contents: RENDER, resolveDir: root },
+    bundle: true,
+    format: "esm",
+    loader: { ".lua": "text", ".sql": "text" },
+    external: ["cloudflare:*"],
+    // Otherwise each line of a stack trace would quote the whole bundle.
+    footer: { js: "//# sourceURL=api-reference-renderer.js" },
+    write: false,
+  });
+  const code = Buffer.from(outputFiles[0]?.text ?? "").toString("base64");
+  return await import(`data:text/javascript;base64,${code}`);
+}
