@@ -32,12 +32,16 @@ export interface Look<Item, Place> {
   readonly next: Place | null;
 }
 
+interface PageBounds {
+  readonly enough: number;
+  readonly stepsMax: number;
+}
+
 /** Looks at one part of a list after the other until it has `enough` items. */
 export async function untilFound<Item, Place, Found extends Look<Item, Place>>(
   deadline: Deadline,
   look: (from: Place | null) => Promise<Found>,
-  enough = 1,
-  stepsMax = Number.POSITIVE_INFINITY,
+  { enough, stepsMax }: PageBounds = { enough: 1, stepsMax: Number.POSITIVE_INFINITY },
 ): Promise<Found> {
   const keptMs = KEPT_PART * deadline.remainingMs();
   let found = await look(null);
@@ -63,7 +67,7 @@ export function scanPage<Item, Place>(
   step: (from: Place | null) => Promise<Look<Item, Place>>,
   stepsMax: number,
 ): Promise<Look<Item, Place>> {
-  return untilFound(deadline, step, SCAN_ITEMS, stepsMax);
+  return untilFound(deadline, step, { enough: SCAN_ITEMS, stepsMax });
 }
 
 /** How many names a further look takes at once, however few items the caller wants. */
