@@ -1,14 +1,16 @@
 /**
  * @module
- * `npm run smoke`: proves a deployment with a write and a read of each pattern. It imports no package, so that the installed
- * package runs it without installing anything.
+ * `npm run smoke`: proves a deployment with a timed write and read, and checks of each pattern. It imports no package, so that the
+ * installed package runs it without installing anything.
  */
 import { resolve } from "node:path";
 import { readCommandLine } from "../command/command-line.ts";
 import { commandText, DATA_DIR } from "../command/origin.ts";
 import { stopSignal } from "../command/stop-signals.ts";
-import { readStack } from "../stack-file.ts";
+import { readStack, type StackFile } from "../stack-file.ts";
+import { inspectDeployment } from "./deployment.ts";
 import { NAME, PROBES } from "./probes.ts";
+import { probeRedis, type RedisAddress } from "./redis-probes.ts";
 import { reportOf } from "./report.ts";
 import { ROUNDS, runProbes } from "./run-probes.ts";
 
@@ -18,7 +20,7 @@ const PATTERNS = PROBES.map(({ pattern }) => pattern);
 const { options } = readCommandLine({
   usage: commandText("smoke"),
   summary:
-    "Writes and reads with each pattern, and tells whether the Worker is far from its databases and objects.",
+    "Checks each pattern of a deployment, and tells whether the Worker is far from its databases and objects.",
   options: {
     target: {
       kind: "text",
@@ -34,7 +36,7 @@ const { options } = readCommandLine({
       kind: "text",
       value: "A,B",
       isList: true,
-      help: "patterns to try; without it, all",
+      help: "patterns to try; without it, all that the deployment has a database for",
       problem: (list) =>
         list.split(",").every((one) => PATTERNS.some((pattern) => pattern === one))
           ? null
@@ -46,31 +48,55 @@ const { options } = readCommandLine({
       help: "added to the names: for new Durable Objects, or for two runs at once",
       problem: (text) => (/^[a-z0-9]{1,16}$/.test(text) ? null : "must be 1 to 16 of a-z 0-9"),
     },
+    redis: {
+      kind: "text",
+      value: "URL",
+      help: "also probe this database, with the token in UPSTASH_REDIS_REST_TOKEN",
+      problem: (url) => (/^https?:/.test(url) && URL.canParse(url) ? null : "must be its REST URL"),
+    },
     data: { kind: "text", value: "DIR", help: `as for ${commandText("start")}` },
   },
-  more: `Each pattern writes and reads ${ROUNDS} times, and the fastest time counts. All names begin with ${NAME}.
-What was written is deleted at the end. A board and a topic stay unless the key has the scope admin.
+  more: `Each pattern writes and reads ${ROUNDS} times, and the fastest time counts. Then checks run its Lua scripts and verify the results.
+All names begin with ${NAME}. What was written is deleted at the end.
+Boards and topics stay unless the key has the scope admin. The output has no keys or addresses.
 
 Exit code: 0 all patterns work, ${EXIT.failed} one has failed, ${EXIT.usage} wrong arguments.`,
 });
 
 try {
+  const running = readStack(resolve(options.data ?? DATA_DIR));
+  const service = serviceOf(running);
+  const redis = redisOf(service.url === running?.url ? running : null);
   const chosen = options.pattern?.split(",") ?? PATTERNS;
+  const name = options.suffix === null ? NAME : `${NAME}-${options.suffix}`;
+  const signal = stopSignal();
+  const { facts, missing } = await inspectDeployment(service);
   const outcomes = await runProbes({
-    service: service(),
+    service,
     probes: PROBES.filter(({ pattern }) => chosen.includes(pattern)),
-    name: options.suffix === null ? NAME : `${NAME}-${options.suffix}`,
-    signal: stopSignal(),
+    name,
+    // A pattern that was asked for by name is never skipped.
+    missing: options.pattern === null ? missing : [],
+    signal,
   });
-  process.stdout.write(reportOf(outcomes));
-  if (outcomes.some(({ failure }) => failure !== null)) process.exitCode = EXIT.failed;
+  const findings = redis === null ? null : await probeRedis(redis, name, signal);
+  const secrets = [service.key, new URL(service.url).hostname];
+  if (redis !== null) secrets.push(redis.token, new URL(redis.url).hostname);
+  process.stdout.write(reportOf({ facts, outcomes, findings, secrets }));
+  if (outcomes.some(({ failures }) => failures.length > 0)) process.exitCode = EXIT.failed;
 } catch (error) {
   process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);
   process.exitCode = EXIT.usage;
 }
 
-function service(): { readonly url: string; readonly key: string } {
-  const running = readStack(resolve(options.data ?? DATA_DIR));
+function redisOf(local: StackFile | null): RedisAddress | null {
+  if (options.redis === null) return local?.redis.main ?? null;
+  const token = process.env["UPSTASH_REDIS_REST_TOKEN"];
+  if (!token) throw new Error("--redis needs the database's token in UPSTASH_REDIS_REST_TOKEN.");
+  return { url: options.redis, token };
+}
+
+function serviceOf(running: StackFile | null): { readonly url: string; readonly key: string } {
   const url = options.target ?? running?.url;
   if (url === undefined) {
     throw new Error(

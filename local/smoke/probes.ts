@@ -1,18 +1,17 @@
 /** @module What `smoke` writes, reads and deletes with each pattern. */
-import { type Client, KvError, type Problem, type Values } from "../../shared/client/index.ts";
+import type { Client, Values } from "../../shared/client/index.ts";
 import type { PatternId } from "../../shared/patterns.ts";
+import { CACHE_CHECKS } from "./checks/cache-aside.ts";
+import { type Check, type Database, dataOf, type Names, TTL_MS } from "./checks/check.ts";
+import { LOCK_CHECKS } from "./checks/distributed-lock.ts";
+import { keyValueChecks, SHARD_STATES } from "./checks/key-value.ts";
+import { BOARD_CHECKS } from "./checks/leaderboard.ts";
+import { STREAM_CHECKS } from "./checks/line-streams.ts";
+import { LIMIT_CHECKS } from "./checks/rate-limiting.ts";
+import { SESSION_CHECKS } from "./checks/session-store.ts";
 
 /** Of the board, the topic and the like. It is the same in every run, because some of them cannot be deleted. */
 export const NAME = "edge-kv-patterns-smoke";
-
-/** What a killed run leaves expires after this time, where the pattern can do so. */
-const TTL_MS = 600_000;
-
-export interface Names {
-  readonly name: string;
-  /** Of the key, the member, the user or the lock: new in every run. */
-  readonly key: string;
-}
 
 export interface Steps {
   /** `round` counts from 1. */
@@ -26,7 +25,11 @@ export interface Steps {
 
 export interface Probe {
   readonly pattern: PatternId;
+  /** The pattern is skipped on a deployment that lacks one of these. */
+  readonly needs: readonly Database[];
+  /** The write and the read that are timed. */
   readonly steps: (kv: Client, names: Names) => Steps;
+  readonly checks: readonly Check[];
   /** A step with one round trip to a place, and the name of its time in `Server-Timing`. */
   readonly distance?: {
     readonly to: string;
@@ -36,37 +39,49 @@ export interface Probe {
 }
 
 export const PROBES: readonly Probe[] = [
-  { pattern: "distributed-lock", steps: lock },
-  { pattern: "rate-limiting", steps: limit },
-  { pattern: "session-store", steps: sessions },
+  { pattern: "distributed-lock", needs: [], steps: lock, checks: LOCK_CHECKS },
+  { pattern: "rate-limiting", needs: [], steps: limit, checks: LIMIT_CHECKS },
+  { pattern: "session-store", needs: ["Redis"], steps: sessions, checks: SESSION_CHECKS },
   {
     pattern: "leaderboard",
+    needs: ["Redis"],
     steps: board,
+    checks: BOARD_CHECKS,
     distance: { to: "the main Redis", step: "read", timing: "redis" },
   },
-  { pattern: "line-streams", steps: topic },
+  { pattern: "line-streams", needs: ["Redis"], steps: topic, checks: STREAM_CHECKS },
   {
     pattern: "cache-aside",
+    needs: ["Redis", "Postgres"],
     steps: (kv, { key }) => values(kv.items, key, {}),
+    checks: CACHE_CHECKS,
     distance: { to: "Postgres", step: "write", timing: "db" },
   },
   {
     pattern: "coordinator-ring",
+    needs: ["Redis"],
     steps: (kv, { key }) => values(kv.ring, key),
+    checks: keyValueChecks("/coordinator-ring", (kv) => kv.ring),
   },
   {
     pattern: "quorum-consistency",
+    needs: ["Redis"],
     steps: (kv, { key }) => values(kv.quorum, key),
+    checks: keyValueChecks("/quorum-consistency", (kv) => kv.quorum),
     distance: { to: "the Redis nodes", step: "read", timing: "redis" },
   },
   {
     pattern: "sharding-replica",
+    needs: ["Redis"],
     steps: (kv, { key }) => values(kv.shards, key),
+    checks: [...keyValueChecks("/sharding-replica", (kv) => kv.shards), SHARD_STATES],
     distance: { to: "a Redis shard", step: "read", timing: "redis" },
   },
   {
     pattern: "bloom-sstable",
+    needs: [],
     steps: (kv, { name, key }) => values(kv.store(name), key),
+    checks: keyValueChecks("/bloom-sstable/stores/{store}", (kv, store) => kv.store(store)),
     distance: { to: "a Durable Object", step: "read", timing: "do" },
   },
 ];
@@ -161,12 +176,4 @@ function topic(kv: Client, { name, key }: Names): Steps {
     cleanUp: () =>
       dataOf(request("DELETE /line-streams/topics/{topic}", { path: { topic: name } })),
   };
-}
-
-async function dataOf<Data>(
-  answer: Promise<{ readonly data?: Data; readonly error?: Problem | undefined }>,
-): Promise<NonNullable<Data>> {
-  const { data, error } = await answer;
-  if (error !== undefined) throw new KvError(error);
-  return data as NonNullable<Data>;
 }

@@ -1,20 +1,67 @@
-/** @module What `smoke` prints: the times, the distances, and what to do. */
+/** @module What `smoke` prints: the times, the distances, and what to do. It is safe to paste into a bug report. */
 import { commandText, pagePath } from "../command/origin.ts";
+import type { Finding } from "./redis-probes.ts";
 import type { Outcome } from "./run-probes.ts";
 
 /** Within one region a round trip takes a few milliseconds. */
 const NEAR_MS_MAX = 25;
 
-export function reportOf(outcomes: readonly Outcome[]): string {
-  const failed = outcomes.filter(({ failure }) => failure !== null).length;
+/** Of one invocation on the Workers Free plan. */
+const SUBREQUESTS_MAX = 50;
+
+export interface Results {
+  readonly facts: Readonly<Record<string, string>>;
+  readonly outcomes: readonly Outcome[];
+  /** Null if Redis was not probed. */
+  readonly findings: readonly Finding[] | null;
+  /** Keys, tokens and host names, which an error message may contain. */
+  readonly secrets: readonly string[];
+}
+
+/** For text that comes from the service, a database or the network. */
+type Redact = (text: string) => string;
+
+export function reportOf({ facts, outcomes, findings, secrets }: Results): string {
+  const failed = outcomes.filter(({ failures }) => failures.length > 0).length;
+  const skipped = outcomes.filter(isSkipped).length;
+  const passed = outcomes.length - failed - skipped;
+  const redact: Redact = (text) =>
+    secrets.reduce((redacted, secret) => redacted.replaceAll(secret, "[redacted]"), text);
   const parts = [
+    summary(facts, outcomes),
     table(outcomes),
     ...distances(outcomes),
-    ...leftovers(outcomes),
-    ...failures(outcomes),
-    `${outcomes.length - failed} passed, ${failed} failed`,
+    redisFindings(findings, redact),
+    ...leftovers(outcomes, redact),
+    ...failures(outcomes, redact),
+    `${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ""}`,
   ];
   return `${parts.join("\n\n")}\n`;
+}
+
+const isSkipped = ({ lacks, checksPassed, failures }: Outcome) =>
+  lacks !== null && checksPassed + failures.length === 0;
+
+function summary(facts: Results["facts"], outcomes: readonly Outcome[]): string {
+  const requests = Math.max(0, ...outcomes.map(({ requestsMax }) => requestsMax));
+  const lines = Object.entries({
+    ...facts,
+    "store requests": `at most ${requests} in one call (the Free plan allows ${SUBREQUESTS_MAX})`,
+  }).map(([label, fact]) => `${row(label)}${fact}`);
+  return ["This report has no keys or addresses: paste it into a bug report.", ...lines].join("\n");
+}
+
+function redisFindings(findings: Results["findings"], redact: Redact): string {
+  if (findings === null) {
+    return "Redis was not probed directly. To include its Lua dialect and limits, add --redis URL.";
+  }
+  const differences = findings.filter(({ found, expected }) => found !== expected);
+  return [
+    `${findings.length - differences.length} of ${findings.length} probes of the database match Redis. A difference alone is not a failure.`,
+    ...differences.map(
+      ({ name, found, expected }) => `  ${name}: ${redact(found)} (Redis: ${expected})`,
+    ),
+  ].join("\n");
 }
 
 const row = (name: string, ...cells: readonly string[]) =>
@@ -23,17 +70,25 @@ const row = (name: string, ...cells: readonly string[]) =>
 const msText = (ms: number) => `${Math.round(ms)} ms`;
 
 function table(outcomes: readonly Outcome[]): string {
-  const rows = outcomes.map(({ probe, times, failure }) =>
-    failure === null
-      ? row(probe.pattern, msText(times.write), msText(times.read))
-      : `${row(probe.pattern)}   ${failure.step} failed: ${failure.code}`,
-  );
-  return [row("pattern", "write", "read"), ...rows].join("\n");
+  const rows = outcomes.map(({ probe, times, firstWriteMs, lacks, checksPassed, failures }) => {
+    const [failure] = failures;
+    if (failure !== undefined) {
+      const more = failures.length > 1 ? `, and ${failures.length - 1} more` : "";
+      return `${row(probe.pattern)}   ${failure.step} failed: ${failure.code}${more}`;
+    }
+    const checks = `${checksPassed} of ${probe.checks.length}`;
+    if (lacks !== null) {
+      const what = checksPassed === 0 ? "skipped" : `${checks} checks passed, the rest skipped`;
+      return `${row(probe.pattern)}   ${what}: no ${lacks} is configured`;
+    }
+    return row(probe.pattern, ...[times.write, times.read, firstWriteMs ?? 0].map(msText), checks);
+  });
+  return [row("pattern", "write", "read", "first", "checks"), ...rows].join("\n");
 }
 
 function distances(outcomes: readonly Outcome[]): readonly string[] {
-  const known = outcomes.flatMap(({ probe: { distance }, distanceMs: ms, failure }) =>
-    distance === undefined || ms === null || failure !== null
+  const known = outcomes.flatMap(({ probe: { distance }, distanceMs: ms, failures }) =>
+    distance === undefined || ms === null || failures.length > 0
       ? []
       : [{ ...distance, ms, isFar: ms > NEAR_MS_MAX }],
   );
@@ -59,30 +114,33 @@ function distances(outcomes: readonly Outcome[]): readonly string[] {
   ];
 }
 
-function leftovers(outcomes: readonly Outcome[]): readonly string[] {
+function leftovers(outcomes: readonly Outcome[], redact: Redact): readonly string[] {
   const lines = outcomes.flatMap(({ probe, leftover }) => {
     if (leftover === null) return [];
     const why =
       leftover.code === "missing_scope"
         ? "That needs a key with the scope admin. The next run uses it again."
-        : leftover.detail;
+        : redact(leftover.detail);
     return [`note: what ${probe.pattern} has made is not all deleted. ${why}`];
   });
   return lines.length === 0 ? [] : [lines.join("\n")];
 }
 
 /** Patterns that fail alike are named together. */
-function failures(outcomes: readonly Outcome[]): readonly string[] {
+function failures(outcomes: readonly Outcome[], redact: Redact): readonly string[] {
   const patterns = new Map<string, string[]>();
-  for (const { probe, failure } of outcomes) {
-    if (failure === null) continue;
-    const said = `  ${failure.detail}\n  To fix it: ${fixOf(failure.code)}`;
-    patterns.set(said, [...(patterns.get(said) ?? []), probe.pattern]);
+  for (const { probe, failures } of outcomes) {
+    for (const { step, code, detail } of failures) {
+      const isCheck = probe.checks.some(({ name }) => name === step);
+      const said = `  ${redact(detail)}\n  To fix it: ${fixOf(code, isCheck)}`;
+      const name = isCheck ? `${probe.pattern} (${step})` : probe.pattern;
+      patterns.set(said, [...(patterns.get(said) ?? []), name]);
+    }
   }
   return [...patterns].map(([said, names]) => `${names.join(", ")}:\n${said}`);
 }
 
-function fixOf(code: string): string {
+function fixOf(code: string, isCheck: boolean): string {
   switch (code) {
     case "no_answer":
     case "not_the_service":
@@ -96,6 +154,8 @@ function fixOf(code: string): string {
     case "stopped":
       return "run it again.";
     default:
+      // The same store has just served this pattern's writes and reads.
+      if (isCheck) return "run it again. If it still fails, report a bug with this output.";
       return `GET /health/ready names the store that fails, and ${pagePath("docs/operations.md")} says what to do.`;
   }
 }

@@ -1,7 +1,8 @@
 /** @module Runs the probes against a service, times them, and cleans up whatever happens. */
 import { randomUUID } from "node:crypto";
 import { type ClientOptions, createClient, KvError } from "../../shared/client/index.ts";
-import type { Names, Probe } from "./probes.ts";
+import type { Database, Names } from "./checks/check.ts";
+import type { Probe } from "./probes.ts";
 
 /** The first round creates objects and wakes databases, so its times say little. */
 export const ROUNDS = 3;
@@ -10,6 +11,8 @@ export interface SmokeWish {
   readonly service: ClientOptions;
   readonly probes: readonly Probe[];
   readonly name: string;
+  /** Whatever needs one of these is skipped. */
+  readonly missing: readonly Database[];
   /** Abort it to clean up and end. */
   readonly signal: AbortSignal;
 }
@@ -20,42 +23,66 @@ export interface Failure {
   readonly detail: string;
 }
 
-/** Each time is the shortest of all rounds. */
 export interface Outcome {
   readonly probe: Probe;
+  /** The shortest times of all rounds. */
   readonly times: { write: number; read: number };
+  /** The first write includes creating objects and waking databases. */
+  firstWriteMs: number | null;
   /** How long the Worker has waited for the place of `probe.distance`. */
   distanceMs: number | null;
-  failure: Failure | null;
+  /** The database without which the rounds were skipped. */
+  readonly lacks: Database | null;
+  checksPassed: number;
+  /** A failed round ends the pattern's run. A failed check does not. */
+  readonly failures: Failure[];
   /** Why something was not deleted. */
   leftover: Failure | null;
+  /** The most store requests that one call has made. */
+  requestsMax: number;
 }
 
+type CleanUp = () => Promise<unknown> | undefined;
+
+const STOPPED: Failure = { step: "run", code: "stopped", detail: "The command was stopped." };
+
 /** @throws Error if the address or the key cannot be right */
-export async function runProbes({ service, probes, name, signal }: SmokeWish): Promise<Outcome[]> {
+export async function runProbes(options: SmokeWish): Promise<Outcome[]> {
+  const { probes, name } = options;
   const names = { name, key: `${name}-${randomUUID().slice(0, 8)}` };
-  const runs = probes.map((probe) => runOf(probe, service, names));
+  const runs = probes.map((probe) => runOf(probe, names, options));
   // All at once, so that a store that is down costs one deadline. Later one by one, for the times.
-  await Promise.all(runs.map((run) => run.round(1, signal)));
-  for (let round = 2; round <= ROUNDS; round += 1)
-    for (const run of runs) await run.round(round, signal);
+  await Promise.all(runs.map((run) => run.round(1)));
+  for (let round = 2; round <= ROUNDS; round += 1) for (const run of runs) await run.round(round);
+  await Promise.all(runs.map((run) => run.check()));
   await Promise.all(runs.map((run) => run.cleanUp()));
   return runs.map(({ outcome }) => outcome);
 }
 
-function runOf(probe: Probe, service: ClientOptions, names: Names) {
+function runOf(probe: Probe, names: Names, { service: target, missing, signal }: SmokeWish) {
+  const lackOf = (needs: readonly Database[]) => needs.find((one) => missing.includes(one)) ?? null;
   const times = { write: Infinity, read: Infinity };
-  const outcome: Outcome = { probe, times, distanceMs: null, failure: null, leftover: null };
+  const failures: Failure[] = [];
+  const outcome: Outcome = {
+    probe,
+    times,
+    firstWriteMs: null,
+    distanceMs: null,
+    lacks: lackOf(probe.needs),
+    checksPassed: 0,
+    failures,
+    leftover: null,
+    requestsMax: 0,
+  };
   let serverTiming = "";
-  const kv = createClient({
-    ...service,
-    async fetch(url, init) {
-      const response = await (service.fetch ?? fetch)(url, init);
-      serverTiming = response.headers.get("Server-Timing") ?? "";
-      return response;
-    },
+  const service = observed(target, (headers) => {
+    serverTiming = headers.get("Server-Timing") ?? "";
+    const [, requests = 0] = /requests=(\d+)/.exec(headers.get("Kv-Cost") ?? "") ?? [];
+    outcome.requestsMax = Math.max(outcome.requestsMax, Number(requests));
   });
+  const kv = createClient(service);
   const steps = probe.steps(kv, names);
+  const cleanUps: CleanUp[] = [];
 
   async function timed(step: keyof typeof times, work: () => Promise<unknown>): Promise<unknown> {
     const startedAtMs = performance.now();
@@ -69,32 +96,67 @@ function runOf(probe: Probe, service: ClientOptions, names: Names) {
 
   return {
     outcome,
-    async round(round: number, signal: AbortSignal): Promise<void> {
-      if (outcome.failure !== null) return;
-      if (signal.aborted) {
-        outcome.failure = { step: "run", code: "stopped", detail: "The command was stopped." };
-        return;
-      }
+    async round(round: number): Promise<void> {
+      if (outcome.lacks !== null || failures.length > 0) return;
+      if (signal.aborted) return void failures.push(STOPPED);
+      if (round === 1) cleanUps.push(() => steps.cleanUp?.());
       let step = "write";
       try {
         await timed("write", () => steps.write(round));
+        outcome.firstWriteMs ??= times.write;
         step = "read";
         const found = await timed("read", () => steps.read());
         if (found !== round) throw new Error("The read did not return what was just written.");
         await steps.settle?.();
       } catch (error) {
-        outcome.failure = failureOf(step, error);
+        failures.push(failureOf(step, error));
+      }
+    },
+    async check(): Promise<void> {
+      if (failures.length > 0) return;
+      for (const { name, needs = probe.needs, run } of probe.checks) {
+        if (lackOf(needs) !== null) continue;
+        if (signal.aborted) return void failures.push(STOPPED);
+        try {
+          await run({ ...names, kv, service, defer: (cleanUp) => cleanUps.push(cleanUp) });
+          outcome.checksPassed += 1;
+        } catch (error) {
+          failures.push(failureOf(name, error));
+        }
       }
     },
     async cleanUp(): Promise<void> {
-      try {
-        await steps.cleanUp?.();
-      } catch (error) {
-        // Where no write has succeeded, this would only repeat the failure.
-        if (times.write < Infinity) outcome.leftover = failureOf("cleanup", error);
-      }
+      const leftover = await runCleanUps(cleanUps);
+      // Where no write has succeeded, this would only repeat the failure.
+      if (times.write < Infinity || outcome.checksPassed > 0) outcome.leftover = leftover;
     },
   };
+}
+
+/** The same service, with a listener for the headers of each response. */
+function observed(service: ClientOptions, onHeaders: (headers: Headers) => void): ClientOptions {
+  return {
+    ...service,
+    async fetch(url, init) {
+      const response = await (service.fetch ?? fetch)(url, init);
+      onHeaders(response.headers);
+      return response;
+    },
+  };
+}
+
+/** Runs all of them, the last one first, and returns the first failure. */
+async function runCleanUps(cleanUps: readonly CleanUp[]): Promise<Failure | null> {
+  let leftover: Failure | null = null;
+  for (const cleanUp of cleanUps.toReversed()) {
+    try {
+      await cleanUp();
+    } catch (error) {
+      const isGone = error instanceof KvError && error.status === 404;
+      if (!isGone) leftover ??= failureOf("cleanup", error);
+    }
+  }
+  return leftover;
 }
 
 function failureOf(step: string, error: unknown): Failure {

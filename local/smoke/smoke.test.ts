@@ -1,16 +1,24 @@
 import { execFile } from "node:child_process";
+import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { build } from "esbuild";
+import { Redis } from "ioredis";
 import { afterAll, assert, beforeAll, describe, it, onTestFinished } from "vitest";
 import { createClient } from "../../shared/client/index.ts";
 import { PATTERNS } from "../../shared/patterns.ts";
+import { hostWorker } from "../supervisor/worker/hosted-worker.ts";
+import { commandsSoFar } from "../testing/measured.ts";
+import { copyBundle } from "../testing/prepared-data.ts";
 import { freeBases, type StartedStack, startStack } from "../testing/started-stack.ts";
-import { NAME, PROBES } from "./probes.ts";
+import { expectEqual, type Fixture } from "./checks/check.ts";
+import { inspectDeployment } from "./deployment.ts";
+import { NAME, PROBES, type Probe } from "./probes.ts";
 import { reportOf } from "./report.ts";
 import { type Outcome, runProbes } from "./run-probes.ts";
+import { NOT_REACHED, scriptsMissingFrom } from "./test/scripts.ts";
 
 const SMOKE = join(import.meta.dirname, "main.ts");
 const dataDir = mkdtempSync(join(tmpdir(), "smoke-"));
@@ -34,6 +42,13 @@ function smoke(...args: string[]): Promise<{ readonly code: unknown; readonly sa
   });
 }
 
+async function reportFor(probes: readonly Probe[]): Promise<string> {
+  const { signal } = new AbortController();
+  const service = running.stack;
+  const outcomes = await runProbes({ service, probes, name: NAME, missing: [], signal });
+  return reportOf({ facts: {}, outcomes, findings: null, secrets: [] });
+}
+
 /** Until the test ends. */
 async function inject(fault: object): Promise<void> {
   const { faults, key } = running.stack;
@@ -43,12 +58,61 @@ async function inject(fault: object): Promise<void> {
   onTestFinished(async () => void (await send({ method: "DELETE" })));
 }
 
+/** Records the scripts that `work` runs on any database of the stack, and counts the commands. */
+async function watchingRedis<Result>(work: () => Promise<Result>) {
+  const { main, nodes, shards } = running.stack.redis;
+  const databases = [main, ...nodes, ...shards.map(({ primary }) => primary)];
+  const connections = databases.map(({ port, token }) => new Redis({ port, password: token }));
+  const monitors = await Promise.all(connections.map((connection) => connection.monitor()));
+  onTestFinished(() => {
+    for (const connection of [...connections, ...monitors]) connection.disconnect();
+  });
+  const sources: string[] = [];
+  for (const monitor of monitors) {
+    monitor.on("monitor", (_time, [name = "", source = ""]: string[]) => {
+      if (/^eval(_ro)?$/i.test(name)) sources.push(source);
+    });
+  }
+  // Now each script is sent with its source once. That is also the worst case for subrequests.
+  await Promise.all(connections.map((connection) => connection.script("FLUSH")));
+  const count = async () =>
+    (await Promise.all(connections.map(commandsSoFar))).reduce((sum, one) => sum + one);
+  const before = await count();
+  const result = await work();
+  return { result, sources, commands: (await count()) - before };
+}
+
+/** The address of a Worker with only these bindings, until the test ends. Its key `key` has no `admin` scope. */
+async function deploy(bindings: Readonly<Record<string, string>>): Promise<string> {
+  const dir = mkdtempSync(join(dataDir, "worker-"));
+  const sha256 = createHash("sha256").update("key").digest("hex");
+  const API_KEYS = JSON.stringify([{ id: "k", sha256, tenant: "t", scopes: ["read", "write"] }]);
+  const worker = await hostWorker({
+    bundleDir: await copyBundle(dir),
+    persistDir: join(dir, "state"),
+    bindings: { INSTANCE: "partial", API_KEYS, ...bindings },
+  });
+  onTestFinished(() => worker.stop());
+  return worker.url;
+}
+
 describe("npm run smoke", () => {
-  it("writes and reads with each pattern, and leaves nothing behind", async ({ expect }) => {
-    const { code, said } = await smoke();
+  it("runs every script of ordinary use within the Free plans, and leaves nothing behind", async ({
+    expect,
+  }) => {
+    const { result, sources, commands } = await watchingRedis(smoke);
+    const { code, said } = result;
     for (const { id } of PATTERNS)
-      expect(said).toMatch(new RegExp(`^${id} +\\d+ ms +\\d+ ms$`, "m"));
+      expect(said).toMatch(new RegExp(`^${id}( +\\d+ ms){3} +(\\d) of \\2$`, "m"));
+    expect(said).toMatch(/^\d+ of \d+ probes of the database match Redis/m);
     expect([code, said.split("\n").at(-2)]).toEqual([0, "10 passed, 0 failed"]);
+    expect(
+      scriptsMissingFrom(sources).filter((path) => !NOT_REACHED.includes(path)),
+      "add a check to local/smoke/checks/, or list the script in local/smoke/test/scripts.ts",
+    ).toEqual([]);
+    expect(scriptsMissingFrom([])).toEqual(expect.arrayContaining([...NOT_REACHED]));
+    expect(Number(/at most (\d+) in one call/.exec(said)?.[1])).toSatisfy((n) => n > 0 && n <= 50);
+    expect(commands, "with the setup of a new deployment: 5% of Upstash Free").toBeLessThan(25_000);
     const { url, key } = running.stack;
     const lists = [
       ...["coordinator-ring", "quorum-consistency", "sharding-replica"].map((id) => `${id}/keys`),
@@ -70,11 +134,13 @@ describe("npm run smoke", () => {
 
   it("tells that the Worker is far from a database", async ({ expect }) => {
     await inject({ target: "*", kind: "delay", delayMs: 40 });
-    const { code, said } = await smoke("--pattern", "leaderboard,cache-aside,quorum-consistency");
+    const timed = ["leaderboard", "cache-aside", "quorum-consistency"];
+    const probes = PROBES.filter(({ pattern }) => timed.includes(pattern));
+    const said = await reportFor(probes.map((probe) => ({ ...probe, checks: [] })));
     for (const place of ["the main Redis", "Postgres", "the Redis nodes"])
       expect(said).toMatch(new RegExp(`^${place} +\\d+ ms +far$`, "m"));
     expect(said).toContain("--region");
-    expect(code).toBe(0);
+    expect(said).toContain("3 passed, 0 failed");
   });
 
   it("names the pattern that fails, and goes on with the others", async ({ expect }) => {
@@ -83,6 +149,48 @@ describe("npm run smoke", () => {
     const { code, said } = await smoke("--pattern", "cache-aside,bloom-sstable");
     expect(said).toMatch(/^cache-aside +write failed: .*^cache-aside:\n.*Neon.*To fix it: /ms);
     expect([code, said.split("\n").at(-2)]).toEqual([1, "1 passed, 1 failed"]);
+  });
+
+  it("skips what needs a database that the deployment does not have", async ({ expect }) => {
+    const { code, said } = await smoke("--target", await deploy({}), "--key", "key");
+    expect(said).toMatch(/^rate-limiting .* 5 of 5$/m);
+    expect(said).toMatch(/^leaderboard +skipped: no Redis is configured$/m);
+    expect(said).toContain("add --redis URL");
+    expect([code, said.split("\n").at(-2)]).toEqual([0, "3 passed, 0 failed, 7 skipped"]);
+  });
+
+  it("does not take half of a pair of secrets for a deployment without Redis", async ({
+    expect,
+  }) => {
+    const url = await deploy({ UPSTASH_REDIS_REST_URL: running.stack.redis.main.url });
+    expect((await inspectDeployment({ url })).missing).toEqual([]);
+  });
+
+  it("names the check that fails, goes on with the others, and cleans up after it", async ({
+    expect,
+  }) => {
+    const [probe] = PROBES.filter(({ pattern }) => pattern === "bloom-sstable");
+    assert(probe);
+    const cleaned: string[] = [];
+    const checks = [2, 1].map((actual) => ({
+      name: `number ${actual}`,
+      async run({ defer }: Fixture) {
+        defer(async () => cleaned.push(`number ${actual}`));
+        expectEqual("count", actual, 1);
+      },
+    }));
+    const said = await reportFor([{ ...probe, checks }]);
+    expect(said).toContain("bloom-sstable (number 2):\n  Wrong count: expected 1, got 2.");
+    expect(said).toContain("0 passed, 1 failed");
+    expect(cleaned).toEqual(["number 1", "number 2"]);
+  });
+
+  it("prints no address, although the error has one", async ({ expect }) => {
+    const { url, key } = running.stack;
+    const target = ["--target", `${url}/elsewhere`, "--key", key];
+    const { said } = await smoke(...target, "--pattern", "bloom-sstable");
+    expect(said).toContain("http://[redacted]:");
+    expect(said).not.toContain(new URL(url).hostname);
   });
 
   it("says once that the key is wrong", async ({ expect }) => {
@@ -104,8 +212,14 @@ describe("npm run smoke", () => {
       },
     };
     const { signal } = new AbortController();
-    const wish = { service: running.stack, probes: [forgetful], name: "stale", signal };
-    expect((await runProbes(wish))[0]?.failure).toMatchObject({ code: "wrong_answer" });
+    const wish = {
+      service: running.stack,
+      probes: [forgetful],
+      name: "stale",
+      missing: [],
+      signal,
+    };
+    expect((await runProbes(wish))[0]?.failures).toMatchObject([{ code: "wrong_answer" }]);
     const { request } = createClient(running.stack);
     const { data } = await request("GET /bloom-sstable/stores/{store}/keys", {
       path: { store: "stale" },
@@ -115,12 +229,22 @@ describe("npm run smoke", () => {
 
   it("gives advice only for what is far, and for what stays", ({ expect }) => {
     const reportAt = (objectMs: number, leftover: Outcome["leftover"] = null) =>
-      reportOf(
-        PROBES.map((probe) => ({
-          ...{ probe, times: { write: 90, read: 90 }, failure: null, leftover },
+      reportOf({
+        facts: {},
+        findings: null,
+        secrets: [],
+        outcomes: PROBES.map((probe) => ({
+          probe,
+          times: { write: 90, read: 90 },
+          firstWriteMs: 90,
           distanceMs: probe.distance?.timing === "do" ? objectMs : 3,
+          lacks: null,
+          checksPassed: probe.checks.length,
+          failures: [],
+          leftover,
+          requestsMax: 1,
         })),
-      );
+      });
     expect(reportAt(3)).not.toMatch(/far|note/);
     expect(reportAt(80)).toContain("LOCATION_HINT");
     expect(reportAt(80)).not.toContain("--region");

@@ -1,0 +1,43 @@
+/** @module What `smoke` checks of cache-aside. */
+import { AWKWARD_JSON, type Check, dataOf, expectEqual, TTL_MS } from "./check.ts";
+
+const LOADED = "/cache-aside/loaded/{id}";
+
+export const CACHE_CHECKS: readonly Check[] = [
+  {
+    name: "loading and invalidation",
+    needs: ["Redis"],
+    // Not through `kv.cached`, which hides a failing cache from its caller.
+    async run({ kv, key, defer }) {
+      const path = { id: `${key}-loaded` };
+      defer(() => kv.forget(path.id));
+      const read = () => dataOf(kv.request(`GET ${LOADED}`, { path }));
+      const miss = async () => (await read()).grant ?? "no grant";
+      const fill = async (grant: string, ttlMs: number) => {
+        const input = { path, query: { grant, ttlMs }, body: { value: AWKWARD_JSON } };
+        return (await dataOf(kv.request(`PUT ${LOADED}`, input))).stored;
+      };
+      // A failed load gives up its grant, so the next miss gets one.
+      await fill(await miss(), 0);
+      const outdated = await miss();
+      await kv.forget(path.id);
+      expectEqual("result of a fill after an invalidation", await fill(outdated, TTL_MS), false);
+      expectEqual("result of a fill", await fill(await miss(), TTL_MS), true);
+      expectEqual("cached value", await read(), { value: AWKWARD_JSON });
+    },
+  },
+  {
+    name: "several items",
+    async run({ kv, key, defer }) {
+      const id = `${key}-item`;
+      defer(() => kv.items.delete(id));
+      await kv.items.set(id, AWKWARD_JSON);
+      const body = { ids: [id, `${id}-missing`] };
+      for (const what of ["loaded items", "cached items"]) {
+        const { items } = await dataOf(kv.request("POST /cache-aside/mget", { body }));
+        const found = items.map(({ status, value }) => value ?? status);
+        expectEqual(what, found, [AWKWARD_JSON, 404]);
+      }
+    },
+  },
+];

@@ -1,0 +1,76 @@
+/** @module What `smoke` checks of the four key-value patterns, which share one API. */
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Client, Values } from "../../../shared/client/index.ts";
+import { type Check, dataOf, expectEqual, expectListed, TTL_MS } from "./check.ts";
+
+const SHORT_TTL_MS = 1_000;
+/** For clocks that differ between the nodes. */
+const MARGIN_MS = 1_000;
+
+type Base =
+  | "/coordinator-ring"
+  | "/quorum-consistency"
+  | "/sharding-replica"
+  | "/bloom-sstable/stores/{store}";
+
+export function keyValueChecks(
+  base: Base,
+  valuesOf: (kv: Client, store: string) => Values,
+): readonly Check[] {
+  // A replica may not have the write yet.
+  const reading = base === "/sharding-replica" ? ({ read: "primary" } as const) : {};
+  return [
+    {
+      name: "conditions, lists and deletion",
+      async run({ kv, name, key: run, defer }) {
+        const values = valuesOf(kv, name);
+        const key = `${run}-listed`;
+        const path = { store: name };
+        defer(() => values.delete(key));
+        const { version } = await values.set(key, 1, { ifAbsent: true, ttlMs: TTL_MS });
+        // Without a TTL, which the scripts store differently.
+        await values.set(key, 2, { ifVersion: version });
+        const stale = await values.set(key, 3, { ifVersion: version }).catch(codeOf);
+        expectEqual("result of a write with an old version", stale, "precondition_failed");
+        const body = { keys: [key, `${key}-missing`] };
+        const { items } = await dataOf(
+          kv.request(`POST ${base}/mget`, { path, query: reading, body }),
+        );
+        const found = items.map(({ status, valueBase64 }) => valueBase64 ?? status);
+        expectEqual("result of mget", found, [btoa("2"), 404]);
+        await expectListed(
+          "list of keys",
+          async (cursor) => {
+            const query = { ...reading, prefix: key, cursor };
+            const page = await dataOf(kv.request(`GET ${base}/keys`, { path, query }));
+            return { items: page.items.map((item) => item.key), cursor: page.cursor };
+          },
+          [key],
+        );
+        await values.delete(key);
+        expectEqual("value of a deleted key", await values.get(key), null);
+      },
+    },
+    {
+      name: "expiry",
+      async run({ kv, name, key: run }) {
+        const values = valuesOf(kv, name);
+        const key = `${run}-expiring`;
+        await values.set(key, 1, { ttlMs: SHORT_TTL_MS });
+        await sleep(SHORT_TTL_MS + MARGIN_MS);
+        expectEqual("value of an expired key", await values.get(key), null);
+      },
+    },
+  ];
+}
+
+export const SHARD_STATES: Check = {
+  name: "shard states",
+  async run({ kv }) {
+    const { shards } = await dataOf(kv.request("GET /sharding-replica/shards"));
+    const down = shards.filter(({ slots, primary }) => slots > 0 && primary.state === "down");
+    expectEqual("number of primaries that are down", down.length, 0);
+  },
+};
+
+const codeOf = (error: unknown): unknown => Object(error).code;

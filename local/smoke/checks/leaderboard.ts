@@ -1,0 +1,65 @@
+/** @module What `smoke` checks of leaderboard. */
+import { AWKWARD_JSON, type Check, dataOf, expectEqual } from "./check.ts";
+
+const BOARD = "/leaderboard/boards/{board}";
+
+/** Scores that a database may print with an exponent, or round. */
+const ROUND_SCORE = 1e15;
+const HIGHEST_SCORE = Number.MAX_SAFE_INTEGER;
+
+interface Entry {
+  readonly member: string;
+  readonly rank: number | null;
+  readonly score: number | null;
+}
+
+/** The scripts find a score in one place with the tie rule `member`, and in another with the other rules. */
+export const BOARD_CHECKS: readonly Check[] = (["earliest", "member"] as const).map((tie) => ({
+  name: `ranks with tie: ${tie}`,
+  async run({ kv, name, key, defer }) {
+    const path = { board: `${name}-${tie}` };
+    const rule = { order: "desc", mode: "increment", tie, windows: ["monthly"] } as const;
+    const board = kv.leaderboard(path.board, rule);
+    const [ann, bob, eve] = [`${key}-ann`, `${key}-bob`, `${key}-eve`];
+    const members = [ann, bob, eve];
+    defer(() => dataOf(kv.request(`DELETE ${BOARD}`, { path })));
+    for (const member of members) defer(() => board.remove(member));
+    await board.submitAll([
+      { member: ann, score: ROUND_SCORE },
+      { member: bob, score: HIGHEST_SCORE },
+      { member: eve, score: -7 },
+    ]);
+    const { previous, score } = await board.submit(ann, 1);
+    expectEqual("increment", [previous, score], [ROUND_SCORE, ROUND_SCORE + 1]);
+    const body = { metadata: AWKWARD_JSON };
+    await dataOf(
+      kv.request(`PATCH ${BOARD}/members/{member}`, { path: { ...path, member: ann }, body }),
+    );
+
+    // Members of a killed run may be in between, so only the order is compared.
+    const expectRanking = (what: string, entries: readonly Entry[] = []) => {
+      const own = entries.filter(({ member }) => members.includes(member));
+      const ranked = own.toSorted((a, b) => Number(a.rank) - Number(b.rank));
+      expectEqual(
+        what,
+        ranked.map(({ member, score }) => [member, score]),
+        [
+          [bob, HIGHEST_SCORE],
+          [ann, ROUND_SCORE + 1],
+          [eve, -7],
+        ],
+      );
+    };
+    const top = await board.top({ limit: 100 });
+    expectRanking("top entries", top.entries);
+    const metadata = top.entries.find(({ member }) => member === ann)?.metadata;
+    expectEqual("metadata", metadata, AWKWARD_JSON);
+    expectRanking("monthly entries", (await board.top({ limit: 100, window: "monthly" })).entries);
+    expectRanking("entries around a member", (await board.around(ann, { radius: 25 }))?.entries);
+    expectRanking("ranking among members", (await board.among(members)).entries);
+    const ranks = kv.request(`POST ${BOARD}/members/ranks`, { path, body: { members } });
+    expectRanking("ranks", (await dataOf(ranks)).entries);
+    await board.remove(eve);
+    expectEqual("rank of a removed member", await board.rank(eve), null);
+  },
+}));

@@ -1,0 +1,46 @@
+/** @module Which Lua scripts `smoke` does not reach, and why. Its test fails for any other script that it does not run. */
+import { globSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { ROOT } from "../../command/origin.ts";
+
+const RING = "shared/protocols/coordinator-ring/redis";
+const QUORUM = "shared/protocols/quorum-consistency/redis";
+const SHARDS = "durable-objects/sharding-replica/redis";
+const STREAMS = "functions/line-streams/redis";
+
+const inFolder = (folder: string, ...names: readonly string[]) =>
+  names.map((name) => `${folder}/${name}.lua`);
+
+export const NOT_REACHED: readonly string[] = [
+  // They set up nodes and shards, so `smoke` runs them only on a new deployment.
+  ...inFolder(RING, "identify", "admit", "promise", "complete", "settle"),
+  ...inFolder(QUORUM, "join", "admit"),
+  ...inFolder(SHARDS, "mark", "state"),
+  // Alarms run them in the background, during a run or long after it. No response shows their results.
+  ...inFolder(RING, "probe", "told", "collect"),
+  ...inFolder(QUORUM, "look", "deleted", "delete-expired", "ballots", "collect"),
+  "shared/redis/members.lua",
+  "durable-objects/line-streams/trim.lua",
+  // They need a node that fails, or an operator who changes nodes or shards.
+  ...inFolder(RING, "forget"),
+  ...inFolder(QUORUM, "hint", "begin"),
+  ...inFolder(SHARDS, "changes", "digest", "export", "import", "leftovers", "remove"),
+  // They repair data that an earlier version wrote.
+  ...inFolder(QUORUM, "relist"),
+  ...inFolder(STREAMS, "topics/index-topics"),
+  // It needs a group with 1,000 consumers.
+  ...inFolder(STREAMS, "remove-idle"),
+];
+
+/** Paths of the `.lua` files that are part of none of these scripts. A file is recognised by its header comment. */
+export function scriptsMissingFrom(sources: readonly string[]): readonly string[] {
+  const paths = globSync("{functions,durable-objects,shared}/**/*.lua", { cwd: ROOT });
+  const seen = sources.map(wordsOf);
+  return paths.toSorted().filter((path) => {
+    const [header = ""] = /^(?:--.*\n)+/m.exec(readFileSync(join(ROOT, path), "utf8")) ?? [];
+    return header === "" || !seen.some((source) => source.includes(wordsOf(header)));
+  });
+}
+
+/** MONITOR escapes line breaks and everything that is not ASCII. */
+const wordsOf = (text: string) => text.replaceAll(/\\n|\\x..|\W/g, "");
