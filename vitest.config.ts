@@ -3,14 +3,16 @@ import { readFile } from "node:fs/promises";
 import { availableParallelism } from "node:os";
 import { cloudflareTest } from "@cloudflare/vitest-plugin";
 import { defineConfig, type Plugin } from "vitest/config";
+import { withSubsetChecks } from "./local/testing/lua-subset.ts";
 
-/** Imports a `.lua` or `.sql` file as its text, as wrangler's rules do for the Worker. */
+/** Imports a `.lua` or `.sql` file as its text, as wrangler's rules do for the Worker. Lua gets the checks for Upstash. */
 const scriptAsText: Plugin = {
   name: "script-as-text",
   enforce: "pre",
   async load(id) {
     if (!/\.(?:lua|sql)$/.test(id)) return undefined;
-    return `export default ${JSON.stringify(await readFile(id, "utf8"))};`;
+    const text = await readFile(id, "utf8");
+    return `export default ${JSON.stringify(id.endsWith(".lua") ? withSubsetChecks(text) : text)};`;
   },
 };
 

@@ -37,7 +37,7 @@ export async function inspectDeployment(service: ClientOptions): Promise<Deploym
       version: openApi.data
         ? String(Object(openApi.data["info"]).version)
         : `unknown (/openapi.json: ${openApi.error.code}, status ${openApi.error.status})`,
-      health: health.join(", "),
+      health: [...new Set(health)].join(", "),
       "data center": dataCenter ?? "not on Cloudflare",
     },
   };

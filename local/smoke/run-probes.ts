@@ -145,18 +145,18 @@ function observed(service: ClientOptions, onHeaders: (headers: Headers) => void)
   };
 }
 
-/** Runs all of them, the last one first, and returns the first failure. */
+/** Runs all of them, the last one first, and returns the most serious failure. */
 async function runCleanUps(cleanUps: readonly CleanUp[]): Promise<Failure | null> {
-  let leftover: Failure | null = null;
+  const failures: Failure[] = [];
   for (const cleanUp of cleanUps.toReversed()) {
     try {
       await cleanUp();
     } catch (error) {
       const isGone = error instanceof KvError && error.status === 404;
-      if (!isGone) leftover ??= failureOf("cleanup", error);
+      if (!isGone) failures.push(failureOf("cleanup", error));
     }
   }
-  return leftover;
+  return failures.find(({ code }) => code !== "missing_scope") ?? failures[0] ?? null;
 }
 
 function failureOf(step: string, error: unknown): Failure {
