@@ -106,7 +106,7 @@ export async function probeRedis(
   const error = await send("EVAL", "return redis.call('INCRBY', KEYS[1], 'x')", 1, key);
   findings.push({
     name: "error inside a script",
-    found: error.replace(/ script: .*/, ""),
+    found: error.replace(/ script: [\da-f]{40}, on .*/, ""),
     expected: "ERR value is not an integer or out of range",
   });
 
