@@ -1,5 +1,4 @@
-import { describe, it } from "vitest";
-import leaseSource from "../../functions/cache-aside/redis/lease.lua";
+import { describe, it, vi } from "vitest";
 import { withSubsetChecks } from "./lua-subset.ts";
 import { useDirectRedis } from "./use-stores.ts";
 
@@ -29,7 +28,8 @@ describe("the checks for the Lua subset", () => {
     expect(() => withSubsetChecks("#!lua\nreturn redis.sha1hex('')")).toThrow("sha1hex");
   });
 
-  it("are in the scripts that tests import", ({ expect }) => {
-    expect(leaseSource).toContain("needs tonumber()");
+  it("are in the scripts that tests import", async ({ expect }) => {
+    const script = await vi.importActual("../../functions/cache-aside/redis/lease.lua");
+    expect(script["default"]).toContain("needs tonumber()");
   });
 });
