@@ -3,7 +3,7 @@
  * neon-http without the rest of the stack, for your own Worker: `npm run postgres`. It uses the
  * built-in Postgres, or with `--postgres postgres://…` a server of yours.
  */
-import { join, resolve } from "node:path";
+import { join, relative, resolve } from "node:path";
 import { readCommandLine } from "../command/command-line.ts";
 import { keptPassword } from "../command/kept-password.ts";
 import { commandText, DATA_DIR } from "../command/origin.ts";
@@ -42,7 +42,7 @@ export async function runNeonHttpOnly(
         data: {
           kind: "text",
           value: "DIR",
-          default: join(DATA_DIR, "neon-http"),
+          default: relative(".", join(DATA_DIR, "neon-http")),
           help: "data folder of the built-in Postgres",
         },
         "sql-port": {

@@ -55,7 +55,9 @@ const { version } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8"))
 mkdirSync(join(OUT, "help"));
 for (const { name, module } of COMMANDS) {
   const args = [join(OUT, `${module}.js`), "--help"];
-  writeFileSync(join(OUT, "help", `${name}.txt`), execFileSync(process.execPath, args));
+  // Under npx, PATH tells a command where it was installed from, and its help would name that place.
+  const help = execFileSync(process.execPath, args, { env: { ...process.env, PATH: "" } });
+  writeFileSync(join(OUT, "help", `${name}.txt`), help);
 }
 const build: Build = { version, ...parts, code: hashOf(OUT) };
 writeFileSync(join(OUT, "build.json"), JSON.stringify(build));

@@ -23,6 +23,7 @@ import { identify } from "../supervisor/processes/process-identity.ts";
 import { copyBundle } from "../testing/prepared-data.ts";
 import { freeBases } from "../testing/started-stack.ts";
 import { PARTS } from "./parts.ts";
+import { machinePathsIn } from "./test/machine-paths.ts";
 import { expectWorkflowPasses } from "./test/workflow.ts";
 
 const TIMEOUT_MS = 240_000;
@@ -82,6 +83,7 @@ describe("the installed package", () => {
   }, async ({ expect }) => {
     const app = folderIn(tmpdir());
     await run("npm", ["install", ...NPM, await pack()], { cwd: app });
+    expect(machinePathsIn(app)).toEqual([]);
     const { port, redisPort } = await freeBases();
     const command = join(app, "node_modules", ".bin", "edge-kv-patterns");
     const env = { ...process.env, EDGE_KV_PATTERNS_CACHE: join(app, "cache") };

@@ -3,7 +3,7 @@
  * redis-http without the rest of the stack: over a redis-server that it starts, or with `--redis redis://…` over yours.
  */
 import { randomBytes } from "node:crypto";
-import { join, resolve } from "node:path";
+import { join, relative, resolve } from "node:path";
 import { readCommandLine } from "../command/command-line.ts";
 import { commandText, DATA_DIR } from "../command/origin.ts";
 import { onStopSignal } from "../command/stop-signals.ts";
@@ -42,7 +42,7 @@ export async function runRedisHttpOnly(argv: readonly string[], form: Form = ONL
         data: {
           kind: "text",
           value: "DIR",
-          default: join(DATA_DIR, "redis-http"),
+          default: relative(".", join(DATA_DIR, "redis-http")),
           help: "data folder of the Redis that is started",
         },
         "http-port": {

@@ -1,0 +1,22 @@
+/** @module Finds paths of the machine that packed the package. They are wrong for every user, and reveal a user name. */
+import { readdirSync, readFileSync } from "node:fs";
+import { homedir, tmpdir } from "node:os";
+import { join, relative, sep } from "node:path";
+import { ROOT } from "../../command/origin.ts";
+
+/** Returns "file: path" for each file of the package in `app` that names the checkout, the home or the temporary directory. */
+export function machinePathsIn(app: string): string[] {
+  const folder = join(app, "node_modules", "edge-kv-patterns");
+  const paths = [ROOT, homedir() + sep, tmpdir() + sep];
+  // The lookbehind skips longer paths that only contain one, such as `.wrangler/tmp/`.
+  const anyPath = new RegExp(`(?<![\\w-])(?:${paths.map(escaped).join("|")})[\\w./-]*`);
+  return readdirSync(folder, { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .map((entry) => join(entry.parentPath, entry.name))
+    .flatMap((file) => {
+      const [path] = anyPath.exec(readFileSync(file, "utf8")) ?? [];
+      return path === undefined ? [] : [`${relative(folder, file)}: ${path}`];
+    });
+}
+
+const escaped = (text: string): string => text.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&");
