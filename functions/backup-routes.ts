@@ -5,9 +5,9 @@
  */
 import type { RouterRoute } from "hono/types";
 import * as z from "zod";
-import { NAME_FORM } from "../shared/config/main-redis.ts";
 import { attemptRead } from "../shared/kernel/attempts.ts";
 import { parseJson } from "../shared/kernel/json/parse-json.ts";
+import { PLAIN_NAME } from "../shared/kernel/name-rule.ts";
 import { isScanCursor, SCAN_START, scanKeys } from "../shared/redis/scan.ts";
 import { listStores } from "./bloom-sstable/stores.ts";
 import { storesOf } from "./cache-aside/http/request-access.ts";
@@ -71,7 +71,7 @@ export const backupRoutes = (routes: () => readonly RouterRoute[]) => [
   endpoint("GET /tenants", TENANTS, async ({ deps, principal, query: { cursor } }) => {
     const at = Number(cursor[0]);
     const { names = [], next = null } = (await SOURCES[at]?.(deps, cursor.slice(1))) ?? {};
-    const tenants = [...new Set(names)].filter((name) => NAME_FORM.form.test(name));
+    const tenants = [...new Set(names)].filter((name) => PLAIN_NAME.test(name));
     const following = at + 1 < SOURCES.length ? `${at + 1}` : null;
     const nextCursor = next === null ? following : `${at}${next}`;
     return json({ tenants, cursor: nextCursor, callerTenant: principal.tenant }, 200);

@@ -6,7 +6,7 @@
 import { type Context, Hono, type MiddlewareHandler } from "hono";
 import type { RouterRoute } from "hono/types";
 import type { Config } from "../../shared/config/config.ts";
-import { NAME_FORM } from "../../shared/config/main-redis.ts";
+import { PLAIN_NAME, PLAIN_NAME_RULE } from "../../shared/kernel/name-rule.ts";
 import type { Deps } from "../runtime/deps.ts";
 import type { AppEnv } from "./app-env.ts";
 import type { Arrival, ArrivedBody, Call, Endpoint, EndpointSpec } from "./endpoint.ts";
@@ -145,9 +145,8 @@ class HttpArrival implements Arrival {
 function inTenant(principal: Principal, tenant: string): Principal | Refusal {
   if (tenant === principal.tenant) return principal;
   if (!principal.isForAnyTenant) return otherTenant();
-  const { form, message } = NAME_FORM;
-  if (form.test(tenant)) return { ...principal, tenant };
-  return badHeader({ at: "header.Kv-Tenant", message: message.replace("it ", "") });
+  if (PLAIN_NAME.test(tenant)) return { ...principal, tenant };
+  return badHeader({ at: "header.Kv-Tenant", message: PLAIN_NAME_RULE });
 }
 
 function refusalOf({ faults }: Config): string {

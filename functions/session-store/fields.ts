@@ -1,4 +1,5 @@
 import { roundedJson } from "../../shared/kernel/json/kept-numbers.ts";
+import { NAME, NAME_RULE } from "../../shared/kernel/name-rule.ts";
 import { isTooDeep, JSON_DEPTH_MAX } from "../http/request/json-depth.ts";
 import type { Fields } from "./changes.ts";
 
@@ -27,10 +28,6 @@ export function encodeFields(values: readonly (readonly [string, unknown])[]): E
   return { kind: "fields", fields };
 }
 
-const FIELD = /^(?!\.{1,2}$)[A-Za-z0-9._~:@-]{1,128}$/;
-
-const NAME_RULE = 'must be 1 to 128 characters of A-Z a-z 0-9 . _ ~ : @ -, and not "." or ".."';
-
 /**
  * The JSON text of one field that an app sets.
  *
@@ -38,7 +35,7 @@ const NAME_RULE = 'must be 1 to 128 characters of A-Z a-z 0-9 . _ ~ : @ -, and n
  * value is not JSON
  */
 export function fieldJson(field: string, value: unknown): string {
-  if (!FIELD.test(field)) throw new TypeError(`the field name "${field}" ${NAME_RULE}`);
+  if (!NAME.test(field)) throw new TypeError(`the field name "${field}" ${NAME_RULE}`);
   const json = jsonOf(field, value);
   if (json === undefined) throw new TypeError(`the value of the field "${field}" must be JSON`);
   // In a request body, two more objects surround the value.

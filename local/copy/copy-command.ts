@@ -4,8 +4,8 @@
  */
 import { resolve } from "node:path";
 import { type Client, createClient } from "../../shared/client/index.ts";
-import { NAME_FORM } from "../../shared/config/main-redis.ts";
 import { readableTwice } from "../../shared/kernel/json/exact-answer.ts";
+import { PLAIN_NAME, PLAIN_NAME_RULE } from "../../shared/kernel/name-rule.ts";
 import type { Parsed } from "../command/command-line.ts";
 import { commandText, DATA_DIR } from "../command/origin.ts";
 import { progressLine } from "../command/progress-line.ts";
@@ -173,10 +173,7 @@ function misfitOf({ all, pattern, store, tenant, prefix, board, anew, unchecked 
     [!all && pattern === WITH_STORES && store === null, `${WITH_STORES} needs --store NAME.`],
     [store !== null && pattern !== WITH_STORES, `--store is only for ${WITH_STORES}.`],
     [board && pattern !== "leaderboard", "--board is only for leaderboard."],
-    [
-      tenant?.split(",").some((one) => !NAME_FORM.form.test(one)),
-      NAME_FORM.message.replace("it", "--tenant"),
-    ],
+    [tenant?.split(",").some((one) => !PLAIN_NAME.test(one)), `--tenant ${PLAIN_NAME_RULE}`],
   ];
   return rules.find(([isBroken]) => isBroken)?.[1];
 }

@@ -3,6 +3,8 @@
  * The main Redis database of a deployment, and the prefix of its keys. Like `setting.ts` it does not import zod, because
  * small Workers need nothing else.
  */
+
+import { PLAIN_NAME, PLAIN_NAME_RULE } from "../kernel/name-rule.ts";
 import {
   type Bindings,
   given,
@@ -14,10 +16,7 @@ import {
 } from "./setting.ts";
 
 /** Also the form of an id: it may stand in a path. */
-export const NAME_FORM: TextForm = {
-  form: /^[A-Za-z0-9._~:@-]{1,128}$/,
-  message: "it must be 1 to 128 characters of A-Z a-z 0-9 . _ ~ : @ -",
-};
+export const NAME_FORM: TextForm = { form: PLAIN_NAME, message: `it ${PLAIN_NAME_RULE}` };
 
 export const URL_FORM: TextForm = {
   form: /^https?:\/\/[^\s#$./?][^\s?#]*$/i,

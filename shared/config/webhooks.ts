@@ -3,6 +3,7 @@
  * The settings of a consumer that line-streams calls, and WEBHOOKS: the consumers that are addresses.
  */
 import * as z from "zod";
+import { NAME } from "../kernel/name-rule.ts";
 import {
   DELIVERIES_MAX,
   VISIBILITY_MS_MAX,
@@ -54,7 +55,7 @@ const PARALLEL = 5;
 
 const Name = z
   .string("it must be text")
-  .regex(/^(?!\.{1,2}$)[\w.~:@-]{1,128}$/, "it must be 1 to 128 of A-Z a-z 0-9 . _ ~ : @ -");
+  .regex(NAME, "it must be 1 to 128 of A-Z a-z 0-9 . _ ~ : @ -");
 
 const consumer = {
   topic: Name,

@@ -3,6 +3,7 @@
  * The endpoints of the pattern as data: what each accepts and answers.
  */
 import * as z from "zod";
+import { NAME } from "../../../shared/kernel/name-rule.ts";
 import type { EndpointSpec } from "../../http/endpoint.ts";
 import { TtlMs } from "../../http/key-value/expiry.ts";
 import { ListQuery, ListReply, MgetBody, MgetReply } from "../../http/key-value/many-keys.ts";
@@ -18,7 +19,7 @@ import {
 import { PAGE_END } from "../../http/key-value/until-found.ts";
 import { alwaysHeld } from "../../http/openapi/always-held.ts";
 import { IDEMPOTENCY_KEY, KV_FENCE } from "../../http/request/headers.ts";
-import { NAME, Name, NextNames, namesPage } from "../../http/request/names.ts";
+import { Name, NextNames, namesPage } from "../../http/request/names.ts";
 
 /** A batch must fit into one row of the log. Its values are never longer when stored than they were sent. */
 const BATCH_BYTES_MAX = 1_024 * 1_024;

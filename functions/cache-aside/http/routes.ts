@@ -1,5 +1,6 @@
 import { attemptRead } from "../../../shared/kernel/attempts.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
+import { NAME } from "../../../shared/kernel/name-rule.ts";
 import { below, type Call, endpoint, explaining } from "../../http/endpoint.ts";
 import {
   badHeader,
@@ -7,7 +8,6 @@ import {
   preconditionFailed,
 } from "../../http/problems/problems.ts";
 import { empty, json, jsonText } from "../../http/reply.ts";
-import { NAME } from "../../http/request/names.ts";
 import { isUnchanged, preconditionOf } from "../../http/request/precondition.ts";
 import { withReplyMemory } from "../../http/request/reply-memory.ts";
 import { opOf } from "../../http/request/write-op.ts";

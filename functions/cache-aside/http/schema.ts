@@ -1,4 +1,5 @@
 import * as z from "zod";
+import { NAME } from "../../../shared/kernel/name-rule.ts";
 import type { EndpointSpec } from "../../http/endpoint.ts";
 import { VALUE_BYTES_MAX } from "../../http/request/body.ts";
 import {
@@ -8,7 +9,7 @@ import {
   IF_NONE_MATCH_ANY,
 } from "../../http/request/headers.ts";
 import { JSON_DEPTH_MAX } from "../../http/request/json-depth.ts";
-import { ForeignId, NAME, Name, NextNames, namesPage } from "../../http/request/names.ts";
+import { ForeignId, Name, NextNames, namesPage } from "../../http/request/names.ts";
 import { PAGE_BYTES_MAX } from "../postgres/item-list.ts";
 
 export const INVALIDATE_IDS_MAX = 1_000;

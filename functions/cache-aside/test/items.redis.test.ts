@@ -1,6 +1,6 @@
 import { describe, inject, it } from "vitest";
+import { NAME } from "../../../shared/kernel/name-rule.ts";
 import type { PostgresPort } from "../../../shared/postgres/port.ts";
-import { NAME } from "../../http/request/names.ts";
 import { settle } from "../outbox.ts";
 import { listItems } from "../postgres/item-list.ts";
 import { loadItem } from "../postgres/items.ts";

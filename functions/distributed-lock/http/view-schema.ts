@@ -3,9 +3,10 @@
  * The requests and replies of the endpoints that show who holds locks and who waits.
  */
 import * as z from "zod";
+import { NAME } from "../../../shared/kernel/name-rule.ts";
 import { FORCED_MAX, LISTED_MAX } from "../../../shared/protocols/distributed-lock/bounds.ts";
 import type { EndpointSpec } from "../../http/endpoint.ts";
-import { LogPage, NAME, NextNames, namesPage } from "../../http/request/names.ts";
+import { LogPage, NextNames, namesPage } from "../../http/request/names.ts";
 import { LockParams, NODES_PROBLEMS, OBJECT_PROBLEMS, redisPlaces, SpaceParams } from "./schema.ts";
 
 export const STATE = {

@@ -10,6 +10,7 @@ import {
   type Scope,
   withIncluded,
 } from "../../../shared/config/callers.ts";
+import { PLAIN_NAME } from "../../../shared/kernel/name-rule.ts";
 import type { Authentication, Principal } from "./auth.ts";
 
 export interface Caller {
@@ -33,8 +34,6 @@ export interface MountOptions {
   readonly caller?: ((c: Context) => Caller | null | Promise<Caller | null>) | undefined;
 }
 
-const TENANT = /^[A-Za-z0-9._~:@-]{1,128}$/;
-
 /** @param caller what the app has returned. The compiler does not see what `c.get("user") && { tenant }` is for a stranger */
 export function authenticationOf(caller: Caller | null): Authentication {
   if (!caller) return { kind: "stranger" };
@@ -49,7 +48,7 @@ export function principalOf(caller: Caller): Principal {
   const isOnlyTenant = !("tenant" in caller);
   const tenant = isOnlyTenant ? MAIN_TENANT : caller.tenant;
   // Variables of an app often have the type `any`. Whoever has no tenant must not get the data of `main`, or of "undefined".
-  if (typeof tenant !== "string" || !TENANT.test(tenant)) {
+  if (typeof tenant !== "string" || !PLAIN_NAME.test(tenant)) {
     throw new TypeError(
       `the tenant must be a text of 1 to 128 characters of A-Z a-z 0-9 . _ ~ : @ -, and not ${JSON.stringify(tenant)}`,
     );

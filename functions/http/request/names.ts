@@ -1,10 +1,8 @@
 import * as z from "zod";
+import { NAME, NAME_CHARACTERS, NAME_RULE } from "../../../shared/kernel/name-rule.ts";
 import { isTimeZone } from "../../../shared/kernel/time-zone.ts";
 import { FOREIGN_ID_BYTES_MAX, FOREIGN_ID_RULE, isForeignId } from "./utf8-text.ts";
 
-/** Of a name, but that it may not be `.` or `..`: for patterns that hold one. */
-export const NAME_CHARACTERS = "[A-Za-z0-9._~:@-]{1,128}";
-export const NAME = new RegExp(`^(?!\\.{1,2}$)${NAME_CHARACTERS}$`);
 const BAD_NAME = "isBadName";
 
 /** What the examples of the OpenAPI document make has this name, so that whoever tries them out changes nobody's data. */
@@ -17,7 +15,7 @@ export const EXAMPLE = { examples: ["docs-example"] } as const;
 export const Name = z
   .string()
   .refine((name) => NAME.test(name), {
-    error: 'must be 1 to 128 characters of A-Z a-z 0-9 . _ ~ : @ -, and not "." or ".."',
+    error: NAME_RULE,
     params: { [BAD_NAME]: true },
   })
   .meta({

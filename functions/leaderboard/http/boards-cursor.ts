@@ -7,8 +7,9 @@
  *
  * Behind the first cursor there can be `k` and how many keys to look at, 10 to 9999.
  */
+
+import { NAME } from "../../../shared/kernel/name-rule.ts";
 import { isScanCursor, SCAN_START } from "../../../shared/redis/scan.ts";
-import { NAME } from "../../http/request/names.ts";
 import type { Place } from "../board-list.ts";
 
 const CURSOR = /^(\d{1,20})(?:k([1-9]\d{1,3}))?(?:\.(\d{1,20})\.(.+))?$/;

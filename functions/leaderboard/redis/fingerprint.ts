@@ -2,7 +2,7 @@ import { roundedJson } from "../../../shared/kernel/json/kept-numbers.ts";
 import { shortHash } from "../../../shared/kernel/short-hash.ts";
 import type { Submission } from "../submission/submission.ts";
 
-/** Members that are stored as they are: short, and without a space. */
+/** Members that are stored as they are: short, and without a space. Part of the stored format, so not `PLAIN_NAME`. */
 const PLAIN_MEMBER = /^[A-Za-z0-9._~:@-]{1,128}$/;
 
 /**

@@ -4,16 +4,10 @@
  * `group-schema.ts`.
  */
 import * as z from "zod";
+import { NAME } from "../../../shared/kernel/name-rule.ts";
 import { VISIBILITY_MS_MAX } from "../../../shared/protocols/line-streams/bounds.ts";
 import { alwaysHeld } from "../../http/openapi/always-held.ts";
-import {
-  ForeignId,
-  NAME,
-  Name,
-  NextNames,
-  namesPage,
-  queryInteger,
-} from "../../http/request/names.ts";
+import { ForeignId, Name, NextNames, namesPage, queryInteger } from "../../http/request/names.ts";
 import { LETTERS_PAGE_MAX } from "../dead-letters.ts";
 import { placeOf } from "../message-id.ts";
 import { PENDING_PAGE_MAX } from "../pending.ts";

@@ -4,6 +4,7 @@
  * callers.
  */
 import { assert } from "../../../shared/kernel/assert.ts";
+import { PLAIN_NAME } from "../../../shared/kernel/name-rule.ts";
 import { isTimeZone } from "../../../shared/kernel/time-zone.ts";
 import { warnOnce } from "../../../shared/kernel/warn-once.ts";
 import { CHECKS_MAX } from "../check.ts";
@@ -63,8 +64,6 @@ interface Named {
   readonly revision?: number | undefined;
 }
 
-const NAME = /^[A-Za-z0-9._~:@-]{1,128}$/;
-
 export type InlinePolicies = readonly (InlinePolicy | InlineQuota)[];
 
 /** @param store where they count, see `counterOf` */
@@ -114,7 +113,7 @@ function checked(given: InlinePolicies): readonly Policy[] {
 
 /** In JavaScript a name can be a number, which would pass as its text. */
 function isName(name: unknown): boolean {
-  return typeof name === "string" && NAME.test(name);
+  return typeof name === "string" && PLAIN_NAME.test(name);
 }
 
 function definitionOf(policy: InlinePolicy | InlineQuota): PolicyDefinition {

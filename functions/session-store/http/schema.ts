@@ -1,7 +1,8 @@
 import * as z from "zod";
+import { NAME } from "../../../shared/kernel/name-rule.ts";
 import { isScanCursor } from "../../../shared/redis/scan.ts";
 import { alwaysHeld } from "../../http/openapi/always-held.ts";
-import { EXAMPLE, ForeignId, NAME, Name, NextNames, pageCursor } from "../../http/request/names.ts";
+import { EXAMPLE, ForeignId, Name, NextNames, pageCursor } from "../../http/request/names.ts";
 import {
   DEVICE,
   DEVICE_CHARACTERS_MAX,

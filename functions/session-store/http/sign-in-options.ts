@@ -4,14 +4,13 @@
  */
 import { MAIN_TENANT } from "../../../shared/config/callers.ts";
 import { parseJson } from "../../../shared/kernel/json/parse-json.ts";
+import { PLAIN_NAME } from "../../../shared/kernel/name-rule.ts";
 import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
 import { FOREIGN_ID_RULE, isForeignId } from "../../http/request/utf8-text.ts";
 import type { SessionWish } from "../create.ts";
 import { fieldJson } from "../fields.ts";
 import { type ChosenLife, DEVICE, DEVICE_RULE, lifeFault, type SessionPolicy } from "../policy.ts";
 import { invalidError } from "./middleware-refusals.ts";
-
-const TENANT = /^[A-Za-z0-9._~:@-]{1,128}$/;
 
 /** What becomes of the session that the visitor had before. */
 export interface Adoption {
@@ -73,7 +72,7 @@ export function wishOf(user: SignIn): SignInWish {
 export function checkWish(wish: SignInWish, policy: SessionPolicy): void {
   const { tenant, userId, device, idempotencyKey } = wish;
   // Of whoever has no tenant, so that they do not all share one called "null".
-  if (typeof tenant !== "string" || !TENANT.test(tenant)) {
+  if (typeof tenant !== "string" || !PLAIN_NAME.test(tenant)) {
     throw new TypeError(
       `the tenant "${tenant}" must be a string of 1 to 128 characters of A-Z a-z 0-9 . _ ~ : @ -`,
     );

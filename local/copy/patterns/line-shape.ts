@@ -3,8 +3,8 @@
  * The shapes of lines. Their faults are sentences without a full stop.
  */
 import * as z from "zod";
-import { NAME_FORM } from "../../../shared/config/main-redis.ts";
 import { isKeptNumber } from "../../../shared/kernel/json/kept-numbers.ts";
+import { NAME, PLAIN_NAME_RULE } from "../../../shared/kernel/name-rule.ts";
 import { LIMITS } from "../../../shared/limits.ts";
 
 export const text = (field: string) =>
@@ -16,10 +16,7 @@ export const text = (field: string) =>
 const isPathPart = (value: string) => !/^\.{0,2}$/.test(value) && !/\p{Cs}/u.test(value);
 
 export const name = (field: string) =>
-  text(field).refine(
-    (value) => NAME_FORM.form.test(value) && isPathPart(value),
-    NAME_FORM.message.replace("it", field),
-  );
+  text(field).refine((value) => NAME.test(value), `${field} ${PLAIN_NAME_RULE}`);
 
 export const anyText = (field: string, bytesMax: number) =>
   text(field).refine(
