@@ -8,6 +8,7 @@
  * Two kinds of failures do not count, because the fault is probably on this side: failures of a round that took much
  * longer than its timeouts, and failures of most nodes at once. In the second case no node could take over anyway.
  */
+import { exponentialDelayMs } from "../../shared/kernel/backoff.ts";
 export type NodeState = "alive" | "suspect" | "down";
 
 export interface Watched {
@@ -70,7 +71,8 @@ const STEADY_MS = 5_000;
 const STEADY_MS_MAX = 5 * 60_000;
 
 export function steadyAtMs({ sinceMs, downs }: Watched): number {
-  return sinceMs + Math.min(STEADY_MS_MAX, STEADY_MS * 2 ** Math.max(0, downs - 1));
+  const step = Math.max(0, downs - 1);
+  return sinceMs + exponentialDelayMs(step, { firstMs: STEADY_MS, maxMs: STEADY_MS_MAX });
 }
 
 /** The timeout for calls to nodes. It is longer when the nodes that answer are slow. */

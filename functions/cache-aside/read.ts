@@ -13,6 +13,7 @@
  *    can be read without Postgres, until `STALE_IF_ERROR_MS` after they stopped being fresh.
  */
 import { attemptRead } from "../../shared/kernel/attempts.ts";
+import { exponentialDelayMs } from "../../shared/kernel/backoff.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import type { Deps } from "../runtime/deps.ts";
 import type { Entry } from "./entry.ts";
@@ -156,7 +157,8 @@ export async function waitForOther(
 ): Promise<boolean> {
   const leftMs = attempts.deadline.remainingMs() - LOAD_RESERVE_MS;
   if (leftMs <= 0) return false;
-  const ceilingMs = Math.min(POLL_FIRST_MS * 2 ** poll, POLL_MAX_MS * POLL_GROWTH ** poll, leftMs);
+  const maxMs = Math.min(POLL_MAX_MS * POLL_GROWTH ** poll, leftMs);
+  const ceilingMs = exponentialDelayMs(poll, { firstMs: POLL_FIRST_MS, maxMs });
   await attempts.sleep(ceilingMs / 2 + (random() * ceilingMs) / 2);
   return true;
 }

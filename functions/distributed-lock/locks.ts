@@ -23,6 +23,7 @@ import {
   attemptWrite,
   RETRY_TIME_MIN_MS,
 } from "../../shared/kernel/attempts.ts";
+import { exponentialDelayMs } from "../../shared/kernel/backoff.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import type { Random } from "../../shared/kernel/time.ts";
 import type { SpaceRef } from "../../shared/protocols/distributed-lock/places.ts";
@@ -82,7 +83,7 @@ const PAUSE_MS_MAX = 200;
 const CALLS_MAX = 50;
 
 const pauseMs = (calls: number, random: Random): number =>
-  random() * Math.min(PAUSE_MS_MAX, PAUSE_MS_FIRST * 2 ** (calls - 1));
+  random() * exponentialDelayMs(calls - 1, { firstMs: PAUSE_MS_FIRST, maxMs: PAUSE_MS_MAX });
 
 /** One request, and how to withdraw it. */
 function requestFor(access: LockAccess, { requestId, locks: wanted, ...wish }: AcquireWish) {

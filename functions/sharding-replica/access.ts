@@ -3,6 +3,7 @@
  * What a request needs to reach the shards, and the shard map that this isolate has cached.
  */
 import type { Attempts } from "../../shared/kernel/attempts.ts";
+import { exponentialDelayMs } from "../../shared/kernel/backoff.ts";
 import type { BoundedCache } from "../../shared/kernel/bounded-cache.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { type ShardKeys, shardKeys } from "../../shared/protocols/sharding-replica/keys.ts";
@@ -100,7 +101,9 @@ const PAUSE_MAX_MS = 100;
 
 /** The pause before a call that reached the wrong shard is repeated. The first repeat (`round` 0) does not wait. */
 export function pauseBeforeMs(round: number): number {
-  return round === 0 ? 0 : Math.min(PAUSE_FIRST_MS * 2 ** Math.min(round, 10), PAUSE_MAX_MS);
+  return round === 0
+    ? 0
+    : exponentialDelayMs(round, { firstMs: PAUSE_FIRST_MS, maxMs: PAUSE_MAX_MS });
 }
 
 /** @throws UpstreamError while the shard has no primary, because another one is being promoted */

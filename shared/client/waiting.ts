@@ -2,6 +2,7 @@
  * @module
  * Pauses and requests that end when a signal says so, and leave nothing behind.
  */
+import { exponentialDelayMs } from "../kernel/backoff.ts";
 
 /** A timer with a longer delay fires at once. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
@@ -24,7 +25,7 @@ function uncached(): RequestInit {
 
 /** The pause after so many failures in a row. */
 export const backoffMs = (failures: number): number =>
-  Math.min(BACKOFF_MS_MAX, BACKOFF_MS_FIRST * 2 ** failures);
+  exponentialDelayMs(failures, { firstMs: BACKOFF_MS_FIRST, maxMs: BACKOFF_MS_MAX });
 
 export type Fetch = (url: string, init: RequestInit) => Promise<Response>;
 

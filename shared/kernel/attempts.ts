@@ -9,6 +9,8 @@
  * 2. After an attempt whose response was lost, a later refusal does not mean "not applied".
  * 3. The outcome `unknown` is reported only after the write has expired: from then on no copy can take effect.
  */
+
+import { exponentialDelayMs } from "./backoff.ts";
 import { type Deadline, WRITE_EXPIRY_MARGIN_MS } from "./deadline.ts";
 import { type Dependency, SUBREQUESTS, UpstreamError } from "./errors.ts";
 import type { Clock, Random, Sleep } from "./time.ts";
@@ -162,7 +164,7 @@ export function isFinal(error: UpstreamError): boolean {
 }
 
 function timeoutOf(attempt: number, leftMs: number): number {
-  return Math.min(FIRST_TIMEOUT_MS * 2 ** Math.min(attempt, 10), leftMs);
+  return exponentialDelayMs(Math.min(attempt, 10), { firstMs: FIRST_TIMEOUT_MS, maxMs: leftMs });
 }
 
 /** Equal jitter (Brooker, "Exponential Backoff And Jitter"): callers do not all come back at the same moment. */
@@ -171,7 +173,10 @@ async function pause(
   attempt: number,
   leftMs = Number.POSITIVE_INFINITY,
 ): Promise<void> {
-  const ceilingMs = Math.min(BACKOFF_FIRST_MS * 2 ** Math.min(attempt, 10), BACKOFF_MAX_MS);
+  const ceilingMs = exponentialDelayMs(attempt, {
+    firstMs: BACKOFF_FIRST_MS,
+    maxMs: BACKOFF_MAX_MS,
+  });
   const pauseMs = ceilingMs / 2 + (random() * ceilingMs) / 2;
   await sleep(Math.max(0, Math.min(pauseMs, leftMs)));
 }

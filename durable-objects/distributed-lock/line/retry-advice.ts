@@ -4,6 +4,8 @@
  * refused together do not return together. Time that a caller has spent in line counts: after a long wait it may ask again
  * at once.
  */
+
+import { exponentialDelayMs } from "../../../shared/kernel/backoff.ts";
 import { type BoundedCache, boundedCache } from "../../../shared/kernel/bounded-cache.ts";
 import type { Random } from "../../../shared/kernel/time.ts";
 import type { AcquireRequest } from "./lock-queue.ts";
@@ -31,7 +33,8 @@ export class RetryAdvice {
     const key = `${lock} ${owner}`;
     const times = this.#refusals.get(key, nowMs) ?? 0;
     this.#refusals.set(key, times + 1, nowMs);
-    const backoffMs = this.#random() * Math.min(RETRY_MS_MAX, FIRST_MS * 2 ** times);
+    const ceilingMs = exponentialDelayMs(times, { firstMs: FIRST_MS, maxMs: RETRY_MS_MAX });
+    const backoffMs = this.#random() * ceilingMs;
     return 1 + Math.max(0, Math.floor(backoffMs) - waitMs);
   }
 

@@ -13,6 +13,8 @@
  *    nodes.
  * 5. A request that is repeated soon after its wait has ended gets its place back, which is in the rows.
  */
+
+import { exponentialDelayMs } from "../../../shared/kernel/backoff.ts";
 import type { After, Random } from "../../../shared/kernel/time.ts";
 import { WAITERS_MAX } from "../../../shared/protocols/distributed-lock/bounds.ts";
 import { closedForMs, type Lease, leftMs, locksOf } from "../lease.ts";
@@ -325,7 +327,10 @@ export class WaitingLine {
     const why = verdict.kind === "too_few_nodes" ? verdict : ({ kind: "foreign" } as const);
     const knownMs = verdict.kind === "refused" ? verdict.leftMs : null;
     const probeMs = (times: number) => {
-      const backoffMs = Math.min(PROBE_MS_MAX, PROBE_MS_MIN * 2 ** (times - 1));
+      const backoffMs = exponentialDelayMs(times - 1, {
+        firstMs: PROBE_MS_MIN,
+        maxMs: PROBE_MS_MAX,
+      });
       const jitteredMs = backoffMs * (0.5 + this.#parts.random() / 2);
       return Math.min(jitteredMs, (knownMs ?? jitteredMs) + 1);
     };

@@ -6,6 +6,8 @@
  * keep the counts in memory while requests go on. If none follows for `FLUSH_EVERY_MS`, a last flush makes the hub store
  * them, before it is removed from memory after 10 s without a call.
  */
+
+import { exponentialDelayMs } from "../../../shared/kernel/backoff.ts";
 import type { Clock, Sleep } from "../../../shared/kernel/time.ts";
 import type { Batch } from "../../../shared/protocols/metrics/totals.ts";
 import type { Delivery } from "./delivery.ts";
@@ -75,7 +77,10 @@ export function metricsFlush({ delivery, sink, clock, sleep }: FlushParts): Metr
     plan(waitUntil) {
       const nowMs = clock();
       if (nowMs < plannedUntilMs) return;
-      const delayMs = Math.min(FLUSH_EVERY_MS * 2 ** Math.min(failures, 10), FLUSH_EVERY_MS_MAX);
+      const delayMs = exponentialDelayMs(failures, {
+        firstMs: FLUSH_EVERY_MS,
+        maxMs: FLUSH_EVERY_MS_MAX,
+      });
       plannedUntilMs = nowMs + delayMs + PLAN_KEPT_MS;
       plans += 1;
       waitUntil(later(delayMs, plans));

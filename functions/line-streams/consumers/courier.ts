@@ -19,6 +19,7 @@ import type { Ask } from "../../../shared/client/objects/object-of.ts";
 import type { Route } from "../../../shared/client/routes.ts";
 import type { TypedCall } from "../../../shared/client/typed-call.ts";
 import type { WorkerEnv } from "../../../shared/config/setting.ts";
+import { exponentialDelayMs } from "../../../shared/kernel/backoff.ts";
 import { serviceOf } from "../../direct/patterns-of.ts";
 import { logFailure } from "../../http/log.ts";
 import { type Deps, depsFor } from "../../runtime/deps.ts";
@@ -239,7 +240,10 @@ export class Courier {
     logFailure({ requestId, operation: OPERATION, code: "look_failed", error });
     if (!endsRun) return;
     const { failures = 0 } = this.#stored() ?? {};
-    const pauseMs = Math.min(FAILED_MS_MAX, FAILED_MS_FIRST * 2 ** failures);
+    const pauseMs = exponentialDelayMs(failures, {
+      firstMs: FAILED_MS_FIRST,
+      maxMs: FAILED_MS_MAX,
+    });
     await this.#sleep({ untilMs: clock() + pauseMs, failures: failures + 1 });
   }
 

@@ -9,6 +9,8 @@
  *    never gets ready can be stopped.
  * 4. `stop` is final: nothing starts the process after it.
  */
+
+import { exponentialDelayMs } from "../../../shared/kernel/backoff.ts";
 import type { AnswerTo, SupervisorRequest } from "./channel.ts";
 import { type Launch, RunningProcess } from "./running-process.ts";
 
@@ -240,5 +242,8 @@ export class ManagedProcess {
 /** How long to wait before the next start. `youngDeaths`: how often in a row it died within 10 s of its start. */
 export function restartDelayMs(youngDeaths: number): number {
   if (youngDeaths <= 1) return 0;
-  return Math.min(RESTART_DELAY_MIN_MS * 2 ** (youngDeaths - 2), RESTART_DELAY_MAX_MS);
+  return exponentialDelayMs(youngDeaths - 2, {
+    firstMs: RESTART_DELAY_MIN_MS,
+    maxMs: RESTART_DELAY_MAX_MS,
+  });
 }

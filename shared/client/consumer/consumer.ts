@@ -3,6 +3,7 @@
  * The loop of a consumer: it polls while it has room, and works on what it gets.
  */
 
+import { exponentialDelayMs } from "../../kernel/backoff.ts";
 import type { Operations } from "../api.ts";
 import { POLL_WAIT_MS, RETRY_MS_MAX, SERVED_MS } from "../bounds.ts";
 import { type Problem, Refused } from "../problem.ts";
@@ -29,7 +30,7 @@ export interface ConsumerOptions {
 
 /** The delay after a failed delivery: it doubles each time, up to an hour. */
 export function retryDelayMs(retryMs: number, deliveries: number): number {
-  return Math.round(Math.min(RETRY_MS_MAX, retryMs * 2 ** (deliveries - 1)));
+  return Math.round(exponentialDelayMs(deliveries - 1, { firstMs: retryMs, maxMs: RETRY_MS_MAX }));
 }
 
 /** Asks a service that is away again and again. Null if `signal` is aborted before there is an answer, which may end `ask`. */

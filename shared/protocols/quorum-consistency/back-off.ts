@@ -1,4 +1,5 @@
 import type { Attempts } from "../../kernel/attempts.ts";
+import { exponentialDelayMs } from "../../kernel/backoff.ts";
 
 const MS_MIN = 2;
 const MS_MAX = 1_000;
@@ -17,7 +18,7 @@ export async function backOff(
   roundMs: number,
 ): Promise<void> {
   const firstMs = Math.max(MS_MIN, roundMs);
-  const wantedMs = firstMs * 2 ** Math.min(round, STEPS_MAX);
-  const ceilingMs = Math.min(MS_MAX, wantedMs, deadline.remainingMs() * PART_MAX);
+  const maxMs = Math.min(MS_MAX, deadline.remainingMs() * PART_MAX);
+  const ceilingMs = exponentialDelayMs(Math.min(round, STEPS_MAX), { firstMs, maxMs });
   await sleep(random() * ceilingMs);
 }
