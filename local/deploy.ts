@@ -4,15 +4,14 @@
  * Nothing is changed anywhere before every check has passed.
  */
 import { neon } from "@neondatabase/serverless";
-import { readConfig } from "../shared/config/config.ts";
+import { readConfig, settingFaults } from "../shared/config/config.ts";
 import { readLocationHint } from "../shared/config/location-hint.ts";
-import { optional } from "../shared/config/setting.ts";
+import type { SettingFault } from "../shared/config/setting.ts";
 import { readCommandLine } from "./command/command-line.ts";
 import { commandText, IS_PACKAGE, ROOT } from "./command/origin.ts";
 import { withArguments } from "./command/typed-again.ts";
 import { neededText } from "./deploy/accounts.ts";
 import {
-  type ConfigFaults,
   type Deployment,
   deploymentNotes,
   deploymentProblems,
@@ -219,14 +218,9 @@ async function findProblems(deployment: Deployment): Promise<readonly Problem[]>
   ];
 }
 
-function configFaults(values: Readonly<Record<string, string>>): ConfigFaults {
-  const { faults, limitStore, lockStore } = readConfig(values);
-  return {
-    ...faults,
-    locationHint: optional(readLocationHint(values)),
-    limitStore: limitStore.kind === "malformed" ? limitStore.sentence : null,
-    lockStore: lockStore?.kind === "malformed" ? lockStore.sentence : null,
-  };
+function configFaults(values: Readonly<Record<string, string>>): readonly SettingFault[] {
+  const hint = readLocationHint(values);
+  return [...settingFaults(readConfig(values)), ...(hint.kind === "malformed" ? [hint] : [])];
 }
 
 function schemaProblems({ kind }: SchemaTarget): readonly Problem[] {

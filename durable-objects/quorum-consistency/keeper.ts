@@ -261,6 +261,7 @@ export class Keeper {
     const behind = counts.reduce((sum, count) => sum + count, 0);
     if (operation === undefined) rows.note({ repairFrom: until < STRIPES ? until : null });
     else {
+      // The stored row has the running count only in `detail`, so the sentence must start with it.
       const found = Number(operation.detail.split(" ")[0] || 0) + behind;
       rows.operations.save({
         ...operation,

@@ -6,6 +6,7 @@
 import { type Context, Hono, type MiddlewareHandler } from "hono";
 import type { RouterRoute } from "hono/types";
 import type { Config } from "../../shared/config/config.ts";
+import type { SettingFault } from "../../shared/config/setting.ts";
 import { PLAIN_NAME, PLAIN_NAME_RULE } from "../../shared/kernel/name-rule.ts";
 import type { Deps } from "../runtime/deps.ts";
 import type { AppEnv } from "./app-env.ts";
@@ -149,6 +150,6 @@ function inTenant(principal: Principal, tenant: string): Principal | Refusal {
   return badHeader({ at: "header.Kv-Tenant", message: PLAIN_NAME_RULE });
 }
 
-function refusalOf({ faults }: Config): string {
+function refusalOf({ faults }: Config): SettingFault | string {
   return faults.instance ?? faults.apiKeys ?? "API_KEYS is not usable.";
 }

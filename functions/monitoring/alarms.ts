@@ -79,9 +79,9 @@ function emptied(config: Config): Alarm {
 function wrongSettings({ faults, limitStore, lockStore, isWithoutRedis }: Config): string[] {
   const { redis, ...others } = faults;
   return [
-    ...Object.values(others).filter((fault) => !fault?.endsWith(" is not set.")),
+    ...Object.values(others).filter((fault) => fault?.kind === "malformed"),
     isWithoutRedis ? null : redis,
-    limitStore.kind === "malformed" ? limitStore.sentence : null,
-    lockStore?.kind === "malformed" ? lockStore.sentence : null,
-  ].filter((fault) => fault !== null);
+    limitStore.kind === "malformed" ? limitStore : null,
+    lockStore?.kind === "malformed" ? lockStore : null,
+  ].flatMap((fault) => fault?.sentence ?? []);
 }

@@ -2,6 +2,7 @@
  * @module
  * Asks dependencies whether they answer.
  */
+
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { after } from "../../shared/kernel/time.ts";
@@ -67,10 +68,10 @@ export function probeGuards({ isolate, traffic, clock }: Deps): Promise<Dependen
 export function missingOf({ isolate }: Deps): DependencyState[] {
   const { faults } = isolate.config;
   return [
-    isolate.redis === null ? unusable("redis", faults.redis) : null,
-    faults.redisNodes === null ? null : unusable("node/*", faults.redisNodes),
-    faults.redisShards === null ? null : unusable("shard/*", faults.redisShards),
-    postgresOf(isolate) === null ? unusable("postgres", faults.postgres) : null,
+    isolate.redis === null ? unusable("redis", faults.redis?.sentence) : null,
+    faults.redisNodes === null ? null : unusable("node/*", faults.redisNodes.sentence),
+    faults.redisShards === null ? null : unusable("shard/*", faults.redisShards.sentence),
+    postgresOf(isolate) === null ? unusable("postgres", faults.postgres?.sentence) : null,
     isolate.metricsHub === null ? unusable("metrics-hub", NO_HUB) : null,
     ...GUARDS.map(({ name, of }) =>
       isolate.objects(of) === null ? unusable(name, notBound(of).message) : null,
@@ -143,7 +144,7 @@ function sinceMs(startedAtMs: number): number {
   return Math.round((performance.now() - startedAtMs) * 10) / 10;
 }
 
-function unusable(name: string, detail: string | null): DependencyState {
-  const said = detail === null ? {} : { detail };
+function unusable(name: string, detail: string | undefined): DependencyState {
+  const said = detail === undefined ? {} : { detail };
   return { name, state: "not_configured", latencyMs: null, ...said };
 }

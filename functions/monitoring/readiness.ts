@@ -2,7 +2,7 @@
  * @module
  * Whether the deployment can serve: its alarms, the state of each dependency, and what the deployment does not promise.
  */
-import type { Config } from "../../shared/config/config.ts";
+import { type Config, settingFaults } from "../../shared/config/config.ts";
 import { lockStoreOf } from "../../shared/config/lock-store.ts";
 import { sleep } from "../../shared/kernel/time.ts";
 import type { Watched } from "../../shared/protocols/metrics/watch.ts";
@@ -87,7 +87,7 @@ async function readinessOf(deps: Deps, { needsApiKeys }: Needs): Promise<Readine
     alarms: [...told.values()],
     durability: config.durability,
     notPromised: notPromisedBy(config),
-    configuration: faultsOf(config),
+    configuration: settingFaults(config).map(({ sentence }) => sentence),
     dependencies,
   };
 }
@@ -130,11 +130,4 @@ function notPromisedBy(config: Config): string[] {
     "To get what these patterns promise, set REDIS_NODES and REDIS_SHARDS: see docs/deploying.md.",
     ...ofLocks,
   ];
-}
-
-function faultsOf({ faults, limitStore, lockStore }: Config): string[] {
-  const choices = [limitStore, lockStore].map((store) =>
-    store?.kind === "malformed" ? store.sentence : null,
-  );
-  return [...Object.values(faults), ...choices].filter((fault) => fault !== null);
 }

@@ -110,7 +110,7 @@ function databaseOf({ url, token }: LimiterOptions): {
     token: textSetting(settings, "token", textRule(TOKEN_FORM)),
   };
   const fault = required(found.url) ?? required(found.token);
-  if (fault !== null) throw new TypeError(`createLimiter: ${fault}`);
+  if (fault !== null) throw new TypeError(`createLimiter: ${fault.sentence}`);
   return { url: plainUrl(given(found.url) ?? ""), token: given(found.token) ?? "" };
 }
 

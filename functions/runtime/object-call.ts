@@ -16,7 +16,7 @@ import {
 import type { After } from "../../shared/kernel/time.ts";
 import type { StoreTraffic } from "../../shared/kernel/traffic.ts";
 import { TimedOut, within } from "../../shared/kernel/within.ts";
-import { NotConfigured } from "../http/problems/not-configured.ts";
+import { NotConfigured, notBoundMessage } from "../http/problems/not-configured.ts";
 
 export interface ObjectCallScope {
   readonly traffic: StoreTraffic;
@@ -58,7 +58,7 @@ export function objectsOf(env: object): ObjectLookup {
     if (namespace === undefined) return null;
     return (name: string) => {
       // An object never moves, so none is created in a place that was not meant.
-      if (hint.kind === "malformed") throw new NotConfigured(hint.sentence);
+      if (hint.kind === "malformed") throw new NotConfigured(hint);
       return namespace.getByName(name, options) as Stub;
     };
   };
@@ -83,7 +83,7 @@ export async function askObject<Stub, Reply>(
 }
 
 export function notBound({ binding }: ObjectBinding<unknown>): NotConfigured {
-  return new NotConfigured(`${binding} is not bound.`);
+  return new NotConfigured(notBoundMessage(binding));
 }
 
 /**

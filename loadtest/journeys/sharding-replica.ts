@@ -8,6 +8,7 @@ import { b64decode, b64encode } from "k6/encoding";
 import { batchCalls, type Call, keyCalls } from "../../shared/client/objects/calls.ts";
 import type { JourneyMeta } from "../protocol/journey-meta.ts";
 import { unit } from "../protocol/random.ts";
+import { SETUP_FAILED } from "../protocol/setup-failure.ts";
 import { pick, zipf } from "../protocol/zipf.ts";
 import type { Client, Reply } from "./lib/client.ts";
 import { finding, isObject, listIn, range, require, wrongStatus } from "./lib/expect.ts";
@@ -71,7 +72,7 @@ function fill(service: Client, run: Run) {
   const fills = batches().map((keys) => batchCalls.mset({ items: keys.map(itemOf) }));
   for (const reply of service.sendAll(fills)) require(reply, [200], "filling the keys");
   if (notReplicated(service, run).length > 0)
-    throw new Error("Setup failed: the replicas did not receive the keys within 10 seconds.");
+    throw new Error(`${SETUP_FAILED}: the replicas did not receive the keys within 10 seconds.`);
   return [];
 }
 

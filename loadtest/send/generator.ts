@@ -9,6 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { DiscoveredJourney } from "../plan/discover.ts";
 import { type Output, parseOutput } from "../protocol/lines.ts";
+import { reportsRejectedSetup } from "../protocol/setup-failure.ts";
 import type { Task } from "../protocol/tasks.ts";
 import type { Target } from "./target.ts";
 
@@ -39,7 +40,7 @@ export class LoadFailedError extends Error {
 
   /** Whether the service refused the setup. Otherwise k6 or the network may be at fault. */
   get isRefused(): boolean {
-    return /Setup failed(?! at [^:\n]*: no_reply)/.test(this.message);
+    return reportsRejectedSetup(this.message);
   }
 }
 

@@ -45,6 +45,7 @@ interface Refused {
   readonly path: string;
   readonly detail: string;
   readonly code?: string;
+  readonly missingSetting?: string;
 }
 
 const clientOf = (tenant = "main", refused?: Refused): Client =>
@@ -231,6 +232,18 @@ describe("a backup", () => {
     expect(await exportAll(without("DATABASE_URL is not set."))).toMatchObject({
       isComplete: true,
     });
+  });
+
+  it("recognizes a missing database by missingSetting, whatever the text", async ({ expect }) => {
+    const without = (missingSetting: string) =>
+      backupIn(missingSetting, {
+        tenants: ["main"],
+        patterns: ["rate-limiting", "cache-aside"],
+        clientOf: (tenant) =>
+          clientOf(tenant, { path: "/cache-aside", detail: "No.", missingSetting }),
+      });
+    expect(await exportAll(without("DATABASE_URL"))).toMatchObject({ isComplete: true });
+    await expect(exportAll(without("UPSTASH_REDIS_REST_TOKEN"))).rejects.toThrow("no backup");
   });
 
   it("of a misspelled tenant is an error", async ({ expect }) => {

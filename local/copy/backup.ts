@@ -87,8 +87,9 @@ export async function exportAll(backup: Backup): Promise<Ended> {
           files.push({ ...source, ...(await contentOf(file)) });
         }
       } catch (error) {
-        if (!isUnset(error)) throw new Error(`${failure(source, error)} There is no backup.`);
-        say(`${pattern} is left out: ${error.message.replace(/\. .*/s, ".")}`);
+        const missing = missingDatabase(error);
+        if (missing === undefined) throw new Error(`${failure(source, error)} There is no backup.`);
+        say(`${pattern} is left out: ${missing} is not set.`);
       }
     }
   }
@@ -137,7 +138,8 @@ export async function importAll(backup: Backup): Promise<Ended> {
       expired += done.expired;
     } catch (error) {
       // Then its other files would fail in the same way, each after a long wait.
-      const isDown = (error instanceof ServiceFailed && error.isPassing) || isUnset(error);
+      const isDown =
+        (error instanceof ServiceFailed && error.isPassing) || missingDatabase(error) !== undefined;
       failures.push({ pattern, text: failure(source, error), isDown });
     }
   }
@@ -209,13 +211,15 @@ function fileAt({ clientOf, say }: Backup, source: Source & Pick<Part, "legacyBa
   return copiedAt(clientOf(tenant), { ...source, prefix: "", isBackup: true, say: told });
 }
 
-/** The deployment has no database for the pattern. A secret that is malformed, or set by half, is a failure. */
-const isUnset = (error: unknown): error is ServiceFailed =>
-  error instanceof ServiceFailed &&
-  error.code === "not_configured" &&
-  /^(DATABASE_URL|UPSTASH_REDIS_REST_URL|REDIS_NODES|REDIS_SHARDS) is not set\./.test(
-    error.message,
-  );
+const DATABASE_SETTINGS = ["DATABASE_URL", "UPSTASH_REDIS_REST_URL", "REDIS_NODES", "REDIS_SHARDS"];
+
+/** The unset setting, if the deployment has no database for a pattern. A malformed secret or a missing token is a failure. */
+function missingDatabase(error: unknown): string | undefined {
+  if (!(error instanceof ServiceFailed) || error.code !== "not_configured") return undefined;
+  // Fallback for older services, which have no `missingSetting`. Do not reword: this is what they send.
+  const name = error.missingSetting ?? /^(\w+) is not set\./.exec(error.message)?.[1];
+  return DATABASE_SETTINGS.find((setting) => setting === name);
+}
 
 const failure = ({ tenant, pattern, store }: Source, error: unknown): string =>
   `${pattern}${store && `, store ${store},`} of the tenant ${tenant}: ${Object(error).message}`;

@@ -69,11 +69,13 @@ export class ServiceFailed extends Error {
   /** The same call may succeed later. */
   readonly isPassing: boolean;
   readonly code: string;
+  readonly missingSetting: string | undefined;
 
   constructor(error: Told["error"]) {
     super(error?.detail);
     this.isPassing = error?.retryable ?? false;
     this.code = error?.code ?? "";
+    this.missingSetting = error?.missingSetting;
   }
 }
 
@@ -90,7 +92,9 @@ export class EntryRefused extends Error {
 
 /** What an answer of the service says of a problem. */
 export interface Told {
-  readonly error?: Pick<Problem, "code" | "status" | "detail" | "errors" | "retryable"> | undefined;
+  readonly error?:
+    | Pick<Problem, "code" | "status" | "detail" | "errors" | "retryable" | "missingSetting">
+    | undefined;
 }
 
 /** These concern what was sent, not the service: a name, a size, or what is there already. */

@@ -83,13 +83,10 @@ async function* entriesOf<Entry>(
   for await (const line of (copied.linesOf ?? linesOf)(file)) {
     number += 1;
     if (line.trim() === "") continue;
-    const parsed = parseJson(line);
+    const parsed = parseJson(line, { isSingleLine: true });
     const format = hash === 0 ? otherFormat(line, parsed.kind === "json") : null;
     if (format !== null) throw new Error(`${file} ${format} Nothing was imported.`);
-    const entry =
-      parsed.kind === "json"
-        ? copied.parse(parsed.value, line)
-        : parsed.fault.replace("line 1, ", "");
+    const entry = parsed.kind === "json" ? copied.parse(parsed.value, line) : parsed.fault;
     if (typeof entry === "string") {
       throw new Error(`${file}, line ${number}: ${entry}. Nothing was imported.`);
     }

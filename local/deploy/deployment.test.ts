@@ -1,10 +1,6 @@
 import { describe, it } from "vitest";
-import {
-  type ConfigFaults,
-  type Deployment,
-  deploymentNotes,
-  deploymentProblems,
-} from "./deployment.ts";
+import { type SettingFault, unsetFault } from "../../shared/config/setting.ts";
+import { type Deployment, deploymentNotes, deploymentProblems } from "./deployment.ts";
 import type { KnownValues, Source } from "./known-values.ts";
 
 const SECRETS = [
@@ -26,7 +22,12 @@ const known = (
 ): KnownValues =>
   Object.fromEntries(Object.entries(values).map(([name, value]) => [name, { value, source }]));
 
-const problems = (change: Partial<Deployment>, faults: ConfigFaults = {}) =>
+const malformedKeys = (sentence: string): SettingFault => ({
+  kind: "malformed",
+  name: "API_KEYS",
+  sentence,
+});
+const problems = (change: Partial<Deployment>, faults: readonly SettingFault[] = []) =>
   deploymentProblems({ ...COMPLETE, ...change }, () => faults);
 
 const nodes = (...roles: readonly string[]) =>
@@ -67,7 +68,7 @@ describe("what keeps a deployment from working", () => {
     ([source, fix], { expect }) => {
       const fault = "API_KEYS.0.scopes.0 is malformed: it must be one of read, write, admin.";
       const values = known({ API_KEYS: "[…]" }, source);
-      expect(problems({ known: values }, { apiKeys: fault })).toEqual([{ what: fault, fix }]);
+      expect(problems({ known: values }, [malformedKeys(fault)])).toEqual([{ what: fault, fix }]);
     },
   );
 
@@ -113,7 +114,7 @@ describe("what keeps a deployment from working", () => {
   });
 
   it("is what the Worker itself reports for the values that are known", ({ expect }) => {
-    const faults = { apiKeys: "API_KEYS is not valid JSON.", postgres: "DATABASE_URL is not set." };
+    const faults = [malformedKeys("API_KEYS is not valid JSON."), unsetFault("DATABASE_URL")];
     expect(problems({ known: known({ API_KEYS: "{" }) }, faults)).toMatchObject([
       { what: "API_KEYS is not valid JSON." },
     ]);

@@ -7,7 +7,7 @@
  */
 import * as z from "zod";
 import { partNames } from "../../shared/config/parts.ts";
-import { given, jsonListSetting } from "../../shared/config/setting.ts";
+import { given, jsonListSetting, type SettingFault } from "../../shared/config/setting.ts";
 import { readStores } from "../../shared/config/stores.ts";
 import { PATTERNS, type PatternId } from "../../shared/patterns.ts";
 import { commandText } from "../command/origin.ts";
@@ -34,9 +34,6 @@ export interface Problem {
   readonly fix: string;
 }
 
-/** The Worker's own judgement of its bindings: sentences that begin with the name of the binding, or null. */
-export type ConfigFaults = Readonly<Record<string, string | null>>;
-
 const VOTERS = 3;
 
 /** Host names and addresses that work only on this machine or in its network. */
@@ -53,7 +50,7 @@ const LOCAL_HOSTS: readonly RegExp[] = [
 /** `judge` is the Worker's own check of its bindings, so that the texts are those that callers would see. */
 export function deploymentProblems(
   deployment: Deployment,
-  judge: (values: Readonly<Record<string, string>>) => ConfigFaults,
+  judge: (values: Readonly<Record<string, string>>) => readonly SettingFault[],
 ): readonly Problem[] {
   return [
     ...missingSecrets(deployment),
@@ -203,15 +200,14 @@ function missingBindings({ env, bindings }: Deployment): readonly Problem[] {
 
 function malformedValues(
   deployment: Deployment,
-  judge: (values: Readonly<Record<string, string>>) => ConfigFaults,
+  judge: (values: Readonly<Record<string, string>>) => readonly SettingFault[],
 ): readonly Problem[] {
   const { known } = deployment;
-  return Object.values(judge(textsOf(known))).flatMap((fault) => {
-    const [about = ""] = /^\w+/.exec(fault ?? "") ?? [];
+  return judge(textsOf(known)).flatMap((fault) => {
     // The fault of a whole list has the name of its first part.
-    const name = [about, ...partNames(about)].find((one) => (known[one]?.value ?? "") !== "");
-    if (fault === null || name === undefined) return [];
-    return [{ what: fault, fix: correction(deployment, name) }];
+    const name = partNames(fault.name).find((one) => (known[one]?.value ?? "") !== "");
+    if (name === undefined) return [];
+    return [{ what: fault.sentence, fix: correction(deployment, name) }];
   });
 }
 

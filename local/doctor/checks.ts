@@ -5,12 +5,7 @@ import { commandText } from "../command/origin.ts";
 import { withArguments } from "../command/typed-again.ts";
 import { NODE_MIN } from "../package/parts.ts";
 import { readStack } from "../stack-file.ts";
-import {
-  basesProblem,
-  type PortBases,
-  takenPorts,
-  takenPortsMessage,
-} from "../supervisor/ports.ts";
+import { basesProblem, type PortBases, takenPorts, takenPortsAdvice } from "../supervisor/ports.ts";
 import { portUses } from "../supervisor/topology.ts";
 import { findK6, whyNotBuildable } from "./k6.ts";
 import { isAtLeast, parseVersion } from "./programs.ts";
@@ -33,7 +28,6 @@ export interface Examined {
 }
 
 const DISK_MIN_BYTES = 1024 ** 3;
-const EXAMPLE = "For example: ";
 
 export async function examine(examined: Examined): Promise<readonly Finding[]> {
   return [
@@ -80,13 +74,8 @@ async function portsFinding({ dataDir, bases, argv = [] }: Examined): Promise<Fi
   const taken = await takenPorts(portUses(bases, false));
   if (taken.length === 0) return fine("ports", `${span} are free`);
   const typed = { usage: commandText("start"), argv };
-  const lines = (await takenPortsMessage(taken, bases, typed)).split("\n");
-  const example = lines.find((line) => line.startsWith(EXAMPLE));
-  return missing(
-    "ports",
-    lines.filter((line) => line !== example).join(" "),
-    example?.slice(EXAMPLE.length) ?? "stop the programs that use them",
-  );
+  const { lines, example } = await takenPortsAdvice(taken, bases, typed);
+  return missing("ports", lines.join(" "), example ?? "stop the programs that use them");
 }
 
 function dataFinding(dataDir: string): Finding {

@@ -70,11 +70,11 @@ export async function takenPorts(uses: readonly PortUse[]): Promise<readonly Por
 const NAMED_MAX = 4;
 
 /** Names the ports, and a command that works: with all options of `typed`, and with ports that are free. */
-export async function takenPortsMessage(
+export async function takenPortsAdvice(
   taken: readonly PortUse[],
   bases: PortBases,
   typed: TypedCommand,
-): Promise<string> {
+): Promise<{ readonly lines: readonly string[]; readonly example: string | null }> {
   const lines = taken
     .slice(0, NAMED_MAX)
     .map(
@@ -85,7 +85,7 @@ export async function takenPortsMessage(
   let moved = bases;
   if (taken.some(({ option }) => option === "--port")) {
     const port = await freePorts(WORKER_PORTS, bases.port + STEP, (port) => ({ ...moved, port }));
-    if (port === null) return lines.join("\n");
+    if (port === null) return { lines, example: null };
     moved = { ...moved, port };
     changes["port"] = port;
   }
@@ -94,10 +94,18 @@ export async function takenPortsMessage(
       ...moved,
       redisPort,
     }));
-    if (free === null) return lines.join("\n");
+    if (free === null) return { lines, example: null };
     changes["redis-port"] = free;
   }
-  return [...lines, `For example: ${typedAgain(typed, changes)}`].join("\n");
+  return { lines, example: typedAgain(typed, changes) };
+}
+
+/** The same advice as one text. */
+export async function takenPortsMessage(
+  ...args: Parameters<typeof takenPortsAdvice>
+): Promise<string> {
+  const { lines, example } = await takenPortsAdvice(...args);
+  return [...lines, ...(example === null ? [] : [`For example: ${example}`])].join("\n");
 }
 
 const STEP = 100;

@@ -35,6 +35,8 @@ export interface Problem<Code extends string = string> {
   readonly key?: string;
   /** Of `stale_fence`: the highest fencing token that was used. */
   readonly highest?: number;
+  /** Of `not_configured`: the secret or variable that is not set, if that is the cause. */
+  readonly missingSetting?: string;
 }
 
 /** Problems that the client finds itself. */

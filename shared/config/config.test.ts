@@ -75,17 +75,25 @@ describe("the configuration", () => {
       limitStore: { kind: "objects", isSaid: false },
       faults: {
         ...NO_FAULTS,
-        apiKeys: "API_KEYS is not set.",
-        redis: "UPSTASH_REDIS_REST_URL is not set.",
-        postgres: "DATABASE_URL is not set.",
-        sessionSecrets: "SESSION_SECRETS is not set.",
+        apiKeys: { kind: "unset", name: "API_KEYS", sentence: "API_KEYS is not set." },
+        redis: {
+          kind: "unset",
+          name: "UPSTASH_REDIS_REST_URL",
+          sentence: "UPSTASH_REDIS_REST_URL is not set.",
+        },
+        postgres: { kind: "unset", name: "DATABASE_URL", sentence: "DATABASE_URL is not set." },
+        sessionSecrets: {
+          kind: "unset",
+          name: "SESSION_SECRETS",
+          sentence: "SESSION_SECRETS is not set.",
+        },
       },
     });
   });
 
   it("treats a binding with only spaces as not set", ({ expect }) => {
     const { faults } = readConfig({ ...WHOLE, UPSTASH_REDIS_REST_TOKEN: "  " });
-    expect(faults.redis).toBe("UPSTASH_REDIS_REST_TOKEN is not set.");
+    expect(faults.redis?.sentence).toBe("UPSTASH_REDIS_REST_TOKEN is not set.");
   });
 
   const malformed: readonly [name: string, value: unknown, said: string][] = [
@@ -157,9 +165,9 @@ describe("the configuration", () => {
   for (const [name, value, said] of malformed) {
     it(`says of ${name}=${String(value).slice(0, 60)}: ${said}`, ({ expect }) => {
       const { faults } = readConfig({ ...WHOLE, [name]: value });
-      const [sentence, ...more] = Object.values(faults).filter((fault) => fault !== null);
-      expect(sentence).toContain(said);
-      expect(sentence?.startsWith(name)).toBe(true);
+      const [fault, ...more] = Object.values(faults).filter((fault) => fault !== null);
+      expect(fault).toEqual({ kind: "malformed", name, sentence: expect.stringContaining(said) });
+      expect(fault?.sentence.startsWith(name)).toBe(true);
       expect(more).toEqual([]);
     });
   }
@@ -220,7 +228,7 @@ describe("the configuration", () => {
     const API_KEYS = JSON.stringify([{ ...KEY, ...fields }]);
     const { faults, apiKeys } = readConfig({ ...WHOLE, API_KEYS });
     expect(apiKeys).toBeNull();
-    expect(faults.apiKeys).toContain(`API_KEYS.0.${fault}`);
+    expect(faults.apiKeys?.sentence).toContain(`API_KEYS.0.${fault}`);
   });
 
   it("ignores fields it does not know, so that an older Worker runs under newer secrets", ({
@@ -235,7 +243,7 @@ describe("the configuration", () => {
 
   it("takes a JSON binding as text or as the value itself", ({ expect }) => {
     expect(readConfig({ ...WHOLE, REDIS_NODES: [NODE] }).redisNodes).toEqual([NODE]);
-    expect(readConfig({ ...WHOLE, DATABASE_URL: { a: 1 } }).faults.postgres).toContain(
+    expect(readConfig({ ...WHOLE, DATABASE_URL: { a: 1 } }).faults.postgres?.sentence).toContain(
       "DATABASE_URL is malformed",
     );
   });
@@ -272,15 +280,19 @@ describe("a list that continues in further variables", () => {
       API_KEYS: listed(key("a")),
       API_KEYS_2: listed(key("b"), key("b")),
     });
-    expect(twice.faults.apiKeys).toBe("API_KEYS is malformed: two keys are the same.");
+    expect(twice.faults.apiKeys?.sentence).toBe("API_KEYS is malformed: two keys are the same.");
   });
 
   it("is malformed as a whole when one variable is, which is named", ({ expect }) => {
     const faultOf = (API_KEYS_2: string) => readConfig({ ...WHOLE, API_KEYS_2 });
     expect(faultOf("[").apiKeys).toBeNull();
-    expect(faultOf("[").faults.apiKeys).toContain("API_KEYS_2 is not valid JSON at line 1");
-    expect(faultOf("{}").faults.apiKeys).toBe("API_KEYS_2 is malformed: it must be a list.");
-    expect(faultOf(listed(key("b"), { ...key("c"), sha256: "x" })).faults.apiKeys).toBe(
+    expect(faultOf("[").faults.apiKeys?.sentence).toContain(
+      "API_KEYS_2 is not valid JSON at line 1",
+    );
+    expect(faultOf("{}").faults.apiKeys?.sentence).toBe(
+      "API_KEYS_2 is malformed: it must be a list.",
+    );
+    expect(faultOf(listed(key("b"), { ...key("c"), sha256: "x" })).faults.apiKeys?.sentence).toBe(
       "API_KEYS_2.1.sha256 is malformed: it must be 64 lower-case hexadecimal digits.",
     );
   });

@@ -22,6 +22,7 @@ import {
   jsonSetting,
   optional,
   required,
+  type SettingFault,
   textListSetting,
   textSetting,
 } from "./setting.ts";
@@ -48,14 +49,24 @@ export interface Config extends StoresConfig, Pick<ReadStores, "isWithoutRedis" 
   readonly faults: ConfigFaults;
 }
 
-/** For each part a sentence that says why it cannot be used, or null. */
+/** For each part, why it cannot be used, or null. */
 export interface ConfigFaults extends StoresFaults {
-  readonly apiKeys: string | null;
-  readonly postgres: string | null;
-  readonly corsOrigins: string | null;
-  readonly sessionSecrets: string | null;
-  readonly sessionOrigins: string | null;
-  readonly webhooks: string | null;
+  readonly apiKeys: SettingFault | null;
+  readonly postgres: SettingFault | null;
+  readonly corsOrigins: SettingFault | null;
+  readonly sessionSecrets: SettingFault | null;
+  readonly sessionOrigins: SettingFault | null;
+  readonly webhooks: SettingFault | null;
+}
+
+/** Every setting that cannot be used, whether a deployment needs it or not. */
+export function settingFaults({ faults, limitStore, lockStore }: Config): SettingFault[] {
+  const choices = [limitStore, lockStore].map((store) =>
+    store?.kind === "malformed" ? store : null,
+  );
+  return [...Object.values<SettingFault | null>({ ...faults }), ...choices].filter(
+    (fault) => fault !== null,
+  );
 }
 
 export function readConfig(env: Bindings): Config {

@@ -3,7 +3,7 @@
  * Where rate-limiting counts. `RATE_LIMIT_STORE` says it. Without that it is Redis as soon as any Redis is named, also by half:
  * a forgotten token must not move the counts. Like `setting.ts` this does not import zod.
  */
-import { type Bindings, textRule, textSetting } from "./setting.ts";
+import { type Bindings, type MalformedSetting, textRule, textSetting } from "./setting.ts";
 
 const STORE = textRule({
   form: /^(?:redis|durable-objects)$/,
@@ -19,8 +19,7 @@ const OF_REDIS = [
 
 export type LimitStoreChoice =
   /** `isSaid` is false where the choice only follows from whether there is a Redis. */
-  | { readonly kind: "redis" | "objects"; readonly isSaid: boolean }
-  | { readonly kind: "malformed"; readonly sentence: string };
+  { readonly kind: "redis" | "objects"; readonly isSaid: boolean } | MalformedSetting;
 
 export function readLimitStore(env: Bindings): LimitStoreChoice {
   const said = textSetting(env, "RATE_LIMIT_STORE", STORE);

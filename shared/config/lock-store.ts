@@ -3,16 +3,14 @@
  * Where distributed-lock stores its leases. They are always in the Durable Object of their space, and by default also in Redis
  * if there is one. `LOCK_STORE` makes the choice explicit.
  */
-import { type Bindings, textRule, textSetting } from "./setting.ts";
+import { type Bindings, type MalformedSetting, textRule, textSetting } from "./setting.ts";
 
 const STORE = textRule({
   form: /^(?:redis|durable-objects)$/,
   message: "it must be redis or durable-objects",
 });
 
-export type LockStoreChoice =
-  | { readonly kind: "redis" | "objects" }
-  | { readonly kind: "malformed"; readonly sentence: string };
+export type LockStoreChoice = { readonly kind: "redis" | "objects" } | MalformedSetting;
 
 /** Undefined if `LOCK_STORE` is not set. */
 export function readLockStore(env: Bindings): LockStoreChoice | undefined {

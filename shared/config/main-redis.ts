@@ -10,6 +10,7 @@ import {
   given,
   optional,
   required,
+  type SettingFault,
   type TextForm,
   textRule,
   textSetting,
@@ -36,8 +37,8 @@ export interface MainRedis {
   readonly redis: { readonly url: string; readonly token: string } | null;
   /** Its URL or its token is set, well-formed or not. */
   readonly isNamed: boolean;
-  /** For each part a sentence that says why it cannot be used, or null. */
-  readonly faults: { readonly instance: string | null; readonly redis: string | null };
+  /** For each part, why it cannot be used, or null. */
+  readonly faults: { readonly instance: SettingFault | null; readonly redis: SettingFault | null };
 }
 
 export function readMainRedis(env: Bindings): MainRedis {

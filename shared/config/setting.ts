@@ -56,20 +56,38 @@ export function textRule({ form, message }: TextForm): Rule<string> {
 export type Setting<Value> =
   | { readonly kind: "set"; readonly value: Value }
   | { readonly kind: "unset"; readonly name: string }
-  | { readonly kind: "malformed"; readonly sentence: string };
+  | MalformedSetting;
+
+/** Why a setting cannot be used. Code branches on `kind` and `name`, never on `sentence`. */
+export interface SettingFault {
+  readonly kind: "unset" | "malformed";
+  /** The variable that is at fault, such as `API_KEYS_2`. */
+  readonly name: string;
+  /** For people. It never contains the value. */
+  readonly sentence: string;
+}
+
+export interface MalformedSetting extends SettingFault {
+  readonly kind: "malformed";
+}
+
+/** Do not reword the sentence: released versions of `export --all` look for it at the start of a problem's `detail`. */
+export function unsetFault(name: string): SettingFault {
+  return { kind: "unset", name, sentence: `${name} is not set.` };
+}
 
 export function given<Value>(setting: Setting<Value>): Value | null {
   return setting.kind === "set" ? setting.value : null;
 }
 
 /** Why an optional setting cannot be used; null when it can, or is not set. */
-export function optional(setting: Setting<unknown>): string | null {
-  return setting.kind === "malformed" ? setting.sentence : null;
+export function optional(setting: Setting<unknown>): SettingFault | null {
+  return setting.kind === "malformed" ? setting : null;
 }
 
 /** Why a required setting cannot be used. */
-export function required(setting: Setting<unknown>): string | null {
-  return setting.kind === "unset" ? `${setting.name} is not set.` : optional(setting);
+export function required(setting: Setting<unknown>): SettingFault | null {
+  return setting.kind === "unset" ? unsetFault(setting.name) : optional(setting);
 }
 
 export function textSetting<Value>(
@@ -95,7 +113,7 @@ export function jsonSetting<Value>(
   if (pasted !== null) return pasted;
   const parsed = parseJson(value);
   if (parsed.kind === "malformed") {
-    return { kind: "malformed", sentence: `${name} ${parsed.fault}.` };
+    return { kind: "malformed", name, sentence: `${name} ${parsed.fault}.` };
   }
   return checked(parsed.value, schema, placeIn(name));
 }
@@ -166,20 +184,18 @@ function checked<Value>(
   const result = schema.safeParse(value);
   if (result.success) return { kind: "set", value: result.data };
   const [issue] = result.error.issues;
-  const at = place((issue?.path ?? []).map(String)).join(".");
-  return { kind: "malformed", sentence: `${at} is malformed: ${issue?.message}.` };
+  const at = place((issue?.path ?? []).map(String));
+  const [name = ""] = at;
+  return { kind: "malformed", name, sentence: `${at.join(".")} is malformed: ${issue?.message}.` };
 }
 
 const QUOTES = ['""', "''", "``", "“”", "„“", "‘’"];
 
 /** What people copy together with a value, from a shell or from a page that shows lines for a `.env` file. */
-function pastedAround(
-  name: string,
-  value: unknown,
-): Extract<Setting<never>, { readonly kind: "malformed" }> | null {
+function pastedAround(name: string, value: unknown): MalformedSetting | null {
   if (typeof value !== "string") return null;
   const said = (rule: string) =>
-    ({ kind: "malformed", sentence: `${name} is malformed: ${rule}.` }) as const;
+    ({ kind: "malformed", name, sentence: `${name} is malformed: ${rule}.` }) as const;
   if (value.startsWith("export ") || value.startsWith(`${name}=`)) {
     return said(`it must be the value alone, without "export" and "${name}=" in front`);
   }

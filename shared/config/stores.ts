@@ -11,6 +11,7 @@ import {
   jsonListSetting,
   optional,
   type Setting,
+  type SettingFault,
   type TextForm,
 } from "./setting.ts";
 
@@ -66,8 +67,8 @@ interface NamedAddress extends RedisAddress {
   readonly id: string;
 }
 
-/** For each part a sentence that says why it cannot be used, or null. */
-export type StoresFaults = Readonly<Record<keyof StoresConfig, string | null>>;
+/** For each part, why it cannot be used, or null. */
+export type StoresFaults = Readonly<Record<keyof StoresConfig, SettingFault | null>>;
 
 export interface ReadStores extends StoresConfig {
   readonly faults: StoresFaults;

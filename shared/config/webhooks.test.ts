@@ -19,11 +19,13 @@ describe("WEBHOOKS", () => {
     ["topic", "a/b"],
   ])("refuses the %s %s, and does not repeat it", ([field = "", value = ""], { expect }) => {
     const { webhooks } = read({ ...hook, [field]: value }).faults;
-    expect(webhooks).toContain(`WEBHOOKS.0.${field} is malformed`);
-    expect(webhooks).not.toContain(value);
+    expect(webhooks?.sentence).toContain(`WEBHOOKS.0.${field} is malformed`);
+    expect(webhooks?.sentence).not.toContain(value);
   });
 
   it("refuses two addresses for one group", ({ expect }) => {
-    expect(read(hook, { ...hook, url: "https://b.example/" }).faults.webhooks).toContain("same");
+    expect(read(hook, { ...hook, url: "https://b.example/" }).faults.webhooks?.sentence).toContain(
+      "same",
+    );
   });
 });

@@ -63,7 +63,7 @@ function votersOf(deps: Deps): readonly string[] {
   // INSTANCE is in the name of the object. With the default in its place, a held lock would look free.
   if (faults.instance !== null) throw new NotConfigured(faults.instance);
   const store = lockStoreOf(deps.config);
-  if (store.kind === "malformed") throw new NotConfigured(store.sentence);
+  if (store.kind === "malformed") throw new NotConfigured(store);
   const nodes = store.kind === "objects" ? [] : storeNodes(deps.config);
   if (nodes === null) throw new NotConfigured(faults.redisNodes ?? "");
   const voters = lockVoters(nodes);

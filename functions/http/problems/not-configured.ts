@@ -1,4 +1,5 @@
 import { classOf } from "../../../shared/config/exported-objects.ts";
+import type { SettingFault } from "../../../shared/config/setting.ts";
 import { type Problem, problemParts } from "./problem-reply.ts";
 
 /**
@@ -10,12 +11,21 @@ import { type Problem, problemParts } from "./problem-reply.ts";
 export class NotConfigured extends Error {
   override readonly name = "NotConfigured";
 
-  /** @param sentence begins with the name of the binding */
-  constructor(sentence: string) {
-    super(`${sentence}${remedyFor(sentence)}`);
+  /** The secret or variable that is not set, if that is the cause. */
+  readonly #missingSetting: string | null;
+
+  /**
+   * @param fault of a setting, or else the whole message
+   * @param alternative another way to fix it, as a sentence
+   */
+  constructor(fault: SettingFault | string, alternative?: string) {
+    const message = typeof fault === "string" ? fault : withRemedy(fault);
+    super(alternative === undefined ? message : `${message} ${alternative}`);
+    this.#missingSetting = typeof fault !== "string" && fault.kind === "unset" ? fault.name : null;
   }
 
   get problem(): Problem {
+    const missingSetting = this.#missingSetting;
     return {
       status: 503,
       code: "not_configured",
@@ -23,6 +33,7 @@ export class NotConfigured extends Error {
       detail: this.message,
       retryable: false,
       retryAfterMs: 60_000,
+      ...(missingSetting === null ? {} : { members: { missingSetting } }),
     };
   }
 
@@ -32,17 +43,16 @@ export class NotConfigured extends Error {
   }
 }
 
-const MISSING = /^([A-Z][A-Z0-9_]*) is not (set|bound)\.$/;
+/** The sentence about a malformed setting states the rule, which is enough. */
+function withRemedy({ kind, name, sentence }: SettingFault): string {
+  if (kind === "malformed") return sentence;
+  return `${sentence} Set it with \`npx wrangler secret put ${name}\`, and for \`wrangler dev\` in .dev.vars.`;
+}
 
-/** A sentence about a malformed binding has the rule, which is enough. */
-function remedyFor(sentence: string): string {
-  const [, name = "", how] = MISSING.exec(sentence) ?? [];
-  if (how === "set") {
-    return ` Set it with \`npx wrangler secret put ${name}\`, and for \`wrangler dev\` in .dev.vars.`;
-  }
-  if (how !== "bound") return "";
-  const object = classOf(name);
-  return ` Export ${object} from the Worker, and add to wrangler.toml (compatibility_date 2025-11-17 or later):
+/** The message for a Durable Object class that the Worker does not have. */
+export function notBoundMessage(binding: string): string {
+  const object = classOf(binding);
+  return `${binding} is not bound. Export ${object} from the Worker, and add to wrangler.toml (compatibility_date 2025-11-17 or later):
 [exports.${object}]
 type = "durable-object"
 storage = "sqlite"

@@ -170,6 +170,8 @@ describe("a deployment that is not configured", () => {
         detail: expect.stringContaining(said),
         retryable: false,
       });
+      const { missingSetting } = Object(answer.json());
+      expect(missingSetting).toBe(value === "" ? binding : undefined);
       expect(answer.headers.get("Retry-After")).toBe("60");
       expect(answer.text).not.toContain(CANARY);
     });

@@ -4,6 +4,7 @@
  * nothing about it is stored.
  */
 import type { Message } from "../../../shared/client/consumer/consumer.ts";
+import type { SettingFault } from "../../../shared/config/setting.ts";
 import {
   type ConsumerSettings,
   DeclaredConsumer,
@@ -39,7 +40,7 @@ export type Declared =
 /** The part of `Config`, whose own type cannot be in the package. */
 interface Config {
   readonly webhooks: readonly Webhook[];
-  readonly faults: { readonly webhooks: string | null };
+  readonly faults: { readonly webhooks: SettingFault | null };
 }
 
 const inCode = new Map<string, readonly Declared[]>();

@@ -4,6 +4,7 @@
  * says which of them has all that the key has used, so a check of one key is one call, by however many policies.
  */
 import type { LimitStoreChoice } from "../../../shared/config/limit-store.ts";
+import { unsetFault } from "../../../shared/config/setting.ts";
 import type { Attempts } from "../../../shared/kernel/attempts.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { hash32 } from "../../../shared/kernel/hash32.ts";
@@ -43,7 +44,7 @@ const MOVED_TO_REDIS =
  * @throws NotConfigured when it should and cannot
  */
 export function countsInObjects(choice: LimitStoreChoice, objects: ObjectLookup): boolean {
-  if (choice.kind === "malformed") throw new NotConfigured(choice.sentence);
+  if (choice.kind === "malformed") throw new NotConfigured(choice);
   if (choice.kind === "redis") {
     if (!choice.isSaid && objects(LIMIT_COUNTER) !== null) warnOnce(MOVED_TO_REDIS);
     return false;
@@ -51,8 +52,10 @@ export function countsInObjects(choice: LimitStoreChoice, objects: ObjectLookup)
   if (objects(LIMIT_COUNTER) !== null) return true;
   const unbound = notBound(LIMIT_COUNTER);
   if (choice.isSaid) throw unbound;
-  const { message } = new NotConfigured("UPSTASH_REDIS_REST_URL is not set.");
-  throw new NotConfigured(`${message} Or count without Redis: ${unbound.message}`);
+  throw new NotConfigured(
+    unsetFault("UPSTASH_REDIS_REST_URL"),
+    `Or count without Redis: ${unbound.message}`,
+  );
 }
 
 export interface ObjectWork extends Omit<ObjectCallScope, "deadline"> {

@@ -4,6 +4,7 @@
  * by this code. `null` means that nothing is wrong.
  */
 import { type Finding, type Observation, VIOLATIONS_MAX } from "../../protocol/lines.ts";
+import { SETUP_FAILED } from "../../protocol/setup-failure.ts";
 import type { Reply } from "./client.ts";
 
 export type Fields = Record<string, unknown>;
@@ -62,8 +63,8 @@ export const isObject = (value: unknown): value is Fields =>
 
 /** For `setup`: throws unless the reply has one of the expected statuses. */
 export function require(reply: Reply | undefined, expected: readonly number[], what: string): void {
-  if (reply === undefined) throw new Error(`Setup failed at ${what}: no request was sent.`);
+  if (reply === undefined) throw new Error(`${SETUP_FAILED} at ${what}: no request was sent.`);
   const wrong = wrongStatus(reply, expected);
   if (wrong !== null)
-    throw new Error(`Setup failed at ${what}: ${wrong}. ${reply.text.slice(0, 300)}`);
+    throw new Error(`${SETUP_FAILED} at ${what}: ${wrong}. ${reply.text.slice(0, 300)}`);
 }

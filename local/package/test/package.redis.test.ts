@@ -8,6 +8,7 @@ import { replaceOrThrow } from "../../../shared/testing/program-edits.ts";
 import { expectLinesWork, programsOf } from "../../testing/readme-lines.ts";
 import { startTestRedis, type TestRedis } from "../../testing/stores.ts";
 import { type InstalledPackage, installPackage } from "./installed-package.ts";
+import { machinePathsIn } from "./machine-paths.ts";
 
 /** What the first example of a pattern's page takes for granted. */
 const KV = 'import type { Kv } from "edge-kv-patterns"; declare const kv: Kv;\n';
@@ -91,6 +92,10 @@ describe("the installed package", () => {
     expect(await writeExamples(installed.folder)).toBeGreaterThanOrEqual(PAGES.length);
     expect(await installed.typeFaults("bundler")).toBe("");
     expect(await installed.typeFaults("nodenext")).toBe("");
+  });
+
+  it("contains no path of the machine that packed it", ({ expect }) => {
+    expect(machinePathsIn(installed.folder)).toEqual([]);
   });
 
   it("adds little to a Worker that only has the limiter", async ({ expect }) => {

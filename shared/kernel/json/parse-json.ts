@@ -12,16 +12,21 @@ const BYTE_ORDER_MARK = 0xfeff;
  * Parses the text of a file, a setting or a request. A byte-order mark in front of it is not content. For a text that is
  * not JSON, says where the first fault is, and what it is. Quotes nothing of the text but symbols: it may be secret.
  *
+ * With `isSingleLine`, the text is one line of a file, and a fault names only the column.
+ *
  * @example
  * parseJson('{"a" 1}');
  * // { kind: "malformed", fault: "is not valid JSON at line 1, column 6: expected ':' after property name" }
  */
-export function parseJson(text: string): ParsedJson {
+export function parseJson(
+  text: string,
+  { isSingleLine = false }: { readonly isSingleLine?: boolean } = {},
+): ParsedJson {
   const json = text.charCodeAt(0) === BYTE_ORDER_MARK ? text.slice(1) : text;
   try {
     return { kind: "json", value: JSON.parse(json) };
   } catch (error) {
-    return { kind: "malformed", fault: faultOf(json, String(error)) };
+    return { kind: "malformed", fault: faultOf(json, String(error), isSingleLine) };
   }
 }
 
@@ -30,26 +35,28 @@ const WITH_PLACE =
   /^SyntaxError: ([^"]+?)(?: in JSON)? at position (\d+)(?: \(line \d+ column \d+\))?$/;
 const ENDS_EARLY = "SyntaxError: Unexpected end of JSON input";
 
-function faultOf(text: string, message: string): string {
+function faultOf(text: string, message: string, isSingleLine: boolean): string {
+  const faultAt = (at: number, what: string) =>
+    `is not valid JSON at ${positionOf(text, at, isSingleLine)}: ${what}`;
   if (text.trim() === "") return "is empty. It must be one JSON value";
-  if (message === ENDS_EARLY) return faultAt(text, text.length, "the text ends too early");
+  if (message === ENDS_EARLY) return faultAt(text.length, "the text ends too early");
   const [, said, position] = WITH_PLACE.exec(message) ?? [];
   if (said !== undefined) {
     const at = Number(position);
     const isInString = /string|escape/i.test(said);
-    return faultAt(text, at, (isInString ? null : hintAt(text, at)) ?? lowered(said));
+    return faultAt(at, (isInString ? null : hintAt(text, at)) ?? lowered(said));
   }
   let at = unexpectedTokenAt(text);
   if (at === null) return "is not valid JSON";
   // A word that begins like `true`, `false` or `null` is wrong as a whole.
   while (/[a-z]/.test(text.charAt(at - 1))) at -= 1;
-  return faultAt(text, at, hintAt(text, at) ?? unexpected(text.charAt(at)));
+  return faultAt(at, hintAt(text, at) ?? unexpected(text.charAt(at)));
 }
 
 const lowered = (sentence: string) => sentence.charAt(0).toLowerCase() + sentence.slice(1);
 
 /** Line and column are counted from 1, as editors do. */
-function faultAt(text: string, at: number, what: string): string {
+function positionOf(text: string, at: number, isSingleLine: boolean): string {
   let [line, lineStart] = [1, 0];
   for (let before = 0; before < at; before += 1) {
     const char = text[before];
@@ -57,7 +64,8 @@ function faultAt(text: string, at: number, what: string): string {
     line += 1;
     lineStart = before + 1;
   }
-  return `is not valid JSON at line ${line}, column ${at - lineStart + 1}: ${what}`;
+  const column = `column ${at - lineStart + 1}`;
+  return isSingleLine && line === 1 ? column : `line ${line}, ${column}`;
 }
 
 /** The search parses 16 beginnings of the text, so it looks no further. */
