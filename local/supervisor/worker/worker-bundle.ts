@@ -26,7 +26,7 @@ const CONSOLE = join("functions", "console");
 const SOURCE_FILES = ["wrangler.toml", "package-lock.json"];
 const BUILD_TIMEOUT_MS = 60_000;
 /** To be changed when this module makes a different bundle from the same sources. */
-const FORMAT = "1";
+const FORMAT = "2";
 /** A bundle or its draft. Anything else in the folder is the user's. */
 const BUNDLE_NAME = /^[0-9a-f]{32}(\.draft-\d+)?$/;
 
