@@ -85,7 +85,7 @@ const RULES: readonly Rule[] = [
       // Not in a docstring: its example shows what to hand in.
       matches(/^(?!\s*\*).*\b(?:Math\.random\b|Date\.now\b|new Date\(\)|performance\.now\b)/m),
     ),
-    example: [{ path: "functions/leaderboard/scores.ts", text: "const now = Date.now();" }],
+    example: [{ path: "functions/leaderboard/submit-scores.ts", text: "const now = Date.now();" }],
   },
   {
     name: "a pattern never imports another pattern",

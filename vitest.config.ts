@@ -24,7 +24,7 @@ const ALONE = [
   "**/drizzle.test.ts",
   // These measure what their process does while nothing happens.
   "functions/line-streams/test/cost.redis.test.ts",
-  "functions/cache-aside/test/rest.redis.test.ts",
+  "functions/cache-aside/test/idle.redis.test.ts",
 ];
 const IN_WORKERD = "**/*.worker.test.ts";
 

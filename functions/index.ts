@@ -1,6 +1,6 @@
-import type { WorkerEnv } from "../shared/config/setting.ts";
+import type { WorkerEnv } from "../shared/config/read-binding.ts";
 import { createApp } from "./app.ts";
-import { pageOr } from "./http/pages.ts";
+import { pageOr } from "./http/static-assets.ts";
 import { consumers } from "./line-streams/consumers/index.ts";
 import { depsFor } from "./runtime/deps.ts";
 

@@ -3,7 +3,7 @@ import { Hono } from "hono";
 import { secureHeaders } from "hono/secure-headers";
 import { describe, inject, it } from "vitest";
 import { bloomSstable } from "./bloom-sstable/index.ts";
-import { startShell } from "./http/test/shell.ts";
+import { startShell } from "./http/test/app-fixture.ts";
 
 const { call } = startShell({ env, key: inject("apiKey") });
 

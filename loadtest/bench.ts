@@ -12,14 +12,14 @@ import {
 import { stopSignal } from "../local/command/stop-signals.ts";
 import { versionsOf } from "./bench/builds.ts";
 import { compareVersions, ROWS, type Row } from "./bench/compare-versions.ts";
-import { runSteady } from "./bench/run-steady.ts";
+import { verdictOf, verdictText } from "./bench/regression-check.ts";
+import { runSteady } from "./bench/run-soak.ts";
 import { runSlowNode } from "./bench/slow-node.ts";
-import { STEADY_RUNS } from "./bench/steady.ts";
-import { verdictOf, verdictText } from "./bench/verdict.ts";
+import { STEADY_RUNS } from "./bench/soak.ts";
 import { EXIT_FAILED, exitCodeOf } from "./exit-code.ts";
 import { discoverJourneys } from "./plan/discover.ts";
 import { choosePatterns, OptionError } from "./plan/options.ts";
-import { resolveTarget } from "./send/target.ts";
+import { resolveTarget } from "./runner/target.ts";
 
 const COMMAND = {
   usage: "npm run bench",

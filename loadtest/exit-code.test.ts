@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
-import { guideOfRun } from "./advise/guide.ts";
 import { brokenBound } from "./exit-code.ts";
+import { guideOfRun } from "./recommendations/guide.ts";
 import { syntheticRun } from "./test/synthetic-run.ts";
 
 const patterns = ["leaderboard", "cache-aside"] as const;

@@ -3,14 +3,14 @@
 import { RunStoppedError } from "../local/command/stop-signals.ts";
 import { K6MissingError } from "../local/doctor/k6.ts";
 import { StackStartError } from "../local/supervisor/spawned-stack.ts";
-import type { Guide } from "./advise/guide.ts";
 import { BenchError } from "./bench/compare-versions.ts";
-import { limitText } from "./numbers/format.ts";
 import { type LabOptions, OptionError } from "./plan/options.ts";
+import type { Guide } from "./recommendations/guide.ts";
 import { RunFileError } from "./run-file/store.ts";
-import { LoadFailedError } from "./send/generator.ts";
-import { ControlError } from "./send/stack/control-stack.ts";
-import { TargetError } from "./send/target.ts";
+import { LoadFailedError } from "./runner/run-k6.ts";
+import { ControlError } from "./runner/stack/control-stack.ts";
+import { TargetError } from "./runner/target.ts";
+import { limitText } from "./statistics/format.ts";
 import { PatternError } from "./torture/run-torture.ts";
 
 /** Invalid run, missed bound, broken promise, or a failure. */

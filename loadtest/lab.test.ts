@@ -17,7 +17,7 @@ import { RUN_FILE, readRun } from "./run-file/store.ts";
 import { startCountingServer } from "./test/counting-server.ts";
 
 const HERE = import.meta.dirname;
-const STAND_IN = fileURLToPath(new URL("./test/k6-stand-in.ts", import.meta.url));
+const STAND_IN = fileURLToPath(new URL("./test/fake-k6.ts", import.meta.url));
 /** The target of every run. The lab asks whether it answers; the stand-in for k6 sends no request. */
 const server = await startCountingServer();
 const TARGET = ["--target", server.url, "--key", "k"];

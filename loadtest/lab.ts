@@ -4,13 +4,13 @@
  * `exit-code.ts` lists the exit codes.
  */
 import { relative } from "node:path";
-import { DATA_DIR, IS_PACKAGE, makeDataDir, pagePath } from "../local/command/origin.ts";
+import { DATA_DIR, IS_PACKAGE, makeDataDir, pagePath } from "../local/command/install-location.ts";
 import { stopSignal } from "../local/command/stop-signals.ts";
-import { guideOfRun } from "./advise/guide.ts";
-import { guideText } from "./advise/text.ts";
 import { brokenBound, EXIT_FAILED, EXIT_USAGE, exitCodeOf } from "./exit-code.ts";
 import { discoverJourneys } from "./plan/discover.ts";
 import { type LabOptions, readLabOptions } from "./plan/options.ts";
+import { guideOfRun } from "./recommendations/guide.ts";
+import { guideText } from "./recommendations/terminal-summary.ts";
 import { type LabResult, runLab } from "./run-lab.ts";
 
 const say = (line: string) => process.stdout.write(`${line}\n`);

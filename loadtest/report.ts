@@ -9,7 +9,7 @@ import {
   type OptionSpec,
   readCommandLine,
 } from "../local/command/command-line.ts";
-import { commandText } from "../local/command/origin.ts";
+import { commandText } from "../local/command/install-location.ts";
 import { REPORT_FILE, writeReport } from "./report/write-report.ts";
 import { BASELINE_FILE, RunFileError, readRun } from "./run-file/store.ts";
 

@@ -19,7 +19,7 @@ const META: JourneyMeta = {
 };
 
 const folder = mkdtempSync(join(tmpdir(), "kv-run-lab-"));
-const standIn = fileURLToPath(new URL("./test/k6-stand-in.ts", import.meta.url));
+const standIn = fileURLToPath(new URL("./test/fake-k6.ts", import.meta.url));
 writeFileSync(join(folder, "k6"), `#!/bin/sh\nexec "${process.execPath}" "${standIn}" "$@"\n`);
 chmodSync(join(folder, "k6"), 0o755);
 const server = await startCountingServer();

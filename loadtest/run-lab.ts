@@ -6,20 +6,20 @@
 import { randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { RESULTS_DIR } from "../local/command/origin.ts";
+import { RESULTS_DIR } from "../local/command/install-location.ts";
 import { RunStoppedError } from "../local/command/stop-signals.ts";
 import { k6 } from "../local/doctor/k6.ts";
 import { PATTERNS } from "../shared/patterns.ts";
-import { judgeRun } from "./judge/judge.ts";
+import { judgeRun } from "./checks/check-session.ts";
 import { estimateCost } from "./plan/cost.ts";
 import { type DiscoveredJourney, discoverJourneys } from "./plan/discover.ts";
 import { choosePatterns, type LabOptions, OptionError } from "./plan/options.ts";
 import { type PlannedSession, planSessions, requestsAtMost } from "./plan/plan.ts";
 import { RUN_FORMAT, RUN_VERSION, type Run } from "./run-file/schema.ts";
 import { RUN_FILE, readRun, writeRun } from "./run-file/store.ts";
-import { fingerprint } from "./send/fingerprint.ts";
-import { measureSessions } from "./send/sessions.ts";
-import { namedTarget, requireAnswer, resolveTarget, type Target } from "./send/target.ts";
+import { fingerprint } from "./runner/machine-info.ts";
+import { measureSessions } from "./runner/sessions.ts";
+import { namedTarget, requireAnswer, resolveTarget, type Target } from "./runner/target.ts";
 import { readOutages } from "./torture/outages.ts";
 
 export interface LabResult {

@@ -7,12 +7,12 @@
  */
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join, relative, resolve } from "node:path";
-import { DATA_DIR, RESULTS_DIR } from "../local/command/origin.ts";
+import { DATA_DIR, RESULTS_DIR } from "../local/command/install-location.ts";
 import { stopSignal } from "../local/command/stop-signals.ts";
 import { readStack } from "../local/stack-file.ts";
 import { EXIT_FAILED, exitCodeOf } from "./exit-code.ts";
-import { type OwnStack, startOwnStack } from "./send/stack/own-stack.ts";
-import { TargetError } from "./send/target.ts";
+import { type OwnStack, startOwnStack } from "./runner/stack/own-stack.ts";
+import { TargetError } from "./runner/target.ts";
 import { readTortureOptions } from "./torture/options.ts";
 import { writeOutage } from "./torture/outages.ts";
 import {

@@ -4,7 +4,7 @@
  */
 import { join } from "node:path";
 import { readCommandLine } from "./command/command-line.ts";
-import { type Part, runParts } from "./command/run-parts.ts";
+import { type Part, runParts } from "./command/run-steps.ts";
 
 const ROOT = join(import.meta.dirname, "..");
 const BIN = join(ROOT, "node_modules", ".bin");

@@ -6,11 +6,13 @@
 import { neon } from "@neondatabase/serverless";
 import { readConfig, settingFaults } from "../shared/config/config.ts";
 import { readLocationHint } from "../shared/config/location-hint.ts";
-import type { SettingFault } from "../shared/config/setting.ts";
+import type { SettingFault } from "../shared/config/read-binding.ts";
 import { readCommandLine } from "./command/command-line.ts";
-import { commandText, IS_PACKAGE, ROOT } from "./command/origin.ts";
-import { withArguments } from "./command/typed-again.ts";
-import { neededText } from "./deploy/accounts.ts";
+import { commandText, IS_PACKAGE, ROOT } from "./command/install-location.ts";
+import { withArguments } from "./command/suggest-command.ts";
+import { knownValues, textsOf } from "./deploy/binding-values.ts";
+import { rejectOptionsTakenByNpm, uncheckedOptionNotes } from "./deploy/misplaced-options.ts";
+import { forgottenParts, longValues } from "./deploy/oversized-values.ts";
 import {
   type Deployment,
   deploymentNotes,
@@ -18,10 +20,8 @@ import {
   type Problem,
   uncheckedSecrets,
   usablePatterns,
-} from "./deploy/deployment.ts";
-import { knownValues, textsOf } from "./deploy/known-values.ts";
-import { forgottenParts, longValues } from "./deploy/long-lists.ts";
-import { rejectOptionsTakenByNpm, uncheckedOptionNotes } from "./deploy/misplaced-options.ts";
+} from "./deploy/preflight.ts";
+import { neededText } from "./deploy/prerequisites.ts";
 import {
   databasesWithReadRegions,
   redisDatabases,
@@ -29,7 +29,7 @@ import {
 } from "./deploy/redis-account.ts";
 import { databaseName, type SchemaTarget, schemaTarget } from "./deploy/schema-target.ts";
 import { readSecretsFile } from "./deploy/secrets-file.ts";
-import { unknownNames } from "./deploy/unknown-names.ts";
+import { unknownNames } from "./deploy/unknown-settings.ts";
 import { listSecrets, readWorkerConfig, upload } from "./deploy/wrangler.ts";
 import { readSchema } from "./supervisor/schema.ts";
 

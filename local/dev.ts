@@ -7,7 +7,7 @@ import { resolve } from "node:path";
 import { originsIn } from "../shared/config/origins.ts";
 import { readCommandLine } from "./command/command-line.ts";
 import { CORS_OPTION } from "./command/cors-option.ts";
-import { DATA_DIR, ROOT } from "./command/origin.ts";
+import { DATA_DIR, ROOT } from "./command/install-location.ts";
 import { readStack } from "./stack-file.ts";
 import { devPort } from "./supervisor/ports.ts";
 import { runStack } from "./supervisor/run-stack.ts";

@@ -5,7 +5,7 @@
  */
 import { resolve } from "node:path";
 import { readCommandLine } from "./command/command-line.ts";
-import { commandText, DATA_DIR } from "./command/origin.ts";
+import { commandText, DATA_DIR } from "./command/install-location.ts";
 import { examine, type Finding } from "./doctor/checks.ts";
 import { k6 } from "./doctor/k6.ts";
 import { ensureRedisServer } from "./doctor/redis-server.ts";

@@ -11,10 +11,10 @@ import {
   SCOPES,
   SCOPES_DEFAULT,
   TENANT_SCOPES,
-} from "../shared/config/callers.ts";
+} from "../shared/config/scopes-and-tenants.ts";
 import { PATTERNS } from "../shared/patterns.ts";
 import { readCommandLine } from "./command/command-line.ts";
-import { commandText } from "./command/origin.ts";
+import { commandText } from "./command/install-location.ts";
 
 const SECRET_BYTES = 32;
 const NAMES = ["API_KEYS", "SESSION_SECRETS"];

@@ -6,7 +6,7 @@
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { readCommandLine } from "./command/command-line.ts";
-import { type Part, runParts } from "./command/run-parts.ts";
+import { type Part, runParts } from "./command/run-steps.ts";
 
 const ROOT = join(import.meta.dirname, "..");
 const VITEST = join(ROOT, "node_modules", "vitest", "vitest.mjs");
@@ -61,7 +61,7 @@ function testsWith(words: readonly string[]): readonly string[] {
 }
 
 const CHECKERS = "shared/histories/";
-const simulations = testsWith(["SEEDS", "finding-seeds"]).filter(
+const simulations = testsWith(["SEEDS", "bug-detection-rate"]).filter(
   (file) => !file.startsWith(CHECKERS),
 );
 const longRuns = testsWith(Object.keys(LONG_RUNS).map((name) => `"${name}"`));

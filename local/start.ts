@@ -8,9 +8,9 @@ import { basename, resolve } from "node:path";
 import { originsIn } from "../shared/config/origins.ts";
 import { nearest, type OptionSpec, readCommandLine } from "./command/command-line.ts";
 import { CORS_OPTION } from "./command/cors-option.ts";
-import { commandText, DATA_DIR, ROOT } from "./command/origin.ts";
-import { withArguments } from "./command/typed-again.ts";
-import { HOST_OPTION } from "./supervisor/host.ts";
+import { commandText, DATA_DIR, ROOT } from "./command/install-location.ts";
+import { withArguments } from "./command/suggest-command.ts";
+import { HOST_OPTION } from "./supervisor/host-forwarding.ts";
 import { ISOLATES_MAX } from "./supervisor/ports.ts";
 
 /** Loaded only when needed. Each reads its own options. */

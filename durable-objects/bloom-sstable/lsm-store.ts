@@ -9,7 +9,7 @@
  * 3. A write that the store has no capacity for is rejected before any part of it was applied.
  */
 import type { Sleep } from "../../shared/kernel/time.ts";
-import type { GatherTime } from "../gather-time.ts";
+import type { GatherTime } from "../group-commit-window.ts";
 import { Compactor } from "./compaction/compactor.ts";
 import { Corrupt } from "./corruption.ts";
 import { Expiry } from "./expiry.ts";
@@ -18,20 +18,20 @@ import { KEYS_AT_ONCE, type ReadEntry, readMany } from "./read-many.ts";
 import type { Sql } from "./rows/sql.ts";
 import { StoreRows } from "./rows/store-rows.ts";
 import { type Page, type Range, scan } from "./scan.ts";
-import type { Shape } from "./shape.ts";
+import type { Shape } from "./size-settings.ts";
 import { TableReader } from "./storage/table-reader.ts";
 import type { TableStorage } from "./storage/table-storage.ts";
 import { type Looked, StoreState } from "./store-state.ts";
-import type { BatchOperation, StoreBatch, StoreWrite, StoreWritten } from "./store-write.ts";
 import { type Entry, LOST, withoutValue } from "./table/entry.ts";
 import type { TableMeta } from "./table/table.ts";
 import { VERIFY_BYTES, type Verified, type VerifiedParts, verify } from "./verify.ts";
 import { Backpressure } from "./write/backpressure.ts";
 import { type Committed, Committer, type Wanted } from "./write/committer.ts";
 import { flush } from "./write/flush.ts";
-import { Group } from "./write/group.ts";
-import type { Account } from "./write/ledger.ts";
-import { RecentWrites } from "./write/recent-writes.ts";
+import { RecentWrites } from "./write/idempotency-cache.ts";
+import type { Account } from "./write/isolate-memory.ts";
+import { Group } from "./write/write-group.ts";
+import type { BatchOperation, StoreBatch, StoreWrite, StoreWritten } from "./write-types.ts";
 
 /** The shortest time between two calls of `onWork` by writes that were slowed down. */
 const CALL_MS = 1_000;

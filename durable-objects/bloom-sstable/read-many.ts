@@ -3,7 +3,7 @@ import { Corrupt, lostInLog } from "./corruption.ts";
 import type { Expiry } from "./expiry.ts";
 import type { StoreState } from "./store-state.ts";
 import { type Entry, Lost, ownEntry, withoutValue } from "./table/entry.ts";
-import type { Account } from "./write/ledger.ts";
+import type { Account } from "./write/isolate-memory.ts";
 
 /** How many keys are looked up in tables at the same time. Each needs a block, which may be as large as its value. */
 export const KEYS_AT_ONCE = 10;

@@ -1,13 +1,13 @@
 import { merge, runOf } from "./compaction/merge.ts";
-import { runOfTables } from "./compaction/run-of-tables.ts";
+import { runOfTables } from "./compaction/table-iterator.ts";
 import { Corrupt, lostInLog } from "./corruption.ts";
 import type { Expiry } from "./expiry.ts";
 import type { KeyRange } from "./key-range.ts";
-import type { Shape } from "./shape.ts";
+import type { Shape } from "./size-settings.ts";
 import type { StoreState } from "./store-state.ts";
 import { byteKey } from "./table/byte-key.ts";
 import { type KeyedEntry, Lost, ownEntry, withoutValue } from "./table/entry.ts";
-import type { Account } from "./write/ledger.ts";
+import type { Account } from "./write/isolate-memory.ts";
 
 /** The size of an entry in a reply, without its key, type and value. */
 const ENTRY_OVERHEAD_BYTES = 100;

@@ -5,33 +5,33 @@
  */
 import { DurableObject } from "cloudflare:workers";
 import { exportedNamespace } from "../../shared/config/exported-objects.ts";
-import type { WorkerEnv } from "../../shared/config/setting.ts";
-import { readStores } from "../../shared/config/stores.ts";
+import type { WorkerEnv } from "../../shared/config/read-binding.ts";
+import { readStores } from "../../shared/config/redis-stores.ts";
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
+import { storeTraffic } from "../../shared/kernel/store-call-counter.ts";
 import { sleep } from "../../shared/kernel/time.ts";
-import { storeTraffic } from "../../shared/kernel/traffic.ts";
 import { storeKey } from "../../shared/redis/keys.ts";
 import { upstashDatabase } from "../../shared/redis/upstash.ts";
-import { GatherTime } from "../gather-time.ts";
-import { needsNoBinding } from "../no-binding.ts";
-import { workForOneAlarm } from "./compaction/alarm-work.ts";
+import { needsNoBinding } from "../binding-fallback.ts";
+import { GatherTime } from "../group-commit-window.ts";
+import { workForOneAlarm } from "./compaction/alarm-budget.ts";
 import { Corrupt, type CorruptPlace } from "./corruption.ts";
-import { Listing } from "./listing.ts";
 import { LsmStore } from "./lsm-store.ts";
 import { leaveOutDamagedRows } from "./rows/damaged-rows.ts";
 import { objectSql } from "./rows/object-sql.ts";
-import { SHAPE, SHAPE_IN_R2 } from "./shape.ts";
+import { SHAPE, SHAPE_IN_R2 } from "./size-settings.ts";
 import { type StoreStats, statsOf } from "./stats.ts";
 import { cachedTables, type PartCounts } from "./storage/cached-tables.ts";
 import { movedTables, r2Tables } from "./storage/r2-tables.ts";
 import { sqliteTables } from "./storage/sqlite-tables.ts";
 import type { TableStorage } from "./storage/table-storage.ts";
-import type { StoreBatch, StoreWrite, StoreWritten } from "./store-write.ts";
+import { Listing } from "./store-registry.ts";
 import { type ReadValue, readValue, type StoredValue, storedValue } from "./stored-value.ts";
 import { byteKey, endOfPrefix, textOfKey } from "./table/byte-key.ts";
 import { ownEntry } from "./table/entry.ts";
 import type { Verified } from "./verify.ts";
-import { Ledger } from "./write/ledger.ts";
+import { Ledger } from "./write/isolate-memory.ts";
+import type { StoreBatch, StoreWrite, StoreWritten } from "./write-types.ts";
 
 /** Shared by all stores in this isolate, because they share its memory. */
 const LEDGER = new Ledger();

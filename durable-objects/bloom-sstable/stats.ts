@@ -1,7 +1,7 @@
 import { sizeOfLevel } from "./compaction/levels.ts";
 import type { CorruptPlace } from "./corruption.ts";
 import type { LsmStore } from "./lsm-store.ts";
-import { LEDGER_BYTES_MAX } from "./write/ledger.ts";
+import { LEDGER_BYTES_MAX } from "./write/isolate-memory.ts";
 
 export interface StoreStats {
   readonly memtableBytes: number;

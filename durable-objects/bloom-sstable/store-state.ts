@@ -6,16 +6,16 @@
  * 2. A memtable that is being flushed (`frozen`) still answers reads, after the new memtable and before all tables.
  */
 import { type Levels, sizeOfLevel, tablesFor } from "./compaction/levels.ts";
-import { Pins } from "./compaction/pins.ts";
+import { Pins } from "./compaction/pinned-tables.ts";
 import { Corrupt, lostInLog } from "./corruption.ts";
 import type { KeyRange } from "./key-range.ts";
-import { entriesOfLogRow, sizeOfLogRow } from "./rows/log-row.ts";
 import type { StoreRows } from "./rows/store-rows.ts";
-import type { Shape } from "./shape.ts";
+import { entriesOfLogRow, sizeOfLogRow } from "./rows/wal-row.ts";
+import type { Shape } from "./size-settings.ts";
 import type { TableReader } from "./storage/table-reader.ts";
 import { type Entry, isLive, type KeyedEntry, Lost, ownEntry } from "./table/entry.ts";
 import type { TableMeta } from "./table/table.ts";
-import type { Account } from "./write/ledger.ts";
+import type { Account } from "./write/isolate-memory.ts";
 import { type LiveMax, Memtable } from "./write/memtable.ts";
 
 export interface Frozen {

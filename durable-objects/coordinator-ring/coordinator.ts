@@ -10,21 +10,18 @@ import {
   leave,
 } from "../../shared/protocols/coordinator-ring/assignment.ts";
 import {
-  DELETED_REPORT_MS,
-  type RingNews,
-} from "../../shared/protocols/coordinator-ring/client.ts";
-import {
   configurationText,
   nodesOf,
 } from "../../shared/protocols/coordinator-ring/configuration.ts";
 import { PARTITIONS } from "../../shared/protocols/coordinator-ring/partition.ts";
-import { REPEATS_KEPT_MS } from "../../shared/protocols/records/judge.ts";
-import { begin, type CoordinatorParts, end } from "./begin.ts";
-import { withMissed } from "./copy-round.ts";
-import { steadyAtMs } from "./detector.ts";
-import { ledgerOf } from "./ledger.ts";
-import { faultOf } from "./node-answers.ts";
-import { NodeWatch } from "./node-watch.ts";
+import {
+  DELETED_REPORT_MS,
+  type RingNews,
+} from "../../shared/protocols/coordinator-ring/protocol-context.ts";
+import { REPEATS_KEPT_MS } from "../../shared/protocols/records/write-conditions.ts";
+import { steadyAtMs } from "./failure-detector.ts";
+import { begin, type CoordinatorParts, end } from "./lifecycle.ts";
+import { leftAfter, runRound } from "./maintenance-round.ts";
 import {
   type Begun,
   notStarted,
@@ -34,13 +31,16 @@ import {
   refuseJoin,
   refuseLeave,
   refuseRecovery,
-} from "./operations.ts";
+} from "./membership-changes.ts";
+import { restMs } from "./next-wakeup.ts";
+import { faultOf } from "./node-calls.ts";
+import { NodeWatch } from "./node-health.ts";
 import { type Recovered, recover, type Silent } from "./recovery.ts";
-import { restMs } from "./rest.ts";
 import { syncedOf } from "./ring-state.ts";
-import type { PartitionRow, RoundParts, Sweep } from "./round-parts.ts";
-import { withDeleted } from "./sweep.ts";
-import { leftAfter, runRound } from "./upkeep.ts";
+import type { PartitionRow, RoundParts, Sweep } from "./round-context.ts";
+import { ledgerOf } from "./save-round.ts";
+import { withMissed } from "./sync-partitions.ts";
+import { withDeleted } from "./tombstone-sweep.ts";
 
 const PROBE_SUSPECT_MS = 100;
 /** Between two attempts to create a ring. */

@@ -9,12 +9,12 @@
 import { REPLICAS } from "../../shared/protocols/coordinator-ring/assignment.ts";
 import { nodesOf, QUORUM } from "../../shared/protocols/coordinator-ring/configuration.ts";
 import { EMPTY_DIGEST } from "../../shared/protocols/coordinator-ring/digest.ts";
-import type { Told } from "../../shared/protocols/coordinator-ring/nodes.ts";
-import { type Change, establish } from "./establish.ts";
-import { newRow } from "./foundation.ts";
-import { answerOf } from "./node-answers.ts";
+import type { Told } from "../../shared/protocols/coordinator-ring/node-interface.ts";
+import { newRow } from "./bootstrap.ts";
+import { answerOf } from "./node-calls.ts";
+import { type Change, establish } from "./prepare-configuration.ts";
 import { isLost } from "./ring-state.ts";
-import type { PartitionRow, RoundParts } from "./round-parts.ts";
+import type { PartitionRow, RoundParts } from "./round-context.ts";
 
 export interface Recovered {
   readonly kind: "recovered";

@@ -5,18 +5,18 @@
  */
 import { DurableObject } from "cloudflare:workers";
 import { storeNodes } from "../../shared/config/databases.ts";
-import type { WorkerEnv } from "../../shared/config/setting.ts";
+import type { WorkerEnv } from "../../shared/config/read-binding.ts";
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { sleep } from "../../shared/kernel/time.ts";
-import type { RingNews } from "../../shared/protocols/coordinator-ring/client.ts";
+import type { RingNews } from "../../shared/protocols/coordinator-ring/protocol-context.ts";
 import { nodeKeys } from "../../shared/protocols/coordinator-ring/redis/node-keys.ts";
+import { redisUpkeep } from "../../shared/protocols/coordinator-ring/redis/redis-maintenance.ts";
 import { nodeGone } from "../../shared/protocols/coordinator-ring/redis/redis-nodes.ts";
-import { redisUpkeep } from "../../shared/protocols/coordinator-ring/redis/redis-upkeep.ts";
-import { wakeBy } from "../alarm.ts";
-import { needsNoBinding } from "../no-binding.ts";
-import { objectStores } from "../stores.ts";
+import { needsNoBinding } from "../binding-fallback.ts";
+import { objectStores } from "../redis-stores.ts";
+import { wakeBy } from "../set-alarm.ts";
 import { Coordinator } from "./coordinator.ts";
-import type { Begun, Operation, Refused } from "./operations.ts";
+import type { Begun, Operation, Refused } from "./membership-changes.ts";
 import type { Recovered } from "./recovery.ts";
 import { type RingEvent, RingRows } from "./ring-rows.ts";
 import {

@@ -1,8 +1,8 @@
 import { describe, it } from "vitest";
 import { memorySql } from "../../local/testing/memory-sql.ts";
 import { readRows, type Sql } from "../sql.ts";
-import { UNKNOWN } from "./detector.ts";
-import { newRow } from "./foundation.ts";
+import { newRow } from "./bootstrap.ts";
+import { UNKNOWN } from "./failure-detector.ts";
 import { RingRows } from "./ring-rows.ts";
 
 describe("the row of a node", () => {

@@ -5,11 +5,11 @@
  * runs can store nothing, so it gets no new epoch, and nodes refuse its old ones.
  */
 import type { Assignment } from "../../shared/protocols/coordinator-ring/assignment.ts";
-import { OperationTable } from "../operation-table.ts";
+import { OperationTable } from "../admin-operations-table.ts";
 import { readRows, type Sql } from "../sql.ts";
-import { UNKNOWN, type Watched } from "./detector.ts";
-import type { Operation } from "./operations.ts";
-import type { PartitionRow } from "./round-parts.ts";
+import { UNKNOWN, type Watched } from "./failure-detector.ts";
+import type { Operation } from "./membership-changes.ts";
+import type { PartitionRow } from "./round-context.ts";
 
 const SCHEMA = `
   CREATE TABLE IF NOT EXISTS facts (name TEXT PRIMARY KEY, value TEXT NOT NULL) WITHOUT ROWID;

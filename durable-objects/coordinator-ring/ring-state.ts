@@ -12,7 +12,7 @@ import {
 import { PARTITIONS } from "../../shared/protocols/coordinator-ring/partition.ts";
 import { VIRTUAL_NODES } from "../../shared/protocols/hash-ring/hash-ring.ts";
 import type { RingRows } from "./ring-rows.ts";
-import type { PartitionRow } from "./round-parts.ts";
+import type { PartitionRow } from "./round-context.ts";
 
 export interface NodeState {
   readonly id: string;

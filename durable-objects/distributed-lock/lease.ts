@@ -27,7 +27,7 @@ function lockDelayMs(ttlMs: number): number {
 export interface Lease {
   /** All locks that it holds, the first one first. Missing when it is only one. Each has this lease in its row. */
   readonly locks?: readonly string[];
-  /** How many may hold its lock at once, itself included (`slots.ts`). Missing when it is alone. */
+  /** How many may hold its lock at once, itself included (`semaphore-slots.ts`). Missing when it is alone. */
   readonly holders?: number | undefined;
   /** The lease's name, for its holder; also the value on the nodes: `<object>.<fence>.<random>`. */
   readonly lease: string;

@@ -6,7 +6,7 @@ import {
   REMEMBERED_MS,
   REQUESTS_MAX,
   RESOURCES_MAX,
-} from "../../shared/protocols/distributed-lock/bounds.ts";
+} from "../../shared/protocols/distributed-lock/limits.ts";
 import { readRows } from "../sql.ts";
 import type { Lease } from "./lease.ts";
 import { LockRows } from "./lock-rows.ts";

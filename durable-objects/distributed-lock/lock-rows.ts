@@ -12,12 +12,12 @@ import {
   PLACES_MAX,
   REMEMBERED_MS,
   REQUESTS_MAX,
-} from "../../shared/protocols/distributed-lock/bounds.ts";
+} from "../../shared/protocols/distributed-lock/limits.ts";
 import { readRows, type Sql } from "../sql.ts";
+import { type Checked, ResourceRows } from "./fencing-token-rows.ts";
 import { endingOf, type Lease, readLease, storedLease } from "./lease.ts";
-import type { AcquireRequest, Lack } from "./line/lock-queue.ts";
-import { type Checked, ResourceRows } from "./resource-rows.ts";
-import { lockOf, slotName } from "./slots.ts";
+import type { AcquireRequest, Lack } from "./queue/lock-queue.ts";
+import { lockOf, slotName } from "./semaphore-slots.ts";
 
 const SCHEMA = `
   CREATE TABLE IF NOT EXISTS server (

@@ -9,29 +9,29 @@ import { DurableObject } from "cloudflare:workers";
 import { storeNodes } from "../../shared/config/databases.ts";
 import { exportedNamespace } from "../../shared/config/exported-objects.ts";
 import { lockStoreOf } from "../../shared/config/lock-store.ts";
-import type { WorkerEnv } from "../../shared/config/setting.ts";
+import type { WorkerEnv } from "../../shared/config/read-binding.ts";
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { after } from "../../shared/kernel/time.ts";
 import {
   lockVoters,
   type SpaceRef,
   spaceKeys,
-} from "../../shared/protocols/distributed-lock/places.ts";
-import { GatherTime } from "../gather-time.ts";
-import { needsNoBinding } from "../no-binding.ts";
-import { objectStores } from "../stores.ts";
-import { SendGate } from "./batches/send-gate.ts";
-import { SharedTurn } from "./batches/shared-turn.ts";
-import { type Forced, ForceLog } from "./force-log.ts";
-import type { Acquired, AcquireRequest, CallRef, Effort } from "./line/lock-queue.ts";
-import type { WaitEdge } from "./line/lock-queues.ts";
+} from "../../shared/protocols/distributed-lock/redis-keys.ts";
+import { needsNoBinding } from "../binding-fallback.ts";
+import { GatherTime } from "../group-commit-window.ts";
+import { objectStores } from "../redis-stores.ts";
+import { SendGate } from "./batches/batch-scheduler.ts";
+import { SharedTurn } from "./batches/group-commit.ts";
+import type { Checked } from "./fencing-token-rows.ts";
+import { type Forced, ForceLog } from "./forced-release-log.ts";
 import { type LockNode, type SendSteps, WITHOUT_REDIS } from "./lock-node.ts";
 import { type LockPage, LockRows } from "./lock-rows.ts";
 import { type Forcing, type Kept, LockSpace, type Released } from "./lock-space.ts";
 import type { HeldLocks, LockState } from "./lock-state.ts";
-import { askRedis } from "./redis-steps.ts";
-import type { Checked } from "./resource-rows.ts";
-import { StepQueue } from "./step-queue.ts";
+import { StepQueue } from "./node-batcher.ts";
+import type { Acquired, AcquireRequest, CallRef, Effort } from "./queue/lock-queue.ts";
+import type { WaitEdge } from "./queue/lock-queues.ts";
+import { askRedis } from "./redis-node.ts";
 
 const clock = () => Date.now();
 const newId = () => crypto.randomUUID().replaceAll("-", "");

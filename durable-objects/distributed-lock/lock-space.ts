@@ -1,20 +1,20 @@
 /**
  * @module
- * The locks of a space: who holds them, and what callers can do with them. `waiting-line.ts` decides who is next.
+ * The locks of a space: who holds them, and what callers can do with them. `lock-scheduler.ts` decides who is next.
  */
 import { type BoundedCache, boundedCache } from "../../shared/kernel/bounded-cache.ts";
-import { WAITERS_MAX } from "../../shared/protocols/distributed-lock/bounds.ts";
-import type { ForceLog } from "./force-log.ts";
+import { WAITERS_MAX } from "../../shared/protocols/distributed-lock/limits.ts";
+import type { ForceLog } from "./forced-release-log.ts";
 import { leftMs, locksOf } from "./lease.ts";
-import { LeaseKeeper } from "./lease-keeper.ts";
-import type { Acquired, AcquireRequest, CallRef, Effort } from "./line/lock-queue.ts";
-import type { WaitEdge } from "./line/lock-queues.ts";
-import { SeveralLocks } from "./line/several-locks.ts";
-import { WaitingLine, type WaitingLineParts } from "./line/waiting-line.ts";
+import { LeaseKeeper } from "./lease-store.ts";
 import type { LockPage } from "./lock-rows.ts";
 import { type HeldLocks, type LockState, stateOf } from "./lock-state.ts";
-import { lockOf } from "./slots.ts";
-import type { TooFewNodes } from "./vote.ts";
+import type { TooFewNodes } from "./majority-vote.ts";
+import type { Acquired, AcquireRequest, CallRef, Effort } from "./queue/lock-queue.ts";
+import type { WaitEdge } from "./queue/lock-queues.ts";
+import { WaitingLine, type WaitingLineParts } from "./queue/lock-scheduler.ts";
+import { SeveralLocks } from "./queue/multi-lock.ts";
+import { lockOf } from "./semaphore-slots.ts";
 
 const LEFT_MS = 30_000;
 

@@ -1,6 +1,6 @@
-import { LISTED_MAX } from "../../shared/protocols/distributed-lock/bounds.ts";
+import { LISTED_MAX } from "../../shared/protocols/distributed-lock/limits.ts";
 import { closedForMs, type Lease, leftMs } from "./lease.ts";
-import type { LockQueue } from "./line/lock-queue.ts";
+import type { LockQueue } from "./queue/lock-queue.ts";
 
 /** What `GET …/locks/{name}` shows. */
 export interface LockState {

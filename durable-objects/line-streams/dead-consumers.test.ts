@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { CONSUMERS_MAX } from "../../shared/protocols/line-streams/bounds.ts";
+import { CONSUMERS_MAX } from "../../shared/protocols/line-streams/limits.ts";
 import { NOBODY } from "../../shared/protocols/line-streams/reassign.ts";
 import {
   DEAD_MAX,

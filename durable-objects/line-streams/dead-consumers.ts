@@ -2,7 +2,7 @@
  * @module
  * Decides which consumers of a group are dead, and which live ones get their messages.
  */
-import { CONSUMERS_MAX, deadAfterMs } from "../../shared/protocols/line-streams/bounds.ts";
+import { CONSUMERS_MAX, deadAfterMs } from "../../shared/protocols/line-streams/limits.ts";
 import { NOBODY } from "../../shared/protocols/line-streams/reassign.ts";
 
 /** Dead consumers of one round of upkeep. The others are left for the next round. */
@@ -15,7 +15,7 @@ export interface Handover {
   readonly to: string;
 }
 
-/** The part of a group's stored configuration that is needed here. Format: `functions/line-streams/group.ts`. */
+/** The part of a group's stored configuration that is needed here. Format: `functions/line-streams/group-config.ts`. */
 export interface KnownGroup {
   readonly partitions: number;
   readonly visibilityMs: number;
@@ -28,7 +28,7 @@ export function knownGroup(text: string): KnownGroup | null {
   return { partitions: Number(partitions), visibilityMs: Number(visibilityMs) };
 }
 
-/** The part of a topic's stored configuration that is needed here. Format: `functions/line-streams/topic.ts`. */
+/** The part of a topic's stored configuration that is needed here. Format: `functions/line-streams/topic-config.ts`. */
 export interface KnownTopic {
   readonly partitions: number;
   readonly maxLength: number | null;

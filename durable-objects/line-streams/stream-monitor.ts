@@ -1,17 +1,17 @@
 /**
  * @module
- * The Durable Object of one topic. It wakes waiting polls (`wait-room.ts`), and takes care of dead consumers and old messages
- * by an alarm (`upkeep.ts`). Delivery does not depend on it.
+ * The Durable Object of one topic. It wakes waiting polls (`waiting-polls.ts`), and takes care of dead consumers and old messages
+ * by an alarm (`topic-maintenance.ts`). Delivery does not depend on it.
  *
  * A poll waits on a WebSocket, which stays open while the object hibernates. A restarted object does not know the polls, and
  * they register again. The name of the topic is stored, because the alarm needs it.
  */
 import { DurableObject } from "cloudflare:workers";
-import type { WorkerEnv } from "../../shared/config/setting.ts";
+import type { WorkerEnv } from "../../shared/config/read-binding.ts";
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { after, sleep } from "../../shared/kernel/time.ts";
-import { UPKEEP_MS_MIN } from "../../shared/protocols/line-streams/bounds.ts";
+import { UPKEEP_MS_MIN } from "../../shared/protocols/line-streams/limits.ts";
 import {
   EXPIRED,
   type MonitorObject,
@@ -20,11 +20,11 @@ import {
   WAITERS_HEADER,
   type Wake,
 } from "../../shared/protocols/waiting/monitor.ts";
-import { wakeBy } from "../alarm.ts";
-import { needsNoBinding } from "../no-binding.ts";
-import { type ObjectStores, objectStores } from "../stores.ts";
-import { type Upkeep, upkeep, type WatchedTopic } from "./upkeep.ts";
-import { LOOK_MS_MAX, WaitRoom } from "./wait-room.ts";
+import { needsNoBinding } from "../binding-fallback.ts";
+import { type ObjectStores, objectStores } from "../redis-stores.ts";
+import { wakeBy } from "../set-alarm.ts";
+import { type Upkeep, upkeep, type WatchedTopic } from "./topic-maintenance.ts";
+import { LOOK_MS_MAX, WaitRoom } from "./waiting-polls.ts";
 
 /** Deadline of one round of upkeep. */
 const ROUND_MS = 20_000;

@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { beforeEach, describe, inject, it } from "vitest";
 import { ACK, type Calls, createCalls, GROUP } from "../../functions/line-streams/test/calls.ts";
-import { createStand, type Stand } from "../../functions/line-streams/test/stand.ts";
-import { storedKeys } from "../../functions/line-streams/test/stored.ts";
+import { createStand, type Stand } from "../../functions/line-streams/test/fixture.ts";
+import { storedKeys } from "../../functions/line-streams/test/stored-keys.ts";
 import { invocation } from "../../functions/line-streams/test/waiting/invocation.ts";
 import { putTopic } from "../../functions/line-streams/topics.ts";
-import { upkeep } from "./upkeep.ts";
+import { upkeep } from "./topic-maintenance.ts";
 
 let stand: Stand;
 let calls: Calls;

@@ -1,17 +1,17 @@
 /**
  * @module
- * Where the counts of all isolates are added up. The class is a shell: `ledger.ts` adds, `watch.ts` judges,
- * `ledger-rows.ts` stores.
+ * Where the counts of all isolates are added up. The class is a shell: `counter-totals.ts` adds, `health-state.ts` judges,
+ * `counter-rows.ts` stores.
  *
  * It sets no alarm and no timer. An alarm costs a written row, and a timer a second of the object's time for each second,
  * which is about as dear. So it stores when it is called, and an isolate calls until its counts are stored.
  */
 import { DurableObject } from "cloudflare:workers";
-import type { WorkerEnv } from "../../shared/config/setting.ts";
+import type { WorkerEnv } from "../../shared/config/read-binding.ts";
+import type { Question, Report, Watched } from "../../shared/protocols/metrics/health-signals.ts";
 import type { Batch, Totals } from "../../shared/protocols/metrics/totals.ts";
-import type { Question, Report, Watched } from "../../shared/protocols/metrics/watch.ts";
-import { Ledger } from "./ledger.ts";
-import { createLedgerRows, earlierRows, readLedger, writeLedger } from "./ledger-rows.ts";
+import { createLedgerRows, earlierRows, readLedger, writeLedger } from "./counter-rows.ts";
+import { Ledger } from "./counter-totals.ts";
 
 /** How long batches may wait in memory while isolates go on delivering. */
 const STORE_EVERY_MS = 60_000;

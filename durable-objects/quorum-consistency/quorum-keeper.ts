@@ -1,22 +1,22 @@
 /**
  * @module
- * The Durable Object `QuorumKeeper`, one for each instance. The class is a shell around `keeper.ts`, and sets an
+ * The Durable Object `QuorumKeeper`, one for each instance. The class is a shell around `node-maintenance.ts`, and sets an
  * alarm while there is something to do.
  */
 import { DurableObject } from "cloudflare:workers";
 import { storeNodes } from "../../shared/config/databases.ts";
-import type { WorkerEnv } from "../../shared/config/setting.ts";
+import type { WorkerEnv } from "../../shared/config/read-binding.ts";
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { after, sleep } from "../../shared/kernel/time.ts";
-import { Peers } from "../../shared/protocols/quorum-consistency/peers.ts";
-import { NoAgreement } from "../../shared/protocols/quorum-consistency/setback.ts";
+import { NoAgreement } from "../../shared/protocols/quorum-consistency/round-failure.ts";
+import { Peers } from "../../shared/protocols/quorum-consistency/voter-health.ts";
 import { votersOf } from "../../shared/protocols/quorum-consistency/voters.ts";
-import { wakeBy } from "../alarm.ts";
-import { needsNoBinding } from "../no-binding.ts";
-import { objectStores } from "../stores.ts";
-import { Keeper, type News, type Next } from "./keeper.ts";
-import { KeeperRows, type Operation } from "./keeper-rows.ts";
+import { needsNoBinding } from "../binding-fallback.ts";
+import { objectStores } from "../redis-stores.ts";
+import { wakeBy } from "../set-alarm.ts";
+import { KeeperRows, type Operation } from "./maintenance-rows.ts";
+import { Keeper, type News, type Next } from "./node-maintenance.ts";
 
 const ROUND_MS = 20_000;
 /** How long a node may take to answer. No caller waits for it. */

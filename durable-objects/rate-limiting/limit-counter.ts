@@ -1,16 +1,20 @@
 /**
  * @module
- * The store of a limiter without Redis. The class is a shell: `steps.ts` decides, `rows.ts` stores.
+ * The store of a limiter without Redis. The class is a shell: `operations.ts` decides, `rows.ts` stores.
  *
  * No count is in memory, and the platform lets a reply leave only when its rows are stored. So an eviction changes no answer.
  */
 import { DurableObject } from "cloudflare:workers";
-import type { WorkerEnv } from "../../shared/config/setting.ts";
-import type { CallOf, ReplyOf, StepName } from "../../shared/protocols/rate-limiting/steps.ts";
-import { wakeBy } from "../alarm.ts";
-import { needsNoBinding } from "../no-binding.ts";
+import type { WorkerEnv } from "../../shared/config/read-binding.ts";
+import type {
+  CallOf,
+  ReplyOf,
+  StepName,
+} from "../../shared/protocols/rate-limiting/store-operations.ts";
+import { needsNoBinding } from "../binding-fallback.ts";
+import { wakeBy } from "../set-alarm.ts";
+import { STEPS } from "./operations.ts";
 import { createRows, Rows, sweep } from "./rows.ts";
-import { STEPS } from "./steps.ts";
 
 /** How long after a write old rows are deleted. A deletion costs a written row, which a caller who comes back before saves. */
 const SWEEP_AFTER_MS = 3_600_000;

@@ -3,8 +3,12 @@
  * The stored policies of a tenant, in one row, by the rules of put-policy.lua in `functions/rate-limiting/redis/`. Here every
  * policy has a `since`, so nothing needs to be kept of a deleted one.
  */
-import type { CallOf, PolicyRow, ReplyOf } from "../../shared/protocols/rate-limiting/steps.ts";
-import { once, type Work } from "./once.ts";
+import type {
+  CallOf,
+  PolicyRow,
+  ReplyOf,
+} from "../../shared/protocols/rate-limiting/store-operations.ts";
+import { once, type Work } from "./idempotency.ts";
 
 type Wanted = CallOf<"putPolicy">;
 

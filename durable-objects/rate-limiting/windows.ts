@@ -3,8 +3,12 @@
  * `fixed-window`, `sliding-window` and `token-bucket`, by the rules of the Lua scripts with these names in
  * `functions/rate-limiting/redis/`. They go by the clock of the Worker.
  */
-import { type CallOf, type ReplyOf, weighted } from "../../shared/protocols/rate-limiting/steps.ts";
-import { effective, settleOnce, type Work } from "./once.ts";
+import {
+  type CallOf,
+  type ReplyOf,
+  weighted,
+} from "../../shared/protocols/rate-limiting/store-operations.ts";
+import { effective, settleOnce, type Work } from "./idempotency.ts";
 
 /** A fixed window is a sliding one that has no previous counter. */
 export function countWindow(work: Work, call: CallOf<"fixedWindow">): ReplyOf<"slidingWindow"> {

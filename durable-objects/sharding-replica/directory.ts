@@ -10,12 +10,12 @@ import { shardKeys } from "../../shared/protocols/sharding-replica/keys.ts";
 import { placeOf, type ShardMap } from "../../shared/protocols/sharding-replica/shard-map.ts";
 import type { RedisPort } from "../../shared/redis/port.ts";
 import type { Sql } from "../sql.ts";
-import { acceptLoss, addShard, type Beginners, begin } from "./begin.ts";
+import { acceptLoss, addShard, type Beginners, begin } from "./bootstrap.ts";
 import { migrate } from "./migrate.ts";
 import { SourceLost } from "./move-slots.ts";
 import { movesOf } from "./ownership.ts";
-import { type Promoters, type Promotion, promote, resumeOldPrimaries } from "./promote.ts";
-import type { ShardStore } from "./redis/shard-stores.ts";
+import { type Promoters, type Promotion, promote, resumeOldPrimaries } from "./promote-replica.ts";
+import type { ShardStore } from "./redis/migration-scripts.ts";
 import {
   canBeUndone,
   DirectoryRows,

@@ -10,9 +10,9 @@ import {
   MAP_TTL_MS,
   WRITE_ATTEMPT_MS_MAX,
 } from "../../shared/protocols/sharding-replica/shard-map.ts";
+import { giveBack, switchOver } from "./cutover.ts";
 import { copy, empty, emptyCopy, type Lot, type Movers, prepare, verify } from "./move-slots.ts";
 import { canBeUndone, type MigrationPhase, type Move, type MoveStep } from "./rows.ts";
-import { giveBack, switchOver } from "./switch-over.ts";
 
 /** How many slots move together. They share one pause at their switch. */
 const LOT_SLOTS = 16;

@@ -9,7 +9,7 @@
  *     prepare   the target is emptied, then marked `importing`
  *     copy      records in the order of their last change, until there are no more
  *     verify    the digests of both sides are compared
- *     switch    see `switch-over.ts`
+ *     switch    see `cutover.ts`
  *     empty     the source deletes its copy
  *
  * Slots with the same source and target move together, so that several slots need no more calls than one.
@@ -34,7 +34,7 @@ import {
   removeRecords,
   type ShardStore,
   type SlotChanges,
-} from "./redis/shard-stores.ts";
+} from "./redis/migration-scripts.ts";
 import type { DirectoryRows, Move } from "./rows.ts";
 
 /** How many records of a slot, and how many bytes of values, one call reads. */

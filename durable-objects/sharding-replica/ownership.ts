@@ -13,8 +13,8 @@ import {
   join,
   leave,
 } from "../../shared/protocols/hash-ring/assignment.ts";
-import type { Mark } from "../../shared/protocols/sharding-replica/marks.ts";
 import { placeOf, type ShardMap } from "../../shared/protocols/sharding-replica/shard-map.ts";
+import type { Mark } from "../../shared/protocols/sharding-replica/slot-marks.ts";
 import { SLOTS } from "../../shared/protocols/sharding-replica/slots.ts";
 
 /** So many configured shards get slots at the first start. The others get slots when an operator adds them. */

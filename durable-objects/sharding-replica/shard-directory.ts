@@ -5,14 +5,14 @@
  */
 import { DurableObject } from "cloudflare:workers";
 import { redisDatabases, storeShards } from "../../shared/config/databases.ts";
-import type { WorkerEnv } from "../../shared/config/setting.ts";
+import type { WorkerEnv } from "../../shared/config/read-binding.ts";
 import { attemptRead } from "../../shared/kernel/attempts.ts";
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { sleep } from "../../shared/kernel/time.ts";
 import type { RedisPort } from "../../shared/redis/port.ts";
-import { needsNoBinding } from "../no-binding.ts";
-import { type ObjectStores, objectStores } from "../stores.ts";
+import { needsNoBinding } from "../binding-fallback.ts";
+import { type ObjectStores, objectStores } from "../redis-stores.ts";
 import {
   Directory,
   type FailoverReply,

@@ -5,8 +5,8 @@
 import { attemptRead } from "../../shared/kernel/attempts.ts";
 import { loadItems } from "./postgres/items.ts";
 import { LOAD_RESERVE_MS, type Loaded, loadedOf, type Reading, type ReadStores } from "./read.ts";
+import { fillItems, type ItemFilling, type ItemGrant } from "./redis/cache-batch.ts";
 import type { ItemRef } from "./redis/keys.ts";
-import { fillItems, type ItemFilling, type ItemGrant } from "./redis/many.ts";
 
 /** By id. */
 export type LoadedItems = ReadonlyMap<string, Loaded>;

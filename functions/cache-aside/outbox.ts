@@ -3,7 +3,7 @@
  * The outbox: items whose old value may still be in the cache, because Redis has not confirmed its removal.
  *
  * The statement that writes an item also adds the row, so the invalidation is done even if the Worker dies after
- * the write: later requests find the row (`settler.ts`). Invariants:
+ * the write: later requests find the row (`outbox-scheduler.ts`). Invariants:
  *
  * 1. A row is deleted only after Redis has confirmed a DEL that began after the write.
  * 2. A row has the version of the newest write of its item, and cannot be deleted for an older one.

@@ -26,8 +26,14 @@ import {
   waitForOther,
 } from "./read.ts";
 import type { Cached } from "./redis/cache.ts";
+import {
+  dropEntries,
+  getEntries,
+  type ItemGrant,
+  leaseItems,
+  releaseItems,
+} from "./redis/cache-batch.ts";
 import type { ItemRef } from "./redis/keys.ts";
-import { dropEntries, getEntries, type ItemGrant, leaseItems, releaseItems } from "./redis/many.ts";
 
 /** `failed`: nothing is cached, and Postgres did not answer. */
 export type FoundOfMany = Found | { readonly kind: "failed" };

@@ -18,8 +18,9 @@ import { UpstreamError } from "../../shared/kernel/errors.ts";
 import type { Deps } from "../runtime/deps.ts";
 import type { Entry } from "./entry.ts";
 import { freshnessOf, lifetimeOf } from "./freshness.ts";
-import type { Gate } from "./gate.ts";
+import type { Settler } from "./outbox-scheduler.ts";
 import { loadItem, type StoredItem } from "./postgres/items.ts";
+import type { Gate } from "./postgres-read-limit.ts";
 import {
   type Cached,
   dropEntry,
@@ -31,7 +32,6 @@ import {
   releaseItem,
 } from "./redis/cache.ts";
 import type { ItemRef } from "./redis/keys.ts";
-import type { Settler } from "./settler.ts";
 import type { Count } from "./stats.ts";
 import type { AfterReply, CacheStores } from "./stores.ts";
 

@@ -8,16 +8,16 @@
  *    store what it has loaded before. Only `async` replies earlier.
  * 2. A write takes effect once or never, however often and late its copies arrive (`edge_kv_items_write_v3`).
  * 3. The invalidation of an applied write is in the outbox until Redis has confirmed it. If this request cannot finish
- *    it, a later one does (`settler.ts`).
+ *    it, a later one does (`outbox-scheduler.ts`).
  * 4. A deletion that finds no item invalidates, too: an earlier deletion may have failed to.
  */
 import { attemptRead, attemptWrite } from "../../shared/kernel/attempts.ts";
-import { OPEN_MS } from "../../shared/kernel/breaker.ts";
+import { OPEN_MS } from "../../shared/kernel/circuit-breaker.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
+import { createSettler, type Settler } from "./outbox-scheduler.ts";
 import { type ItemWrite, type ItemWritten, writeItem } from "./postgres/items.ts";
 import { invalidateItems } from "./redis/cache.ts";
 import type { ItemRef } from "./redis/keys.ts";
-import { createSettler, type Settler } from "./settler.ts";
 import type { AfterReply, CacheStores } from "./stores.ts";
 
 export interface Writing extends WriteStores {

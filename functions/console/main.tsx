@@ -2,14 +2,14 @@
 import { render } from "preact";
 import { useEffect, useMemo, useRef } from "preact/hooks";
 import { PATTERNS } from "../../shared/patterns.ts";
+import { key, signOut } from "./app/api-key.ts";
+import { linkTo, place } from "./app/hash-route.ts";
 import { Home } from "./app/home.tsx";
-import { key, signOut } from "./app/key.ts";
 import { PanelPage } from "./app/panel-page.tsx";
-import { linkTo, place } from "./app/place.ts";
 import { SignIn } from "./app/sign-in.tsx";
-import { StoreLine } from "./app/store-line.tsx";
-import { pacedClient } from "./run/stage.ts";
-import { LabReport } from "./stack/lab-report.tsx";
+import { StoreLine } from "./app/store-status-bar.tsx";
+import { pacedClient } from "./demo-runtime/demo-context.ts";
+import { LabReport } from "./stack/lab-report-page.tsx";
 
 const REPORT = "lab-report";
 

@@ -1,7 +1,7 @@
 import { beforeEach, describe, it } from "vitest";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
-import type { RingMap } from "../../shared/protocols/coordinator-ring/client.ts";
 import { configurationText } from "../../shared/protocols/coordinator-ring/configuration.ts";
+import type { RingMap } from "../../shared/protocols/coordinator-ring/protocol-context.ts";
 import { KnownRing, type MapSource, type MapText } from "./ring-map.ts";
 
 const NODES = ["a", "b", "c"];

@@ -7,15 +7,15 @@
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import type { Clock } from "../../shared/kernel/time.ts";
 import {
+  type Configuration,
+  parseConfiguration,
+} from "../../shared/protocols/coordinator-ring/configuration.ts";
+import {
   DELETED_REPORT_MS,
   type RingMap,
   type RingNews,
   ringError,
-} from "../../shared/protocols/coordinator-ring/client.ts";
-import {
-  type Configuration,
-  parseConfiguration,
-} from "../../shared/protocols/coordinator-ring/configuration.ts";
+} from "../../shared/protocols/coordinator-ring/protocol-context.ts";
 
 export interface MapText {
   /** `configurationText` of each partition. Empty while there is no ring. */

@@ -3,15 +3,16 @@
  * The objects of the client, on a service that calls the endpoints of this isolate. So checks, repeats and errors are the same
  * code as over HTTP.
  */
-import { DEADLINE_MS } from "../../shared/client/bounds.ts";
+
 import type { Service } from "../../shared/client/call.ts";
-import { type Kv, kvOf } from "../../shared/client/objects/kv.ts";
+import { DEADLINE_MS } from "../../shared/client/limits.ts";
+import { type Kv, kvOf } from "../../shared/client/objects/create-kv.ts";
 import { clock, fetch, random } from "../../shared/client/platform.ts";
-import type { WorkerEnv } from "../../shared/config/setting.ts";
-import type { Pattern } from "../http/any-app/pattern.ts";
+import type { WorkerEnv } from "../../shared/config/read-binding.ts";
 import type { Endpoint } from "../http/endpoint.ts";
-import { type Caller, principalOf } from "../http/request/caller.ts";
-import { answerOf, outlivingRequest } from "./answer.ts";
+import type { Pattern } from "../http/hono/pattern-type.ts";
+import { type Caller, principalOf } from "../http/request/principal.ts";
+import { answerOf, outlivingRequest } from "./call-endpoint.ts";
 
 export interface PatternsOptions extends Pick<Caller, "tenant"> {
   /** How long a call may take, repeats included. Default: 10 s. At most 50 s. */

@@ -1,4 +1,4 @@
-import type { WorkerEnv } from "../../shared/config/setting.ts";
+import type { WorkerEnv } from "../../shared/config/read-binding.ts";
 import type { Deps } from "../runtime/deps.ts";
 import type { Call, EndpointSpec } from "./endpoint.ts";
 import type { Performed } from "./perform.ts";
@@ -13,7 +13,7 @@ export interface AppVariables {
   endpoint?: EndpointSpec;
   /** What the response was made of. */
   performed?: Performed;
-  /** Who calls, where the app around these routes says it (`mounted.ts`). Else the API key does. */
+  /** Who calls, where the app around these routes says it (`mountable-routes.ts`). Else the API key does. */
   caller?: Authentication;
   /** Only behind `checksOf`. */
   call: Call;

@@ -4,7 +4,7 @@
  * the handler runs (`perform.ts`), names the operation in the metrics, and is printed in the OpenAPI document.
  */
 import type * as z from "zod";
-import type { Scope } from "../../shared/config/callers.ts";
+import type { Scope } from "../../shared/config/scopes-and-tenants.ts";
 import type { Deps } from "../runtime/deps.ts";
 import type { Refusal } from "./problems/problem.ts";
 import type { JsonReply, OtherReply, Reply } from "./reply.ts";

@@ -6,14 +6,12 @@
 import { type Context, Hono, type MiddlewareHandler } from "hono";
 import type { RouterRoute } from "hono/types";
 import type { Config } from "../../shared/config/config.ts";
-import type { SettingFault } from "../../shared/config/setting.ts";
+import type { SettingFault } from "../../shared/config/read-binding.ts";
 import { PLAIN_NAME, PLAIN_NAME_RULE } from "../../shared/kernel/name-rule.ts";
 import type { Deps } from "../runtime/deps.ts";
 import type { AppEnv } from "./app-env.ts";
 import type { Arrival, ArrivedBody, Call, Endpoint, EndpointSpec } from "./endpoint.ts";
 import { type Performable, type Performed, perform } from "./perform.ts";
-import { NotConfigured } from "./problems/not-configured.ts";
-import { Refusal } from "./problems/problem.ts";
 import {
   badHeader,
   badPath,
@@ -24,7 +22,9 @@ import {
   unauthorized,
   unsupportedEncoding,
   unsupportedMediaType,
-} from "./problems/problems.ts";
+} from "./problems/common-problems.ts";
+import { NotConfigured } from "./problems/not-configured.ts";
+import { Refusal } from "./problems/problem.ts";
 import { empty } from "./reply.ts";
 import { type Authentication, authenticate, type Principal } from "./request/auth.ts";
 import { type HasRoomFor, readBytes, readText } from "./request/body.ts";

@@ -7,16 +7,13 @@
  * about what would be valid.
  */
 import * as z from "zod";
-import { hasScope, isLimited } from "../../shared/config/callers.ts";
+import { hasScope, isLimited } from "../../shared/config/scopes-and-tenants.ts";
 import { parseJson } from "../../shared/kernel/json/parse-json.ts";
 import type { Deps } from "../runtime/deps.ts";
 import type { Arrival, Call, Endpoint, EndpointSpec } from "./endpoint.ts";
-import { rejectScriptLoad } from "./key-value/stored-bytes.ts";
+import { rejectScriptLoad } from "./key-value/content-security.ts";
 import { logFailure } from "./log.ts";
-import { causeOf } from "./metrics/cause.ts";
-import { NotConfigured } from "./problems/not-configured.ts";
-import { completed, Refusal } from "./problems/problem.ts";
-import type { FieldError } from "./problems/problem-reply.ts";
+import { causeOf } from "./metrics/failure-cause.ts";
 import {
   badHeader,
   badPath,
@@ -25,17 +22,20 @@ import {
   malformedJson,
   missingScope,
   problemOf,
-} from "./problems/problems.ts";
+} from "./problems/common-problems.ts";
+import { NotConfigured } from "./problems/not-configured.ts";
+import { completed, Refusal } from "./problems/problem.ts";
+import type { FieldError } from "./problems/problem-reply.ts";
 import type { Reply, ReplyHeaders } from "./reply.ts";
 import type { Principal } from "./request/auth.ts";
 import { JSON_BODY_BYTES_MAX } from "./request/body.ts";
 import { BrokenEncoding } from "./request/content-encoding.ts";
 import { KV_FENCE } from "./request/headers.ts";
 import { isTooDeep, JSON_DEPTH_MAX } from "./request/json-depth.ts";
-import { RequestMemory } from "./request/memory.ts";
+import { RequestMemory } from "./request/memory-limit.ts";
 import { isBadName } from "./request/names.ts";
 import { Overloaded } from "./request/overloaded.ts";
-import { plainMessage } from "./request/plain-message.ts";
+import { plainMessage } from "./request/validation-message.ts";
 
 /** How a call has ended, for metrics and the log. */
 export interface Ending {

@@ -80,7 +80,7 @@ export interface LateReply extends Head<"late"> {
   readonly giveBack: () => void;
 }
 
-/** JSON for a caller who has waited and may have gone. The transport finds out which (`waiting-client.ts`). */
+/** JSON for a caller who has waited and may have gone. The transport finds out which (`client-disconnect.ts`). */
 export function unlessGone({ json, giveBack }: Pick<LateReply, "json" | "giveBack">): LateReply {
   return { kind: "late", status: 200, json, giveBack };
 }

@@ -4,11 +4,11 @@
  */
 import type { Context } from "hono";
 import type { AppEnv } from "./app-env.ts";
+import { sendUnlessGone } from "./client-disconnect.ts";
 import type { Performed } from "./perform.ts";
 import { completed, type Refusal } from "./problems/problem.ts";
 import { problemParts } from "./problems/problem-reply.ts";
 import type { EventsReply, Reply, ReplyHeaders } from "./reply.ts";
-import { sendUnlessGone } from "./waiting-client.ts";
 
 export function respond(c: Context<AppEnv>, performed: Performed): Response {
   const { reply, status, cookies } = performed;

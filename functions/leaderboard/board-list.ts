@@ -11,8 +11,8 @@
  */
 import { attemptRead } from "../../shared/kernel/attempts.ts";
 import { SCAN_START, scanKeys } from "../../shared/redis/scan.ts";
-import { type Look, untilFound } from "../http/key-value/until-found.ts";
-import type { LeaderboardAccess } from "./access.ts";
+import { type Look, untilFound } from "../http/key-value/skip-empty-pages.ts";
+import type { LeaderboardAccess } from "./context.ts";
 import { boardNames } from "./redis/keys.ts";
 
 /** Keys of the store that one page looks at, unless they have too many boards. */

@@ -10,8 +10,8 @@
  * A dense rank (1, 2, 2, 3) counts each of them once.
  * The first of several equal entries may be on an earlier page, so the store counts the better ones.
  */
-import type { Board } from "./board.ts";
-import { mirrored } from "./score.ts";
+import type { Board } from "./board-config.ts";
+import { mirrored } from "./score-encoding.ts";
 
 export interface Entry {
   /** From 1. */

@@ -3,9 +3,9 @@
  * Changing a member without a score: its metadata, or removing it.
  */
 import { attemptWrite } from "../../shared/kernel/attempts.ts";
-import { ANSWER_MARGIN_MS, workerOperationId } from "../../shared/kernel/operation.ts";
-import { type LeaderboardAccess, withDay } from "./access.ts";
-import { everyRankingId } from "./rankings.ts";
+import { ANSWER_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
+import { type LeaderboardAccess, withDay } from "./context.ts";
+import { everyRankingId } from "./open-rankings.ts";
 import { ALL_TIME, boardKeys } from "./redis/keys.ts";
 import { type Removed, runRemoveMember } from "./redis/remove-member-script.ts";
 import { type MetadataSet, runSetMetadata } from "./redis/set-metadata-script.ts";

@@ -7,17 +7,17 @@
  * 1. A waiting poll registers with the monitor before it looks. So it either finds a message or is woken by it, and no
  *    wake-up is lost, whatever the monitor has forgotten.
  * 2. A wait without messages costs two looks: the first, and one shortly before its end, which also finds out whether the
- *    store still answers. After that the consumer rests, and a wait costs one check (`rest.ts`).
+ *    store still answers. After that the consumer rests, and a wait costs one check (`idle-poll.ts`).
  * 3. A poll that ends tells the monitor, which wakes another one if there may be more messages.
  */
 import type { Attempts } from "../../shared/kernel/attempts.ts";
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { isBeyondPlan, UpstreamError } from "../../shared/kernel/errors.ts";
 import type { Waiter, Wake } from "../../shared/protocols/waiting/monitor.ts";
-import type { GroupName, StreamsAccess } from "./access.ts";
+import { settle } from "./acknowledge.ts";
+import type { GroupName, StreamsAccess } from "./context.ts";
 import { type Delivery, type Look, type Looked, lookForMessages, lookUnlessCalm } from "./poll.ts";
 import { withPlace } from "./reassignments.ts";
-import { settle } from "./settle.ts";
 
 /** Deadline of a look after a wake-up. */
 const LOOK_MS = 2_000;

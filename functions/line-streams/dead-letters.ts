@@ -17,9 +17,9 @@ import {
   tell,
   withGroup,
   writeToGroup,
-} from "./access.ts";
+} from "./context.ts";
+import { type Cursor, cursorOf, isCursorOf } from "./identifiers/cursor.ts";
 import { messageId, placeOf, producedAtOf } from "./message-id.ts";
-import { type Cursor, cursorOf, isCursorOf } from "./names/cursor.ts";
 import {
   type DeadLetter,
   runDiscard,

@@ -3,20 +3,20 @@
  * Creates and reads consumer groups, and changes their settings.
  */
 import { attemptRead, attemptWrite } from "../../shared/kernel/attempts.ts";
-import { ANSWER_MARGIN_MS, workerOperationId } from "../../shared/kernel/operation.ts";
+import { ANSWER_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
 import { rememberConfig } from "../../shared/redis/cached-config.ts";
 import { decodedRead, integer, list, nullable, text } from "../../shared/redis/reply.ts";
-import { groupConfig, keysOf, type StreamsAccess, tell } from "./access.ts";
+import { groupConfig, keysOf, type StreamsAccess, tell } from "./context.ts";
 import {
   GROUPS_MAX,
   type GroupDefinition,
   groupText,
   type StoredGroup,
   storedGroup,
-} from "./group.ts";
-import { streamIdBefore, streamIdOf } from "./names/start.ts";
+} from "./group-config.ts";
+import { streamIdBefore, streamIdOf } from "./identifiers/start-position.ts";
 import { runPutGroup } from "./redis/group-scripts.ts";
-import { partitionsOf } from "./topic.ts";
+import { partitionsOf } from "./topic-config.ts";
 import { withTopic } from "./topics.ts";
 
 export type GroupPut =

@@ -13,12 +13,12 @@ import {
   type NoSuchGroup,
   type StreamsAccess,
   withGroup,
-} from "./access.ts";
+} from "./context.ts";
+import { consumerOf, storedConsumer } from "./identifiers/consumer-name.ts";
+import { type Cursor, cursorOf, isCursorOf } from "./identifiers/cursor.ts";
 import type { MessagePlace } from "./message-id.ts";
-import { consumerOf, storedConsumer } from "./names/consumer-name.ts";
-import { type Cursor, cursorOf, isCursorOf } from "./names/cursor.ts";
 import { runPending } from "./redis/pending-script.ts";
-import { partitionsOf } from "./topic.ts";
+import { partitionsOf } from "./topic-config.ts";
 
 export const PENDING_PAGE_MAX = 1_000;
 

@@ -18,20 +18,20 @@ import {
   type Expired,
   type WriteAttempt,
 } from "../../shared/kernel/attempts.ts";
-import { ANSWER_MARGIN_MS, workerOperationId } from "../../shared/kernel/operation.ts";
+import { ANSWER_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
+import { partitionKeys } from "../../shared/protocols/line-streams/keys.ts";
 import {
   CONSUMERS_MAX,
   deadAfterMs,
   PENDING_MAX,
-} from "../../shared/protocols/line-streams/bounds.ts";
-import { partitionKeys } from "../../shared/protocols/line-streams/keys.ts";
+} from "../../shared/protocols/line-streams/limits.ts";
 import type { Stale } from "../../shared/redis/cached-config.ts";
-import { keysOf, type NoSuchGroup, needsUpkeep, type StreamsAccess, withGroup } from "./access.ts";
-import type { Group } from "./group.ts";
-import { storedConsumer } from "./names/consumer-name.ts";
+import { keysOf, type NoSuchGroup, needsUpkeep, type StreamsAccess, withGroup } from "./context.ts";
+import type { Group } from "./group-config.ts";
+import { storedConsumer } from "./identifiers/consumer-name.ts";
+import { isStillCalm, REST_MS } from "./idle-poll.ts";
 import { type DeliveredMessage, type Found, runPoll } from "./redis/poll-script.ts";
-import { isStillCalm, REST_MS } from "./rest.ts";
-import { PARTITIONS_MAX, partitionsOf } from "./topic.ts";
+import { PARTITIONS_MAX, partitionsOf } from "./topic-config.ts";
 
 /** Messages of one poll. */
 export const POLL_MAX = 100;
@@ -59,7 +59,7 @@ export interface Look {
   readonly waitMs: number;
   /** Only of the group with this revision, not of a later one with its name. */
   readonly revision?: string;
-  /** If the group is calm, the consumer begins to rest (`rest.ts`). */
+  /** If the group is calm, the consumer begins to rest (`idle-poll.ts`). */
   readonly mayRest?: boolean;
 }
 

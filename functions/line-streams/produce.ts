@@ -24,14 +24,14 @@ import {
   type Operation,
   operationOf,
   workerOperationId,
-} from "../../shared/kernel/operation.ts";
+} from "../../shared/kernel/idempotency.ts";
 import { shortHash } from "../../shared/kernel/short-hash.ts";
 import type { Again, Stale } from "../../shared/redis/cached-config.ts";
-import { keysOf, needsUpkeep, type StreamsAccess, tell } from "./access.ts";
+import { keysOf, needsUpkeep, type StreamsAccess, tell } from "./context.ts";
 import { type MessagePlace, producedAtOf } from "./message-id.ts";
 import { type Cancelled, runCancel, runDelay } from "./redis/delayed/delay-script.ts";
 import { type Appended, runProduce } from "./redis/produce-script.ts";
-import { LENGTH_MAX, partitionOfKey, type Topic } from "./topic.ts";
+import { LENGTH_MAX, partitionOfKey, type Topic } from "./topic-config.ts";
 import { withTopic } from "./topics.ts";
 
 /** Messages of one call. */

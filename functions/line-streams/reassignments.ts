@@ -6,8 +6,8 @@
  * holds no message gives its place to a new one.
  */
 import { type Attempts, attemptRead } from "../../shared/kernel/attempts.ts";
-import { CONSUMERS_MAX, PENDING_MAX } from "../../shared/protocols/line-streams/bounds.ts";
 import { partitionKeys } from "../../shared/protocols/line-streams/keys.ts";
+import { CONSUMERS_MAX, PENDING_MAX } from "../../shared/protocols/line-streams/limits.ts";
 import {
   type Moved,
   NOBODY,
@@ -23,10 +23,10 @@ import {
   tell,
   withGroup,
   writeToGroup,
-} from "./access.ts";
-import { storedConsumer } from "./names/consumer-name.ts";
+} from "./context.ts";
+import { storedConsumer } from "./identifiers/consumer-name.ts";
 import { runRemoveIdle } from "./redis/group-scripts.ts";
-import { partitionsOf } from "./topic.ts";
+import { partitionsOf } from "./topic-config.ts";
 
 export interface Reassignment {
   readonly from: string;

@@ -4,18 +4,18 @@
  */
 import { attemptRead } from "../../shared/kernel/attempts.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
-import { deadAfterMs } from "../../shared/protocols/line-streams/bounds.ts";
+import { deadAfterMs } from "../../shared/protocols/line-streams/limits.ts";
 import { NOBODY } from "../../shared/protocols/line-streams/reassign.ts";
 import type { RedisReply } from "../../shared/redis/port.ts";
 import { integer, list, text } from "../../shared/redis/reply.ts";
-import { keysOf, type StreamsAccess } from "./access.ts";
-import { type Group, parseGroup } from "./group.ts";
+import { keysOf, type StreamsAccess } from "./context.ts";
+import { type Group, parseGroup } from "./group-config.ts";
+import { consumerOf } from "./identifiers/consumer-name.ts";
 import { lagOf } from "./lag.ts";
 import { producedAtOf } from "./message-id.ts";
-import { consumerOf } from "./names/consumer-name.ts";
-import { rowsOf } from "./redis/rows.ts";
+import { rowsOf } from "./redis/reply-rows.ts";
 import { type FoundStats, readsOf, runStats } from "./redis/stats-script.ts";
-import { partitionsOf } from "./topic.ts";
+import { partitionsOf } from "./topic-config.ts";
 import { readRegistered } from "./topics.ts";
 
 /** Redis does not know the lag of a group that began in the middle of a stream. Then at most so many messages are counted. */

@@ -4,7 +4,7 @@
  */
 import { attemptRead, attemptWrite } from "../../shared/kernel/attempts.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
-import { ANSWER_MARGIN_MS, workerOperationId } from "../../shared/kernel/operation.ts";
+import { ANSWER_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
 import {
   type Again,
   readConfig,
@@ -14,8 +14,8 @@ import {
 } from "../../shared/redis/cached-config.ts";
 import type { RedisCallOptions } from "../../shared/redis/port.ts";
 import { decodedRead, integer, list, text } from "../../shared/redis/reply.ts";
-import { keysOf, type StreamsAccess, tell, topicConfig } from "./access.ts";
-import { rowsOf } from "./redis/rows.ts";
+import { keysOf, type StreamsAccess, tell, topicConfig } from "./context.ts";
+import { rowsOf } from "./redis/reply-rows.ts";
 import {
   runIndexTopics,
   runListTopics,
@@ -29,7 +29,7 @@ import {
   TOPICS_MAX,
   type Topic,
   type TopicDefinition,
-} from "./topic.ts";
+} from "./topic-config.ts";
 
 /** Creates a topic, or changes its limits. `differs` when it has another number of partitions. One round trip. */
 export function putTopic(

@@ -1,14 +1,14 @@
 import type { Context, Hono } from "hono";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
-import { executionContextOf } from "../http/any-app/execution-context.ts";
-import { type Met, watcher } from "../http/any-app/watched.ts";
+import { executionContextOf } from "../http/hono/execution-context.ts";
+import { type Met, watcher } from "../http/hono/monitoring-hook.ts";
 import { honoOf } from "../http/hono-routes.ts";
-import { mounted } from "../http/mounted.ts";
+import { mounted } from "../http/mountable-routes.ts";
 import { account } from "../http/perform.ts";
+import { problemOf } from "../http/problems/common-problems.ts";
 import { NotConfigured } from "../http/problems/not-configured.ts";
-import { problemOf } from "../http/problems/problems.ts";
-import type { MountOptions } from "../http/request/caller.ts";
 import { DEADLINE_MS_DEFAULT } from "../http/request/headers.ts";
+import type { MountOptions } from "../http/request/principal.ts";
 import { depsFor } from "../runtime/deps.ts";
 import { monitoringRoutes } from "./routes.ts";
 

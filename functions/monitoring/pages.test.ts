@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { describe, it } from "vitest";
-import { LASTING } from "../../shared/protocols/metrics/watch.ts";
+import { LASTING } from "../../shared/protocols/metrics/health-signals.ts";
 import { healthText, prometheusText } from "../http/metrics/prometheus.ts";
 
 const page = (path: string) => readFileSync(new URL(`../../docs/${path}`, import.meta.url), "utf8");

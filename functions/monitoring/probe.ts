@@ -6,7 +6,7 @@
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { after } from "../../shared/kernel/time.ts";
-import { NO_HUB } from "../http/metrics/hub.ts";
+import { NO_HUB } from "../http/metrics/hub-binding.ts";
 import { STORE_LIMITS } from "../http/problems/store-limits.ts";
 import type { Deps } from "../runtime/deps.ts";
 import {
@@ -15,7 +15,7 @@ import {
   type ObjectBinding,
   type ObjectCallScope,
   objectBinding,
-} from "../runtime/object-call.ts";
+} from "../runtime/durable-object-call.ts";
 import { postgresOf } from "../runtime/postgres.ts";
 
 export interface DependencyState {

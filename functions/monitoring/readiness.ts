@@ -5,10 +5,10 @@
 import { type Config, settingFaults } from "../../shared/config/config.ts";
 import { lockStoreOf } from "../../shared/config/lock-store.ts";
 import { sleep } from "../../shared/kernel/time.ts";
-import type { Watched } from "../../shared/protocols/metrics/watch.ts";
+import type { Watched } from "../../shared/protocols/metrics/health-signals.ts";
 import type { Deps } from "../runtime/deps.ts";
-import { type Alarm, alarmsOf, isSuspect } from "./alarms.ts";
-import { askHub, withMarker } from "./check.ts";
+import { type Alarm, alarmsOf, isSuspect } from "./alerts.ts";
+import { askHub, withMarker } from "./health-check.ts";
 import {
   type DependencyState,
   missingOf,

@@ -1,11 +1,11 @@
 import * as z from "zod";
-import type { Gauge } from "../../shared/protocols/metrics/watch.ts";
+import type { Gauge } from "../../shared/protocols/metrics/health-signals.ts";
 import { type Endpoint, endpoint } from "../http/endpoint.ts";
 import { healthText, PROMETHEUS_TYPE, prometheusText } from "../http/metrics/prometheus.ts";
 import { json, typed } from "../http/reply.ts";
 import type { Deps } from "../runtime/deps.ts";
-import { alarmsOf, isSuspect, needsProof } from "./alarms.ts";
-import { askHub, withMarker } from "./check.ts";
+import { alarmsOf, isSuspect, needsProof } from "./alerts.ts";
+import { askHub, withMarker } from "./health-check.ts";
 import { probeStores } from "./probe.ts";
 import { type Needs, recentReadiness } from "./readiness.ts";
 

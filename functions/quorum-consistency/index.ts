@@ -1,8 +1,8 @@
-import type { Pattern } from "../http/any-app/pattern.ts";
-import { pattern } from "../http/mounted.ts";
+import type { Pattern } from "../http/hono/pattern-type.ts";
+import { pattern } from "../http/mountable-routes.ts";
 import { quorumConsistencyRoutes } from "./http/routes.ts";
 
-export type { Caller, MountOptions } from "../http/request/caller.ts";
+export type { Caller, MountOptions } from "../http/request/principal.ts";
 
 /**
  * The routes of quorum-consistency, for your own Hono app. They need the object `QuorumKeeper`.

@@ -3,7 +3,7 @@
  * One page of a tenant's keys with their values.
  */
 import { listNames, type NamesPage } from "../../shared/protocols/quorum-consistency/list.ts";
-import type { Quorum } from "../../shared/protocols/quorum-consistency/poll.ts";
+import type { Quorum } from "../../shared/protocols/quorum-consistency/query-voters.ts";
 import { type FoundValue, readMany } from "../../shared/protocols/quorum-consistency/read-many.ts";
 import { keyOf, tenantKey } from "../../shared/redis/keys.ts";
 

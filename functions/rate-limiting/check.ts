@@ -12,13 +12,13 @@
  */
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { warnOnce } from "../../shared/kernel/warn-once.ts";
-import type { Hold, Rate } from "../../shared/protocols/rate-limiting/steps.ts";
-import { type LimiterAccess, timeLeft } from "./access.ts";
-import { memoryKey, noteChange, recall, saysExactlyWhen } from "./blocked.ts";
+import type { Hold, Rate } from "../../shared/protocols/rate-limiting/store-operations.ts";
+import { memoryKey, noteChange, recall, saysExactlyWhen } from "./blocked-cache.ts";
+import { type LimiterAccess, timeLeft } from "./context.ts";
+import type { Judged } from "./decision.ts";
 import { type GcraCheck, judgeGcra, levelOf } from "./gcra.ts";
 import { doubtPolicy, knownPolicies, lastKnownPolicies } from "./policies.ts";
 import { costMax, hasLevels, isGcra, type Policy } from "./policy.ts";
-import type { Judged } from "./verdict.ts";
 import { judgeWindow, windowPort } from "./windows/windows.ts";
 
 /** How long a decision waits for the store when all policies are `open`. */

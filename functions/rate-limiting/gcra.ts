@@ -15,12 +15,16 @@
 
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { shortHash } from "../../shared/kernel/short-hash.ts";
-import type { Hold, LevelRules, Rate } from "../../shared/protocols/rate-limiting/steps.ts";
-import type { LimiterAccess, LimitStore } from "./access.ts";
+import type {
+  Hold,
+  LevelRules,
+  Rate,
+} from "../../shared/protocols/rate-limiting/store-operations.ts";
+import type { LimiterAccess, LimitStore } from "./context.ts";
+import type { Verdict } from "./decision.ts";
 import { type Policy, periodOf } from "./policy.ts";
 import { knownPeriods } from "./quota/periods.ts";
 import { limitKeys } from "./redis/keys.ts";
-import type { Verdict } from "./verdict.ts";
 
 /** What a key has used of a policy: where the store has it, and by which rules it counts. */
 export interface Level {

@@ -3,12 +3,12 @@
  * The limiter for your own Hono app: a middleware, and the routes of the service.
  */
 
-import type { Pattern } from "../http/any-app/pattern.ts";
-import { pattern } from "../http/mounted.ts";
-import { routesWithProtected } from "./http/protected.ts";
+import type { Pattern } from "../http/hono/pattern-type.ts";
+import { pattern } from "../http/mountable-routes.ts";
+import { routesWithProtected } from "./http/protected-demo-route.ts";
 import { rateLimitingRoutes } from "./http/routes.ts";
 
-export type { Caller, MountOptions } from "../http/request/caller.ts";
+export type { Caller, MountOptions } from "../http/request/principal.ts";
 export type { InlinePolicy, InlineQuota } from "./inline/inline-policies.ts";
 export { createLimiter, type Limiter, type LimiterOptions } from "./limiter.ts";
 export { type RateLimiter, type RateLimitOptions, rateLimit } from "./middleware.ts";

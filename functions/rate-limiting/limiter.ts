@@ -1,24 +1,24 @@
-import { readLimitStore } from "../../shared/config/limit-store.ts";
 import { plainUrl, readMainRedis, TOKEN_FORM, URL_FORM } from "../../shared/config/main-redis.ts";
+import { readLimitStore } from "../../shared/config/rate-limit-store.ts";
 import {
   given,
   required,
   textRule,
   textSetting,
   type WorkerEnv,
-} from "../../shared/config/setting.ts";
+} from "../../shared/config/read-binding.ts";
 import { boundedCache } from "../../shared/kernel/bounded-cache.ts";
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
+import { storeTraffic } from "../../shared/kernel/store-call-counter.ts";
 import { after, type Clock, type Random, type Sleep } from "../../shared/kernel/time.ts";
-import { storeTraffic } from "../../shared/kernel/traffic.ts";
 import { type RedisDatabase, upstashDatabase } from "../../shared/redis/upstash.ts";
 import { NotConfigured } from "../http/problems/not-configured.ts";
-import { APP_TENANT, logged, mainDatabase, PLATFORM } from "../runtime/app-redis.ts";
+import { type ObjectLookup, objectsOf } from "../runtime/durable-object-call.ts";
+import { APP_TENANT, logged, mainDatabase, PLATFORM } from "../runtime/middleware-redis.ts";
 import { newId } from "../runtime/new-id.ts";
-import { type ObjectLookup, objectsOf } from "../runtime/object-call.ts";
-import { LAST_KNOWN, type LimiterAccess, POLICIES } from "./access.ts";
-import { BLOCKED, type Blocked } from "./blocked.ts";
-import { countsInObjects, objectStore } from "./objects/object-store.ts";
+import { BLOCKED, type Blocked } from "./blocked-cache.ts";
+import { LAST_KNOWN, type LimiterAccess, POLICIES } from "./context.ts";
+import { countsInObjects, objectStore } from "./durable-object/object-store.ts";
 import type { Policy } from "./policy.ts";
 import type { LimitSpace } from "./redis/keys.ts";
 import { redisStore } from "./redis/redis-store.ts";

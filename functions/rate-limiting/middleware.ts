@@ -5,13 +5,14 @@
 import type { Context, Env, MiddlewareHandler } from "hono";
 import { assert } from "../../shared/kernel/assert.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
-import type { AnyEnv } from "../http/any-app/any-env.ts";
-import { checkCallbacks } from "../http/any-app/check-callbacks.ts";
-import { watched } from "../http/any-app/watched.ts";
+import type { AnyEnv } from "../http/hono/any-env.ts";
+import { checkCallbacks } from "../http/hono/check-callbacks.ts";
+import { watched } from "../http/hono/monitoring-hook.ts";
 import { problemReply } from "../http/problems/problem-reply.ts";
-import type { LimiterAccess } from "./access.ts";
 import { check, type Decision, type Undecidable } from "./check.ts";
 import { clientKey, isUserKey } from "./client-key.ts";
+import type { LimiterAccess } from "./context.ts";
+import { retryAfterMsOf } from "./decision.ts";
 import { LISTS, policyHeader, rateLimitHeaders } from "./http/rate-limit-headers.ts";
 import {
   type InlinePolicies,
@@ -20,8 +21,7 @@ import {
 } from "./inline/inline-policies.ts";
 import { limiterOf } from "./limiter.ts";
 import { LIMIT_MAX, type Policy } from "./policy.ts";
-import { settleUsage } from "./settle.ts";
-import { retryAfterMsOf } from "./verdict.ts";
+import { settleUsage } from "./settle-usage.ts";
 
 /** Who calls. Null, undefined and an empty text are nobody. */
 type CallerId = string | null | undefined;

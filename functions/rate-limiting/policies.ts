@@ -6,9 +6,9 @@
  * comes late undoes no newer change.
  */
 import { attemptRead } from "../../shared/kernel/attempts.ts";
-import type { PolicyRow } from "../../shared/protocols/rate-limiting/steps.ts";
+import type { PolicyRow } from "../../shared/protocols/rate-limiting/store-operations.ts";
 import { decodedRead } from "../../shared/redis/reply.ts";
-import { type LimiterAccess, timeLeft, writeOnce } from "./access.ts";
+import { type LimiterAccess, timeLeft, writeOnce } from "./context.ts";
 import {
   continuityOf,
   definitionText,

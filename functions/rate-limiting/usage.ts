@@ -3,15 +3,15 @@
  * Reading and resetting what one key has used of a policy, and finding the keys that have nothing left.
  */
 import { attemptRead } from "../../shared/kernel/attempts.ts";
-import type { Place } from "../../shared/protocols/rate-limiting/steps.ts";
+import type { Place } from "../../shared/protocols/rate-limiting/store-operations.ts";
 import { MalformedReply } from "../../shared/redis/reply.ts";
-import { type Look, SCAN_REQUESTS_MAX, scanPage } from "../http/key-value/until-found.ts";
-import { type LimiterAccess, timeLeft, writeOnce } from "./access.ts";
-import { noteChange } from "./blocked.ts";
+import { type Look, SCAN_REQUESTS_MAX, scanPage } from "../http/key-value/skip-empty-pages.ts";
+import { noteChange } from "./blocked-cache.ts";
+import { type LimiterAccess, timeLeft, writeOnce } from "./context.ts";
+import type { Verdict } from "./decision.ts";
 import { judgeGcra, levelOf } from "./gcra.ts";
 import { hasLevels, type Policy } from "./policy.ts";
 import { limitKeys } from "./redis/keys.ts";
-import type { Verdict } from "./verdict.ts";
 import { lookAtWindow, windowKeys, windowPort } from "./windows/windows.ts";
 
 /** What a check of cost 1 would be answered. Nothing is counted. One round trip. */

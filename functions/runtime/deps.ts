@@ -3,25 +3,25 @@
  * Composition root: makes from `env` what handlers work with. Only this file and the constructors of Durable Objects read
  * `env`.
  *
- * Clients, breakers, verified keys, counts and small caches live as long as the isolate (`isolate.ts`). The deadline, the
+ * Clients, breakers, verified keys, counts and small caches live as long as the isolate (`isolate-state.ts`). The deadline, the
  * count of store calls and the ports belong to one request.
  */
 
 import type { Config } from "../../shared/config/config.ts";
-import type { WorkerEnv } from "../../shared/config/setting.ts";
+import type { WorkerEnv } from "../../shared/config/read-binding.ts";
 import type { Attempts } from "../../shared/kernel/attempts.ts";
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
+import { type StoreTraffic, storeTraffic } from "../../shared/kernel/store-call-counter.ts";
 import { type Clock, type Random, type Sleep, sleep } from "../../shared/kernel/time.ts";
-import { type StoreTraffic, storeTraffic } from "../../shared/kernel/traffic.ts";
 import type { RedisPort } from "../../shared/redis/port.ts";
 import { logFailure } from "../http/log.ts";
 import { UNMATCHED } from "../http/metrics/registry.ts";
 import { NotConfigured } from "../http/problems/not-configured.ts";
 import type { Keyring } from "../http/request/auth.ts";
-import { type Caches, type Isolate, isolateOf } from "./isolate.ts";
+import { type Caches, type Isolate, isolateOf } from "./isolate-state.ts";
 import { newId } from "./new-id.ts";
 
-export type { Caches, Isolate } from "./isolate.ts";
+export type { Caches, Isolate } from "./isolate-state.ts";
 
 /** How long work after the reply may take; the platform ends it after 30 s. */
 const AFTER_REPLY_MS = 10_000;

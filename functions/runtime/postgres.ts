@@ -1,11 +1,11 @@
 /**
  * @module
- * The Postgres of an isolate. It is not in `isolate.ts`, so that only a Worker that uses it has its driver (48 KB gzipped).
+ * The Postgres of an isolate. It is not in `isolate-state.ts`, so that only a Worker that uses it has its driver (48 KB gzipped).
  */
 import { neonDatabase, type PostgresDatabase } from "../../shared/postgres/neon.ts";
 import type { PostgresPort } from "../../shared/postgres/port.ts";
-import { PLATFORM } from "./app-redis.ts";
 import { type Isolate, missingStore, type Stores } from "./deps.ts";
+import { PLATFORM } from "./middleware-redis.ts";
 
 const databases = new WeakMap<Isolate, PostgresDatabase>();
 

@@ -18,7 +18,7 @@ import {
   type ObjectCallScope,
   type ObjectLookup,
   objectBinding,
-} from "./object-call.ts";
+} from "./durable-object-call.ts";
 
 type StreamMonitorStub = MonitorObject & Pick<Fetcher, "fetch">;
 

@@ -1,9 +1,9 @@
-import type { CallerOperation } from "../../shared/kernel/operation.ts";
+import type { CallerOperation } from "../../shared/kernel/idempotency.ts";
 import { IDEMPOTENCY_KEY } from "../http/request/headers.ts";
 import { FOREIGN_ID_RULE, isForeignId } from "../http/request/utf8-text.ts";
 import type { Change } from "./changes.ts";
-import { invalidError, refusalError } from "./http/middleware-refusals.ts";
-import { QUANTITY_MAX } from "./policy.ts";
+import { invalidError, refusalError } from "./http/middleware-problems.ts";
+import { QUANTITY_MAX } from "./lifetime-policy.ts";
 import { articleName, type Session } from "./record.ts";
 import type { Updated, UpdateWish } from "./update.ts";
 

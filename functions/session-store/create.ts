@@ -12,17 +12,17 @@
  */
 import { secretOf } from "../../shared/config/signatures.ts";
 import { attemptWrite } from "../../shared/kernel/attempts.ts";
-import { type CallerOperation, operationOf } from "../../shared/kernel/operation.ts";
+import { type CallerOperation, operationOf } from "../../shared/kernel/idempotency.ts";
 import { shortHash } from "../../shared/kernel/short-hash.ts";
-import { newToken, type SessionAccess, sealed, type UnknownSecret } from "./access.ts";
 import { type Fields, sizeBytes } from "./changes.ts";
+import { newToken, type SessionAccess, sealed, type UnknownSecret } from "./context.ts";
 import type { SessionCookie } from "./cookie.ts";
-import { removeAfterReply } from "./end.ts";
 import { roundedFields } from "./fields.ts";
-import { type ChosenLife, FIELDS_MAX, SESSION_BYTES_MAX } from "./policy.ts";
+import { type ChosenLife, FIELDS_MAX, SESSION_BYTES_MAX } from "./lifetime-policy.ts";
 import type { Lifetime } from "./record.ts";
 import { sendCreation } from "./redis/create-script.ts";
 import { userHashOf } from "./redis/keys.ts";
+import { removeAfterReply } from "./revoke.ts";
 import { type LegacyOwner, storedTenantOf, visibleTenants } from "./tenants.ts";
 import { createdToken } from "./tokens.ts";
 

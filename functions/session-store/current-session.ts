@@ -1,6 +1,6 @@
-import type { SessionAccess } from "./access.ts";
 import { type Cart, SessionCart } from "./cart.ts";
 import type { Change } from "./changes.ts";
+import type { SessionAccess } from "./context.ts";
 import {
   type CookieContext,
   forgetCookie,
@@ -8,10 +8,10 @@ import {
   type SessionCookie,
   setCookie,
 } from "./cookie.ts";
-import { type Ended, endSession } from "./end.ts";
 import { fieldJson } from "./fields.ts";
-import { answeringFailures, logReturned, refusalError } from "./http/middleware-refusals.ts";
+import { answeringFailures, logReturned, refusalError } from "./http/middleware-problems.ts";
 import { lifeMsOf, type Session } from "./record.ts";
+import { type Ended, endSession } from "./revoke.ts";
 import { ROTATION_REASONS, type Rotated, type RotationReason, rotateSession } from "./rotate.ts";
 import { type Updated, type UpdateWish, updateSession } from "./update.ts";
 

@@ -5,7 +5,7 @@ import {
   type SessionAccess,
   type Successor,
   successorCookie,
-} from "./access.ts";
+} from "./context.ts";
 import type { SessionCookie } from "./cookie.ts";
 import { lifeMsOf } from "./record.ts";
 import { type ListedSession, sendList } from "./redis/list-script.ts";

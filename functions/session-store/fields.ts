@@ -1,4 +1,4 @@
-import { roundedJson } from "../../shared/kernel/json/kept-numbers.ts";
+import { roundedJson } from "../../shared/kernel/json/lossless-numbers.ts";
 import { NAME, NAME_RULE } from "../../shared/kernel/name-rule.ts";
 import { isTooDeep, JSON_DEPTH_MAX } from "../http/request/json-depth.ts";
 import type { Fields } from "./changes.ts";

@@ -3,19 +3,19 @@
  * Sessions for your own Hono app: a middleware, and the routes of the service.
  */
 
-import type { Pattern } from "../http/any-app/pattern.ts";
-import { pattern } from "../http/mounted.ts";
+import type { Pattern } from "../http/hono/pattern-type.ts";
+import { pattern } from "../http/mountable-routes.ts";
 import { sessionStoreRoutes } from "./http/routes.ts";
 
-export type { Caller, MountOptions } from "../http/request/caller.ts";
-export type { SessionAccess } from "./access.ts";
+export type { Caller, MountOptions } from "../http/request/principal.ts";
+export { type SecondaryStorage, secondaryStorage } from "./better-auth-storage.ts";
 export type { Cart } from "./cart.ts";
+export type { SessionAccess } from "./context.ts";
 export type { CurrentSession } from "./current-session.ts";
 export { signIn } from "./http/patching-sign-in.ts";
 export { signInOrThrow } from "./http/sign-in.ts";
 export type { SignIn } from "./http/sign-in-options.ts";
 export { type SessionOptions, type SessionVariables, session } from "./middleware.ts";
-export { type SecondaryStorage, secondaryStorage } from "./secondary-storage.ts";
 
 /**
  * The routes that create, read and change sessions. Browsers call most of them with their cookie, your backend the others.

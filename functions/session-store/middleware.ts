@@ -3,15 +3,15 @@
  * Sessions for the routes of any Hono app: `session()` reads and stores them, `signInOrThrow()` creates one.
  */
 import type { Context, Env, MiddlewareHandler, Next } from "hono";
-import type { AnyEnv } from "../http/any-app/any-env.ts";
-import { checkCallbacks } from "../http/any-app/check-callbacks.ts";
-import { joinHeaders } from "../http/any-app/own-response.ts";
-import { watched } from "../http/any-app/watched.ts";
-import type { SessionAccess } from "./access.ts";
+import type { AnyEnv } from "../http/hono/any-env.ts";
+import { checkCallbacks } from "../http/hono/check-callbacks.ts";
+import { watched } from "../http/hono/monitoring-hook.ts";
+import { joinHeaders } from "../http/hono/raw-response-headers.ts";
+import type { SessionAccess } from "./context.ts";
 import { setCookie } from "./cookie.ts";
 import { CurrentSession } from "./current-session.ts";
-import { envAccess } from "./http/env-access.ts";
-import { refuseAfter, refuseBefore } from "./http/middleware-refusals.ts";
+import { envAccess } from "./http/env-context.ts";
+import { refuseAfter, refuseBefore } from "./http/middleware-problems.ts";
 import {
   admittedOrigins,
   cookieContextOf,
@@ -95,7 +95,7 @@ const readWith = new WeakMap<Context, unknown>();
  * |---|---|
  * | 401 `no_session` | there is no valid session (but see `optional` and `onNoSession`), or it ended while the route ran |
  * | 403 `bad_origin` | the request may change something, and its `Origin` is not one of this app |
- * | 409 `too_many_fields`, 413 `too_large` | the changes exceed a limit of `policy.ts`; none is stored |
+ * | 409 `too_many_fields`, 413 `too_large` | the changes exceed a limit of `lifetime-policy.ts`; none is stored |
  * | 503 `store_unavailable` | Redis does not answer; nobody is signed out by that |
  *
  * @example

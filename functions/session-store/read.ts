@@ -1,5 +1,5 @@
 import { attemptRead } from "../../shared/kernel/attempts.ts";
-import { type NoSession, type SessionAccess, type Successor, successorCookie } from "./access.ts";
+import { type NoSession, type SessionAccess, type Successor, successorCookie } from "./context.ts";
 import type { SessionCookie } from "./cookie.ts";
 import { lifeMsOf, type Session } from "./record.ts";
 import { sendRead } from "./redis/read-script.ts";

@@ -21,7 +21,7 @@ import {
   sealed,
   successorCookie,
   type UnknownSecret,
-} from "./access.ts";
+} from "./context.ts";
 import type { SessionCookie } from "./cookie.ts";
 import { type Lifetime, lifeMsOf } from "./record.ts";
 import { sendRotation } from "./redis/rotate-script.ts";

@@ -5,7 +5,7 @@
  * Earlier versions of `signIn` stored sessions without a tenant under `app`, where they cannot be told from those of a real
  * tenant with that name. These legacy sessions stay valid for up to 400 days, and no new ones join them.
  */
-import { MAIN_TENANT } from "../../shared/config/callers.ts";
+import { MAIN_TENANT } from "../../shared/config/scopes-and-tenants.ts";
 
 export const LEGACY_TENANT = "app";
 

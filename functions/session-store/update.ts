@@ -11,11 +11,11 @@
  *    first answer, also when that was a refusal.
  */
 import { attemptWrite } from "../../shared/kernel/attempts.ts";
-import { roundedJson } from "../../shared/kernel/json/kept-numbers.ts";
-import { type CallerOperation, operationOf } from "../../shared/kernel/operation.ts";
+import { type CallerOperation, operationOf } from "../../shared/kernel/idempotency.ts";
+import { roundedJson } from "../../shared/kernel/json/lossless-numbers.ts";
 import { shortHash } from "../../shared/kernel/short-hash.ts";
-import { type NoSession, type SessionAccess, type Successor, successorCookie } from "./access.ts";
 import type { Change } from "./changes.ts";
+import { type NoSession, type SessionAccess, type Successor, successorCookie } from "./context.ts";
 import type { SessionCookie } from "./cookie.ts";
 import { sendUpdate, type UpdateAnswer } from "./redis/update-script.ts";
 

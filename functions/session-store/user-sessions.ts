@@ -4,21 +4,21 @@
  * password. Each call for one user takes one round trip.
  */
 import { attemptRead, attemptWrite } from "../../shared/kernel/attempts.ts";
-import { workerOperationId } from "../../shared/kernel/operation.ts";
+import { workerOperationId } from "../../shared/kernel/idempotency.ts";
 import { SCAN_START, scanKeys } from "../../shared/redis/scan.ts";
-import { type Look, SCAN_REQUESTS_MAX, scanPage } from "../http/key-value/until-found.ts";
-import type { SessionAccess } from "./access.ts";
+import { type Look, SCAN_REQUESTS_MAX, scanPage } from "../http/key-value/skip-empty-pages.ts";
+import type { SessionAccess } from "./context.ts";
 import { openSessions } from "./devices.ts";
-import { removeAfterReply } from "./end.ts";
-import { sessionKey, sessionKeys, userKeys } from "./redis/keys.ts";
-import type { ListedSession } from "./redis/list-script.ts";
 import {
   countOfUsers,
   ownersOf,
   sendEndAllOfUser,
   sendEndOfUser,
   sendListOfUser,
-} from "./redis/of-user-scripts.ts";
+} from "./redis/by-user-scripts.ts";
+import { sessionKey, sessionKeys, userKeys } from "./redis/keys.ts";
+import type { ListedSession } from "./redis/list-script.ts";
+import { removeAfterReply } from "./revoke.ts";
 
 export interface SessionUser {
   /** As stored: see `tenants.ts`. */

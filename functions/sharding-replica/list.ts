@@ -9,11 +9,11 @@
  * 2. One call looks at `LOOKS_MAX` keys at most, so no shard is busy with it for long.
  */
 import { SLOTS } from "../../shared/protocols/sharding-replica/slots.ts";
-import type { ShardingAccess } from "./access.ts";
-import { askShards, type ReadFrom, type Unanswered } from "./ask-shards.ts";
-import { findNames, type NameQuestion, type NamesReply } from "./redis/names.ts";
+import type { Session } from "./consistency-token.ts";
+import type { ShardingAccess } from "./context.ts";
+import { askShards, type ReadFrom, type Unanswered } from "./query-shards.ts";
+import { findNames, type NameQuestion, type NamesReply } from "./redis/list-keys.ts";
 import type { Member } from "./redis/records.ts";
-import type { Session } from "./session.ts";
 
 /** Where a page begins: with the members of a slot that come after one, or with the whole slot. */
 export interface Place {

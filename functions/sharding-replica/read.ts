@@ -4,10 +4,10 @@
  * differ.
  */
 import { timeOfStripe } from "../../shared/protocols/sharding-replica/sequence.ts";
-import type { ShardingAccess } from "./access.ts";
-import { type Answer, askShards, type ReadFrom, type Unanswered } from "./ask-shards.ts";
+import type { Session } from "./consistency-token.ts";
+import type { ShardingAccess } from "./context.ts";
+import { type Answer, askShards, type ReadFrom, type Unanswered } from "./query-shards.ts";
 import { type Member, readRecords, type ShardRead } from "./redis/records.ts";
-import type { Session } from "./session.ts";
 
 /** How many bytes of base64 values one reply of a database may have. */
 const REPLY_BYTES_MAX = 4 * 1024 * 1024;

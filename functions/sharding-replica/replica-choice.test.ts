@@ -1,9 +1,9 @@
 import { describe, it } from "vitest";
 import { boundedCache } from "../../shared/kernel/bounded-cache.ts";
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
-import { dice } from "../../shared/kernel/dice.ts";
+import { dice } from "../../shared/kernel/seeded-random.ts";
 import type { MappedShard } from "../../shared/protocols/sharding-replica/shard-map.ts";
-import { KNOWN_LOADS } from "./access.ts";
+import { KNOWN_LOADS } from "./context.ts";
 import { chooseReplica, measured } from "./replica-choice.ts";
 
 const shardOf = (replicas: readonly string[], primary: string | null = "p"): MappedShard => ({

@@ -5,7 +5,7 @@
  * choose the same replica at the same time.
  */
 import type { MappedShard } from "../../shared/protocols/sharding-replica/shard-map.ts";
-import type { ShardingAccess } from "./access.ts";
+import type { ShardingAccess } from "./context.ts";
 
 /** The weight of a new measurement in the moving average. */
 const WEIGHT = 0.2;

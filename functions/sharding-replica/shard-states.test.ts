@@ -3,7 +3,7 @@ import { memorySql } from "../../local/testing/memory-sql.ts";
 import { SEQUENCES_PER_MS } from "../../shared/protocols/sharding-replica/sequence.ts";
 import { NotConfigured } from "../http/problems/not-configured.ts";
 import { lagOf, shardStates } from "./shard-states.ts";
-import { createStand } from "./test/stand.ts";
+import { createStand } from "./test/fixture.ts";
 
 const NOW_MS = 1_000_000;
 const at = (agoMs: number) => (NOW_MS - agoMs) * SEQUENCES_PER_MS;

@@ -8,7 +8,7 @@ import type { MappedShard, ShardMap } from "../../shared/protocols/sharding-repl
 import type { RedisPort } from "../../shared/redis/port.ts";
 
 import { NotConfigured } from "../http/problems/not-configured.ts";
-import { keysOf, primaryOf, type ShardingAccess } from "./access.ts";
+import { keysOf, primaryOf, type ShardingAccess } from "./context.ts";
 import { lastSequences } from "./redis/sequences.ts";
 
 export interface StoreState {

@@ -13,7 +13,11 @@
 import { attemptWrite, isCutShort } from "../../shared/kernel/attempts.ts";
 import { WRITE_EXPIRY_MARGIN_MS } from "../../shared/kernel/deadline.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
-import type { Op, Precondition, RecordWritten } from "../../shared/protocols/records/write.ts";
+import type {
+  Op,
+  Precondition,
+  RecordWritten,
+} from "../../shared/protocols/records/write-types.ts";
 import {
   type MappedShard,
   placeOf,
@@ -21,6 +25,7 @@ import {
   WRITE_ATTEMPT_MS_MAX,
 } from "../../shared/protocols/sharding-replica/shard-map.ts";
 import { stripeOf } from "../../shared/protocols/sharding-replica/slots.ts";
+import type { Session } from "./consistency-token.ts";
 import {
   currentMap,
   keysOf,
@@ -28,9 +33,8 @@ import {
   pauseBeforeMs,
   primaryOf,
   type ShardingAccess,
-} from "./access.ts";
+} from "./context.ts";
 import { type MemberWrite, type ShardWritten, writeRecords } from "./redis/records.ts";
-import type { Session } from "./session.ts";
 
 export interface Writes {
   readonly writes: readonly MemberWrite[];

@@ -6,12 +6,12 @@ import { join } from "node:path";
 import { Agent } from "undici";
 import { RunStoppedError, throwIfStopped } from "../../local/command/stop-signals.ts";
 import { OPERATIONS, type Operation, type Send } from "../../local/costs/operations.ts";
-import { sender } from "../../local/costs/sender.ts";
+import { sender } from "../../local/costs/send-operations.ts";
 import { PATTERNS, type PatternId } from "../../shared/patterns.ts";
-import { startOwnStack } from "../send/stack/own-stack.ts";
+import { startOwnStack } from "../runner/stack/own-stack.ts";
 import { bundleOf, type Stores, startWorker, type Version } from "./builds.ts";
-import { type Side, type Timing, timeInTurns } from "./turns.ts";
-import { isSuspect } from "./verdict.ts";
+import { type Side, type Timing, timeInTurns } from "./interleaved-timing.ts";
+import { isSuspect } from "./regression-check.ts";
 
 /** The bench cannot measure. The message says why. */
 export class BenchError extends Error {

@@ -6,11 +6,11 @@
 import { randomBytes } from "node:crypto";
 import { k6 } from "../../local/doctor/k6.ts";
 import type { StackFile } from "../../local/stack-file.ts";
-import { ascending, median, quantile } from "../numbers/quantile.ts";
 import type { DiscoveredJourney } from "../plan/discover.ts";
-import { runSession } from "../send/run-session.ts";
-import { controlStack } from "../send/stack/control-stack.ts";
-import { type Target, TargetError } from "../send/target.ts";
+import { runSession } from "../runner/run-session.ts";
+import { controlStack } from "../runner/stack/control-stack.ts";
+import { type Target, TargetError } from "../runner/target.ts";
+import { ascending, median, quantile } from "../statistics/quantile.ts";
 
 const SLOWER_MS = 200;
 const CLIENTS = 2;

@@ -5,7 +5,7 @@
  */
 import { boardCalls, type Call } from "../../shared/client/objects/calls.ts";
 import type { JourneyMeta } from "../protocol/journey-meta.ts";
-import type { Finding, Observation } from "../protocol/lines.ts";
+import type { Finding, Observation } from "../protocol/k6-output.ts";
 import type { Client } from "./lib/client.ts";
 import {
   type Fields,

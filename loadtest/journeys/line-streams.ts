@@ -7,7 +7,7 @@
 import exec from "k6/execution";
 import { groupCalls, topicCalls } from "../../shared/client/objects/calls.ts";
 import type { JourneyMeta } from "../protocol/journey-meta.ts";
-import type { Observation } from "../protocol/lines.ts";
+import type { Observation } from "../protocol/k6-output.ts";
 import type { Client } from "./lib/client.ts";
 import { finding, isObject, judged, listIn, require } from "./lib/expect.ts";
 import { defineJourney, type FinishedRun, type Run } from "./lib/journey.ts";

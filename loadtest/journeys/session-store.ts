@@ -5,7 +5,7 @@
  */
 import { type Call, cartCalls, sessionCalls } from "../../shared/client/objects/calls.ts";
 import type { JourneyMeta } from "../protocol/journey-meta.ts";
-import type { Observation } from "../protocol/lines.ts";
+import type { Observation } from "../protocol/k6-output.ts";
 import type { Client, Reply } from "./lib/client.ts";
 import {
   type Fields,

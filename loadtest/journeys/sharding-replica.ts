@@ -14,7 +14,7 @@ import type { Client, Reply } from "./lib/client.ts";
 import { finding, isObject, listIn, range, require, wrongStatus } from "./lib/expect.ts";
 import { defineJourney, type Run } from "./lib/journey.ts";
 import { keyName } from "./lib/register-journey.ts";
-import { Sights } from "./models/sights.ts";
+import { Sights } from "./models/session-guarantees.ts";
 import { isValue, valueFor } from "./models/values.ts";
 
 export const meta = {

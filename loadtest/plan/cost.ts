@@ -4,8 +4,8 @@
  * from what each journey declares.
  */
 import { PRICES } from "../../local/costs/prices.ts";
-import { usdPerMillion } from "../numbers/price.ts";
 import type { JourneyMeta } from "../protocol/journey-meta.ts";
+import { usdPerMillion } from "../statistics/price.ts";
 
 /** A Durable Object works so long for a request at most. */
 const ANSWER_MS = 50;

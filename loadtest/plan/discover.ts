@@ -11,7 +11,7 @@ import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import * as z from "zod";
-import { CODE_EXTENSION, programPath } from "../../local/command/origin.ts";
+import { CODE_EXTENSION, programPath } from "../../local/command/install-location.ts";
 import { PATTERNS } from "../../shared/patterns.ts";
 import { CONSISTENCY_LEVELS, type JourneyMeta } from "../protocol/journey-meta.ts";
 

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { afterAll, describe, it, onTestFinished, vi } from "vitest";
 import { writeStackFile } from "../../local/stack-file.ts";
 import type { JourneyMeta } from "../protocol/journey-meta.ts";
-import { isLoopback, resolveTarget, TargetError } from "../send/target.ts";
+import { isLoopback, resolveTarget, TargetError } from "../runner/target.ts";
 import { estimateCost } from "./cost.ts";
 import { OptionError, parseTiers, readLabOptions } from "./options.ts";
 

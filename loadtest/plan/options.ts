@@ -9,8 +9,8 @@ import {
   type OptionSpec,
   readCommandLine,
 } from "../../local/command/command-line.ts";
-import { commandText, DATA_DIR, RESULTS_DIR } from "../../local/command/origin.ts";
-import { withArguments } from "../../local/command/typed-again.ts";
+import { commandText, DATA_DIR, RESULTS_DIR } from "../../local/command/install-location.ts";
+import { withArguments } from "../../local/command/suggest-command.ts";
 import { TIER_IDS, type TierId, VUS_MAX } from "../protocol/tiers.ts";
 import type { Run } from "../run-file/schema.ts";
 

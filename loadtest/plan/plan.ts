@@ -3,11 +3,12 @@
  * What a run sends. A session is one repeat of one pattern: a warm-up, one caller (`response`), more and more callers
  * (`capacity`), and constant rates below the capacity that was just found (`steady`).
  */
-import { highest, holdsLimit } from "../numbers/capacity.ts";
-import { singleLoad, sumOf } from "../numbers/load-numbers.ts";
+
 import type { Schedule } from "../protocol/tasks.ts";
 import { STEADY_PARTS, TIERS, type TierId, WORKING_PART } from "../protocol/tiers.ts";
 import type { Load, Run } from "../run-file/schema.ts";
+import { highest, holdsLimit } from "../statistics/capacity.ts";
+import { singleLoad, sumOf } from "../statistics/load-numbers.ts";
 import type { DiscoveredJourney } from "./discover.ts";
 import { type LabOptions, usualRepeats } from "./options.ts";
 

@@ -2,20 +2,20 @@
  * @module
  * The report as one HTML page. It contains no script and loads nothing from elsewhere.
  */
-import { type Guide, guideOfRun } from "../advise/guide.ts";
-import { summaryFiles } from "../advise/summary-files.ts";
+import { type Guide, guideOfRun } from "../recommendations/guide.ts";
+import { summaryFiles } from "../recommendations/summary-files.ts";
 import type { Run } from "../run-file/schema.ts";
 import { chartsOf } from "./charts/charts.ts";
 import type { Chart } from "./charts/draw.ts";
 import { chartFile, figure } from "./figures.ts";
 import { element, type Markup, trusted } from "./markup.ts";
 import { pageCss } from "./page-css.ts";
-import { articleSection, chartsNote } from "./sections/article.ts";
+import { articleSection, chartsNote } from "./sections/article-comparison.ts";
 import { comparisonSection } from "./sections/comparison.ts";
-import { firstScreen } from "./sections/first-screen.ts";
 import { guideSections } from "./sections/guide.ts";
 import { machineSection } from "./sections/machine.ts";
 import { numbersSections } from "./sections/numbers.ts";
+import { firstScreen } from "./sections/summary.ts";
 import { section } from "./sections/table.ts";
 import {
   discardedSection,

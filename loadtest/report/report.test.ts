@@ -10,11 +10,11 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, it } from "vitest";
-import { RESULTS_DIR, ROOT } from "../../local/command/origin.ts";
+import { RESULTS_DIR, ROOT } from "../../local/command/install-location.ts";
 import { PATTERNS } from "../../shared/patterns.ts";
-import { JOBS } from "../advise/jobs.ts";
-import { limitText } from "../numbers/format.ts";
+import { JOBS } from "../recommendations/use-cases.ts";
 import { readRun, writeRun } from "../run-file/store.ts";
+import { limitText } from "../statistics/format.ts";
 import { syntheticRun } from "../test/synthetic-run.ts";
 import { element, escaped } from "./markup.ts";
 import { report } from "./page.ts";

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import fc from "fast-check";
 import { afterAll, describe, it } from "vitest";
-import { resultsOf } from "../numbers/results.ts";
+import { resultsOf } from "../statistics/results.ts";
 import { syntheticRun } from "../test/synthetic-run.ts";
 import { fromColumns, type MeasuredRequest, toColumns } from "./requests.ts";
 import { parseRun, RunFileError, readRun, writeRun } from "./store.ts";

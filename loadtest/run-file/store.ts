@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import * as z from "zod";
-import { commandText } from "../../local/command/origin.ts";
+import { commandText } from "../../local/command/install-location.ts";
 import { readTextFile } from "../../local/command/text-file.ts";
 import { parseJson } from "../../shared/kernel/json/parse-json.ts";
 import { type Run, runSchema } from "./schema.ts";

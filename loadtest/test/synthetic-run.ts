@@ -3,7 +3,7 @@
  * Synthetic runs with random numbers, for tests of everything that is computed from a run. They are not measurements.
  */
 import { PATTERNS, type PatternId } from "../../shared/patterns.ts";
-import { judgeRun } from "../judge/judge.ts";
+import { judgeRun } from "../checks/check-session.ts";
 import { hash32, randomStream } from "../protocol/random.ts";
 import { TIERS, type TierId } from "../protocol/tiers.ts";
 import { type Load, RUN_FORMAT, RUN_VERSION, type Run, type Session } from "../run-file/schema.ts";

@@ -1,7 +1,7 @@
 import { describe, inject, it, onTestFinished } from "vitest";
 import { API_KEY, startDeployments } from "../../local/testing/lock-deployments.ts";
 import { runLockTraffic } from "./clients/lock-traffic.ts";
-import { Tally } from "./tally.ts";
+import { Tally } from "./run-totals.ts";
 
 /** Locks that are granted between two faults. */
 const GRANTS = 15;

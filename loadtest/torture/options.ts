@@ -7,13 +7,13 @@ import {
   type OptionSpec,
   readCommandLine,
 } from "../../local/command/command-line.ts";
-import { commandText } from "../../local/command/origin.ts";
+import { commandText } from "../../local/command/install-location.ts";
 import { ISOLATES_MAX } from "../../local/supervisor/ports.ts";
 import { allRedis, topology } from "../../local/supervisor/topology.ts";
 import { PATTERNS } from "../../shared/patterns.ts";
 import { OptionError } from "../plan/options.ts";
 import { FAULT_KINDS, FAULTS, type FaultKind } from "./faults/schedule.ts";
-import { KNOWN_PATTERNS, subjectOf } from "./subject.ts";
+import { KNOWN_PATTERNS, subjectOf } from "./testable-patterns.ts";
 
 const COMMAND = {
   usage: commandText("torture"),

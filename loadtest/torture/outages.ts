@@ -9,7 +9,7 @@ import * as z from "zod";
 import { parseJson } from "../../shared/kernel/json/parse-json.ts";
 import { PATTERNS } from "../../shared/patterns.ts";
 import { type Outage, outageSchema } from "../run-file/schema.ts";
-import { currentCommit } from "../send/fingerprint.ts";
+import { currentCommit } from "../runner/machine-info.ts";
 import { losesNode } from "./faults/schedule.ts";
 import { type TortureReport, verdictLine } from "./report.ts";
 

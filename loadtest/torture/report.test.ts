@@ -1,10 +1,10 @@
 import { describe, it } from "vitest";
 import type { StackFile } from "../../local/stack-file.ts";
-import type { Meaning } from "./clients/exchange.ts";
+import type { Meaning } from "./clients/http-mapping.ts";
 import { FaultLog } from "./faults/fault-log.ts";
 import { progressText, reportOf, reportText, violationPage } from "./report.ts";
 import type { TortureRun } from "./run-torture.ts";
-import { Tally } from "./tally.ts";
+import { Tally } from "./run-totals.ts";
 
 function runOf(
   fill: (tally: Tally) => void,

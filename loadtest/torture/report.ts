@@ -1,13 +1,13 @@
 /** @module The result of a run, as text for people and as data. */
-import { commandText } from "../../local/command/origin.ts";
-import { withArguments } from "../../local/command/typed-again.ts";
+import { commandText } from "../../local/command/install-location.ts";
+import { withArguments } from "../../local/command/suggest-command.ts";
 import { timelinePage } from "../../shared/histories/timeline.ts";
+import type { Conviction, Violation } from "./checks/check-key.ts";
 import type { LoggedFault } from "./faults/fault-log.ts";
 import { FAULTS, isOfNode } from "./faults/schedule.ts";
-import type { Conviction, Violation } from "./judge/judge-key.ts";
+import { asked, told } from "./format-calls.ts";
 import type { TortureRun } from "./run-torture.ts";
-import { subjectOf } from "./subject.ts";
-import { asked, told } from "./wording.ts";
+import { subjectOf } from "./testable-patterns.ts";
 
 export interface TortureReport {
   readonly pattern: string;

@@ -10,7 +10,7 @@ import { freeBases, type StartedStack, startStack } from "../../local/testing/st
 import { FAULT_KINDS, type FaultKind } from "./faults/schedule.ts";
 import { reportOf } from "./report.ts";
 import { runTorture, type TortureSettings } from "./run-torture.ts";
-import { subjectOf } from "./subject.ts";
+import { subjectOf } from "./testable-patterns.ts";
 
 const dataDir = mkdtempSync(join(tmpdir(), "torture-"));
 const program = join(import.meta.dirname, "test", "one-node-stack.ts");

@@ -6,15 +6,15 @@
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { StackFile } from "../../local/stack-file.ts";
-import { meaningOf, requestOf } from "./clients/exchange.ts";
+import { meaningOf, requestOf } from "./clients/http-mapping.ts";
 import { KeyClient, type KeyService } from "./clients/key-client.ts";
 import { runLockTraffic } from "./clients/lock-traffic.ts";
 import { runTraffic } from "./clients/traffic.ts";
 import { FaultLog } from "./faults/fault-log.ts";
 import { runNemesis } from "./faults/nemesis.ts";
 import { faultRounds, type ScheduleSettings } from "./faults/schedule.ts";
-import { isWhole, KNOWN_PATTERNS, subjectOf } from "./subject.ts";
-import { Tally } from "./tally.ts";
+import { Tally } from "./run-totals.ts";
+import { isWhole, KNOWN_PATTERNS, subjectOf } from "./testable-patterns.ts";
 
 export interface TortureSettings extends ScheduleSettings {
   readonly pattern: string;

@@ -5,7 +5,7 @@
  */
 import { parseArgs } from "node:util";
 import { askLoopbackDirectly } from "./shell-environment.ts";
-import { withArguments } from "./typed-again.ts";
+import { withArguments } from "./suggest-command.ts";
 
 interface OptionBase {
   readonly help: string;

@@ -5,7 +5,7 @@
  */
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
-import { DATA_DIR, ROOT } from "../command/origin.ts";
+import { DATA_DIR, ROOT } from "../command/install-location.ts";
 import { readStack } from "../stack-file.ts";
 import { writePrebuiltReference } from "./api-reference.ts";
 import { addFaults, buildConsole, FAULTS_VARIABLE, WORKER_ONLY_VARIABLE } from "./console-files.ts";

@@ -9,7 +9,7 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import sharp from "sharp";
-import { DATA_DIR, ROOT } from "../command/origin.ts";
+import { DATA_DIR, ROOT } from "../command/install-location.ts";
 import { readStack } from "../stack-file.ts";
 import { launchBrowser } from "../testing/browser.ts";
 

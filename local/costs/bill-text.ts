@@ -1,7 +1,7 @@
 /** @module A month as the command `costs` prints it, with every number that is needed to check it by hand. */
 import { LOGGED_ONE_IN } from "../../shared/config/log-sample.ts";
 import type { PatternId } from "../../shared/patterns.ts";
-import { pagePath } from "../command/origin.ts";
+import { pagePath } from "../command/install-location.ts";
 import { ALTERNATIVES } from "./alternatives.ts";
 import { type Account, type Bill, billOf, cheapest, freeRoom, type Line } from "./bill.ts";
 import type { Measured } from "./measure.ts";

@@ -4,7 +4,7 @@ import { PATTERNS } from "../../shared/patterns.ts";
 import { ALTERNATIVES } from "./alternatives.ts";
 import { type Bill, billOf, freeRoom } from "./bill.ts";
 import { billText } from "./bill-text.ts";
-import { pinnedCounts } from "./pinned-counts.ts";
+import { pinnedCounts } from "./recorded-counts.ts";
 import type { App } from "./usage.ts";
 
 const COUNTS = pinnedCounts();

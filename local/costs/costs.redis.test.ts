@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { describe, it } from "vitest";
 import { costsPageWith } from "./costs.ts";
 import { measureOperations } from "./measure.ts";
-import { pinnedCounts } from "./pinned-counts.ts";
+import { pinnedCounts } from "./recorded-counts.ts";
 
 describe("what an operation costs", () => {
   it("is what counts.json says; `npx node local/costs/costs.ts --update` writes it", async ({

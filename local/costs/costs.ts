@@ -8,10 +8,10 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { replaceOrThrow } from "../../shared/testing/program-edits.ts";
 import { readCommandLine } from "../command/command-line.ts";
-import { ROOT } from "../command/origin.ts";
+import { ROOT } from "../command/install-location.ts";
+import { adviceText, costsText, logsText } from "./docs-table.ts";
 import { type Measured, measureOperations } from "./measure.ts";
-import { COUNTS, pinnedCounts } from "./pinned-counts.ts";
-import { adviceText, costsText, logsText } from "./table.ts";
+import { COUNTS, pinnedCounts } from "./recorded-counts.ts";
 
 const block = (name: string) =>
   new RegExp(`(?<=<!-- ${name} -->\\n\\n).*?(?=\\n\\n<!-- end of ${name} -->)`, "s");

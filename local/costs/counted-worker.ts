@@ -9,10 +9,10 @@ import { join, resolve } from "node:path";
 import { build } from "esbuild";
 import { Redis } from "ioredis";
 import { hostWorker } from "../supervisor/worker/hosted-worker.ts";
-import { commandsSoFar } from "../testing/measured.ts";
 import { copyBundle } from "../testing/prepared-data.ts";
+import { commandsSoFar } from "../testing/store-costs.ts";
 import { startTestPostgres, startTestRedis } from "../testing/stores.ts";
-import { COUNTS_PATH, type ObjectCounts } from "./counting.ts";
+import { COUNTS_PATH, type ObjectCounts } from "./object-counters.ts";
 
 export const API_KEY = "costs";
 
@@ -94,11 +94,11 @@ export async function startCountedWorker(
   };
 }
 
-/** Bundles the Worker once more, with `counting.ts` around it. */
+/** Bundles the Worker once more, with `object-counters.ts` around it. */
 async function addCounting(bundleDir: string, isTimed: boolean): Promise<void> {
   const contents = `
     import * as deployed from "./index.js";
-    import { counting } from ${JSON.stringify(join(import.meta.dirname, "counting.ts"))};
+    import { counting } from ${JSON.stringify(join(import.meta.dirname, "object-counters.ts"))};
     import { timing } from ${JSON.stringify(join(import.meta.dirname, "object-time.ts"))};
     export * from "./index.js";
     const counted = counting(deployed.default, deployed);

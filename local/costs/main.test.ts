@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { describe, it } from "vitest";
-import { ROOT } from "../command/origin.ts";
+import { ROOT } from "../command/install-location.ts";
 
 const MAIN = join(import.meta.dirname, "main.ts");
 const run = promisify(execFile);

@@ -2,10 +2,10 @@
 import { createInterface } from "node:readline";
 import { PATTERNS, type PatternId } from "../../shared/patterns.ts";
 import { nearest, parseCommandLine, readCommandLine } from "../command/command-line.ts";
-import { commandText } from "../command/origin.ts";
-import { withArguments } from "../command/typed-again.ts";
+import { commandText } from "../command/install-location.ts";
+import { withArguments } from "../command/suggest-command.ts";
 import { billText } from "./bill-text.ts";
-import { pinnedCounts } from "./pinned-counts.ts";
+import { pinnedCounts } from "./recorded-counts.ts";
 
 const EXIT_USAGE = 2;
 const COUNT_MAX = 10_000_000_000;

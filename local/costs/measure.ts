@@ -8,7 +8,7 @@ import { getGlobalDispatcher } from "undici";
 import { PATTERNS, type PatternId } from "../../shared/patterns.ts";
 import { API_KEY, type CountedWorker, type Counts, startCountedWorker } from "./counted-worker.ts";
 import { OPERATIONS, type Operation, type Send } from "./operations.ts";
-import { sender } from "./sender.ts";
+import { sender } from "./send-operations.ts";
 
 export interface OperationCounts extends Counts {
   readonly workerRequests: number;

@@ -4,7 +4,7 @@
  * `TIMES_PATH`. An object is billed while it cannot hibernate: while a call of it runs, or a timer that it has set.
  */
 import { AsyncLocalStorage } from "node:async_hooks";
-import { methodsOf } from "./counting.ts";
+import { methodsOf } from "./object-counters.ts";
 
 export const TIMES_PATH = "/times-of-objects";
 

@@ -4,8 +4,8 @@
  * also asks the Upstash account for databases with read regions: a read in another region may be stale, which the
  * patterns must never see.
  */
-import { readStores } from "../../shared/config/stores.ts";
-import type { Problem } from "./deployment.ts";
+import { readStores } from "../../shared/config/redis-stores.ts";
+import type { Problem } from "./preflight.ts";
 
 export interface RedisDatabase {
   /** For people: `REDIS_NODES node-1`. */
@@ -17,7 +17,7 @@ export interface RedisDatabase {
 const TIMEOUT_MS = 5000;
 const ACCOUNT_API_URL = "https://api.upstash.com";
 
-/** Every Redis that the values name. Malformed values are skipped here; `deployment.ts` reports them. */
+/** Every Redis that the values name. Malformed values are skipped here; `preflight.ts` reports them. */
 export function redisDatabases(values: Readonly<Record<string, string>>): readonly RedisDatabase[] {
   const { redis, redisNodes, redisShards } = readStores(values);
   return [

@@ -5,7 +5,7 @@ import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { delimiter, join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
-import { IS_PACKAGE } from "../command/origin.ts";
+import { IS_PACKAGE } from "../command/install-location.ts";
 
 export interface WorkerConfig {
   readonly name: string;

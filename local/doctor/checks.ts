@@ -1,9 +1,9 @@
 /** @module Checks this machine for everything that the stack, the tests and the lab need. */
 import { accessSync, constants, existsSync, statfsSync } from "node:fs";
 import { dirname } from "node:path";
-import { commandText } from "../command/origin.ts";
-import { withArguments } from "../command/typed-again.ts";
-import { NODE_MIN } from "../package/parts.ts";
+import { commandText } from "../command/install-location.ts";
+import { withArguments } from "../command/suggest-command.ts";
+import { NODE_MIN } from "../package/on-demand-dependencies.ts";
 import { readStack } from "../stack-file.ts";
 import { basesProblem, type PortBases, takenPorts, takenPortsAdvice } from "../supervisor/ports.ts";
 import { portUses } from "../supervisor/topology.ts";

@@ -7,7 +7,7 @@ import { execFile, spawn } from "node:child_process";
 import { mkdirSync } from "node:fs";
 import { join, relative } from "node:path";
 import { promisify } from "node:util";
-import { TOOLS_DIR } from "../command/origin.ts";
+import { TOOLS_DIR } from "../command/install-location.ts";
 import { RunStoppedError, throwIfStopped } from "../command/stop-signals.ts";
 import { findProgram, isAtLeast, programVersion } from "./programs.ts";
 

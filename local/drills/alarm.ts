@@ -11,13 +11,13 @@ import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseEnv } from "node:util";
 import { readCommandLine } from "../command/command-line.ts";
-import { ROOT } from "../command/origin.ts";
+import { ROOT } from "../command/install-location.ts";
 import type { StackFile } from "../stack-file.ts";
 import { spawnStack } from "../supervisor/spawned-stack.ts";
 import { type HostedWorker, hostWorker } from "../supervisor/worker/hosted-worker.ts";
 import { devVarsOf } from "../supervisor/worker/worker-bindings.ts";
 import { bundleWorker } from "../supervisor/worker/worker-bundle.ts";
-import { Customers, type Use } from "./customers.ts";
+import { Customers, type Use } from "./background-traffic.ts";
 import { FAULTS, type Fault, hiccup, type Scene } from "./faults.ts";
 import { dashboardQueries, type Prometheus, startPrometheus } from "./prometheus.ts";
 

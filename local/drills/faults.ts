@@ -2,7 +2,7 @@
 import { Redis } from "ioredis";
 import type { StackFile } from "../stack-file.ts";
 import { callControl, callSql } from "../testing/stack-calls.ts";
-import type { Customers, Use } from "./customers.ts";
+import type { Customers, Use } from "./background-traffic.ts";
 
 type Bindings = Readonly<Record<string, string>>;
 

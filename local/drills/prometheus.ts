@@ -4,8 +4,8 @@ import { once } from "node:events";
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { ROOT } from "../command/origin.ts";
-import { endWithThisProcess, STOP_SIGNAL } from "../supervisor/processes/end-with-parent.ts";
+import { ROOT } from "../command/install-location.ts";
+import { endWithThisProcess, STOP_SIGNAL } from "../supervisor/processes/exit-with-parent.ts";
 
 const SHIPPED = join(ROOT, "docs", "monitoring");
 const START_MS = 60_000;

@@ -10,7 +10,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { constants } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
-import { endWithThisProcess } from "../supervisor/processes/end-with-parent.ts";
+import { endWithThisProcess } from "../supervisor/processes/exit-with-parent.ts";
 import { groupOf, signal, startedWith } from "../supervisor/processes/process-identity.ts";
 
 const GRACE_MS = 5000;

@@ -12,7 +12,7 @@ import { copyPostgresTemplate, temporaryPostgresFolder } from "./test/temporary-
 
 /** Only Linux has more than one loopback address. */
 const HOST = process.platform === "linux" ? "127.0.0.2" : "localhost";
-const ALONE = join(import.meta.dirname, "alone.ts");
+const ALONE = join(import.meta.dirname, "standalone.ts");
 
 describe("npm run postgres", () => {
   let data: string;

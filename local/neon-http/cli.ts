@@ -5,12 +5,12 @@
  */
 import { join, relative, resolve } from "node:path";
 import { readCommandLine } from "../command/command-line.ts";
-import { keptPassword } from "../command/kept-password.ts";
-import { commandText, DATA_DIR } from "../command/origin.ts";
+import { commandText, DATA_DIR } from "../command/install-location.ts";
+import { keptPassword } from "../command/saved-password.ts";
 import { onStopSignal } from "../command/stop-signals.ts";
-import { withArguments } from "../command/typed-again.ts";
-import { HOST_OPTION, type OpenHost, openHost } from "../supervisor/host.ts";
-import { whenLauncherGone } from "../supervisor/processes/end-with-parent.ts";
+import { withArguments } from "../command/suggest-command.ts";
+import { HOST_OPTION, type OpenHost, openHost } from "../supervisor/host-forwarding.ts";
+import { whenLauncherGone } from "../supervisor/processes/exit-with-parent.ts";
 import { plainHttpMark } from "../supervisor/worker/worker-bindings.ts";
 import { openBuiltIn } from "./built-in/open.ts";
 import { openPostgres } from "./postgres/database.ts";

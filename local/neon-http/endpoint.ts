@@ -15,8 +15,8 @@ import { type HttpReply, refuseConnection, replyWithFaults, send } from "../faul
 import type { FaultEngine } from "../faults/engine.ts";
 import type { SqlDatabase } from "./database.ts";
 import { ownError } from "./postgres/error.ts";
+import { ElementTypes } from "./wire/array-types.ts";
 import { namesIn, refusalOf } from "./wire/connection-string.ts";
-import { ElementTypes } from "./wire/element-types.ts";
 import { ArrayTextError } from "./wire/json-values.ts";
 import { labelOf, type Payload, PayloadError, readPayload } from "./wire/payload.ts";
 import { errorReply, proxyError, refusalReply, resultReply } from "./wire/reply.ts";

@@ -4,7 +4,7 @@ import {
   attachToSupervisor,
   failStart,
   tellSupervisor,
-} from "../supervisor/processes/child-side.ts";
+} from "../supervisor/processes/ipc-child.ts";
 import { type BuiltInAddress, reachBuiltIn } from "./built-in/database.ts";
 import type { SqlDatabase } from "./database.ts";
 import { openPostgres } from "./postgres/database.ts";

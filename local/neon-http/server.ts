@@ -9,9 +9,9 @@ import type { Duplex } from "node:stream";
 import type { FaultEngine } from "../faults/engine.ts";
 import type { SqlDatabase } from "./database.ts";
 import { type EndpointCounters, SqlEndpoint } from "./endpoint.ts";
-import { openPort } from "./front/port.ts";
-import { serveSession } from "./front/session.ts";
-import { acceptWebSockets } from "./front/web-socket.ts";
+import { openPort } from "./tcp-proxy/protocol-sniffer.ts";
+import { serveSession } from "./tcp-proxy/session.ts";
+import { acceptWebSockets } from "./tcp-proxy/web-socket.ts";
 
 /** Longer than clients keep an idle connection: they close it, and never write to one that closes. */
 const KEEP_ALIVE_MS = 75_000;

@@ -16,15 +16,15 @@ import { createHash } from "node:crypto";
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { replaceOrThrow } from "../../shared/testing/program-edits.ts";
-import { DATA_DIR, PROGRAMS, ROOT } from "../command/origin.ts";
+import { DATA_DIR, PROGRAMS, ROOT } from "../command/install-location.ts";
 import { buildConsole, SWAGGER_UI } from "../console/console-files.ts";
 import { REPORT_FILES } from "../supervisor/control/lab-report.ts";
 import { readSchema } from "../supervisor/schema.ts";
 import { bundleWorker } from "../supervisor/worker/worker-bundle.ts";
 import { COMMANDS, type PackageCommand } from "./commands.ts";
 import { compile, packagesOf } from "./compile.ts";
-import { type Build, PARTS } from "./parts.ts";
-import { writeParts } from "./parts-manifest.ts";
+import { writeParts } from "./dependency-manifests.ts";
+import { type Build, PARTS } from "./on-demand-dependencies.ts";
 
 /** The folder of the package; default: this project. */
 const [PACKAGE = ROOT] = process.argv.slice(2);

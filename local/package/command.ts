@@ -9,14 +9,14 @@ import { readFileSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { nearest } from "../command/command-line.ts";
-import { commandText, npxText, ROOT } from "../command/origin.ts";
+import { commandText, npxText, ROOT } from "../command/install-location.ts";
 import { STOP_SIGNALS, stopSignal } from "../command/stop-signals.ts";
-import { whenLauncherGone } from "../supervisor/processes/end-with-parent.ts";
-import { cacheDir } from "./cache.ts";
+import { whenLauncherGone } from "../supervisor/processes/exit-with-parent.ts";
+import { cacheDir } from "./cache-folder.ts";
 import { COMMANDS, type PackageCommand } from "./commands.ts";
-import { installedNode, installParts } from "./install.ts";
-import { isNewNode, type PartName, readBuild, usedMiniflare } from "./parts.ts";
-import { placeCode } from "./place-code.ts";
+import { placeCode } from "./copy-to-cache.ts";
+import { installedNode, installParts } from "./install-dependencies.ts";
+import { isNewNode, type PartName, readBuild, usedMiniflare } from "./on-demand-dependencies.ts";
 
 const EXIT_USAGE = 2;
 

@@ -1,5 +1,5 @@
 /** @module The commands of the package, and the modules that are their scripts in a checkout. */
-import type { PartName } from "./parts.ts";
+import type { PartName } from "./on-demand-dependencies.ts";
 
 export interface PackageCommand {
   readonly name: string;
@@ -36,13 +36,13 @@ export const COMMANDS: readonly PackageCommand[] = [
   },
   {
     name: "redis",
-    module: "local/redis-http/alone",
+    module: "local/redis-http/standalone",
     summary: "run Redis alone, for @upstash/redis",
     parts: ["redis"],
   },
   {
     name: "postgres",
-    module: "local/neon-http/alone",
+    module: "local/neon-http/standalone",
     summary: "run Postgres alone, for @neondatabase/serverless and every Postgres tool",
     parts: ["libraries", "postgres"],
   },
@@ -96,13 +96,13 @@ export const COMMANDS: readonly PackageCommand[] = [
   },
   {
     name: "export",
-    module: "local/copy/export",
+    module: "local/backup/export",
     summary: "copy a pattern into a file, or make a backup of everything",
     parts: ["libraries", "node"],
   },
   {
     name: "import",
-    module: "local/copy/import",
+    module: "local/backup/import",
     summary: "write a file into a pattern, or restore a backup",
     parts: ["libraries", "node"],
   },

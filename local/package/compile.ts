@@ -1,7 +1,7 @@
 /** @module Compiles the programs of the package's commands: each module that they import becomes one JavaScript file. */
 import { isBuiltin } from "node:module";
 import { build } from "tsdown";
-import { ROOT } from "../command/origin.ts";
+import { ROOT } from "../command/install-location.ts";
 
 /** The oldest Node that runs the command itself. */
 const TARGET = "node20";
@@ -39,7 +39,7 @@ export async function compile(entry: readonly string[], outDir: string): Promise
           found.set(fileName, [...imports, ...dynamicImports]);
           const [named] = /"[\w./-]*\.ts"/.exec(code) ?? [];
           if (named !== undefined && !NAMES_SOURCES.test(fileName)) {
-            throw new Error(`${fileName} names ${named}. Use programPath of origin.ts.`);
+            throw new Error(`${fileName} names ${named}. Use programPath of install-location.ts.`);
           }
         },
       },

@@ -5,8 +5,8 @@
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { ROOT } from "../command/origin.ts";
-import type { ApiDocument } from "./client-types.ts";
+import { ROOT } from "../command/install-location.ts";
+import type { ApiDocument } from "./generate-client-types.ts";
 import { objectTypes } from "./object-types.ts";
 
 /** A section of `docs/client.md`, and the types that belong to it. */
@@ -32,8 +32,8 @@ const SECTIONS: Readonly<Record<string, readonly string[]>> = {
 };
 
 const WRITTEN_BY_HAND = [
-  "objects/kv.ts",
-  "objects/values.ts",
+  "objects/create-kv.ts",
+  "objects/key-value.ts",
   "objects/watch.ts",
   "cached.ts",
   "with-lock.ts",

@@ -26,7 +26,7 @@ import {
   objectType,
   type Schema,
   typeOf,
-} from "./client-types.ts";
+} from "./generate-client-types.ts";
 
 /** By the name of their type. */
 const OBJECTS: Readonly<Record<string, Surface>> = {
@@ -69,8 +69,8 @@ export function objectTypes(document: ApiDocument, renew: string): string {
  * The methods of \`surface.ts\`, with the types of their endpoints. Not written by hand: \`${renew}\`
  */
 import type { JsonOf } from "../json-of.ts";
-import type { CallOptions } from "../typed-call.ts";
-import type { Definition } from "./defining.ts";
+import type { CallOptions } from "../call-types.ts";
+import type { Definition } from "./ensure-definition.ts";
 import type { Pages } from "./object-of.ts";
 
 ${[...objects, ...definitions].join("\n\n")}

@@ -17,12 +17,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { describe, it, onTestFinished } from "vitest";
-import { DATA_DIR, ROOT } from "../command/origin.ts";
+import { DATA_DIR, ROOT } from "../command/install-location.ts";
 import { readStack } from "../stack-file.ts";
 import { identify } from "../supervisor/processes/process-identity.ts";
 import { copyBundle } from "../testing/prepared-data.ts";
 import { freeBases } from "../testing/started-stack.ts";
-import { PARTS } from "./parts.ts";
+import { PARTS } from "./on-demand-dependencies.ts";
 import { machinePathsIn } from "./test/machine-paths.ts";
 import { expectWorkflowPasses } from "./test/workflow.ts";
 

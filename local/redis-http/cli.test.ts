@@ -65,7 +65,7 @@ describe("the command line of redis-http", () => {
     onTestFinished(() => rmSync(data, { recursive: true, force: true }));
     let token: string | undefined;
     for (const count of [1, 2]) {
-      const alone = join(import.meta.dirname, "alone.ts");
+      const alone = join(import.meta.dirname, "standalone.ts");
       const { child, printed, exit } = node(alone, "--data", data, "--http-port", "0");
       const url = await printed(/^UPSTASH_REDIS_REST_URL=(\S+)$/m);
       token ??= await printed(/^UPSTASH_REDIS_REST_TOKEN=(\S+)$/m);
@@ -88,7 +88,7 @@ describe("the command line of redis-http", () => {
     onTestFinished(() => rmSync(data, { recursive: true, force: true }));
     const npm = `process.env.npm_lifecycle_event = "redis";
       child_process.spawn(process.execPath, process.argv.slice(1), { stdio: "inherit" });`;
-    const alone = [join(import.meta.dirname, "alone.ts"), "--data", data, "--http-port", "0"];
+    const alone = [join(import.meta.dirname, "standalone.ts"), "--data", data, "--http-port", "0"];
     const { child, printed } = node("-e", npm, ...alone, "--host", HOST);
     const url = await printed(/^UPSTASH_REDIS_REST_URL=(\S+)$/m);
     const token = await printed(/^UPSTASH_REDIS_REST_TOKEN=(\S+)$/m);

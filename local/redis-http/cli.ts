@@ -5,14 +5,14 @@
 import { randomBytes } from "node:crypto";
 import { join, relative, resolve } from "node:path";
 import { readCommandLine } from "../command/command-line.ts";
-import { commandText, DATA_DIR } from "../command/origin.ts";
+import { commandText, DATA_DIR } from "../command/install-location.ts";
 import { onStopSignal } from "../command/stop-signals.ts";
-import { withArguments } from "../command/typed-again.ts";
+import { withArguments } from "../command/suggest-command.ts";
 import { ensureRedisServer } from "../doctor/redis-server.ts";
-import { HOST_OPTION, openHost } from "../supervisor/host.ts";
-import { whenLauncherGone } from "../supervisor/processes/end-with-parent.ts";
-import { type OwnRedis, startOwnRedis } from "./own-redis.ts";
+import { HOST_OPTION, openHost } from "../supervisor/host-forwarding.ts";
+import { whenLauncherGone } from "../supervisor/processes/exit-with-parent.ts";
 import { type RedisHttp, startRedisHttp } from "./server.ts";
+import { type OwnRedis, startOwnRedis } from "./standalone-redis.ts";
 
 const NODE = "redis";
 

@@ -3,7 +3,7 @@
  * Reads from `COMMAND` what this Redis says about its commands (in the format of Redis 7.0: name, arity, flags, first
  * key, last key, step, ACL categories), so that no list of commands has to be kept here.
  */
-import { isErrorReply, type Reply } from "./wire/reply.ts";
+import { isErrorReply, type Reply } from "./wire/reply-json.ts";
 
 export interface CommandInfo {
   readonly flags: ReadonlySet<string>;

@@ -6,11 +6,11 @@
  * 2. A transaction with a refused command is discarded as a whole before anything is sent.
  */
 import { type Command, runsScript } from "./command.ts";
-import { type Access, promotes, refusal } from "./refusal.ts";
+import { type Access, promotes, refusal } from "./command-filter.ts";
+import type { Store } from "./redis-connection.ts";
 import { ScriptTranslator } from "./scripts/script-translator.ts";
-import type { Translated } from "./scripts/translated.ts";
-import type { Store } from "./store.ts";
-import { type ErrorReply, isErrorReply, type Reply } from "./wire/reply.ts";
+import type { Translated } from "./scripts/translated-command.ts";
+import { type ErrorReply, isErrorReply, type Reply } from "./wire/reply-json.ts";
 import { decodeReply, isEncodedError } from "./wire/resp.ts";
 
 /** A promoted replica that is started again must not follow its old primary. */

@@ -11,14 +11,14 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo } from "node:net";
 import { type HttpReply, refuseConnection, replyWithFaults, send } from "../faults/apply.ts";
 import type { FaultEngine } from "../faults/engine.ts";
+import type { Access } from "./command-filter.ts";
 import { type Counters, Executor } from "./executor.ts";
-import type { Access } from "./refusal.ts";
-import type { Store } from "./store.ts";
-import { answer, refuse, storeFailure } from "./wire/answer.ts";
+import type { Store } from "./redis-connection.ts";
 import { BODY_MAX_BYTES, readBody } from "./wire/body.ts";
 import { serveEventStream } from "./wire/event-stream.ts";
+import { answer, refuse, storeFailure } from "./wire/http-response.ts";
 import { parseTarget, readClient } from "./wire/path-command.ts";
-import { errorJson } from "./wire/reply.ts";
+import { errorJson } from "./wire/reply-json.ts";
 import { labelOf, METHODS, readFormat, readToken, readWork, type Work } from "./wire/request.ts";
 
 /** Longer than any client keeps an idle connection, so that no request meets a closing one. */

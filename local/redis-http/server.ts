@@ -5,7 +5,7 @@
 import type { FaultEngine } from "../faults/engine.ts";
 import type { Counters } from "./executor.ts";
 import { NodeServer } from "./node-server.ts";
-import { type RedisAddress, Store } from "./store.ts";
+import { type RedisAddress, Store } from "./redis-connection.ts";
 
 const HOST = "127.0.0.1";
 /** A node whose Redis is not up by then starts all the same, and answers 503 until it is. */

@@ -5,7 +5,7 @@
  */
 import { resolve } from "node:path";
 import { readCommandLine } from "../command/command-line.ts";
-import { commandText, DATA_DIR } from "../command/origin.ts";
+import { commandText, DATA_DIR } from "../command/install-location.ts";
 import { stopSignal } from "../command/stop-signals.ts";
 import { readStack, type StackFile } from "../stack-file.ts";
 import { inspectDeployment } from "./deployment.ts";

@@ -1,5 +1,5 @@
 /** @module What `smoke` prints: the times, the distances, and what to do. It is safe to paste into a bug report. */
-import { commandText, pagePath } from "../command/origin.ts";
+import { commandText, pagePath } from "../command/install-location.ts";
 import type { Finding } from "./redis-probes.ts";
 import type { Outcome } from "./run-probes.ts";
 

@@ -10,9 +10,9 @@ import { afterAll, assert, beforeAll, describe, it, onTestFinished } from "vites
 import { createClient } from "../../shared/client/index.ts";
 import { PATTERNS } from "../../shared/patterns.ts";
 import { hostWorker } from "../supervisor/worker/hosted-worker.ts";
-import { commandsSoFar } from "../testing/measured.ts";
 import { copyBundle } from "../testing/prepared-data.ts";
 import { freeBases, type StartedStack, startStack } from "../testing/started-stack.ts";
+import { commandsSoFar } from "../testing/store-costs.ts";
 import { expectEqual, type Fixture } from "./checks/check.ts";
 import { inspectDeployment } from "./deployment.ts";
 import { NAME, PROBES, type Probe } from "./probes.ts";

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { describe, it, onTestFinished } from "vitest";
-import { ROOT } from "../command/origin.ts";
+import { ROOT } from "../command/install-location.ts";
 import { checkDataFolder } from "./data-folder.ts";
 import { tenantOf } from "./data-tenant.ts";
 import { loadSecrets } from "./secrets.ts";

@@ -1,7 +1,7 @@
 /** @module To which tenant the data of a folder belong, and so its API key. */
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { MAIN_TENANT } from "../../shared/config/callers.ts";
+import { MAIN_TENANT } from "../../shared/config/scopes-and-tenants.ts";
 
 /** Stacks of commit 60eb3bcd and earlier used it, and wrote it down nowhere. */
 const FORMER_TENANT = "local";

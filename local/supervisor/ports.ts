@@ -1,6 +1,6 @@
 /**
  * @module
- * Which port serves what. Everything listens on 127.0.0.1; `host.ts` adds other addresses. Two options decide all ports,
+ * Which port serves what. Everything listens on 127.0.0.1; `host-forwarding.ts` adds other addresses. Two options decide all ports,
  * so that several stacks can run side by side.
  * The Worker has `--port`, `wrangler dev` the port after it, further isolates the next two.
  *
@@ -13,7 +13,7 @@
  * | + 28 … 31 | replication relays, one a replica |
  */
 import { createServer } from "node:net";
-import { type TypedCommand, typedAgain } from "../command/typed-again.ts";
+import { type TypedCommand, typedAgain } from "../command/suggest-command.ts";
 
 export const REDIS_PORTS = 32;
 export const WORKER_PORTS = 4;

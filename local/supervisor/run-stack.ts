@@ -5,12 +5,12 @@
 import { cp, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { LOCALHOST } from "../../shared/config/origins.ts";
-import { DATA_DIR, IS_PACKAGE, makeDataDir, ROOT } from "../command/origin.ts";
+import { DATA_DIR, IS_PACKAGE, makeDataDir, ROOT } from "../command/install-location.ts";
 import { onStopSignal } from "../command/stop-signals.ts";
 import { addFaults, buildConsole, SWAGGER_UI } from "../console/console-files.ts";
 import { ensureRedisServer } from "../doctor/redis-server.ts";
-import { workerPlan } from "./node-plans.ts";
-import { whenLauncherGone } from "./processes/end-with-parent.ts";
+import { workerPlan } from "./node-processes.ts";
+import { whenLauncherGone } from "./processes/exit-with-parent.ts";
 import type { ProcessPlan } from "./processes/managed-process.ts";
 import { type StackOptions, serveStack } from "./stack.ts";
 import type { StackPlan } from "./stack-plan.ts";

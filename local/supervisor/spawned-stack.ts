@@ -1,11 +1,11 @@
 /** @module Runs `npm start` as a child process that ends with this one: for the lab and for tests. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
-import { programPath } from "../command/origin.ts";
+import { programPath } from "../command/install-location.ts";
 import { throwIfStopped } from "../command/stop-signals.ts";
 import { readStack, type StackFile } from "../stack-file.ts";
 import type { PortBases } from "./ports.ts";
-import { endWithThisProcess, STOP_SIGNAL } from "./processes/end-with-parent.ts";
+import { endWithThisProcess, STOP_SIGNAL } from "./processes/exit-with-parent.ts";
 
 const READY_TIMEOUT_MS = 120_000;
 const READY_POLL_MS = 25;

@@ -5,7 +5,7 @@
 import { join } from "node:path";
 import type { StackFile, StackRedis } from "../stack-file.ts";
 import { tenantOf } from "./data-tenant.ts";
-import { gatewayPlan, type NodePlanSettings, postgresPlans } from "./node-plans.ts";
+import { gatewayPlan, type NodePlanSettings, postgresPlans } from "./node-processes.ts";
 import { isolatePort, type PortBases } from "./ports.ts";
 import type { ProcessPlan, ProcessSnapshot } from "./processes/managed-process.ts";
 import { redisPlan } from "./redis-process.ts";

@@ -3,8 +3,7 @@
  * All processes of one stack: the order in which they start and stop, and what is done whenever one of them is replaced.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import { FaultBoard } from "./control/fault-board.ts";
-import { type RecordedProcess, removeRecord, writeRecord } from "./processes/leftovers.ts";
+import { FaultBoard } from "./control/active-faults.ts";
 import {
   ManagedProcess,
   type ProcessEvent,
@@ -12,6 +11,7 @@ import {
   type ProcessPlan,
   type ProcessSnapshot,
 } from "./processes/managed-process.ts";
+import { type RecordedProcess, removeRecord, writeRecord } from "./processes/orphans.ts";
 import { identify } from "./processes/process-identity.ts";
 import type { StackPlan } from "./stack-plan.ts";
 import { allRedis } from "./topology.ts";

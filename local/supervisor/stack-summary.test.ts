@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import type { StackFile } from "../stack-file.ts";
-import { pageKeyOf } from "./page-key.ts";
+import { pageKeyOf } from "./browser-api-key.ts";
 import { ownWorkerVariables, stackSummary } from "./stack-summary.ts";
 
 const FILE: StackFile = {

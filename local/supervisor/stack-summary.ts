@@ -1,8 +1,8 @@
 /** @module What a person reads when the stack is ready: what runs where, a call that works, how to stop it. */
 import { relative } from "node:path";
-import { MAIN_TENANT } from "../../shared/config/callers.ts";
+import { MAIN_TENANT } from "../../shared/config/scopes-and-tenants.ts";
 import type { StackFile, StackRedis } from "../stack-file.ts";
-import { pageKeyOf } from "./page-key.ts";
+import { pageKeyOf } from "./browser-api-key.ts";
 import { devVarsOf, LOOPBACK } from "./worker/worker-bindings.ts";
 
 export function stackSummary(told: {

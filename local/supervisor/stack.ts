@@ -8,14 +8,14 @@
  */
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
-import { commandText, DATA_DIR, RESULTS_DIR } from "../command/origin.ts";
-import type { TypedCommand } from "../command/typed-again.ts";
+import { commandText, DATA_DIR, RESULTS_DIR } from "../command/install-location.ts";
+import type { TypedCommand } from "../command/suggest-command.ts";
 import { removeStackFile, type StackFile, writeStackFile } from "../stack-file.ts";
 import { controlRoutes } from "./control/control-routes.ts";
 import { startControlServer } from "./control/control-server.ts";
-import { controlOrigins } from "./control/page-access.ts";
+import { controlOrigins } from "./control/cors.ts";
 import { checkDataFolder } from "./data-folder.ts";
-import { type OpenHost, openHost } from "./host.ts";
+import { type OpenHost, openHost } from "./host-forwarding.ts";
 import {
   basesProblem,
   controlPort,
@@ -24,8 +24,8 @@ import {
   takenPortsMessage,
 } from "./ports.ts";
 import { lockDataFolder } from "./processes/folder-lock.ts";
-import { endLeftovers } from "./processes/leftovers.ts";
 import type { ProcessPlan } from "./processes/managed-process.ts";
+import { endLeftovers } from "./processes/orphans.ts";
 import { isLinked } from "./redis-process.ts";
 import { applyLocalSchema } from "./schema.ts";
 import { describeStack, planStack, type StackPlan } from "./stack-plan.ts";

@@ -7,8 +7,8 @@ import { Redis, ReplyError } from "ioredis";
 import { Client } from "pg";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import type { PostgresPort, PostgresRow } from "../../shared/postgres/port.ts";
+import { refusalOf } from "../../shared/redis/classify-error.ts";
 import type { RedisArgument, RedisPort, RedisReply } from "../../shared/redis/port.ts";
-import { refusalOf } from "../../shared/redis/refusal.ts";
 import { isErrorResponse } from "../neon-http/postgres/error.ts";
 import { temporaryPostgres } from "../neon-http/test/temporary-postgres.ts";
 

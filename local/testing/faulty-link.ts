@@ -10,8 +10,8 @@
 import { setImmediate as turn } from "node:timers/promises";
 import type { Attempts } from "../../shared/kernel/attempts.ts";
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
-import { dice } from "../../shared/kernel/dice.ts";
 import { type Dependency, UpstreamError, type UpstreamFault } from "../../shared/kernel/errors.ts";
+import { dice } from "../../shared/kernel/seeded-random.ts";
 import { type After, after, type Clock, type Sleep } from "../../shared/kernel/time.ts";
 import type { PostgresPort } from "../../shared/postgres/port.ts";
 import type { RedisPort } from "../../shared/redis/port.ts";

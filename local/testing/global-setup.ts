@@ -5,7 +5,7 @@
  */
 import { createHash } from "node:crypto";
 import type { TestProject } from "vitest/node";
-import { CONTINUED_LISTS, partNames } from "../../shared/config/parts.ts";
+import { CONTINUED_LISTS, partNames } from "../../shared/config/split-variables.ts";
 import { startTestPostgres, startTestRedis } from "./stores.ts";
 
 /** The key that the Worker under test accepts, with every scope, for the tenant `test`. */

@@ -1,6 +1,6 @@
 import { describe, it, vi } from "vitest";
 import { withSubsetChecks } from "./lua-subset.ts";
-import { useDirectRedis } from "./use-stores.ts";
+import { useDirectRedis } from "./use-test-stores.ts";
 
 const redis = useDirectRedis();
 

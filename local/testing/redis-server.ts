@@ -8,7 +8,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { CLOUD_MACHINE } from "../command/shell-environment.ts";
-import { endWithThisProcess } from "../supervisor/processes/end-with-parent.ts";
+import { endWithThisProcess } from "../supervisor/processes/exit-with-parent.ts";
 import { reservePort } from "../supervisor/reserved-ports.ts";
 
 export interface RedisServer {

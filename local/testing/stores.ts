@@ -1,7 +1,7 @@
 /**
  * @module
  * A real Redis and a real Postgres behind the HTTP emulators, in this process. The global setup starts one pair for all
- * tests; tests that count requests or inject faults have their own (`use-stores.ts`).
+ * tests; tests that count requests or inject faults have their own (`use-test-stores.ts`).
  */
 import { randomBytes } from "node:crypto";
 import { FaultEngine } from "../faults/engine.ts";

@@ -7,7 +7,7 @@ import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import type { Outcome } from "../../shared/kernel/errors.ts";
 import type { RedisPort } from "../../shared/redis/port.ts";
 import { FaultyLink, TIMEOUT_MS } from "./faulty-link.ts";
-import { useBareRedis } from "./use-stores.ts";
+import { useBareRedis } from "./use-test-stores.ts";
 
 export interface WriteDriver {
   /** Sets the pattern up for one test, so that its writes go through `link`. `redis` is the bare store. */

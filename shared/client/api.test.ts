@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
 import { createApp } from "../../functions/app.ts";
 import { createDepsFor } from "../../functions/runtime/deps.ts";
-import { type ApiDocument, clientTypes } from "../../local/package/client-types.ts";
+import { type ApiDocument, clientTypes } from "../../local/package/generate-client-types.ts";
 import { llmsText } from "../../local/package/llms-text.ts";
 import { objectTypes } from "../../local/package/object-types.ts";
 import { isRaw, isRead, isRepeatable, isStream, takesKey } from "./routes.ts";

@@ -4,10 +4,11 @@
  *
  * The callers of one process do not share a load by themselves: only the service knows what was forgotten since it began.
  */
-import { CACHED_MS, FORGOTTEN_MAX } from "./bounds.ts";
+
+import type { CallOptions, TypedCall } from "./call-types.ts";
 import type { JsonOf } from "./json-of.ts";
+import { CACHED_MS, FORGOTTEN_MAX } from "./limits.ts";
 import { type Problem, Refused } from "./problem.ts";
-import type { CallOptions, TypedCall } from "./typed-call.ts";
 
 /** `deadlineMs` is for each request to the service, and `signal` for the first one. Only `load` knows how to stop itself. */
 export interface CachedOptions extends CallOptions {

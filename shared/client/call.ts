@@ -9,19 +9,19 @@
  * 3. Once a copy may have taken effect, a later refusal does not mean `not_applied`.
  */
 
-import { type Answer, noAnswer, readAnswer } from "./answer.ts";
+import { backoffMs, exchange, type Fetch, type Patience, pause } from "./abortable.ts";
+import { badHeader, headerProblem } from "./header-check.ts";
 import {
   ATTEMPT_MS_FIRST,
   ATTEMPTS_MAX,
   DEADLINE_MS_MAX,
   SERVICE_MS_MAX,
   TRAVEL_MS,
-} from "./bounds.ts";
-import { badHeader, headerProblem } from "./header-check.ts";
+} from "./limits.ts";
 import type { Problem } from "./problem.ts";
 import { type ApiRequest, type Input, requestOf } from "./request.ts";
+import { type Answer, noAnswer, readAnswer } from "./response.ts";
 import { isRead, isRepeatable, isStream, type Route } from "./routes.ts";
-import { backoffMs, exchange, type Fetch, type Patience, pause } from "./waiting.ts";
 
 export interface Service {
   /** Without a slash at the end. */

@@ -2,15 +2,16 @@
  * @module
  * Makes the client of a running service: the objects, and `request` for every operation.
  */
-import { DEADLINE_MS } from "./bounds.ts";
+
+import type { Fetch } from "./abortable.ts";
 import { call } from "./call.ts";
+import type { TypedCall } from "./call-types.ts";
 import { type ConsumeWish, consume } from "./consumer/consume.ts";
-import type { Work } from "./consumer/consumer.ts";
-import { type Kv, kvOf } from "./objects/kv.ts";
+import type { Work } from "./consumer/poll-loop.ts";
+import type { newStandIn } from "./heartbeat-thread.ts";
+import { DEADLINE_MS } from "./limits.ts";
+import { type Kv, kvOf } from "./objects/create-kv.ts";
 import { clock, fetch as globalFetch, random } from "./platform.ts";
-import type { newStandIn } from "./stand-in.ts";
-import type { TypedCall } from "./typed-call.ts";
-import type { Fetch } from "./waiting.ts";
 import { type ClientLockWish, type HeldLock, withLock } from "./with-lock.ts";
 
 export interface ClientOptions {

@@ -4,7 +4,7 @@
  * header as for a network failure, so such a request would be retried, and end with `no_answer` and an unknown outcome.
  * The service checks what each header means.
  */
-import { HEADER_CHARACTERS_MAX } from "./bounds.ts";
+import { HEADER_CHARACTERS_MAX } from "./limits.ts";
 import type { Problem } from "./problem.ts";
 
 const NAME = /^[\w!#$%&'*+.^`|~-]+$/;

@@ -3,7 +3,7 @@
  * The typed client of a running service.
  */
 import { type Client, type ClientOptions, clientOf } from "./client.ts";
-import { newStandIn } from "./stand-in.ts";
+import { newStandIn } from "./heartbeat-thread.ts";
 
 export * from "./browser.ts";
 

@@ -3,8 +3,11 @@
  * Work under a lock, for callers of the lock service.
  */
 
+import { backoffMs, type Fetch, onAbort, type Patience, pause } from "./abortable.ts";
 import type { Operations } from "./api.ts";
-import { pauseHolding } from "./blocking.ts";
+import { badPath, call, type Service, send } from "./call.ts";
+import { pauseHolding } from "./event-loop-lag.ts";
+import type { StandIn } from "./heartbeat-thread.ts";
 import {
   ANSWER_MS_MIN,
   BEAT_MS_MIN,
@@ -13,14 +16,11 @@ import {
   LEASE_MS,
   LOCK_WAIT_MS,
   PATIENCE_MS,
-} from "./bounds.ts";
-import { badPath, call, type Service, send } from "./call.ts";
+} from "./limits.ts";
 import { newId } from "./new-id.ts";
 import { KvError, type Problem } from "./problem.ts";
 import { type Input, requestOf } from "./request.ts";
 import type { Route } from "./routes.ts";
-import type { StandIn } from "./stand-in.ts";
-import { backoffMs, type Fetch, onAbort, type Patience, pause } from "./waiting.ts";
 
 /**
  * Runs `work` while holding a lock, and returns what `work` returns.

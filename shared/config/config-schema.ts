@@ -3,9 +3,9 @@
  * The form of each binding. Callers see the messages, so they name the rule and never the value.
  */
 import * as z from "zod";
-import { isKeyScope, isMixed, type KeyScope, SCOPES } from "./callers.ts";
 import { isOrigin, originsIn } from "./origins.ts";
-import { Instance, isUniqueBy } from "./stores.ts";
+import { Instance, isUniqueBy } from "./redis-stores.ts";
+import { isKeyScope, isMixed, type KeyScope, SCOPES } from "./scopes-and-tenants.ts";
 
 const Sha256 = z
   .string("it must be text")

@@ -12,9 +12,8 @@
 
 import type * as z from "zod";
 import { ApiKeys, DatabaseUrl, Origins, SessionOrigins } from "./config-schema.ts";
-import { type LimitStoreChoice, readLimitStore } from "./limit-store.ts";
 import { allowsLanHttp } from "./origins.ts";
-import { SESSION_SECRETS, type SessionSecret } from "./session-secrets.ts";
+import { type LimitStoreChoice, readLimitStore } from "./rate-limit-store.ts";
 import {
   type Bindings,
   given,
@@ -25,8 +24,14 @@ import {
   type SettingFault,
   textListSetting,
   textSetting,
-} from "./setting.ts";
-import { type ReadStores, readStores, type StoresConfig, type StoresFaults } from "./stores.ts";
+} from "./read-binding.ts";
+import {
+  type ReadStores,
+  readStores,
+  type StoresConfig,
+  type StoresFaults,
+} from "./redis-stores.ts";
+import { SESSION_SECRETS, type SessionSecret } from "./session-secrets.ts";
 import { type Webhook, Webhooks } from "./webhooks.ts";
 
 /** Whether a deployment survives the loss of a Redis database: `replicated` needs both REDIS_NODES and REDIS_SHARDS. */

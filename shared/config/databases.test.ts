@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import { redisDatabases, storeNodes, storeShards } from "./databases.ts";
-import { readStores } from "./stores.ts";
+import { readStores } from "./redis-stores.ts";
 
 const DATABASE = { url: "https://eu1.upstash.io", token: "t0ken" };
 const MAIN = {

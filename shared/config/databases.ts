@@ -3,7 +3,7 @@
  * Which nodes and shards a deployment has, and in which Redis database each of them is. Without REDIS_NODES and
  * REDIS_SHARDS they are logical: they share the main database and have different keys.
  */
-import type { StoresConfig, StoresFaults } from "./stores.ts";
+import type { StoresConfig, StoresFaults } from "./redis-stores.ts";
 
 /** One Redis database. Health, faults and log lines use the same name for it. */
 export interface NamedDatabase {

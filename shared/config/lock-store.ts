@@ -3,7 +3,7 @@
  * Where distributed-lock stores its leases. They are always in the Durable Object of their space, and by default also in Redis
  * if there is one. `LOCK_STORE` makes the choice explicit.
  */
-import { type Bindings, type MalformedSetting, textRule, textSetting } from "./setting.ts";
+import { type Bindings, type MalformedSetting, textRule, textSetting } from "./read-binding.ts";
 
 const STORE = textRule({
   form: /^(?:redis|durable-objects)$/,

@@ -1,6 +1,6 @@
 /**
  * @module
- * The main Redis database of a deployment, and the prefix of its keys. Like `setting.ts` it does not import zod, because
+ * The main Redis database of a deployment, and the prefix of its keys. Like `read-binding.ts` it does not import zod, because
  * small Workers need nothing else.
  */
 
@@ -14,7 +14,7 @@ import {
   type TextForm,
   textRule,
   textSetting,
-} from "./setting.ts";
+} from "./read-binding.ts";
 
 /** Also the form of an id: it may stand in a path. */
 export const NAME_FORM: TextForm = { form: PLAIN_NAME, message: `it ${PLAIN_NAME_RULE}` };

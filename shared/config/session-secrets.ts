@@ -1,4 +1,4 @@
-import { type Rule, ruleOf } from "./setting.ts";
+import { type Rule, ruleOf } from "./read-binding.ts";
 
 export interface SessionSecret {
   readonly kid: string;

@@ -8,10 +8,10 @@ import {
   DELIVERIES_MAX,
   VISIBILITY_MS_MAX,
   VISIBILITY_MS_MIN,
-} from "../protocols/line-streams/bounds.ts";
+} from "../protocols/line-streams/limits.ts";
 import { isOnThisMachine } from "./origins.ts";
-import type { Rule } from "./setting.ts";
-import { Instance } from "./stores.ts";
+import type { Rule } from "./read-binding.ts";
+import { Instance } from "./redis-stores.ts";
 
 export interface ConsumerSettings {
   /** Calls at the same time, from 1 to 100. Default: 5. */

@@ -10,7 +10,7 @@ import {
   type Register,
   registerModel,
 } from "./register-model.ts";
-import { someOrderFits } from "./test/every-order.ts";
+import { someOrderFits } from "./test/brute-force.ts";
 import { simulate, workingCall } from "./test/simulated-register.ts";
 import { simulateStore, storeCall } from "./test/simulated-store.ts";
 

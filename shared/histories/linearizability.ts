@@ -17,7 +17,7 @@ import type { Operation } from "./history.ts";
 import type { Model } from "./model.ts";
 import { searchOrder } from "./search/order-search.ts";
 import { shrink } from "./shrink.ts";
-import type { Trace } from "./trace.ts";
+import type { Trace } from "./state-dependencies.ts";
 
 export type Verdict<Call, Answer> =
   | { readonly kind: "linearizable" }

@@ -1,4 +1,4 @@
-import type { Trace } from "./trace.ts";
+import type { Trace } from "./state-dependencies.ts";
 
 /** The sequential behaviour of one key: which answers are right if its calls come one after the other. */
 export interface Model<State, Call, Answer> {

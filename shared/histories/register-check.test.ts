@@ -6,7 +6,7 @@ import {
   type RegisterCall,
   type RegisterOperation,
 } from "./register-check.ts";
-import { someOrderFits } from "./test/every-order.ts";
+import { someOrderFits } from "./test/brute-force.ts";
 import { simulate, workingCall } from "./test/simulated-register.ts";
 
 /** `SEEDS=100000 npx vitest run shared/histories/register-check.test.ts` compares many more. */

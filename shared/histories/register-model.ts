@@ -8,7 +8,7 @@
  * - Each write has a version of its own. The version of a write whose reply was lost is unknown until a later answer shows it.
  */
 import type { Model } from "./model.ts";
-import type { Trace } from "./trace.ts";
+import type { Trace } from "./state-dependencies.ts";
 
 export type Condition =
   /** `If-None-Match: *` */

@@ -6,7 +6,7 @@
  * with every call that may have produced that state.
  */
 import { groupBy } from "./group-by.ts";
-import { foundAmong, type Trace } from "./trace.ts";
+import { foundAmong, type Trace } from "./state-dependencies.ts";
 
 /**
  * Removes operations as long as the rest is still wrong; keeps their order. Without any one of the remaining operations

@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import { attemptRead, READ_ATTEMPTS_MAX } from "./attempts.ts";
-import { failure, slowWorld, thrownBy } from "./test/slow-world.ts";
+import { failure, slowWorld, thrownBy } from "./test/manual-clock.ts";
 
 const LOST = failure("unreachable", "unknown");
 const OPEN = failure("circuit_open", "not_applied");

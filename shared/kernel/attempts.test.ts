@@ -9,7 +9,7 @@ import {
 } from "./attempts.ts";
 import { WRITE_EXPIRY_MARGIN_MS } from "./deadline.ts";
 import { UpstreamError } from "./errors.ts";
-import { DEADLINE_MS, failure, START_MS, slowWorld, thrownBy } from "./test/slow-world.ts";
+import { DEADLINE_MS, failure, START_MS, slowWorld, thrownBy } from "./test/manual-clock.ts";
 
 const EXPIRY_MS = START_MS + DEADLINE_MS - WRITE_EXPIRY_MARGIN_MS;
 

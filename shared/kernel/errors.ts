@@ -6,7 +6,7 @@ export type Dependency = "redis" | "postgres" | "durable-object";
  * - `timeout`: no answer within the time given to the attempt.
  * - `garbage`: an answer that does not follow the store's protocol.
  * - `refused`: the store answered with an error (out of memory, loading, read only, …).
- * - `circuit_open`: not sent, because the store has just failed too often (`breaker.ts`).
+ * - `circuit_open`: not sent, because the store has just failed too often (`circuit-breaker.ts`).
  */
 export type UpstreamFault = "unreachable" | "timeout" | "garbage" | "refused" | "circuit_open";
 

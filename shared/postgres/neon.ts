@@ -6,7 +6,7 @@
  * at `http://host:port/sql`. So is one that a local command has marked for `--host`; every other goes where the driver sends it.
  */
 import { NeonDbError, neon, neonConfig } from "@neondatabase/serverless";
-import { type Breaker, breaker } from "../kernel/breaker.ts";
+import { type Breaker, breaker } from "../kernel/circuit-breaker.ts";
 import type { Deadline } from "../kernel/deadline.ts";
 import {
   isSubrequestLimit,
@@ -15,10 +15,10 @@ import {
   UpstreamError,
   type UpstreamFault,
 } from "../kernel/errors.ts";
+import type { StoreTraffic } from "../kernel/store-call-counter.ts";
 import type { Clock } from "../kernel/time.ts";
-import type { StoreTraffic } from "../kernel/traffic.ts";
+import { refusalOf } from "./classify-error.ts";
 import type { PostgresPort, PostgresRow } from "./port.ts";
-import { refusalOf } from "./refusal.ts";
 
 /** Bound of one statement when its caller names none. */
 const STATEMENT_TIMEOUT_MS = 2_000;

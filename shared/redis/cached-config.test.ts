@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import { boundedCache } from "../kernel/bounded-cache.ts";
-import { slowWorld } from "../kernel/test/slow-world.ts";
+import { slowWorld } from "../kernel/test/manual-clock.ts";
 import { type CachedConfig, withConfig } from "./cached-config.ts";
 import type { RedisPort } from "./port.ts";
 import { MalformedReply } from "./reply.ts";

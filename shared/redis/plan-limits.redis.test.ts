@@ -1,9 +1,9 @@
 import { describe, it } from "vitest";
-import { useTestStores } from "../../local/testing/use-stores.ts";
+import { useTestStores } from "../../local/testing/use-test-stores.ts";
 import { type Attempts, attemptWrite, type WriteAttempt } from "../kernel/attempts.ts";
 import { deadlineAfter } from "../kernel/deadline.ts";
+import { storeTraffic } from "../kernel/store-call-counter.ts";
 import { sleep } from "../kernel/time.ts";
-import { storeTraffic } from "../kernel/traffic.ts";
 import { integer } from "./reply.ts";
 import { defineScript } from "./script.ts";
 import { upstashDatabase } from "./upstash.ts";

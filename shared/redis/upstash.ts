@@ -12,14 +12,14 @@
  * 2. A call ends at its bound. Its request is aborted there too, except that a store which has answered so far
  *    is asked without a signal (that costs a twelfth of a short call): its first request to hang keeps its
  *    connection until the work it belongs to ends.
- * 3. No command, value or store message leaves in an error: only the store's error code does (`refusal.ts`).
+ * 3. No command, value or store message leaves in an error: only the store's error code does (`classify-error.ts`).
  * 4. While the plan of the database allows no further commands, an isolate asks once a second, and each call says so.
  * 5. The primary of a database answers every call that does not say `mayBeBehind`. Its own replicas may answer plain reads,
  *    however far behind they are (Upstash docs, "Consistency"). The SDK's sync token would help against that within one
  *    isolate only: it is off.
  */
 import { errors, Redis } from "@upstash/redis/cloudflare";
-import { type Breaker, breaker } from "../kernel/breaker.ts";
+import { type Breaker, breaker } from "../kernel/circuit-breaker.ts";
 import type { Deadline } from "../kernel/deadline.ts";
 import {
   isSubrequestLimit,
@@ -28,12 +28,12 @@ import {
   UpstreamError,
   type UpstreamFault,
 } from "../kernel/errors.ts";
+import type { StoreTraffic } from "../kernel/store-call-counter.ts";
 import { after, type Clock } from "../kernel/time.ts";
-import type { StoreTraffic } from "../kernel/traffic.ts";
-import { within } from "../kernel/within.ts";
+import { within } from "../kernel/timeout.ts";
+import { MAX_REQUESTS, refusalOf } from "./classify-error.ts";
 import plainReadSource from "./plain-read.lua";
 import type { RedisArgument, RedisPort, RedisReply } from "./port.ts";
-import { MAX_REQUESTS, refusalOf } from "./refusal.ts";
 import { defineScript } from "./script.ts";
 
 export interface UpstashDatabase {

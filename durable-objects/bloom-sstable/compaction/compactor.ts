@@ -8,7 +8,7 @@ import { Corrupt } from "../corruption.ts";
 import type { Expiry } from "../expiry.ts";
 import { ALL_KEYS, type KeyRange } from "../key-range.ts";
 import type { RunningCompaction, StoreRows } from "../rows/store-rows.ts";
-import type { Shape } from "../shape.ts";
+import type { Shape } from "../size-settings.ts";
 import type { TableStorage } from "../storage/table-storage.ts";
 import type { StoreState } from "../store-state.ts";
 import { withoutExpired } from "../table/entry.ts";
@@ -26,7 +26,7 @@ import {
   withCompacted,
 } from "./levels.ts";
 import { merge, type Run } from "./merge.ts";
-import { runOfTables } from "./run-of-tables.ts";
+import { runOfTables } from "./table-iterator.ts";
 
 /** With how many tables of the next level one table may overlap: its next compaction must rewrite all of them. */
 const BELOW_MAX = 10;

@@ -8,7 +8,7 @@
  */
 import type { KeyRange } from "../key-range.ts";
 import { lowerBound } from "../lower-bound.ts";
-import type { Shape } from "../shape.ts";
+import type { Shape } from "../size-settings.ts";
 import type { TableMeta } from "../table/table.ts";
 
 export type Levels = readonly (readonly TableMeta[])[];

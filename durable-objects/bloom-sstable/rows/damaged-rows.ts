@@ -3,11 +3,11 @@
  * Finds damage in the SQLite rows beside the tables, says what it costs, and opens a store that damage keeps closed.
  */
 import type { CorruptPlace } from "../corruption.ts";
-import { unsealed } from "../table/seal.ts";
-import { emptyLogRow, type LogRow, readLogRow } from "./log-row.ts";
-import { isIntact } from "./sealed-text.ts";
+import { unsealed } from "../table/checksum.ts";
+import { isIntact } from "./checksummed-text.ts";
 import type { Sql } from "./sql.ts";
 import { forgetDamagedFacts, StoreRows } from "./store-rows.ts";
+import { emptyLogRow, type LogRow, readLogRow } from "./wal-row.ts";
 
 export function damagedRows(rows: StoreRows): readonly CorruptPlace[] {
   const inLog: CorruptPlace[] = [];

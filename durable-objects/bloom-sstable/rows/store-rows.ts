@@ -3,18 +3,18 @@
  * The SQLite rows of a store, beside its tables: the write-ahead log, the manifest with the list of tables, and
  * the progress of the background work. Each method changes all of its rows or none.
  */
-import type { KnownOp } from "../../../shared/protocols/records/judge.ts";
+import type { KnownOp } from "../../../shared/protocols/records/write-conditions.ts";
 import type { Levels, Whole } from "../compaction/levels.ts";
 import { Corrupt, type CorruptPlace } from "../corruption.ts";
 import type { KeyedEntry } from "../table/entry.ts";
 import type { TableMeta } from "../table/table.ts";
-import { FenceRows } from "./fence-rows.ts";
-import { type LogRow, readLogRow, sizeOfLogRow } from "./log-row.ts";
-import { type Copied, knownText, OpRows, opsIn } from "./op-rows.ts";
+import { isIntact, sealedText, unsealedText } from "./checksummed-text.ts";
+import { FenceRows } from "./fencing-token-rows.ts";
+import { type Copied, knownText, OpRows, opsIn } from "./idempotency-rows.ts";
+import type { TwinRows } from "./mirrored-rows.ts";
 import { pagedRows } from "./paged-rows.ts";
-import { isIntact, sealedText, unsealedText } from "./sealed-text.ts";
 import type { Sql } from "./sql.ts";
-import type { TwinRows } from "./twin-rows.ts";
+import { type LogRow, readLogRow, sizeOfLogRow } from "./wal-row.ts";
 
 /** A compaction that has started but is not finished. */
 export interface RunningCompaction {

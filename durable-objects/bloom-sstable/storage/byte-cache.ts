@@ -2,7 +2,7 @@
  * @module
  * A cache with a maximum size in bytes. The least recently used entry is removed first.
  */
-import type { Account, Holder } from "../write/ledger.ts";
+import type { Account, Holder } from "../write/isolate-memory.ts";
 
 export interface CacheCounts {
   readonly hits: number;

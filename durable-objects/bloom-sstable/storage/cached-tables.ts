@@ -10,7 +10,7 @@
 import { fromBase64, toBase64 } from "../../../shared/kernel/base64.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import type { RedisArgument, RedisPort, RedisReply } from "../../../shared/redis/port.ts";
-import { unsealed } from "../table/seal.ts";
+import { unsealed } from "../table/checksum.ts";
 import type { TableStorage } from "./table-storage.ts";
 
 const PART_BYTES_MAX = 16_384;

@@ -1,4 +1,4 @@
-import { joinedBytes } from "../../../shared/kernel/joined-bytes.ts";
+import { joinedBytes } from "../../../shared/kernel/concat-bytes.ts";
 import type { Sql } from "../rows/sql.ts";
 import type { TableStorage } from "./table-storage.ts";
 

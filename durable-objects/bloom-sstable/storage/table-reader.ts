@@ -8,8 +8,8 @@ import { Corrupt } from "../corruption.ts";
 import { lowerBound } from "../lower-bound.ts";
 import { findInBlock } from "../table/block.ts";
 import { mayContain } from "../table/bloom-filter.ts";
+import { unsealed } from "../table/checksum.ts";
 import type { Entry } from "../table/entry.ts";
-import { unsealed } from "../table/seal.ts";
 import {
   type BlockPlace,
   blockOf,
@@ -17,7 +17,7 @@ import {
   type TableIndex,
   type TableMeta,
 } from "../table/table.ts";
-import type { Account } from "../write/ledger.ts";
+import type { Account } from "../write/isolate-memory.ts";
 import { ByteCache, type CacheCounts } from "./byte-cache.ts";
 import type { TableStorage } from "./table-storage.ts";
 

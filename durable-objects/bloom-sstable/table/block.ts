@@ -5,12 +5,12 @@
  * can begin there (LevelDB, "table_format").
  *
  *     entry    common varint | rest varint | rest of the key | entry (`entry.ts`)
- *     block    entry ... | place of each restart uint32 ... | restarts uint32 | seal (`seal.ts`)
+ *     block    entry ... | place of each restart uint32 ... | restarts uint32 | seal (`checksum.ts`)
  */
 import { ByteReader } from "./byte-reader.ts";
 import { ByteWriter } from "./byte-writer.ts";
+import { sealed } from "./checksum.ts";
 import { type Entry, type KeyedEntry, readEntry, writeEntry } from "./entry.ts";
-import { sealed } from "./seal.ts";
 
 const RESTART_EVERY = 16;
 const UINT32_BYTES = 4;

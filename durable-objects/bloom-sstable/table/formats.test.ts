@@ -1,8 +1,8 @@
 import { describe, it } from "vitest";
-import { type LogRow, logRow, readLogRow } from "../rows/log-row.ts";
+import { type LogRow, logRow, readLogRow } from "../rows/wal-row.ts";
 import { entriesOfBlock } from "./block.ts";
+import { unsealed } from "./checksum.ts";
 import { type EntryContent, type KeyedEntry, LOST, Lost } from "./entry.ts";
-import { unsealed } from "./seal.ts";
 import { readIndex, TableWriter } from "./table.ts";
 
 /** What the version of commit 35b6d7b0 stored for `ENTRIES`, in hex. */

@@ -10,14 +10,14 @@
  * where the index begins. Each part has its own checksum, so damage affects only the keys of one block, and a damaged
  * filter only makes reads slower.
  */
-import { joinedBytes } from "../../../shared/kernel/joined-bytes.ts";
+import { joinedBytes } from "../../../shared/kernel/concat-bytes.ts";
 import { lowerBound } from "../lower-bound.ts";
 import { BlockWriter } from "./block.ts";
 import { bloomFilter } from "./bloom-filter.ts";
 import { ByteReader } from "./byte-reader.ts";
 import { ByteWriter } from "./byte-writer.ts";
+import { sealed } from "./checksum.ts";
 import { canExpire, type Entry, Lost } from "./entry.ts";
-import { sealed } from "./seal.ts";
 
 const VERSION = 1;
 const VERSION_WITH_LOST = 3;

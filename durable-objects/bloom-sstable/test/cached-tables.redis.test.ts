@@ -1,13 +1,13 @@
 import { beforeEach, it } from "vitest";
 import { nodeSql } from "../../../local/testing/node-sql.ts";
-import { useDirectRedis } from "../../../local/testing/use-stores.ts";
+import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { cachedTables } from "../storage/cached-tables.ts";
 import { sqliteTables } from "../storage/sqlite-tables.ts";
 import type { TableStorage } from "../storage/table-storage.ts";
 import { ByteWriter } from "../table/byte-writer.ts";
-import { sealed } from "../table/seal.ts";
+import { sealed } from "../table/checksum.ts";
 import { TestStore } from "./store.ts";
 
 const redis = useDirectRedis();

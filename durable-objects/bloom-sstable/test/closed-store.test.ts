@@ -1,13 +1,13 @@
 import { describe, it } from "vitest";
 import { nodeSql } from "../../../local/testing/node-sql.ts";
 import { Corrupt } from "../corruption.ts";
+import { unsealedText } from "../rows/checksummed-text.ts";
 import { leaveOutDamagedRows } from "../rows/damaged-rows.ts";
-import { unsealedText } from "../rows/sealed-text.ts";
 import type { Sql } from "../rows/sql.ts";
-import { SHAPE } from "../shape.ts";
+import { SHAPE } from "../size-settings.ts";
 import { ByteWriter } from "../table/byte-writer.ts";
+import { sealed, unsealed } from "../table/checksum.ts";
 import { crc32c } from "../table/crc32c.ts";
-import { sealed, unsealed } from "../table/seal.ts";
 import { answerOf, cellsOf, damage, filled, LOGGED } from "./filled-store.ts";
 import { TestStore } from "./store.ts";
 

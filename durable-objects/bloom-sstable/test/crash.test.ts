@@ -1,9 +1,9 @@
 import { describe, it } from "vitest";
 import { nodeSql } from "../../../local/testing/node-sql.ts";
-import { dice } from "../../../shared/kernel/dice.ts";
+import { dice } from "../../../shared/kernel/seeded-random.ts";
 import { Corrupt } from "../corruption.ts";
 import type { Sql } from "../rows/sql.ts";
-import { SHAPE, type Shape } from "../shape.ts";
+import { SHAPE, type Shape } from "../size-settings.ts";
 import { sqliteTables } from "../storage/sqlite-tables.ts";
 import type { TableStorage } from "../storage/table-storage.ts";
 import { TestStore } from "./store.ts";

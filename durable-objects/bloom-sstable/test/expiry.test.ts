@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
 import { nodeSql } from "../../../local/testing/node-sql.ts";
-import { dice } from "../../../shared/kernel/dice.ts";
-import { SHAPE, type Shape } from "../shape.ts";
+import { dice } from "../../../shared/kernel/seeded-random.ts";
+import { SHAPE, type Shape } from "../size-settings.ts";
 import { TestStore } from "./store.ts";
 
 const START_MS = 1_000_000;

@@ -1,6 +1,6 @@
 import { Corrupt } from "../corruption.ts";
 import type { Sql } from "../rows/sql.ts";
-import { SHAPE, type Shape } from "../shape.ts";
+import { SHAPE, type Shape } from "../size-settings.ts";
 import { TestStore } from "./store.ts";
 
 interface Cell {

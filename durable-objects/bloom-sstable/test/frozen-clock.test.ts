@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
 import { nodeSql } from "../../../local/testing/node-sql.ts";
-import { workForOneAlarm } from "../compaction/alarm-work.ts";
-import { SHAPE } from "../shape.ts";
+import { workForOneAlarm } from "../compaction/alarm-budget.ts";
+import { SHAPE } from "../size-settings.ts";
 import { sqliteTables } from "../storage/sqlite-tables.ts";
 import { TestStore } from "./store.ts";
 

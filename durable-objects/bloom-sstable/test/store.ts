@@ -1,13 +1,13 @@
-import type { Precondition } from "../../../shared/protocols/records/write.ts";
-import { GatherTime } from "../../gather-time.ts";
+import type { Precondition } from "../../../shared/protocols/records/write-types.ts";
+import { GatherTime } from "../../group-commit-window.ts";
 import { LsmStore } from "../lsm-store.ts";
 import type { Sql } from "../rows/sql.ts";
-import { SHAPE, type Shape } from "../shape.ts";
+import { SHAPE, type Shape } from "../size-settings.ts";
 import { sqliteTables } from "../storage/sqlite-tables.ts";
 import type { TableStorage } from "../storage/table-storage.ts";
-import type { StoreWritten } from "../store-write.ts";
 import { byteKey, textOfKey } from "../table/byte-key.ts";
-import { Ledger } from "../write/ledger.ts";
+import { Ledger } from "../write/isolate-memory.ts";
+import type { StoreWritten } from "../write-types.ts";
 
 const DEADLINE_MS = 2_000;
 const ENCODER = new TextEncoder();

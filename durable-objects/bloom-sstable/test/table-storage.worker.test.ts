@@ -1,7 +1,7 @@
 import { runInDurableObject } from "cloudflare:test";
 import { env } from "cloudflare:workers";
 import { describe, it } from "vitest";
-import { dice } from "../../../shared/kernel/dice.ts";
+import { dice } from "../../../shared/kernel/seeded-random.ts";
 import { objectSql } from "../rows/object-sql.ts";
 import { movedTables, r2Tables } from "../storage/r2-tables.ts";
 import { sqliteTables } from "../storage/sqlite-tables.ts";

@@ -4,17 +4,17 @@
  * and answers are lost. The recorded history must be that of one bank that serves one call after the other.
  */
 import { describe, it } from "vitest";
-import { findingSeeds, RUNS } from "../../../local/testing/finding-seeds.ts";
+import { findingSeeds, RUNS } from "../../../local/testing/bug-detection-rate.ts";
 import { nodeSql } from "../../../local/testing/node-sql.ts";
 import { History } from "../../../shared/histories/history.ts";
 import { checkLinearizable } from "../../../shared/histories/linearizability.ts";
 import type { Model } from "../../../shared/histories/model.ts";
-import { dice } from "../../../shared/kernel/dice.ts";
+import { dice } from "../../../shared/kernel/seeded-random.ts";
 import type { LsmStore } from "../lsm-store.ts";
 import type { Sql } from "../rows/sql.ts";
 import { sqliteTables } from "../storage/sqlite-tables.ts";
 import type { TableStorage } from "../storage/table-storage.ts";
-import type { BatchOperation, StoreBatch, StoreWritten } from "../store-write.ts";
+import type { BatchOperation, StoreBatch, StoreWritten } from "../write-types.ts";
 import { TestStore } from "./store.ts";
 
 const ACCOUNTS = ["a", "b", "c", "d"];

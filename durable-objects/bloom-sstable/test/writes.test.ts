@@ -1,12 +1,12 @@
 import { describe, it } from "vitest";
 import { nodeSql } from "../../../local/testing/node-sql.ts";
-import type { KnownOp } from "../../../shared/protocols/records/judge.ts";
-import { GatherTime } from "../../gather-time.ts";
+import type { KnownOp } from "../../../shared/protocols/records/write-conditions.ts";
+import { GatherTime } from "../../group-commit-window.ts";
 import { Corrupt } from "../corruption.ts";
 import { sqliteTables } from "../storage/sqlite-tables.ts";
-import type { StoreWrite } from "../store-write.ts";
-import { Ledger } from "../write/ledger.ts";
-import { RecentWrites } from "../write/recent-writes.ts";
+import { RecentWrites } from "../write/idempotency-cache.ts";
+import { Ledger } from "../write/isolate-memory.ts";
+import type { StoreWrite } from "../write-types.ts";
 import { TestStore } from "./store.ts";
 
 const START_MS = 1_000_000;

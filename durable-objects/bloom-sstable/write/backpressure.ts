@@ -8,10 +8,10 @@
  */
 import type { Sleep } from "../../../shared/kernel/time.ts";
 import type { StoreRows } from "../rows/store-rows.ts";
-import type { Shape } from "../shape.ts";
+import type { Shape } from "../size-settings.ts";
 import type { StoreState } from "../store-state.ts";
-import type { StoreWrite, StoreWritten } from "../store-write.ts";
-import type { Account } from "./ledger.ts";
+import type { StoreWrite, StoreWritten } from "../write-types.ts";
+import type { Account } from "./isolate-memory.ts";
 import { sizeOfEntry } from "./memtable.ts";
 
 /** With so many tables in level 0 writes are slowed down, and with so many they are rejected. */

@@ -10,18 +10,18 @@ import {
   judge,
   type KnownOp,
   knownOp,
-} from "../../../shared/protocols/records/judge.ts";
-import type { Op, RecordWritten } from "../../../shared/protocols/records/write.ts";
-import type { GatherTime } from "../../gather-time.ts";
+} from "../../../shared/protocols/records/write-conditions.ts";
+import type { Op, RecordWritten } from "../../../shared/protocols/records/write-types.ts";
+import type { GatherTime } from "../../group-commit-window.ts";
 import { Corrupt } from "../corruption.ts";
 import type { Expiry } from "../expiry.ts";
-import { type LogRow, logRow } from "../rows/log-row.ts";
 import type { StoreRows } from "../rows/store-rows.ts";
+import { type LogRow, logRow } from "../rows/wal-row.ts";
 import type { Looked, StoreState } from "../store-state.ts";
-import type { NewContent, StoreBatch, StoreWrite, StoreWritten } from "../store-write.ts";
 import { type Entry, type EntryContent, isLive, type KeyedEntry } from "../table/entry.ts";
+import type { NewContent, StoreBatch, StoreWrite, StoreWritten } from "../write-types.ts";
+import type { RecentWrites } from "./idempotency-cache.ts";
 import { sizeOfEntry } from "./memtable.ts";
-import type { RecentWrites } from "./recent-writes.ts";
 
 /** A new row of the log begins after so many bytes. A row of a Durable Object can have 2 MB, and one batch 1.5 MB. */
 const ROW_BYTES = 500_000;

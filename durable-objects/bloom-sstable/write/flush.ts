@@ -3,7 +3,7 @@ import { withFlushed } from "../compaction/levels.ts";
 import type { Expiry } from "../expiry.ts";
 import { ALL_KEYS } from "../key-range.ts";
 import type { StoreRows } from "../rows/store-rows.ts";
-import type { Shape } from "../shape.ts";
+import type { Shape } from "../size-settings.ts";
 import type { TableStorage } from "../storage/table-storage.ts";
 import type { Frozen, StoreState } from "../store-state.ts";
 import { withoutExpired } from "../table/entry.ts";

@@ -6,7 +6,7 @@
  *     SEEDS=10000 npx vitest run durable-objects/coordinator-ring/test/chaos.test.ts
  */
 import { describe, it } from "vitest";
-import { findingSeeds, RUNS } from "../../../local/testing/finding-seeds.ts";
+import { findingSeeds, RUNS } from "../../../local/testing/bug-detection-rate.ts";
 import { outlived, withExpiries } from "../../../shared/histories/expiry.ts";
 import { checkLinearizable } from "../../../shared/histories/linearizability.ts";
 import { registerModel } from "../../../shared/histories/register-model.ts";
@@ -19,7 +19,7 @@ import {
   PLANTED_EXPIRY,
   type Planted,
   STEPPING_CLOCKS,
-} from "./planted.ts";
+} from "./injected-bugs.ts";
 
 const LONG_RUN_MS = 4 * 3_600_000;
 const STEPS_MAX = 200_000;

@@ -1,9 +1,9 @@
 import { describe, it } from "vitest";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { newRow } from "../foundation.ts";
+import { newRow } from "../bootstrap.ts";
 import { RingRows } from "../ring-rows.ts";
 import { viewsOf } from "../ring-state.ts";
-import type { PartitionRow } from "../round-parts.ts";
+import type { PartitionRow } from "../round-context.ts";
 
 const NODES = ["a", "b", "c"];
 const CURRENT = { epoch: 7, leader: "a", holders: NODES, members: NODES };

@@ -5,23 +5,26 @@
  * coordinator may still arrive, but it can no longer store rows.
  */
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
-import type { RingNews } from "../../../shared/protocols/coordinator-ring/client.ts";
 import {
   type Configuration,
   isStable,
   nodesOf,
 } from "../../../shared/protocols/coordinator-ring/configuration.ts";
-import type { RingUpkeep, Told } from "../../../shared/protocols/coordinator-ring/nodes.ts";
+import type {
+  RingUpkeep,
+  Told,
+} from "../../../shared/protocols/coordinator-ring/node-interface.ts";
+import type { RingNews } from "../../../shared/protocols/coordinator-ring/protocol-context.ts";
 import type { NodeModel } from "../../../shared/protocols/coordinator-ring/test/node-model.ts";
 import type { Simulation } from "../../../shared/testing/simulation/simulation.ts";
-import { withMissed } from "../copy-round.ts";
-import { establish } from "../establish.ts";
-import { beginningOf, newRow } from "../foundation.ts";
-import { PROBE_EVERY_MS } from "../node-watch.ts";
+import { beginningOf, newRow } from "../bootstrap.ts";
+import { inspect, leftAfter, runRound } from "../maintenance-round.ts";
+import { PROBE_EVERY_MS } from "../node-health.ts";
 import { nextStep, type Wish } from "../partition-plan.ts";
-import type { Ledger, PartitionRow, RoundParts } from "../round-parts.ts";
-import { withDeleted } from "../sweep.ts";
-import { inspect, leftAfter, runRound } from "../upkeep.ts";
+import { establish } from "../prepare-configuration.ts";
+import type { Ledger, PartitionRow, RoundParts } from "../round-context.ts";
+import { withMissed } from "../sync-partitions.ts";
+import { withDeleted } from "../tombstone-sweep.ts";
 
 interface Parts {
   readonly world: Simulation;

@@ -1,9 +1,9 @@
+import type { Configuration } from "../../../shared/protocols/coordinator-ring/configuration.ts";
 import {
   type RingMap,
   type RingNews,
   ringError,
-} from "../../../shared/protocols/coordinator-ring/client.ts";
-import type { Configuration } from "../../../shared/protocols/coordinator-ring/configuration.ts";
+} from "../../../shared/protocols/coordinator-ring/protocol-context.ts";
 import type { Network } from "../../../shared/testing/simulation/network.ts";
 import type { Simulation } from "../../../shared/testing/simulation/simulation.ts";
 import { DELETED_REPORT_MS, type SimulatedCoordinator } from "./simulated-coordinator.ts";

@@ -1,9 +1,9 @@
 import { describe, it } from "vitest";
-import { commandsOf } from "../../../local/testing/measured.ts";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { useBareRedis } from "../../../local/testing/use-stores.ts";
-import { spaceKeys } from "../../../shared/protocols/distributed-lock/places.ts";
-import { askRedis } from "../redis-steps.ts";
+import { commandsOf } from "../../../local/testing/store-costs.ts";
+import { useBareRedis } from "../../../local/testing/use-test-stores.ts";
+import { spaceKeys } from "../../../shared/protocols/distributed-lock/redis-keys.ts";
+import { askRedis } from "../redis-node.ts";
 import { TimedSpace } from "./timed-space.ts";
 
 const nodes = [1, 2, 3].map(() => useBareRedis());

@@ -6,7 +6,7 @@ interface Entry {
   endsAtMs: number;
 }
 
-/** What `nodes.lua` does, without Redis. `nodes.redis.test.ts` compares the two. */
+/** What `lock-steps.lua` does, without Redis. `nodes.redis.test.ts` compares the two. */
 export class ModelNode {
   readonly #clock: Clock;
   readonly #locks = new Map<string, Entry>();

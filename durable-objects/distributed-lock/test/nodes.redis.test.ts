@@ -1,10 +1,10 @@
 import { describe, it } from "vitest";
-import { useDirectRedis } from "../../../local/testing/use-stores.ts";
-import { dice } from "../../../shared/kernel/dice.ts";
-import { spaceKeys } from "../../../shared/protocols/distributed-lock/places.ts";
+import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
+import { dice } from "../../../shared/kernel/seeded-random.ts";
+import { spaceKeys } from "../../../shared/protocols/distributed-lock/redis-keys.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import type { Step } from "../lock-node.ts";
-import { askRedis } from "../redis-steps.ts";
+import { askRedis } from "../redis-node.ts";
 import { ModelNode } from "./model-node.ts";
 
 const redis = useDirectRedis();

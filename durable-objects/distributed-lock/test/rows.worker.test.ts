@@ -1,7 +1,7 @@
 import { runInDurableObject } from "cloudflare:test";
 import { env } from "cloudflare:workers";
 import { describe, it } from "vitest";
-import { LOCKS_MAX, RESOURCES_MAX } from "../../../shared/protocols/distributed-lock/bounds.ts";
+import { LOCKS_MAX, RESOURCES_MAX } from "../../../shared/protocols/distributed-lock/limits.ts";
 import type { Sql } from "../../sql.ts";
 import { LockRows } from "../lock-rows.ts";
 import { ModelNode } from "./model-node.ts";

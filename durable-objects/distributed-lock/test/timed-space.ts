@@ -1,12 +1,12 @@
 import type { After } from "../../../shared/kernel/time.ts";
 import type { Sql } from "../../sql.ts";
-import { SendGate } from "../batches/send-gate.ts";
-import { ForceLog } from "../force-log.ts";
-import type { AcquireRequest } from "../line/lock-queue.ts";
+import { SendGate } from "../batches/batch-scheduler.ts";
+import { ForceLog } from "../forced-release-log.ts";
 import type { SendSteps } from "../lock-node.ts";
 import { LockRows } from "../lock-rows.ts";
 import { LockSpace } from "../lock-space.ts";
-import { StepQueue } from "../step-queue.ts";
+import { StepQueue } from "../node-batcher.ts";
+import type { AcquireRequest } from "../queue/lock-queue.ts";
 
 interface Planned {
   readonly atMs: number;

@@ -8,7 +8,7 @@ import {
   type Isolate,
   newSession,
   type Stand,
-} from "../../../functions/sharding-replica/test/stand.ts";
+} from "../../../functions/sharding-replica/test/fixture.ts";
 import { positionOf, type Value } from "./key-history.ts";
 
 /** The number of keys, and of callers. */

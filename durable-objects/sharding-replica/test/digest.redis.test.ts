@@ -1,7 +1,7 @@
 import { it } from "vitest";
-import { useDirectRedis } from "../../../local/testing/use-stores.ts";
+import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
 import { shardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
-import { digestsOf } from "../redis/shard-stores.ts";
+import { digestsOf } from "../redis/migration-scripts.ts";
 
 const redis = useDirectRedis();
 const SEQUENCE = 8 * 1_800_000_000_000;

@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { useDirectRedis } from "../../../local/testing/use-stores.ts";
-import { dice } from "../../../shared/kernel/dice.ts";
+import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
+import { dice } from "../../../shared/kernel/seeded-random.ts";
 import { SLOTS } from "../../../shared/protocols/sharding-replica/slots.ts";
 import type { Script } from "../../../shared/redis/port.ts";
 import { MovingSlots, type Plant } from "./moving-slots.ts";

@@ -4,8 +4,8 @@
  * directory a seed chooses what happens: requests of callers, late copies of earlier calls, a crash of the directory
  * before or after a call, a lost call, a lost reply, or a rollback.
  */
-import { memberNamed } from "../../../functions/sharding-replica/member.ts";
-import { createStand, type Stand } from "../../../functions/sharding-replica/test/stand.ts";
+import { memberNamed } from "../../../functions/sharding-replica/stored-key.ts";
+import { createStand, type Stand } from "../../../functions/sharding-replica/test/fixture.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { placeOf } from "../../../shared/protocols/sharding-replica/shard-map.ts";
 import type { RedisPort, Script } from "../../../shared/redis/port.ts";

@@ -1,19 +1,19 @@
 /** @module Writes and deletes several keys, all or none of them. */
-import type { BatchOperation } from "../../../durable-objects/bloom-sstable/store-write.ts";
+import type { BatchOperation } from "../../../durable-objects/bloom-sstable/write-types.ts";
 import { assert } from "../../../shared/kernel/assert.ts";
 import { fromBase64 } from "../../../shared/kernel/base64.ts";
-import { mayChangeNumbers, parseExactly } from "../../../shared/kernel/json/kept-numbers.ts";
-import { MINUTE_KEY } from "../../../shared/kernel/operation.ts";
+import { MINUTE_KEY } from "../../../shared/kernel/idempotency.ts";
+import { mayChangeNumbers, parseExactly } from "../../../shared/kernel/json/lossless-numbers.ts";
 import { shortHash } from "../../../shared/kernel/short-hash.ts";
-import type { Precondition } from "../../../shared/protocols/records/write.ts";
+import type { Precondition } from "../../../shared/protocols/records/write-types.ts";
 import { refuseKey } from "../../http/key-value/problems.ts";
+import { idempotencyMismatch, invalid, staleFence } from "../../http/problems/common-problems.ts";
 import { Refusal } from "../../http/problems/problem.ts";
-import { idempotencyMismatch, invalid, staleFence } from "../../http/problems/problems.ts";
 import { json } from "../../http/reply.ts";
 import { VALUE_BYTES_MAX } from "../../http/request/body.ts";
+import { opOf } from "../../http/request/idempotency-key.ts";
 import { fenceOf } from "../../http/request/precondition.ts";
-import { opOf } from "../../http/request/write-op.ts";
-import { type StoreCall, writeUntilKnown } from "./ask.ts";
+import { type StoreCall, writeUntilKnown } from "./call-store.ts";
 import { refuse } from "./problems.ts";
 import type { Operation } from "./schema.ts";
 

@@ -4,7 +4,7 @@
  * checks those: it must know the key.
  */
 import { keyCursor, keyIn, type Order } from "../../http/key-value/key-cursor.ts";
-import type { StoreRef } from "../stores.ts";
+import type { StoreRef } from "../store-calls.ts";
 
 export interface Cursor {
   /** The last key of the previous page. */

@@ -1,12 +1,12 @@
 import type * as z from "zod";
 import type { Listed, ListQuery } from "../../../durable-objects/bloom-sstable/sstable-store.ts";
 import { attemptRead } from "../../../shared/kernel/attempts.ts";
-import { untilFound } from "../../http/key-value/until-found.ts";
+import { untilFound } from "../../http/key-value/skip-empty-pages.ts";
 import { json } from "../../http/reply.ts";
 import { type ReplySize, withReplyMemory } from "../../http/request/reply-memory.ts";
-import { ask, type StoreCall, storeOf } from "./ask.ts";
+import { ask, type StoreCall, storeOf } from "./call-store.ts";
 import { type Cursor, decodeCursor, encodeCursor } from "./cursor.ts";
-import { inJson } from "./in-json.ts";
+import { inJson } from "./json-value.ts";
 import { refuse } from "./problems.ts";
 import type { LIST } from "./schema.ts";
 

@@ -1,10 +1,10 @@
 import type { ReadValue } from "../../../durable-objects/bloom-sstable/stored-value.ts";
 import { attemptRead } from "../../../shared/kernel/attempts.ts";
-import { type ReadItem, withinReply } from "../../http/key-value/many-keys.ts";
+import { type ReadItem, withinReply } from "../../http/key-value/mget-and-list-schema.ts";
 import { json } from "../../http/reply.ts";
 import { type ReplySize, withReplyMemory } from "../../http/request/reply-memory.ts";
-import { ask, type StoreCall } from "./ask.ts";
-import { inJson } from "./in-json.ts";
+import { ask, type StoreCall } from "./call-store.ts";
+import { inJson } from "./json-value.ts";
 
 /** Answers the values of several keys. A key that is asked for twice is read once. */
 export async function readKeys(call: StoreCall, keys: readonly string[]) {

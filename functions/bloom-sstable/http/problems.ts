@@ -1,7 +1,7 @@
-import type { Stalled } from "../../../durable-objects/bloom-sstable/store-write.ts";
-import { OPS_MAX } from "../../../durable-objects/bloom-sstable/write/recent-writes.ts";
+import { OPS_MAX } from "../../../durable-objects/bloom-sstable/write/idempotency-cache.ts";
+import type { Stalled } from "../../../durable-objects/bloom-sstable/write-types.ts";
 import { problemsOf, type Refusal } from "../../http/problems/problem.ts";
-import { CorruptStore } from "../stores.ts";
+import { CorruptStore } from "../store-calls.ts";
 
 /** The problems that only this pattern answers. */
 export const refuse = problemsOf({

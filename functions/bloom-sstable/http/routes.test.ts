@@ -3,9 +3,9 @@ import type { Damaged, OrDamaged } from "../../../durable-objects/bloom-sstable/
 import type {
   StoreBatch,
   StoreWritten,
-} from "../../../durable-objects/bloom-sstable/store-write.ts";
+} from "../../../durable-objects/bloom-sstable/write-types.ts";
 import { honoOf } from "../../http/hono-routes.ts";
-import { mounted } from "../../http/mounted.ts";
+import { mounted } from "../../http/mountable-routes.ts";
 import { bloomSstableRoutes } from "./routes.ts";
 
 /** A store that gives these replies to writes, one after another. `null`: the reply is lost. */

@@ -6,7 +6,12 @@ import * as z from "zod";
 import { NAME } from "../../../shared/kernel/name-rule.ts";
 import type { EndpointSpec } from "../../http/endpoint.ts";
 import { TtlMs } from "../../http/key-value/expiry.ts";
-import { ListQuery, ListReply, MgetBody, MgetReply } from "../../http/key-value/many-keys.ts";
+import {
+  ListQuery,
+  ListReply,
+  MgetBody,
+  MgetReply,
+} from "../../http/key-value/mget-and-list-schema.ts";
 import {
   ContentType,
   KEY_RULE,
@@ -16,8 +21,8 @@ import {
   ValueBase64,
   Version,
 } from "../../http/key-value/schema.ts";
-import { PAGE_END } from "../../http/key-value/until-found.ts";
-import { alwaysHeld } from "../../http/openapi/always-held.ts";
+import { PAGE_END } from "../../http/key-value/skip-empty-pages.ts";
+import { alwaysHeld } from "../../http/openapi/implicit-constraint.ts";
 import { IDEMPOTENCY_KEY, KV_FENCE } from "../../http/request/headers.ts";
 import { Name, NextNames, namesPage } from "../../http/request/names.ts";
 

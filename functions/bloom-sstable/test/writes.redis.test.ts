@@ -1,13 +1,13 @@
 import { Hono } from "hono";
 import * as z from "zod";
-import { SHAPE } from "../../../durable-objects/bloom-sstable/shape.ts";
-import type { StoreWrite } from "../../../durable-objects/bloom-sstable/store-write.ts";
+import { SHAPE } from "../../../durable-objects/bloom-sstable/size-settings.ts";
 import { TestStore } from "../../../durable-objects/bloom-sstable/test/store.ts";
+import type { StoreWrite } from "../../../durable-objects/bloom-sstable/write-types.ts";
 import { nodeSql } from "../../../local/testing/node-sql.ts";
 import { describeWrites, firstWrite } from "../../../local/testing/write-contract.ts";
 import type { AppEnv } from "../../http/app-env.ts";
 import { honoOf } from "../../http/hono-routes.ts";
-import { mounted } from "../../http/mounted.ts";
+import { mounted } from "../../http/mountable-routes.ts";
 import { bloomSstableRoutes } from "../http/routes.ts";
 
 const Reply = z.object({

@@ -1,7 +1,7 @@
 import type { Call } from "../../http/endpoint.ts";
 import { problemsOf, type Refusal } from "../../http/problems/problem.ts";
 import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
-import { isSchemaMissing } from "../postgres/installed.ts";
+import { isSchemaMissing } from "../postgres/auto-migrate.ts";
 import { OPS_MAX } from "../postgres/items.ts";
 
 /** After this time the circuit breaker lets a request through to Redis again. */

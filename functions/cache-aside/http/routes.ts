@@ -1,17 +1,17 @@
 import { attemptRead } from "../../../shared/kernel/attempts.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { NAME } from "../../../shared/kernel/name-rule.ts";
+import { outliving } from "../../http/client-disconnect.ts";
 import { below, type Call, endpoint, explaining } from "../../http/endpoint.ts";
 import {
   badHeader,
   idempotencyMismatch,
   preconditionFailed,
-} from "../../http/problems/problems.ts";
+} from "../../http/problems/common-problems.ts";
 import { empty, json, jsonText } from "../../http/reply.ts";
+import { opOf } from "../../http/request/idempotency-key.ts";
 import { isUnchanged, preconditionOf } from "../../http/request/precondition.ts";
 import { withReplyMemory } from "../../http/request/reply-memory.ts";
-import { opOf } from "../../http/request/write-op.ts";
-import { outliving } from "../../http/waiting-client.ts";
 import type { Entry } from "../entry.ts";
 import { listItems } from "../postgres/item-list.ts";
 import { TOO_MANY_OPS } from "../postgres/items.ts";
@@ -21,10 +21,10 @@ import { invalidateAndCount } from "../redis/cache.ts";
 import type { ItemRef } from "../redis/keys.ts";
 import { readStats } from "../stats.ts";
 import { type Invalidation, type WriteOutcome, write } from "../write.ts";
-import { loadedRoutes } from "./loaded.ts";
-import { MGET_SIZE, manyItemsText, PAGE_SIZE, pageText } from "./many-items.ts";
+import { MGET_SIZE, manyItemsText, PAGE_SIZE, pageText } from "./batch-responses.ts";
+import { loadedRoutes } from "./custom-loader-routes.ts";
 import { explainOutdatedTables, invalidationPending, refuse } from "./problems.ts";
-import { afterReplyOf, readingOf, sharedOf, storesOf } from "./request-access.ts";
+import { afterReplyOf, readingOf, sharedOf, storesOf } from "./request-context.ts";
 import { DELETE_ITEM, GET_ITEM, INVALIDATE, LIST_ITEMS, MGET, PUT_ITEM, STATS } from "./schema.ts";
 
 export const cacheAsideRoutes = explaining(explainOutdatedTables, [

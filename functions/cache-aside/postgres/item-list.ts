@@ -34,7 +34,7 @@ export interface ItemPage {
 
 /**
  * Other programs can write rows whose ids are no names. No request could ask for these. The outbox is named so that Postgres
- * refuses the statement where a table `items` is somebody else's (`installed.ts`).
+ * refuses the statement where a table `items` is somebody else's (`auto-migrate.ts`).
  */
 const LISTED = `instance = $1 AND tenant = $2 AND deleted_at IS NULL AND starts_with(id, $4) AND id ~ $6
   AND NOT EXISTS (SELECT queued_at FROM edge_kv_items_outbox WHERE false)`;

@@ -8,9 +8,9 @@ import type {
   PostgresPort,
   PostgresRow,
 } from "../../../shared/postgres/port.ts";
-import type { Op, Precondition } from "../../../shared/protocols/records/write.ts";
+import type { Op, Precondition } from "../../../shared/protocols/records/write-types.ts";
 import type { ItemRef } from "../redis/keys.ts";
-import { isSchemaMissing } from "./installed.ts";
+import { isSchemaMissing } from "./auto-migrate.ts";
 
 export interface ItemWrite {
   readonly item: ItemRef;
@@ -108,7 +108,7 @@ const LOAD = `SELECT id, value, version, EXISTS (
 FROM edge_kv_items
 WHERE instance = $1 AND tenant = $2 AND deleted_at IS NULL`;
 
-/** The cast fails in tables that an earlier version has made. Then `installed.ts` adds what they lack. */
+/** The cast fails in tables that an earlier version has made. Then `auto-migrate.ts` adds what they lack. */
 const FROM_NEW = "'edge_kv_items_new_version()'::regprocedure IS NOT NULL";
 
 /** Loads an item; null when there is none. Tables of an earlier version suffice. */

@@ -5,7 +5,7 @@
 -- Workers of two versions run side by side.
 --
 -- Before format 5 the names had no `edge_kv_` in front. A database with such tables keeps their names, because other
--- programs change the rows, and Workers of the version before may be running. `installed.ts` finds out which names there are.
+-- programs change the rows, and Workers of the version before may be running. `auto-migrate.ts` finds out which names there are.
 DO $schema$
 DECLARE
   -- Of the table `items` of an earlier version; null if there is none.

@@ -23,7 +23,7 @@ import releaseSource from "./release.lua";
 /** How long other reads wait for the one that has a grant. Most loads are faster, and most callers wait longer. */
 export const LEASE_MS = 1_500;
 
-/** How long a grant is valid: callers may load what takes minutes (`loaded.ts`). */
+/** How long a grant is valid: callers may load what takes minutes (`custom-loader.ts`). */
 export const LEASE_KEPT_MS = 300_000;
 
 /** `unusable`: the key holds something else than an entry of this format. */

@@ -5,7 +5,7 @@ export interface ItemRef {
   readonly instance: string;
   readonly tenant: string;
   readonly id: string;
-  /** `loaded`: what a caller has loaded from somewhere else (`loaded.ts`). It has nothing to do with the item of this id. */
+  /** `loaded`: what a caller has loaded from somewhere else (`custom-loader.ts`). It has nothing to do with the item of this id. */
   readonly kind?: "item" | "loaded";
 }
 

@@ -1,5 +1,5 @@
-import type { Precondition } from "../../../shared/protocols/records/write.ts";
-import { opOf } from "../../http/request/write-op.ts";
+import type { Precondition } from "../../../shared/protocols/records/write-types.ts";
+import { opOf } from "../../http/request/idempotency-key.ts";
 import { type ItemWritten, loadItem, writeItem } from "../postgres/items.ts";
 import type { ItemRef } from "../redis/keys.ts";
 import { type Addresses, createService } from "./service.ts";

@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
-import { commandsOf, tripsOf } from "../../../local/testing/measured.ts";
-import { useTestStores } from "../../../local/testing/use-stores.ts";
+import { commandsOf, tripsOf } from "../../../local/testing/store-costs.ts";
+import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { createFixture } from "./fixture.ts";
 
 const stores = useTestStores("redis", "postgres");

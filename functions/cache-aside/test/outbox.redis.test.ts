@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
-import { useTestStores } from "../../../local/testing/use-stores.ts";
-import { opOf } from "../../http/request/write-op.ts";
+import { useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { opOf } from "../../http/request/idempotency-key.ts";
 import { countPending, drainOutbox } from "../outbox.ts";
 import { writeItem } from "../postgres/items.ts";
 import type { ItemRef } from "../redis/keys.ts";

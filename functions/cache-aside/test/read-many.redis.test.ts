@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
-import { inTime } from "../../../local/testing/in-time.ts";
-import { useDirectRedis, useTestStores } from "../../../local/testing/use-stores.ts";
+import { useDirectRedis, useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { inTime } from "../../../local/testing/within-deadline.ts";
 import { FRESH_MS, REVALIDATE_MS } from "../freshness.ts";
 import { readItems } from "../read-many.ts";
 import { dataKey, type ItemRef } from "../redis/keys.ts";

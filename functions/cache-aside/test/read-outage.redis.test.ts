@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
-import { useTestStores } from "../../../local/testing/use-stores.ts";
-import { createGate } from "../gate.ts";
+import { useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { createGate } from "../postgres-read-limit.ts";
 import { createFixture, seen } from "./fixture.ts";
 
 const stores = useTestStores("redis", "postgres");

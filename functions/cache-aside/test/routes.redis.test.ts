@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { useTestStores } from "../../../local/testing/use-stores.ts";
+import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { cacheAside } from "../index.ts";
 import { LEASE_MS } from "../redis/cache.ts";
 import { crowdWithOps } from "./fixture.ts";

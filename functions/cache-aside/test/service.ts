@@ -4,19 +4,19 @@
  * ahead, and wait for work after the reply.
  */
 import { deadlineAfter } from "../../../shared/kernel/deadline.ts";
+import { storeTraffic } from "../../../shared/kernel/store-call-counter.ts";
 import { type Clock, sleep } from "../../../shared/kernel/time.ts";
-import { storeTraffic } from "../../../shared/kernel/traffic.ts";
 import { neonDatabase } from "../../../shared/postgres/neon.ts";
-import type { Precondition } from "../../../shared/protocols/records/write.ts";
+import type { Precondition } from "../../../shared/protocols/records/write-types.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { upstashDatabase } from "../../../shared/redis/upstash.ts";
-import { opOf } from "../../http/request/write-op.ts";
-import { createGate, type Gate } from "../gate.ts";
-import { installed, installState } from "../postgres/installed.ts";
+import { opOf } from "../../http/request/idempotency-key.ts";
+import { createSettler } from "../outbox-scheduler.ts";
+import { installed, installState } from "../postgres/auto-migrate.ts";
+import { createGate, type Gate } from "../postgres-read-limit.ts";
 import { DIRECT_READS_MAX, type Found, type Reading, readItem } from "../read.ts";
 import { type FoundItems, readItems } from "../read-many.ts";
 import type { ItemRef } from "../redis/keys.ts";
-import { createSettler } from "../settler.ts";
 import type { Count } from "../stats.ts";
 import type { CacheStores } from "../stores.ts";
 import { type Invalidation, type WriteOutcome, write } from "../write.ts";

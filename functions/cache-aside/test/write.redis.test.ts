@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { useTestStores } from "../../../local/testing/use-stores.ts";
+import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { countPending } from "../outbox.ts";
 import { TOO_MANY_OPS } from "../postgres/items.ts";
 import { createFixture, crowdWithOps, seen } from "./fixture.ts";

@@ -1,8 +1,8 @@
 import { beforeAll } from "vitest";
 import { directPostgres } from "../../../local/testing/direct-stores.ts";
-import { useStarted } from "../../../local/testing/use-stores.ts";
+import { useStarted } from "../../../local/testing/use-test-stores.ts";
 import { describeWrites, firstWrite } from "../../../local/testing/write-contract.ts";
-import { opOf } from "../../http/request/write-op.ts";
+import { opOf } from "../../http/request/idempotency-key.ts";
 import schema from "../postgres/schema.sql";
 import { write } from "../write.ts";
 import { itemsOf } from "./names.ts";

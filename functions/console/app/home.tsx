@@ -4,12 +4,12 @@ import type { ComponentChildren } from "preact";
 import { useRef } from "preact/hooks";
 import type { Client } from "../../../shared/client/index.ts";
 import { PATTERNS, type PatternId } from "../../../shared/patterns.ts";
+import { linkTo } from "./hash-route.ts";
 import { OnStage } from "./panel-page.tsx";
 import { loadCard, useModule } from "./panels.ts";
-import { linkTo } from "./place.ts";
-import { downStores, useRepeated } from "./store-line.tsx";
+import { type Reading, readMetrics, type Traffic, trafficBetween } from "./request-rates.ts";
+import { downStores, useRepeated } from "./store-status-bar.tsx";
 import { FirstAct } from "./tour.tsx";
-import { type Reading, readMetrics, type Traffic, trafficBetween } from "./traffic.ts";
 
 const METRICS_EVERY_MS = 5_000;
 

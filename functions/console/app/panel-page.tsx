@@ -4,10 +4,10 @@ import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useMemo } from "preact/hooks";
 import type { Client } from "../../../shared/client/index.ts";
 import type { Pattern, PatternId } from "../../../shared/patterns.ts";
-import { type OpenStage, openStage } from "../run/stage.ts";
-import { Requests } from "../view/requests.tsx";
+import { type OpenStage, openStage } from "../demo-runtime/demo-context.ts";
+import { Requests } from "../view/request-log.tsx";
+import { linkTo } from "./hash-route.ts";
 import { type DataProps, loadData, loadDemo, useModule } from "./panels.ts";
-import { linkTo } from "./place.ts";
 import { TourBar } from "./tour.tsx";
 
 export interface PanelPageProps {

@@ -7,7 +7,7 @@ import type { ComponentType } from "preact";
 import { useEffect } from "preact/hooks";
 import type { Client } from "../../../shared/client/index.ts";
 import type { PatternId } from "../../../shared/patterns.ts";
-import type { Stage } from "../run/stage.ts";
+import type { Stage } from "../demo-runtime/demo-context.ts";
 
 export interface CardProps {
   /** Ids of the stores that do not work, such as `node-2`. */

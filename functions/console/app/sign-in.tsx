@@ -1,6 +1,7 @@
 /** @module The page for visitors without a key: says what this is, and asks for one. */
+
+import { isKnown, key, problem } from "./api-key.ts";
 import { Cards } from "./home.tsx";
-import { isKnown, key, problem } from "./key.ts";
 
 export function SignIn() {
   const submit = async (event: SubmitEvent) => {

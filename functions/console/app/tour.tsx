@@ -7,12 +7,12 @@
 import { useMemo } from "preact/hooks";
 import type { PatternId } from "../../../shared/patterns.ts";
 import { sceneOf } from "../panels/coordinator-ring/demo.tsx";
-import { writeAndReadBack } from "../panels/coordinator-ring/story.ts";
+import { writeAndReadBack } from "../panels/coordinator-ring/scenario.ts";
 import { openFaults } from "../stack/faults.ts";
-import { Action } from "../view/action.tsx";
-import { key } from "./key.ts";
+import { Action } from "../view/action-button.tsx";
+import { key } from "./api-key.ts";
+import { linkTo } from "./hash-route.ts";
 import type { DemoProps } from "./panels.ts";
-import { linkTo } from "./place.ts";
 
 /** What one does at each stop, in their order. */
 const STOPS: Readonly<Record<PatternId, string>> = {

@@ -1,8 +1,8 @@
 /** @module The API reference at `/docs`: Swagger UI with the key of the console, where each example can be sent as it stands. */
-import { key } from "../app/key.ts";
-import { createEarlierReplies } from "./earlier-replies.ts";
-import { firstSeconds } from "./first-seconds.ts";
-import { withShortReplies } from "./short-replies.ts";
+import { key } from "../app/api-key.ts";
+import { withShortReplies } from "./compact-responses.ts";
+import { firstSeconds } from "./event-stream-preview.ts";
+import { createEarlierReplies } from "./response-placeholders.ts";
 
 interface SentRequest {
   url: string;

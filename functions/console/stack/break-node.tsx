@@ -1,6 +1,6 @@
 /** @module Buttons that break one of several nodes, and repair it. Only on the local stack. */
 import { useSignal } from "@preact/signals";
-import { Action } from "../view/action.tsx";
+import { Action } from "../view/action-button.tsx";
 import { type Faults, type Harm, isSingleDatabase } from "./faults.ts";
 
 const DONE = { kill: "killed", freeze: "frozen", "cut off": "cut off", empty: "emptied" } as const;

@@ -2,7 +2,7 @@
 import type { Page } from "playwright-core";
 import { expect } from "vitest";
 import type { Client } from "../../../shared/client/index.ts";
-import { must } from "../view/must.ts";
+import { must } from "../view/unwrap.ts";
 
 export const press = (page: Page, name: string) =>
   page.getByRole("button", { name, exact: true }).press("Enter");

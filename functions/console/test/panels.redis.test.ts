@@ -1,6 +1,6 @@
 /**
  * @module
- * The panels in a real browser. What a panel promises is tried by the module `test/promise.ts` in its folder, and what one can do
+ * The panels in a real browser. What a panel promises is tried by the module `test/guarantee.ts` in its folder, and what one can do
  * with the data of a pattern by `test/data.ts`.
  */
 import { existsSync } from "node:fs";
@@ -60,7 +60,7 @@ describe.runIf(HAS_BROWSER)("the console", () => {
           const errors: string[] = [];
           page.on("pageerror", ({ message }) => errors.push(message));
           const { seePromise }: PromiseModule = await import(
-            join(PANELS, id, "test", "promise.ts")
+            join(PANELS, id, "test", "guarantee.ts")
           );
           await seePromise(page);
           expect(await page.evaluate("document.activeElement.tagName")).toBe("BUTTON");

@@ -1,7 +1,7 @@
 /** @module What happened in the last seconds, one lane for each key, node or customer. */
 import { useSignal } from "@preact/signals";
 import { useEffect, useRef } from "preact/hooks";
-import type { Mark, Tick, Trace } from "../run/trace.ts";
+import type { Mark, Tick, Trace } from "../demo-runtime/timeline-events.ts";
 import { nowMs } from "./clock.ts";
 
 interface TimelineProps {

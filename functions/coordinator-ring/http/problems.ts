@@ -2,9 +2,9 @@
  * @module
  * The problems that only the ring answers.
  */
-import type { Refused } from "../../../durable-objects/coordinator-ring/operations.ts";
+import type { Refused } from "../../../durable-objects/coordinator-ring/membership-changes.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
-import type { RingFault } from "../../../shared/protocols/coordinator-ring/client.ts";
+import type { RingFault } from "../../../shared/protocols/coordinator-ring/protocol-context.ts";
 import { problemsOf, Refusal } from "../../http/problems/problem.ts";
 
 const refuse = problemsOf({

@@ -2,18 +2,21 @@
  * @module
  * The HTTP routes of the ring.
  */
-import type { Begun, Refused } from "../../../durable-objects/coordinator-ring/operations.ts";
+import type {
+  Begun,
+  Refused,
+} from "../../../durable-objects/coordinator-ring/membership-changes.ts";
 import type { Recovered } from "../../../durable-objects/coordinator-ring/recovery.ts";
 import type { Configuration } from "../../../shared/protocols/coordinator-ring/configuration.ts";
 import { readRecord } from "../../../shared/protocols/coordinator-ring/read.ts";
 import { writeRecord } from "../../../shared/protocols/coordinator-ring/write.ts";
 import { type Call, endpoint, explaining } from "../../http/endpoint.ts";
 import { watchedKeyRoutes } from "../../http/key-value/watch.ts";
-import { operationReply } from "../../http/operations.ts";
+import { operationReply } from "../../http/long-running-operations.ts";
 import { json } from "../../http/reply.ts";
-import { coordinatorOf, ringOf } from "./access.ts";
-import { manyKeyRoutes, placeOf } from "./many-keys.ts";
+import { manyKeyRoutes, placeOf } from "./mget-and-list-routes.ts";
 import { explainRingFault, noRingYet, refusedOperation } from "./problems.ts";
+import { coordinatorOf, ringOf } from "./request-context.ts";
 import {
   BOOTSTRAP,
   EVENTS,

@@ -4,9 +4,9 @@
  */
 import * as z from "zod";
 import type { EndpointSpec } from "../../http/endpoint.ts";
-import { manyKeysSpecs } from "../../http/key-value/many-keys.ts";
+import { manyKeysSpecs } from "../../http/key-value/mget-and-list-schema.ts";
 import { Key, keyValueSpecs, NO_QUERY } from "../../http/key-value/schema.ts";
-import { operationSpecs } from "../../http/operations.ts";
+import { operationSpecs } from "../../http/long-running-operations.ts";
 import { LogPage, Name } from "../../http/request/names.ts";
 
 const RING_PROBLEMS = {

@@ -1,9 +1,9 @@
 import { beforeAll, describe, it } from "vitest";
 import { RingRows } from "../../../durable-objects/coordinator-ring/ring-rows.ts";
-import { commandsOf } from "../../../local/testing/measured.ts";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { useDirectRedis, useTestStores } from "../../../local/testing/use-stores.ts";
-import { RingStand, type RingWorker } from "./stand.ts";
+import { commandsOf } from "../../../local/testing/store-costs.ts";
+import { useDirectRedis, useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { RingStand, type RingWorker } from "./fixture.ts";
 
 const { redis: server, direct: counter } = useTestStores("redis");
 const redis = useDirectRedis(server);

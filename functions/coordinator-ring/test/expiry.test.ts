@@ -1,7 +1,7 @@
 import { beforeEach, describe, it } from "vitest";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { NODES, QuietRing } from "./quiet-ring.ts";
-import { placeOf } from "./stand.ts";
+import { placeOf } from "./fixture.ts";
+import { NODES, QuietRing } from "./in-memory-ring.ts";
 
 const MINUTE_MS = 60_000;
 const DAY_MS = 24 * 60 * MINUTE_MS;

@@ -1,9 +1,9 @@
 import { beforeAll, describe, it } from "vitest";
 import { RingRows } from "../../../durable-objects/coordinator-ring/ring-rows.ts";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { useDirectRedis } from "../../../local/testing/use-stores.ts";
+import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
-import { placeOf, RingStand, type RingWorker } from "./stand.ts";
+import { placeOf, RingStand, type RingWorker } from "./fixture.ts";
 
 const redis = useDirectRedis();
 let stand: RingStand;

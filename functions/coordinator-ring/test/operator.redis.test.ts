@@ -1,8 +1,8 @@
 import { beforeEach, describe, it } from "vitest";
 import { RingRows } from "../../../durable-objects/coordinator-ring/ring-rows.ts";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { useDirectRedis } from "../../../local/testing/use-stores.ts";
-import { placeOf, RingStand } from "./stand.ts";
+import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
+import { placeOf, RingStand } from "./fixture.ts";
 
 const redis = useDirectRedis();
 let stand: RingStand;

@@ -1,13 +1,13 @@
 import { describe, it } from "vitest";
-import { RUNS } from "../../../local/testing/finding-seeds.ts";
+import { RUNS } from "../../../local/testing/bug-detection-rate.ts";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { dice } from "../../../shared/kernel/dice.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
+import { dice } from "../../../shared/kernel/seeded-random.ts";
 import { compareBallots } from "../../../shared/protocols/coordinator-ring/ballot.ts";
 import { indexMember } from "../../../shared/protocols/coordinator-ring/partition.ts";
 import type { NodeModel } from "../../../shared/protocols/coordinator-ring/test/node-model.ts";
-import { NODES, QuietRing } from "./quiet-ring.ts";
-import { placeOf } from "./stand.ts";
+import { placeOf } from "./fixture.ts";
+import { NODES, QuietRing } from "./in-memory-ring.ts";
 
 const KEYS = Array.from({ length: 6 }, (_, at) => `key-${at}`);
 const MINUTE_MS = 60_000;

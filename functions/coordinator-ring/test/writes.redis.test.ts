@@ -1,7 +1,7 @@
 import { RingRows } from "../../../durable-objects/coordinator-ring/ring-rows.ts";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { describeWrites, firstWrite } from "../../../local/testing/write-contract.ts";
-import { RingStand } from "./stand.ts";
+import { RingStand } from "./fixture.ts";
 
 const content = { valueBase64: "", contentType: "" };
 

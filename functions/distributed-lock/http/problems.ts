@@ -5,7 +5,7 @@ import {
   REQUESTS_MAX,
   RESOURCES_MAX,
   WAITERS_MAX,
-} from "../../../shared/protocols/distributed-lock/bounds.ts";
+} from "../../../shared/protocols/distributed-lock/limits.ts";
 import { problemsOf } from "../../http/problems/problem.ts";
 
 /** The problems that only the locks answer. */

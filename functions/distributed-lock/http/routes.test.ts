@@ -1,8 +1,8 @@
 import { describe, it, onTestFinished, vi } from "vitest";
-import type { Acquired } from "../../../durable-objects/distributed-lock/line/lock-queue.ts";
+import type { Acquired } from "../../../durable-objects/distributed-lock/queue/lock-queue.ts";
 import { honoOf } from "../../http/hono-routes.ts";
-import { mounted } from "../../http/mounted.ts";
-import type { LockServerStub } from "../locks.ts";
+import { mounted } from "../../http/mountable-routes.ts";
+import type { LockServerStub } from "../lock-calls.ts";
 import { distributedLockRoutes } from "./routes.ts";
 
 const ENV = {

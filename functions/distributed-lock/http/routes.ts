@@ -3,17 +3,17 @@
  * The HTTP routes of the locks. A route parses, makes one call and chooses a status.
  */
 import type { LockServer } from "../../../durable-objects/distributed-lock/lock-server.ts";
-import type { TooFewNodes } from "../../../durable-objects/distributed-lock/vote.ts";
+import type { TooFewNodes } from "../../../durable-objects/distributed-lock/majority-vote.ts";
 import { attemptRead } from "../../../shared/kernel/attempts.ts";
 import { after } from "../../../shared/kernel/time.ts";
-import { spaceKeys } from "../../../shared/protocols/distributed-lock/places.ts";
+import { spaceKeys } from "../../../shared/protocols/distributed-lock/redis-keys.ts";
+import { mayHaveGone, outliving } from "../../http/client-disconnect.ts";
 import { endpoint } from "../../http/endpoint.ts";
+import { staleFence } from "../../http/problems/common-problems.ts";
 import type { ProblemDetails } from "../../http/problems/problem.ts";
-import { staleFence } from "../../http/problems/problems.ts";
 import { STORE_LIMITS } from "../../http/problems/store-limits.ts";
 import { empty, json, unlessGone } from "../../http/reply.ts";
-import { mayHaveGone, outliving } from "../../http/waiting-client.ts";
-import { askObject, objectBinding } from "../../runtime/object-call.ts";
+import { askObject, objectBinding } from "../../runtime/durable-object-call.ts";
 import {
   type AcquireWish,
   acquire,
@@ -21,11 +21,11 @@ import {
   keep,
   type LockServerStub,
   release,
-} from "../locks.ts";
+} from "../lock-calls.ts";
 import { refuse } from "./problems.ts";
-import { accessOf, type SpaceCall } from "./request-access.ts";
+import { accessOf, type SpaceCall } from "./request-context.ts";
 import { ACQUIRE, ACQUIRE_ALL, CHECK, FORCE, HEARTBEAT, RELEASE } from "./schema.ts";
-import { FORCED, GRAPH, LIST, SPACES, STATE } from "./view-schema.ts";
+import { FORCED, GRAPH, LIST, SPACES, STATE } from "./status-schema.ts";
 
 const SPACE_LIST = objectBinding<Pick<LockServer, "spaces">>("LOCK_SERVER");
 

@@ -1,7 +1,7 @@
 /**
  * @module
  * The requests and replies of the endpoints that acquire, keep and end leases. Those that show them are in
- * `view-schema.ts`.
+ * `status-schema.ts`.
  */
 import * as z from "zod";
 import {
@@ -9,7 +9,7 @@ import {
   LOCKS_A_LEASE_MAX,
   PLACE_KEPT_MS,
   TTL_MS_MAX,
-} from "../../../shared/protocols/distributed-lock/bounds.ts";
+} from "../../../shared/protocols/distributed-lock/limits.ts";
 import type { EndpointSpec } from "../../http/endpoint.ts";
 import { ForeignId, Name } from "../../http/request/names.ts";
 

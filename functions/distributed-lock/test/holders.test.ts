@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { SPACE, type Space, storiesIn, TTL_MS } from "./one-space.ts";
 import { FORMS, NODES } from "./simulated-space.ts";
+import { SPACE, type Space, storiesIn, TTL_MS } from "./space-fixture.ts";
 
 const TWO = { holders: 2 };
 const WAIT = { waitMs: 15_000 };

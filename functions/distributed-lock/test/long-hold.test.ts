@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { newSpace, TTL_MS } from "./one-space.ts";
 import { FORMS } from "./simulated-space.ts";
+import { newSpace, TTL_MS } from "./space-fixture.ts";
 
 const DAY_MS = 86_400_000;
 const BEAT_MS = 100_000;

@@ -1,15 +1,15 @@
-import { SendGate } from "../../../durable-objects/distributed-lock/batches/send-gate.ts";
-import { SharedTurn } from "../../../durable-objects/distributed-lock/batches/shared-turn.ts";
-import { ForceLog } from "../../../durable-objects/distributed-lock/force-log.ts";
+import { SendGate } from "../../../durable-objects/distributed-lock/batches/batch-scheduler.ts";
+import { SharedTurn } from "../../../durable-objects/distributed-lock/batches/group-commit.ts";
+import { ForceLog } from "../../../durable-objects/distributed-lock/forced-release-log.ts";
 import type { SendSteps } from "../../../durable-objects/distributed-lock/lock-node.ts";
 import { LockRows } from "../../../durable-objects/distributed-lock/lock-rows.ts";
 import { LockSpace } from "../../../durable-objects/distributed-lock/lock-space.ts";
-import { askRedis } from "../../../durable-objects/distributed-lock/redis-steps.ts";
-import { StepQueue } from "../../../durable-objects/distributed-lock/step-queue.ts";
-import { GatherTime } from "../../../durable-objects/gather-time.ts";
+import { StepQueue } from "../../../durable-objects/distributed-lock/node-batcher.ts";
+import { askRedis } from "../../../durable-objects/distributed-lock/redis-node.ts";
+import { GatherTime } from "../../../durable-objects/group-commit-window.ts";
 import type { Sql } from "../../../durable-objects/sql.ts";
 import { after } from "../../../shared/kernel/time.ts";
-import type { spaceKeys } from "../../../shared/protocols/distributed-lock/places.ts";
+import type { spaceKeys } from "../../../shared/protocols/distributed-lock/redis-keys.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { stubOf } from "./simulated-space.ts";
 

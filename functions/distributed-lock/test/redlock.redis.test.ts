@@ -1,11 +1,11 @@
 // @ts-expect-error The package does not declare its types.
 import Redlock from "redlock";
 import { beforeAll, describe, it } from "vitest";
-import type { AcquireRequest } from "../../../durable-objects/distributed-lock/line/lock-queue.ts";
 import type { LockSpace } from "../../../durable-objects/distributed-lock/lock-space.ts";
+import type { AcquireRequest } from "../../../durable-objects/distributed-lock/queue/lock-queue.ts";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { useBareRedis } from "../../../local/testing/use-stores.ts";
-import { spaceKeys } from "../../../shared/protocols/distributed-lock/places.ts";
+import { useBareRedis } from "../../../local/testing/use-test-stores.ts";
+import { spaceKeys } from "../../../shared/protocols/distributed-lock/redis-keys.ts";
 import { spaceOn } from "./redis-space.ts";
 
 interface RedlockClient {

@@ -4,24 +4,24 @@
  * can be restarted at any moment. Then its work stops, open calls fail, and only its rows remain.
  */
 
-import { SendGate } from "../../../durable-objects/distributed-lock/batches/send-gate.ts";
-import { SharedTurn } from "../../../durable-objects/distributed-lock/batches/shared-turn.ts";
-import { ForceLog } from "../../../durable-objects/distributed-lock/force-log.ts";
+import { SendGate } from "../../../durable-objects/distributed-lock/batches/batch-scheduler.ts";
+import { SharedTurn } from "../../../durable-objects/distributed-lock/batches/group-commit.ts";
+import { ForceLog } from "../../../durable-objects/distributed-lock/forced-release-log.ts";
 import {
   type SendSteps,
   WITHOUT_REDIS,
 } from "../../../durable-objects/distributed-lock/lock-node.ts";
 import { LockRows } from "../../../durable-objects/distributed-lock/lock-rows.ts";
 import { LockSpace } from "../../../durable-objects/distributed-lock/lock-space.ts";
-import { StepQueue } from "../../../durable-objects/distributed-lock/step-queue.ts";
+import { StepQueue } from "../../../durable-objects/distributed-lock/node-batcher.ts";
 import { ModelNode } from "../../../durable-objects/distributed-lock/test/model-node.ts";
-import { GatherTime } from "../../../durable-objects/gather-time.ts";
+import { GatherTime } from "../../../durable-objects/group-commit-window.ts";
 import type { Sql } from "../../../durable-objects/sql.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import type { After } from "../../../shared/kernel/time.ts";
 import type { Network } from "../../../shared/testing/simulation/network.ts";
 import type { Simulation } from "../../../shared/testing/simulation/simulation.ts";
-import type { AskSpace, LockServerStub } from "../locks.ts";
+import type { AskSpace, LockServerStub } from "../lock-calls.ts";
 
 export const NODES = ["n1", "n2", "n3"] as const;
 

@@ -1,9 +1,9 @@
 import { describe, it } from "vitest";
 import { LockRows } from "../../../durable-objects/distributed-lock/lock-rows.ts";
-import { findingSeeds } from "../../../local/testing/finding-seeds.ts";
+import { findingSeeds } from "../../../local/testing/bug-detection-rate.ts";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
-import type { LockServerStub } from "../locks.ts";
-import { lockStory } from "./lock-story.ts";
+import type { LockServerStub } from "../lock-calls.ts";
+import { lockStory } from "./simulated-run.ts";
 import { FORMS, type Form, type SimulatedSpaceOptions } from "./simulated-space.ts";
 
 /** Simulated runs. `SEEDS=1000` for the long test. */

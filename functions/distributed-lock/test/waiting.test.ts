@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { newSpace, SPACE, TTL_MS } from "./one-space.ts";
 import { FORMS, NODES } from "./simulated-space.ts";
+import { newSpace, SPACE, TTL_MS } from "./space-fixture.ts";
 
 describe.for(FORMS)("%s, waiting for a lock", (form) => {
   it("is counted exactly, also where only the first thousand are listed", async ({ expect }) => {

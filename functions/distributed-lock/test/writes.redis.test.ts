@@ -2,10 +2,10 @@ import { setImmediate as turn } from "node:timers/promises";
 import { expect } from "vitest";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { describeWrites } from "../../../local/testing/write-contract.ts";
-import { spaceKeys } from "../../../shared/protocols/distributed-lock/places.ts";
-import { type AskSpace, acquire, type LockAccess } from "../locks.ts";
-import { SPACE } from "./one-space.ts";
+import { spaceKeys } from "../../../shared/protocols/distributed-lock/redis-keys.ts";
+import { type AskSpace, acquire, type LockAccess } from "../lock-calls.ts";
 import { spaceOn } from "./redis-space.ts";
+import { SPACE } from "./space-fixture.ts";
 
 const WISH = { owner: "ann", ttlMs: 600_000, waitMs: 0, maxHoldMs: 600_000, requestId: null };
 

@@ -4,8 +4,8 @@
  */
 import { LIMITS } from "../../../shared/limits.ts";
 import type { Call } from "../endpoint.ts";
+import { badHeader } from "../problems/common-problems.ts";
 import type { Refusal } from "../problems/problem.ts";
-import { badHeader } from "../problems/problems.ts";
 import type { RequestHeader } from "../request/headers.ts";
 import { isDecodable } from "../request/query.ts";
 

@@ -1,4 +1,4 @@
-import { FENCES_MAX, OPS_MAX } from "../../../shared/protocols/records/judge.ts";
+import { FENCES_MAX, OPS_MAX } from "../../../shared/protocols/records/write-conditions.ts";
 import { problemsOf } from "../problems/problem.ts";
 
 /** The problems that every key-value pattern answers in the same way. */

@@ -12,24 +12,24 @@ import type {
   RecordWrite,
   RecordWritten,
   StoredRecord,
-} from "../../../shared/protocols/records/write.ts";
+} from "../../../shared/protocols/records/write-types.ts";
 import { type Call, endpoint } from "../endpoint.ts";
-import { Refusal } from "../problems/problem.ts";
 import {
   badHeader,
   idempotencyMismatch,
   preconditionFailed,
   staleFence,
-} from "../problems/problems.ts";
+} from "../problems/common-problems.ts";
+import { Refusal } from "../problems/problem.ts";
 import { empty, json, typed } from "../reply.ts";
+import { opOf } from "../request/idempotency-key.ts";
 import { fenceOf, isUnchanged, preconditionOf } from "../request/precondition.ts";
 import { withReplyMemory } from "../request/reply-memory.ts";
-import { opOf } from "../request/write-op.ts";
+import { inertHeaders } from "./content-security.ts";
 import { contentTypeOf } from "./content-type.ts";
 import { EXPIRES_IN } from "./expiry.ts";
 import { refuseKey } from "./problems.ts";
 import type { keyValueSpecs } from "./schema.ts";
-import { inertHeaders } from "./stored-bytes.ts";
 
 /**
  * The result of a write. `ambiguous`: it was refused, perhaps because an earlier attempt of the same write succeeded.

@@ -5,7 +5,7 @@
 import * as z from "zod";
 import { LIMITS } from "../../../shared/limits.ts";
 import type { EndpointSpec } from "../endpoint.ts";
-import { alwaysHeld } from "../openapi/always-held.ts";
+import { alwaysHeld } from "../openapi/implicit-constraint.ts";
 import { VALUE_BYTES_MAX } from "../request/body.ts";
 import {
   IDEMPOTENCY_KEY,

@@ -13,7 +13,7 @@
  * 4. The monitor limits how many waits read at once. A request leaves it only after its last read, which admits the next one.
  */
 import * as z from "zod";
-import { onAbort } from "../../../shared/client/waiting.ts";
+import { onAbort } from "../../../shared/client/abortable.ts";
 import { deadlineAfter } from "../../../shared/kernel/deadline.ts";
 import { after } from "../../../shared/kernel/time.ts";
 import { WAITERS_MAX } from "../../../shared/protocols/waiting/monitor.ts";

@@ -2,12 +2,12 @@ import { evictDurableObject, runInDurableObject } from "cloudflare:test";
 import { env } from "cloudflare:workers";
 import { describe, it, vi } from "vitest";
 import { deadlineAfter } from "../../../shared/kernel/deadline.ts";
+import { storeTraffic } from "../../../shared/kernel/store-call-counter.ts";
 import { type After, after } from "../../../shared/kernel/time.ts";
-import { storeTraffic } from "../../../shared/kernel/traffic.ts";
 import type { MonitorObject } from "../../../shared/protocols/waiting/monitor.ts";
 import { patterns } from "../../direct/index.ts";
 import { clientOf, newName, TRANSPORTS } from "../../direct/test/transports.ts";
-import { objectsOf } from "../../runtime/object-call.ts";
+import { objectsOf } from "../../runtime/durable-object-call.ts";
 import { streamMonitor } from "../../runtime/stream-monitors.ts";
 
 const PATTERNS = [

@@ -9,7 +9,7 @@ import {
 } from "../../../shared/protocols/metrics/totals.ts";
 import { endpoint } from "../endpoint.ts";
 import { json } from "../reply.ts";
-import { startShell } from "../test/shell.ts";
+import { startShell } from "../test/app-fixture.ts";
 
 const spec = { summary: "", scope: null, mutates: false, replies: {} } as const;
 

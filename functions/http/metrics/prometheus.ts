@@ -4,8 +4,8 @@
  * line by line.
  */
 import { PATTERNS } from "../../../shared/patterns.ts";
+import { FAILURE, type Gauge } from "../../../shared/protocols/metrics/health-signals.ts";
 import type { Counters, Totals } from "../../../shared/protocols/metrics/totals.ts";
-import { FAILURE, type Gauge } from "../../../shared/protocols/metrics/watch.ts";
 import { LATENCY_BOUNDS_S } from "./registry.ts";
 
 export const PROMETHEUS_TYPE = "text/plain; version=0.0.4; charset=utf-8";

@@ -8,6 +8,8 @@
  * 1. A count is handed out by exactly one `drain`.
  * 2. Names come from declarations and constants only, and are bounded all the same.
  */
+
+import { FAILURE, type Sign } from "../../../shared/protocols/metrics/health-signals.ts";
 import {
   addCounters,
   type Counters,
@@ -15,7 +17,6 @@ import {
   SUBJECTS_MAX,
   type Totals,
 } from "../../../shared/protocols/metrics/totals.ts";
-import { FAILURE, type Sign } from "../../../shared/protocols/metrics/watch.ts";
 
 /** Upper bounds of the latency histogram in seconds; the rest is `+Inf`. */
 export const LATENCY_BOUNDS_S = [
@@ -47,7 +48,7 @@ export interface MetricsRegistry {
   countBackground(operation: string, outcome: BackgroundOutcome, requests: number): void;
   /** An event of a pattern's own, such as a cache hit. */
   countEvent(subject: string, event: string, times?: number): void;
-  /** The service has failed a request (`cause.ts`). */
+  /** The service has failed a request (`failure-cause.ts`). */
   countFailure(operation: string, cause: string): void;
   /** Replaces the earlier sign of its kind and place. */
   note(sign: Sign): void;

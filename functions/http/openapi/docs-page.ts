@@ -4,7 +4,7 @@
  * console shows at the same path.
  */
 import { html, raw } from "hono/html";
-import type { OpenApiDocument } from "./format.ts";
+import type { OpenApiDocument } from "./spec-types.ts";
 
 /** Its hash is in the page's Content-Security-Policy. */
 export const DOCS_STYLE = `

@@ -3,13 +3,13 @@
  * Makes the OpenAPI 3.1 document of an app from the declarations that its endpoints check.
  */
 import type { RouterRoute } from "hono/types";
-import { ENOUGH_FOR_ONE_TENANT } from "../../../shared/config/callers.ts";
+import { ENOUGH_FOR_ONE_TENANT } from "../../../shared/config/scopes-and-tenants.ts";
 import { PATTERNS } from "../../../shared/patterns.ts";
 import type { EndpointSpec } from "../endpoint.ts";
 import { endpointOf } from "../hono-routes.ts";
-import { jsonSchemaOf, type OpenApiDocument, type Operation } from "./format.ts";
 import { parametersOf } from "./parameters.ts";
-import { COMMON_HEADERS, ProblemSchema, repliesOf } from "./replies.ts";
+import { COMMON_HEADERS, ProblemSchema, repliesOf } from "./responses.ts";
+import { jsonSchemaOf, type OpenApiDocument, type Operation } from "./spec-types.ts";
 
 /** The same as in package.json. */
 export const API_VERSION = "0.1.0";

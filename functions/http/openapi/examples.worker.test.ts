@@ -1,7 +1,7 @@
 import { env, exports } from "cloudflare:workers";
 import { describe, inject, it } from "vitest";
+import { startShell, withOwnHub } from "../test/app-fixture.ts";
 import { tryExamples } from "../test/examples.ts";
-import { startShell, withOwnHub } from "../test/shell.ts";
 
 /** Operations that would change the deployment or delete everybody's data, and what follows them. */
 const REFUSED: Readonly<Record<string, string>> = {

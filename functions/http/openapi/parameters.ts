@@ -1,7 +1,7 @@
 import * as z from "zod";
 import type { EndpointSpec } from "../endpoint.ts";
 import { DEADLINE, type RequestHeader } from "../request/headers.ts";
-import { jsonSchemaOf, type Parameter } from "./format.ts";
+import { jsonSchemaOf, type Parameter } from "./spec-types.ts";
 
 /** Path, query and header parameters of an operation; every operation takes a deadline. */
 export function parametersOf({ params, query, headers = [] }: EndpointSpec): Parameter[] {

@@ -2,7 +2,7 @@ import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, it, onTestFinished } from "vitest";
-import { ROOT } from "../../../local/command/origin.ts";
+import { ROOT } from "../../../local/command/install-location.ts";
 import { prebuiltReference } from "../../../local/console/api-reference.ts";
 import { copyBundle } from "../../../local/testing/prepared-data.ts";
 import { createApp } from "../../app.ts";

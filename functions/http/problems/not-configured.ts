@@ -1,5 +1,5 @@
 import { classOf } from "../../../shared/config/exported-objects.ts";
-import type { SettingFault } from "../../../shared/config/setting.ts";
+import type { SettingFault } from "../../../shared/config/read-binding.ts";
 import { type Problem, problemParts } from "./problem-reply.ts";
 
 /**

@@ -3,7 +3,7 @@
  * What a caller is told when a database refuses everybody until somebody changes its plan, its settings or a secret.
  */
 import { SUBREQUESTS } from "../../../shared/kernel/errors.ts";
-import { MAX_REQUESTS } from "../../../shared/redis/refusal.ts";
+import { MAX_REQUESTS } from "../../../shared/redis/classify-error.ts";
 import type { Problem } from "./problem-reply.ts";
 
 type StoreLimit = Pick<Problem, "detail" | "retryable" | "retryAfterMs">;
@@ -22,7 +22,7 @@ const WRONG_DATABASE_URL = closed(
   "Neon does not know the database, the user or the password in DATABASE_URL. Copy the connection string from the Neon console, and set the secret again.",
 );
 
-/** By the `storeCode` of an UpstreamError (`refusal.ts` of each store). */
+/** By the `storeCode` of an UpstreamError (`classify-error.ts` of each store). */
 export const STORE_LIMITS: ReadonlyMap<string | null, StoreLimit> = new Map([
   [
     "QUOTA",

@@ -5,7 +5,7 @@
  */
 import { sha256 } from "@noble/hashes/sha2.js";
 import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
-import type { KeyScope } from "../../../shared/config/callers.ts";
+import type { KeyScope } from "../../../shared/config/scopes-and-tenants.ts";
 import type { BoundedCache } from "../../../shared/kernel/bounded-cache.ts";
 
 export interface Principal {
@@ -36,7 +36,7 @@ export type Authentication =
   | { readonly kind: "missing" }
   | { readonly kind: "malformed" }
   | { readonly kind: "unknown" }
-  /** The app around these routes does not know who calls (`mounted.ts`). */
+  /** The app around these routes does not know who calls (`mountable-routes.ts`). */
   | { readonly kind: "stranger" };
 
 /** Reads an `Authorization` header. Two of them arrive joined by a comma, and are malformed. */

@@ -1,5 +1,5 @@
+import { MINUTE_KEY } from "../../../shared/kernel/idempotency.ts";
 import { NAME_CHARACTERS } from "../../../shared/kernel/name-rule.ts";
-import { MINUTE_KEY } from "../../../shared/kernel/operation.ts";
 
 /** A request header with a meaning: how it is written, and what to say when it is not. */
 export interface RequestHeader {

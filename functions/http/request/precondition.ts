@@ -1,4 +1,4 @@
-import type { Fence, Precondition } from "../../../shared/protocols/records/write.ts";
+import type { Fence, Precondition } from "../../../shared/protocols/records/write-types.ts";
 import type { Call } from "../endpoint.ts";
 
 /** The version in an entity tag. An edge that compresses a reply turns a strong tag into a weak one, so both count. */

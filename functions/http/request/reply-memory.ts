@@ -8,7 +8,7 @@
  */
 import type { Call } from "../endpoint.ts";
 import { VALUE_BYTES_MAX } from "./body.ts";
-import { RequestMemory } from "./memory.ts";
+import { RequestMemory } from "./memory-limit.ts";
 import { Overloaded } from "./overloaded.ts";
 
 /** A smaller reply leaves this part of what was expected. So a hundred small ones follow before a large one is forgotten. */

@@ -1,8 +1,8 @@
 import { env } from "cloudflare:workers";
 import { describe, inject, it } from "vitest";
 import { JSON_DEPTH_MAX } from "../request/json-depth.ts";
+import { startShell } from "./app-fixture.ts";
 import { BODY_BYTES_MAX, inputRoutes } from "./input-routes.ts";
-import { startShell } from "./shell.ts";
 
 const { call } = startShell({ env, key: inject("apiKey"), routes: inputRoutes });
 

@@ -2,8 +2,8 @@ import { env } from "cloudflare:workers";
 import fc from "fast-check";
 import { describe, inject, it } from "vitest";
 import { DEADLINE_MS_MAX } from "../request/headers.ts";
+import { startShell } from "./app-fixture.ts";
 import { inputRoutes } from "./input-routes.ts";
-import { startShell } from "./shell.ts";
 
 const { call } = startShell({ env, key: inject("apiKey"), routes: inputRoutes });
 

@@ -1,10 +1,10 @@
 import { env } from "cloudflare:workers";
 import { describe, inject, it } from "vitest";
-import { joinedBytes } from "../../../shared/kernel/joined-bytes.ts";
+import { joinedBytes } from "../../../shared/kernel/concat-bytes.ts";
 import { registerRoutes } from "../key-value/test/register.ts";
 import { decodedRequest } from "../request/content-encoding.ts";
+import { startShell } from "./app-fixture.ts";
 import { BODY_BYTES_MAX, inputRoutes } from "./input-routes.ts";
-import { startShell } from "./shell.ts";
 
 const { call } = startShell({ env, key: inject("apiKey"), routes: inputRoutes });
 

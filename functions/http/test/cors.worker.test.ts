@@ -1,7 +1,7 @@
 import { env } from "cloudflare:workers";
 import { afterEach, beforeEach, describe, inject, it, vi } from "vitest";
+import { type ShellOptions, startShell } from "./app-fixture.ts";
 import { failingRoutes } from "./failing-routes.ts";
-import { type ShellOptions, startShell } from "./shell.ts";
 
 const shell = (options: Partial<ShellOptions> = {}) =>
   startShell({ env, key: inject("apiKey"), routes: failingRoutes, ...options });

@@ -1,6 +1,6 @@
 /** @module Sends the example of each operation, one after another, as the API reference shows them. For tests. */
-import { createEarlierReplies } from "../../console/docs/earlier-replies.ts";
-import type { OpenApiDocument, Operation } from "../openapi/format.ts";
+import { createEarlierReplies } from "../../console/docs/response-placeholders.ts";
+import type { OpenApiDocument, Operation } from "../openapi/spec-types.ts";
 
 const ORIGIN = "http://localhost";
 

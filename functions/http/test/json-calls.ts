@@ -2,7 +2,7 @@
  * @module
  * Calls the routes of a pattern with JSON, and checks that each endpoint has declared its reply.
  */
-import { checkDeclared, type Declared } from "./declared.ts";
+import { checkDeclared, type Declared } from "./check-declared.ts";
 
 export interface CallOptions {
   /** JSON text as it is, anything else as JSON. */

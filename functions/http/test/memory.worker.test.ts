@@ -4,7 +4,7 @@ import * as z from "zod";
 import { endpoint } from "../endpoint.ts";
 import { json } from "../reply.ts";
 import { withReplyMemory } from "../request/reply-memory.ts";
-import { type Answer, startShell } from "./shell.ts";
+import { type Answer, startShell } from "./app-fixture.ts";
 
 const spec = { summary: "", replies: {} } as const;
 

@@ -5,9 +5,9 @@ import * as z from "zod";
 import type { AppEnv } from "../app-env.ts";
 import { endpoint } from "../endpoint.ts";
 import { honoOf } from "../hono-routes.ts";
-import { mounted } from "../mounted.ts";
+import { mounted } from "../mountable-routes.ts";
 import { typed } from "../reply.ts";
-import type { Caller } from "../request/caller.ts";
+import type { Caller } from "../request/principal.ts";
 
 const STORE = {
   operation: "test.store",

@@ -1,6 +1,6 @@
 import { env } from "cloudflare:workers";
 import { describe, inject, it } from "vitest";
-import { startShell } from "./shell.ts";
+import { startShell } from "./app-fixture.ts";
 
 const { call } = startShell({ env, key: inject("apiKey") });
 

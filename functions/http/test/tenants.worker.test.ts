@@ -11,8 +11,8 @@ import { createApp } from "../../app.ts";
 import { createDepsFor } from "../../runtime/deps.ts";
 import { endpoint } from "../endpoint.ts";
 import { honoOf } from "../hono-routes.ts";
-import { mounted } from "../mounted.ts";
-import type { Operation } from "../openapi/format.ts";
+import { mounted } from "../mountable-routes.ts";
+import type { Operation } from "../openapi/spec-types.ts";
 import { json } from "../reply.ts";
 import { type ExampleAnswer, type ExampleCalls, tryExamples } from "./examples.ts";
 
@@ -81,7 +81,7 @@ function serviceWith(bindings: object): Fetch {
 const scopeOf = ({ security }: Operation) =>
   security.flatMap((needed) => needed["apiKey"] ?? []).at(-1) ?? "";
 const isOperators = (operation: Operation) => scopeOf(operation).startsWith("operator");
-/** It takes no key, and tells of the whole deployment. That it names nothing of a tenant is in `alarm.worker.test.ts`. */
+/** It takes no key, and tells of the whole deployment. That it names nothing of a tenant is in `alerts.worker.test.ts`. */
 const isReadiness = ({ operationId }: Operation) => operationId === "service.ready";
 const idsOf = (answers: readonly ExampleAnswer[]) =>
   answers.map(({ operation }) => operation.operationId);

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, it } from "vitest";
-import { SCORE_MAX } from "../score.ts";
+import { SCORE_MAX } from "../score-encoding.ts";
 import { CURSOR_CHARACTERS_MAX, type Cursor, decodeCursor, encodeCursor } from "./cursor.ts";
 
 const someCursor: fc.Arbitrary<Cursor> = fc.record({

@@ -8,7 +8,7 @@
  *     1 <revision> <ranking id> <stored score> <element>
  */
 import { fromBase64Url, toBase64Url } from "../../../shared/kernel/base64.ts";
-import { isScore } from "../score.ts";
+import { isScore } from "../score-encoding.ts";
 
 export interface Cursor {
   /** Of the board. After a reset the cursor is refused. */

@@ -4,7 +4,7 @@
  */
 import { revisionQuery } from "../../http/definition-revision.ts";
 import type { EndpointSpec } from "../../http/endpoint.ts";
-import { PAGE_END } from "../../http/key-value/until-found.ts";
+import { PAGE_END } from "../../http/key-value/skip-empty-pages.ts";
 import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
 import { JSON_DEPTH_MAX } from "../../http/request/json-depth.ts";
 import { KEYS_LOOKED_AT } from "../board-list.ts";

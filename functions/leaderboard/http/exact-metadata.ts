@@ -2,7 +2,7 @@
  * @module
  * Metadata with its numbers as they stand in the body, such as the long ids that game platforms give to players.
  */
-import { mayChangeNumbers, parseExactly } from "../../../shared/kernel/json/kept-numbers.ts";
+import { mayChangeNumbers, parseExactly } from "../../../shared/kernel/json/lossless-numbers.ts";
 import type { GivenSubmission } from "../submission/submission.ts";
 
 /** The submissions with their metadata as it stands in the body: one submission, or an object with several in `scores`. */

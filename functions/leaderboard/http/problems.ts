@@ -1,9 +1,9 @@
 import { problemsOf } from "../../http/problems/problem.ts";
 import type { FieldError } from "../../http/problems/problem-reply.ts";
-import { type BoardDefinition, differences } from "../board.ts";
-import { SCORE_MAX } from "../score.ts";
-import { MEMBERS_MAX } from "../scores.ts";
+import { type BoardDefinition, differences } from "../board-config.ts";
+import { SCORE_MAX } from "../score-encoding.ts";
 import { BOARD_METADATA_MB_MAX, METADATA_BYTES_MAX } from "../submission/metadata.ts";
+import { MEMBERS_MAX } from "../submit-scores.ts";
 
 /** Answers with a problem that only the leaderboard has. */
 export const refuse = problemsOf({

@@ -3,20 +3,20 @@
  * The routes that read a ranking.
  */
 
-import { parseExactly } from "../../../shared/kernel/json/kept-numbers.ts";
+import { parseExactly } from "../../../shared/kernel/json/lossless-numbers.ts";
 import { endpoint } from "../../http/endpoint.ts";
 import type { Refusal } from "../../http/problems/problem.ts";
 import { json } from "../../http/reply.ts";
-import { rankAmong } from "../among.ts";
 import type { Entry } from "../entries.ts";
-import { type Page, readAround, readRange, readRank, readRanks, readTop } from "../ranking.ts";
-import type { RankingChoice } from "../rankings.ts";
-import type { Ending, NotReadable } from "../target.ts";
-import type { Window } from "../windows.ts";
+import type { RankingChoice } from "../open-rankings.ts";
+import { rankAmong } from "../rank-among.ts";
+import { type Page, readAround, readRange, readRank, readRanks, readTop } from "../read-ranking.ts";
+import type { Ending, NotReadable } from "../resolve-ranking.ts";
+import type { Window } from "../time-windows.ts";
 import { decodeCursor } from "./cursor.ts";
 import { AMONG, AROUND, RANGE, RANK, RANKS, TOP } from "./endpoints.ts";
 import { refuse } from "./problems.ts";
-import { accessOf } from "./request-access.ts";
+import { accessOf } from "./request-context.ts";
 import { RANGE_DEFAULT } from "./schema.ts";
 
 export const rankingRoutes = [

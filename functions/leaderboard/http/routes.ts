@@ -7,10 +7,10 @@ import { assert } from "../../../shared/kernel/assert.ts";
 import { attemptRead } from "../../../shared/kernel/attempts.ts";
 import { endpoint } from "../../http/endpoint.ts";
 import { empty, json } from "../../http/reply.ts";
-import { readBoard } from "../access.ts";
-import type { Board } from "../board.ts";
+import type { Board } from "../board-config.ts";
+import { createBoard, removeBoard, resetBoard } from "../board-lifecycle.ts";
 import { listBoards } from "../board-list.ts";
-import { createBoard, removeBoard, resetBoard } from "../boards.ts";
+import { readBoard } from "../context.ts";
 import { removeMember, setMetadata } from "../members.ts";
 import { metadataOf } from "../submission/submission.ts";
 import { decodePlace, encodePlace } from "./boards-cursor.ts";
@@ -26,7 +26,7 @@ import {
 import { exactMetadata } from "./exact-metadata.ts";
 import { differing, refuse } from "./problems.ts";
 import { rankingRoutes } from "./ranking-routes.ts";
-import { accessOf } from "./request-access.ts";
+import { accessOf } from "./request-context.ts";
 import { scoreRoutes, unacceptable } from "./score-routes.ts";
 
 export const leaderboardRoutes = [

@@ -3,7 +3,7 @@
  * The shapes of requests and replies. `endpoints.ts` says which endpoint has which.
  */
 import * as z from "zod";
-import { alwaysHeld } from "../../http/openapi/always-held.ts";
+import { alwaysHeld } from "../../http/openapi/implicit-constraint.ts";
 import {
   ForeignId,
   Name,
@@ -12,13 +12,13 @@ import {
   queryInteger,
   TimeZone,
 } from "../../http/request/names.ts";
-import { MODES, ORDERS, RANK_MODES, TIES } from "../board.ts";
-import { PAGE_ENTRIES_MAX, RADIUS_MAX, RANKS_MAX } from "../ranking.ts";
-import { PERIODS } from "../rankings.ts";
-import { SCORE_MAX } from "../score.ts";
+import { MODES, ORDERS, RANK_MODES, TIES } from "../board-config.ts";
+import { PERIODS } from "../open-rankings.ts";
+import { PAGE_ENTRIES_MAX, RADIUS_MAX, RANKS_MAX } from "../read-ranking.ts";
+import { SCORE_MAX } from "../score-encoding.ts";
 import { METADATA_BYTES_MAX } from "../submission/metadata.ts";
 import { RESTORE_MODES } from "../submission/restore.ts";
-import { WINDOWS } from "../windows.ts";
+import { WINDOWS } from "../time-windows.ts";
 import { decodePlace } from "./boards-cursor.ts";
 import { CURSOR_CHARACTERS_MAX } from "./cursor.ts";
 

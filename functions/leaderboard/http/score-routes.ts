@@ -4,13 +4,12 @@
  */
 import { assert } from "../../../shared/kernel/assert.ts";
 import { type Call, endpoint } from "../../http/endpoint.ts";
+import { idempotencyMismatch, invalid } from "../../http/problems/common-problems.ts";
 import { Refusal } from "../../http/problems/problem.ts";
-import { idempotencyMismatch, invalid } from "../../http/problems/problems.ts";
 import { empty, json } from "../../http/reply.ts";
 import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
-import type { SubmitResult } from "../redis/answer.ts";
-import { SCORE_MAX } from "../score.ts";
-import { type Ambiguous, type Submitted, submitScores } from "../scores.ts";
+import type { SubmitResult } from "../redis/submit-result.ts";
+import { SCORE_MAX } from "../score-encoding.ts";
 import { type Restored, restoreScores } from "../submission/restore.ts";
 import {
   type GivenSubmission,
@@ -18,11 +17,12 @@ import {
   submissionOf,
   type Unacceptable,
 } from "../submission/submission.ts";
+import { type Ambiguous, type Submitted, submitScores } from "../submit-scores.ts";
 import { RESTORE, SUBMIT, SUBMIT_BATCH } from "./endpoints.ts";
 import { withExactMetadata } from "./exact-metadata.ts";
+import { brokenScores } from "./integer-score-check.ts";
 import { refuse } from "./problems.ts";
-import { accessOf } from "./request-access.ts";
-import { brokenScores } from "./written-score.ts";
+import { accessOf } from "./request-context.ts";
 
 const SUM_OUT_OF_RANGE = `must not take the score of the member below -${SCORE_MAX} or above ${SCORE_MAX}`;
 

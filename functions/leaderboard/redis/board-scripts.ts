@@ -5,11 +5,11 @@
 import type { Expired } from "../../../shared/kernel/attempts.ts";
 import { expired, integer, list, text } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
-import type { NoSuchBoard } from "../access.ts";
-import { type Board, parseBoard } from "../board.ts";
+import { type Board, parseBoard } from "../board-config.ts";
+import type { NoSuchBoard } from "../context.ts";
 import clearSource from "./clear-board.lua";
-import { type OtherDay, otherDayOrExpired } from "./corrections.ts";
 import createSource from "./create-board.lua";
+import { type OtherDay, otherDayOrExpired } from "./stale-config.ts";
 
 export interface Created {
   /** `differs`: there is a board of this name with another configuration. */

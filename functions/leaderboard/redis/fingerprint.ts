@@ -1,4 +1,4 @@
-import { roundedJson } from "../../../shared/kernel/json/kept-numbers.ts";
+import { roundedJson } from "../../../shared/kernel/json/lossless-numbers.ts";
 import { shortHash } from "../../../shared/kernel/short-hash.ts";
 import type { Submission } from "../submission/submission.ts";
 

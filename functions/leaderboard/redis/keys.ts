@@ -8,7 +8,7 @@ export const ALL_TIME = "all";
 
 /** Every key of one board. */
 export interface BoardKeys {
-  /** string: the board's configuration, see board.ts. */
+  /** string: the board's configuration, see board-config.ts. */
   readonly board: string;
   /** hash: member to JSON text, and the board's revision, see submit.lua. */
   readonly metadata: string;

@@ -1,7 +1,7 @@
 #!lua flags=no-writes,allow-key-locking
--- Finds some members in one ranking. This is the first half of ranks.lua and of among.lua.
+-- Finds some members in one ranking. This is the first half of ranks.lua and of rank-among.lua.
 --
--- KEYS[1] board  KEYS[2] ranking  KEYS[3] members  KEYS[4] metadata for among.lua, scores of the ranking for ranks.lua
+-- KEYS[1] board  KEYS[2] ranking  KEYS[3] members  KEYS[4] metadata for rank-among.lua, scores of the ranking for ranks.lua
 -- ARGV[1] board as the Worker has it cached  ARGV[2] day as `<from_ms> <until_ms>`, or '' for the all-time ranking  ARGV[3] rank mode
 -- ARGV[4] tie  ARGV[5] id of the ranking  ARGV[6] 1 to count the entries, else 0  ARGV[7..] members
 --

@@ -6,13 +6,13 @@ import type { RedisReply } from "../../../shared/redis/port.ts";
 import { integer, list, MalformedReply, nullable, text } from "../../../shared/redis/reply.ts";
 import { defineScript, joinedSource } from "../../../shared/redis/script.ts";
 import type { Stretch } from "../entries.ts";
-import { isScore } from "../score.ts";
-import amongSource from "./among.lua";
+import { isScore } from "../score-encoding.ts";
 import aroundSource from "./around.lua";
-import { type Correction, correctionOf } from "./corrections.ts";
 import memberScoresSource from "./member-scores.lua";
 import pageSource from "./page.lua";
+import amongSource from "./rank-among.lua";
 import ranksSource from "./ranks.lua";
+import { type Correction, correctionOf } from "./stale-config.ts";
 
 /** The cached board, the day (empty for the all-time ranking), and how ranks are counted. */
 type Guard = [board: string, day: string, rankMode: string];

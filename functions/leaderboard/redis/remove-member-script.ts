@@ -1,9 +1,9 @@
 import type { Expired } from "../../../shared/kernel/attempts.ts";
 import { list } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
-import type { NoSuchBoard } from "../access.ts";
-import { type OtherDay, otherDayOrExpired } from "./corrections.ts";
+import type { NoSuchBoard } from "../context.ts";
 import removeSource from "./remove-member.lua";
+import { type OtherDay, otherDayOrExpired } from "./stale-config.ts";
 
 export type Removed = { readonly kind: "removed" } | NoSuchBoard;
 

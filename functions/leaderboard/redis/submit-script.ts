@@ -3,20 +3,20 @@
  * The script that submits scores, with its types: which facts go into which place of KEYS and ARGV.
  */
 import type { Expired } from "../../../shared/kernel/attempts.ts";
-import { ANSWER_MARGIN_MS, type Operation } from "../../../shared/kernel/operation.ts";
+import { ANSWER_MARGIN_MS, type Operation } from "../../../shared/kernel/idempotency.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { integer, list, text } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
-import type { Board, Mode } from "../board.ts";
-import type { Ranking } from "../rankings.ts";
-import { mirrored } from "../score.ts";
+import type { Board, Mode } from "../board-config.ts";
+import type { Ranking } from "../open-rankings.ts";
+import { mirrored } from "../score-encoding.ts";
 import type { Submission } from "../submission/submission.ts";
-import { spanOf } from "../windows.ts";
-import { type Answer, parseAnswer } from "./answer.ts";
+import { spanOf } from "../time-windows.ts";
 import applySource from "./apply-scores.lua";
-import { type Correction, correctionOf } from "./corrections.ts";
 import type { BoardKeys } from "./keys.ts";
+import { type Correction, correctionOf } from "./stale-config.ts";
 import submitSource from "./submit.lua";
+import { type Answer, parseAnswer } from "./submit-result.ts";
 
 export type Answered =
   /** `isReplay`: an earlier request with this idempotency key got this answer. */

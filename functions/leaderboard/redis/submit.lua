@@ -8,7 +8,7 @@
 --   [13] order; then for each ranking: id, expires_at_ms (0: never); then for each score: member, stored score, metadata or ''
 -- TTLs: the operation until answer_until_ms (a refusal: refusal_until_ms), a window until its expires_at_ms, others none.
 --
--- Returns { 'answer', text, replayed }, for the text see answer.ts; an error with the code OOM when the store is full; or
+-- Returns { 'answer', text, replayed }, for the text see submit-result.ts; an error with the code OOM when the store is full; or
 --   { 'mismatch' }, { 'stale', board }, { 'expired', now }, { 'day', now }. Then nothing was done.
 --
 -- A repeat finds its operation and gets the same answer. After the board was reset or deleted it is a new submit.

@@ -4,23 +4,23 @@
  * score as it is. Entries that are there already keep their places, so a repeat changes nothing.
  */
 import { attemptWrite, type Expired } from "../../../shared/kernel/attempts.ts";
-import { operationOf } from "../../../shared/kernel/operation.ts";
+import { operationOf } from "../../../shared/kernel/idempotency.ts";
 import { decodedRead, integer, list } from "../../../shared/redis/reply.ts";
-import { type LeaderboardAccess, type NoSuchBoard, withBoard } from "../access.ts";
-import type { Board } from "../board.ts";
+import type { Board } from "../board-config.ts";
+import { type LeaderboardAccess, type NoSuchBoard, withBoard } from "../context.ts";
 import {
   closedRankingIds,
   type EndingPeriod,
   openRankings,
   type Ranking,
   rankingOfPeriod,
-} from "../rankings.ts";
+} from "../open-rankings.ts";
 import { fingerprint } from "../redis/fingerprint.ts";
 import { ALL_TIME, boardKeys } from "../redis/keys.ts";
 import { type Answered, sendSubmit } from "../redis/submit-script.ts";
-import { MEMBERS_MAX } from "../scores.ts";
-import { missingWindow, type NoSuchWindow } from "../target.ts";
-import { dayOf } from "../windows.ts";
+import { missingWindow, type NoSuchWindow } from "../resolve-ranking.ts";
+import { MEMBERS_MAX } from "../submit-scores.ts";
+import { dayOf } from "../time-windows.ts";
 import type { Submission } from "./submission.ts";
 
 /** The period is neither the current nor the previous one of its window. */

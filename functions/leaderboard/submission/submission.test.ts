@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { SCORE_MAX } from "../score.ts";
+import { SCORE_MAX } from "../score-encoding.ts";
 import { METADATA_BYTES_MAX } from "./metadata.ts";
 import { submissionOf } from "./submission.ts";
 

@@ -3,7 +3,7 @@
  * Checks a score as it was sent, and turns it into one that can be stored.
  */
 
-import { isScore, SCORE_MAX } from "../score.ts";
+import { isScore, SCORE_MAX } from "../score-encoding.ts";
 import { encodeMetadata, METADATA_BYTES_MAX } from "./metadata.ts";
 
 export interface Submission {

@@ -1,8 +1,8 @@
 import { describe, it } from "vitest";
-import { useTestStores } from "../../../local/testing/use-stores.ts";
-import { MEMBERS_MAX } from "../scores.ts";
+import { useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { MEMBERS_MAX } from "../submit-scores.ts";
 import { createCalls } from "./calls.ts";
-import { createStand, type Stand } from "./stand.ts";
+import { createStand, type Stand } from "./fixture.ts";
 
 const { redis } = useTestStores("redis");
 

@@ -1,11 +1,11 @@
 import { describe, it } from "vitest";
-import { tripsOf } from "../../../local/testing/measured.ts";
-import { useTestStores } from "../../../local/testing/use-stores.ts";
+import { tripsOf } from "../../../local/testing/store-costs.ts";
+import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { SCAN_START } from "../../../shared/redis/scan.ts";
+import { createBoard, removeBoard } from "../board-lifecycle.ts";
 import { KEYS_LOOKED_AT, listBoards, type Place } from "../board-list.ts";
-import { createBoard, removeBoard } from "../boards.ts";
 import { createCalls } from "./calls.ts";
-import { createStand, definitionOf, type Stand } from "./stand.ts";
+import { createStand, definitionOf, type Stand } from "./fixture.ts";
 
 const FIRST: Place = { from: SCAN_START, rest: null };
 

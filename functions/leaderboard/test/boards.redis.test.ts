@@ -1,14 +1,14 @@
 import { describe, inject, it } from "vitest";
+import { createTap } from "../../../local/testing/redis-interceptor.ts";
 import { withStoreClock } from "../../../local/testing/store-clock.ts";
-import { createTap } from "../../../local/testing/tap.ts";
-import { readBoard } from "../access.ts";
-import { createBoard, removeBoard, resetBoard } from "../boards.ts";
+import { createBoard, removeBoard, resetBoard } from "../board-lifecycle.ts";
+import { readBoard } from "../context.ts";
 import { removeMember } from "../members.ts";
-import { readRanks } from "../ranking.ts";
-import { WINDOWS } from "../windows.ts";
+import { readRanks } from "../read-ranking.ts";
+import { WINDOWS } from "../time-windows.ts";
 import { ALL_TIME, createCalls, windowed } from "./calls.ts";
-import { createStand, definitionOf } from "./stand.ts";
-import { storedKeys } from "./stored.ts";
+import { createStand, definitionOf } from "./fixture.ts";
+import { storedKeys } from "./stored-keys.ts";
 
 const DAY_MS = 86_400_000;
 

@@ -2,14 +2,14 @@
  * @module
  * Calls of the pattern, shortened for tests.
  */
-import type { CallerOperation } from "../../../shared/kernel/operation.ts";
-import type { BoardDefinition } from "../board.ts";
-import { createBoard } from "../boards.ts";
-import { readRange } from "../ranking.ts";
-import type { RankingChoice } from "../rankings.ts";
-import { submitScores } from "../scores.ts";
-import type { Stand } from "./stand.ts";
-import { definitionOf } from "./stand.ts";
+import type { CallerOperation } from "../../../shared/kernel/idempotency.ts";
+import type { BoardDefinition } from "../board-config.ts";
+import { createBoard } from "../board-lifecycle.ts";
+import type { RankingChoice } from "../open-rankings.ts";
+import { readRange } from "../read-ranking.ts";
+import { submitScores } from "../submit-scores.ts";
+import type { Stand } from "./fixture.ts";
+import { definitionOf } from "./fixture.ts";
 
 export const ALL_TIME: RankingChoice = { window: undefined, period: "current" };
 

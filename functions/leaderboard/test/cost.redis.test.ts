@@ -1,16 +1,16 @@
 import { beforeAll, describe, type ExpectStatic, it } from "vitest";
-import { commandsOf, tripsOf } from "../../../local/testing/measured.ts";
-import { useTestStores } from "../../../local/testing/use-stores.ts";
-import { rankAmong } from "../among.ts";
-import { TIES } from "../board.ts";
-import { createBoard, removeBoard, resetBoard } from "../boards.ts";
+import { commandsOf, tripsOf } from "../../../local/testing/store-costs.ts";
+import { useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { TIES } from "../board-config.ts";
+import { createBoard, removeBoard, resetBoard } from "../board-lifecycle.ts";
 import { removeMember, setMetadata } from "../members.ts";
-import { readAround, readRange, readRank, readRanks, readTop } from "../ranking.ts";
+import { rankAmong } from "../rank-among.ts";
+import { readAround, readRange, readRank, readRanks, readTop } from "../read-ranking.ts";
 import { restoreScores } from "../submission/restore.ts";
-import { dayOf, periodOf, WINDOWS } from "../windows.ts";
+import { dayOf, periodOf, WINDOWS } from "../time-windows.ts";
 import { ALL_TIME, caller, createCalls, windowed } from "./calls.ts";
-import { createStand, definitionOf, type Stand } from "./stand.ts";
-import { storedKeys } from "./stored.ts";
+import { createStand, definitionOf, type Stand } from "./fixture.ts";
+import { storedKeys } from "./stored-keys.ts";
 
 const { redis, direct } = useTestStores("redis");
 let stand: Stand;

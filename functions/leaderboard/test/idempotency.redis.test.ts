@@ -1,9 +1,9 @@
 import { describe, inject, it } from "vitest";
-import { createTap } from "../../../local/testing/tap.ts";
-import { createBoard, removeBoard, resetBoard } from "../boards.ts";
-import { WINDOWS } from "../windows.ts";
+import { createTap } from "../../../local/testing/redis-interceptor.ts";
+import { createBoard, removeBoard, resetBoard } from "../board-lifecycle.ts";
+import { WINDOWS } from "../time-windows.ts";
 import { caller, createCalls, windowed } from "./calls.ts";
-import { createStand, definitionOf } from "./stand.ts";
+import { createStand, definitionOf } from "./fixture.ts";
 
 const tap = createTap(() => createStand(inject("redis")).request().redis);
 const stand = createStand(inject("redis"), { wrap: tap.wrap });

@@ -1,14 +1,14 @@
 import { describe, inject, it } from "vitest";
 import { withStoreClock } from "../../../local/testing/store-clock.ts";
-import type { BoardDefinition } from "../board.ts";
-import { resetBoard } from "../boards.ts";
+import type { BoardDefinition } from "../board-config.ts";
+import { resetBoard } from "../board-lifecycle.ts";
 import { removeMember, setMetadata } from "../members.ts";
-import { readRange } from "../ranking.ts";
+import { readRange } from "../read-ranking.ts";
 import { restoreScores } from "../submission/restore.ts";
-import { WINDOWS } from "../windows.ts";
+import { WINDOWS } from "../time-windows.ts";
 import { createCalls, windowed } from "./calls.ts";
-import { createStand } from "./stand.ts";
-import { storedKeys } from "./stored.ts";
+import { createStand } from "./fixture.ts";
+import { storedKeys } from "./stored-keys.ts";
 
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;

@@ -1,11 +1,11 @@
 import { describe, inject, it } from "vitest";
-import { createTap } from "../../../local/testing/tap.ts";
-import { TIES } from "../board.ts";
-import { removeBoard } from "../boards.ts";
+import { createTap } from "../../../local/testing/redis-interceptor.ts";
+import { TIES } from "../board-config.ts";
+import { removeBoard } from "../board-lifecycle.ts";
 import { removeMember, setMetadata } from "../members.ts";
-import { readAround, readRange } from "../ranking.ts";
+import { readAround, readRange } from "../read-ranking.ts";
 import { ALL_TIME, createCalls, windowed } from "./calls.ts";
-import { createStand } from "./stand.ts";
+import { createStand } from "./fixture.ts";
 
 const tap = createTap(() => createStand(inject("redis")).request().redis);
 const stand = createStand(inject("redis"), { wrap: tap.wrap });

@@ -3,8 +3,8 @@
  * The simplest correct board: every ranking is a list that is sorted when it is read. Tests compare the real one with it.
  */
 
-import type { BoardDefinition } from "../board.ts";
-import type { SubmitResult } from "../redis/answer.ts";
+import type { BoardDefinition } from "../board-config.ts";
+import type { SubmitResult } from "../redis/submit-result.ts";
 
 export interface OracleEntry {
   readonly member: string;

@@ -1,13 +1,13 @@
 import { describe, inject, it } from "vitest";
+import { createTap } from "../../../local/testing/redis-interceptor.ts";
 import { withStoreClock } from "../../../local/testing/store-clock.ts";
-import { createTap } from "../../../local/testing/tap.ts";
-import { createBoard, removeBoard, resetBoard } from "../boards.ts";
+import { createBoard, removeBoard, resetBoard } from "../board-lifecycle.ts";
 import { decodeCursor, encodeCursor } from "../http/cursor.ts";
 import { removeMember } from "../members.ts";
-import { PAGE_ENTRIES_MAX, RADIUS_MAX, readAround, readRange, readTop } from "../ranking.ts";
-import type { RankingChoice } from "../rankings.ts";
+import type { RankingChoice } from "../open-rankings.ts";
+import { PAGE_ENTRIES_MAX, RADIUS_MAX, readAround, readRange, readTop } from "../read-ranking.ts";
 import { ALL_TIME, createCalls, windowed } from "./calls.ts";
-import { createStand, definitionOf } from "./stand.ts";
+import { createStand, definitionOf } from "./fixture.ts";
 
 const DAY_MS = 86_400_000;
 

@@ -1,9 +1,9 @@
 import { describe, inject, it } from "vitest";
 import { withStoreClock } from "../../../local/testing/store-clock.ts";
-import { readBoard } from "../access.ts";
-import { readRange, readRank } from "../ranking.ts";
+import { readBoard } from "../context.ts";
+import { readRange, readRank } from "../read-ranking.ts";
 import { ALL_TIME, createCalls, windowed } from "./calls.ts";
-import { createStand, type Stand } from "./stand.ts";
+import { createStand, type Stand } from "./fixture.ts";
 
 /** What the submit of version 543c6cd writes for a new member of a board without windows. */
 const RELEASED_SUBMIT = `

@@ -1,15 +1,15 @@
 import { describe, type ExpectStatic, inject, it } from "vitest";
 import { withStoreClock } from "../../../local/testing/store-clock.ts";
-import { dice } from "../../../shared/kernel/dice.ts";
-import { type BoardDefinition, MODES, ORDERS, TIES } from "../board.ts";
+import { dice } from "../../../shared/kernel/seeded-random.ts";
+import { type BoardDefinition, MODES, ORDERS, TIES } from "../board-config.ts";
 import { removeMember } from "../members.ts";
-import { readTop } from "../ranking.ts";
-import { PERIODS, type RankingChoice } from "../rankings.ts";
+import { PERIODS, type RankingChoice } from "../open-rankings.ts";
+import { readTop } from "../read-ranking.ts";
 import { restoreScores } from "../submission/restore.ts";
-import { WINDOWS } from "../windows.ts";
+import { WINDOWS } from "../time-windows.ts";
 import { ALL_TIME, createCalls, windowed } from "./calls.ts";
-import { createStand } from "./stand.ts";
-import { storedKeys } from "./stored.ts";
+import { createStand } from "./fixture.ts";
+import { storedKeys } from "./stored-keys.ts";
 
 const DAY_MS = 86_400_000;
 /** Noon of a day in the middle of a week and a month, so that the day before is in the same ones. */

@@ -1,11 +1,11 @@
 import { describe, inject, it } from "vitest";
-import { createTap } from "../../../local/testing/tap.ts";
-import { TIES } from "../board.ts";
-import { createBoard, removeBoard, resetBoard } from "../boards.ts";
-import { readAround, readRanks, readTop } from "../ranking.ts";
-import { SCORE_MAX } from "../score.ts";
+import { createTap } from "../../../local/testing/redis-interceptor.ts";
+import { TIES } from "../board-config.ts";
+import { createBoard, removeBoard, resetBoard } from "../board-lifecycle.ts";
+import { readAround, readRanks, readTop } from "../read-ranking.ts";
+import { SCORE_MAX } from "../score-encoding.ts";
 import { ALL_TIME, createCalls, windowed } from "./calls.ts";
-import { createStand, definitionOf } from "./stand.ts";
+import { createStand, definitionOf } from "./fixture.ts";
 
 const tap = createTap(() => createStand(inject("redis")).request().redis);
 const stand = createStand(inject("redis"), { wrap: tap.wrap });

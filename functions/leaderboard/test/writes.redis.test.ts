@@ -1,8 +1,8 @@
 import { expect } from "vitest";
 import { describeWrites } from "../../../local/testing/write-contract.ts";
-import { readRanks } from "../ranking.ts";
+import { readRanks } from "../read-ranking.ts";
 import { ALL_TIME, caller, createCalls } from "./calls.ts";
-import { createStand } from "./stand.ts";
+import { createStand } from "./fixture.ts";
 
 for (const hasKey of [false, true]) {
   describeWrites(`a submit ${hasKey ? "with" : "without"} an idempotency key`, {

@@ -5,13 +5,13 @@
  * Invariant: running out of subrequests costs a message no delivery, unless its call ran alone. No retry can help such a
  * call, so it must become a dead letter in the end.
  */
-import { type Message, retryDelayMs } from "../../../shared/client/consumer/consumer.ts";
+import { type Message, retryDelayMs } from "../../../shared/client/consumer/poll-loop.ts";
 import { isBeyondPlan } from "../../../shared/kernel/errors.ts";
 import { after, type Clock, type Random } from "../../../shared/kernel/time.ts";
 import { warnOnce } from "../../../shared/kernel/warn-once.ts";
-import type { Settlement } from "../settle.ts";
-import type { ConsumedGroup } from "./announce.ts";
-import type { Source } from "./source.ts";
+import type { Settlement } from "../acknowledge.ts";
+import type { Source } from "./fetch-messages.ts";
+import type { ConsumedGroup } from "./schedule-wakeup.ts";
 import { type BudgetedCall, reportsSubrequestLimit } from "./subrequest-budget.ts";
 import { post, WebhookError } from "./webhook.ts";
 

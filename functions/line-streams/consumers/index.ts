@@ -6,11 +6,11 @@
  * its topic. Such an object only delivers, so its alarm is its own.
  */
 import { StreamMonitor } from "../../../durable-objects/line-streams/stream-monitor.ts";
-import type { ConsumedGroup, ConsumerObject, Expected } from "./announce.ts";
-import { Courier } from "./courier.ts";
-import { declare, type Handlers } from "./declared.ts";
+import { Courier } from "./push-consumer.ts";
+import { declare, type Handlers } from "./registry.ts";
+import type { ConsumedGroup, ConsumerObject, Expected } from "./schedule-wakeup.ts";
 
-export type { ConsumedMessage } from "./declared.ts";
+export type { ConsumedMessage } from "./registry.ts";
 
 /**
  * Makes the class `StreamMonitor` that calls your functions with messages. Export it under that name, instead of the one of

@@ -5,7 +5,7 @@
  */
 import { shortHash } from "../../../shared/kernel/short-hash.ts";
 import { warnOnce } from "../../../shared/kernel/warn-once.ts";
-import type { Declared } from "./declared.ts";
+import type { Declared } from "./registry.ts";
 import { GONE_ADVICE } from "./webhook.ts";
 
 const KEY = "paused";

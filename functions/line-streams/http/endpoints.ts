@@ -1,7 +1,7 @@
 /**
  * @module
  * The endpoints of producers and consumers as data: what each accepts and what it answers. The OpenAPI document prints
- * these texts. Those of operators are in `manage-endpoints.ts`.
+ * these texts. Those of operators are in `admin-endpoints.ts`.
  */
 import { revisionQuery } from "../../http/definition-revision.ts";
 import type { EndpointSpec } from "../../http/endpoint.ts";

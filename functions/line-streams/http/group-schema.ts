@@ -7,10 +7,10 @@ import {
   DELIVERIES_MAX,
   VISIBILITY_MS_MAX,
   VISIBILITY_MS_MIN,
-} from "../../../shared/protocols/line-streams/bounds.ts";
+} from "../../../shared/protocols/line-streams/limits.ts";
 import { DefinitionRevision } from "../../http/definition-revision.ts";
 import { Name } from "../../http/request/names.ts";
-import { isStart, START_PATTERN } from "../names/start.ts";
+import { isStart, START_PATTERN } from "../identifiers/start-position.ts";
 
 const FROM =
   "Where the group starts: `earliest`; `latest`; the id of a message, for those that were produced after it, on every partition; or a time, for those that were produced since: `2026-12-24` (in UTC), `2026-12-24T18:00:00+01:00`, or milliseconds since 1970";

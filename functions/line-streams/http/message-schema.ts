@@ -3,10 +3,10 @@
  * The body and the reply of a call that sends messages.
  */
 import * as z from "zod";
-import { alwaysHeld } from "../../http/openapi/always-held.ts";
+import { alwaysHeld } from "../../http/openapi/implicit-constraint.ts";
 import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
 import { BATCH_MAX, DELAYED_MS_MAX } from "../produce.ts";
-import { PARTITIONS_MAX } from "../topic.ts";
+import { PARTITIONS_MAX } from "../topic-config.ts";
 
 const KEY_CHARACTERS_MAX = 512;
 export const PAYLOAD_BYTES_MAX = 64 * 1024;

@@ -2,15 +2,15 @@ import {
   CONSUMERS_MAX,
   PARTITION_PENDING_MAX,
   PENDING_MAX,
-} from "../../../shared/protocols/line-streams/bounds.ts";
+} from "../../../shared/protocols/line-streams/limits.ts";
 import { WAITERS_MAX } from "../../../shared/protocols/waiting/monitor.ts";
 import { SAME_REVISION, sameRevision } from "../../http/definition-revision.ts";
 import { type ProblemDetails, problemsOf } from "../../http/problems/problem.ts";
 import type { FieldError } from "../../http/problems/problem-reply.ts";
-import type { GroupName } from "../access.ts";
-import { differences, GROUPS_MAX, type Group, type GroupDefinition } from "../group.ts";
+import type { GroupName } from "../context.ts";
+import { differences, GROUPS_MAX, type Group, type GroupDefinition } from "../group-config.ts";
 import { BACKLOG_RETRY_MS, DELAYED_MAX } from "../produce.ts";
-import { TOPICS_MAX } from "../topic.ts";
+import { TOPICS_MAX } from "../topic-config.ts";
 import { PAYLOAD_BYTES_MAX } from "./message-schema.ts";
 
 /** The problems that only line-streams answers. */

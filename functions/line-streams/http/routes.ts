@@ -6,21 +6,22 @@
 import { assert } from "../../../shared/kernel/assert.ts";
 import { attemptRead } from "../../../shared/kernel/attempts.ts";
 import { readConfig } from "../../../shared/redis/cached-config.ts";
+import { mayHaveGone, outliving } from "../../http/client-disconnect.ts";
 import { type Call, endpoint } from "../../http/endpoint.ts";
-import { badHeader, idempotencyMismatch, invalid } from "../../http/problems/problems.ts";
+import { badHeader, idempotencyMismatch, invalid } from "../../http/problems/common-problems.ts";
 import { eventStream, json, jsonText, unlessGone } from "../../http/reply.ts";
 import { IDEMPOTENCY_KEY, LAST_EVENT_ID } from "../../http/request/headers.ts";
-import { mayHaveGone, outliving } from "../../http/waiting-client.ts";
-import { type GroupName, groupConfig } from "../access.ts";
+import { type Settlement, settle } from "../acknowledge.ts";
 import { consume, giveBack } from "../consume.ts";
-import type { StoredGroup } from "../group.ts";
+import { type GroupName, groupConfig } from "../context.ts";
+import type { StoredGroup } from "../group-config.ts";
 import { putGroup, readGroup } from "../groups.ts";
-import { decodeReceipt, type Receipt } from "../names/receipt.ts";
-import { isTicketFor } from "../names/ticket.ts";
+import { decodeReceipt, type Receipt } from "../identifiers/receipt.ts";
+import { isTicketFor } from "../identifiers/ticket.ts";
 import { cancel, produce } from "../produce.ts";
-import { type Settlement, settle } from "../settle.ts";
-import type { Topic } from "../topic.ts";
+import type { Topic } from "../topic-config.ts";
 import { putTopic, readTopic } from "../topics.ts";
+import { manageRoutes } from "./admin-routes.ts";
 import {
   ACK,
   CANCEL,
@@ -35,12 +36,11 @@ import {
   PUT_TOPIC,
   SUBSCRIBE,
 } from "./endpoints.ts";
-import { decodeEventId } from "./event-id.ts";
-import { manageRoutes } from "./manage-routes.ts";
-import { messagesText } from "./message-text.ts";
-import { delayedReply, newMessages, sentReply } from "./new-messages.ts";
+import { messagesText } from "./message-json.ts";
 import { differing, LARGE_BATCH, largePayload, otherGroup, refuse } from "./problems.ts";
-import { accessFor, accessOf } from "./request-access.ts";
+import { delayedReply, newMessages, sentReply } from "./produce-body.ts";
+import { accessFor, accessOf } from "./request-context.ts";
+import { decodeEventId } from "./sse-resume-id.ts";
 import { eventsOf, resume } from "./subscribe.ts";
 import { issueTicket, ticketOf } from "./tickets.ts";
 

@@ -5,15 +5,15 @@
  */
 import * as z from "zod";
 import { NAME } from "../../../shared/kernel/name-rule.ts";
-import { VISIBILITY_MS_MAX } from "../../../shared/protocols/line-streams/bounds.ts";
-import { alwaysHeld } from "../../http/openapi/always-held.ts";
+import { VISIBILITY_MS_MAX } from "../../../shared/protocols/line-streams/limits.ts";
+import { alwaysHeld } from "../../http/openapi/implicit-constraint.ts";
 import { ForeignId, Name, NextNames, namesPage, queryInteger } from "../../http/request/names.ts";
+import { DELAY_MS_MAX, RECEIPTS_MAX } from "../acknowledge.ts";
 import { LETTERS_PAGE_MAX } from "../dead-letters.ts";
 import { placeOf } from "../message-id.ts";
 import { PENDING_PAGE_MAX } from "../pending.ts";
 import { POLL_MAX, WAIT_MS_MAX } from "../poll.ts";
-import { DELAY_MS_MAX, RECEIPTS_MAX } from "../settle.ts";
-import { LENGTH_MAX, PARTITIONS_MAX, RETENTION_MS_MAX } from "../topic.ts";
+import { LENGTH_MAX, PARTITIONS_MAX, RETENTION_MS_MAX } from "../topic-config.ts";
 import { VisibilityMs } from "./group-schema.ts";
 import { Key, MessageId, Partition, Payload } from "./message-schema.ts";
 

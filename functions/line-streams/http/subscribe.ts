@@ -14,24 +14,24 @@
  */
 import { isBeyondPlan } from "../../../shared/kernel/errors.ts";
 import { after } from "../../../shared/kernel/time.ts";
-import { TimedOut, within } from "../../../shared/kernel/within.ts";
-import { PENDING_MAX } from "../../../shared/protocols/line-streams/bounds.ts";
+import { TimedOut, within } from "../../../shared/kernel/timeout.ts";
 import { partitionKeys } from "../../../shared/protocols/line-streams/keys.ts";
-import { isStillThere, mayHaveGone, PROBES } from "../../http/waiting-client.ts";
+import { PENDING_MAX } from "../../../shared/protocols/line-streams/limits.ts";
+import { isStillThere, mayHaveGone, PROBES } from "../../http/client-disconnect.ts";
+import { type Consumed, consume, giveBack } from "../consume.ts";
 import {
   type GroupName,
   keysOf,
   type NoSuchGroup,
   type StreamsAccess,
   writeToGroup,
-} from "../access.ts";
-import { type Consumed, consume, giveBack } from "../consume.ts";
-import { storedConsumer } from "../names/consumer-name.ts";
+} from "../context.ts";
+import { storedConsumer } from "../identifiers/consumer-name.ts";
 import { type Delivery, type Messages, WAIT_MS_MAX } from "../poll.ts";
 import { type Resumed, runResume } from "../redis/resume-script.ts";
-import { partitionsOf } from "../topic.ts";
-import { type EventId, encodeEventId } from "./event-id.ts";
-import { messageText } from "./message-text.ts";
+import { partitionsOf } from "../topic-config.ts";
+import { messageText } from "./message-json.ts";
+import { type EventId, encodeEventId } from "./sse-resume-id.ts";
 
 const SUBSCRIPTION_MS = 5 * 60_000;
 /** How often an idle connection gets a comment: in the middle of each wait, and at its end. */

@@ -10,10 +10,10 @@ import { attemptRead } from "../../../shared/kernel/attempts.ts";
 import type { Call, GuestSpec } from "../../http/endpoint.ts";
 import { Refusal } from "../../http/problems/problem.ts";
 import { signingSecretsOf } from "../../runtime/signing-secrets.ts";
-import { type GroupName, withGroup } from "../access.ts";
-import { openTicket, sealTicket, type Ticket } from "../names/ticket.ts";
+import { type GroupName, withGroup } from "../context.ts";
+import { openTicket, sealTicket, type Ticket } from "../identifiers/ticket.ts";
 import { refuse } from "./problems.ts";
-import { accessOf } from "./request-access.ts";
+import { accessOf } from "./request-context.ts";
 
 /** A ticket for this caller's subscription to the group, which may not exist yet. No round trip while the group is cached. */
 export async function issueTicket(

@@ -2,11 +2,11 @@ import type { Expired } from "../../../shared/kernel/attempts.ts";
 import { type Stale, staleOrExpired } from "../../../shared/redis/cached-config.ts";
 import { integer, list, text } from "../../../shared/redis/reply.ts";
 import { defineScript, joinedSource } from "../../../shared/redis/script.ts";
-import { parseGroup, type StoredGroup, storedGroup } from "../group.ts";
+import { parseGroup, type StoredGroup, storedGroup } from "../group-config.ts";
 import appendDueSource from "./delayed/append-due.lua";
 import deleteSource from "./delete-group.lua";
 import putSource from "./put-group.lua";
-import removeIdleSource from "./remove-idle.lua";
+import removeIdleSource from "./remove-idle-consumers.lua";
 
 /** Creates a group, or changes its settings. */
 export const runPutGroup = defineScript<

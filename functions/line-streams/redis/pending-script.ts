@@ -3,7 +3,7 @@ import type { RedisReply } from "../../../shared/redis/port.ts";
 import { list, MalformedReply } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
 import pendingSource from "./pending.lua";
-import { rowsOf } from "./rows.ts";
+import { rowsOf } from "./reply-rows.ts";
 
 /** Reads unacknowledged messages, ordered by partition and id. */
 export const runPending = defineScript<

@@ -7,10 +7,10 @@ import { defineScript } from "../../../shared/redis/script.ts";
 import type { MessagePlace } from "../message-id.ts";
 import appendDueSource from "./delayed/append-due.lua";
 import pollSource from "./poll/poll.lua";
-import againSource from "./poll/poll-again.lua";
 import newSource from "./poll/poll-new.lua";
+import againSource from "./poll/poll-redeliver.lua";
 import waitSource from "./poll/poll-wait.lua";
-import { rowsOf } from "./rows.ts";
+import { rowsOf } from "./reply-rows.ts";
 
 const POLL_SOURCE = withPendingLimit(
   appendDueSource,

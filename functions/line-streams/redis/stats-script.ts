@@ -2,7 +2,7 @@ import type { RedisReply } from "../../../shared/redis/port.ts";
 import { integer, list, MalformedReply, text } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
 import { type PartitionRead, type Redriven, redrivenOf } from "../lag.ts";
-import { rowsOf } from "./rows.ts";
+import { rowsOf } from "./reply-rows.ts";
 import statsSource from "./stats.lua";
 
 export interface FoundPartition {

@@ -2,16 +2,17 @@
  * @module
  * Short forms of the calls that tests make most.
  */
+
+import { type Settlement, settle } from "../acknowledge.ts";
 import { type Consumed, consume } from "../consume.ts";
-import type { GroupDefinition } from "../group.ts";
+import type { GroupDefinition } from "../group-config.ts";
 import { putGroup } from "../groups.ts";
-import type { ReceiptStatus } from "../names/receipt.ts";
+import type { ReceiptStatus } from "../identifiers/receipt.ts";
 import type { Delivery } from "../poll.ts";
 import { type NewMessage, type Produced, produce } from "../produce.ts";
-import { type Settlement, settle } from "../settle.ts";
-import type { TopicDefinition } from "../topic.ts";
+import type { TopicDefinition } from "../topic-config.ts";
 import { putTopic } from "../topics.ts";
-import type { Stand } from "./stand.ts";
+import type { Stand } from "./fixture.ts";
 
 export const GROUP = "group";
 

@@ -1,7 +1,7 @@
 import { beforeEach, describe, it } from "vitest";
 import { FaultyLink } from "../../../local/testing/faulty-link.ts";
-import { commandsOf, tripsOf } from "../../../local/testing/measured.ts";
-import { useDirectRedis, useTestStores } from "../../../local/testing/use-stores.ts";
+import { commandsOf, tripsOf } from "../../../local/testing/store-costs.ts";
+import { useDirectRedis, useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { discardAll, discardIds, readLetters, redriveIds } from "../dead-letters.ts";
 import { resume } from "../http/subscribe.ts";
 import { readPending } from "../pending.ts";
@@ -10,8 +10,8 @@ import { reassign, removeConsumer } from "../reassignments.ts";
 import { readStats } from "../stats.ts";
 import { listTopics } from "../topics.ts";
 import { ACK, type Calls, createCalls, extend, nack } from "./calls.ts";
-import { createStand, type Stand } from "./stand.ts";
-import { storedKeys } from "./stored.ts";
+import { createStand, type Stand } from "./fixture.ts";
+import { storedKeys } from "./stored-keys.ts";
 
 const { redis, direct } = useTestStores("redis");
 let stand: Stand;

@@ -1,11 +1,11 @@
 import { beforeEach, describe, inject, it } from "vitest";
-import { createTap } from "../../../local/testing/tap.ts";
+import { createTap } from "../../../local/testing/redis-interceptor.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { discardIds, readLetters, redriveAll } from "../dead-letters.ts";
-import { removeTopic } from "../removal.ts";
+import { removeTopic } from "../delete.ts";
 import { ACK, type Calls, createCalls, nack, payloadsOf } from "./calls.ts";
-import { createStand, type Stand } from "./stand.ts";
+import { createStand, type Stand } from "./fixture.ts";
 
 let stand: Stand;
 let calls: Calls;

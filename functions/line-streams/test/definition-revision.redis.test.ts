@@ -1,12 +1,12 @@
 import { beforeEach, describe, inject, it } from "vitest";
 import { FaultyLink } from "../../../local/testing/faulty-link.ts";
-import { useDirectRedis } from "../../../local/testing/use-stores.ts";
+import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
 import { FAULTS, withFault } from "../../../local/testing/write-contract.ts";
-import type { GroupDefinition } from "../group.ts";
+import { removeGroup } from "../delete.ts";
+import type { GroupDefinition } from "../group-config.ts";
 import { putGroup, readGroup } from "../groups.ts";
-import { removeGroup } from "../removal.ts";
 import { ACK, createCalls, GROUP, told } from "./calls.ts";
-import { createStand, type Stand } from "./stand.ts";
+import { createStand, type Stand } from "./fixture.ts";
 
 const port = useDirectRedis(inject("redis"));
 let stand: Stand;

@@ -2,7 +2,7 @@ import { beforeEach, describe, inject, it } from "vitest";
 import { withStoreClock } from "../../../local/testing/store-clock.ts";
 import { putGroup } from "../groups.ts";
 import { ACK, type Calls, createCalls, extend, GROUP, nack, payloadsOf, told } from "./calls.ts";
-import { createStand, NEVER, type Stand } from "./stand.ts";
+import { createStand, NEVER, type Stand } from "./fixture.ts";
 
 let stand: Stand;
 let calls: Calls;

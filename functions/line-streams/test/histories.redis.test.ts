@@ -1,14 +1,14 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, it } from "vitest";
-import { useDirectRedis } from "../../../local/testing/use-stores.ts";
-import { dice } from "../../../shared/kernel/dice.ts";
+import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
+import { dice } from "../../../shared/kernel/seeded-random.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { createCalls } from "./calls.ts";
+import { createStand } from "./fixture.ts";
 import { type HistoryEvent, violations } from "./history.ts";
-import { type PlantedBug, withBug } from "./planted.ts";
-import { createStand } from "./stand.ts";
+import { type PlantedBug, withBug } from "./injected-bugs.ts";
 import { runWorkload, seenOf, type WorkloadOptions } from "./workload.ts";
 
 const redis = useDirectRedis();
@@ -84,7 +84,7 @@ interface Planted extends Omit<PlantedBug, "source"> {
 
 const PLANTED: Readonly<Record<string, Planted>> = {
   "accepts the old receipt after a nack": {
-    script: "settle.lua",
+    script: "acknowledge.lua",
     right: "found.nonce ~= ARGV[at + 2] and 's' or 'o'",
     wrong: "'o'",
     caught: /ack was accepted after a nack with the same receipt/,
@@ -104,14 +104,14 @@ const PLANTED: Readonly<Record<string, Planted>> = {
     caught: /was appended \d times/,
   },
   "delivers a message behind an unacknowledged one of an ordered group": {
-    script: "poll/poll-again.lua",
+    script: "poll/poll-redeliver.lua",
     right: "not is_ordered or redis.call('ZCARD', due_of(i)) == 0",
     wrong: "true",
     options: { isOrdered: true },
     caught: /overtook/,
   },
   "does not count deliveries": {
-    script: "poll/poll-again.lua",
+    script: "poll/poll-redeliver.lua",
     right: "ARGV[4] .. ' ' .. deliveries + 1)",
     wrong: "ARGV[4] .. ' ' .. 1)",
     // It shows with the third delivery of a message.
@@ -119,7 +119,7 @@ const PLANTED: Readonly<Record<string, Planted>> = {
     caught: /delivered twice as delivery/,
   },
   "loses dead letters": {
-    script: "poll/poll-again.lua",
+    script: "poll/poll-redeliver.lua",
     right: "type(redis.pcall('HSET', KEYS[4], name, letter)) == 'number'",
     wrong: "true",
     options: { dies: 0.5 },

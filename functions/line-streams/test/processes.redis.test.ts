@@ -4,12 +4,12 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, describe, it } from "vitest";
-import { useTestStores } from "../../../local/testing/use-stores.ts";
+import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import {
   startWorkerProcesses,
   type WorkerProcesses,
 } from "../../../local/testing/worker-processes.ts";
-import { dice } from "../../../shared/kernel/dice.ts";
+import { dice } from "../../../shared/kernel/seeded-random.ts";
 import { topicKeys } from "../../../shared/protocols/line-streams/keys.ts";
 import { type HistoryEvent, violations } from "./history.ts";
 

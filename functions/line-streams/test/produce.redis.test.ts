@@ -3,7 +3,7 @@ import { beforeEach, describe, inject, it } from "vitest";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { putTopic } from "../topics.ts";
 import { ACK, type Calls, createCalls, payloadsOf } from "./calls.ts";
-import { createStand, type Stand } from "./stand.ts";
+import { createStand, type Stand } from "./fixture.ts";
 
 let stand: Stand;
 let calls: Calls;

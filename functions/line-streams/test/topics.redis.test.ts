@@ -1,7 +1,7 @@
 import { describe, inject, it } from "vitest";
-import { removeTopic } from "../removal.ts";
+import { removeTopic } from "../delete.ts";
 import { listTopics, putTopic } from "../topics.ts";
-import { createStand, type Stand } from "./stand.ts";
+import { createStand, type Stand } from "./fixture.ts";
 
 const DEFINITION = { partitions: 1, maxLength: null, retentionMs: null };
 

@@ -4,12 +4,12 @@
  */
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { type Random, sleep } from "../../../shared/kernel/time.ts";
+import { encodeReceipt, type ReceiptStatus } from "../identifiers/receipt.ts";
 import { messageId } from "../message-id.ts";
-import { encodeReceipt, type ReceiptStatus } from "../names/receipt.ts";
 import type { Delivery } from "../poll.ts";
 import { ACK, type Calls, createCalls, GROUP, nack } from "./calls.ts";
+import type { Stand } from "./fixture.ts";
 import type { History, HistoryEvent, SettledEvent } from "./history.ts";
-import type { Stand } from "./stand.ts";
 
 export interface WorkloadOptions {
   readonly messages: number;

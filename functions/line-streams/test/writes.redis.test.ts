@@ -1,9 +1,9 @@
 import { describe, expect, it } from "vitest";
 import { FaultyLink } from "../../../local/testing/faulty-link.ts";
-import { useDirectRedis } from "../../../local/testing/use-stores.ts";
+import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
 import { describeWrites, FAULTS, withFault } from "../../../local/testing/write-contract.ts";
 import { ACK, createCalls, nack, told } from "./calls.ts";
-import { createStand } from "./stand.ts";
+import { createStand } from "./fixture.ts";
 
 describeWrites("an append to a topic", {
   cost: { roundTrips: 1, requests: 1 },

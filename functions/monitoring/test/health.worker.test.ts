@@ -9,8 +9,8 @@ import {
   type MockInstance,
   vi,
 } from "vitest";
-import { inTime } from "../../../local/testing/in-time.ts";
-import { startShell, withOwnHub } from "../../http/test/shell.ts";
+import { inTime } from "../../../local/testing/within-deadline.ts";
+import { startShell, withOwnHub } from "../../http/test/app-fixture.ts";
 import { PROBE_MS } from "../probe.ts";
 import type { Readiness } from "../readiness.ts";
 

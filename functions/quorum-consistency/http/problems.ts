@@ -1,4 +1,4 @@
-import { NoAgreement } from "../../../shared/protocols/quorum-consistency/setback.ts";
+import { NoAgreement } from "../../../shared/protocols/quorum-consistency/round-failure.ts";
 import type { EndpointSpec } from "../../http/endpoint.ts";
 import { problemsOf, type Refusal } from "../../http/problems/problem.ts";
 

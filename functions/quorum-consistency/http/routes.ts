@@ -2,7 +2,7 @@
  * @module
  * The HTTP routes of the pattern. A route parses, makes one call and chooses a status.
  */
-import type { Operation } from "../../../durable-objects/quorum-consistency/keeper-rows.ts";
+import type { Operation } from "../../../durable-objects/quorum-consistency/maintenance-rows.ts";
 import type { Agreed } from "../../../shared/protocols/quorum-consistency/agree.ts";
 import {
   type ReadRecord,
@@ -14,13 +14,15 @@ import { handOff } from "../../../shared/protocols/quorum-consistency/repair.ts"
 import type { Voter } from "../../../shared/protocols/quorum-consistency/voter.ts";
 import { VOTERS } from "../../../shared/protocols/quorum-consistency/voters.ts";
 import { write } from "../../../shared/protocols/quorum-consistency/write.ts";
-import type { StoredRecord } from "../../../shared/protocols/records/write.ts";
+import type { StoredRecord } from "../../../shared/protocols/records/write-types.ts";
 import { tenantKey } from "../../../shared/redis/keys.ts";
 import { type Call, endpoint, explaining } from "../../http/endpoint.ts";
 import { watchedKeyRoutes } from "../../http/key-value/watch.ts";
-import { operationReply } from "../../http/operations.ts";
+import { operationReply } from "../../http/long-running-operations.ts";
 import { json } from "../../http/reply.ts";
-import { hintsOf, replicasOf } from "../replicas.ts";
+import { hintsOf, replicasOf } from "../replica-status.ts";
+import { manyKeysRoutes, READ_COPIES } from "./mget-and-list-routes.ts";
+import { explainNoAgreement, refuse } from "./problems.ts";
 import {
   inTurn,
   keeperOf,
@@ -29,9 +31,7 @@ import {
   tellDiffering,
   tellExpiry,
   tellKeeper,
-} from "./access.ts";
-import { manyKeysRoutes, READ_COPIES } from "./many-keys.ts";
-import { explainNoAgreement, refuse } from "./problems.ts";
+} from "./request-context.ts";
 import { BOOTSTRAP, HINTS, KEYS, OPERATION, REPAIR, REPLAY, REPLICAS } from "./schema.ts";
 
 const nameIn = (call: Call, key: string) => tenantKey(call.principal.tenant, key);

@@ -1,12 +1,12 @@
 import { beforeAll, describe, it } from "vitest";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { useTestNodes } from "../../../local/testing/use-stores.ts";
+import { useTestNodes } from "../../../local/testing/use-test-stores.ts";
+import { storeTraffic } from "../../../shared/kernel/store-call-counter.ts";
 import { sleep } from "../../../shared/kernel/time.ts";
-import { storeTraffic } from "../../../shared/kernel/traffic.ts";
-import { COLLECT_AFTER_MS } from "../../../shared/protocols/quorum-consistency/collect.ts";
+import { COLLECT_AFTER_MS } from "../../../shared/protocols/quorum-consistency/collect-tombstones.ts";
 import { readMany } from "../../../shared/protocols/quorum-consistency/read-many.ts";
 import { listKeys } from "../list.ts";
-import { NODES, Stand } from "./stand.ts";
+import { NODES, Stand } from "./fixture.ts";
 
 const nodes = useTestNodes(NODES);
 let stand: Stand;

@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { afterAll, beforeAll, describe, inject, it } from "vitest";
-import { inTime } from "../../../local/testing/in-time.ts";
-import { useTestNodes } from "../../../local/testing/use-stores.ts";
+import { useTestNodes } from "../../../local/testing/use-test-stores.ts";
+import { inTime } from "../../../local/testing/within-deadline.ts";
 import {
   startWorkerProcesses,
   type WorkerProcesses,

@@ -1,11 +1,11 @@
 import { afterEach, beforeAll, describe, it } from "vitest";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { useTestNodes } from "../../../local/testing/use-stores.ts";
+import { useTestNodes } from "../../../local/testing/use-test-stores.ts";
 import { sleep } from "../../../shared/kernel/time.ts";
 import { readMany, readManyAny } from "../../../shared/protocols/quorum-consistency/read-many.ts";
 import { tenantKey } from "../../../shared/redis/keys.ts";
 import { type ListKeys, listKeys } from "../list.ts";
-import { NODES, Stand } from "./stand.ts";
+import { NODES, Stand } from "./fixture.ts";
 
 const BYTES_MAX = 1_000_000;
 const LIMIT = 7;

@@ -1,15 +1,18 @@
 import { afterEach, beforeAll, describe, it } from "vitest";
-import { inTime } from "../../../local/testing/in-time.ts";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { startTestNodes } from "../../../local/testing/stores.ts";
-import { useTestNodes } from "../../../local/testing/use-stores.ts";
+import { useTestNodes } from "../../../local/testing/use-test-stores.ts";
+import { inTime } from "../../../local/testing/within-deadline.ts";
 import { sleep } from "../../../shared/kernel/time.ts";
-import { COLLECT_AFTER_MS, collect } from "../../../shared/protocols/quorum-consistency/collect.ts";
+import {
+  COLLECT_AFTER_MS,
+  collect,
+} from "../../../shared/protocols/quorum-consistency/collect-tombstones.ts";
 import { read } from "../../../shared/protocols/quorum-consistency/read.ts";
 import { nodeKeys } from "../../../shared/protocols/quorum-consistency/redis/node-keys.ts";
 import { replayHints } from "../../../shared/protocols/quorum-consistency/repair.ts";
 import { STRIPES, stripeOf } from "../../../shared/protocols/quorum-consistency/stripe.ts";
-import { NODES, Stand } from "./stand.ts";
+import { NODES, Stand } from "./fixture.ts";
 
 const nodes = useTestNodes(NODES);
 let stand: Stand;

@@ -1,7 +1,7 @@
 import { runInDurableObject } from "cloudflare:test";
 import { env } from "cloudflare:workers";
 import { describe, inject, it } from "vitest";
-import { startShell } from "../../http/test/shell.ts";
+import { startShell } from "../../http/test/app-fixture.ts";
 
 const { call, works } = startShell({ env, key: inject("apiKey") });
 

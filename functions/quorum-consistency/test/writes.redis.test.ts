@@ -3,7 +3,7 @@ import { describeWrites, firstWrite } from "../../../local/testing/write-contrac
 import { read } from "../../../shared/protocols/quorum-consistency/read.ts";
 import { versionOf } from "../../../shared/protocols/quorum-consistency/record.ts";
 import { write } from "../../../shared/protocols/quorum-consistency/write.ts";
-import { NODES, Stand } from "./stand.ts";
+import { NODES, Stand } from "./fixture.ts";
 
 const content = { valueBase64: "", contentType: "" };
 

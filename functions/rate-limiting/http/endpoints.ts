@@ -4,7 +4,7 @@
  */
 import { revisionQuery } from "../../http/definition-revision.ts";
 import type { EndpointSpec } from "../../http/endpoint.ts";
-import { SCAN_PAGE } from "../../http/key-value/until-found.ts";
+import { SCAN_PAGE } from "../../http/key-value/skip-empty-pages.ts";
 import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
 import {
   CheckBody,

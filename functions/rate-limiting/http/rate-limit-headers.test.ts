@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
+import type { Verdict } from "../decision.ts";
 import { type Policy, parsePolicy } from "../policy.ts";
-import type { Verdict } from "../verdict.ts";
 import { rateLimitHeaders } from "./rate-limit-headers.ts";
 
 const burst = parsePolicy("burst", "1 1 gcra 10 500 10 open");

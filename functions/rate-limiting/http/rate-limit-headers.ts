@@ -7,8 +7,8 @@
  * `a` and `w` in draft 12. Both let clients ignore other parameters, so an item has all four.
  */
 import type { Decision } from "../check.ts";
+import { type Judged, retryAfterMsOf } from "../decision.ts";
 import { isGcra } from "../policy.ts";
-import { type Judged, retryAfterMsOf } from "../verdict.ts";
 
 /** Says that a request passed because the store did not answer. */
 const LIMITER_HEADER = "Kv-Limiter";

@@ -6,16 +6,17 @@
 import { assert } from "../../../shared/kernel/assert.ts";
 import { after } from "../../../shared/kernel/time.ts";
 import { type Call, endpoint } from "../../http/endpoint.ts";
+import { idempotencyMismatch } from "../../http/problems/common-problems.ts";
 import { NotConfigured } from "../../http/problems/not-configured.ts";
 import type { Refusal } from "../../http/problems/problem.ts";
-import { idempotencyMismatch } from "../../http/problems/problems.ts";
 import { empty, json } from "../../http/reply.ts";
 import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
-import { LAST_KNOWN, type LimiterAccess, type LimitStore, POLICIES } from "../access.ts";
-import { BLOCKED, type Blocked } from "../blocked.ts";
+import { BLOCKED, type Blocked } from "../blocked-cache.ts";
 import { checkNamed, type Decision, type NamedCheck, type Undecidable } from "../check.ts";
+import { LAST_KNOWN, type LimiterAccess, type LimitStore, POLICIES } from "../context.ts";
+import type { Verdict } from "../decision.ts";
+import { countsInObjects, objectStore } from "../durable-object/object-store.ts";
 import { holdIdOf } from "../gcra.ts";
-import { countsInObjects, objectStore } from "../objects/object-store.ts";
 import {
   deletePolicy,
   knownPolicy,
@@ -26,9 +27,8 @@ import {
 } from "../policies.ts";
 import { hasLevels, type Policy, periodOf } from "../policy.ts";
 import { redisStore } from "../redis/redis-store.ts";
-import { settleUsage } from "../settle.ts";
+import { settleUsage } from "../settle-usage.ts";
 import { listLimited, lookAtUsage, resetUsage } from "../usage.ts";
-import type { Verdict } from "../verdict.ts";
 import {
   CHECK,
   CHECK_ALL,

@@ -3,10 +3,10 @@
  * The shapes of requests and replies. `endpoints.ts` says which endpoint has which.
  */
 import * as z from "zod";
-import type { Place } from "../../../shared/protocols/rate-limiting/steps.ts";
+import type { Place } from "../../../shared/protocols/rate-limiting/store-operations.ts";
 import { isScanCursor } from "../../../shared/redis/scan.ts";
 import { DefinitionRevision } from "../../http/definition-revision.ts";
-import { alwaysHeld } from "../../http/openapi/always-held.ts";
+import { alwaysHeld } from "../../http/openapi/implicit-constraint.ts";
 import { EXAMPLE, Name, NextNames, pageCursor, TimeZone } from "../../http/request/names.ts";
 import { isUtf8Within } from "../../http/request/utf8-text.ts";
 import { CHECKS_MAX } from "../check.ts";

@@ -10,7 +10,7 @@
  * The first must be the same one in every isolate. Modules are loaded in one order everywhere, and requests come in any. So a
  * limiter that is made inside of a request is never the first.
  */
-import { isStarting } from "../../runtime/is-starting.ts";
+import { isStarting } from "../../runtime/is-global-scope.ts";
 import { hasLevels, type Policy, type PolicyDefinition } from "../policy.ts";
 
 interface First {

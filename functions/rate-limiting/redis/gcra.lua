@@ -1,5 +1,5 @@
 #!lua flags=allow-key-locking
--- Judges checks by the generic cell rate algorithm, or by quotas. Charges all of them, or none. Goes on where verdict.lua ends.
+-- Judges checks by the generic cell rate algorithm, or by quotas. Charges all of them, or none. Goes on where gcra-decision.lua ends.
 --
 -- KEYS[i] level of check i
 -- ARGV[8i-7..8i] of check i: revision, since, limit, window_ms, burst, periods of a quota or '', others, cost

@@ -14,7 +14,7 @@ export interface LimitKeys {
   readonly revision: string;
   /** hash: name of a policy to the revision of its definition, if a caller gave one. */
   readonly defined: string;
-  /** string: what one caller has used of a `gcra` policy, see level.lua. */
+  /** string: what one caller has used of a `gcra` policy, see gcra-state.lua. */
   level(policy: string, key: string): string;
   /** string: the same of a quota, in periods instead of milliseconds. */
   quota(policy: string, key: string): string;

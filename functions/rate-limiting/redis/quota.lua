@@ -1,5 +1,5 @@
 #!lua flags=allow-key-locking
--- The part of level.lua for quotas, before it.
+-- The part of gcra-state.lua for quotas, before it.
 --
 -- `periods` is `<number of the first period> <start_ms> <start_ms> …` as the Worker has them, around its own time. Which period it
 -- is decides the clock of Redis. The level of a quota does not drain, and its at_ms is the number of its period. So each

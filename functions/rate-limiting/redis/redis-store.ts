@@ -13,7 +13,7 @@ import {
   type ReplyOf,
   type Settle,
   type StepName,
-} from "../../../shared/protocols/rate-limiting/steps.ts";
+} from "../../../shared/protocols/rate-limiting/store-operations.ts";
 import type {
   RedisArgument,
   RedisCallOptions,
@@ -30,13 +30,14 @@ import {
 } from "../../../shared/redis/reply.ts";
 import { scanKeys } from "../../../shared/redis/scan.ts";
 import { defineScript, joinedSource } from "../../../shared/redis/script.ts";
-import type { LimitStore } from "../access.ts";
-import bucketSource from "./bucket.lua";
+import type { LimitStore } from "../context.ts";
+import bucketSource from "./bucket-state.lua";
 import deletePolicySource from "./delete-policy.lua";
 import fixedWindowSource from "./fixed-window.lua";
 import gcraSource from "./gcra.lua";
+import verdictSource from "./gcra-decision.lua";
+import levelSource from "./gcra-state.lua";
 import { type LimitSpace, limitKeys } from "./keys.ts";
-import levelSource from "./level.lua";
 import putPolicySource from "./put-policy.lua";
 import quotaSource from "./quota.lua";
 import readPoliciesSource from "./read-policies.lua";
@@ -44,10 +45,9 @@ import resetSource from "./reset.lua";
 import settleSource from "./settle.lua";
 import settleBucketSource from "./settle-bucket.lua";
 import settleCounterSource from "./settle-counter.lua";
-import settleLevelSource from "./settle-level.lua";
+import settleLevelSource from "./settle-gcra.lua";
 import slidingWindowSource from "./sliding-window.lua";
 import tokenBucketSource from "./token-bucket.lua";
-import verdictSource from "./verdict.lua";
 
 export function redisStore(redis: RedisPort, space: LimitSpace): LimitStore {
   return {

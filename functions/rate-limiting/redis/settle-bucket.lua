@@ -1,5 +1,5 @@
 #!lua flags=allow-key-locking
--- Settles what a key has used of a token bucket. Goes on where bucket.lua and settle.lua end.
+-- Settles what a key has used of a token bucket. Goes on where bucket-state.lua and settle.lua end.
 --
 -- KEYS[2] bucket
 -- ARGV[5] limit  [6] window_ms  [7] burst  [8] now_ms of the Worker  [9] units: negative to give back

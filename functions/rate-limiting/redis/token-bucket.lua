@@ -1,5 +1,5 @@
 #!lua flags=allow-key-locking
--- Judges a check by a token bucket. Charges it if it passes. Goes on where bucket.lua ends.
+-- Judges a check by a token bucket. Charges it if it passes. Goes on where bucket-state.lua ends.
 --
 -- KEYS[1] bucket
 -- ARGV[1] limit: how many tokens come back when a window ends  [2] window_ms  [3] burst  [4] now_ms  [5] cost

@@ -3,11 +3,11 @@
  * Calls of the limiter, shortened for tests.
  */
 import { checkNamed } from "../check.ts";
+import type { Verdict } from "../decision.ts";
 import { knownPolicy, putPolicy } from "../policies.ts";
 import type { PolicyDefinition } from "../policy.ts";
-import { type Settled, settleUsage } from "../settle.ts";
-import type { Verdict } from "../verdict.ts";
-import { definitionOf, type Stand } from "./stand.ts";
+import { type Settled, settleUsage } from "../settle-usage.ts";
+import { definitionOf, type Stand } from "./fixture.ts";
 
 interface SettleOptions {
   readonly key?: string;

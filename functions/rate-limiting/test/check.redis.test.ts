@@ -1,14 +1,14 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { beforeEach, describe, it } from "vitest";
-import { inTime } from "../../../local/testing/in-time.ts";
-import { useTestStores } from "../../../local/testing/use-stores.ts";
+import { useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { inTime } from "../../../local/testing/within-deadline.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { checkNamed, OPEN_BUDGET_MS, REFUSAL_MS } from "../check.ts";
 import { readPolicy } from "../policies.ts";
 import type { Algorithm } from "../policy.ts";
 import { lookAtUsage, resetUsage } from "../usage.ts";
 import { createCalls } from "./calls.ts";
-import { createStand, type Stand } from "./stand.ts";
+import { createStand, type Stand } from "./fixture.ts";
 import { itOnBoth, roundTrips } from "./stores/both-stores.ts";
 
 const HOUR_MS = 3_600_000;

@@ -1,8 +1,8 @@
 import { it } from "vitest";
-import { useTestStores } from "../../../local/testing/use-stores.ts";
-import { POLICY, RULE } from "../../console/panels/rate-limiting/flood.ts";
+import { useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { POLICY, RULE } from "../../console/panels/rate-limiting/burst.ts";
 import { judgeGcra } from "../gcra.ts";
-import { createStand } from "./stand.ts";
+import { createStand } from "./fixture.ts";
 
 const { redis } = useTestStores("redis");
 

@@ -1,12 +1,12 @@
 import { beforeAll, describe, it } from "vitest";
-import { commandsOf, tripsOf } from "../../../local/testing/measured.ts";
-import { useTestStores } from "../../../local/testing/use-stores.ts";
+import { commandsOf, tripsOf } from "../../../local/testing/store-costs.ts";
+import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { checkNamed } from "../check.ts";
 import { deletePolicy, knownPolicy, listPolicies, putPolicy, readPolicy } from "../policies.ts";
 import { ALGORITHMS } from "../policy.ts";
 import { lookAtUsage, resetUsage } from "../usage.ts";
 import { createCalls } from "./calls.ts";
-import { createStand, definitionOf, type Stand } from "./stand.ts";
+import { createStand, definitionOf, type Stand } from "./fixture.ts";
 
 const { redis, direct } = useTestStores("redis");
 let stand: Stand;

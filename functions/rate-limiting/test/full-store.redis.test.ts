@@ -1,16 +1,16 @@
 import { sha1 } from "@noble/hashes/legacy.js";
 import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
 import { describe, it } from "vitest";
-import { useTestStores } from "../../../local/testing/use-stores.ts";
+import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { checkNamed } from "../check.ts";
 import { deletePolicy, putPolicy, readPolicy } from "../policies.ts";
 import { ALGORITHMS, WINDOW_MS_MAX } from "../policy.ts";
 import { redisStore } from "../redis/redis-store.ts";
-import { settleUsage } from "../settle.ts";
+import { settleUsage } from "../settle-usage.ts";
 import { lookAtUsage, resetUsage } from "../usage.ts";
 import { createCalls } from "./calls.ts";
-import { createStand, definitionOf } from "./stand.ts";
+import { createStand, definitionOf } from "./fixture.ts";
 
 const { redis, direct } = useTestStores("redis");
 

@@ -1,12 +1,12 @@
 import { beforeEach, describe, it } from "vitest";
-import { useTestStores } from "../../../local/testing/use-stores.ts";
-import { dice } from "../../../shared/kernel/dice.ts";
-import type { Rate } from "../../../shared/protocols/rate-limiting/steps.ts";
+import { useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { dice } from "../../../shared/kernel/seeded-random.ts";
+import type { Rate } from "../../../shared/protocols/rate-limiting/store-operations.ts";
 import { checkNamed } from "../check.ts";
 import { judgeGcra } from "../gcra.ts";
 import { lookAtUsage } from "../usage.ts";
 import { createCalls } from "./calls.ts";
-import { createStand, type Stand } from "./stand.ts";
+import { createStand, type Stand } from "./fixture.ts";
 import { itOnBoth } from "./stores/both-stores.ts";
 
 const HOUR_MS = 3_600_000;

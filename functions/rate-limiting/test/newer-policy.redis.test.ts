@@ -1,8 +1,8 @@
 import { describe, it } from "vitest";
-import { useTestStores } from "../../../local/testing/use-stores.ts";
+import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { checkNamed, OPEN_BUDGET_MS } from "../check.ts";
 import { createCalls } from "./calls.ts";
-import { createStand } from "./stand.ts";
+import { createStand } from "./fixture.ts";
 import { itOnBoth, roundTrips } from "./stores/both-stores.ts";
 
 const HOUR_MS = 3_600_000;

@@ -2,7 +2,7 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterEach, describe, inject, it, onTestFinished, vi } from "vitest";
 import { directRedis } from "../../../local/testing/direct-stores.ts";
-import { dice } from "../../../shared/kernel/dice.ts";
+import { dice } from "../../../shared/kernel/seeded-random.ts";
 import { overAdmissionTable } from "./over-admission.ts";
 
 afterEach(() => {

@@ -6,7 +6,7 @@ import type { Random } from "../../../shared/kernel/time.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { check } from "../check.ts";
 import type { Algorithm } from "../policy.ts";
-import { createStand, definitionOf } from "./stand.ts";
+import { createStand, definitionOf } from "./fixture.ts";
 import { withFrozenClock } from "./stores/frozen-clock.ts";
 
 const LIMIT = 100;

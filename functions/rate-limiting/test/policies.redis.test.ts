@@ -1,12 +1,12 @@
 import { beforeEach, describe, it } from "vitest";
 import { FaultyLink } from "../../../local/testing/faulty-link.ts";
-import { useDirectRedis, useTestStores } from "../../../local/testing/use-stores.ts";
+import { useDirectRedis, useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { FAULTS, withFault } from "../../../local/testing/write-contract.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { checkNamed } from "../check.ts";
 import { deletePolicy, listPolicies, POLICIES_MAX, putPolicy, readPolicy } from "../policies.ts";
 import { createCalls } from "./calls.ts";
-import { createStand, definitionOf, type Stand } from "./stand.ts";
+import { createStand, definitionOf, type Stand } from "./fixture.ts";
 import { itOnBoth } from "./stores/both-stores.ts";
 
 const { redis, direct } = useTestStores("redis");

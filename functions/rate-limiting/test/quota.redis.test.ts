@@ -1,13 +1,13 @@
 import { describe, it } from "vitest";
-import { commandsOf, tripsOf } from "../../../local/testing/measured.ts";
-import { useTestStores } from "../../../local/testing/use-stores.ts";
+import { commandsOf, tripsOf } from "../../../local/testing/store-costs.ts";
+import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { checkNamed } from "../check.ts";
 import { judgeGcra } from "../gcra.ts";
 import { putPolicy, readPolicy } from "../policies.ts";
 import { type PolicyDefinition, type QuotaDefinition, quotaOf } from "../policy.ts";
 import { lookAtUsage, resetUsage } from "../usage.ts";
 import { createCalls } from "./calls.ts";
-import { createStand, definitionOf } from "./stand.ts";
+import { createStand, definitionOf } from "./fixture.ts";
 import { itOnBoth } from "./stores/both-stores.ts";
 
 const HOUR_MS = 3_600_000;

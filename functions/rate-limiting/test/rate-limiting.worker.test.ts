@@ -1,6 +1,6 @@
 import { exports } from "cloudflare:workers";
 import { describe, inject, it } from "vitest";
-import { checkDeclared } from "../../http/test/declared.ts";
+import { checkDeclared } from "../../http/test/check-declared.ts";
 import { PROTECTED } from "../http/endpoints.ts";
 import { rateLimitingRoutes } from "../http/routes.ts";
 

@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, describe, it, vi } from "vitest";
-import { useTestStores } from "../../../local/testing/use-stores.ts";
+import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { ALGORITHMS, WINDOW_MS_MAX } from "../policy.ts";
 import { createCalls } from "./calls.ts";
-import { createStand, present, type Stand } from "./stand.ts";
+import { createStand, present, type Stand } from "./fixture.ts";
 import { itOnBoth, roundTrips } from "./stores/both-stores.ts";
 
 const HOUR_MS = 3_600_000;

@@ -1,12 +1,12 @@
 import { Ratelimit } from "@upstash/ratelimit";
 import { Redis as Upstash } from "@upstash/redis";
 import { afterEach, beforeEach, describe, it, vi } from "vitest";
-import { useTestStores } from "../../../local/testing/use-stores.ts";
+import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { deletePolicy, putPolicy, readPolicy } from "../policies.ts";
 import { WINDOW_MS_MAX } from "../policy.ts";
 import { lookAtUsage } from "../usage.ts";
 import { createCalls } from "./calls.ts";
-import { createStand, definitionOf, type Stand } from "./stand.ts";
+import { createStand, definitionOf, type Stand } from "./fixture.ts";
 import { itOnBoth } from "./stores/both-stores.ts";
 
 const HOUR_MS = 3_600_000;

@@ -4,7 +4,7 @@ import { readPolicy } from "../policies.ts";
 import { WINDOW_MS_MAX } from "../policy.ts";
 import { lookAtUsage } from "../usage.ts";
 import { createCalls } from "./calls.ts";
-import { createStand } from "./stand.ts";
+import { createStand } from "./fixture.ts";
 import { TestObjects } from "./stores/both-stores.ts";
 
 const LIMIT = 10;

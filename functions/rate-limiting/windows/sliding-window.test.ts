@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, it } from "vitest";
-import { weighted } from "../../../shared/protocols/rate-limiting/steps.ts";
+import { weighted } from "../../../shared/protocols/rate-limiting/store-operations.ts";
 import { slidingWaitMs } from "./sliding-window.ts";
 
 const WINDOWS = [1, 7, 1_000];

@@ -2,7 +2,7 @@
  * @module
  * The arithmetic of `sliding-window`: when a refused check may pass.
  */
-import { weighted } from "../../../shared/protocols/rate-limiting/steps.ts";
+import { weighted } from "../../../shared/protocols/rate-limiting/store-operations.ts";
 import type { Policy } from "../policy.ts";
 
 export interface Refused {

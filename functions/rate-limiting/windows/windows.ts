@@ -7,11 +7,11 @@
  * pass where two windows meet. A check is never sent twice, because a repeat would count again.
  */
 import type { Clock } from "../../../shared/kernel/time.ts";
-import type { LimiterAccess, LimitStore } from "../access.ts";
+import type { LimiterAccess, LimitStore } from "../context.ts";
+import type { Verdict } from "../decision.ts";
 import type { Policy } from "../policy.ts";
 import { type LimitKeys, limitKeys } from "../redis/keys.ts";
-import type { Verdict } from "../verdict.ts";
-import { bucketVerdict, fixedVerdict, slidingVerdict } from "./verdict.ts";
+import { bucketVerdict, fixedVerdict, slidingVerdict } from "./decision.ts";
 
 export interface WindowCheck {
   readonly policy: Policy;

@@ -1,12 +1,12 @@
 /**
  * @module
  * What an isolate of the Worker gives to a pattern on one Redis, in the process of a test. Each call is a request with its
- * own deadline, and the Worker's clock can be wrong. A pattern's `test/stand.ts` adds its caches.
+ * own deadline, and the Worker's clock can be wrong. A pattern's `test/fixture.ts` adds its caches.
  */
 import type { Attempts } from "../../../shared/kernel/attempts.ts";
 import { deadlineAfter } from "../../../shared/kernel/deadline.ts";
+import { storeTraffic } from "../../../shared/kernel/store-call-counter.ts";
 import { type Clock, type Random, type Sleep, sleep } from "../../../shared/kernel/time.ts";
-import { storeTraffic } from "../../../shared/kernel/traffic.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { type UpstashDatabase, upstashDatabase } from "../../../shared/redis/upstash.ts";
 

@@ -7,7 +7,7 @@
  * `GET /observed`, return an `Observation`.
  */
 import type { DurableObject } from "cloudflare:workers";
-import type { WorkerEnv } from "../../../shared/config/setting.ts";
+import type { WorkerEnv } from "../../../shared/config/read-binding.ts";
 import { sleep } from "../../../shared/kernel/time.ts";
 import { createApp } from "../../app.ts";
 import * as deployed from "../../index.ts";

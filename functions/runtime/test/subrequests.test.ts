@@ -1,10 +1,10 @@
 import { describe, it, onTestFinished, vi } from "vitest";
 import { deadlineAfter } from "../../../shared/kernel/deadline.ts";
+import { storeTraffic } from "../../../shared/kernel/store-call-counter.ts";
 import { after } from "../../../shared/kernel/time.ts";
-import { storeTraffic } from "../../../shared/kernel/traffic.ts";
 import { neonDatabase } from "../../../shared/postgres/neon.ts";
 import { upstashDatabase } from "../../../shared/redis/upstash.ts";
-import { callObject } from "../object-call.ts";
+import { callObject } from "../durable-object-call.ts";
 
 /** As the runtime says it instead of sending a request. */
 const LIMIT = "Too many subrequests by single Worker invocation.";

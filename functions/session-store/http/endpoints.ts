@@ -1,6 +1,5 @@
 import type { EndpointSpec } from "../../http/endpoint.ts";
 import { IDEMPOTENCY_KEY, IF_MATCH } from "../../http/request/headers.ts";
-import { SESSION_COOKIE } from "./credential.ts";
 import {
   AddBody,
   CartReply,
@@ -17,6 +16,7 @@ import {
   SkuParams,
   VersionReply,
 } from "./schema.ts";
+import { SESSION_COOKIE } from "./verify-cookie.ts";
 
 /** Much more than a session can hold: escapes and white space make JSON longer. */
 const BODY_BYTES_MAX = 256 * 1024;

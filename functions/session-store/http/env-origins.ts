@@ -1,6 +1,6 @@
 import { isOrigin, originsIn } from "../../../shared/config/origins.ts";
-import { partNames } from "../../../shared/config/parts.ts";
-import type { WorkerEnv } from "../../../shared/config/setting.ts";
+import type { WorkerEnv } from "../../../shared/config/read-binding.ts";
+import { partNames } from "../../../shared/config/split-variables.ts";
 import { warnOnce } from "../../../shared/kernel/warn-once.ts";
 
 const known = new WeakMap<WorkerEnv, readonly string[]>();

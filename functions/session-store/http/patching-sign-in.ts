@@ -6,10 +6,10 @@
  */
 import type { Context } from "hono";
 import { warnOnce } from "../../../shared/kernel/warn-once.ts";
-import { beginWithMiddleware } from "../../http/any-app/first-middleware.ts";
-import type { SessionAccess } from "../access.ts";
-import { DEVICE, DEVICE_CHARACTERS_MAX, DEVICE_RULE } from "../policy.ts";
-import { logReturned } from "./middleware-refusals.ts";
+import { beginWithMiddleware } from "../../http/hono/router-patch.ts";
+import type { SessionAccess } from "../context.ts";
+import { DEVICE, DEVICE_CHARACTERS_MAX, DEVICE_RULE } from "../lifetime-policy.ts";
+import { logReturned } from "./middleware-problems.ts";
 import { type SignedIn, type SignInArguments, trySignIn } from "./sign-in.ts";
 import type { SignIn, SignInWish } from "./sign-in-options.ts";
 

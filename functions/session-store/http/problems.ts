@@ -1,6 +1,6 @@
 import { type ProblemDetails, problemsOf } from "../../http/problems/problem.ts";
-import { QUANTITY_MAX } from "../policy.ts";
-import { REFUSALS } from "./middleware-refusals.ts";
+import { QUANTITY_MAX } from "../lifetime-policy.ts";
+import { REFUSALS } from "./middleware-problems.ts";
 
 /** The problems that only the session store answers. */
 export const refuse = problemsOf({

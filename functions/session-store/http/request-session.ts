@@ -6,7 +6,7 @@
 import type { Context } from "hono";
 import { allowsLanHttp, originsIn } from "../../../shared/config/origins.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
-import type { SessionAccess } from "../access.ts";
+import type { SessionAccess } from "../context.ts";
 import {
   type CookieContext,
   cookieContext,
@@ -15,8 +15,8 @@ import {
   type SessionCookie,
 } from "../cookie.ts";
 import type { CurrentSession } from "../current-session.ts";
+import { isTrusted } from "./csrf.ts";
 import { envOrigins } from "./env-origins.ts";
-import { isTrusted } from "./origin.ts";
 
 /** The session that the routes behind `session()` have; null for none. */
 export const currentSessions = new WeakMap<Context, CurrentSession | null>();

@@ -1,28 +1,27 @@
-import { parseExactly } from "../../../shared/kernel/json/kept-numbers.ts";
-import type { CallerOperation } from "../../../shared/kernel/operation.ts";
+import type { CallerOperation } from "../../../shared/kernel/idempotency.ts";
+import { parseExactly } from "../../../shared/kernel/json/lossless-numbers.ts";
 import { type Call, endpoint } from "../../http/endpoint.ts";
-import { Refusal } from "../../http/problems/problem.ts";
 import {
   badHeader,
   idempotencyMismatch,
   invalid,
   preconditionFailed,
-} from "../../http/problems/problems.ts";
+} from "../../http/problems/common-problems.ts";
+import { Refusal } from "../../http/problems/problem.ts";
 import { empty, json, jsonText } from "../../http/reply.ts";
 import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
 import { preconditionOf } from "../../http/request/precondition.ts";
-import type { NoSession, Successor, UnknownSecret } from "../access.ts";
 import { type Change, type Fields, fieldChanges } from "../changes.ts";
+import type { NoSession, Successor, UnknownSecret } from "../context.ts";
 import { cookieContext, forgetCookie, setCookie } from "../cookie.ts";
 import { createSession } from "../create.ts";
 import { type Device, listSessions } from "../devices.ts";
-import { endOtherSessions, endSession } from "../end.ts";
 import { encodeFields } from "../fields.ts";
 import { readSession } from "../read.ts";
 import { articleName, type CartLine, type Lifetime, lifeMsOf, type Session } from "../record.ts";
+import { endOtherSessions, endSession } from "../revoke.ts";
 import { rotateSession } from "../rotate.ts";
 import { updateSession } from "../update.ts";
-import { cookieOf, presentedCookie } from "./credential.ts";
 import {
   ADD_ARTICLE,
   CREATE,
@@ -38,8 +37,9 @@ import {
 } from "./endpoints.ts";
 import { entityTag, versionOf } from "./entity-tag.ts";
 import { refuse, SECRET_REMOVED } from "./problems.ts";
-import { accessOf, legacyOwnerOf } from "./request-access.ts";
+import { accessOf, legacyOwnerOf } from "./request-context.ts";
 import { userSessionRoutes } from "./user-session-routes.ts";
+import { cookieOf, presentedCookie } from "./verify-cookie.ts";
 
 export const sessionStoreRoutes = [
   endpoint("POST /sessions", CREATE, async (call) => {

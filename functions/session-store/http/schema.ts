@@ -1,7 +1,7 @@
 import * as z from "zod";
 import { NAME } from "../../../shared/kernel/name-rule.ts";
 import { isScanCursor } from "../../../shared/redis/scan.ts";
-import { alwaysHeld } from "../../http/openapi/always-held.ts";
+import { alwaysHeld } from "../../http/openapi/implicit-constraint.ts";
 import { EXAMPLE, ForeignId, Name, NextNames, pageCursor } from "../../http/request/names.ts";
 import {
   DEVICE,
@@ -17,7 +17,7 @@ import {
   SESSION_BYTES_MAX,
   SESSION_POLICY,
   SKUS_MAX,
-} from "../policy.ts";
+} from "../lifetime-policy.ts";
 import { ROTATION_REASONS } from "../rotate.ts";
 
 /** An object of JSON values. Parsed to entries, because a field may be called `__proto__`. */

@@ -2,15 +2,21 @@
  * @module
  * The options of a sign-in, checked by the same rules as the body of `POST /sessions`.
  */
-import { MAIN_TENANT } from "../../../shared/config/callers.ts";
+import { MAIN_TENANT } from "../../../shared/config/scopes-and-tenants.ts";
 import { parseJson } from "../../../shared/kernel/json/parse-json.ts";
 import { PLAIN_NAME } from "../../../shared/kernel/name-rule.ts";
 import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
 import { FOREIGN_ID_RULE, isForeignId } from "../../http/request/utf8-text.ts";
 import type { SessionWish } from "../create.ts";
 import { fieldJson } from "../fields.ts";
-import { type ChosenLife, DEVICE, DEVICE_RULE, lifeFault, type SessionPolicy } from "../policy.ts";
-import { invalidError } from "./middleware-refusals.ts";
+import {
+  type ChosenLife,
+  DEVICE,
+  DEVICE_RULE,
+  lifeFault,
+  type SessionPolicy,
+} from "../lifetime-policy.ts";
+import { invalidError } from "./middleware-problems.ts";
 
 /** What becomes of the session that the visitor had before. */
 export interface Adoption {

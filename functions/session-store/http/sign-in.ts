@@ -3,17 +3,17 @@
  * Begins a session in a route of any Hono app.
  */
 import type { Context } from "hono";
-import { isLoneHandler } from "../../http/any-app/first-middleware.ts";
-import { joinHeaders } from "../../http/any-app/own-response.ts";
-import { watched } from "../../http/any-app/watched.ts";
-import type { SessionAccess } from "../access.ts";
+import { watched } from "../../http/hono/monitoring-hook.ts";
+import { joinHeaders } from "../../http/hono/raw-response-headers.ts";
+import { isLoneHandler } from "../../http/hono/router-patch.ts";
+import type { SessionAccess } from "../context.ts";
 import { openCookie, type SessionCookie, setCookie } from "../cookie.ts";
 import { type Created, createSession, type SessionWish } from "../create.ts";
 import { CurrentSession } from "../current-session.ts";
 import { readSession } from "../read.ts";
 import { lifeMsOf, type Session } from "../record.ts";
-import { envAccess } from "./env-access.ts";
-import { answeringFailures, refusalError } from "./middleware-refusals.ts";
+import { envAccess } from "./env-context.ts";
+import { answeringFailures, refusalError } from "./middleware-problems.ts";
 import {
   admittedOrigins,
   begunSessions,

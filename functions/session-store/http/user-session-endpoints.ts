@@ -1,5 +1,5 @@
 import type { EndpointSpec } from "../../http/endpoint.ts";
-import { SCAN_PAGE } from "../../http/key-value/until-found.ts";
+import { SCAN_PAGE } from "../../http/key-value/skip-empty-pages.ts";
 import {
   EndedReply,
   UserParams,

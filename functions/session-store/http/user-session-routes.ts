@@ -4,13 +4,13 @@
  */
 import { SCAN_START } from "../../../shared/redis/scan.ts";
 import { type Call, endpoint } from "../../http/endpoint.ts";
+import { invalid } from "../../http/problems/common-problems.ts";
 import { Refusal } from "../../http/problems/problem.ts";
-import { invalid } from "../../http/problems/problems.ts";
 import { empty, json } from "../../http/reply.ts";
 import { userHashOf } from "../redis/keys.ts";
 import { visibleTenants } from "../tenants.ts";
 import { endUserSession, endUserSessions, listUserSessions, listUsers } from "../user-sessions.ts";
-import { accessOf, legacyOwnerOf } from "./request-access.ts";
+import { accessOf, legacyOwnerOf } from "./request-context.ts";
 import {
   END_ALL_OF_USER,
   END_ONE_OF_USER,

@@ -1,11 +1,16 @@
 import type { Expired, WriteAttempt } from "../../../shared/kernel/attempts.ts";
-import { ANSWER_MARGIN_MS, type Operation } from "../../../shared/kernel/operation.ts";
+import { ANSWER_MARGIN_MS, type Operation } from "../../../shared/kernel/idempotency.ts";
 import { expired, integer, list, MalformedReply, text } from "../../../shared/redis/reply.ts";
 import { defineScript, joinedSource } from "../../../shared/redis/script.ts";
-import type { SessionAccess } from "../access.ts";
 import type { Fields } from "../changes.ts";
+import type { SessionAccess } from "../context.ts";
 import type { SessionCookie } from "../cookie.ts";
-import { type ChosenLife, FIELDS_MAX, SESSION_BYTES_MAX, SESSIONS_MAX } from "../policy.ts";
+import {
+  type ChosenLife,
+  FIELDS_MAX,
+  SESSION_BYTES_MAX,
+  SESSIONS_MAX,
+} from "../lifetime-policy.ts";
 import type { Lifetime } from "../record.ts";
 import { tokenHash } from "../tokens.ts";
 import createSource from "./create.lua";

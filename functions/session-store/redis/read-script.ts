@@ -1,6 +1,6 @@
 import { integer, list, MalformedReply, nullable, text } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
-import { keysOf, type NoSession, type SessionAccess } from "../access.ts";
+import { keysOf, type NoSession, type SessionAccess } from "../context.ts";
 import type { SessionCookie } from "../cookie.ts";
 import { type Session, sessionOf } from "../record.ts";
 import { tokenHash } from "../tokens.ts";

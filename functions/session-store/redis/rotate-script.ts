@@ -1,9 +1,9 @@
 import type { Expired, WriteAttempt } from "../../../shared/kernel/attempts.ts";
 import { expired, integer, list, nullable, text } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
-import { keysOf, type NoSession, type SessionAccess } from "../access.ts";
+import { keysOf, type NoSession, type SessionAccess } from "../context.ts";
 import type { SessionCookie } from "../cookie.ts";
-import { PREDECESSORS_MAX } from "../policy.ts";
+import { PREDECESSORS_MAX } from "../lifetime-policy.ts";
 import type { Lifetime } from "../record.ts";
 import { tokenHash } from "../tokens.ts";
 import rotateSource from "./rotate.lua";

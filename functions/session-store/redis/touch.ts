@@ -1,5 +1,5 @@
 import { attemptWrite } from "../../../shared/kernel/attempts.ts";
-import type { SessionAccess } from "../access.ts";
+import type { SessionAccess } from "../context.ts";
 import type { SessionCookie } from "../cookie.ts";
 import { sendUpdate } from "./update-script.ts";
 

@@ -1,5 +1,5 @@
 import type { Expired, WriteAttempt } from "../../../shared/kernel/attempts.ts";
-import { ANSWER_MARGIN_MS, type Operation } from "../../../shared/kernel/operation.ts";
+import { ANSWER_MARGIN_MS, type Operation } from "../../../shared/kernel/idempotency.ts";
 import {
   expired,
   integer,
@@ -9,10 +9,10 @@ import {
   text,
 } from "../../../shared/redis/reply.ts";
 import { defineScript, joinedSource } from "../../../shared/redis/script.ts";
-import { keysOf, type NoSession, type SessionAccess, type SuccessorFacts } from "../access.ts";
 import { type Change, changeArguments } from "../changes.ts";
+import { keysOf, type NoSession, type SessionAccess, type SuccessorFacts } from "../context.ts";
 import type { SessionCookie } from "../cookie.ts";
-import { FIELDS_MAX, QUANTITY_MAX, SESSION_BYTES_MAX, SKUS_MAX } from "../policy.ts";
+import { FIELDS_MAX, QUANTITY_MAX, SESSION_BYTES_MAX, SKUS_MAX } from "../lifetime-policy.ts";
 import { type CartLine, cartOf } from "../record.ts";
 import { tokenHash } from "../tokens.ts";
 import applySource from "./apply-changes.lua";

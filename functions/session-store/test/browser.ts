@@ -2,7 +2,7 @@
  * @module
  * A simple browser for tests: it keeps the session cookie, and sends an `Origin` header.
  */
-import { checkDeclared } from "../../http/test/declared.ts";
+import { checkDeclared } from "../../http/test/check-declared.ts";
 import { sessionStoreRoutes } from "../http/routes.ts";
 
 export interface Service {

@@ -6,14 +6,14 @@ import type { Change, Fields } from "../changes.ts";
 import { openCookie, type SessionCookie } from "../cookie.ts";
 import { createSession } from "../create.ts";
 import { listSessions } from "../devices.ts";
-import { endOtherSessions, endSession } from "../end.ts";
-import type { ChosenLife } from "../policy.ts";
+import type { ChosenLife } from "../lifetime-policy.ts";
 import { readSession } from "../read.ts";
 import { userHashOf } from "../redis/keys.ts";
+import { endOtherSessions, endSession } from "../revoke.ts";
 import { type RotationReason, rotateSession } from "../rotate.ts";
 import { type UpdateWish, updateSession } from "../update.ts";
 import { endUserSession, endUserSessions, listUserSessions } from "../user-sessions.ts";
-import { NEW_SECRET, OLD_SECRET, type Stand } from "./stand.ts";
+import { NEW_SECRET, OLD_SECRET, type Stand } from "./fixture.ts";
 
 export interface BeginOptions extends ChosenLife {
   readonly userId?: string;

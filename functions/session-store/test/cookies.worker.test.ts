@@ -1,6 +1,6 @@
 import { env } from "cloudflare:workers";
 import { afterEach, beforeEach, describe, inject, it, vi } from "vitest";
-import { startShell } from "../../http/test/shell.ts";
+import { startShell } from "../../http/test/app-fixture.ts";
 
 const APP = "https://app.example";
 const HERE = "https://worker.test/session-store";

@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { beforeAll, describe, it } from "vitest";
-import { commandsOf, tripsOf } from "../../../local/testing/measured.ts";
-import { useTestStores } from "../../../local/testing/use-stores.ts";
-import { SESSION_POLICY, SESSIONS_MAX } from "../policy.ts";
+import { commandsOf, tripsOf } from "../../../local/testing/store-costs.ts";
+import { useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { SESSION_POLICY, SESSIONS_MAX } from "../lifetime-policy.ts";
 import { createCalls, nextCookie } from "./calls.ts";
+import { createStand, type Stand } from "./fixture.ts";
 import { ownApp } from "./own-app.ts";
-import { createStand, type Stand } from "./stand.ts";
 
 const { redis, direct } = useTestStores("redis");
 let stand: Stand;

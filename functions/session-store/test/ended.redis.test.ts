@@ -1,7 +1,7 @@
 import { describe, inject, it } from "vitest";
 import { withStoreClock } from "../../../local/testing/store-clock.ts";
 import { createCalls, nextCookie } from "./calls.ts";
-import { createStand, NEW_SECRET } from "./stand.ts";
+import { createStand, NEW_SECRET } from "./fixture.ts";
 
 const MINUTE_MS = 60_000;
 

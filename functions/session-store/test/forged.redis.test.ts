@@ -1,6 +1,6 @@
 import { beforeAll, describe, it } from "vitest";
-import { tripsOf } from "../../../local/testing/measured.ts";
-import { useTestStores } from "../../../local/testing/use-stores.ts";
+import { tripsOf } from "../../../local/testing/store-costs.ts";
+import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { openCookie, type SessionCookie, sealCookie } from "../cookie.ts";
 import { openBrowser, openSignedIn, type Service } from "./browser.ts";
 import { deployed, INSTANCE, SECRET } from "./deployment.ts";

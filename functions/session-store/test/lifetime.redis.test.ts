@@ -2,7 +2,7 @@ import { describe, inject, it } from "vitest";
 import { withStoreClock } from "../../../local/testing/store-clock.ts";
 import { sessionKeys } from "../redis/keys.ts";
 import { createCalls, nextCookie } from "./calls.ts";
-import { createStand, type Stand } from "./stand.ts";
+import { createStand, type Stand } from "./fixture.ts";
 
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;

@@ -11,7 +11,7 @@ import { createSession, type SessionWish } from "../create.ts";
 import { session, sessionStore, signIn, signInOrThrow } from "../index.ts";
 import { sessionKeys } from "../redis/keys.ts";
 import { createCalls } from "./calls.ts";
-import { createStand, OLD_SECRET } from "./stand.ts";
+import { createStand, OLD_SECRET } from "./fixture.ts";
 
 export const ORIGIN = "https://shop.test";
 export const FRONT_END = "https://app.shop.test";

@@ -1,9 +1,9 @@
 import { describe, inject, it } from "vitest";
+import { createTap } from "../../../local/testing/redis-interceptor.ts";
 import { withStoppedClock } from "../../../local/testing/store-clock.ts";
-import { createTap } from "../../../local/testing/tap.ts";
 import { sessionKeys } from "../redis/keys.ts";
 import { createCalls, nextCookie } from "./calls.ts";
-import { createStand, NEW_SECRET, OLD_SECRET } from "./stand.ts";
+import { createStand, NEW_SECRET, OLD_SECRET } from "./fixture.ts";
 
 const tap = createTap(() => createStand(inject("redis")).request().redis);
 const stand = createStand(inject("redis"), { wrap: tap.wrap });

@@ -5,7 +5,7 @@ import { sealCookie } from "../cookie.ts";
 import { creationKey, sessionKeys, userHashOf } from "../redis/keys.ts";
 import { tokenHash } from "../tokens.ts";
 import { createCalls, nextCookie } from "./calls.ts";
-import { createStand, OLD_SECRET } from "./stand.ts";
+import { createStand, OLD_SECRET } from "./fixture.ts";
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;

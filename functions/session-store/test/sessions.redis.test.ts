@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, inject, it } from "vitest";
 import { createCalls, nextCookie } from "./calls.ts";
-import { createStand } from "./stand.ts";
+import { createStand } from "./fixture.ts";
 
 const stand = createStand(inject("redis"));
 const { begin, read, set, update, rotate, list, end, endOthers, lives, opened } =

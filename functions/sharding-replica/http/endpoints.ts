@@ -3,9 +3,9 @@
  * The endpoints of the pattern as data: what each accepts and answers.
  */
 import type { EndpointSpec } from "../../http/endpoint.ts";
-import { ListReply, MgetBody, MgetReply } from "../../http/key-value/many-keys.ts";
+import { ListReply, MgetBody, MgetReply } from "../../http/key-value/mget-and-list-schema.ts";
 import { keyValueSpecs } from "../../http/key-value/schema.ts";
-import { PAGE_END } from "../../http/key-value/until-found.ts";
+import { PAGE_END } from "../../http/key-value/skip-empty-pages.ts";
 import { IDEMPOTENCY_KEY, type RequestHeader } from "../../http/request/headers.ts";
 import {
   BootstrapBody,

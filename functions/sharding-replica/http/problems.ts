@@ -1,5 +1,5 @@
 import { problemsOf, type Refusal } from "../../http/problems/problem.ts";
-import { DataLost } from "../directory.ts";
+import { DataLost } from "../directory-calls.ts";
 
 /** The problems that only this pattern answers. */
 export const refuse = problemsOf({

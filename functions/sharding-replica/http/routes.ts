@@ -5,27 +5,27 @@
 
 import { tenantKey } from "../../../shared/redis/keys.ts";
 import { type Call, endpoint, explaining } from "../../http/endpoint.ts";
-import { failedBy, withinReply } from "../../http/key-value/many-keys.ts";
+import { failedBy, withinReply } from "../../http/key-value/mget-and-list-schema.ts";
 import { refuseKey } from "../../http/key-value/problems.ts";
-import { type Look, untilFound } from "../../http/key-value/until-found.ts";
+import { type Look, untilFound } from "../../http/key-value/skip-empty-pages.ts";
 import { announced, watchedKeyRoutes } from "../../http/key-value/watch.ts";
 import type { Refusal } from "../../http/problems/problem.ts";
 import { type JsonReply, json } from "../../http/reply.ts";
+import { opOf } from "../../http/request/idempotency-key.ts";
 import { type ReplySize, withReplyMemory } from "../../http/request/reply-memory.ts";
-import { opOf } from "../../http/request/write-op.ts";
-import type { Unanswered } from "../ask-shards.ts";
-import { DataLost } from "../directory.ts";
+import { parseSession, Session } from "../consistency-token.ts";
+import { DataLost } from "../directory-calls.ts";
 import { BEGIN, findPage, type PageAsked, type Place } from "../list.ts";
-import { memberNamed } from "../member.ts";
+import type { Unanswered } from "../query-shards.ts";
 import { type Found, type Reading, readAll } from "../read.ts";
 import { NO_VALUES } from "../redis/records.ts";
-import { parseSession, Session } from "../session.ts";
+import { memberNamed } from "../stored-key.ts";
 import { type Written, writeAll } from "../write.ts";
+import { itemRead, itemsListed, itemWritten, type ListItem } from "./batch-results.ts";
 import { decodeCursor, encodeCursor } from "./cursor.ts";
 import { KEY_SPECS, LIST, MGET, MSET } from "./endpoints.ts";
-import { itemRead, itemsListed, itemWritten, type ListItem } from "./items.ts";
 import { explainDataLost, refuse } from "./problems.ts";
-import { accessOf } from "./request-access.ts";
+import { accessOf } from "./request-context.ts";
 import { shardRoutes } from "./shard-routes.ts";
 
 const keyRoutes = watchedKeyRoutes(

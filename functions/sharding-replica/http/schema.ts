@@ -4,9 +4,9 @@
  */
 import * as z from "zod";
 import { TtlMs } from "../../http/key-value/expiry.ts";
-import { ListQuery } from "../../http/key-value/many-keys.ts";
+import { ListQuery } from "../../http/key-value/mget-and-list-schema.ts";
 import { ContentType, Key, ValueBase64, Version } from "../../http/key-value/schema.ts";
-import { alwaysHeld } from "../../http/openapi/always-held.ts";
+import { alwaysHeld } from "../../http/openapi/implicit-constraint.ts";
 import { Name } from "../../http/request/names.ts";
 
 const BATCH_MAX = 100;

@@ -6,9 +6,9 @@ import type { Overview } from "../../../durable-objects/sharding-replica/directo
 import { placeOf } from "../../../shared/protocols/sharding-replica/shard-map.ts";
 import { type Call, endpoint } from "../../http/endpoint.ts";
 import { json } from "../../http/reply.ts";
-import { askDirectory, DataLost } from "../directory.ts";
-import { memberNamed } from "../member.ts";
+import { askDirectory, DataLost } from "../directory-calls.ts";
 import { shardStates } from "../shard-states.ts";
+import { memberNamed } from "../stored-key.ts";
 import {
   ADD_SHARD,
   BOOTSTRAP,
@@ -20,7 +20,7 @@ import {
   ROLL_BACK,
 } from "./endpoints.ts";
 import { refuse } from "./problems.ts";
-import { accessOf, type RequestAccess } from "./request-access.ts";
+import { accessOf, type RequestAccess } from "./request-context.ts";
 
 /** When the old primary does not answer, a promotion waits until no Worker uses an old shard map any more. */
 const FAIL_OVER_MS = 15_000;

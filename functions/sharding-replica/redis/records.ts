@@ -4,17 +4,20 @@
  * mark of the slot, which tells whether that was the right shard.
  */
 import type { Expired } from "../../../shared/kernel/attempts.ts";
-import { FENCES_KEPT_MS, type JudgedWrite } from "../../../shared/protocols/records/judge.ts";
 import {
   judgeArgs,
   judgedScript,
   judgeReply,
-} from "../../../shared/protocols/records/judged-script.ts";
-import type { Content, RecordWritten } from "../../../shared/protocols/records/write.ts";
+} from "../../../shared/protocols/records/conditional-script.ts";
+import {
+  FENCES_KEPT_MS,
+  type JudgedWrite,
+} from "../../../shared/protocols/records/write-conditions.ts";
+import type { Content, RecordWritten } from "../../../shared/protocols/records/write-types.ts";
 import { withExpiring } from "../../../shared/protocols/sharding-replica/expiring.ts";
 import type { ShardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
-import { type Mark, parseMark } from "../../../shared/protocols/sharding-replica/marks.ts";
 import { sequenceOf, TOMBSTONE_MS } from "../../../shared/protocols/sharding-replica/sequence.ts";
+import { type Mark, parseMark } from "../../../shared/protocols/sharding-replica/slot-marks.ts";
 import type { RedisPort, RedisReply } from "../../../shared/redis/port.ts";
 import { integer, list, MalformedReply, nullable, text } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";

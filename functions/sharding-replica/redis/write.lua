@@ -1,5 +1,5 @@
 #!lua flags=allow-key-locking
--- Writes records of slots that this shard owns. judge.lua decides about each write. A repeat gets the first reply again.
+-- Writes records of slots that this shard owns. write-conditions.lua decides about each write. A repeat gets the first reply again.
 -- KEYS for each write  stripe, record, live, dead, guarded, expiring; see shared/protocols/sharding-replica/keys.ts
 --   A record is a hash: c last change, o recent writes; and while the key exists: v version, t type, b value in base64. One that
 --   expires has x instead of v (expiring.lua). From its expiry on the key does not exist, although its record is still there.

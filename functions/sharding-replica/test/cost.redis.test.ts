@@ -1,15 +1,15 @@
 import { beforeAll, describe, it } from "vitest";
-import { commandsOf, tripsOf } from "../../../local/testing/measured.ts";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { useTestStores } from "../../../local/testing/use-stores.ts";
+import { commandsOf, tripsOf } from "../../../local/testing/store-costs.ts";
+import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { deadlineAfter } from "../../../shared/kernel/deadline.ts";
-import { storeTraffic } from "../../../shared/kernel/traffic.ts";
+import { storeTraffic } from "../../../shared/kernel/store-call-counter.ts";
 import { upstashDatabase } from "../../../shared/redis/upstash.ts";
 import { BEGIN, findPage } from "../list.ts";
-import { memberNamed } from "../member.ts";
 import { readAll } from "../read.ts";
+import { memberNamed } from "../stored-key.ts";
 import { writeAll } from "../write.ts";
-import { contentOf, createStand, type Isolate, newOp, newSession } from "./stand.ts";
+import { contentOf, createStand, type Isolate, newOp, newSession } from "./fixture.ts";
 
 const SHARDS = ["a", "b", "c"].map((id) => ({ id, primary: "main", replicas: [] }));
 const MEMBERS = Array.from({ length: 30 }, (_, index) => memberNamed("test", `many-${index}`));

@@ -1,14 +1,14 @@
 import { beforeAll, describe, it } from "vitest";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { useDirectRedis } from "../../../local/testing/use-stores.ts";
-import { FENCES_KEPT_MS } from "../../../shared/protocols/records/judge.ts";
+import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
+import { FENCES_KEPT_MS } from "../../../shared/protocols/records/write-conditions.ts";
 import { shardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
 import {
   SEQUENCES_PER_MS,
   TOMBSTONE_MS,
 } from "../../../shared/protocols/sharding-replica/sequence.ts";
-import { memberNamed } from "../member.ts";
-import { createStand, newSession, type Stand } from "./stand.ts";
+import { memberNamed } from "../stored-key.ts";
+import { createStand, newSession, type Stand } from "./fixture.ts";
 
 const SHARDS = ["a", "b", "c", "d"].map((id) => ({ id, primary: "main", replicas: [] }));
 

@@ -1,10 +1,10 @@
 import { beforeEach, describe, it } from "vitest";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { useDirectRedis } from "../../../local/testing/use-stores.ts";
+import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
 import { shardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
 import { TOMBSTONE_MS } from "../../../shared/protocols/sharding-replica/sequence.ts";
-import { memberNamed } from "../member.ts";
-import { createStand, newSession, type Stand } from "./stand.ts";
+import { memberNamed } from "../stored-key.ts";
+import { createStand, newSession, type Stand } from "./fixture.ts";
 
 const HOUR_MS = 3_600_000;
 const SHARDS = ["a", "b", "c", "d"].map((id) => ({ id, primary: "main", replicas: [] }));

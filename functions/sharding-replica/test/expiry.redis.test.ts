@@ -1,14 +1,14 @@
 import { beforeEach, describe, it } from "vitest";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { startReplicatedShards } from "../../../local/testing/replicated-shards.ts";
-import { useDirectRedis } from "../../../local/testing/use-stores.ts";
-import { FENCES_KEPT_MS } from "../../../shared/protocols/records/judge.ts";
+import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
+import { FENCES_KEPT_MS } from "../../../shared/protocols/records/write-conditions.ts";
 import { shardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
 import { TOMBSTONE_MS } from "../../../shared/protocols/sharding-replica/sequence.ts";
-import { memberNamed } from "../member.ts";
-import { parseSession, Session } from "../session.ts";
+import { parseSession, Session } from "../consistency-token.ts";
+import { memberNamed } from "../stored-key.ts";
 import { clockedRedis } from "./clocked-redis.ts";
-import { createStand, newOp, newSession, type Stand } from "./stand.ts";
+import { createStand, newOp, newSession, type Stand } from "./fixture.ts";
 
 const MINUTE_MS = 60_000;
 const REPLICAS = [{ id: "r", database: "replica" }];

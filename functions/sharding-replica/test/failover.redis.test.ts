@@ -11,7 +11,7 @@ import {
   WRITE_ATTEMPT_MS_MAX,
 } from "../../../shared/protocols/sharding-replica/shard-map.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
-import { createStand, newSession, type Stand } from "./stand.ts";
+import { createStand, newSession, type Stand } from "./fixture.ts";
 
 const KEYS = Array.from({ length: 40 }, (_, index) => `key-${index}`);
 const BEHIND_MS = 30_000;

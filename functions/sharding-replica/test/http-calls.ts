@@ -2,7 +2,7 @@
  * @module
  * Calls the pattern over HTTP, and checks that every reply is declared by its endpoint.
  */
-import { checkDeclared } from "../../http/test/declared.ts";
+import { checkDeclared } from "../../http/test/check-declared.ts";
 import { shardingReplicaRoutes } from "../http/routes.ts";
 
 export interface CallOptions {

@@ -1,16 +1,16 @@
 import { beforeEach, describe, it } from "vitest";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { startReplicatedShards } from "../../../local/testing/replicated-shards.ts";
-import { useDirectRedis } from "../../../local/testing/use-stores.ts";
+import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
 import { shardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
 import { placeOf } from "../../../shared/protocols/sharding-replica/shard-map.ts";
 import { keyOf } from "../../../shared/redis/keys.ts";
+import type { Session } from "../consistency-token.ts";
 import { BEGIN, findPage, type Place } from "../list.ts";
-import { memberNamed } from "../member.ts";
 import { writeRecords } from "../redis/records.ts";
-import type { Session } from "../session.ts";
+import { memberNamed } from "../stored-key.ts";
 import { clockedRedis } from "./clocked-redis.ts";
-import { contentOf, createStand, newOp, newSession, type Stand } from "./stand.ts";
+import { contentOf, createStand, newOp, newSession, type Stand } from "./fixture.ts";
 
 const SHARDS = ["a", "b", "c", "d"].map((id) => ({ id, primary: "main", replicas: [] }));
 const KEYS = Array.from({ length: 200 }, (_, index) => `key/${index}`);

@@ -1,10 +1,10 @@
 import { beforeEach, describe, it } from "vitest";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { useDirectRedis } from "../../../local/testing/use-stores.ts";
+import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
 import { shardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
 import { MAP_TTL_MS, placeOf } from "../../../shared/protocols/sharding-replica/shard-map.ts";
-import { memberNamed } from "../member.ts";
-import { createStand, newSession, type Stand } from "./stand.ts";
+import { memberNamed } from "../stored-key.ts";
+import { createStand, newSession, type Stand } from "./fixture.ts";
 
 const SHARDS = ["a", "b", "c", "d"].map((id) => ({ id, primary: "main", replicas: [] }));
 const KEYS = Array.from({ length: 30 }, (_, index) => `key-${index}`);

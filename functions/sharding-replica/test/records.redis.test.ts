@@ -1,15 +1,15 @@
 import { Redis } from "ioredis";
 import { afterAll, beforeAll, describe, inject, it } from "vitest";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { useDirectRedis } from "../../../local/testing/use-stores.ts";
+import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
 import { shardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
 import {
   SEQUENCES_PER_MS,
   TOMBSTONE_MS,
 } from "../../../shared/protocols/sharding-replica/sequence.ts";
-import { memberNamed } from "../member.ts";
 import { writeRecords } from "../redis/records.ts";
-import { createStand, newOp, newSession, type Stand } from "./stand.ts";
+import { memberNamed } from "../stored-key.ts";
+import { createStand, newOp, newSession, type Stand } from "./fixture.ts";
 
 const SHARDS = ["a", "b", "c", "d"].map((id) => ({ id, primary: "main", replicas: [] }));
 

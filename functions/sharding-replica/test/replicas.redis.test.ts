@@ -4,7 +4,7 @@ import {
   type ReplicatedShards,
   startReplicatedShards,
 } from "../../../local/testing/replicated-shards.ts";
-import { createStand, newSession, type Stand } from "./stand.ts";
+import { createStand, newSession, type Stand } from "./fixture.ts";
 
 /** Longer than any of these tests takes, so a replica that is behind stays behind. */
 const BEHIND_MS = 30_000;

@@ -1,9 +1,9 @@
 import { beforeAll, describe, it, onTestFinished } from "vitest";
 import type { MigrationPhase } from "../../../durable-objects/sharding-replica/rows.ts";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { useDirectRedis } from "../../../local/testing/use-stores.ts";
-import { dice } from "../../../shared/kernel/dice.ts";
-import { createStand, type Isolate, newSession, type Stand } from "./stand.ts";
+import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
+import { dice } from "../../../shared/kernel/seeded-random.ts";
+import { createStand, type Isolate, newSession, type Stand } from "./fixture.ts";
 
 /** `RESHARDING_KEYS=100000 npx vitest run functions/sharding-replica/test/resharding` for the long run. */
 const KEYS = Number(process.env["RESHARDING_KEYS"] ?? 2_000);

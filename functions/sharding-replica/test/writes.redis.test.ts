@@ -1,6 +1,6 @@
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { describeWrites, firstWrite } from "../../../local/testing/write-contract.ts";
-import { createStand, newSession } from "./stand.ts";
+import { createStand, newSession } from "./fixture.ts";
 
 const shards = ["a", "b"].map((id) => ({ id, primary: "main", replicas: [] }));
 

@@ -3,7 +3,7 @@
  * What all journeys use to judge answers. What is wrong with one is a sentence that begins with a code; the report counts errors
  * by this code. `null` means that nothing is wrong.
  */
-import { type Finding, type Observation, VIOLATIONS_MAX } from "../../protocol/lines.ts";
+import { type Finding, type Observation, VIOLATIONS_MAX } from "../../protocol/k6-output.ts";
 import { SETUP_FAILED } from "../../protocol/setup-failure.ts";
 import type { Reply } from "./client.ts";
 

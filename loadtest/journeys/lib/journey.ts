@@ -5,7 +5,7 @@
  *
  * 1. Request `n` of a run depends only on the seed and `n`, whichever virtual user sends it.
  * 2. An answer counts as right only if `request` found nothing wrong with its content.
- * 3. For the lab, each request prints exactly one line (`../../protocol/lines.ts`). Setup and verification print none, so they
+ * 3. For the lab, each request prints exactly one line (`../../protocol/k6-output.ts`). Setup and verification print none, so they
  *    are never counted as load.
  *
  * k6 interprets JavaScript slowly: a loop of ten steps takes as long as a tenth of a request, and the line of a request costs
@@ -23,7 +23,7 @@ import {
   type Observation,
   obtainedLine,
   requestLine,
-} from "../../protocol/lines.ts";
+} from "../../protocol/k6-output.ts";
 import { firstIndexes, type Schedule, sendShare } from "../../protocol/tasks.ts";
 import { type Client, client, type Reply } from "./client.ts";
 import { readSettings, type Settings } from "./settings.ts";

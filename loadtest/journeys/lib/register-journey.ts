@@ -5,7 +5,7 @@
  */
 import type { Call, ValueCalls } from "../../../shared/client/objects/calls.ts";
 import type { JourneyMeta } from "../../protocol/journey-meta.ts";
-import type { Finding, Observation } from "../../protocol/lines.ts";
+import type { Finding, Observation } from "../../protocol/k6-output.ts";
 import { unit } from "../../protocol/random.ts";
 import { pick, zipf } from "../../protocol/zipf.ts";
 import { isValue, valueFor } from "../models/values.ts";

@@ -2,20 +2,21 @@
  * @module
  * The charts of the report. Seven are those of the source article: what one caller gets, with the article's own numbers as marks.
  */
-import { pinnedCounts } from "../../../local/costs/pinned-counts.ts";
-import { costRange, dollarsOf } from "../../../local/costs/table.ts";
-import { callersText, limitText, ms, percent, rateText, whole } from "../../numbers/format.ts";
-import type { Estimate } from "../../numbers/interval.ts";
-import { STORES } from "../../numbers/resources.ts";
+
+import { costRange, dollarsOf } from "../../../local/costs/docs-table.ts";
+import { pinnedCounts } from "../../../local/costs/recorded-counts.ts";
+import { TIERS, type TierId } from "../../protocol/tiers.ts";
+import { callersText, limitText, ms, percent, rateText, whole } from "../../statistics/format.ts";
+import type { Estimate } from "../../statistics/interval.ts";
+import { STORES } from "../../statistics/resources.ts";
 import {
   callersOf,
   type PatternResult,
   type ResponseResult,
   type Results,
   type SteadyResult,
-} from "../../numbers/results.ts";
-import { TIERS, type TierId } from "../../protocol/tiers.ts";
-import { type ArticleFigures, articleOf } from "../article.ts";
+} from "../../statistics/results.ts";
+import { type ArticleFigures, articleOf } from "../article-baseline.ts";
 import type { Chart } from "./draw.ts";
 import { type Line, type Panel, panelsChart } from "./panels.ts";
 import { type Row, rowsChart } from "./rows.ts";

@@ -9,7 +9,7 @@ import {
   type ScaleOptions,
   text,
 } from "@observablehq/plot";
-import { compact } from "../../numbers/format.ts";
+import { compact } from "../../statistics/format.ts";
 import { type Chart, type Drawing, draw, NARROW } from "./draw.ts";
 
 /** A small chart of one pattern, beside those of the others. All have the same axes. */

@@ -1,6 +1,6 @@
 import { axisX, barX, dot, gridX, link, ruleX, text } from "@observablehq/plot";
-import { compact } from "../../numbers/format.ts";
-import type { Estimate } from "../../numbers/interval.ts";
+import { compact } from "../../statistics/format.ts";
+import type { Estimate } from "../../statistics/interval.ts";
 import { type Chart, type Drawing, draw, NARROW } from "./draw.ts";
 
 /** One pattern in a chart with a row for each. */

@@ -1,6 +1,6 @@
-import { changedText, changeText, METRICS } from "../../advise/headlines.ts";
-import type { ComparedMetric, Comparison } from "../../numbers/compare.ts";
-import { ms, whole } from "../../numbers/format.ts";
+import { changedText, changeText, METRICS } from "../../recommendations/headlines.ts";
+import type { ComparedMetric, Comparison } from "../../statistics/compare.ts";
+import { ms, whole } from "../../statistics/format.ts";
 import { element, join, type Markup } from "../markup.ts";
 import { details, list, number, paragraph, table } from "./table.ts";
 

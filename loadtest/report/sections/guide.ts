@@ -1,8 +1,8 @@
 /** @module The selection guide below the first screen. */
 import type { PatternId } from "../../../shared/patterns.ts";
-import { figureNames, figuresOf } from "../../advise/advice.ts";
-import type { Guide } from "../../advise/guide.ts";
-import { DATABASES, LEADER_WAIT } from "../../advise/jobs.ts";
+import { figureNames, figuresOf } from "../../recommendations/advice.ts";
+import type { Guide } from "../../recommendations/guide.ts";
+import { DATABASES, LEADER_WAIT } from "../../recommendations/use-cases.ts";
 import { type Child, element, join, type Markup } from "../markup.ts";
 import { details, list, number, paragraph, patternLinks, section, table } from "./table.ts";
 

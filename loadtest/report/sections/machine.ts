@@ -1,6 +1,6 @@
-import { commandText } from "../../../local/command/origin.ts";
-import { percent, whole } from "../../numbers/format.ts";
+import { commandText } from "../../../local/command/install-location.ts";
 import type { Run } from "../../run-file/schema.ts";
+import { percent, whole } from "../../statistics/format.ts";
 import { element, type Markup } from "../markup.ts";
 import { details, paragraph, table } from "./table.ts";
 

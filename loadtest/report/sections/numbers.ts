@@ -1,8 +1,8 @@
 /** @module All numbers behind the charts, as tables. */
 
-import { compact, percent, whole } from "../../numbers/format.ts";
-import type { Estimate } from "../../numbers/interval.ts";
-import type { PatternResult, ResponseResult } from "../../numbers/results.ts";
+import { compact, percent, whole } from "../../statistics/format.ts";
+import type { Estimate } from "../../statistics/interval.ts";
+import type { PatternResult, ResponseResult } from "../../statistics/results.ts";
 import { type Child, element, join, type Markup } from "../markup.ts";
 import { details, number, paragraph, table } from "./table.ts";
 

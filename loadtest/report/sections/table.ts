@@ -1,5 +1,5 @@
 /** @module What the sections of the page are made of. */
-import { pagePath } from "../../../local/command/origin.ts";
+import { pagePath } from "../../../local/command/install-location.ts";
 import { REPORT_CONSOLE } from "../../../local/supervisor/control/lab-report.ts";
 import type { PatternId } from "../../../shared/patterns.ts";
 import { type Child, element, join, type Markup } from "../markup.ts";

@@ -1,8 +1,8 @@
-import type { Guide } from "../../advise/guide.ts";
-import { percent, timeText, whole } from "../../numbers/format.ts";
-import type { PatternResult } from "../../numbers/results.ts";
-import type { Trust } from "../../numbers/trust.ts";
 import type { ConsistencyLevel } from "../../protocol/journey-meta.ts";
+import type { Guide } from "../../recommendations/guide.ts";
+import { percent, timeText, whole } from "../../statistics/format.ts";
+import type { PatternResult } from "../../statistics/results.ts";
+import type { Trust } from "../../statistics/run-validity.ts";
 import type { Markup } from "../markup.ts";
 import { details, list, number, paragraph, table } from "./table.ts";
 

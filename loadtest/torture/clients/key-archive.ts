@@ -4,11 +4,11 @@
  * one more read is kept: that read comes at the end of the run and finds lost acknowledged writes.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import { epilogueOf } from "../judge/epilogue.ts";
-import { judgeKey, type KeyHistory } from "../judge/judge-key.ts";
-import type { Tally } from "../tally.ts";
-import type { Caller } from "./caller.ts";
+import { judgeKey, type KeyHistory } from "../checks/check-key.ts";
+import { epilogueOf } from "../checks/final-read.ts";
+import type { Tally } from "../run-totals.ts";
 import { LiveKey } from "./live-key.ts";
+import type { Caller } from "./retrying-client.ts";
 
 export interface ArchiveSettings {
   /** Sends the reads. */

@@ -1,7 +1,7 @@
 /** @module Sends requests to one pattern, one at a time on each connection. A request is never retried automatically. */
 import { Pool } from "undici";
 import { type KeyPattern, keyCalls } from "../../../shared/client/objects/calls.ts";
-import type { KeyReply, KeyRequest } from "./exchange.ts";
+import type { KeyReply, KeyRequest } from "./http-mapping.ts";
 
 export interface KeyService {
   /** Base URL of the Worker. */

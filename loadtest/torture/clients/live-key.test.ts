@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
-import { dice } from "../../../shared/kernel/dice.ts";
-import type { Meaning } from "./exchange.ts";
+import { dice } from "../../../shared/kernel/seeded-random.ts";
+import type { Meaning } from "./http-mapping.ts";
 import { KeyPool } from "./key-pool.ts";
 import { KEY_USES, LiveKey } from "./live-key.ts";
 

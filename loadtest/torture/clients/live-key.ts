@@ -11,8 +11,8 @@ import type {
   KeyValueCall,
 } from "../../../shared/histories/register-model.ts";
 import type { Random } from "../../../shared/kernel/time.ts";
-import type { KeyHistory, KeyOperation } from "../judge/judge-key.ts";
-import type { Meaning } from "./exchange.ts";
+import type { KeyHistory, KeyOperation } from "../checks/check-key.ts";
+import type { Meaning } from "./http-mapping.ts";
 
 /**
  * - `plain`: reads and writes without conditions, a long history.

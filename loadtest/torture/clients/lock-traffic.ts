@@ -5,10 +5,10 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Call } from "../../../shared/client/objects/calls.ts";
-import { dice } from "../../../shared/kernel/dice.ts";
+import { dice } from "../../../shared/kernel/seeded-random.ts";
 import type { Random } from "../../../shared/kernel/time.ts";
-import { LockWitness } from "../judge/lock-witness.ts";
-import type { Tally } from "../tally.ts";
+import { LockWitness } from "../checks/lock-checker.ts";
+import type { Tally } from "../run-totals.ts";
 import { LockClient, type LockReply, type LockService } from "./lock-client.ts";
 
 export interface LockTrafficSettings {

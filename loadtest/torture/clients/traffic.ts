@@ -4,13 +4,13 @@
  * Used-up keys are replaced and judged meanwhile.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import { dice } from "../../../shared/kernel/dice.ts";
-import type { Tally } from "../tally.ts";
-import { Caller } from "./caller.ts";
+import { dice } from "../../../shared/kernel/seeded-random.ts";
+import type { Tally } from "../run-totals.ts";
 import { KeyArchive } from "./key-archive.ts";
 import { KeyClient, type KeyService } from "./key-client.ts";
 import { KeyPool } from "./key-pool.ts";
 import type { LiveKey } from "./live-key.ts";
+import { Caller } from "./retrying-client.ts";
 
 export interface TrafficSettings {
   /** The same pattern in several isolates of the Worker. Clients are spread over them. */

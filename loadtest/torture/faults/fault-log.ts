@@ -1,5 +1,5 @@
 /** @module Records the faults of a run, and the longest time without an acknowledged write after each of them. */
-import type { Availability, LongestWaits } from "../judge/availability.ts";
+import type { Availability, LongestWaits } from "../checks/availability.ts";
 import type { PlannedFault } from "./schedule.ts";
 
 /** The longest waits are those between this fault and the next. */

@@ -5,7 +5,7 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { StackFile } from "../../../local/stack-file.ts";
-import { type ControlCall, controlStack } from "../../send/stack/control-stack.ts";
+import { type ControlCall, controlStack } from "../../runner/stack/control-stack.ts";
 import type { FaultLog } from "./fault-log.ts";
 import { FAULTS, type PlannedFault } from "./schedule.ts";
 

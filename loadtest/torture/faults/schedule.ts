@@ -2,9 +2,9 @@
  * @module
  * The kinds of faults, and the order in which a run causes them. The same seed gives the same faults.
  */
-import { dice } from "../../../shared/kernel/dice.ts";
+import { dice } from "../../../shared/kernel/seeded-random.ts";
 import type { Random } from "../../../shared/kernel/time.ts";
-import type { ControlCall } from "../../send/stack/control-stack.ts";
+import type { ControlCall } from "../../runner/stack/control-stack.ts";
 
 /** `FAULTS` describes each kind. */
 export const FAULT_KINDS = [

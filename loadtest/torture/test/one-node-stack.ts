@@ -5,7 +5,7 @@
  */
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { workerPlan } from "../../../local/supervisor/node-plans.ts";
+import { workerPlan } from "../../../local/supervisor/node-processes.ts";
 import { runStack } from "../../../local/supervisor/run-stack.ts";
 import { bundleWorker } from "../../../local/supervisor/worker/worker-bundle.ts";
 

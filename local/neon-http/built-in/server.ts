@@ -9,7 +9,7 @@
  * | in its folder | |
  * |---|---|
  * | `cluster` | the data of Postgres |
- * | `pglite` | data of an earlier version, until all of it is in `cluster` (`../pglite/carry-over.ts`) |
+ * | `pglite` | data of an earlier version, until all of it is in `cluster` (`../pglite/migrate.ts`) |
  * | `libraries` | links for the programs of Postgres, made at each start |
  * | `postgres.log` | what it says |
  */
@@ -18,11 +18,11 @@ import { rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { endLeftovers, killPostgres, titleOf } from "../../supervisor/processes/leftovers.ts";
 import type { ProcessPlan } from "../../supervisor/processes/managed-process.ts";
+import { endLeftovers, killPostgres, titleOf } from "../../supervisor/processes/orphans.ts";
 import type { Launch } from "../../supervisor/processes/running-process.ts";
 import type { DatabaseNames } from "../database.ts";
-import { CARRY_OVER_MAX_MS, carryOver, setAside } from "../pglite/carry-over.ts";
+import { CARRY_OVER_MAX_MS, carryOver, setAside } from "../pglite/migrate.ts";
 import { findBinaries } from "./binaries.ts";
 import { createCluster } from "./cluster.ts";
 import { PORT, socketUrl } from "./database.ts";

@@ -1,13 +1,13 @@
 /**
  * @module
- * `node export.ts <folder>`: writes everything that a PGlite data folder holds into `<folder>/export`, for `carry-over.ts`.
+ * `node export.ts <folder>`: writes everything that a PGlite data folder holds into `<folder>/export`, for `migrate.ts`.
  * It runs in a process of its own, because PGlite leaves its process 470 MB larger.
  */
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { PGlite } from "@electric-sql/pglite";
 import { pgDump } from "@electric-sql/pglite-tools/pg_dump";
-import type { PgliteExport } from "./carry-over.ts";
+import type { PgliteExport } from "./migrate.ts";
 
 /** Those that the user has made. */
 const ROLES = `

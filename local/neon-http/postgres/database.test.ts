@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { afterAll, beforeAll, describe, it, onTestFinished, vi } from "vitest";
 import type { SqlDatabase, SqlOutcome } from "../database.ts";
-import { type ForeignServer, foreignServer } from "../test/foreign-server.ts";
+import { type ForeignServer, foreignServer } from "../test/external-server.ts";
 import { rowsOf, single, transaction } from "../test/sql-calls.ts";
 import { openPostgres, type PostgresOptions } from "./database.ts";
 

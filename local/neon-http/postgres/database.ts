@@ -18,10 +18,10 @@ import {
   WAIT_MAX_MS,
   WAITING_MAX,
 } from "../database.ts";
+import { WaitingLine } from "./connection-queue.ts";
 import { isErrorResponse, postgresError } from "./error.ts";
 import { MACHINE_SETTINGS, sessionOptions } from "./machine-settings.ts";
 import { PostgresRequest } from "./request.ts";
-import { WaitingLine } from "./waiting-line.ts";
 
 /** Neon's pool of an endpoint (`--sql-over-http-pool-max-conns-per-endpoint`). */
 const CONNECTIONS_MAX = 20;

@@ -15,7 +15,7 @@ import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { openPostgres } from "../postgres/database.ts";
 import { startNeonHttp } from "../server.ts";
 import { COLUMNS, EXPRESSIONS, OWN_TYPES, PARAMETERS } from "./driver-values.ts";
-import { foreignServer } from "./foreign-server.ts";
+import { foreignServer } from "./external-server.ts";
 import { type TemporaryDatabase, temporaryPostgres } from "./temporary-postgres.ts";
 
 type Row = readonly [name: string, call: () => PromiseLike<unknown>, answer: unknown];

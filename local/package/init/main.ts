@@ -1,8 +1,8 @@
 /** @module The command `init`. It runs on the user's Node, from 20 on, and needs no dependency. */
 import { resolve } from "node:path";
 import { nearest, readCommandLine } from "../../command/command-line.ts";
-import { IS_PACKAGE, ROOT } from "../../command/origin.ts";
-import { type PatternId, TEMPLATES } from "./project.ts";
+import { IS_PACKAGE, ROOT } from "../../command/install-location.ts";
+import { type PatternId, TEMPLATES } from "./project-files.ts";
 import { writeProject } from "./write-project.ts";
 
 const EXIT = { failed: 1, usage: 2, byHand: 3 } as const;

@@ -4,7 +4,7 @@
  */
 import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, posix, relative, resolve } from "node:path";
-import { quoted } from "../../command/typed-again.ts";
+import { quoted } from "../../command/suggest-command.ts";
 import {
   fieldOf,
   isImported,
@@ -14,9 +14,9 @@ import {
   type ProjectFile,
   recommendedForConfig,
   step,
-} from "./by-hand.ts";
-import * as project from "./project.ts";
-import { dependencyOf, type Manifest, readManifest, sourceOf } from "./source.ts";
+} from "./manual-steps.ts";
+import { dependencyOf, type Manifest, readManifest, sourceOf } from "./package-source.ts";
+import * as project from "./project-files.ts";
 
 export interface InitWish {
   /** As the user has typed it. */

@@ -11,12 +11,12 @@ import { createClient } from "../../../shared/client/index.ts";
 import { PATTERNS } from "../../../shared/patterns.ts";
 import { replaceOrThrow } from "../../../shared/testing/program-edits.ts";
 import { QUIET_WRANGLER } from "../../command/shell-environment.ts";
-import { quoted } from "../../command/typed-again.ts";
+import { quoted } from "../../command/suggest-command.ts";
 import { REFERENCE_SOURCE } from "../../console/api-reference.ts";
-import { pageKeyOf } from "../../supervisor/page-key.ts";
+import { pageKeyOf } from "../../supervisor/browser-api-key.ts";
 import { HAS_BROWSER, launchBrowser } from "../../testing/browser.ts";
 import { copyBundle, prepareDataDir } from "../../testing/prepared-data.ts";
-import { expectLinesWork, programsOf } from "../../testing/readme-lines.ts";
+import { expectLinesWork, programsOf } from "../../testing/readme-examples.ts";
 import { freeBases, type StartedStack, startStack } from "../../testing/started-stack.ts";
 import { type InstalledPackage, installPackage } from "./installed-package.ts";
 

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, inject, it, onTestFinished } from "vitest";
 import { PATTERNS } from "../../../shared/patterns.ts";
-import { ROOT } from "../../command/origin.ts";
+import { ROOT } from "../../command/install-location.ts";
 import { QUIET_WRANGLER } from "../../command/shell-environment.ts";
 import { freeBases } from "../../testing/started-stack.ts";
 import { type InstalledPackage, installPackage } from "./installed-package.ts";

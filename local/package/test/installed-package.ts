@@ -9,7 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { build } from "esbuild";
-import { DATA_DIR, ROOT } from "../../command/origin.ts";
+import { DATA_DIR, ROOT } from "../../command/install-location.ts";
 import { lockFolder } from "../../supervisor/processes/folder-lock.ts";
 import { sourcesHash } from "../../supervisor/worker/worker-bundle.ts";
 

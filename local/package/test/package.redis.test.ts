@@ -5,7 +5,7 @@ import { convertV4MiniflareOptions, Miniflare } from "miniflare";
 import { afterAll, beforeAll, describe, inject, it } from "vitest";
 import { PATTERNS } from "../../../shared/patterns.ts";
 import { replaceOrThrow } from "../../../shared/testing/program-edits.ts";
-import { expectLinesWork, programsOf } from "../../testing/readme-lines.ts";
+import { expectLinesWork, programsOf } from "../../testing/readme-examples.ts";
 import { startTestRedis, type TestRedis } from "../../testing/stores.ts";
 import { type InstalledPackage, installPackage } from "./installed-package.ts";
 import { machinePathsIn } from "./machine-paths.ts";
@@ -161,7 +161,7 @@ describe("a sign-in route that returns a Response of its own", () => {
 describe("work under a lock in a Worker", () => {
   it("is finished also when its request has ended", async ({ expect }) => {
     const bindings = { ...inject("workerBindings"), INSTANCE: `left-${crypto.randomUUID()}` };
-    const origin = await start("left-lock.ts", bindings, ["LockServer"]);
+    const origin = await start("abandoned-lock.ts", bindings, ["LockServer"]);
     await (await fetch(origin, { method: "POST" })).text();
     expect(await (await fetch(origin)).json()).toBe(true);
   });
@@ -249,7 +249,7 @@ describe("a Worker with the installed package", () => {
 
 describe("an option that is undefined", () => {
   it("is one that is left out", async ({ expect }) => {
-    const origin = await start("left-out.ts", inject("workerBindings"), OBJECTS);
+    const origin = await start("undefined-options.ts", inject("workerBindings"), OBJECTS);
     const said = async (path: string, init?: RequestInit) => {
       const reply = await fetch(`${origin}${path}`, init);
       return [reply.status, await reply.text(), reply.headers.getSetCookie()[0] ?? ""];

@@ -5,9 +5,9 @@ import { homedir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import type { ExpectStatic } from "vitest";
-import { ROOT } from "../../command/origin.ts";
+import { ROOT } from "../../command/install-location.ts";
 import { identify } from "../../supervisor/processes/process-identity.ts";
-import { cacheDir } from "../cache.ts";
+import { cacheDir } from "../cache-folder.ts";
 
 const run = promisify(execFile);
 

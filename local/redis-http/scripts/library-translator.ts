@@ -7,9 +7,9 @@
  */
 import { type Arg, type Command, keyword } from "../command.ts";
 import type { CommandTable } from "../command-table.ts";
-import type { Reply } from "../wire/reply.ts";
+import type { Reply } from "../wire/reply-json.ts";
 import { guardLibrary } from "./key-guard.ts";
-import type { Translated } from "./translated.ts";
+import type { Translated } from "./translated-command.ts";
 
 const LIBRARIES_MAX = 100;
 

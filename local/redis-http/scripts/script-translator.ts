@@ -10,12 +10,12 @@
 import { createHash } from "node:crypto";
 import { type Command, keyword } from "../command.ts";
 import type { CommandTable } from "../command-table.ts";
-import { isErrorReply, type Reply } from "../wire/reply.ts";
+import { isErrorReply, type Reply } from "../wire/reply-json.ts";
 import { guardScript } from "./key-guard.ts";
 import { LibraryTranslator } from "./library-translator.ts";
 import { limitedReadGroup } from "./pending-limit.ts";
 import { readShebang } from "./shebang.ts";
-import type { Translated } from "./translated.ts";
+import type { Translated } from "./translated-command.ts";
 
 export const SCRIPTS_MAX = 1_000;
 const TEXT_MAX_CHARS = 16 * 1024 * 1024;

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, it, onTestFinished } from "vitest";
 import { startRedisServer } from "../../testing/redis-server.ts";
+import { Store } from "../redis-connection.ts";
 import { startRedisHttp } from "../server.ts";
-import { Store } from "../store.ts";
 import { type Fixture, NODE, startFixture } from "./fixture.ts";
 
 async function fixtureOf(): Promise<Fixture> {

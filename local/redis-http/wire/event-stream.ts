@@ -10,7 +10,7 @@
 import type { ServerResponse } from "node:http";
 import type { Redis } from "ioredis";
 import type { Arg } from "../command.ts";
-import type { Store } from "../store.ts";
+import type { Store } from "../redis-connection.ts";
 import type { StreamKind } from "./request.ts";
 
 /** A reader slower than this much behind is cut off. */

@@ -8,7 +8,7 @@ import type { IncomingHttpHeaders } from "node:http";
 import type { Arg, Command } from "../command.ts";
 import { type Parsed, parseCommand, parseCommands } from "./json-command.ts";
 import { pathCommand, type Target } from "./path-command.ts";
-import type { Encoding } from "./reply.ts";
+import type { Encoding } from "./reply-json.ts";
 
 export const METHODS = ["HEAD", "GET", "POST", "PUT"];
 

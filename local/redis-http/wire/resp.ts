@@ -4,7 +4,7 @@
  * reply no longer tells a status from a bulk string, or one kind of null from the other.
  */
 import type { Command } from "../command.ts";
-import type { Reply } from "./reply.ts";
+import type { Reply } from "./reply-json.ts";
 
 const CR = 0x0d;
 const ARRAY = 0x2a;

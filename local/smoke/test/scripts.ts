@@ -1,7 +1,7 @@
 /** @module Which Lua scripts `smoke` does not reach, and why. Its test fails for any other script that it does not run. */
 import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { ROOT } from "../../command/origin.ts";
+import { ROOT } from "../../command/install-location.ts";
 
 const RING = "shared/protocols/coordinator-ring/redis";
 const QUORUM = "shared/protocols/quorum-consistency/redis";

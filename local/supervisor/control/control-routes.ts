@@ -15,15 +15,15 @@
  * An error is `{status, detail}`. A wiped replica copies its primary again. A wiped `postgres` has empty tables, a wiped
  * `worker` empty Durable Objects. An action on `postgres` is done to `postgres-server`, too.
  */
-import type { TargetCounters } from "../processes/channel.ts";
+import type { TargetCounters } from "../processes/ipc-channel.ts";
 import type { ManagedProcess } from "../processes/managed-process.ts";
+import type { FaultBoard } from "./active-faults.ts";
 import {
   type ControlHandler,
   type ControlReply,
   type ControlRequest,
   problem,
 } from "./control-server.ts";
-import type { FaultBoard } from "./fault-board.ts";
 
 const ACTIONS = ["kill", "pause", "resume", "restart", "start", "wipe"] as const;
 type Action = (typeof ACTIONS)[number];

@@ -3,15 +3,15 @@
  * The control endpoint of a stack: faults, processes and counters over HTTP, for tests, the lab and the console.
  *
  * 1. It listens on loopback and requires `Authorization: Bearer <key of the stack>`: a web page in a browser on this
- *    machine can reach loopback, but does not know the key. `page-access.ts` says which pages may call with it.
+ *    machine can reach loopback, but does not know the key. `cors.ts` says which pages may call with it.
  * 2. It answers when the action is complete: a killed process is gone, a started one serves.
  * 3. Only the report of the lab and the pages that it links to need no key: see `lab-report.ts`.
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { parseJson } from "../../../shared/kernel/json/parse-json.ts";
 import { keyHash } from "../secrets.ts";
+import { accessHeaders, isPreflight } from "./cors.ts";
 import { isForReport, sendReport } from "./lab-report.ts";
-import { accessHeaders, isPreflight } from "./page-access.ts";
 
 const HOST = "127.0.0.1";
 const BODY_MAX_BYTES = 64 * 1024;

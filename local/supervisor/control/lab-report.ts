@@ -8,7 +8,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { join } from "node:path";
 import { isListed, isOrigin, LOCALHOST } from "../../../shared/config/origins.ts";
 import { PATTERNS } from "../../../shared/patterns.ts";
-import { commandText, ROOT } from "../../command/origin.ts";
+import { commandText, ROOT } from "../../command/install-location.ts";
 
 /** Where the links of a report expect the console. */
 export const REPORT_CONSOLE = "http://127.0.0.1:8787";

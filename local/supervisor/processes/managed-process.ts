@@ -11,14 +11,14 @@
  */
 
 import { exponentialDelayMs } from "../../../shared/kernel/backoff.ts";
-import type { AnswerTo, SupervisorRequest } from "./channel.ts";
+import type { AnswerTo, SupervisorRequest } from "./ipc-channel.ts";
 import { type Launch, RunningProcess } from "./running-process.ts";
 
 const RESTART_DELAY_MIN_MS = 50;
 const RESTART_DELAY_MAX_MS = 1000;
 /** A process that lived longer has recovered: its next restart is immediate again. */
 const YOUNG_MS = 10_000;
-/** A Node child closes within 1 s (`child-side.ts`); the rest is reserve. */
+/** A Node child closes within 1 s (`ipc-child.ts`); the rest is reserve. */
 const STOP_GRACE_MS = 1500;
 
 export type ProcessKind = "redis" | "gateway" | "postgres" | "postgres-server" | "worker";

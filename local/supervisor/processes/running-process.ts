@@ -8,8 +8,8 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, existsSync, openSync, readFileSync, statSync } from "node:fs";
 import { CLOUD_MACHINE } from "../../command/shell-environment.ts";
-import { Channel, type ChildMessage } from "./channel.ts";
-import { endWithThisProcess, STOP_SIGNAL } from "./end-with-parent.ts";
+import { endWithThisProcess, STOP_SIGNAL } from "./exit-with-parent.ts";
+import { Channel, type ChildMessage } from "./ipc-channel.ts";
 import { signal } from "./process-identity.ts";
 
 const READY_TIMEOUT_MS = 60_000;
@@ -29,7 +29,7 @@ export interface Launch {
   readonly isQuiet?: boolean;
   /**
    * Resolves once it serves, and stops trying when the signal fires. A rejection fails the start. Absent: it is a Node child
-   * that speaks `channel.ts`, and says so itself.
+   * that speaks `ipc-channel.ts`, and says so itself.
    */
   readonly untilReady?: (gone: AbortSignal) => Promise<void>;
   /** Where a start may take longer than a minute. */

@@ -3,7 +3,7 @@
  * Runs a Worker bundle in a process of its own, without a stack: for the bench, and for tests that
  * need more than one Worker.
  */
-import { programPath } from "../../command/origin.ts";
+import { programPath } from "../../command/install-location.ts";
 import { QUIET_WRANGLER } from "../../command/shell-environment.ts";
 import { childrenOf, signal } from "../processes/process-identity.ts";
 import { RunningProcess } from "../processes/running-process.ts";

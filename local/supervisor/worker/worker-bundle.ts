@@ -11,7 +11,7 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { mkdir, readdir, rename, rm } from "node:fs/promises";
 import { dirname, join, relative } from "node:path";
 import { promisify } from "node:util";
-import { programPath } from "../../command/origin.ts";
+import { programPath } from "../../command/install-location.ts";
 import { QUIET_WRANGLER } from "../../command/shell-environment.ts";
 import { WORKER_ONLY_VARIABLE } from "../../console/console-files.ts";
 

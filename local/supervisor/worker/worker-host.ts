@@ -7,8 +7,8 @@
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { loadMiniflare } from "../../package/parts.ts";
-import { attachToSupervisor, failStart, tellSupervisor } from "../processes/child-side.ts";
+import { loadMiniflare } from "../../package/on-demand-dependencies.ts";
+import { attachToSupervisor, failStart, tellSupervisor } from "../processes/ipc-child.ts";
 import { childrenOf } from "../processes/process-identity.ts";
 
 /** What the supervisor puts into `WORKER_HOST`. */
@@ -52,7 +52,7 @@ globalThis.fetch = (request, init) => localNetwork.fetch(request, init);
 
 /**
  * workerd ships some of its own scripts compiled, and V8 takes them only under the flags that they were compiled with. The
- * flags for short pauses (`node-plans.ts`) differ, so it compiles them at the start and says so. 5 is V8's "flags mismatch".
+ * flags for short pauses (`node-processes.ts`) differ, so it compiles them at the start and says so. 5 is V8's "flags mismatch".
  */
 const OTHER_V8_FLAGS = /^NOSENTRY per-isolate bootstrap compile cache failed .*\(check\) = 5$/;
 

@@ -7,7 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { CLOUD_MACHINE, QUIET_WRANGLER } from "../../command/shell-environment.ts";
 import { onStopSignal } from "../../command/stop-signals.ts";
 import { FAULTS_VARIABLE } from "../../console/console-files.ts";
-import { endWithThisProcess } from "../processes/end-with-parent.ts";
+import { endWithThisProcess } from "../processes/exit-with-parent.ts";
 import type { ProcessPlan } from "../processes/managed-process.ts";
 import { addDevVars } from "./dev-vars.ts";
 import {

@@ -1,5 +1,5 @@
 import { it } from "vitest";
-import type { TypedCall } from "../typed-call.ts";
+import type { TypedCall } from "../call-types.ts";
 import { acknowledger } from "./acknowledge.ts";
 import { MessageLost } from "./held-messages.ts";
 

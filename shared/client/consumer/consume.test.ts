@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, it, vi } from "vitest";
-import type { TypedCall } from "../typed-call.ts";
+import type { TypedCall } from "../call-types.ts";
 import { consume } from "./consume.ts";
 
 beforeEach(() => void vi.useFakeTimers());

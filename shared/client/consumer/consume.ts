@@ -3,10 +3,10 @@
  * Works on the messages of a consumer group of line-streams.
  */
 
-import { PARALLEL_MAX, RETRY_MS } from "../bounds.ts";
+import { PARALLEL_MAX, RETRY_MS } from "../limits.ts";
 import { newId } from "../new-id.ts";
-import { Consumer, type Message, untilAnswered, type Work } from "./consumer.ts";
 import type { ConsumerGroup } from "./held-messages.ts";
+import { Consumer, type Message, untilAnswered, type Work } from "./poll-loop.ts";
 
 export interface ConsumeWish {
   readonly topic: string;

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, it, vi } from "vitest";
-import type { TypedCall } from "../typed-call.ts";
+import type { TypedCall } from "../call-types.ts";
 import { HeldMessages } from "./held-messages.ts";
 
 beforeEach(() => void vi.useFakeTimers({ now: 0 }));

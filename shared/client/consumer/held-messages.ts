@@ -4,11 +4,11 @@
  */
 
 import type { Operations } from "../api.ts";
-import { pauseHolding } from "../blocking.ts";
-import { EXTENSIONS_A_TIME } from "../bounds.ts";
+import type { TypedCall } from "../call-types.ts";
+import { pauseHolding } from "../event-loop-lag.ts";
+import type { StandIn } from "../heartbeat-thread.ts";
+import { EXTENSIONS_A_TIME } from "../limits.ts";
 import { newId } from "../new-id.ts";
-import type { StandIn } from "../stand-in.ts";
-import type { TypedCall } from "../typed-call.ts";
 
 export interface ConsumerGroup {
   readonly request: TypedCall;

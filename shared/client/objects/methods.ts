@@ -3,8 +3,8 @@
  * The methods of `surface.ts`, with the types of their endpoints. Not written by hand: `npx vitest run shared/client/api.test.ts --update`
  */
 import type { JsonOf } from "../json-of.ts";
-import type { CallOptions } from "../typed-call.ts";
-import type { Definition } from "./defining.ts";
+import type { CallOptions } from "../call-types.ts";
+import type { Definition } from "./ensure-definition.ts";
 import type { Pages } from "./object-of.ts";
 
 export interface Leaderboard {

@@ -2,9 +2,10 @@
  * @module
  * Makes the methods of an object from its lines in `surface.ts`.
  */
-import type { Answer } from "../answer.ts";
+
 import { KvError } from "../problem.ts";
 import type { Input } from "../request.ts";
+import type { Answer } from "../response.ts";
 import type { Surface } from "./surface.ts";
 
 /** `request` without its types. */

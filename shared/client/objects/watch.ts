@@ -2,10 +2,11 @@
  * @module
  * Follows the value of a key: it asks for the next change, again and again.
  */
-import { parsed } from "../answer.ts";
-import { WATCH_PAUSE_MS, WATCH_WAIT_MS } from "../bounds.ts";
-import { untilAnswered } from "../consumer/consumer.ts";
-import { pause } from "../waiting.ts";
+
+import { pause } from "../abortable.ts";
+import { untilAnswered } from "../consumer/poll-loop.ts";
+import { WATCH_PAUSE_MS, WATCH_WAIT_MS } from "../limits.ts";
+import { parsed } from "../response.ts";
 import type { Ask } from "./object-of.ts";
 
 export interface Watching {

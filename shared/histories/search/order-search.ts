@@ -4,9 +4,9 @@
  */
 import type { Operation } from "../history.ts";
 import type { Model } from "../model.ts";
-import type { Trace } from "../trace.ts";
-import { Unplaced } from "./unplaced.ts";
-import { type Witness, Witnesses } from "./witnesses.ts";
+import type { Trace } from "../state-dependencies.ts";
+import { Unplaced } from "./linked-list.ts";
+import { type Witness, Witnesses } from "./needed-states.ts";
 
 export type OrderFound =
   | { readonly kind: "some"; readonly steps: number }

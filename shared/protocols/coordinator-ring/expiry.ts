@@ -13,9 +13,9 @@
  * 4. A record whose value has expired is removed like that of a deleted key, with the same respect for late messages. But it
  *    waits for a part of the time that the value has lived (`waitMs`), also if a reader has missed the value.
  */
-import type { StoredRecord } from "../records/write.ts";
-import type { RingClient } from "./client.ts";
-import type { InRing, RingRecord } from "./nodes.ts";
+import type { StoredRecord } from "../records/write-types.ts";
+import type { InRing, RingRecord } from "./node-interface.ts";
+import type { RingClient } from "./protocol-context.ts";
 import { writeRecord } from "./write.ts";
 
 /** The clocks of two nodes differ by less. The README names this as a limit, because the third invariant depends on it. */

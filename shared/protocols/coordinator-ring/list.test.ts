@@ -1,10 +1,10 @@
 import { describe, it } from "vitest";
 import { deadlineAfter } from "../../kernel/deadline.ts";
-import { dice } from "../../kernel/dice.ts";
 import { UpstreamError } from "../../kernel/errors.ts";
-import type { RingClient } from "./client.ts";
+import { dice } from "../../kernel/seeded-random.ts";
 import { type KeyRange, listKeys } from "./list.ts";
 import { PARTITIONS, partitionOf } from "./partition.ts";
+import type { RingClient } from "./protocol-context.ts";
 import { modelPort } from "./test/model-port.ts";
 import { NodeModel } from "./test/node-model.ts";
 

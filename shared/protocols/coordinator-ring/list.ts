@@ -8,10 +8,10 @@
  */
 import { attemptWrite } from "../../kernel/attempts.ts";
 import { UpstreamError } from "../../kernel/errors.ts";
-import { type RingClient, ringError, unanswered } from "./client.ts";
 import { type Configuration, hasQuorum, nodesOf } from "./configuration.ts";
-import type { InRing, RangeAsk } from "./nodes.ts";
+import type { InRing, RangeAsk } from "./node-interface.ts";
 import { indexMember, keyOfMember, PARTITIONS, partitionOf } from "./partition.ts";
+import { type RingClient, ringError, unanswered } from "./protocol-context.ts";
 
 export interface KeyRange {
   readonly tenant: string;

@@ -3,7 +3,7 @@
  * The partition of a key, and the key's name in the index of that partition.
  */
 import { hash32 } from "../../kernel/hash32.ts";
-import type { RingKey } from "./nodes.ts";
+import type { RingKey } from "./node-interface.ts";
 
 export const PARTITIONS = 256;
 

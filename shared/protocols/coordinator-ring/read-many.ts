@@ -1,17 +1,17 @@
 /**
  * @module
  * Linearizable reads of many keys in one round trip. Each node gets one request, with all keys that it leads, and all keys
- * for which it confirms the leader. The rules are those of a single read (`agreement.ts`). A key for which one request is
+ * for which it confirms the leader. The rules are those of a single read (`read-quorum.ts`). A key for which one request is
  * not enough is read by itself.
  */
 import { attemptWrite } from "../../kernel/attempts.ts";
 import { UpstreamError } from "../../kernel/errors.ts";
-import { agreementOf } from "./agreement.ts";
-import { companionsOf, type RingClient } from "./client.ts";
 import { type Configuration, nodesOf } from "./configuration.ts";
 import { lifeOf } from "./expiry.ts";
-import type { InRing, Read, ReadAsk, Refusal, RingRecord } from "./nodes.ts";
+import type { InRing, Read, ReadAsk, Refusal, RingRecord } from "./node-interface.ts";
+import { companionsOf, type RingClient } from "./protocol-context.ts";
 import { readRecord } from "./read.ts";
+import { agreementOf } from "./read-quorum.ts";
 
 /** The record of each place, or why it could not be read. */
 export type FoundMany = ReadonlyMap<InRing, RingRecord | UpstreamError>;

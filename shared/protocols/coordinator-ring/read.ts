@@ -1,14 +1,14 @@
 /**
  * @module
- * Linearizable reads. Most take one round trip (`read-once.ts`). The first read of a value that has just expired takes
+ * Linearizable reads. Most take one round trip (`read-attempt.ts`). The first read of a value that has just expired takes
  * three.
  */
 import { attemptWrite } from "../../kernel/attempts.ts";
-import { type RingClient, ringError, unanswered } from "./client.ts";
 import type { Configuration } from "./configuration.ts";
 import { lifeOf, withdraw } from "./expiry.ts";
-import type { InRing, RingRecord } from "./nodes.ts";
-import { readOnce } from "./read-once.ts";
+import type { InRing, RingRecord } from "./node-interface.ts";
+import { type RingClient, ringError, unanswered } from "./protocol-context.ts";
+import { readOnce } from "./read-attempt.ts";
 
 export interface Found {
   readonly record: RingRecord;

@@ -1,7 +1,7 @@
-import { newestEpoch } from "./agreement.ts";
-import { collect, onNodeClock, type RingClient } from "./client.ts";
 import { type Configuration, hasQuorum, nodesOf } from "./configuration.ts";
-import type { RecordsAsk } from "./nodes.ts";
+import type { RecordsAsk } from "./node-interface.ts";
+import { collect, onNodeClock, type RingClient } from "./protocol-context.ts";
+import { newestEpoch } from "./read-quorum.ts";
 
 /**
  * Copies records of the leader to the other nodes. Returns as soon as a quorum has them; slower nodes get them later.

@@ -1,10 +1,10 @@
 import { beforeEach, describe, it } from "vitest";
 import { deadlineAfter } from "../../kernel/deadline.ts";
 import { UpstreamError } from "../../kernel/errors.ts";
-import { OPS_MAX } from "../records/judge.ts";
-import type { Precondition } from "../records/write.ts";
-import type { RingClient } from "./client.ts";
+import { OPS_MAX } from "../records/write-conditions.ts";
+import type { Precondition } from "../records/write-types.ts";
 import type { Configuration } from "./configuration.ts";
+import type { RingClient } from "./protocol-context.ts";
 import { readRecord } from "./read.ts";
 import { modelPort } from "./test/model-port.ts";
 import { NodeModel } from "./test/node-model.ts";

@@ -14,13 +14,19 @@ import {
   type Op,
   type Precondition,
   type RecordWritten,
-} from "../records/write.ts";
-import { onNodeClock, type RingClient, type RingMap, ringError, unanswered } from "./client.ts";
+} from "../records/write-types.ts";
 import type { Configuration } from "./configuration.ts";
-import type { InRing, RingRecord, WriteReply } from "./nodes.ts";
-import { readOnce } from "./read-once.ts";
+import type { InRing, RingRecord, WriteReply } from "./node-interface.ts";
+import {
+  onNodeClock,
+  type RingClient,
+  type RingMap,
+  ringError,
+  unanswered,
+} from "./protocol-context.ts";
+import { readOnce } from "./read-attempt.ts";
+import { settleKey } from "./recover-key.ts";
 import { replicate } from "./replicate.ts";
-import { settleKey } from "./settle.ts";
 
 export interface RingWrite extends InRing {
   /** Null deletes. */

@@ -7,9 +7,9 @@ import {
   nack,
   told,
 } from "../../../functions/line-streams/test/calls.ts";
-import { createStand, type Stand } from "../../../functions/line-streams/test/stand.ts";
-import { storedKeys } from "../../../functions/line-streams/test/stored.ts";
-import { PENDING_MAX } from "./bounds.ts";
+import { createStand, type Stand } from "../../../functions/line-streams/test/fixture.ts";
+import { storedKeys } from "../../../functions/line-streams/test/stored-keys.ts";
+import { PENDING_MAX } from "./limits.ts";
 
 let stand: Stand;
 let calls: Calls;

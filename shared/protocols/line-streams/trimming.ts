@@ -1,5 +1,5 @@
 import { joinedSource } from "../../redis/script.ts";
-import neededSource from "./needed.lua";
+import neededSource from "./trim-floor.lua";
 
 /** A script that trims messages. Its parts can ask `floor_of` which messages groups still need. */
 export function trimmingSource(...parts: readonly string[]): string {

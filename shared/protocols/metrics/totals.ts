@@ -11,7 +11,7 @@
  * 1. Adding is commutative and loses nothing: the total of a counter is the sum of its deltas.
  * 2. Both the subjects and the counters of a subject are bounded; what comes beyond counts as `other`.
  */
-import type { Sign } from "./watch.ts";
+import type { Sign } from "./health-signals.ts";
 
 export type Counters = Readonly<Record<string, number>>;
 

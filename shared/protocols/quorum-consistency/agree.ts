@@ -30,10 +30,10 @@
 import { WRITE_EXPIRY_MARGIN_MS } from "../../kernel/deadline.ts";
 import { backOff } from "./back-off.ts";
 import { later, NO_BALLOT, newBallot } from "./ballot.ts";
-import { MAJORITY, type Quorum } from "./poll.ts";
+import { MAJORITY, type Quorum } from "./query-voters.ts";
 import type { RecordHead, VotedRecord } from "./record.ts";
 import { accept, prepare } from "./round.ts";
-import { NoAgreement, reasonAfter, type Setback } from "./setback.ts";
+import { NoAgreement, reasonAfter, type Setback } from "./round-failure.ts";
 import type { Voter } from "./voter.ts";
 
 /** What a call makes of the newest record. */

@@ -10,7 +10,7 @@
  * as one of them was told so.
  */
 import { later, NO_BALLOT } from "./ballot.ts";
-import { MAJORITY, poll, type Quorum, type Reply } from "./poll.ts";
+import { MAJORITY, poll, type Quorum, type Reply } from "./query-voters.ts";
 import type { RecordHead } from "./record.ts";
 import type { DeleteExpiredAnswer, ExpiredValue, Timed } from "./voter.ts";
 

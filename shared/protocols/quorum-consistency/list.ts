@@ -3,14 +3,15 @@
  * Lists the names of records, page by page: first by stripe, then by name. Each name comes once.
  *
  * A record that exists is on two of the three nodes, so the names of any two nodes together are all. This is not so when one
- * of the two has lost its data and got its vote back after the other one had answered (`recover.ts`). So each must know the
+ * of the two has lost its data and got its vote back after the other one had answered (`recover-node.ts`). So each must know the
  * epoch in which the other one got its vote.
  *
  * A name may stand for a record that was deleted, or is not chosen. Whoever wants to know reads it.
  */
-import { MAJORITY, type Quorum, type Reply } from "./poll.ts";
-import { pollUntilAnswered } from "./poll-until-answered.ts";
-import { setbackOf } from "./setback.ts";
+
+import { pollUntilAnswered } from "./query-until-quorum.ts";
+import { MAJORITY, type Quorum, type Reply } from "./query-voters.ts";
+import { setbackOf } from "./round-failure.ts";
 import { stripeOf } from "./stripe.ts";
 import type { ListAnswer, ListNames } from "./voter.ts";
 

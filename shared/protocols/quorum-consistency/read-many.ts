@@ -5,11 +5,11 @@
  * one.
  */
 import { deleteExpired, hasExpired, leftMs } from "./expiry.ts";
-import { MAJORITY, type Opinion, type Quorum, type Reply } from "./poll.ts";
-import { pollUntilAnswered } from "./poll-until-answered.ts";
+import { pollUntilAnswered } from "./query-until-quorum.ts";
+import { MAJORITY, type Opinion, type Quorum, type Reply } from "./query-voters.ts";
 import { judgeReads, type ReadRecord, type ReadVerdict, read } from "./read.ts";
 import { versionOf } from "./record.ts";
-import { NoAgreement, type Setback, setbackOf } from "./setback.ts";
+import { NoAgreement, type Setback, setbackOf } from "./round-failure.ts";
 import type { ExpiredValue, Held, ReadManyAnswer, ReadValue, Timed, Voter } from "./voter.ts";
 
 export interface FoundValue extends ReadValue {

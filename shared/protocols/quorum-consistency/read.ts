@@ -18,10 +18,10 @@ import { agree, SILENCE_PAUSE_MS } from "./agree.ts";
 import { backOff } from "./back-off.ts";
 import { ballotMs, later } from "./ballot.ts";
 import { deleteExpired, earliestMs, hasExpired, leftMs, withoutContent } from "./expiry.ts";
-import { MAJORITY, type Opinion, poll, type Quorum, type Reply } from "./poll.ts";
+import { MAJORITY, type Opinion, poll, type Quorum, type Reply } from "./query-voters.ts";
 import { type RecordHead, type VotedRecord, versionOf } from "./record.ts";
 import { accept } from "./round.ts";
-import { NoAgreement, type Setback, setbackOf } from "./setback.ts";
+import { NoAgreement, type Setback, setbackOf } from "./round-failure.ts";
 import type { NoVote, ReadAnswer, Voter } from "./voter.ts";
 
 export interface ReadRecord {

@@ -3,8 +3,8 @@
  * What the voters agree on for one key. Beside the content, a record lists the last writes that led to it. So a
  * proposer that got no clear answer learns from any later record whether its write was applied.
  */
-import type { KnownOp } from "../records/judge.ts";
-import type { Content } from "../records/write.ts";
+import type { KnownOp } from "../records/write-conditions.ts";
+import type { Content } from "../records/write-types.ts";
 import { ballotMs } from "./ballot.ts";
 
 export interface VotedRecord {

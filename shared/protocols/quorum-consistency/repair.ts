@@ -10,12 +10,12 @@
 import { attemptRead } from "../../kernel/attempts.ts";
 import { UpstreamError } from "../../kernel/errors.ts";
 import { type AgreeOptions, agree, whole } from "./agree.ts";
-import { namesIn } from "./names.ts";
-import type { Node } from "./node.ts";
-import type { Quorum } from "./poll.ts";
+import type { Node } from "./node-interface.ts";
+import type { Quorum } from "./query-voters.ts";
 import type { RecordHead } from "./record.ts";
-import type { KeepingQuorum } from "./recover.ts";
-import { NoAgreement } from "./setback.ts";
+import type { KeepingQuorum } from "./recover-node.ts";
+import { NoAgreement } from "./round-failure.ts";
+import { namesIn } from "./stripe-keys.ts";
 import type { Voter } from "./voter.ts";
 
 /**

@@ -12,11 +12,11 @@
  */
 import { later } from "./ballot.ts";
 import { earliestMs, hasExpired, latestMs, withoutContent } from "./expiry.ts";
-import type { Peers } from "./peers.ts";
-import { hasVote, MAJORITY, type Opinion, poll, type Quorum, type Reply } from "./poll.ts";
+import { hasVote, MAJORITY, type Opinion, poll, type Quorum, type Reply } from "./query-voters.ts";
 import { type RecordHead, type VotedRecord, versionOf } from "./record.ts";
-import { type Setback, setbackOf } from "./setback.ts";
+import { type Setback, setbackOf } from "./round-failure.ts";
 import type { AcceptAnswer, Prepare, PrepareAnswer, Voter } from "./voter.ts";
+import type { Peers } from "./voter-health.ts";
 
 export interface Promised {
   readonly kind: "promised";

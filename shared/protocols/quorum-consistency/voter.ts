@@ -4,7 +4,7 @@
  * (`redis/redis-node.ts`), in the simulation `test/model-node.ts`. A test compares the two.
  *
  * A node votes in an *epoch*, and takes part only in rounds of that epoch. When a node has lost its data, a new epoch
- * begins and ends every promise that the node may have given (`recover.ts`).
+ * begins and ends every promise that the node may have given (`recover-node.ts`).
  */
 import type { RecordHead, VotedRecord } from "./record.ts";
 

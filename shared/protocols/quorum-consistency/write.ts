@@ -4,11 +4,11 @@
  * the record, so that a repeat is recognised.
  */
 import { assert } from "../../kernel/assert.ts";
-import { judge, knownOp } from "../records/judge.ts";
-import type { RecordWrite, RecordWritten } from "../records/write.ts";
+import { judge, knownOp } from "../records/write-conditions.ts";
+import type { RecordWrite, RecordWritten } from "../records/write-types.ts";
 import { type Agreed, agree, type Change } from "./agree.ts";
 import { versionWith } from "./expiry.ts";
-import type { Quorum } from "./poll.ts";
+import type { Quorum } from "./query-voters.ts";
 import { historyWith, type RecordHead, type VotedRecord, versionOf } from "./record.ts";
 
 /** @throws NoAgreement */

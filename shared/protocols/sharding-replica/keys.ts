@@ -11,7 +11,7 @@ const PATTERN = "sharding-replica";
 export interface ShardKeys {
   /** Hash: a value with its version, or the tombstone of a deleted key; see write.lua. */
   record(member: string): string;
-  /** Hash: the last sequence of the stripe, and the mark of each of its slots; see `marks.ts`. */
+  /** Hash: the last sequence of the stripe, and the mark of each of its slots; see `slot-marks.ts`. */
   stripe(slot: number): string;
   /** The keys of all stripes. */
   stripes(): readonly string[];

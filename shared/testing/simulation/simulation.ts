@@ -8,7 +8,7 @@
  * The code under test must not await anything that takes real time, and must not use another source of random numbers.
  */
 import { assert } from "../../kernel/assert.ts";
-import { dice } from "../../kernel/dice.ts";
+import { dice } from "../../kernel/seeded-random.ts";
 import type { Clock, Random, Sleep } from "../../kernel/time.ts";
 
 interface Event {

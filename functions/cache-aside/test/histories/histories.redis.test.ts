@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
-import { useTestStores } from "../../../../local/testing/use-stores.ts";
-import { dice } from "../../../../shared/kernel/dice.ts";
+import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
+import { dice } from "../../../../shared/kernel/seeded-random.ts";
 import type { ItemRef } from "../../redis/keys.ts";
 import { createFixture } from "../fixture.ts";
 import type { Service } from "../service.ts";

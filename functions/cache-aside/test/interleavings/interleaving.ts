@@ -3,11 +3,11 @@
  * Runs readers, writers and other events as actors of a schedule on real stores, and checks the promise of the pattern
  * after every step.
  */
-import { opOf } from "../../../http/request/write-op.ts";
+import { opOf } from "../../../http/request/idempotency-key.ts";
 import { encodeEntry } from "../../entry.ts";
 import { STALE_IF_ERROR_MS } from "../../freshness.ts";
-import { createGate } from "../../gate.ts";
 import { drainOutbox } from "../../outbox.ts";
+import { createGate } from "../../postgres-read-limit.ts";
 import { readItem } from "../../read.ts";
 import { dataKey, type ItemRef, leaseKey } from "../../redis/keys.ts";
 import { write } from "../../write.ts";

@@ -1,11 +1,11 @@
 import { readFile } from "node:fs/promises";
 import { beforeEach, describe, expect, it, vi } from "vitest";
-import { useTestStores } from "../../../../local/testing/use-stores.ts";
+import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
 import { neonDatabase } from "../../../../shared/postgres/neon.ts";
 import schema from "../../postgres/schema.sql";
 import { createService } from "../service.ts";
 import { createWholeWorker } from "../whole-worker.ts";
-import { ALLOW_CHANGES, EARLIER_SCHEMA, REFUSE_CHANGES } from "./earlier-schema.ts";
+import { ALLOW_CHANGES, EARLIER_SCHEMA, REFUSE_CHANGES } from "./legacy-schema.ts";
 
 const UPGRADES = new URL("../../../../docs/upgrades.md", import.meta.url);
 

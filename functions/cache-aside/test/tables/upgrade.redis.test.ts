@@ -1,12 +1,12 @@
 import { beforeAll, describe, expect, inject, it } from "vitest";
-import { useTestStores } from "../../../../local/testing/use-stores.ts";
+import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
 import { encodeEntry } from "../../entry.ts";
 import { loadItem } from "../../postgres/items.ts";
 import { dataKey, type ItemRef } from "../../redis/keys.ts";
 import { createArrivals } from "../arrivals.ts";
 import { itemsOf } from "../names.ts";
 import { createWholeWorker } from "../whole-worker.ts";
-import { ALLOW_CHANGES, EARLIER_SCHEMA, REFUSE_CHANGES } from "./earlier-schema.ts";
+import { ALLOW_CHANGES, EARLIER_SCHEMA, REFUSE_CHANGES } from "./legacy-schema.ts";
 
 const named = itemsOf("upgrade");
 

@@ -3,14 +3,14 @@
 import { useSignal } from "@preact/signals";
 import type { AnswerOf } from "../../../../shared/client/index.ts";
 import type { DataProps } from "../../app/panels.ts";
-import { Action } from "../../view/action.tsx";
+import { Action } from "../../view/action-button.tsx";
 import { Browser } from "../../view/data/browser.tsx";
-import { Command } from "../../view/data/command.tsx";
+import { Command } from "../../view/data/command-button.tsx";
+import { Loaded } from "../../view/data/data-loader.tsx";
 import { Keys } from "../../view/data/keys.tsx";
-import { Loaded } from "../../view/data/loaded.tsx";
-import { counted, Facts, Fold, Table } from "../../view/data/parts.tsx";
-import { must } from "../../view/must.ts";
-import { sizeText } from "./size-text.ts";
+import { counted, Facts, Fold, Table } from "../../view/data/layout-parts.tsx";
+import { must } from "../../view/unwrap.ts";
+import { sizeText } from "./format-size.ts";
 
 const STORE = "/bloom-sstable/stores/{store}";
 

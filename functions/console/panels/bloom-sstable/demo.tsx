@@ -1,10 +1,11 @@
 /** @module The store at work: 10,000 orders are written, while one kills the Worker that has them in its memory. */
+
+import { demoOf, type Figure } from "../../view/demo-layout.tsx";
+import { Frame, Label, Picture, WIDTH } from "../../view/drawing-parts.tsx";
 import { seconds } from "../../view/duration.ts";
-import { Frame, Label, Picture, WIDTH } from "../../view/parts.tsx";
-import { demoOf, type Figure } from "../../view/scene.tsx";
 import { Timeline } from "../../view/timeline.tsx";
-import { sizeText } from "./size-text.ts";
-import { BATCH, Orders, type StoreStats } from "./story.ts";
+import { sizeText } from "./format-size.ts";
+import { BATCH, Orders, type StoreStats } from "./scenario.ts";
 
 export const effort =
   "It writes 10,000 keys of 1 KB in 100 requests, and reads them back. They expire after ten minutes.";

@@ -1,11 +1,11 @@
 /** @module The items, and for operators what the cache does. */
 import type { DataProps } from "../../app/panels.ts";
 import { Browser } from "../../view/data/browser.tsx";
-import { Command } from "../../view/data/command.tsx";
-import { Loaded } from "../../view/data/loaded.tsx";
-import { Facts, Fold } from "../../view/data/parts.tsx";
-import { ShownValue, unless412, valueIn } from "../../view/data/shown-value.tsx";
-import { jsonIn } from "../../view/data/value.ts";
+import { Command } from "../../view/data/command-button.tsx";
+import { Loaded } from "../../view/data/data-loader.tsx";
+import { jsonIn } from "../../view/data/format-value.ts";
+import { Facts, Fold } from "../../view/data/layout-parts.tsx";
+import { ShownValue, unless412, valueIn } from "../../view/data/value-editor.tsx";
 
 const ITEM = "/cache-aside/items/{id}";
 

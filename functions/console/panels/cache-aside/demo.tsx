@@ -1,9 +1,10 @@
 /** @module The cache at work: readers look at a price that changes, and 200 of them ask for one that is not cached. */
-import { Dots, Label, Picture } from "../../view/parts.tsx";
-import { demoOf, outageOf } from "../../view/scene.tsx";
+
+import { demoOf, outageOf } from "../../view/demo-layout.tsx";
+import { Dots, Label, Picture } from "../../view/drawing-parts.tsx";
 import { Timeline } from "../../view/timeline.tsx";
-import { countOf, READERS, type Rush, verdictOn } from "./rush.ts";
-import { shopWithAPrice } from "./story.ts";
+import { shopWithAPrice } from "./scenario.ts";
+import { countOf, READERS, type Rush, verdictOn } from "./stampede.ts";
 
 export const effort =
   "It changes a price every two seconds, reads it five times a second, and sends 200 readers when you press the button.";

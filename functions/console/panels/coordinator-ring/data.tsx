@@ -1,10 +1,10 @@
 /** @module The keys of the ring, and for operators its nodes and what happened to them. */
 import type { DataProps } from "../../app/panels.ts";
-import { Command } from "../../view/data/command.tsx";
+import { Command } from "../../view/data/command-button.tsx";
+import { Loaded } from "../../view/data/data-loader.tsx";
 import { Keys } from "../../view/data/keys.tsx";
-import { Loaded } from "../../view/data/loaded.tsx";
-import { latestOf } from "../../view/data/log.ts";
-import { Fold, Table, when } from "../../view/data/parts.tsx";
+import { Fold, Table, when } from "../../view/data/layout-parts.tsx";
+import { latestOf } from "../../view/data/log-tail.ts";
 
 export function Data({ kv }: DataProps) {
   const lives = (key: string) => (

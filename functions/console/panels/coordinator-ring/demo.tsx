@@ -1,12 +1,12 @@
 /** @module The ring at work: six keys are written all the time, while one kills and empties the databases that store them. */
 import type { ComponentChildren } from "preact";
-import type { Stage } from "../../run/stage.ts";
+import type { Stage } from "../../demo-runtime/demo-context.ts";
 import { BreakNode } from "../../stack/break-node.tsx";
+import { demoOf, type SceneProps } from "../../view/demo-layout.tsx";
 import { seconds } from "../../view/duration.ts";
-import { demoOf, type SceneProps } from "../../view/scene.tsx";
 import { Timeline } from "../../view/timeline.tsx";
 import { RingDrawing } from "./drawing.tsx";
-import { type RingStory, writeAndReadBack } from "./story.ts";
+import { type RingStory, writeAndReadBack } from "./scenario.ts";
 
 export const effort =
   "It writes and reads six keys, about 30 requests a second while you use the page.";

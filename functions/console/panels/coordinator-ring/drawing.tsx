@@ -1,6 +1,6 @@
 /** @module The ring in the colours of its leaders, the keys on it, and inside the databases with a line to each key that they lead. */
 import { colourOf } from "../../view/colours.ts";
-import type { Ring, WrittenKey } from "./story.ts";
+import type { Ring, WrittenKey } from "./scenario.ts";
 
 export interface RingDrawingProps {
   readonly keys: readonly WrittenKey[];

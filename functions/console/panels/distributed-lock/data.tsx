@@ -1,12 +1,12 @@
 /** @module The spaces and their locks: who holds them, who waits, and how to end a lease. */
 import type { DataProps } from "../../app/panels.ts";
 import { Browser } from "../../view/data/browser.tsx";
-import { Command } from "../../view/data/command.tsx";
-import { Loaded } from "../../view/data/loaded.tsx";
-import { latestOf } from "../../view/data/log.ts";
-import { counted, Fold, Table, when } from "../../view/data/parts.tsx";
+import { Command } from "../../view/data/command-button.tsx";
+import { Loaded } from "../../view/data/data-loader.tsx";
+import { counted, Fold, Table, when } from "../../view/data/layout-parts.tsx";
+import { latestOf } from "../../view/data/log-tail.ts";
 import { duration } from "../../view/duration.ts";
-import { must } from "../../view/must.ts";
+import { must } from "../../view/unwrap.ts";
 
 const SPACE = "/distributed-lock/{space}";
 const FOREIGN = "another Redlock client";

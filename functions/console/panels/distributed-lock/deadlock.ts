@@ -4,9 +4,9 @@
  * other for ever. If each asks for both things at once, none of them ever has what the other one waits for.
  */
 import { signal } from "@preact/signals";
-import { Claim } from "../../run/claim.ts";
-import type { Stage } from "../../run/stage.ts";
-import { must } from "../../view/must.ts";
+import type { Stage } from "../../demo-runtime/demo-context.ts";
+import { Claim } from "../../demo-runtime/invariant-check.ts";
+import { must } from "../../view/unwrap.ts";
 import { lockOf, SPACE } from "./locks.ts";
 
 /** What a worker has to do with a thing. */

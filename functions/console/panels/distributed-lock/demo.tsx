@@ -1,12 +1,12 @@
 /** @module The lock at work: four workers share a file, two cause a deadlock, and the user's windows compete. */
-import { linkTo, place } from "../../app/place.ts";
-import type { Stage } from "../../run/stage.ts";
-import { demoOf, type SceneProps } from "../../view/scene.tsx";
+import { linkTo, place } from "../../app/hash-route.ts";
+import type { Stage } from "../../demo-runtime/demo-context.ts";
+import { demoOf, type SceneProps } from "../../view/demo-layout.tsx";
 import { Timeline } from "../../view/timeline.tsx";
+import { SIDES, WINDOW_TTL_MS, Windows } from "./browser-tabs.ts";
 import { penAndPaper } from "./deadlock.ts";
 import { TiesDrawing, WindowsDrawing, WorkersDrawing } from "./drawing.tsx";
-import { WORKERS, Workers } from "./story.ts";
-import { SIDES, WINDOW_TTL_MS, Windows } from "./windows.ts";
+import { WORKERS, Workers } from "./scenario.ts";
 
 export const effort =
   "Four workers take turns with one lock and write one key, about 10 requests a second while it is open.";

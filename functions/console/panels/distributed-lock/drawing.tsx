@@ -1,11 +1,11 @@
 /** @module Who has the lock and who is next, of workers and of windows; and two workers with a pen and paper. */
 import { nowMs } from "../../view/clock.ts";
 import { colourOf } from "../../view/colours.ts";
-import { Label, Line, Picture, type Point, Shape } from "../../view/parts.tsx";
+import { Label, Line, Picture, type Point, Shape } from "../../view/drawing-parts.tsx";
+import { WINDOW_TTL_MS, type Windows } from "./browser-tabs.ts";
 import type { Tie } from "./deadlock.ts";
 import { token } from "./locks.ts";
-import { TTL_MS, WORKERS, type Workers } from "./story.ts";
-import { WINDOW_TTL_MS, type Windows } from "./windows.ts";
+import { TTL_MS, WORKERS, type Workers } from "./scenario.ts";
 
 const HOLDER: Point = [190, 62];
 const FROZEN: Point = [45, 150];

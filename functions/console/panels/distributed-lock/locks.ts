@@ -1,5 +1,5 @@
 /** @module The locks of the demonstration. All pages use one space, because a space cannot be deleted. */
-import type { Stage } from "../../run/stage.ts";
+import type { Stage } from "../../demo-runtime/demo-context.ts";
 
 export const SPACE = "console";
 

@@ -2,13 +2,13 @@
 
 import { useSignal } from "@preact/signals";
 import type { AnswerOf } from "../../../../shared/client/index.ts";
+import { linkTo } from "../../app/hash-route.ts";
 import type { DataProps } from "../../app/panels.ts";
-import { linkTo } from "../../app/place.ts";
 import { Browser } from "../../view/data/browser.tsx";
-import { Command } from "../../view/data/command.tsx";
-import { Loaded } from "../../view/data/loaded.tsx";
-import { counted, Fold, Table, when } from "../../view/data/parts.tsx";
-import { jsonIn } from "../../view/data/value.ts";
+import { Command } from "../../view/data/command-button.tsx";
+import { Loaded } from "../../view/data/data-loader.tsx";
+import { jsonIn } from "../../view/data/format-value.ts";
+import { counted, Fold, Table, when } from "../../view/data/layout-parts.tsx";
 import { duration } from "../../view/duration.ts";
 
 const BOARD = "/leaderboard/boards/{board}";

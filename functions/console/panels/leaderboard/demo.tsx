@@ -1,8 +1,9 @@
 /** @module The board at work: fifty players, whose results are sent more than once. */
-import { Label, Picture, WIDTH } from "../../view/parts.tsx";
-import { demoOf } from "../../view/scene.tsx";
-import type { Entry } from "./expected.ts";
-import { ME, PLAYERS, Players } from "./story.ts";
+
+import { demoOf } from "../../view/demo-layout.tsx";
+import { Label, Picture, WIDTH } from "../../view/drawing-parts.tsx";
+import type { Entry } from "./expected-ranking.ts";
+import { ME, PLAYERS, Players } from "./scenario.ts";
 
 export const effort =
   "It creates a board with 50 players, and sends about 4 requests a second while it is open.";

@@ -3,10 +3,10 @@
 import type { AnswerOf } from "../../../../shared/client/index.ts";
 import type { DataProps } from "../../app/panels.ts";
 import { Browser } from "../../view/data/browser.tsx";
-import { Command } from "../../view/data/command.tsx";
-import { Loaded, Paged } from "../../view/data/loaded.tsx";
-import { counted, Facts, Table, when } from "../../view/data/parts.tsx";
-import { jsonIn } from "../../view/data/value.ts";
+import { Command } from "../../view/data/command-button.tsx";
+import { Loaded, Paged } from "../../view/data/data-loader.tsx";
+import { jsonIn } from "../../view/data/format-value.ts";
+import { counted, Facts, Table, when } from "../../view/data/layout-parts.tsx";
 import { duration } from "../../view/duration.ts";
 
 const TOPIC = "/line-streams/topics/{topic}";

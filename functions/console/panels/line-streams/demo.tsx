@@ -1,10 +1,11 @@
 /** @module The topic at work: orders, three workers whom one can kill, and an order that nobody can do. */
+
+import { demoOf, outageOf } from "../../view/demo-layout.tsx";
 import { seconds } from "../../view/duration.ts";
-import { demoOf, outageOf } from "../../view/scene.tsx";
 import { Timeline } from "../../view/timeline.tsx";
 import { TopicDrawing } from "./drawing.tsx";
 import { lostOf } from "./orders.ts";
-import { Shop, WORKERS } from "./story.ts";
+import { Shop, WORKERS } from "./scenario.ts";
 
 export const effort =
   "It creates a topic, and sends and receives about four messages a second while it is open.";

@@ -1,7 +1,15 @@
 /** @module Left the partitions with the orders that wait, right the workers with what they hold, below the dead letters. */
-import { Frame, Label, Line, Picture, type Point, Shape, WIDTH } from "../../view/parts.tsx";
+import {
+  Frame,
+  Label,
+  Line,
+  Picture,
+  type Point,
+  Shape,
+  WIDTH,
+} from "../../view/drawing-parts.tsx";
 import { heldBy, type Order, type Orders, PARTITIONS, waitingIn } from "./orders.ts";
-import { WORKERS } from "./story.ts";
+import { WORKERS } from "./scenario.ts";
 
 const STEP = 29;
 /** More do not fit in a row. */

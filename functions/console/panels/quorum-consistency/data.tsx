@@ -2,10 +2,10 @@
 
 import { useSignal } from "@preact/signals";
 import type { DataProps } from "../../app/panels.ts";
-import { Command } from "../../view/data/command.tsx";
+import { Command } from "../../view/data/command-button.tsx";
+import { type Answer, Loaded } from "../../view/data/data-loader.tsx";
 import { Keys } from "../../view/data/keys.tsx";
-import { type Answer, Loaded } from "../../view/data/loaded.tsx";
-import { Fold, Table, when } from "../../view/data/parts.tsx";
+import { Fold, Table, when } from "../../view/data/layout-parts.tsx";
 
 const STATES = {
   ok: "has it",

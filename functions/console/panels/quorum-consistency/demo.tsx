@@ -1,10 +1,10 @@
 /** @module The quorum at work: four keys are written all the time, while one breaks the nodes that store them. */
 import { BreakNode } from "../../stack/break-node.tsx";
 import { colourOf } from "../../view/colours.ts";
-import { Frame, Label, Picture, Shape } from "../../view/parts.tsx";
-import { demoOf } from "../../view/scene.tsx";
+import { demoOf } from "../../view/demo-layout.tsx";
+import { Frame, Label, Picture, Shape } from "../../view/drawing-parts.tsx";
 import { Timeline } from "../../view/timeline.tsx";
-import { KEYS, Quorum } from "./story.ts";
+import { KEYS, Quorum } from "./scenario.ts";
 
 export const effort = "It writes and reads four keys, about 30 requests a second while it is open.";
 

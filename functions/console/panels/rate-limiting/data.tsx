@@ -3,12 +3,12 @@
 import type { AnswerOf } from "../../../../shared/client/index.ts";
 import type { DataProps } from "../../app/panels.ts";
 import { Browser } from "../../view/data/browser.tsx";
-import { Command } from "../../view/data/command.tsx";
-import { Loaded } from "../../view/data/loaded.tsx";
-import { Facts } from "../../view/data/parts.tsx";
+import { Command } from "../../view/data/command-button.tsx";
+import { Loaded } from "../../view/data/data-loader.tsx";
+import { Facts } from "../../view/data/layout-parts.tsx";
 import { duration } from "../../view/duration.ts";
-import { must } from "../../view/must.ts";
-import { spanOf } from "./span.ts";
+import { must } from "../../view/unwrap.ts";
+import { spanOf } from "./format-window.ts";
 
 const POLICY = "/rate-limiting/policies/{policy}";
 

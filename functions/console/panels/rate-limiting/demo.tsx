@@ -1,11 +1,11 @@
 /** @module The limiter at work: one customer sends twice as much as it may, the others keep to the limit. */
 import { nowMs } from "../../view/clock.ts";
+import { demoOf, type Figure } from "../../view/demo-layout.tsx";
+import { Dots, Label, Line, Picture } from "../../view/drawing-parts.tsx";
 import { seconds } from "../../view/duration.ts";
-import { Dots, Label, Line, Picture } from "../../view/parts.tsx";
-import { demoOf, type Figure } from "../../view/scene.tsx";
 import { Timeline } from "../../view/timeline.tsx";
-import { countOf, type Flood, LIMIT, REQUESTS, RULE, verdictOn } from "./flood.ts";
-import { CUSTOMERS, customersWithALimit } from "./story.ts";
+import { countOf, type Flood, LIMIT, REQUESTS, RULE, verdictOn } from "./burst.ts";
+import { CUSTOMERS, customersWithALimit } from "./scenario.ts";
 
 export const effort =
   "It creates a policy, sends a request every second while it is open, and 200 when you press the button.";

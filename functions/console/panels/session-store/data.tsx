@@ -1,9 +1,9 @@
 /** @module Who is signed in, on which devices, and how to end that. */
 import type { DataProps } from "../../app/panels.ts";
 import { Browser } from "../../view/data/browser.tsx";
-import { Command } from "../../view/data/command.tsx";
-import { Loaded } from "../../view/data/loaded.tsx";
-import { counted, Table, when } from "../../view/data/parts.tsx";
+import { Command } from "../../view/data/command-button.tsx";
+import { Loaded } from "../../view/data/data-loader.tsx";
+import { counted, Table, when } from "../../view/data/layout-parts.tsx";
 
 const SESSIONS = "/session-store/users/{userId}/sessions";
 

@@ -1,10 +1,11 @@
 /** @module Sessions at work: Ann shops on two devices, in two tabs each, until she signs out everywhere. */
+
+import { demoOf, outageOf } from "../../view/demo-layout.tsx";
+import { Frame, Label, Line, Picture, type Point, Shape } from "../../view/drawing-parts.tsx";
 import { duration } from "../../view/duration.ts";
-import { Frame, Label, Line, Picture, type Point, Shape } from "../../view/parts.tsx";
-import { demoOf, outageOf } from "../../view/scene.tsx";
 import { Timeline } from "../../view/timeline.tsx";
 import type { Device } from "./device.ts";
-import { Shopper } from "./story.ts";
+import { Shopper } from "./scenario.ts";
 
 export const effort =
   "It signs in a user of its own on two devices, and sends about 20 requests a second while it is open. It replaces the session cookie that this browser has for this address.";

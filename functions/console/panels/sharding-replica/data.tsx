@@ -1,9 +1,9 @@
 /** @module The keys of all shards, and for operators the shards with their lag, and the slots that move. */
 import type { DataProps } from "../../app/panels.ts";
-import { Command } from "../../view/data/command.tsx";
+import { Command } from "../../view/data/command-button.tsx";
+import { Loaded } from "../../view/data/data-loader.tsx";
 import { Keys } from "../../view/data/keys.tsx";
-import { Loaded } from "../../view/data/loaded.tsx";
-import { Fold, Table } from "../../view/data/parts.tsx";
+import { Fold, Table } from "../../view/data/layout-parts.tsx";
 import { isMoving, lagInWords, lossInWords, type Migration, type Shard } from "./shards.ts";
 
 type Kv = Pick<DataProps, "kv">;

@@ -1,11 +1,11 @@
 /** @module Sharding at work: customers fill their carts, while copies lag and a database joins or leaves. */
-import type { Stage } from "../../run/stage.ts";
-import { must } from "../../view/must.ts";
-import { type Button, demoOf } from "../../view/scene.tsx";
+import type { Stage } from "../../demo-runtime/demo-context.ts";
+import { type Button, demoOf } from "../../view/demo-layout.tsx";
 import { Timeline } from "../../view/timeline.tsx";
+import { must } from "../../view/unwrap.ts";
 import { ShardsDrawing } from "./drawing.tsx";
+import { Shop } from "./scenario.ts";
 import { isBehind, isMoving, type Shard, SPARE } from "./shards.ts";
-import { Shop } from "./story.ts";
 
 export const effort = "It writes and reads ten keys, about 25 requests a second while it is open.";
 

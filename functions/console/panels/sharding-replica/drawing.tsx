@@ -1,8 +1,8 @@
 /** @module The shards side by side: their slots as dots, the carts that they store, and below each its copy. */
 import { colourOf } from "../../view/colours.ts";
-import { Dots, Frame, Label, Line, Picture, Shape, WIDTH } from "../../view/parts.tsx";
+import { Dots, Frame, Label, Line, Picture, Shape, WIDTH } from "../../view/drawing-parts.tsx";
+import type { Cart } from "./scenario.ts";
 import { isBehind, lagInWords, lagOf, type Shard } from "./shards.ts";
-import type { Cart } from "./story.ts";
 
 interface ShardsDrawingProps {
   readonly shards: readonly Shard[];

@@ -6,9 +6,9 @@
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useContext, useEffect, useRef } from "preact/hooks";
-import { linkTo, place } from "../../app/place.ts";
-import { Here, Notice } from "./command.tsx";
-import { type Answer, Paged, type Pages, refresh } from "./loaded.tsx";
+import { linkTo, place } from "../../app/hash-route.ts";
+import { Here, Notice } from "./command-button.tsx";
+import { type Answer, Paged, type Pages, refresh } from "./data-loader.tsx";
 
 export interface Entry {
   readonly name: string;

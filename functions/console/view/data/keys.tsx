@@ -4,10 +4,10 @@ import type { ComponentChildren } from "preact";
 import type { Client } from "../../../../shared/client/index.ts";
 import { duration } from "../duration.ts";
 import { Browser } from "./browser.tsx";
-import { Command } from "./command.tsx";
-import { Loaded } from "./loaded.tsx";
-import { ShownValue, unless412, valueIn } from "./shown-value.tsx";
-import { isJson, previewOf } from "./value.ts";
+import { Command } from "./command-button.tsx";
+import { Loaded } from "./data-loader.tsx";
+import { isJson, previewOf } from "./format-value.ts";
+import { ShownValue, unless412, valueIn } from "./value-editor.tsx";
 
 export interface KeysProps {
   readonly kv: Client;

@@ -4,8 +4,15 @@
  * patterns share.
  */
 import * as z from "zod";
-import { judge, type KnownOp, knownOp } from "../../../../shared/protocols/records/judge.ts";
-import type { RecordWrite, StoredRecord } from "../../../../shared/protocols/records/write.ts";
+import {
+  judge,
+  type KnownOp,
+  knownOp,
+} from "../../../../shared/protocols/records/write-conditions.ts";
+import type {
+  RecordWrite,
+  StoredRecord,
+} from "../../../../shared/protocols/records/write-types.ts";
 import { keyValueRoutes, type WriteOutcome } from "../routes.ts";
 import { keyValueSpecs } from "../schema.ts";
 

@@ -1,11 +1,11 @@
 import { beforeEach, describe, it } from "vitest";
 import { startRedisServer } from "../../../../local/testing/redis-server.ts";
 import { startTestRedis } from "../../../../local/testing/stores.ts";
-import { useTestStores } from "../../../../local/testing/use-stores.ts";
+import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
 import { UpstreamError } from "../../../../shared/kernel/errors.ts";
-import { readTop } from "../../ranking.ts";
+import { readTop } from "../../read-ranking.ts";
 import { ALL_TIME, createCalls } from "../calls.ts";
-import { createStand, type Stand } from "../stand.ts";
+import { createStand, type Stand } from "../fixture.ts";
 
 const { redis } = useTestStores("redis");
 let stand: Stand;

@@ -3,11 +3,11 @@ import { type Stale, staleOrExpired } from "../../../../shared/redis/cached-conf
 import type { RedisReply } from "../../../../shared/redis/port.ts";
 import { integer, list, MalformedReply, text } from "../../../../shared/redis/reply.ts";
 import { defineScript } from "../../../../shared/redis/script.ts";
+import { consumerOf } from "../../identifiers/consumer-name.ts";
 import { messageId, placeOf, producedAtOf } from "../../message-id.ts";
-import { consumerOf } from "../../names/consumer-name.ts";
-import { rowsOf } from "../rows.ts";
+import { rowsOf } from "../reply-rows.ts";
 import discardSource from "./discard.lua";
-import lettersSource from "./letters.lua";
+import lettersSource from "./list.lua";
 import redriveSource from "./redrive.lua";
 
 export interface DeadLetter {

@@ -3,12 +3,12 @@
 -- KEYS[1] operation  [2] group  [3] dead  [4] letters; then for each partition: stream, due, held; then delayed, messages
 --   (delayed/append-due.lua, the part before this); then all marks, if the poll waits. keys.ts explains them.
 -- ARGV[1] group as the Worker has cached it  [2] expires_at_ms  [3] answer_until_ms  [4] nonce  [5] consumer  [6] max  [7] wait_ms; -1 for one who
---   sleeps until the next message is due; above wait_ms_max for one who rests so long if there is nothing (calm.lua)
+--   sleeps until the next message is due; above wait_ms_max for one who rests so long if there is nothing (is-idle.lua)
 --   [8] visibility_ms  [9] deliveries_max  [10] ordered  [11..14] bounds: pending, consumers, bytes, letters  [15] group's name  [16] wait_ms_max; then the partitions
 -- Returns { 'messages', next due in ms or -1, a poll may wait, { partition, id, deliveries, key, payload, ... }, now, may there be more } or,
 --   if nothing was delivered, { 'too_many_pending' | 'too_many_consumers' }, { 'stale', group }, { 'expired', now }. A repeat returns the
 --   same messages, as far as they are still its consumer's, and no others. The operation is kept until answer_until_ms, all else has no TTL.
--- This part judges the call and looks for messages that are due. poll-again.lua, poll-new.lua and poll-wait.lua follow it in the same script.
+-- This part judges the call and looks for messages that are due. poll-redeliver.lua, poll-new.lua and poll-wait.lua follow it in the same script.
 local QUIET_MS_MAX = 5000
 local consumer, is_ordered, revision, partitions = ARGV[5], ARGV[10] == '1', string.match(ARGV[1], '^%S+ (%S+) %S+ (%d+)')
 local group = redis.call('HMGET', KEYS[2], 'config', 'c ' .. consumer, 's ' .. consumer, 'consumers', 'waiting', 'quiet', 'delayed')

@@ -2,7 +2,7 @@ import type { Expired } from "../../../../shared/kernel/attempts.ts";
 import { type Stale, staleOrExpired } from "../../../../shared/redis/cached-config.ts";
 import { expired, list, MalformedReply, text } from "../../../../shared/redis/reply.ts";
 import { defineScript } from "../../../../shared/redis/script.ts";
-import { parseTopic, type Topic } from "../../topic.ts";
+import { parseTopic, type Topic } from "../../topic-config.ts";
 import deleteSource from "./delete-topic.lua";
 import indexSource from "./index-topics.lua";
 import listSource from "./list-topics.lua";

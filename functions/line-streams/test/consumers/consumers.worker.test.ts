@@ -3,10 +3,10 @@ import { env } from "cloudflare:workers";
 import { afterEach, beforeEach, describe, inject, it, vi } from "vitest";
 import { topicKeys } from "../../../../shared/protocols/line-streams/keys.ts";
 import { patterns } from "../../../direct/patterns.ts";
-import type { ConsumerObject } from "../../consumers/announce.ts";
 import { consumers } from "../../consumers/index.ts";
-import { GROUPS_MAX } from "../../group.ts";
-import { TOPICS_MAX } from "../../topic.ts";
+import type { ConsumerObject } from "../../consumers/schedule-wakeup.ts";
+import { GROUPS_MAX } from "../../group-config.ts";
+import { TOPICS_MAX } from "../../topic-config.ts";
 import { call, consumed, gate, redis, until } from "./fixture.ts";
 
 const logged: unknown[] = [];

@@ -3,8 +3,8 @@ import { runDurableObjectAlarm, runInDurableObject } from "cloudflare:test";
 import { env, exports } from "cloudflare:workers";
 import { inject, vi } from "vitest";
 import { patterns } from "../../../direct/patterns.ts";
-import type { Handling } from "../../consumers/declared.ts";
 import { type ConsumedMessage, consumers } from "../../consumers/index.ts";
+import type { Handling } from "../../consumers/registry.ts";
 import { createHttpCalls } from "../http-calls.ts";
 
 const http = createHttpCalls(exports.default, inject("apiKey"));

@@ -1,9 +1,9 @@
 /** Limits of Cloudflare and Upstash. The local runtime does not enforce Cloudflare's, so these tests imitate them. */
 import { env } from "cloudflare:workers";
 import { afterEach, beforeEach, describe, inject, it, vi } from "vitest";
-import { PARTITION_PENDING_MAX } from "../../../../shared/protocols/line-streams/bounds.ts";
 import { topicKeys } from "../../../../shared/protocols/line-streams/keys.ts";
-import { Courier } from "../../consumers/courier.ts";
+import { PARTITION_PENDING_MAX } from "../../../../shared/protocols/line-streams/limits.ts";
+import { Courier } from "../../consumers/push-consumer.ts";
 import { call, consumed, gate, redis, until } from "./fixture.ts";
 
 let logged: unknown[] = [];

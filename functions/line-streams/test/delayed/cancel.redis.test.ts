@@ -1,13 +1,13 @@
 import { beforeEach, describe, inject, it } from "vitest";
+import { createTap } from "../../../../local/testing/redis-interceptor.ts";
 import { withStoreClock } from "../../../../local/testing/store-clock.ts";
-import { createTap } from "../../../../local/testing/tap.ts";
-import { callerOperationId, MINUTE_KEY } from "../../../../shared/kernel/operation.ts";
+import { callerOperationId, MINUTE_KEY } from "../../../../shared/kernel/idempotency.ts";
 import type { RedisPort } from "../../../../shared/redis/port.ts";
+import { removeTopic } from "../../delete.ts";
 import { cancel, DELAYED_MS_MAX, produce } from "../../produce.ts";
-import { removeTopic } from "../../removal.ts";
 import { type Calls, createCalls, payloadsOf } from "../calls.ts";
-import { withRefusals } from "../planted.ts";
-import { createStand, type Stand } from "../stand.ts";
+import { createStand, type Stand } from "../fixture.ts";
+import { withRefusals } from "../injected-bugs.ts";
 
 const MINUTE_MS = 60_000;
 const UNKNOWN = { kind: "no_such_message" };

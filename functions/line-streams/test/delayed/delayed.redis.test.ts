@@ -1,15 +1,15 @@
 import { beforeEach, describe, inject, it } from "vitest";
+import { createTap } from "../../../../local/testing/redis-interceptor.ts";
 import { withStoreClock } from "../../../../local/testing/store-clock.ts";
-import { createTap } from "../../../../local/testing/tap.ts";
 import type { RedisPort } from "../../../../shared/redis/port.ts";
+import { removeTopic } from "../../delete.ts";
 import { DELAYED_MAX, produce } from "../../produce.ts";
-import { removeTopic } from "../../removal.ts";
 import { readStats } from "../../stats.ts";
 import { readTopic } from "../../topics.ts";
 import { type Calls, createCalls, payloadsOf } from "../calls.ts";
-import { withRefusals } from "../planted.ts";
-import { createStand, type Stand } from "../stand.ts";
-import { storedKeys } from "../stored.ts";
+import { createStand, type Stand } from "../fixture.ts";
+import { withRefusals } from "../injected-bugs.ts";
+import { storedKeys } from "../stored-keys.ts";
 
 let stand: Stand;
 let calls: Calls;

@@ -1,10 +1,10 @@
 import { beforeEach, describe, inject, it } from "vitest";
 import { withStoreClock } from "../../../../local/testing/store-clock.ts";
+import { removeTopic } from "../../delete.ts";
 import { produce } from "../../produce.ts";
-import { removeTopic } from "../../removal.ts";
 import { putTopic, readTopic } from "../../topics.ts";
 import { type Calls, createCalls, GROUP, payloadsOf } from "../calls.ts";
-import { createStand, type Stand } from "../stand.ts";
+import { createStand, type Stand } from "../fixture.ts";
 
 const MINUTE_MS = 60_000;
 

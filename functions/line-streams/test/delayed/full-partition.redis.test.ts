@@ -3,10 +3,10 @@ import { withStoreClock } from "../../../../local/testing/store-clock.ts";
 import type { RedisPort } from "../../../../shared/redis/port.ts";
 import { produce } from "../../produce.ts";
 import { readStats } from "../../stats.ts";
-import { partitionOfKey } from "../../topic.ts";
+import { partitionOfKey } from "../../topic-config.ts";
 import { type Calls, createCalls, payloadsOf } from "../calls.ts";
-import { withRefusals } from "../planted.ts";
-import { createStand, type Stand } from "../stand.ts";
+import { createStand, type Stand } from "../fixture.ts";
+import { withRefusals } from "../injected-bugs.ts";
 
 const MINUTE_MS = 60_000;
 const BATCH = 100;

@@ -1,13 +1,13 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { beforeEach, describe, it } from "vitest";
-import { inTime } from "../../../../local/testing/in-time.ts";
 import { startTestRedis } from "../../../../local/testing/stores.ts";
-import { useTestStores } from "../../../../local/testing/use-stores.ts";
+import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
+import { inTime } from "../../../../local/testing/within-deadline.ts";
 import { UpstreamError } from "../../../../shared/kernel/errors.ts";
 import { redriveAll } from "../../dead-letters.ts";
 import { reassign } from "../../reassignments.ts";
 import { ACK, type Calls, createCalls, nack, told } from "../calls.ts";
-import { createStand, type Stand } from "../stand.ts";
+import { createStand, type Stand } from "../fixture.ts";
 
 const { redis } = useTestStores("redis");
 let stand: Stand;

@@ -3,16 +3,16 @@ import { beforeEach, describe, inject, it } from "vitest";
 import { withStoreClock } from "../../../../local/testing/store-clock.ts";
 import { UpstreamError } from "../../../../shared/kernel/errors.ts";
 import type { RedisPort } from "../../../../shared/redis/port.ts";
+import { settle } from "../../acknowledge.ts";
 import { discardIds, readLetters, redriveAll } from "../../dead-letters.ts";
+import { removeTopic } from "../../delete.ts";
 import { putGroup } from "../../groups.ts";
 import { reassign } from "../../reassignments.ts";
-import { removeTopic } from "../../removal.ts";
-import { settle } from "../../settle.ts";
 import { readStats } from "../../stats.ts";
 import { putTopic } from "../../topics.ts";
 import { ACK, type Calls, createCalls, extend, nack, payloadsOf, told } from "../calls.ts";
-import { withScripts } from "../planted.ts";
-import { createStand, type Stand } from "../stand.ts";
+import { createStand, type Stand } from "../fixture.ts";
+import { withScripts } from "../injected-bugs.ts";
 
 /** A script writes at most so often in these tests. */
 const WRITES_MAX = 8;

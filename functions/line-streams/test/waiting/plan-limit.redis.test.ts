@@ -1,9 +1,9 @@
 import { describe, inject, it } from "vitest";
 import { consume } from "../../consume.ts";
-import { decodeEventId } from "../../http/event-id.ts";
+import { decodeEventId } from "../../http/sse-resume-id.ts";
 import { eventsOf, resume } from "../../http/subscribe.ts";
 import { ACK, createCalls, GROUP, payloadsOf } from "../calls.ts";
-import { createStand } from "../stand.ts";
+import { createStand } from "../fixture.ts";
 import { invocation, SUBREQUESTS_MAX } from "./invocation.ts";
 
 describe("on a plan that allows 50 subrequests", () => {

@@ -2,11 +2,11 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { beforeEach, describe, inject, it, vi } from "vitest";
 import { UpstreamError } from "../../../../shared/kernel/errors.ts";
 import type { Monitor } from "../../../../shared/protocols/waiting/monitor.ts";
-import type { StreamsAccess } from "../../access.ts";
 import { type Consumed, consume } from "../../consume.ts";
+import type { StreamsAccess } from "../../context.ts";
 import { produce } from "../../produce.ts";
 import { type Calls, createCalls, GROUP, payloadsOf } from "../calls.ts";
-import { createStand, NEVER, type Stand } from "../stand.ts";
+import { createStand, NEVER, type Stand } from "../fixture.ts";
 
 let stand: Stand;
 let calls: Calls;

@@ -1,8 +1,8 @@
 import { Hono } from "hono";
 import { describe } from "vitest";
-import { useTestStores } from "../../../../local/testing/use-stores.ts";
+import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
 import { type RateLimitOptions, rateLimit } from "../../middleware.ts";
-import { createStand } from "../stand.ts";
+import { createStand } from "../fixture.ts";
 import { itOnBoth } from "../stores/both-stores.ts";
 
 const { redis } = useTestStores("redis");

@@ -1,10 +1,10 @@
 import { type Context, Hono } from "hono";
 import { beforeEach, describe, inject, it, vi } from "vitest";
-import { createTap } from "../../../../local/testing/tap.ts";
+import { createTap } from "../../../../local/testing/redis-interceptor.ts";
 import type { InlinePolicies } from "../../inline/inline-policies.ts";
 import { rateLimit } from "../../middleware.ts";
 import { ALGORITHMS, WINDOW_MS_MAX } from "../../policy.ts";
-import { createStand } from "../stand.ts";
+import { createStand } from "../fixture.ts";
 import { itOnBoth } from "../stores/both-stores.ts";
 
 const LOGIN = { name: "login", algorithm: "gcra", limit: 3, windowMs: WINDOW_MS_MAX } as const;

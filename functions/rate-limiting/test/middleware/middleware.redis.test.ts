@@ -1,15 +1,15 @@
 import { type Context, Hono } from "hono";
 import { beforeEach, describe, it } from "vitest";
-import { useTestStores } from "../../../../local/testing/use-stores.ts";
+import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
 import { sleep } from "../../../../shared/kernel/time.ts";
-import type { LimiterAccess } from "../../access.ts";
 import { checkNamed } from "../../check.ts";
+import type { LimiterAccess } from "../../context.ts";
 import type { InlinePolicy } from "../../inline/inline-policies.ts";
 import { createLimiter } from "../../limiter.ts";
 import { type RateLimitOptions, rateLimit } from "../../middleware.ts";
 import { putPolicy } from "../../policies.ts";
 import { WINDOW_MS_MAX } from "../../policy.ts";
-import { createStand, definitionOf, type Stand } from "../stand.ts";
+import { createStand, definitionOf, type Stand } from "../fixture.ts";
 import { itOnBoth } from "../stores/both-stores.ts";
 
 const HOUR_MS = 3_600_000;

@@ -4,10 +4,10 @@
  */
 import { Hono } from "hono";
 import { describe, inject, it, vi } from "vitest";
-import { createTap } from "../../../../local/testing/tap.ts";
+import { createTap } from "../../../../local/testing/redis-interceptor.ts";
 import type { InlinePolicy, InlineQuota } from "../../inline/inline-policies.ts";
 import { rateLimit } from "../../middleware.ts";
-import { createStand } from "../stand.ts";
+import { createStand } from "../fixture.ts";
 import { itOnBoth } from "../stores/both-stores.ts";
 
 const HOUR_MS = 3_600_000;

@@ -5,9 +5,9 @@
  */
 import { Hono } from "hono";
 import { beforeEach, describe, it, vi } from "vitest";
-import { useTestStores } from "../../../../local/testing/use-stores.ts";
+import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
 import type { InlinePolicy } from "../../inline/inline-policies.ts";
-import { createStand, type Stand } from "../stand.ts";
+import { createStand, type Stand } from "../fixture.ts";
 import { itOnBoth } from "../stores/both-stores.ts";
 
 const HOUR_MS = 3_600_000;

@@ -1,8 +1,8 @@
 import { describe } from "vitest";
-import { useDirectRedis } from "../../../../local/testing/use-stores.ts";
-import { dice } from "../../../../shared/kernel/dice.ts";
+import { useDirectRedis } from "../../../../local/testing/use-test-stores.ts";
+import { dice } from "../../../../shared/kernel/seeded-random.ts";
 import { judgeGcra } from "../../gcra.ts";
-import { createStand, present } from "../stand.ts";
+import { createStand, present } from "../fixture.ts";
 import { itOnBoth } from "../stores/both-stores.ts";
 import { createOracle, type OracleCheck } from "./oracle.ts";
 

@@ -3,14 +3,14 @@
  * Runs the tests of the promise on Redis and on Durable Objects.
  */
 import { it, type TestContext } from "vitest";
+import { STEPS } from "../../../../durable-objects/rate-limiting/operations.ts";
 import { createRows, Rows } from "../../../../durable-objects/rate-limiting/rows.ts";
-import { STEPS } from "../../../../durable-objects/rate-limiting/steps.ts";
-import { tripsOf } from "../../../../local/testing/measured.ts";
 import { type MemorySql, memorySql } from "../../../../local/testing/memory-sql.ts";
+import { tripsOf } from "../../../../local/testing/store-costs.ts";
 import type { TestRedis } from "../../../../local/testing/stores.ts";
-import { type ObjectLookup, objectsOf } from "../../../runtime/object-call.ts";
-import type { LimitCounterStub } from "../../objects/object-store.ts";
-import { present, type Way } from "../stand.ts";
+import { type ObjectLookup, objectsOf } from "../../../runtime/durable-object-call.ts";
+import type { LimitCounterStub } from "../../durable-object/object-store.ts";
+import { present, type Way } from "../fixture.ts";
 
 /** One test of the promise, run on Redis and on Durable Objects. */
 export function itOnBoth(name: string, test: (context: TestContext) => Promise<void>): void {

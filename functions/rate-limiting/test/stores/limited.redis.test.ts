@@ -1,14 +1,17 @@
 import { describe, it } from "vitest";
-import { useTestStores } from "../../../../local/testing/use-stores.ts";
+import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
 import { hash32 } from "../../../../shared/kernel/hash32.ts";
-import { KEYS_LOOKED_AT, type Place } from "../../../../shared/protocols/rate-limiting/steps.ts";
+import {
+  KEYS_LOOKED_AT,
+  type Place,
+} from "../../../../shared/protocols/rate-limiting/store-operations.ts";
 import { judgeGcra, levelOf } from "../../gcra.ts";
 import { placeOf } from "../../http/schema.ts";
 import { putPolicy } from "../../policies.ts";
 import { type Policy, type PolicyDefinition, quotaOf } from "../../policy.ts";
 import { type LimitedKey, listLimited } from "../../usage.ts";
 import { createCalls } from "../calls.ts";
-import { createStand, definitionOf, type Stand } from "../stand.ts";
+import { createStand, definitionOf, type Stand } from "../fixture.ts";
 import { itOnBoth, roundTrips } from "./both-stores.ts";
 
 const { redis } = useTestStores("redis");

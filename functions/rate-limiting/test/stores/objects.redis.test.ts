@@ -4,13 +4,13 @@
  */
 import { beforeEach, describe, it } from "vitest";
 import { FaultyLink } from "../../../../local/testing/faulty-link.ts";
-import { useDirectRedis } from "../../../../local/testing/use-stores.ts";
+import { useDirectRedis } from "../../../../local/testing/use-test-stores.ts";
 import { withFault } from "../../../../local/testing/write-contract.ts";
 import { checkNamed } from "../../check.ts";
 import { POLICIES_MAX, putPolicy } from "../../policies.ts";
 import { ALGORITHMS, WINDOW_MS_MAX } from "../../policy.ts";
 import { createCalls } from "../calls.ts";
-import { createStand, definitionOf, type Stand } from "../stand.ts";
+import { createStand, definitionOf, type Stand } from "../fixture.ts";
 import { itOnBoth, TestObjects } from "./both-stores.ts";
 
 const TEN = { limit: 10, windowMs: WINDOW_MS_MAX } as const;

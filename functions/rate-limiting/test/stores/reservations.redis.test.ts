@@ -3,16 +3,16 @@
  * Reservations, on both stores. Both clocks stand still until a test moves them.
  */
 import { describe } from "vitest";
-import { useDirectRedis } from "../../../../local/testing/use-stores.ts";
-import { HOLDS_MAX } from "../../../../shared/protocols/rate-limiting/steps.ts";
+import { useDirectRedis } from "../../../../local/testing/use-test-stores.ts";
+import { HOLDS_MAX } from "../../../../shared/protocols/rate-limiting/store-operations.ts";
 import { checkNamed } from "../../check.ts";
 import { holdIdOf } from "../../gcra.ts";
 import { knownPolicy } from "../../policies.ts";
 import { type PolicyDefinition, quotaOf } from "../../policy.ts";
-import { settleUsage } from "../../settle.ts";
+import { settleUsage } from "../../settle-usage.ts";
 import { lookAtUsage } from "../../usage.ts";
 import { createCalls } from "../calls.ts";
-import { createStand, definitionOf } from "../stand.ts";
+import { createStand, definitionOf } from "../fixture.ts";
 import { itOnBoth } from "./both-stores.ts";
 
 const MINUTE_MS = 60_000;

@@ -1,7 +1,7 @@
 import { describe, inject, it } from "vitest";
 import { UpstreamError } from "../../../../shared/kernel/errors.ts";
 import { createCalls } from "../calls.ts";
-import { createStand } from "../stand.ts";
+import { createStand } from "../fixture.ts";
 
 const stand = createStand(inject("redis"));
 const { begin, rotate, end, lives, opened } = createCalls(stand);

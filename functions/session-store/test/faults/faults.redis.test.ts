@@ -1,9 +1,9 @@
 import { beforeEach, describe, it } from "vitest";
 import { startTestRedis } from "../../../../local/testing/stores.ts";
-import { useTestStores } from "../../../../local/testing/use-stores.ts";
+import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
 import { UpstreamError } from "../../../../shared/kernel/errors.ts";
 import { createCalls } from "../calls.ts";
-import { createStand, type Stand } from "../stand.ts";
+import { createStand, type Stand } from "../fixture.ts";
 
 const { redis } = useTestStores("redis");
 let stand: Stand;

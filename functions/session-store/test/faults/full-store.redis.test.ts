@@ -1,7 +1,7 @@
 import { afterEach, describe, it } from "vitest";
-import { useTestStores } from "../../../../local/testing/use-stores.ts";
+import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
 import { createCalls, nextCookie } from "../calls.ts";
-import { createStand } from "../stand.ts";
+import { createStand } from "../fixture.ts";
 
 const { redis, direct } = useTestStores("redis");
 

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, it, vi } from "vitest";
 import { startTestRedis } from "../../../../local/testing/stores.ts";
-import { useTestStores } from "../../../../local/testing/use-stores.ts";
+import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
 import { openBrowser } from "../browser.ts";
 import { deployed } from "../deployment.ts";
 

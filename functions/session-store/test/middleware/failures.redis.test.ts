@@ -1,8 +1,8 @@
 import { Hono } from "hono";
 import { afterEach, beforeEach, describe, inject, it, vi } from "vitest";
 import { type CurrentSession, session, signIn, signInOrThrow } from "../../index.ts";
+import { createStand } from "../fixture.ts";
 import { FRONT_END, ORIGIN, ownApp } from "../own-app.ts";
-import { createStand } from "../stand.ts";
 
 const EVIL = "https://evil.test";
 const redis = inject("redis");

@@ -1,12 +1,12 @@
 import { Hono } from "hono";
 import { describe, inject, it } from "vitest";
+import { createTap } from "../../../../local/testing/redis-interceptor.ts";
 import { withStoreClock } from "../../../../local/testing/store-clock.ts";
-import { createTap } from "../../../../local/testing/tap.ts";
 import { UpstreamError } from "../../../../shared/kernel/errors.ts";
 import { CurrentSession } from "../../current-session.ts";
 import { type SessionVariables, session, signIn } from "../../index.ts";
 import { createCalls, nextCookie } from "../calls.ts";
-import { createStand, type Stand } from "../stand.ts";
+import { createStand, type Stand } from "../fixture.ts";
 
 const ORIGIN = "https://shop.test";
 const tap = createTap(() => createStand(inject("redis")).request().redis);

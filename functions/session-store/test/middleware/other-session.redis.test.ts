@@ -2,7 +2,7 @@ import { Hono } from "hono";
 import { describe, inject, it } from "vitest";
 import { UpstreamError } from "../../../../shared/kernel/errors.ts";
 import { type SessionVariables, session, signIn } from "../../index.ts";
-import { createStand, NEW_SECRET } from "../stand.ts";
+import { createStand, NEW_SECRET } from "../fixture.ts";
 
 const ORIGIN = "https://shop.test";
 const stand = createStand(inject("redis"));

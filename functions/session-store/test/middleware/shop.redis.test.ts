@@ -4,14 +4,14 @@
  */
 import { Hono } from "hono";
 import { describe, inject, it } from "vitest";
-import { createTap } from "../../../../local/testing/tap.ts";
+import { createTap } from "../../../../local/testing/redis-interceptor.ts";
 import { UpstreamError } from "../../../../shared/kernel/errors.ts";
 import type { RedisPort } from "../../../../shared/redis/port.ts";
 import type { CurrentSession } from "../../current-session.ts";
 import { session, signIn } from "../../index.ts";
-import { SKUS_MAX } from "../../policy.ts";
+import { SKUS_MAX } from "../../lifetime-policy.ts";
 import { createCalls, nextCookie } from "../calls.ts";
-import { createStand, type Stand } from "../stand.ts";
+import { createStand, type Stand } from "../fixture.ts";
 
 const ORIGIN = "https://shop.test";
 const tap = createTap(() => stand.request().redis);

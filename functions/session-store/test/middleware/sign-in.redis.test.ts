@@ -1,7 +1,7 @@
 import { Hono } from "hono";
 import { describe, inject, it } from "vitest";
 import { type SessionVariables, session, signIn } from "../../index.ts";
-import { createStand } from "../stand.ts";
+import { createStand } from "../fixture.ts";
 
 const ORIGIN = "https://shop.test";
 const DAY_MS = 86_400_000;

@@ -1,10 +1,10 @@
 import { describe, type ExpectStatic, inject, it } from "vitest";
 import { directRedis } from "../../../../local/testing/direct-stores.ts";
-import { dice } from "../../../../shared/kernel/dice.ts";
-import { PREDECESSORS_MAX } from "../../policy.ts";
+import { dice } from "../../../../shared/kernel/seeded-random.ts";
+import { PREDECESSORS_MAX } from "../../lifetime-policy.ts";
 import { createCalls, nextCookie } from "../calls.ts";
-import { createLateness } from "../lateness.ts";
-import { createStand } from "../stand.ts";
+import { createLateness } from "../delayed-network.ts";
+import { createStand } from "../fixture.ts";
 import { createOracle } from "./oracle.ts";
 
 /** `STEPS=100000 npx vitest run functions/session-store/test/oracle` for the long run. */

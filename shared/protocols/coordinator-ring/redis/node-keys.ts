@@ -1,5 +1,5 @@
 import { storeKey } from "../../../redis/keys.ts";
-import type { Keyed, RingKey } from "../nodes.ts";
+import type { Keyed, RingKey } from "../node-interface.ts";
 
 const RING = "coordinator-ring";
 

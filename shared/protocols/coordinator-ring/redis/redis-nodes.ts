@@ -7,8 +7,8 @@ import { UpstreamError } from "../../../kernel/errors.ts";
 import type { RedisArgument, RedisPort } from "../../../redis/port.ts";
 import { list } from "../../../redis/reply.ts";
 import { defineScript, joinedSource } from "../../../redis/script.ts";
-import { FENCES_KEPT_MS } from "../../records/judge.ts";
-import { judgeArgs, judgedScript } from "../../records/judged-script.ts";
+import { judgeArgs, judgedScript } from "../../records/conditional-script.ts";
+import { FENCES_KEPT_MS } from "../../records/write-conditions.ts";
 import { configurationText } from "../configuration.ts";
 import type {
   Configured,
@@ -18,17 +18,17 @@ import type {
   RingRecord,
   WriteAsk,
   WriteReply,
-} from "../nodes.ts";
+} from "../node-interface.ts";
 import { indexMember } from "../partition.ts";
 import acceptSource from "./accept.lua";
 import expirySource from "./expiry.lua";
+import rangeSource from "./list-keys.lua";
 import { type NodeKeys, recordKeys } from "./node-keys.ts";
 import { partitionScript } from "./partition-script.ts";
 import promiseSource from "./promise.lua";
-import rangeSource from "./range.lua";
 import readSource from "./read.lua";
+import settleSource from "./recover-key.lua";
 import { inRange, type Ordered, ordered, plain, records, timely } from "./replies.ts";
-import settleSource from "./settle.lua";
 import writeSource from "./write.lua";
 
 const READ_SOURCE = joinedSource(expirySource, readSource);

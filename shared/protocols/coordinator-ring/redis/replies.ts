@@ -5,9 +5,9 @@
 import type { Expired } from "../../../kernel/attempts.ts";
 import type { RedisReply } from "../../../redis/port.ts";
 import { expired, integer, list, MalformedReply, nullable, text } from "../../../redis/reply.ts";
-import { judgeReply } from "../../records/judged-script.ts";
+import { judgeReply } from "../../records/conditional-script.ts";
 import { NEVER } from "../ballot.ts";
-import type { InRange, Read, Refusal, RingRecord, Told, WriteReply } from "../nodes.ts";
+import type { InRange, Read, Refusal, RingRecord, Told, WriteReply } from "../node-interface.ts";
 
 /** Decodes a reply without content, or a refusal. */
 export function plain<Kind extends string>(done: Kind) {

@@ -1,5 +1,5 @@
 #!lua flags=allow-key-locking
--- Checks and orders a write on the leader of its partition. Runs after `judge.lua`, `partition.lua` and `expiry.lua`.
+-- Checks and orders a write on the leader of its partition. Runs after `write-conditions.lua`, `partition.lua` and `expiry.lua`.
 -- KEYS partition, record, index
 -- ARGV [1..7] the judge's  [8] epoch  [9] index member  [10] 'put' or 'delete'  [11] value  [12] type  [13] partition
 --   [14] ttl_ms, if the value expires, or if the record of a deleted key may wait for its removal

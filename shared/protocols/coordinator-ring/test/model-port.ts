@@ -1,5 +1,5 @@
-import type { RingUpkeep } from "../nodes.ts";
-import { range, readAll } from "./many-model.ts";
+import type { RingUpkeep } from "../node-interface.ts";
+import { range, readAll } from "./batch-model.ts";
 import type { NodeModel } from "./node-model.ts";
 
 /** Calls models of nodes. `call` can lose, delay or repeat messages. */

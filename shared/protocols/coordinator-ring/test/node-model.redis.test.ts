@@ -1,11 +1,11 @@
 import { describe, it } from "vitest";
-import { useDirectRedis } from "../../../../local/testing/use-stores.ts";
-import { dice } from "../../../kernel/dice.ts";
-import type { Precondition } from "../../records/write.ts";
-import type { Keyed, RingRecord } from "../nodes.ts";
+import { useDirectRedis } from "../../../../local/testing/use-test-stores.ts";
+import { dice } from "../../../kernel/seeded-random.ts";
+import type { Precondition } from "../../records/write-types.ts";
+import type { Keyed, RingRecord } from "../node-interface.ts";
 import { nodeKeys } from "../redis/node-keys.ts";
-import { redisUpkeep } from "../redis/redis-upkeep.ts";
-import { range, readAll } from "./many-model.ts";
+import { redisUpkeep } from "../redis/redis-maintenance.ts";
+import { range, readAll } from "./batch-model.ts";
 import { NodeModel } from "./node-model.ts";
 
 const redis = useDirectRedis();

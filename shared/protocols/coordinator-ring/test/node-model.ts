@@ -4,7 +4,7 @@
  * a script, each method is atomic.
  */
 import type { Expired } from "../../../kernel/attempts.ts";
-import { judge, knownOp, opsText, parseOps } from "../../records/judge.ts";
+import { judge, knownOp, opsText, parseOps } from "../../records/write-conditions.ts";
 import { type Ballot, compareBallots, NEVER } from "../ballot.ts";
 import { configurationText } from "../configuration.ts";
 import { digestOf } from "../digest.ts";
@@ -23,7 +23,7 @@ import type {
   RingUpkeep,
   WriteAsk,
   WriteReply,
-} from "../nodes.ts";
+} from "../node-interface.ts";
 import { indexMember, keyOfMember } from "../partition.ts";
 import { brief, expiring, expiryOf, whole } from "./record-model.ts";
 

@@ -1,8 +1,8 @@
 import { describe, it } from "vitest";
 import { notingCommands } from "../../../../local/testing/direct-stores.ts";
-import { useDirectRedis } from "../../../../local/testing/use-stores.ts";
+import { useDirectRedis } from "../../../../local/testing/use-test-stores.ts";
 import { nodeKeys } from "../redis/node-keys.ts";
-import { redisUpkeep } from "../redis/redis-upkeep.ts";
+import { redisUpkeep } from "../redis/redis-maintenance.ts";
 
 const redis = useDirectRedis();
 

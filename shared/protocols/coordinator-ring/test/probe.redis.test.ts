@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
-import { useDirectRedis, useTestStores } from "../../../../local/testing/use-stores.ts";
+import { useDirectRedis, useTestStores } from "../../../../local/testing/use-test-stores.ts";
 import { nodeKeys } from "../redis/node-keys.ts";
-import { redisUpkeep } from "../redis/redis-upkeep.ts";
+import { redisUpkeep } from "../redis/redis-maintenance.ts";
 
 const redis = useDirectRedis(useTestStores("redis").redis);
 

@@ -2,8 +2,8 @@
  * @module
  * What the model of a node reads in a record: when its value expires, and what it tells of it.
  */
-import { keptLongerMs, parseOps } from "../../records/judge.ts";
-import type { RingRecord } from "../nodes.ts";
+import { keptLongerMs, parseOps } from "../../records/write-conditions.ts";
+import type { RingRecord } from "../node-interface.ts";
 
 /** As in `expiry.lua`. */
 const ENTRY = /^\/([^,]*),,,9007199254740991,expires,(\d+);/;

@@ -11,7 +11,7 @@ const PATTERN = "quorum-consistency";
 export interface NodeKeys {
   /** hash: promised, accepted, history, ops, type, value. */
   record(name: string): string;
-  /** hash: members, epoch, born (ballot of the epoch in which the node got its vote), floor (`collect.ts`). */
+  /** hash: members, epoch, born (ballot of the epoch in which the node got its vote), floor (`collect-tombstones.ts`). */
   mark(stripe: number): string;
   /** sorted set, all with score 0. */
   names(stripe: number): string;

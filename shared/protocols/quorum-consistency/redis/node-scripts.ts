@@ -5,8 +5,8 @@
 import type { RedisReply } from "../../../redis/port.ts";
 import { integer, list, MalformedReply, nullable, text } from "../../../redis/reply.ts";
 import { defineScript } from "../../../redis/script.ts";
-import { type KnownOp, parseOps } from "../../records/judge.ts";
-import type { Deleted, Standing } from "../node.ts";
+import { type KnownOp, parseOps } from "../../records/write-conditions.ts";
+import type { Deleted, Standing } from "../node-interface.ts";
 import type { VotedRecord } from "../record.ts";
 import type {
   AcceptAnswer,
@@ -20,20 +20,20 @@ import type {
   ReadValue,
 } from "../voter.ts";
 import acceptSource from "./accept.lua";
-import admitSource from "./admit.lua";
-import ballotsSource from "./ballots.lua";
-import beginSource from "./begin.lua";
-import collectSource from "./collect.lua";
+import admitSource from "./admit-voter.lua";
+import beginSource from "./begin-epoch.lua";
+import collectSource from "./collect-tombstone.lua";
 import deleteExpiredSource from "./delete-expired.lua";
-import deletedSource from "./deleted.lua";
-import hintSource from "./hint.lua";
-import joinSource from "./join.lua";
+import joinSource from "./join-as-candidate.lua";
 import listSource from "./list.lua";
-import lookSource from "./look.lua";
+import deletedSource from "./list-tombstones.lua";
 import prepareSource from "./prepare.lua";
+import lookSource from "./probe.lua";
 import readSource from "./read.lua";
+import ballotsSource from "./read-ballots.lua";
 import readManySource from "./read-many.lua";
-import relistSource from "./relist.lua";
+import relistSource from "./repair-indexes.lua";
+import hintSource from "./store-hint.lua";
 
 type Keys = [record: string, mark: string];
 

@@ -9,9 +9,9 @@ import { UpstreamError } from "../../../kernel/errors.ts";
 import { membersOf } from "../../../redis/members.ts";
 import type { RedisPort } from "../../../redis/port.ts";
 import { integer, list, text } from "../../../redis/reply.ts";
-import { FENCES_KEPT_MS, keptLongerMs, opsText } from "../../records/judge.ts";
+import { FENCES_KEPT_MS, keptLongerMs, opsText } from "../../records/write-conditions.ts";
 import { successorOf } from "../ballot.ts";
-import type { Deleted, Hints, Node, Standing } from "../node.ts";
+import type { Deleted, Hints, Node, Standing } from "../node-interface.ts";
 import { STRIPES, stripeOf } from "../stripe.ts";
 import type {
   Accept,

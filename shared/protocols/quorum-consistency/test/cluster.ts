@@ -4,8 +4,8 @@
  */
 import { Network } from "../../../testing/simulation/network.ts";
 import type { Simulation } from "../../../testing/simulation/simulation.ts";
-import type { Node } from "../node.ts";
-import type { KeepingQuorum } from "../recover.ts";
+import type { Node } from "../node-interface.ts";
+import type { KeepingQuorum } from "../recover-node.ts";
 import { ModelNode } from "./model-node.ts";
 import { Process } from "./process.ts";
 

@@ -1,9 +1,9 @@
 import { describe, it } from "vitest";
 import { FAIR_WEATHER } from "../../../testing/simulation/network.ts";
 import { Simulation } from "../../../testing/simulation/simulation.ts";
-import type { Precondition, RecordWrite } from "../../records/write.ts";
+import type { Precondition, RecordWrite } from "../../records/write-types.ts";
 import { newBallot } from "../ballot.ts";
-import { collect } from "../collect.ts";
+import { collect } from "../collect-tombstones.ts";
 import { read, readAny } from "../read.ts";
 import { write } from "../write.ts";
 import { Cluster, NODES } from "./cluster.ts";

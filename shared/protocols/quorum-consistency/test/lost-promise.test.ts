@@ -1,13 +1,13 @@
 import { describe, it } from "vitest";
 import { FAIR_WEATHER } from "../../../testing/simulation/network.ts";
 import { Simulation } from "../../../testing/simulation/simulation.ts";
-import type { RecordWritten } from "../../records/write.ts";
+import type { RecordWritten } from "../../records/write-types.ts";
 import { write } from "../write.ts";
 import { Cluster } from "./cluster.ts";
+import { Timeless } from "./injected-bugs.ts";
 import type { ModelNode } from "./model-node.ts";
 import type { Process } from "./process.ts";
 import { recover } from "./recovering.ts";
-import { Timeless } from "./wrong.ts";
 
 const DEADLINE_MS = 5_000;
 const ASLEEP_MS = 1_500;

@@ -3,10 +3,10 @@
  * What the scripts of a node do inside Redis, in TypeScript. The simulation uses it, and a test compares it with the
  * scripts.
  */
-import { keptLongerMs } from "../../records/judge.ts";
+import { keptLongerMs } from "../../records/write-conditions.ts";
 import { later, NO_BALLOT, successorOf } from "../ballot.ts";
 import { leftMs, withoutContent } from "../expiry.ts";
-import type { Deleted, Standing } from "../node.ts";
+import type { Deleted, Standing } from "../node-interface.ts";
 import { type VotedRecord, versionOf } from "../record.ts";
 import { STRIPES, stripeOf } from "../stripe.ts";
 import type {

@@ -8,7 +8,7 @@ import { deadlineAfter } from "../../../kernel/deadline.ts";
 import type { After } from "../../../kernel/time.ts";
 import type { Network } from "../../../testing/simulation/network.ts";
 import type { Simulation } from "../../../testing/simulation/simulation.ts";
-import { Peers } from "../peers.ts";
+import { Peers } from "../voter-health.ts";
 
 export class Process {
   readonly name: string;

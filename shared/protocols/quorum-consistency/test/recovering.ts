@@ -1,5 +1,10 @@
-import type { Node } from "../node.ts";
-import { beginRecovery, continueRecovery, type KeepingQuorum, type Recovery } from "../recover.ts";
+import type { Node } from "../node-interface.ts";
+import {
+  beginRecovery,
+  continueRecovery,
+  type KeepingQuorum,
+  type Recovery,
+} from "../recover-node.ts";
 
 /** What a keeper has stored, so that the next one can continue. */
 export interface Notes {

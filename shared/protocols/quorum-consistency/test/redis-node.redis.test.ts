@@ -1,10 +1,10 @@
 import { describe, type ExpectStatic, it } from "vitest";
 import { notingCommands } from "../../../../local/testing/direct-stores.ts";
-import { useDirectRedis } from "../../../../local/testing/use-stores.ts";
-import { dice } from "../../../kernel/dice.ts";
-import { FENCES_KEPT_MS, parseOps } from "../../records/judge.ts";
+import { useDirectRedis } from "../../../../local/testing/use-test-stores.ts";
+import { dice } from "../../../kernel/seeded-random.ts";
+import { FENCES_KEPT_MS, parseOps } from "../../records/write-conditions.ts";
 import { versionWith } from "../expiry.ts";
-import type { Node } from "../node.ts";
+import type { Node } from "../node-interface.ts";
 import type { VotedRecord } from "../record.ts";
 import { nodeKeys } from "../redis/node-keys.ts";
 import { RedisNode } from "../redis/redis-node.ts";

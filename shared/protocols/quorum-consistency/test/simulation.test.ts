@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
-import { findingSeeds, RUNS } from "../../../../local/testing/finding-seeds.ts";
-import { storm } from "./storm.ts";
-import { WRONG } from "./wrong.ts";
+import { findingSeeds, RUNS } from "../../../../local/testing/bug-detection-rate.ts";
+import { storm } from "./chaos-run.ts";
+import { WRONG } from "./injected-bugs.ts";
 
 const LONG_RUN_MS = 4 * 3_600_000;
 

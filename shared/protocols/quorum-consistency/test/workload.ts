@@ -5,13 +5,13 @@
 
 import type { History, Pending } from "../../../histories/history.ts";
 import type { Condition, KeyValueAnswer, KeyValueCall } from "../../../histories/register-model.ts";
-import type { RecordWrite, RecordWritten } from "../../records/write.ts";
-import type { Quorum } from "../poll.ts";
+import type { RecordWrite, RecordWritten } from "../../records/write-types.ts";
+import type { Quorum } from "../query-voters.ts";
 import { read } from "../read.ts";
 import { type VotedRecord, versionOf } from "../record.ts";
-import type { KeepingQuorum } from "../recover.ts";
+import type { KeepingQuorum } from "../recover-node.ts";
 import { handOff } from "../repair.ts";
-import { NoAgreement } from "../setback.ts";
+import { NoAgreement } from "../round-failure.ts";
 import { write } from "../write.ts";
 import type { Cluster } from "./cluster.ts";
 import type { Process } from "./process.ts";

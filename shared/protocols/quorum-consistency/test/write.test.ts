@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
 import { FAIR_WEATHER } from "../../../testing/simulation/network.ts";
 import { Simulation } from "../../../testing/simulation/simulation.ts";
-import type { Precondition } from "../../records/write.ts";
+import type { Precondition } from "../../records/write-types.ts";
 import { write } from "../write.ts";
 import { Cluster } from "./cluster.ts";
 

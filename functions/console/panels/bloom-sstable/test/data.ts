@@ -1,7 +1,7 @@
 import type { Page } from "playwright-core";
 import type { Client } from "../../../../../shared/client/index.ts";
 import { choose, press, search, useKeys } from "../../../test/data-steps.ts";
-import { must } from "../../../view/must.ts";
+import { must } from "../../../view/unwrap.ts";
 
 export async function prepare(kv: Client): Promise<void> {
   for (const store of ["codes", "colours"]) {

@@ -2,7 +2,7 @@ import type { Page } from "playwright-core";
 import { expect } from "vitest";
 import type { Client } from "../../../../../shared/client/index.ts";
 import { choose, command, press } from "../../../test/data-steps.ts";
-import { must } from "../../../view/must.ts";
+import { must } from "../../../view/unwrap.ts";
 
 const GROUP = "/line-streams/topics/{topic}/groups/{group}";
 const path = { topic: "reminders", group: "mail" };

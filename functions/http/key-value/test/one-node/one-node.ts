@@ -9,12 +9,12 @@ import {
   judgeArgs,
   judgedScript,
   judgeReply,
-} from "../../../../../shared/protocols/records/judged-script.ts";
+} from "../../../../../shared/protocols/records/conditional-script.ts";
 import type {
   RecordWrite,
   RecordWritten,
   StoredRecord,
-} from "../../../../../shared/protocols/records/write.ts";
+} from "../../../../../shared/protocols/records/write-types.ts";
 import { storeKey } from "../../../../../shared/redis/keys.ts";
 import { list, text } from "../../../../../shared/redis/reply.ts";
 import { defineScript } from "../../../../../shared/redis/script.ts";

@@ -1,0 +1,78 @@
+/**
+ * @module
+ * The highest fencing tokens under which each key was written (`write-conditions.ts`). They are stored beside the tables,
+ * so that writes without a token usually cost nothing more.
+ */
+import {
+  FENCES_KEPT_MS,
+  type KnownOp,
+  opsText,
+  parseOps,
+} from "../../../shared/protocols/records/write-conditions.ts";
+import { Corrupt } from "../corruption.ts";
+import type { KeyedEntry } from "../table/entry.ts";
+import { TWIN_COLUMNS, TwinRows } from "./mirrored-rows.ts";
+import type { Sql } from "./sql.ts";
+
+/** `until_ms` is 0 while the key exists and its value does not expire. */
+const SCHEMA = `
+  CREATE TABLE IF NOT EXISTS fences (${TWIN_COLUMNS}) WITHOUT ROWID;
+  CREATE INDEX IF NOT EXISTS fences_that_end ON fences (until_ms) WHERE until_ms > 0;
+`;
+
+const LOST =
+  "the fencing tokens of this key are damaged: it takes writes without Kv-Fence, and takes others again a day after it was deleted";
+
+export class FenceRows {
+  readonly rows: TwinRows;
+  readonly #sql: Sql;
+  #areAny: boolean;
+  /**
+   * Some tokens may belong to deleted or expired keys, and are forgotten later. If such a key is written again, its tokens
+   * must be kept.
+   */
+  #mayEnd: boolean;
+
+  constructor(sql: Sql) {
+    this.#sql = sql;
+    this.rows = new TwinRows(sql, { table: "fences", schema: SCHEMA, lost: LOST });
+    this.#areAny = sql.all("SELECT 1 FROM fences LIMIT 1").length > 0;
+    this.#mayEnd = this.#doEnd();
+  }
+
+  /** The tokens of a key. `Corrupt` when they are damaged, because then nobody knows whether a token is too low. */
+  of(key: string): readonly KnownOp[] | Corrupt {
+    const known = this.rows.get(key);
+    return known instanceof Corrupt ? known : parseOps(known ?? "");
+  }
+
+  /** Saves changed tokens. Call it in the transaction that saves the entries. */
+  keep(
+    fences: ReadonlyMap<string, readonly KnownOp[]>,
+    entries: readonly KeyedEntry[],
+    nowMs: number,
+  ): void {
+    for (const [key, ops] of fences) {
+      this.rows.put({ name: key, text: opsText(ops) }, 0);
+      this.#areAny = true;
+    }
+    if (!this.#areAny) return;
+    for (const { key, content } of entries) {
+      const goneMs = content === null ? nowMs : content.untilMs;
+      if (goneMs !== undefined) this.#mayEnd = true;
+      if (!this.#mayEnd) continue;
+      const untilMs = goneMs === undefined ? 0 : goneMs + FENCES_KEPT_MS;
+      this.#sql.run("UPDATE fences SET until_ms = ? WHERE name = ?", untilMs, key);
+    }
+  }
+
+  forget(nowMs: number): void {
+    if (!this.#mayEnd) return;
+    this.#sql.run("DELETE FROM fences WHERE until_ms > 0 AND until_ms < ?", nowMs);
+    this.#mayEnd = this.#doEnd();
+  }
+
+  #doEnd(): boolean {
+    return this.#sql.all("SELECT 1 FROM fences WHERE until_ms > 0 LIMIT 1").length > 0;
+  }
+}

@@ -1,0 +1,94 @@
+/**
+ * @module
+ * Stores texts by name. Each text is in two rows, which also contain the name inside their checksum. So a
+ * changed byte can neither hide a text nor give it to another name.
+ */
+import { Corrupt, type CorruptPlace } from "../corruption.ts";
+import { textOfKey } from "../table/byte-key.ts";
+import { sealedOnce, unsealedOnce } from "./checksummed-text.ts";
+import type { Sql } from "./sql.ts";
+
+export const TWIN_COLUMNS =
+  "name TEXT NOT NULL, copy INTEGER NOT NULL, until_ms INTEGER NOT NULL, known TEXT NOT NULL, PRIMARY KEY (name, copy)";
+
+const CHECKED_AT_ONCE = 1_000;
+
+interface Named {
+  readonly name: string;
+  readonly text: string;
+}
+
+interface TwinTable {
+  readonly table: string;
+  /** The statement that creates the table, with `TWIN_COLUMNS`. */
+  readonly schema: string;
+  /** The message when both rows of a name are damaged. */
+  readonly lost: string;
+}
+
+export class TwinRows {
+  readonly table: string;
+  readonly #sql: Sql;
+  readonly #lost: string;
+
+  constructor(sql: Sql, { table, schema, lost }: TwinTable) {
+    this.#sql = sql;
+    this.table = table;
+    this.#lost = lost;
+    const earlier = this.#takeEarlier();
+    sql.run(schema);
+    for (const { name, until_ms, text } of earlier) this.put({ name, text }, until_ms);
+  }
+
+  /** Null when the name has no text; `Corrupt` when it has one but both rows are damaged. */
+  get(name: string): string | Corrupt | null {
+    const rows = this.#sql.all<{ known: string }>(
+      `SELECT known FROM ${this.table} WHERE name = ?`,
+      name,
+    );
+    let isLost = false;
+    for (const { known } of rows) {
+      const named = unsealedOnce<Named>(known);
+      if (named?.name === name) return named.text;
+      isLost ||= named === null;
+    }
+    return isLost ? new Corrupt({ table: this.table, block: null, detail: this.#lost }) : null;
+  }
+
+  put(named: Named, untilMs: number): void {
+    const statement = `INSERT OR REPLACE INTO ${this.table} VALUES (?1, 0, ?2, ?3), (?1, 1, ?2, ?3)`;
+    this.#sql.run(statement, named.name, untilMs, sealedOnce(named));
+  }
+
+  /** Lists damaged rows, starting after the name `after`. `last` is the last name that was checked; null at the end. */
+  check(after: string): {
+    readonly corrupt: readonly CorruptPlace[];
+    readonly last: string | null;
+  } {
+    const differ = ["known", "until_ms"].map((column) => `MIN(${column}) < MAX(${column})`);
+    const isDamaged = ["COUNT(*) < 2", ...differ].join(" OR ");
+    const found = this.#sql.all<{ name: string; is_damaged: number }>(
+      `SELECT name, ${isDamaged} AS is_damaged FROM ${this.table} WHERE name > ? GROUP BY name LIMIT ${CHECKED_AT_ONCE}`,
+      after,
+    );
+    const corrupt = found
+      .filter(({ is_damaged }) => is_damaged === 1)
+      .map(({ name }) => {
+        const detail = `one of the two rows of ${textOfKey(name)} is damaged; nothing is lost as long as the other row is intact`;
+        return { table: this.table, block: null, detail };
+      });
+    return { corrupt, last: found.at(-1)?.name ?? null };
+  }
+
+  /** Earlier versions stored one row for each name, without a checksum. Returns these rows and drops their table. */
+  #takeEarlier() {
+    const columns = this.#sql.all<{ name: string }>(`PRAGMA table_info(${this.table})`);
+    const [first] = columns;
+    if (first === undefined || columns.some(({ name }) => name === "copy")) return [];
+    const rows = this.#sql.all<Named & { readonly until_ms: number }>(
+      `SELECT ${first.name} AS name, until_ms, known AS text FROM ${this.table} ORDER BY until_ms`,
+    );
+    this.#sql.run(`DROP TABLE ${this.table}`);
+    return rows;
+  }
+}

@@ -1,0 +1,108 @@
+/**
+ * @module
+ * The format of a row in the write-ahead log. A row has writes in their order, and their keys a second time.
+ *
+ *     bytes    begin | for each write: key size varint | key | entry | seal
+ *     keys     begin | for each write: key size varint | key | seal
+ *     begin    version | last sequence of the row before varint | last sequence varint
+ *
+ * Each row contains the last sequence of the row before it, so a missing row is noticed: its writes were acknowledged.
+ * If the writes are damaged, the second copy of the keys tells which keys are lost.
+ *
+ * The version is 3 if a value expires, otherwise 2. Version 1 has no last sequence.
+ */
+import { Corrupt } from "../corruption.ts";
+import { ByteReader } from "../table/byte-reader.ts";
+import { ByteWriter } from "../table/byte-writer.ts";
+import { sealed, unsealed } from "../table/checksum.ts";
+import { canExpire, type KeyedEntry, LOST, readEntry, writeEntry } from "../table/entry.ts";
+
+const VERSION = 2;
+const VERSION_WITH_EXPIRY = 3;
+
+export interface LogRow {
+  readonly lastSequence: number;
+  readonly bytes: Uint8Array<ArrayBuffer>;
+  /** Empty in rows that earlier versions wrote. */
+  readonly keys: Uint8Array<ArrayBuffer>;
+  /** Remembers the writes of the group with their results (`idempotency-rows.ts`). The group's last row has it. */
+  readonly known?: string;
+}
+
+export interface LoggedWrites {
+  readonly previousSequence: number;
+  readonly lastSequence: number;
+  /** Every entry is `LOST` if the writes are damaged. */
+  readonly entries: readonly KeyedEntry[];
+}
+
+/** Requires at least one entry. */
+export function logRow(previousSequence: number, entries: readonly KeyedEntry[]): LogRow {
+  const lastSequence = entries.at(-1)?.sequence ?? previousSequence;
+  return rowOf({ previousSequence, lastSequence, entries });
+}
+
+/** Takes the place of damaged rows that are left out. */
+export function emptyLogRow(sequences: Omit<LoggedWrites, "entries">): LogRow {
+  return rowOf({ ...sequences, entries: [] });
+}
+
+function rowOf({ entries, ...sequences }: LoggedWrites): LogRow {
+  const version = entries.some(canExpire) ? VERSION_WITH_EXPIRY : VERSION;
+  const [bytes, keys] = [begun(version, sequences), begun(version, sequences)];
+  for (const entry of entries) {
+    writeKey(bytes, entry.key);
+    writeEntry(bytes, entry);
+    writeKey(keys, entry.key);
+  }
+  return { lastSequence: sequences.lastSequence, bytes: sealed(bytes), keys: sealed(keys) };
+}
+
+function begun(version: number, sequences: Omit<LoggedWrites, "entries">): ByteWriter {
+  const writer = new ByteWriter();
+  writer.byte(version);
+  writer.varint(sequences.previousSequence);
+  writer.varint(sequences.lastSequence);
+  return writer;
+}
+
+function writeKey(writer: ByteWriter, key: string): void {
+  writer.varint(key.length);
+  writer.key(key);
+}
+
+export function sizeOfLogRow({ bytes, keys, known = "" }: LogRow): number {
+  return bytes.length + keys.length + known.length;
+}
+
+/** Null when both the writes and the keys are damaged. @throws Corrupt when a later version wrote the row */
+export function readLogRow({ lastSequence: place, bytes, keys }: LogRow): LoggedWrites | null {
+  const writes = unsealed(bytes);
+  const content = writes ?? unsealed(keys);
+  if (content === null) return null;
+  const reader = new ByteReader(content);
+  const version = reader.byte();
+  if (version > VERSION_WITH_EXPIRY)
+    throw damaged(place, "a later version of the software wrote this row");
+  const previousSequence = reader.varint();
+  const lastSequence = version === 1 ? place : reader.varint();
+  const entries: KeyedEntry[] = [];
+  while (!reader.isAtEnd) {
+    const key = reader.key(reader.varint());
+    const entry = writes === null ? { sequence: lastSequence, content: LOST } : readEntry(reader);
+    entries.push({ key, sequence: entry.sequence, content: entry.content });
+  }
+  return { previousSequence, lastSequence, entries };
+}
+
+/** @throws Corrupt when the whole row is damaged, or when the row before it is missing */
+export function entriesOfLogRow(row: LogRow, previousSequence: number): readonly KeyedEntry[] {
+  const read = readLogRow(row);
+  if (read === null) throw damaged(row.lastSequence, "the row is damaged");
+  if (read.previousSequence === previousSequence) return read.entries;
+  throw damaged(row.lastSequence, "the row before it is missing");
+}
+
+function damaged(row: number, detail: string): Corrupt {
+  return new Corrupt({ table: "wal", block: row, detail });
+}

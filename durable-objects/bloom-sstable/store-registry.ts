@@ -1,0 +1,57 @@
+/**
+ * @module
+ * Puts a store into the list of all stores, because the platform does not tell the names of objects. The list is itself a
+ * store: the object `<instance>`, with a key `<tenant>/<store>` for each.
+ *
+ * A store does it once in its life: before its first write, or at its first call if an earlier version has made it.
+ */
+import type { StoreWrite, StoreWritten } from "./write-types.ts";
+
+const LISTED = "listed";
+const WRITE_MS = 10_000;
+const STORE_NAME = /^([^/]+)\/(.+\/.+)$/;
+
+interface Stores {
+  getByName(name: string): {
+    write(write: StoreWrite): Promise<{ readonly kind: string; readonly answer?: StoreWritten }>;
+  };
+}
+
+export class Listing {
+  /** Also true for the list itself. */
+  isDone: boolean;
+  #adding: Promise<void> | null = null;
+  readonly #ctx: DurableObjectState;
+  readonly #stores: () => Stores | undefined;
+
+  constructor(ctx: DurableObjectState, stores: () => Stores | undefined) {
+    this.#ctx = ctx;
+    this.#stores = stores;
+    this.isDone = !STORE_NAME.test(ctx.id.name ?? "") || ctx.storage.kv.get(LISTED) === true;
+  }
+
+  /** Calls at the same time share one write. Rejects if the list does not take it. */
+  add(): Promise<void> {
+    this.#adding ??= this.#write().finally(() => {
+      this.#adding = null;
+    });
+    return this.#adding;
+  }
+
+  async #write(): Promise<void> {
+    const [, instance = "", key = ""] = STORE_NAME.exec(this.#ctx.id.name ?? "") ?? [];
+    const id = crypto.randomUUID().replaceAll("-", "");
+    const reply = await this.#stores()
+      ?.getByName(instance)
+      .write({
+        key,
+        content: { type: "text/plain", value: new Uint8Array() },
+        op: { id, body: "", nonce: id },
+        condition: { kind: "none" },
+        expiresAtMs: Date.now() + WRITE_MS,
+      });
+    if (reply?.answer?.kind !== "written") throw new Error("The list of stores takes no write.");
+    this.#ctx.storage.kv.put(LISTED, true);
+    this.isDone = true;
+  }
+}

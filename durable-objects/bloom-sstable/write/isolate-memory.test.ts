@@ -1,0 +1,104 @@
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
+import { describe, it } from "vitest";
+import { nodeSql } from "../../../local/testing/node-sql.ts";
+import { ByteCache } from "../storage/byte-cache.ts";
+import { TestStore } from "../test/store.ts";
+import { LEDGER_BYTES_MAX, Ledger } from "./isolate-memory.ts";
+
+setFlagsFromString("--expose-gc");
+const collect: () => void = runInNewContext("gc");
+const noFlush = async () => {};
+const turn = () => new Promise((resolve) => setImmediate(resolve));
+
+describe("a ledger that is nearly full", () => {
+  it("frees the caches of idle stores, so that a busy store can write", async ({ expect }) => {
+    const ledger = new Ledger();
+    const cache = new ByteCache<string>(ledger.open(noFlush), LEDGER_BYTES_MAX);
+    cache.set("block", "", 0.65 * LEDGER_BYTES_MAX);
+    const other = ledger.open(noFlush);
+    other.add(0.36 * LEDGER_BYTES_MAX);
+    const store = new TestStore({ sql: nodeSql(), ledger });
+    expect((await store.put("a", "1")).kind).toBe("written");
+    expect(cache.counts.bytes).toBe(0);
+    other.add(LEDGER_BYTES_MAX);
+    expect((await store.put("a", "2")).kind).toBe("stalled");
+  });
+
+  it("does not count evicted stores after their garbage collection", async ({ expect }) => {
+    const ledger = new Ledger();
+    const store = new TestStore({ sql: nodeSql(), ledger });
+    ledger.open(noFlush).add(LEDGER_BYTES_MAX);
+    expect((await store.put("a", "1")).kind).toBe("stalled");
+    await turn();
+    collect();
+    expect((await store.put("a", "1")).kind).toBe("written");
+  });
+
+  it("frees the expired writes that idle stores remember", async ({ expect }) => {
+    let nowMs = 1_000_000;
+    const ledger = new Ledger();
+    const open = () => new TestStore({ sql: nodeSql(), ledger, clock: () => nowMs });
+    const [idle, busy] = [open(), open()];
+    await idle.put("a", "1");
+    nowMs += 60_000;
+    ledger.open(noFlush).add(LEDGER_BYTES_MAX);
+    expect((await busy.put("a", "1")).kind).toBe("stalled");
+    const { account, state } = idle.lsm.parts;
+    expect(account.bytes).toBe(state.unsortedBytes);
+  });
+
+  it("flushes idle stores, although their memtables are not full", async ({ expect }) => {
+    const ledger = new Ledger();
+    const [idle, busy] = [0, 1].map(() => new TestStore({ sql: nodeSql(), ledger }));
+    const others = Array.from({ length: 50 }, () => ledger.open(noFlush));
+    for (const key of ["a", "b"]) await idle?.put(key, "x".repeat(250_000));
+    others[0]?.add(LEDGER_BYTES_MAX - 400_000);
+    expect((await busy?.put("a", "1"))?.kind).toBe("stalled");
+    await turn();
+    expect((await busy?.put("a", "1"))?.kind).toBe("written");
+  });
+
+  it("flushes the large stores one after another", async ({ expect }) => {
+    const ledger = new Ledger();
+    const asked: string[] = [];
+    let end = () => {};
+    const accounts = ["a", "b", "small"].map((name) => {
+      return ledger.open(() => {
+        asked.push(name);
+        return new Promise<void>((resolve) => {
+          end = resolve;
+        });
+      });
+    });
+    for (const [place, account] of accounts.entries()) account.addUnsorted(place < 2 ? 5e6 : 1e3);
+    for (let round = 0; round < 4; round += 1) {
+      ledger.reclaim(0);
+      ledger.reclaim(0);
+      end();
+      await turn();
+    }
+    expect(asked).toEqual(["a", "b", "a", "b"]);
+  });
+
+  it("flushes the next store when a flush fails or does not end", async ({ expect }) => {
+    const ledger = new Ledger();
+    const asked: string[] = [];
+    const accounts = [
+      ledger.open(() => {
+        asked.push("fails");
+        return Promise.reject(new Error("no table can be written"));
+      }),
+      ledger.open(() => {
+        asked.push("hangs");
+        return new Promise(() => {});
+      }),
+    ];
+    for (const account of accounts) account.addUnsorted(10e6);
+    for (const nowMs of [0, 500, 1_000, 1_500, 2_000]) {
+      ledger.reclaim(nowMs);
+      await turn();
+    }
+    expect(asked).toEqual(["fails", "hangs", "fails"]);
+  });
+});

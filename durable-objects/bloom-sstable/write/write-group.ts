@@ -1,0 +1,58 @@
+/** @module Writes that arrive within a few milliseconds are logged together, so that they wait for the disk only once. */
+import type { Sleep } from "../../../shared/kernel/time.ts";
+import type { GatherTime } from "../../group-commit-window.ts";
+
+/** How many writes are committed together at most. A larger group would save little and wait longer. */
+const GROUP_MAX = 32;
+
+interface Waiting<Item, Answer> {
+  readonly item: Item;
+  readonly resolve: (answer: Answer) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+export class Group<Item, Answer> {
+  readonly #commit: (items: readonly Item[]) => readonly Answer[];
+  readonly #sleep: Sleep;
+  readonly #gatherTime: GatherTime;
+  #waiting: Waiting<Item, Answer>[] = [];
+  /** How many other writes the last group had. */
+  #others = 0;
+
+  /** @param commit returns the reply to each item; it throws if no item was committed */
+  constructor(
+    commit: (items: readonly Item[]) => readonly Answer[],
+    sleep: Sleep,
+    gatherTime: GatherTime,
+  ) {
+    this.#commit = commit;
+    this.#sleep = sleep;
+    this.#gatherTime = gatherTime;
+  }
+
+  add(item: Item): Promise<Answer> {
+    return new Promise((resolve, reject) => {
+      this.#waiting.push({ item, resolve, reject });
+      if (this.#waiting.length === 1) this.#gather().catch(reject);
+      else if (this.#waiting.length >= GROUP_MAX) this.#close();
+    });
+  }
+
+  async #gather(): Promise<void> {
+    const group = this.#waiting;
+    await this.#sleep(this.#gatherTime.msFor(this.#others));
+    if (group === this.#waiting) this.#close();
+  }
+
+  #close(): void {
+    const group = this.#waiting;
+    this.#waiting = [];
+    this.#others = group.length - 1;
+    try {
+      const answers = this.#commit(group.map(({ item }) => item));
+      for (const [place, { resolve }] of group.entries()) resolve(answers[place] as Answer);
+    } catch (error) {
+      for (const { reject } of group) reject(error);
+    }
+  }
+}

@@ -1,0 +1,85 @@
+/**
+ * @module
+ * How a coordinator without stored rows begins: it reads the ring from the nodes, or creates one if no node knows any.
+ *
+ * Each node stores the newest configuration that it has promised. A later configuration has the holders or the members of
+ * that one as its holders, and two of them have promised it. So if two of each answer and know no later one, there is none.
+ */
+import type { Configuration } from "../../shared/protocols/coordinator-ring/configuration.ts";
+import {
+  hasQuorum,
+  parseConfiguration,
+  QUORUM,
+} from "../../shared/protocols/coordinator-ring/configuration.ts";
+import type { Told } from "../../shared/protocols/coordinator-ring/node-interface.ts";
+import type { PartitionRow } from "./round-context.ts";
+
+/** For each node that answered: what it knows of some partitions, in their order. */
+export type Survey = ReadonlyMap<string, readonly (Told | null)[]>;
+
+export type Beginning =
+  /** No node knows a ring. */
+  | { readonly kind: "create" }
+  | { readonly kind: "recover"; readonly rows: readonly PartitionRow[]; readonly epoch: number }
+  /** Too few nodes answer to decide. */
+  | { readonly kind: "waiting"; readonly silent: readonly string[] };
+
+export function beginningOf(
+  survey: Survey,
+  {
+    nodes,
+    partitions,
+  }: { readonly nodes: readonly string[]; readonly partitions: readonly number[] },
+): Beginning {
+  const silent = nodes.filter((node) => !survey.has(node));
+  const told = [...survey.values()].flat().filter((one) => one !== null);
+  if (told.length === 0)
+    return silent.length === 0 ? { kind: "create" } : { kind: "waiting", silent };
+  const rows: PartitionRow[] = [];
+  for (const [at, partition] of partitions.entries()) {
+    const newest = newestOf(survey, at);
+    if (newest === null) return { kind: "waiting", silent };
+    const knows = (node: string) => (survey.get(node)?.[at] ?? null) !== null;
+    const emptied = [...survey.keys()].filter((node) => !knows(node));
+    if (silent.length > 0 && !hasQuorum(newest, knows)) {
+      return { kind: "waiting", silent };
+    }
+    const hasPromised = (node: string) => survey.get(node)?.[at]?.promised === newest.epoch;
+    // If two nodes and the leader have promised it, it may have been published, and can be used.
+    const isFenced =
+      !hasPromised(newest.leader) || newest.holders.filter(hasPromised).length < QUORUM;
+    // Nobody knows whether there are deleted records.
+    rows.push({ ...newRow(partition, newest), isFenced, emptied, sweepsAtMs: [0] });
+  }
+  return { kind: "recover", rows, epoch: Math.max(...told.map(({ promised }) => promised)) };
+}
+
+/** The newest configuration of a partition that any node knows; null if none does. */
+export function newestOf(survey: Survey, at: number): Configuration | null {
+  let newest: Configuration | null = null;
+  for (const told of survey.values()) {
+    const known = told[at] ?? null;
+    if (known === null) continue;
+    const configuration = parseConfiguration(known.text);
+    if (newest === null || configuration.epoch > newest.epoch) newest = configuration;
+  }
+  return newest;
+}
+
+/** The row of a partition whose first configuration has just been published. */
+export function newRow(partition: number, current: Configuration): PartitionRow {
+  const none: readonly string[] = [];
+  return {
+    partition,
+    current,
+    synced: none,
+    syncedAtMs: 0,
+    missed: none,
+    hasMoved: false,
+    isFenced: false,
+    sweepsAtMs: [],
+    emptied: none,
+    pass: null,
+    leftovers: none,
+  };
+}

@@ -1,0 +1,184 @@
+/**
+ * @module
+ * The beginning and the end of a ring. A coordinator without a ring reads it from the nodes, or creates one. When an
+ * operator gives all keys up, the ring ends and a new one is created. The coordinator can stop at any point, because each
+ * step is stored before the next one.
+ */
+import type { Clock } from "../../shared/kernel/time.ts";
+import { assign, evenlyLed, REPLICAS } from "../../shared/protocols/coordinator-ring/assignment.ts";
+import type { RingUpkeep, Told } from "../../shared/protocols/coordinator-ring/node-interface.ts";
+import { PARTITIONS } from "../../shared/protocols/coordinator-ring/partition.ts";
+import { type Beginning, beginningOf, newestOf, newRow, type Survey } from "./bootstrap.ts";
+import { answerOf } from "./node-calls.ts";
+import { establish } from "./prepare-configuration.ts";
+import type { RingRows } from "./ring-rows.ts";
+
+export interface CoordinatorParts {
+  readonly rows: RingRows;
+  readonly nodes: RingUpkeep;
+  /** All nodes in `REDIS_NODES`. A new ring consists of its voters. */
+  readonly configured: readonly { readonly id: string; readonly role: "voter" | "spare" }[];
+  readonly clock: Clock;
+  readonly newId: () => string;
+}
+
+const ALL = Array.from({ length: PARTITIONS }, (_, partition) => partition);
+
+/** True once the ring can serve. */
+export async function begin(parts: CoordinatorParts): Promise<boolean> {
+  const { rows } = parts;
+  const survey = await surveyOf(parts);
+  if (rows.facts.phase === "clearing") await clear(parts, survey);
+  else if (rows.facts.phase === "founding") await createRing(parts);
+  else await recoverOrCreate(parts, survey);
+  return rows.facts.phase === "ready";
+}
+
+async function surveyOf({ nodes, configured }: CoordinatorParts): Promise<Survey> {
+  const survey = new Map<string, readonly (Told | null)[]>();
+  const look = async ({ id }: { readonly id: string }) => {
+    const told = await answerOf(() => nodes.told(id, ALL));
+    if (told !== null) survey.set(id, told);
+  };
+  await Promise.all(configured.map(look));
+  return survey;
+}
+
+async function recoverOrCreate(parts: CoordinatorParts, survey: Survey): Promise<void> {
+  const { rows, configured, clock } = parts;
+  const nodes = configured.map(({ id }) => id);
+  const beginning = beginningOf(survey, { nodes, partitions: ALL });
+  switch (beginning.kind) {
+    case "waiting":
+      return log(parts, "waiting", waitingFor(beginning.silent));
+    case "recover":
+      return recover(parts, beginning);
+    case "create": {
+      const voters = configured.filter(({ role }) => role === "voter").map(({ id }) => id);
+      if (voters.length < REPLICAS) {
+        return log(
+          parts,
+          "waiting",
+          `REDIS_NODES has fewer than ${REPLICAS} nodes with the role voter`,
+        );
+      }
+      // There are fewer epochs than seconds. So none is used twice, even after all storage was lost.
+      const epoch = Math.max(rows.facts.epoch + 1, secondOf(clock()));
+      rows.setFacts({ phase: "founding", epoch, assignment: assign(voters) });
+      return await createRing(parts);
+    }
+  }
+}
+
+function waitingFor(silent: readonly string[]): string {
+  return silent.length > 0
+    ? `these nodes do not answer: ${silent.join(", ")}`
+    : "no node has the data of some keys: restore a node from a backup, or delete all keys with POST /coordinator-ring/bootstrap";
+}
+
+function recover(parts: CoordinatorParts, { rows: known, epoch }: Beginning & { kind: "recover" }) {
+  const { rows, clock } = parts;
+  for (const row of known) rows.savePartition(row);
+  // Some nodes may lead only because another one was down.
+  const assignment = evenlyLed(
+    known.map(({ current: { leader, members } }) => [
+      leader,
+      ...members.filter((node) => node !== leader),
+    ]),
+  );
+  rows.setFacts({ phase: "ready", epoch: Math.max(epoch, secondOf(clock())), assignment });
+  log(parts, "recovered", "read from the nodes");
+}
+
+async function createRing(parts: CoordinatorParts): Promise<void> {
+  const { rows, nodes, newId } = parts;
+  const { epoch, assignment } = rows.facts;
+  const changes = assignment.map((members, partition) => {
+    const next = { epoch, leader: members[0] ?? "", holders: members, members };
+    return { partition, next, newcomers: members };
+  });
+  await establish({ nodes, newId, isFounding: true }, changes);
+  const promised = changes.map((change) => ({ ...change, newcomers: [] }));
+  const { ready, emptied, newestEpoch } = await establish({ nodes, newId }, promised);
+  if (newestEpoch > epoch) return rows.setFacts({ phase: "new" });
+  if (ready.length < PARTITIONS || emptied.length > 0) return;
+  for (const { partition, next } of changes) rows.savePartition(newRow(partition, next));
+  // A request to delete all keys is fulfilled: there are none yet.
+  rows.setFacts({ phase: "ready", isUnwanted: false });
+  log(parts, "founded", `on ${[...new Set(assignment.flat())].sort().join(", ")}`);
+}
+
+/**
+ * Ends the ring as soon as every node has promised to refuse its epochs. Nothing is deleted before, and the ring serves
+ * until then. A node that did not promise would bring its records back.
+ *
+ * @param down nodes that are known not to answer
+ */
+export async function end(parts: CoordinatorParts, down: readonly string[]): Promise<void> {
+  const { rows, nodes, configured } = parts;
+  const { phase } = rows.facts;
+  const away = configured.map(({ id }) => id).filter((node) => down.includes(node));
+  if (away.length > 0) return waitFor(parts, away);
+  const survey = await surveyOf(parts);
+  const silent = silentIn(parts, survey);
+  if (silent.length > 0) return waitFor(parts, silent);
+  const promised = [...survey.values()].flat().map((told) => told?.promised ?? 0);
+  const epoch = Math.max(rows.facts.epoch, ...promised) + 1;
+  rows.setFacts({ epoch });
+  // If a node does not promise, the ring continues with a higher epoch.
+  for (const row of rows.partitions) rows.savePartition({ ...row, isFenced: true });
+  const promise = async ([node, told]: [string, readonly (Told | null)[]]) => {
+    const partitions = told.flatMap((known, partition) => {
+      const newest = known === null ? null : newestOf(survey, partition);
+      return newest === null ? [] : [{ partition, configuration: { ...newest, epoch } }];
+    });
+    const replies = partitions.length === 0 ? [] : await nodes.promise(node, { partitions });
+    return replies.every(({ kind }) => kind === "promised");
+  };
+  const replies = await Promise.all([...survey].map((one) => answerOf(() => promise(one))));
+  // Meanwhile a round may have changed the ring, with a higher epoch.
+  const isSame = rows.facts.phase === phase && rows.facts.epoch === epoch;
+  if (isSame && replies.every((hasPromisedAll) => hasPromisedAll === true)) {
+    rows.setFacts({ phase: "clearing", isUnwanted: false });
+  }
+}
+
+const silentIn = ({ configured }: CoordinatorParts, survey: Survey) =>
+  configured.map(({ id }) => id).filter((node) => !survey.has(node));
+
+function waitFor({ rows }: CoordinatorParts, silent: readonly string[]): void {
+  const operation = rows.operations.last();
+  if (operation?.state !== "running") return;
+  const detail = `These nodes do not answer: ${silent.join(", ")}. Start them, or remove them from REDIS_NODES.`;
+  if (operation.detail !== detail) rows.operations.save({ ...operation, detail });
+}
+
+/** Deletes the data of a ring that has ended. The next ring begins when all nodes are empty. */
+async function clear(parts: CoordinatorParts, survey: Survey): Promise<void> {
+  const { rows, nodes } = parts;
+  if (rows.partitions.length > 0) rows.clearPartitions();
+  const silent = silentIn(parts, survey);
+  if (silent.length > 0) waitFor(parts, silent);
+  const isEmpty = async ([node, told]: [string, readonly (Told | null)[]]) => {
+    let isClear = true;
+    for (const [partition, known] of told.entries()) {
+      if (known === null) continue;
+      const epoch = Math.max(known.promised, rows.facts.epoch);
+      const reply = await answerOf(() => nodes.forget(node, { partition, epoch }));
+      if (reply !== "forgotten") isClear = false;
+    }
+    return isClear;
+  };
+  const emptied = await Promise.all([...survey].map(isEmpty));
+  const isClear = silent.length === 0 && emptied.every((is) => is);
+  if (isClear) rows.setFacts({ phase: "new" });
+}
+
+/** Writes no event that is the same as the last one. */
+function log({ rows, clock }: CoordinatorParts, kind: string, detail: string): void {
+  const last = rows.lastEvent();
+  if (last?.kind === kind && last.detail === detail) return;
+  rows.log({ at: clock(), kind, node: null, partition: null, detail });
+}
+
+const secondOf = (nowMs: number) => Math.floor(nowMs / 1_000);

@@ -1,0 +1,122 @@
+import { describe, it } from "vitest";
+import { modelPort } from "../../shared/protocols/coordinator-ring/test/model-port.ts";
+import { NodeModel } from "../../shared/protocols/coordinator-ring/test/node-model.ts";
+import { newRow } from "./bootstrap.ts";
+import { runRound } from "./maintenance-round.ts";
+import { nextStep } from "./partition-plan.ts";
+import type { Ledger, PartitionRow, RoundParts } from "./round-context.ts";
+import { ledgerOf } from "./test/memory-rows.ts";
+
+const NODES = ["a", "b", "c"];
+const PARTITIONS = 4;
+const KEYS = 250;
+const LOOKS_PER_ROUND = 4;
+
+const clock = () => 1_000_000;
+
+/** Four partitions on a, b and c. The node d once had them, still stores their records, and is to have them again. */
+class RingLeftByD {
+  readonly rows: PartitionRow[];
+  isDAlive = true;
+  readonly #models = new Map([...NODES, "d"].map((node) => [node, new NodeModel(clock)]));
+  readonly #ledger: Ledger;
+
+  constructor() {
+    const current = { epoch: 1, leader: "a", holders: NODES, members: NODES };
+    this.rows = Array.from({ length: PARTITIONS }, (_, partition) => {
+      for (const model of this.#models.values()) {
+        model.partitions.set(partition, { promised: 1, text: "", counter: 0, complete: 1 });
+      }
+      const records = Array.from({ length: KEYS }, (_, at) => ({
+        key: { tenant: "t", key: `${partition}-${at}` },
+        record: { ballot: { epoch: 1, counter: at + 1 }, value: null, ops: "", atMs: 0 },
+      }));
+      this.#models.get("d")?.accept({ partition, epoch: 1, expiresAtMs: clock(), records });
+      return { ...newRow(partition, current), synced: NODES, syncedAtMs: 1, leftovers: ["d"] };
+    });
+    this.#ledger = ledgerOf(this.rows);
+  }
+
+  /** Old records on d. */
+  left(): number {
+    return [...(this.#models.get("d")?.records.values() ?? [])].reduce(
+      (sum, { size }) => sum + size,
+      0,
+    );
+  }
+
+  promised(): readonly (number | undefined)[] {
+    return this.rows.map(
+      ({ partition }) => this.#models.get("a")?.partitions.get(partition)?.promised,
+    );
+  }
+
+  /** Runs a short round. Returns how many calls to nodes it made. */
+  async round(): Promise<number> {
+    let [questions, looks] = [0, LOOKS_PER_ROUND];
+    const parts: RoundParts = {
+      nodes: modelPort(async (node, happen) => {
+        questions += 1;
+        return happen(this.#models.get(node) as NodeModel);
+      }),
+      ledger: this.#ledger,
+      clock,
+      newId: () => "id",
+      collectAfterMs: 21_000,
+      pageKeys: 200,
+      deletedReportMs: 300_000,
+      sweeps: new Map(),
+      syncedOf: (row) => row.synced,
+      isAlive: (node) => node !== "d" || this.isDAlive,
+      hasTime: () => looks-- > 0,
+      wishFor: () => ({ leader: "a", members: ["a", "b", "d"] }),
+    };
+    await runRound(parts);
+    return questions;
+  }
+}
+
+describe("a node that rejoins a partition", () => {
+  it("is emptied step by step while the other nodes keep working", async ({ expect }) => {
+    const ring = new RingLeftByD();
+    while (ring.left() > 0) {
+      expect(ring.promised()).toEqual([1, 1, 1, 1]);
+      const before = ring.left();
+      expect(await ring.round()).toBeLessThanOrEqual(LOOKS_PER_ROUND);
+      expect(ring.left()).toBeLessThan(before);
+    }
+    for (let round = 0; round < 10; round += 1) await ring.round();
+    expect(ring.rows.map(({ current }) => current.members)).toEqual(
+      Array(PARTITIONS).fill(["a", "b", "d"]),
+    );
+  });
+
+  it("is not waited for when it fails", async ({ expect }) => {
+    const ring = new RingLeftByD();
+    ring.isDAlive = false;
+    await ring.round();
+    expect(ring.rows.map(({ current }) => current.epoch)).toEqual([2, 2, 2, 2]);
+  });
+
+  it("does not delay the repair of a partition that does not work", async ({ expect }) => {
+    const ring = new RingLeftByD();
+    ring.rows[2] = { ...(ring.rows[2] as PartitionRow), isFenced: true };
+    const before = ring.left();
+    await ring.round();
+    expect(ring.rows.map(({ current }) => current.epoch)).toEqual([1, 1, 2, 1]);
+    expect(ring.left()).toBe(before);
+  });
+});
+
+describe("a node that has lost its data and is down", () => {
+  it("has no vote in the next configuration", ({ expect }) => {
+    const current = { epoch: 1, leader: "a", holders: NODES, members: NODES };
+    const health = {
+      isAlive: (node: string) => node !== "c",
+      isEmptied: (node: string) => node === "c",
+    };
+    const wish = { leader: "a", members: NODES };
+    const step = nextStep({ ...newRow(0, current), isFenced: true }, wish, health);
+    expect(step).toMatchObject({ next: { holders: ["a", "b"], members: NODES } });
+  });
+});

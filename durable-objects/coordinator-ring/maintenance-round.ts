@@ -1,0 +1,151 @@
+/**
+ * @module
+ * One round of the coordinator: does the next step of each partition, as far as there is time.
+ *
+ * Rows are read again after every call to a node, because they may have changed meanwhile. They are stored before the
+ * next call, so a restarted coordinator continues from them.
+ */
+import { nodesOf } from "../../shared/protocols/coordinator-ring/configuration.ts";
+import { answerOf } from "./node-calls.ts";
+import { type Health, nextStep, type Reason, type Step, URGENT } from "./partition-plan.ts";
+import { type Change, establish } from "./prepare-configuration.ts";
+import type { PartitionRow, Published, RoundParts } from "./round-context.ts";
+import { copyRound } from "./sync-partitions.ts";
+import { sweepAtMs, sweepRound } from "./tombstone-sweep.ts";
+
+/** Returns whether the next round should follow at once. */
+export async function runRound(parts: RoundParts): Promise<boolean> {
+  const hasChanged = await configure(parts);
+  if (!parts.hasTime()) return true;
+  const found = parts.ledger.rows().map((row) => ({ row, step: stepOf(parts, row) }));
+  const passes = found.flatMap(({ row, step }) =>
+    step.kind === "copy" ? [{ row, others: step.others }] : [],
+  );
+  if (passes.length > 0) return (await copyRound(parts, passes)) || hasChanged;
+  const crowded = found.filter(
+    ({ row, step }) =>
+      (step.kind === "settled" && row.leftovers.some(parts.isAlive)) || takesBack(parts, row, step),
+  );
+  for (const { row } of crowded) {
+    if (parts.hasTime()) await clean(parts, row);
+  }
+  if (hasChanged || crowded.length > 0) return true;
+  const settled = found.flatMap(({ row, step }) => (step.kind === "settled" ? [row] : []));
+  return await sweepRound(parts, settled);
+}
+
+/** What is left to do after a round: the next checks of keys, and whether a partition needs anything else. */
+export function leftAfter(parts: RoundParts): {
+  readonly sweepsAtMs: readonly number[];
+  readonly isStuck: boolean;
+} {
+  const found = parts.ledger.rows().map((row) => ({ row, step: stepOf(parts, row) }));
+  return {
+    sweepsAtMs: found.flatMap(({ row, step }) =>
+      step.kind === "settled" ? (sweepAtMs(parts, row) ?? []) : [],
+    ),
+    isStuck: found.some(
+      ({ row, step }) =>
+        step.kind === "copy" || step.kind === "configure" || row.leftovers.some(parts.isAlive),
+    ),
+  };
+}
+
+function stepOf({ wishFor, isAlive, syncedOf }: RoundParts, row: PartitionRow) {
+  const health: Health = { isAlive, isEmptied: (node) => row.emptied.includes(node) };
+  return nextStep({ ...row, synced: syncedOf(row) }, wishFor(row), health);
+}
+
+/**
+ * Whether a node is to store a partition again of which it still has old records. They are removed first: after the other
+ * nodes have promised the next epoch, the partition does not work until it is published.
+ */
+function takesBack({ isAlive }: RoundParts, { leftovers }: PartitionRow, step: Step): boolean {
+  if (step.kind !== "configure" || step.why !== "move") return false;
+  return step.next.members.some((node) => leftovers.includes(node) && isAlive(node));
+}
+
+/** Gives all partitions that need a new configuration one, with the same epoch. */
+async function configure(parts: RoundParts): Promise<boolean> {
+  const { ledger } = parts;
+  const steps = ledger.rows().map((row) => ({ row, step: stepOf(parts, row) }));
+  // Improvements wait until everything is copied and cleaned. Then they happen to many partitions at once.
+  const isBusy = steps.some(({ row, step }) => step.kind === "copy" || takesBack(parts, row, step));
+  const planned = steps.flatMap(({ row, step }) =>
+    step.kind === "configure" && (URGENT.has(step.why) || !isBusy) ? [{ row, step }] : [],
+  );
+  if (planned.length === 0) return false;
+  const epoch = ledger.nextEpoch();
+  const changes = planned.map(({ row, step }): Change & { readonly why: Reason } => {
+    ledger.save({ ...row, isFenced: true, pass: null });
+    const { leader, holders, members } = step.next;
+    const next = { epoch, leader, holders, members };
+    const known = nodesOf(row.current).filter((node) => !row.emptied.includes(node));
+    const isNew = (node: string) => !known.includes(node) && parts.isAlive(node);
+    // A node without data may get it back from a backup, so it is not emptied before an operator has decided.
+    const newcomers = step.why === "lost" ? [] : nodesOf(next).filter(isNew);
+    return { partition: row.partition, next, newcomers, why: step.why };
+  });
+  const { ready, emptied, newestEpoch } = await establish(parts, changes);
+  if (ledger.isForeign(newestEpoch)) return true;
+  for (const { partition, node } of emptied) {
+    const row = ledger.row(partition);
+    if (!row.emptied.includes(node)) ledger.save({ ...row, emptied: [...row.emptied, node] });
+  }
+  const published: Published[] = [];
+  for (const { partition, next, newcomers, why } of changes) {
+    const row = ledger.row(partition);
+    // A closed partition needs no promises, because no quorum can acknowledge anything in it.
+    const isReady = why === "lost" || ready.includes(partition);
+    if (!isReady || row.current.epoch >= epoch) continue;
+    const stillEmpty = row.emptied.filter((node) => !newcomers.includes(node));
+    const had = [...row.leftovers, ...nodesOf(row.current)];
+    ledger.save({
+      ...row,
+      current: next,
+      synced: [],
+      hasMoved: false,
+      isFenced: false,
+      emptied: stillEmpty,
+      pass: null,
+      leftovers: [...new Set(had)].filter((node) => !nodesOf(next).includes(node)),
+    });
+    published.push({ partition, next, why });
+  }
+  ledger.published(published);
+  return published.length > 0;
+}
+
+/** Deletes the data of the partition on its former nodes. */
+async function clean({ ledger, nodes, isAlive }: RoundParts, row: PartitionRow): Promise<void> {
+  const { partition, current } = row;
+  for (const node of row.leftovers.filter(isAlive)) {
+    const reply = await answerOf(() => nodes.forget(node, { partition, epoch: current.epoch }));
+    if (reply === null) continue;
+    const now = ledger.row(partition);
+    if (reply === "more" || now.current.epoch !== current.epoch) return;
+    ledger.save({ ...now, leftovers: now.leftovers.filter((one) => one !== node) });
+  }
+}
+
+/** Notes which partitions a node has lost, and where it has promised an epoch that was never published. */
+export async function inspect(
+  { ledger, nodes }: Pick<RoundParts, "ledger" | "nodes">,
+  node: string,
+): Promise<void> {
+  const rows = ledger.rows().filter(({ current }) => nodesOf(current).includes(node));
+  const told = await nodes.told(
+    node,
+    rows.map(({ partition }) => partition),
+  );
+  const newestEpoch = told.reduce((newest, known) => Math.max(newest, known?.promised ?? 0), 0);
+  if (ledger.isForeign(newestEpoch)) return;
+  for (const [at, { partition, current }] of rows.entries()) {
+    const row = ledger.row(partition);
+    if (row.current.epoch !== current.epoch || row.isFenced) continue;
+    const known = told[at] ?? null;
+    if (known === null) {
+      if (!row.emptied.includes(node)) ledger.save({ ...row, emptied: [...row.emptied, node] });
+    } else if (known.promised > current.epoch) ledger.save({ ...row, isFenced: true });
+  }
+}

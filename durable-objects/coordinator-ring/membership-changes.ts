@@ -1,0 +1,122 @@
+/**
+ * @module
+ * Whether an operator may add or remove a node just now, and how far that is.
+ */
+import { type Assignment, REPLICAS } from "../../shared/protocols/coordinator-ring/assignment.ts";
+import { isStable } from "../../shared/protocols/coordinator-ring/configuration.ts";
+import type { PartitionRow } from "./round-context.ts";
+
+export interface Operation {
+  readonly id: string;
+  readonly kind: "join" | "leave" | "bootstrap";
+  /** Null for the whole ring. */
+  readonly node: string | null;
+  readonly state: "running" | "done" | "failed";
+  /** Partitions that are done. `total` counts all that change. */
+  readonly moved: number;
+  readonly total: number;
+  readonly detail: string;
+}
+
+export type RefusalCode =
+  | "operation_running"
+  | "already_member"
+  | "unknown_node"
+  | "would_lose_quorum"
+  | "not_started";
+
+export interface Refused {
+  readonly kind: "refused";
+  readonly code: RefusalCode;
+  readonly detail: string;
+}
+
+export type Begun = Refused | { readonly kind: "begun"; readonly operation: string };
+
+export interface RingMembers {
+  /** False until the ring exists, and after a lost storage until it is read from the nodes. */
+  readonly isReady: boolean;
+  readonly running: Operation | null;
+  /** All nodes in `REDIS_NODES`. */
+  readonly configured: readonly string[];
+  readonly members: readonly string[];
+  readonly down: readonly string[];
+}
+
+export function refuseJoin(node: string, ring: RingMembers): Refused | null {
+  const { isReady, configured, members, down } = ring;
+  if (!configured.includes(node)) {
+    const detail = `REDIS_NODES has no node "${node}". Its nodes are ${configured.join(", ")}.`;
+    return refused("unknown_node", detail);
+  }
+  if (!isReady) return refuseWhileRunning(ring, null) ?? notStarted();
+  if (members.includes(node)) return refused("already_member", `${node} is already in the ring.`);
+  if (down.includes(node)) {
+    const detail = `${node} does not answer, so no data can be copied to it. Start it first.`;
+    return refused("would_lose_quorum", detail);
+  }
+  return refuseWhileRunning(ring, { kind: "leave", node });
+}
+
+export function refuseLeave(node: string, ring: RingMembers): Refused | null {
+  const { isReady, members, down } = ring;
+  if (!isReady) return refuseWhileRunning(ring, null) ?? notStarted();
+  if (!members.includes(node)) {
+    const detail = `The ring has no node "${node}". Its nodes are ${members.join(", ")}.`;
+    return refused("unknown_node", detail);
+  }
+  const left = members.filter((one) => one !== node);
+  if (left.length < REPLICAS) {
+    const detail = `The ring needs ${REPLICAS} nodes, and only ${left.length} would be left. Add another node first: POST /coordinator-ring/nodes.`;
+    return refused("would_lose_quorum", detail);
+  }
+  const silent = left.filter((one) => down.includes(one));
+  if (silent.length > 0) {
+    const detail = `These nodes do not answer: ${silent.join(", ")}. Without ${node}, some keys would have a single working copy. Start them first, or remove them instead.`;
+    return refused("would_lose_quorum", detail);
+  }
+  return refuseWhileRunning(ring, { kind: "join", node });
+}
+
+/** @param opposite is cancelled instead if it is running: it may wait for a node that never returns */
+function refuseWhileRunning(
+  { running }: RingMembers,
+  opposite: Pick<Operation, "kind" | "node"> | null,
+): Refused | null {
+  if (running === null) return null;
+  if (running.kind === opposite?.kind && running.node === opposite.node) return null;
+  const what = running.node === null ? running.kind : `${running.kind} of ${running.node}`;
+  const detail = `The ${what} is still running. See GET /coordinator-ring/operations/${running.id}.`;
+  return refused("operation_running", detail);
+}
+
+/** These nodes may have data that no other node has. */
+export function refuseRecovery(silent: readonly string[]): Refused {
+  const detail = `These nodes do not answer: ${silent.join(", ")}. Start them, give them an empty database, or remove them from REDIS_NODES.`;
+  return refused("would_lose_quorum", detail);
+}
+
+/** The running operation with its progress. */
+export function progressOf(
+  operation: Operation,
+  partitions: readonly PartitionRow[],
+  assignment: Assignment,
+): Operation {
+  const isDone = ({ partition, current }: PartitionRow) => {
+    const wanted = assignment[partition] ?? [];
+    return isStable(current) && current.members.every((node) => wanted.includes(node));
+  };
+  const left = partitions.filter((row) => !isDone(row)).length;
+  if (left === 0) return { ...operation, moved: operation.total, state: "done", detail: "Done." };
+  const moved = Math.max(0, operation.total - left);
+  if (moved === operation.moved) return operation;
+  return { ...operation, moved, detail: `Partitions still to copy: ${left}.` };
+}
+
+export function notStarted(): Refused {
+  return refused("not_started", "The ring is being created. Try again in a moment.");
+}
+
+function refused(code: RefusalCode, detail: string): Refused {
+  return { kind: "refused", code, detail };
+}

@@ -1,0 +1,111 @@
+/**
+ * @module
+ * Asks the nodes whether they work and still have their data, and stores what it learns.
+ */
+import { nodesOf, QUORUM } from "../../shared/protocols/coordinator-ring/configuration.ts";
+import { afterProbe, nodeTimeoutMs } from "./failure-detector.ts";
+import type { CoordinatorParts } from "./lifecycle.ts";
+import { inspect } from "./maintenance-round.ts";
+import { faultOf } from "./node-calls.ts";
+import { ledgerOf } from "./save-round.ts";
+
+/** Each round asks the nodes, if they were not asked for so long. */
+export const PROBE_EVERY_MS = 1_000;
+
+export class NodeWatch {
+  readonly #parts: Pick<CoordinatorParts, "rows" | "nodes" | "clock">;
+  #probedAtMs = 0;
+  #probing: Promise<boolean> | null = null;
+
+  constructor(parts: Pick<CoordinatorParts, "rows" | "nodes" | "clock">) {
+    this.#parts = parts;
+  }
+
+  members(): readonly string[] {
+    return [...new Set(this.#parts.rows.facts.assignment.flat())].sort();
+  }
+
+  /** Members, and other nodes of a partition. */
+  serving(): readonly string[] {
+    const others = this.#parts.rows.partitions.flatMap(({ current }) => nodesOf(current));
+    return [...new Set([...this.members(), ...others])];
+  }
+
+  down(): readonly string[] {
+    return this.#watched().filter((node) => this.#parts.rows.node(node).state === "down");
+  }
+
+  /** Also nodes that have left, while they still store data of a partition. Nobody waits for them if they are down. */
+  #watched(): readonly string[] {
+    const former = this.#parts.rows.partitions.flatMap(({ leftovers }) => leftovers);
+    return [...new Set([...this.serving(), ...former])];
+  }
+
+  isInDoubt(): boolean {
+    return this.#watched().some((node) => this.#parts.rows.node(node).contrary > 0);
+  }
+
+  /** The timeout of one call to a node. */
+  timeoutMs(): number {
+    const { rows } = this.#parts;
+    const alive = this.members().map((node) => rows.node(node));
+    return nodeTimeoutMs(
+      alive.flatMap(({ state, probeMs }) => (state === "alive" ? (probeMs ?? []) : [])),
+    );
+  }
+
+  /** The next `probe` asks the nodes, even if they have just answered. */
+  distrust(): void {
+    this.#probedAtMs = 0;
+  }
+
+  /** Asks the nodes unless they have just answered. Returns whether one of them must be asked again soon. */
+  async probe(freshMs = PROBE_EVERY_MS): Promise<boolean> {
+    const isFresh = this.#parts.clock() - this.#probedAtMs < freshMs;
+    if (this.#probing === null && isFresh && !this.isInDoubt()) return false;
+    // Two failures at the same moment must not count as two in a row.
+    this.#probing ??= this.#probe().finally(() => {
+      this.#probing = null;
+    });
+    return await this.#probing;
+  }
+
+  async #probe(): Promise<boolean> {
+    const { rows, clock } = this.#parts;
+    const startedAtMs = clock();
+    this.#probedAtMs = startedAtMs;
+    const timeoutMs = this.timeoutMs();
+    const rounds = await Promise.all(
+      this.#watched().map(async (node) => {
+        const fault = await faultOf(() => this.#identify(node));
+        return { node, fault, isAnswered: fault === null, endedAtMs: clock() };
+      }),
+    );
+    const members = this.members();
+    const expected = rounds.filter(
+      ({ node }) => members.includes(node) && rows.node(node).state !== "down",
+    );
+    const answered = expected.filter(({ isAnswered }) => isAnswered).length;
+    const didMostAnswer = answered >= QUORUM && 2 * answered >= expected.length;
+    for (const { node, fault, ...round } of rounds) {
+      const before = rows.node(node);
+      const probe = { ...round, startedAtMs, timeoutMs, didMostAnswer };
+      const after = { ...before, ...afterProbe(before, probe) };
+      rows.saveNode(node, after);
+      if (after.state === before.state) continue;
+      const detail = `was ${before.state}${fault === null ? "" : ` (${fault})`}`;
+      rows.log({ at: round.endedAtMs, kind: after.state, node, partition: null, detail });
+    }
+    return this.isInDoubt() && didMostAnswer;
+  }
+
+  /** Reads the node's identity. If it has changed, the node may have lost its data. */
+  async #identify(node: string): Promise<void> {
+    const { rows, nodes, clock } = this.#parts;
+    const identity = await nodes.identity(node);
+    const text = identity === null ? "none" : `${identity.nonce} ${identity.createdAt}`;
+    if (rows.node(node).identity === text) return;
+    await inspect({ ledger: ledgerOf(rows, clock), nodes }, node);
+    rows.saveNode(node, { ...rows.node(node), identity: text });
+  }
+}

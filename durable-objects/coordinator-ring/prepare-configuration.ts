@@ -1,0 +1,138 @@
+/**
+ * @module
+ * Prepares configurations on the nodes before they are published.
+ *
+ * New nodes of a partition are emptied and admitted. All others promise the new epoch. When two holders have promised, and
+ * the new leader is one of them, no write can be acknowledged under an older epoch any more. Every step may be repeated.
+ */
+import { UpstreamError } from "../../shared/kernel/errors.ts";
+import {
+  type Configuration,
+  nodesOf,
+  QUORUM,
+} from "../../shared/protocols/coordinator-ring/configuration.ts";
+import type {
+  Configured,
+  PartitionReply,
+  RingUpkeep,
+} from "../../shared/protocols/coordinator-ring/node-interface.ts";
+
+export interface Change {
+  readonly partition: number;
+  readonly next: Configuration;
+  /** Nodes that must start empty: they are new in the partition, or have lost its data. */
+  readonly newcomers: readonly string[];
+}
+
+export interface Established {
+  /** Partitions whose configuration may be published. */
+  readonly ready: readonly number[];
+  /** Nodes that turned out to have lost the data of a partition. */
+  readonly emptied: readonly { readonly partition: number; readonly node: string }[];
+  /** The highest epoch that a node has promised. If it is higher than that of the changes, they need a new one. */
+  readonly newestEpoch: number;
+}
+
+export interface EstablishParts {
+  readonly nodes: RingUpkeep;
+  /** Nodes that already know a partition keep its data: another coordinator may have created the ring just now. */
+  readonly isFounding?: boolean;
+  readonly newId: () => string;
+}
+
+/** The node refuses an admission that arrives later. */
+const ADMISSION_MS = 2_000;
+/** Calls that empty one partition of a node. The next attempt continues. */
+const FORGET_CALLS_MAX = 100;
+
+export async function establish(
+  parts: EstablishParts,
+  changes: readonly Change[],
+): Promise<Established> {
+  const names = new Set(changes.flatMap(({ next }) => nodesOf(next)));
+  const replies = new Map<string, ReadonlyMap<number, PartitionReply["kind"] | "admitted">>();
+  let newestEpoch = 0;
+  await Promise.all(
+    [...names].map(async (node) => {
+      const isNew = (change: Change) => change.newcomers.includes(node);
+      const own = changes.filter(({ next }) => nodesOf(next).includes(node));
+      try {
+        const admitted = await admit(parts, node, own.filter(isNew));
+        const promises = await promise(
+          parts,
+          node,
+          own.filter((change) => !isNew(change)),
+        );
+        for (const { reply } of promises) {
+          if (reply?.kind === "stale") newestEpoch = Math.max(newestEpoch, reply.epoch);
+        }
+        const promised = promises.map(({ partition, reply }) => [partition, reply.kind] as const);
+        replies.set(node, new Map([...admitted, ...promised]));
+      } catch (error) {
+        if (!(error instanceof UpstreamError)) throw error;
+      }
+    }),
+  );
+  const saysOf = (node: string, partition: number) => replies.get(node)?.get(partition);
+  const isReady = ({ partition, next, newcomers }: Change) => {
+    const promised = next.holders.filter((node) => saysOf(node, partition) === "promised");
+    const admitted = newcomers.every((node) => saysOf(node, partition) === "admitted");
+    return promised.length >= QUORUM && promised.includes(next.leader) && admitted;
+  };
+  return {
+    newestEpoch,
+    ready: changes.filter(isReady).map(({ partition }) => partition),
+    emptied: [...replies].flatMap(([node, says]) =>
+      [...says].filter(([, kind]) => kind === "absent").map(([partition]) => ({ partition, node })),
+    ),
+  };
+}
+
+async function promise({ nodes }: EstablishParts, node: string, changes: readonly Change[]) {
+  if (changes.length === 0) return [];
+  const replies = await nodes.promise(node, { partitions: changes.map(configuredBy) });
+  return changes.flatMap(({ partition }, at) => {
+    const reply = replies[at];
+    return reply === undefined ? [] : [{ partition, reply }];
+  });
+}
+
+async function admit(
+  { nodes, newId, isFounding = false }: EstablishParts,
+  node: string,
+  changes: readonly Change[],
+): Promise<readonly (readonly [number, "admitted"])[]> {
+  if (changes.length === 0) return [];
+  const told = await nodes.told(
+    node,
+    changes.map(({ partition }) => partition),
+  );
+  const cleared: Change[] = [];
+  for (const [at, change] of changes.entries()) {
+    const isClear = told[at] === null || (!isFounding && (await isForgotten(nodes, node, change)));
+    if (isClear) cleared.push(change);
+  }
+  if (cleared.length === 0) return [];
+  const { identity, nowMs } = await nodes.identify(node, newId());
+  const expiresAtMs = nowMs + ADMISSION_MS;
+  const partitions = cleared.map(configuredBy);
+  const reply = await nodes.admit(node, { partitions, identity, expiresAtMs });
+  return reply === "admitted" ? cleared.map(({ partition }) => [partition, "admitted"]) : [];
+}
+
+async function isForgotten(
+  nodes: RingUpkeep,
+  node: string,
+  { partition, next }: Change,
+): Promise<boolean> {
+  for (let call = 0; call < FORGET_CALLS_MAX; call += 1) {
+    const reply = await nodes.forget(node, { partition, epoch: next.epoch - 1 });
+    if (reply !== "more") return reply === "forgotten";
+  }
+  return false;
+}
+
+const configuredBy = ({ partition, next }: Change): Configured => ({
+  partition,
+  configuration: next,
+});

@@ -1,0 +1,74 @@
+/**
+ * @module
+ * What a round of the coordinator works with: the row of each partition, the ledger that stores the rows, and the nodes.
+ */
+import type { Configuration } from "../../shared/protocols/coordinator-ring/configuration.ts";
+import type { RingUpkeep } from "../../shared/protocols/coordinator-ring/node-interface.ts";
+import type { PartitionState, Reason, Wish } from "./partition-plan.ts";
+import type { CopyParts } from "./sync-page.ts";
+
+export interface PartitionRow extends PartitionState {
+  readonly partition: number;
+  /** Nodes that have lost their data of this partition, and have not been admitted again. */
+  readonly emptied: readonly string[];
+  /** How far the current copying is. */
+  readonly pass: Pass | null;
+  /** When `synced` was last complete, by the coordinator's clock. */
+  readonly syncedAtMs: number;
+  /** When its keys are to be checked, because nodes keep records of deleted ones (`tombstone-sweep.ts`). The earliest is first. */
+  readonly sweepsAtMs: readonly number[];
+  /** Nodes that have missed a write since the copying began. */
+  readonly missed: readonly string[];
+  /** Former nodes of the partition that may still store its records. */
+  readonly leftovers: readonly string[];
+}
+
+interface Pass {
+  /** The last key that is done. Empty before the first page. */
+  readonly after: string;
+  readonly others: readonly string[];
+}
+
+/** How far the check of a partition is. Kept in memory: after a restart it begins again. */
+export interface Sweep {
+  readonly epoch: number;
+  readonly begunAtMs: number;
+  readonly after: string;
+  /** When the next deleted record can be removed; null if there is none. */
+  readonly leftAtMs: number | null;
+}
+
+/** The stored state. A change is durable before any later message leaves the object. */
+export interface Ledger {
+  rows(): readonly PartitionRow[];
+  row(partition: number): PartitionRow;
+  save(row: PartitionRow): void;
+  /** An epoch that was never used before. */
+  nextEpoch(): number;
+  /** Whether nodes know an epoch that this coordinator has not used. Then its rows are outdated and must not be used. */
+  isForeign(epoch: number): boolean;
+  published(changes: readonly Published[]): void;
+}
+
+export interface Published {
+  readonly partition: number;
+  readonly next: Configuration;
+  readonly why: Reason;
+}
+
+export interface RoundParts extends CopyParts {
+  readonly nodes: RingUpkeep;
+  readonly ledger: Ledger;
+  readonly newId: () => string;
+  readonly wishFor: (row: PartitionRow) => Wish;
+  readonly isAlive: (node: string) => boolean;
+  /** The nodes of `synced` that have not been down since. */
+  readonly syncedOf: (row: PartitionRow) => readonly string[];
+  readonly pageKeys: number;
+  /** Workers report deleted records of a partition at most so often. */
+  readonly deletedReportMs: number;
+  /** By partition. */
+  readonly sweeps: Map<number, Sweep>;
+  /** Whether the round may copy more. */
+  readonly hasTime: () => boolean;
+}

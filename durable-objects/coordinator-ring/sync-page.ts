@@ -1,0 +1,294 @@
+/**
+ * @module
+ * Brings the nodes of a partition to the same state, one page of keys at a time.
+ *
+ * A record that a quorum has was acknowledged, and is copied to the nodes that lack it. Any other record from before this
+ * epoch first gets a ballot of this epoch on the leader, and is copied from there. After the last page the leader knows
+ * all acknowledged writes, and the others have the same data.
+ *
+ * Requires that the others have promised the epoch, so that their older records no longer change. A page may be repeated,
+ * and may be left unfinished.
+ */
+import type { Expired } from "../../shared/kernel/attempts.ts";
+import { UpstreamError } from "../../shared/kernel/errors.ts";
+import {
+  type Ballot,
+  compareBallots,
+  NEVER,
+} from "../../shared/protocols/coordinator-ring/ballot.ts";
+import {
+  type Configuration,
+  hasQuorum,
+} from "../../shared/protocols/coordinator-ring/configuration.ts";
+import { waitMs } from "../../shared/protocols/coordinator-ring/expiry.ts";
+import type {
+  Keyed,
+  Listed,
+  RecordsAsk,
+  Refusal,
+  RingKey,
+  RingUpkeep,
+} from "../../shared/protocols/coordinator-ring/node-interface.ts";
+import { indexMember } from "../../shared/protocols/coordinator-ring/partition.ts";
+import { onNodeClock } from "../../shared/protocols/coordinator-ring/protocol-context.ts";
+
+export interface CopyParts {
+  readonly nodes: RingUpkeep;
+  readonly clock: () => number;
+  /** Deleted records that are older are removed when all nodes know that they are deleted. */
+  readonly collectAfterMs: number;
+}
+
+export interface Page {
+  readonly partition: number;
+  readonly configuration: Configuration;
+  /** The nodes to bring up to date. With the leader they are a quorum. */
+  readonly others: readonly string[];
+  /** Nodes that need not be read, because their digests say that they have the same as the leader, or nothing. */
+  readonly known: { readonly like: readonly string[]; readonly empty: readonly string[] };
+  readonly after: string;
+  readonly limit: number;
+}
+
+export interface Copied {
+  /** Where the next page starts. Null after the last one. */
+  readonly after: string | null;
+  /** When the first record of the page can be removed that is deleted or expires. Null if none is left. */
+  readonly leftAtMs: number | null;
+}
+
+/**
+ * A node refuses a copy that arrives later after it was read, because the record may have been deleted and removed
+ * meanwhile. Less than the longest deadline, and enough for the slowest nodes.
+ */
+const WRITE_MS = 8_000;
+/** Records with their values in one call. */
+const RECORDS_MAX = 10;
+
+/** @throws UpstreamError if a node does not answer or refuses. The page must be repeated then. */
+export async function copyPage(given: CopyParts, page: Page): Promise<Copied> {
+  const parts = { ...given, nodes: onTheirClocks(given) };
+  const { partition, configuration, others, known, after, limit } = page;
+  const { leader, epoch } = configuration;
+  const names = [leader, ...others];
+  const list = async (node: string) =>
+    accepted(await parts.nodes.list(node, { partition, epoch, after, limit })).entries;
+  const own = list(leader);
+  const listOf = (node: string) => {
+    if (node === leader || known.like.includes(node)) return own;
+    return known.empty.includes(node) ? [] : list(node);
+  };
+  const lists = await Promise.all(names.map(listOf));
+  const { keys, next } = merged(lists, limit);
+  const found = rowsOf(keys, names, lists);
+  const isWhole =
+    names.length === new Set([...configuration.holders, ...configuration.members]).size;
+  const oldest = parts.clock() - parts.collectAfterMs;
+  const isGone = (row: Row) =>
+    isWhole &&
+    !hasOlder(row) &&
+    row.entries.every((entry) => entry === undefined || (goneAtMs(entry) ?? oldest) < oldest);
+  await collect(parts, page, found.filter(isGone));
+  const rows = found.filter((row) => !isGone(row) && isUneven(row));
+  const unsettled = rows.filter((row) => !isAcknowledged(configuration, row));
+  await settle(parts, page, unsettled);
+  await send(parts, page, rows, new Set(unsettled));
+  const left = found.filter((row) => !isGone(row) && isGoneAnywhere(row));
+  const leftAtMs = left.map((row) => removableAtMs(row, parts.clock()) + parts.collectAfterMs);
+  return { after: next, leftAtMs: left.length === 0 ? null : Math.min(...leftAtMs) };
+}
+
+/** Repeats a call when a node refuses it as expired because its clock is ahead. */
+function onTheirClocks({ nodes, clock }: CopyParts): RingUpkeep {
+  const timely =
+    <Reply extends { readonly kind: string }>(
+      send: (node: string, ask: RecordsAsk) => Promise<Reply | Expired>,
+    ) =>
+    (node: string, ask: RecordsAsk) =>
+      onNodeClock({ clock }, ask.expiresAtMs, (expiresAtMs) => send(node, { ...ask, expiresAtMs }));
+  return {
+    ...nodes,
+    accept: timely(nodes.accept),
+    settle: timely(nodes.settle),
+    collect: timely(nodes.collect),
+  };
+}
+
+/** One key with its record on each node, the leader first. */
+interface Row {
+  readonly key: RingKey;
+  readonly names: readonly string[];
+  readonly entries: readonly (Listed | undefined)[];
+}
+
+/** All keys of the lists, up to the point that every list has reached. */
+function merged(lists: readonly (readonly Listed[])[], limit: number) {
+  const ends = lists.filter((list) => list.length >= limit).map(lastMember);
+  const next = ends.length === 0 ? null : ends.reduce((a, b) => (a < b ? a : b));
+  const keys = new Map<string, RingKey>();
+  for (const { key } of lists.flat()) {
+    const member = indexMember(key);
+    if (next === null || member <= next) keys.set(member, key);
+  }
+  return { keys, next };
+}
+
+function lastMember(list: readonly Listed[]): string {
+  const entry = list.at(-1);
+  return entry === undefined ? "" : indexMember(entry.key);
+}
+
+function rowsOf(
+  keys: ReadonlyMap<string, RingKey>,
+  names: readonly string[],
+  lists: readonly (readonly Listed[])[],
+): readonly Row[] {
+  const found = lists.map((list) => new Map(list.map((entry) => [indexMember(entry.key), entry])));
+  return [...keys].map(([member, key]) => {
+    return { key, names, entries: found.map((entries) => entries.get(member)) };
+  });
+}
+
+const ballotAt = ({ entries }: Row, at: number): Ballot => entries[at]?.ballot ?? NEVER;
+
+function isUneven(row: Row): boolean {
+  return row.names.some((_, at) => compareBallots(ballotAt(row, at), ballotAt(row, 0)) !== 0);
+}
+
+/** Whether a node has an older record than the leader. It would take a late copy of a write from before the deletion. */
+function hasOlder(row: Row): boolean {
+  return row.entries.some(
+    (entry) => entry !== undefined && compareBallots(entry.ballot, ballotAt(row, 0)) < 0,
+  );
+}
+
+/** Since when the key does not exist, or from when on it will not. Null if that is not known. */
+function goneAtMs({ isDeleted, atMs, endsAtMs }: Listed): number | null {
+  if (isDeleted) return atMs;
+  return endsAtMs === undefined ? null : Math.max(atMs, endsAtMs);
+}
+
+function isGoneAnywhere({ entries }: Row): boolean {
+  return entries.some((entry) => entry !== undefined && goneAtMs(entry) !== null);
+}
+
+function removableAtMs({ entries }: Row, nowMs: number): number {
+  const times = entries.map((entry) => {
+    // A node without the record has got it just now.
+    if (entry === undefined) return nowMs;
+    const goneMs = goneAtMs(entry) ?? entry.atMs;
+    return Math.max(goneMs + waitMs(goneMs - entry.atMs), entry.endsAtMs ?? 0);
+  });
+  return Math.max(...times);
+}
+
+/** Whether the leader has ordered the record in this epoch, or a quorum has it and no node has a newer one. */
+function isAcknowledged(configuration: Configuration, row: Row): boolean {
+  const own = ballotAt(row, 0);
+  if (own.epoch === configuration.epoch) return true;
+  const isNewest = row.names.every((_, at) => compareBallots(ballotAt(row, at), own) <= 0);
+  return isNewest && isHeldAlike(configuration, row);
+}
+
+function isHeldAlike(configuration: Configuration, row: Row): boolean {
+  const isSame = (node: string) =>
+    compareBallots(ballotAt(row, row.names.indexOf(node)), ballotAt(row, 0)) === 0;
+  return hasQuorum(configuration, (node) => row.names.includes(node) && isSame(node));
+}
+
+/**
+ * The node with the record to keep. If a quorum has the leader's record, a newer one on another node was never
+ * acknowledged. It is dropped, because the leader's record may have been read since.
+ */
+function sourceOf(configuration: Configuration, row: Row): string {
+  const [leader = ""] = row.names;
+  if (isHeldAlike(configuration, row)) return leader;
+  return row.names.reduce((best, node) => {
+    const order = compareBallots(
+      ballotAt(row, row.names.indexOf(node)),
+      ballotAt(row, row.names.indexOf(best)),
+    );
+    return order > 0 ? node : best;
+  }, leader);
+}
+
+async function settle({ nodes, clock }: CopyParts, page: Page, rows: readonly Row[]) {
+  const { partition, configuration } = page;
+  const { epoch, leader } = configuration;
+  for (const row of rows) {
+    const expiresAtMs = clock() + WRITE_MS;
+    const [record] = await whole(nodes, page, sourceOf(configuration, row), [row.key]);
+    const records = record === undefined ? [] : [record];
+    accepted(await nodes.settle(leader, { partition, epoch, expiresAtMs, records }));
+  }
+}
+
+/** Copies records from the leader to the nodes that have an older one. */
+async function send(
+  { nodes, clock }: CopyParts,
+  page: Page,
+  rows: readonly Row[],
+  settled: ReadonlySet<Row>,
+): Promise<void> {
+  const { partition, configuration, others } = page;
+  const { epoch, leader } = configuration;
+  for (let from = 0; from < rows.length; from += RECORDS_MAX) {
+    const some = rows.slice(from, from + RECORDS_MAX);
+    const expiresAtMs = clock() + WRITE_MS;
+    const records = await whole(
+      nodes,
+      page,
+      leader,
+      some.map(({ key }) => key),
+    );
+    const lacks = (row: Row, at: number) =>
+      settled.has(row) || compareBallots(ballotAt(row, at), ballotAt(row, 0)) < 0;
+    await Promise.all(
+      others.map(async (node, at) => {
+        const lacking = records.filter((_, which) => lacks(some[which] as Row, at + 1));
+        if (lacking.length === 0) return;
+        const ask = { partition, epoch, expiresAtMs, records: lacking };
+        accepted(await nodes.accept(node, ask));
+      }),
+    );
+  }
+}
+
+async function whole(
+  nodes: RingUpkeep,
+  { partition, configuration }: Page,
+  node: string,
+  keys: readonly RingKey[],
+): Promise<readonly Keyed[]> {
+  const { epoch } = configuration;
+  const { records } = accepted(await nodes.read(node, { partition, epoch, keys, isWhole: true }));
+  return keys.flatMap((key, at) => {
+    const record = records[at];
+    return record === undefined ? [] : [{ key, record }];
+  });
+}
+
+async function collect({ nodes, clock }: CopyParts, page: Page, rows: readonly Row[]) {
+  const { partition, configuration, others } = page;
+  if (rows.length === 0) return;
+  const expiresAtMs = clock() + WRITE_MS;
+  for (const [at, node] of [configuration.leader, ...others].entries()) {
+    const records = rows.flatMap(({ key, entries }) => {
+      const entry = entries[at];
+      if (entry === undefined) return [];
+      const { ballot, atMs } = entry;
+      return [{ key, record: { ballot, atMs, value: null, ops: "" } }];
+    });
+    const { epoch } = configuration;
+    accepted(await nodes.collect(node, { partition, epoch, expiresAtMs, records }));
+  }
+}
+
+function accepted<Reply extends { readonly kind: string }>(
+  reply: Reply | Refusal | Expired,
+): Exclude<Reply, Refusal | Expired> {
+  if (reply.kind === "stale" || reply.kind === "absent" || reply.kind === "expired") {
+    throw new UpstreamError({ dependency: "redis", fault: "refused", outcome: "not_applied" });
+  }
+  return reply as Exclude<Reply, Refusal | Expired>;
+}

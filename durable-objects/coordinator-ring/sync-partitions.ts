@@ -1,0 +1,200 @@
+/**
+ * @module
+ * Copies data between the nodes of many partitions at once. Nodes with the same digest have the same data, so only
+ * partitions with different digests are copied. One call to a node speaks for all its partitions.
+ */
+import {
+  type Configuration,
+  hasQuorum,
+  nodesOf,
+  QUORUM,
+} from "../../shared/protocols/coordinator-ring/configuration.ts";
+import { EMPTY_DIGEST } from "../../shared/protocols/coordinator-ring/digest.ts";
+import { answerOf } from "./node-calls.ts";
+import type { PartitionRow, RoundParts } from "./round-context.ts";
+import { type Copied, copyPage } from "./sync-page.ts";
+
+export interface Pass {
+  readonly row: PartitionRow;
+  /** The nodes to bring up to date, without the leader. */
+  readonly others: readonly string[];
+}
+
+/** Partitions in one round, and how many of them are copied at the same time. */
+const PASSES_MAX = 128;
+const AT_ONCE = 3;
+
+/** The row of a partition after a Worker has reported that the node has missed a write. */
+export function withMissed(row: PartitionRow, node: string): PartitionRow {
+  const synced = row.synced.filter((one) => one !== node);
+  return { ...row, synced, missed: [...row.missed, node] };
+}
+
+/** Returns whether the next round should continue at once. It should not when too few nodes answer. */
+export async function copyRound(parts: RoundParts, wanted: readonly Pass[]): Promise<boolean> {
+  const begun = await promised(parts, wanted.slice(0, PASSES_MAX));
+  for (const { row } of begun) {
+    if (row.missed.length > 0)
+      parts.ledger.save({ ...parts.ledger.row(row.partition), missed: [] });
+  }
+  const digests = await digestsOf(parts, begun);
+  const copied = begun.filter((pass) => isAlike(pass, digests.get(pass)));
+  const waiting = begun.filter((pass) => !copied.includes(pass));
+  let isCutShort = false;
+  await sideBySide(waiting, async (pass) => {
+    const outcome = parts.hasTime() ? await copyPartition(parts, pass, digests.get(pass)) : "more";
+    if (outcome === "done") copied.push(pass);
+    if (outcome === "more") isCutShort = true;
+  });
+  // A node may have lost its data while it was read, and then too little was copied.
+  const whole = await promised(parts, copied);
+  return (await complete(parts, whole)) || isCutShort;
+}
+
+/** Works on a few partitions at the same time. */
+export async function sideBySide(
+  passes: readonly Pass[],
+  work: (pass: Pass) => Promise<void>,
+): Promise<void> {
+  const waiting = [...passes];
+  const next = async () => {
+    for (let pass = waiting.shift(); pass !== undefined; pass = waiting.shift()) await work(pass);
+  };
+  await Promise.all(Array.from({ length: AT_ONCE }, next));
+}
+
+/** The passes whose nodes have all promised to refuse older epochs. */
+async function promised({ nodes }: RoundParts, passes: readonly Pass[]): Promise<readonly Pass[]> {
+  const refused = new Set<Pass>();
+  const names = new Set(passes.flatMap(({ others }) => others));
+  const ask = async (node: string) => {
+    const own = passes.filter(({ others }) => others.includes(node));
+    const partitions = own.map(({ row: { partition, current } }) => ({
+      partition,
+      configuration: current,
+    }));
+    const replies = await answerOf(() => nodes.promise(node, { partitions }));
+    for (const [at, pass] of own.entries()) {
+      if (replies?.[at]?.kind !== "promised") refused.add(pass);
+    }
+  };
+  await Promise.all([...names].map(ask));
+  return passes.filter((pass) => !refused.has(pass));
+}
+
+/** By node. Records of older epochs no longer change, so nodes with the same digest stay the same. */
+export type Digests = ReadonlyMap<string, string>;
+
+export async function digestsOf(
+  { nodes }: RoundParts,
+  passes: readonly Pass[],
+): Promise<ReadonlyMap<Pass, Digests>> {
+  const digests = new Map(passes.map((pass) => [pass, new Map<string, string>()]));
+  const names = new Set(passes.flatMap(nodesIn));
+  const ask = async (node: string) => {
+    const own = passes.filter((pass) => nodesIn(pass).includes(node));
+    const partitions = own.map(({ row }) => row.partition);
+    const told = await answerOf(() => nodes.told(node, partitions));
+    for (const [at, pass] of own.entries()) {
+      const digest = told?.[at]?.digest;
+      if (digest !== undefined) digests.get(pass)?.set(node, digest);
+    }
+  };
+  await Promise.all([...names].map(ask));
+  return digests;
+}
+
+function isAlike(pass: Pass, digests: Digests = new Map()): boolean {
+  const own = digests.get(pass.row.current.leader);
+  return own !== undefined && pass.others.every((node) => digests.get(node) === own);
+}
+
+const nodesIn = ({ row, others }: Pass) => [row.current.leader, ...others];
+
+/** Nodes that need not be read, because their digests tell what they have. */
+export function knownBy(
+  { row, others }: Pass,
+  digests: Digests = new Map(),
+): { readonly like: readonly string[]; readonly empty: readonly string[] } {
+  const own = digests.get(row.current.leader);
+  return {
+    like: others.filter((node) => own !== undefined && digests.get(node) === own),
+    empty: others.filter((node) => digests.get(node) === EMPTY_DIGEST),
+  };
+}
+
+async function copyPartition(
+  parts: RoundParts,
+  pass: Pass,
+  digests: Digests | undefined,
+): Promise<"done" | "more" | "failed"> {
+  const { row, others } = pass;
+  const { partition, current: configuration } = row;
+  const { ledger } = parts;
+  const known = knownBy(pass, digests);
+  let after = row.pass?.others.join() === others.join() ? row.pass.after : "";
+  for (;;) {
+    const page = { partition, configuration, others, known, after, limit: parts.pageKeys };
+    const copied: Copied | null = await answerOf(() => copyPage(parts, page));
+    if (copied === null || !isCurrent(parts, row)) return "failed";
+    if (copied.after === null) return "done";
+    after = copied.after;
+    if (parts.hasTime()) continue;
+    ledger.save({ ...ledger.row(partition), pass: { after, others } });
+    return "more";
+  }
+}
+
+/** Returns whether any partition is complete. */
+async function complete(
+  { nodes, ledger, ...parts }: RoundParts,
+  passes: readonly Pass[],
+): Promise<boolean> {
+  let isAnyComplete = false;
+  const ready = passes.filter(({ row: { current }, others }) =>
+    hasQuorum(current, (node) => node === current.leader || others.includes(node)),
+  );
+  const leaders = new Set(ready.map(({ row }) => row.current.leader));
+  const tell = async (leader: string) => {
+    const own = ready.filter(({ row }) => row.current.leader === leader);
+    const asks = own.map(({ row: { partition, current } }) => ({
+      partition,
+      epoch: current.epoch,
+    }));
+    const replies = await answerOf(() => nodes.complete(leader, asks));
+    for (const [at, { row, others }] of own.entries()) {
+      if (replies?.[at]?.kind !== "completed" || !isCurrent({ ledger }, row)) continue;
+      const now = ledger.row(row.partition);
+      const synced = [leader, ...others];
+      ledger.save({
+        ...now,
+        synced: synced.filter((node) => !now.missed.includes(node)),
+        syncedAtMs: parts.clock(),
+        hasMoved: now.hasMoved || holdAll(row.current, synced),
+        pass: null,
+      });
+      isAnyComplete = true;
+    }
+  };
+  await Promise.all([...leaders].map(tell));
+  return isAnyComplete;
+}
+
+/** Whether any two members know everything: at most one was missing, and that one is a holder. */
+function holdAll({ holders, members }: Configuration, synced: readonly string[]): boolean {
+  const missing = members.filter((node) => !synced.includes(node));
+  return (
+    missing.length <= members.length - QUORUM && missing.every((node) => holders.includes(node))
+  );
+}
+
+/** Whether the configuration and the state of its nodes are still the same. */
+export function isCurrent({ ledger }: Pick<RoundParts, "ledger">, row: PartitionRow): boolean {
+  const now = ledger.row(row.partition);
+  return (
+    now.current.epoch === row.current.epoch &&
+    !now.isFenced &&
+    now.emptied.join() === row.emptied.join() &&
+    nodesOf(now.current).length === nodesOf(row.current).length
+  );
+}

@@ -1,0 +1,234 @@
+/**
+ * @module
+ * Deliberate bugs, each of which looks like a simplification. They prove that the simulation can find bugs.
+ */
+import type {
+  InPartition,
+  RecordsAsk,
+  Refusal,
+  RingUpkeep,
+} from "../../../shared/protocols/coordinator-ring/node-interface.ts";
+import {
+  NodeModel,
+  type Partition,
+} from "../../../shared/protocols/coordinator-ring/test/node-model.ts";
+
+/** The parts that a test replaces with wrong ones. */
+export interface Planted {
+  /** A node that behaves differently. */
+  readonly node?: (clock: () => number) => NodeModel;
+  /** Changes the calls to nodes of a Worker that reads. */
+  readonly reader?: (nodes: RingUpkeep) => RingUpkeep;
+  /** Changes the calls to nodes of a Worker that writes. */
+  readonly writer?: (nodes: RingUpkeep) => RingUpkeep;
+  /** Changes the calls to nodes of the coordinator. */
+  readonly coordinator?: (nodes: RingUpkeep) => RingUpkeep;
+  /** How old a deleted record is when it is removed. */
+  readonly collectAfterMs?: number;
+  /** How far a node's clock may differ from the others. */
+  readonly clockStepMs?: number;
+}
+
+class NoEpochCheck extends NodeModel {
+  override raised(ask: InPartition): Partition | Refusal {
+    const meta = this.partitions.get(ask.partition);
+    return meta ?? { kind: "absent" };
+  }
+}
+
+class BelievesItself extends NodeModel {
+  override raised(ask: InPartition): Partition | Refusal {
+    const meta = super.raised(ask);
+    if (!("kind" in meta)) meta.complete = ask.epoch;
+    return meta;
+  }
+}
+
+class VotesWhenEmpty extends NodeModel {
+  override raised(ask: InPartition): Partition | Refusal {
+    if (!this.partitions.has(ask.partition)) {
+      this.partitions.set(ask.partition, {
+        promised: ask.epoch,
+        text: "0 a a,b,c a,b,c",
+        counter: 0,
+        complete: 0,
+      });
+    }
+    return super.raised(ask);
+  }
+}
+
+class ForgetsOps extends NodeModel {
+  override accept(ask: RecordsAsk) {
+    const records = ask.records.map(({ key, record }) => ({ key, record: { ...record, ops: "" } }));
+    return super.accept({ ...ask, records });
+  }
+}
+
+class KeepsOldBallots extends NodeModel {
+  override settle(ask: RecordsAsk) {
+    const reply = super.accept(ask);
+    return reply.kind === "held" ? { kind: "settled" as const } : reply;
+  }
+}
+
+class ForgetsRefusals extends NodeModel {
+  override isKeptByAll(): boolean {
+    return false;
+  }
+}
+
+class KeepsExpired extends NodeModel {
+  override isEndStored(): boolean {
+    return false;
+  }
+}
+
+/** Each node gives a copy the whole time again. */
+class CountsAnew extends NodeModel {
+  override accept(ask: RecordsAsk) {
+    const anew = (ops: string) =>
+      ops.replace(/,expires,(\d+);/, (_, ends) => `,expires,${Number(ends) + 300};`);
+    const records = ask.records.map(({ key, record }) => {
+      return { key, record: { ...record, ops: anew(record.ops) } };
+    });
+    return super.accept({ ...ask, records });
+  }
+}
+
+const nodeOf = (Model: typeof NodeModel): Planted => ({ node: (clock) => new Model(clock) });
+
+/** Only a repeat of a refused write shows this bug. */
+export const FORGETS_REFUSALS = nodeOf(ForgetsRefusals);
+
+/** Clocks that differ by more than a deadline: a write may have expired on one node and not on another. */
+export const FAR_CLOCKS: Planted = { clockStepMs: 3_000, collectAfterMs: 30_000 };
+
+/** Clocks that differ by about as much as a value lives: it may have expired on one node long before another. */
+export const STEPPING_CLOCKS: Planted = { clockStepMs: 400, collectAfterMs: 30_000 };
+
+export interface Known {
+  /** A seed that finds it. After a change of the protocol or the simulation, another one may be needed. */
+  readonly seed: number;
+  readonly planted: Planted;
+}
+
+let fresh = 0;
+
+export const PLANTED: Readonly<Record<string, Known>> = {
+  "an election without promises of the nodes": {
+    seed: 23,
+    planted: {
+      coordinator: (nodes) => ({
+        ...nodes,
+        promise: async (_node, { partitions }) => partitions.map(() => ({ kind: "promised" })),
+      }),
+    },
+  },
+  "a node that accepts writes of an old leader": { seed: 99, planted: nodeOf(NoEpochCheck) },
+  "a new leader that does not ask the others for newer records": {
+    seed: 20,
+    planted: nodeOf(BelievesItself),
+  },
+  "a new node that counts before data was copied to it": {
+    seed: 11,
+    planted: {
+      coordinator: (nodes) => ({ ...nodes, list: async () => ({ kind: "listed", entries: [] }) }),
+    },
+  },
+  "a read that returns a record which only the leader has": {
+    seed: 235,
+    planted: { reader: (nodes) => ({ ...nodes, accept: async () => ({ kind: "held" }) }) },
+  },
+  "a read that asks only the leader": {
+    seed: 45,
+    planted: {
+      reader: (nodes) => ({
+        ...nodes,
+        async read(node, ask) {
+          if (ask.isWhole) return await nodes.read(node, ask);
+          const ballot = { epoch: ask.epoch, counter: Number.MAX_SAFE_INTEGER };
+          const record = { ballot, value: null, ops: "", atMs: 0 };
+          return { kind: "read", promised: ask.epoch, isComplete: false, records: [record] };
+        },
+      }),
+    },
+  },
+  "a refusal because of a record which only the leader has": {
+    seed: 54,
+    planted: {
+      writer: (nodes) => ({
+        ...nodes,
+        async read(node, ask) {
+          const reply = await nodes.read(node, ask);
+          if (ask.isWhole || reply.kind !== "read") return reply;
+          const ballot = { epoch: ask.epoch, counter: Number.MAX_SAFE_INTEGER };
+          return { ...reply, records: reply.records.map((record) => ({ ...record, ballot })) };
+        },
+      }),
+    },
+  },
+  "a node that votes after it has lost its data": { seed: 278, planted: nodeOf(VotesWhenEmpty) },
+  "a retry with a new operation id": {
+    seed: 1,
+    planted: {
+      writer: (nodes) => ({
+        ...nodes,
+        write: (node, ask) =>
+          nodes.write(node, { ...ask, op: { ...ask.op, id: `fresh${++fresh}` } }),
+      }),
+    },
+  },
+  "a retry with a later expiry, taken from the clock of another leader": {
+    seed: 294,
+    planted: {
+      ...FAR_CLOCKS,
+      writer: (nodes) => ({
+        ...nodes,
+        async write(node, ask) {
+          const reply = await nodes.write(node, ask);
+          if (reply.kind !== "expired") return reply;
+          return await nodes.write(node, { ...ask, expiresAtMs: reply.storeNowMs + 300 });
+        },
+      }),
+    },
+  },
+  "operation ids that are not copied to the other nodes": { seed: 18, planted: nodeOf(ForgetsOps) },
+  "a new leader that keeps the old ballots of old records": {
+    seed: 155,
+    planted: nodeOf(KeepsOldBallots),
+  },
+  "deleted records that are removed before late writes have expired": {
+    seed: 120,
+    planted: { collectAfterMs: 0 },
+  },
+};
+
+/** Bugs that only values show which expire. */
+export const PLANTED_EXPIRY: Readonly<Record<string, Known>> = {
+  "readers that each judge by a node's clock, and store nothing": {
+    seed: 94,
+    planted: {
+      ...STEPPING_CLOCKS,
+      reader: (nodes) => ({
+        ...nodes,
+        async write(_node, { epoch }) {
+          const ballot = { epoch, counter: Number.MAX_SAFE_INTEGER };
+          const record = { ballot, value: null, ops: "", atMs: 0 };
+          return { kind: "applied", record, isCreated: false };
+        },
+        async accept(node, ask) {
+          const isReal = ask.records.every(
+            ({ record }) => record.ballot.counter < Number.MAX_SAFE_INTEGER,
+          );
+          return isReal ? await nodes.accept(node, ask) : { kind: "held" };
+        },
+      }),
+    },
+  },
+  "a refusal because a value has expired, which its leader does not store": {
+    seed: 12,
+    planted: { ...STEPPING_CLOCKS, ...nodeOf(KeepsExpired) },
+  },
+  "copies whose time begins anew": { seed: 6, planted: nodeOf(CountsAnew) },
+};

@@ -1,0 +1,43 @@
+import { UpstreamError } from "../../../shared/kernel/errors.ts";
+import type { RingClient } from "../../../shared/protocols/coordinator-ring/protocol-context.ts";
+import {
+  type RingWrite,
+  type RingWritten,
+  writeRecord,
+} from "../../../shared/protocols/coordinator-ring/write.ts";
+import type { Simulation } from "../../../shared/testing/simulation/simulation.ts";
+
+const REPEATED_SHARE = 0.5;
+const PAUSE_MS_MAX = 600;
+
+/** Repeats some writes with the same `Idempotency-Key`. That must change nothing, and get the first answer. */
+export class Repeats {
+  /** Repeats that got another answer. */
+  readonly contradictions: string[] = [];
+  readonly #world: Simulation;
+
+  constructor(world: Simulation) {
+    this.#world = world;
+  }
+
+  async maybeRepeat(
+    clientNow: () => RingClient,
+    write: RingWrite,
+    told: RingWritten["written"],
+  ): Promise<void> {
+    const world = this.#world;
+    if (told.kind === "ambiguous" || !world.isLucky(REPEATED_SHARE)) return;
+    await world.sleep(world.between(0, PAUSE_MS_MAX));
+    const op = { ...write.op, nonce: "again" };
+    try {
+      const again = await writeRecord(clientNow(), { ...write, op });
+      if (again.written.kind === "ambiguous") return;
+      const [first, second] = [told, again.written].map((written) =>
+        JSON.stringify({ ...written, isReplayed: null }),
+      );
+      if (first !== second) this.contradictions.push(`${op.id}: ${first}, then ${second}`);
+    } catch (error) {
+      if (!(error instanceof UpstreamError)) throw error;
+    }
+  }
+}

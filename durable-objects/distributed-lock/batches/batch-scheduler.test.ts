@@ -1,0 +1,74 @@
+import { describe, it } from "vitest";
+import type { Step, Stepped } from "../lock-node.ts";
+import { StepQueue } from "../node-batcher.ts";
+import { SendGate } from "./batch-scheduler.ts";
+
+const DONE: Stepped = { isDone: true, leftMs: null, highest: 0 };
+const NODES = ["n1", "n2", "n3"];
+
+/** Three nodes that answer when the test says so. */
+function threeNodes() {
+  const sent: string[] = [];
+  const answers: (() => void)[] = [];
+  const timers = new Set<() => void>();
+  const gate = new SendGate((_, work) => {
+    timers.add(work);
+    return { cancel: () => timers.delete(work) };
+  });
+  const queues = NODES.map((id) => {
+    const send = (steps: readonly Step[]) =>
+      new Promise<readonly Stepped[]>((resolve) => {
+        sent.push(`${id}: ${steps.map(({ lock }) => lock).join(" ")}`);
+        answers.push(() => resolve(steps.map(() => DONE)));
+      });
+    return new StepQueue(id, () => 0, send, gate);
+  });
+  const ask = (lock: string, verb: Step["verb"] = "take") => {
+    const step: Step = { verb, lock, fence: 1, value: "", ttlMs: 1 };
+    for (const queue of queues) void queue.ask(step, 1_000);
+  };
+  const rest = () => new Promise((resolve) => setImmediate(resolve));
+  const sentAfter = async (happen: () => void) => {
+    happen();
+    await rest();
+    return sent.splice(0);
+  };
+  const expire = () => {
+    for (const work of [...timers]) work();
+  };
+  return { ask, answers, sentAfter, expire, timers };
+}
+
+const toAll = (locks: string) => NODES.map((id) => `${id}: ${locks}`);
+
+describe("steps for three nodes", () => {
+  it("are sent to all at the same moment, and those that arrive meanwhile together", async ({
+    expect,
+  }) => {
+    const { ask, answers, sentAfter, timers } = threeNodes();
+    expect(await sentAfter(() => ask("a"))).toEqual(toAll("a"));
+    const askMore = () => {
+      ask("b");
+      ask("c");
+    };
+    expect(await sentAfter(askMore)).toEqual([]);
+    const [first, second, third] = answers;
+    expect(await sentAfter(() => first?.())).toEqual([]);
+    expect(await sentAfter(() => second?.())).toEqual([]);
+    expect(await sentAfter(() => third?.())).toEqual(toAll("b c"));
+    expect(timers.size).toBe(0);
+  });
+
+  it("do not wait for long when a node is silent", async ({ expect }) => {
+    const { ask, sentAfter, expire } = threeNodes();
+    await sentAfter(() => ask("a"));
+    expect(await sentAfter(() => ask("b"))).toEqual([]);
+    expect(await sentAfter(expire)).toEqual(toAll("b"));
+  });
+
+  it("wait for others when they only remove a lock", async ({ expect }) => {
+    const { ask, sentAfter } = threeNodes();
+    expect(await sentAfter(() => ask("a", "free"))).toEqual([]);
+    expect(await sentAfter(() => ask("b"))).toEqual(toAll("a b"));
+  });
+});

@@ -1,0 +1,32 @@
+/**
+ * @module
+ * Calls that store a lease within a few milliseconds do it in the same moment, so that they wait for the disk only once.
+ */
+import type { After } from "../../../shared/kernel/time.ts";
+import type { GatherTime } from "../../group-commit-window.ts";
+
+export class SharedTurn {
+  readonly #after: After;
+  readonly #gatherTime: GatherTime;
+  #waiting: (() => void)[] = [];
+  /** How many others the last call had with it. */
+  #others = 0;
+
+  constructor(after: After, gatherTime: GatherTime) {
+    this.#after = after;
+    this.#gatherTime = gatherTime;
+  }
+
+  /** Resolves for all waiting calls at once. */
+  readonly next = (): Promise<void> =>
+    new Promise((resolve) => {
+      this.#waiting.push(resolve);
+      if (this.#waiting.length > 1) return;
+      this.#after(this.#gatherTime.msFor(this.#others), () => {
+        const waiting = this.#waiting;
+        this.#waiting = [];
+        this.#others = waiting.length - 1;
+        for (const begin of waiting) begin();
+      });
+    });
+}

@@ -1,0 +1,71 @@
+/**
+ * @module
+ * The highest fencing token that each resource has seen.
+ *
+ * Tokens of a space rise, whatever the lock. So a resource can be forgotten when nobody holds a lease from before its highest
+ * token: all tokens that are still good are higher. What is lower than a forgotten token may be outdated, and is refused.
+ */
+import { RESOURCES_MAX } from "../../shared/protocols/distributed-lock/limits.ts";
+import { readRows, type Sql } from "../sql.ts";
+
+export type Checked =
+  | { readonly kind: "accepted"; readonly highest: number }
+  | { readonly kind: "stale_fence"; readonly highest: number }
+  | { readonly kind: "too_many_resources" };
+
+/** So many are forgotten together, because that reads all of them. */
+const FORGOTTEN_MAX = RESOURCES_MAX / 10;
+/** Has the highest token that was forgotten. No resource has an empty name. */
+const FORGOTTEN = "";
+
+export class ResourceRows {
+  readonly #sql: Sql;
+  #count: number;
+
+  constructor(sql: Sql) {
+    this.#sql = sql;
+    sql.exec(
+      "CREATE TABLE IF NOT EXISTS resources (name TEXT PRIMARY KEY, highest INTEGER NOT NULL) WITHOUT ROWID",
+    );
+    const [row] = readRows<{ count: number }>(sql, "SELECT COUNT(*) AS count FROM resources");
+    this.#count = row?.count ?? 0;
+  }
+
+  /**
+   * Accepts a fencing token, unless the resource has seen a higher one.
+   *
+   * @param lowest the lowest token that somebody may still hold. It is asked for only when there is no room
+   */
+  check(resource: string, fence: number, lowest: () => number): Checked {
+    const known = this.#highest(resource);
+    const highest = known ?? this.#highest(FORGOTTEN) ?? 0;
+    if (highest > fence) return { kind: "stale_fence", highest };
+    if (known === null) {
+      if (this.#count >= RESOURCES_MAX) this.#forgetBelow(lowest());
+      if (this.#count >= RESOURCES_MAX) return { kind: "too_many_resources" };
+      this.#count += 1;
+    }
+    if (known !== fence) this.#save(resource, fence);
+    return { kind: "accepted", highest: fence };
+  }
+
+  #highest(name: string): number | null {
+    const query = "SELECT highest FROM resources WHERE name = ?";
+    return readRows<{ highest: number }>(this.#sql, query, name)[0]?.highest ?? null;
+  }
+
+  #save(name: string, highest: number): void {
+    this.#sql.exec("INSERT OR REPLACE INTO resources VALUES (?, ?)", name, highest);
+  }
+
+  #forgetBelow(fence: number): void {
+    const old =
+      "SELECT name FROM resources WHERE name > '' AND highest < ? ORDER BY highest LIMIT ?";
+    const query = `DELETE FROM resources WHERE name IN (${old}) RETURNING highest`;
+    const forgotten = readRows<{ highest: number }>(this.#sql, query, fence, FORGOTTEN_MAX);
+    if (forgotten.length === 0) return;
+    const highest = forgotten.reduce((most, row) => Math.max(most, row.highest), 0);
+    this.#save(FORGOTTEN, highest);
+    this.#count += 1 - forgotten.length;
+  }
+}

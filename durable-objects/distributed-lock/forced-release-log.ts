@@ -1,0 +1,47 @@
+/**
+ * @module
+ * Remembers which leases were ended by force, and by which API key.
+ */
+import { FORCED_MAX } from "../../shared/protocols/distributed-lock/limits.ts";
+import { readRows, type Sql } from "../sql.ts";
+
+const SCHEMA = `
+  CREATE TABLE IF NOT EXISTS forced (
+    seq INTEGER PRIMARY KEY, atMs INTEGER NOT NULL, lock TEXT NOT NULL, holder TEXT NOT NULL, fence INTEGER NOT NULL,
+    byKey TEXT NOT NULL
+  );
+`;
+
+export interface Forced {
+  readonly seq: number;
+  readonly atMs: number;
+  readonly lock: string;
+  /** Null for another Redlock client. */
+  readonly holder: string | null;
+  /** Fencing token of the lease; 0 for another Redlock client. */
+  readonly fence: number;
+  /** Name of the API key. */
+  readonly byKey: string;
+}
+
+export class ForceLog {
+  readonly #sql: Sql;
+
+  constructor(sql: Sql) {
+    this.#sql = sql;
+    sql.exec(SCHEMA);
+  }
+
+  add({ atMs, lock, holder, fence, byKey }: Omit<Forced, "seq">): void {
+    const insert = "INSERT INTO forced (atMs, lock, holder, fence, byKey) VALUES (?, ?, ?, ?, ?)";
+    this.#sql.exec(insert, atMs, lock, holder ?? "", fence, byKey);
+    this.#sql.exec("DELETE FROM forced WHERE seq <= (SELECT MAX(seq) FROM forced) - ?", FORCED_MAX);
+  }
+
+  /** Oldest first. */
+  after(seq: number, limit: number): readonly Forced[] {
+    const query = "SELECT * FROM forced WHERE seq > ? ORDER BY seq LIMIT ?";
+    const rows = readRows<Forced>(this.#sql, query, seq, limit);
+    return rows.map((row) => ({ ...row, holder: row.holder || null }));
+  }
+}

@@ -1,0 +1,296 @@
+/**
+ * @module
+ * The leases of a space, in its rows and on its Redis nodes. The order is: reserve the fencing token in the rows, set
+ * the lock on the nodes, store the lease, tell the holder. If the object restarts in between, nobody relies on the
+ * lease, and the next one has a higher token.
+ *
+ * A lease is taken, extended and ended in its slot (`semaphore-slots.ts`): there `lock` names the slot.
+ *
+ * The fencing token is what keeps a paused holder out (Kleppmann, "How to do distributed locking", 2016).
+ */
+import type { Clock } from "../../shared/kernel/time.ts";
+import { REMEMBERED_MS } from "../../shared/protocols/distributed-lock/limits.ts";
+import { trustedNodes } from "./data-loss-detector.ts";
+import { closedForMs, type Lease, leftMs, locksOf, validityMs } from "./lease.ts";
+import { type LockNode, NODE_MS, type Step } from "./lock-node.ts";
+import type { LockRows } from "./lock-rows.ts";
+import {
+  type Survey,
+  survey,
+  type TooFewNodes,
+  type Verdict,
+  type Vote,
+  vote,
+} from "./majority-vote.ts";
+import { type Acquired, type AcquireRequest, grantOf } from "./queue/lock-queue.ts";
+import { type Slot, slotName } from "./semaphore-slots.ts";
+
+export interface LeaseKeeperParts {
+  readonly rows: LockRows;
+  readonly nodes: readonly LockNode[];
+  readonly clock: Clock;
+  readonly newId: () => string;
+  /** Resolves when a lease should be stored: together with others (`batches/group-commit.ts`). Default: at once. */
+  readonly turn?: () => Promise<void>;
+}
+
+export interface Taken extends Found {
+  /** The new lease, when the verdict is `done`. */
+  readonly lease: Lease | null;
+  /** Round trips to the nodes. */
+  readonly trips: number;
+}
+
+/** What the nodes say to a step for all locks of a lease. */
+interface Found {
+  readonly verdict: Verdict;
+  /** The lock that the verdict is about. */
+  readonly lock: string;
+}
+
+export type Kept = { readonly trips: number } & ({ readonly kind: "kept" | "lost" } | TooFewNodes);
+
+const NO_NODES: Verdict = { kind: "too_few_nodes" };
+
+export class LeaseKeeper {
+  readonly #parts: LeaseKeeperParts;
+  /** By lock: requests to nodes that are still open and may set the lock. */
+  readonly #setting = new Map<string, Promise<unknown>>();
+  #learning: Promise<TooFewNodes | null> | null = null;
+
+  constructor(parts: LeaseKeeperParts) {
+    const { clock, rows } = parts;
+    const nodes = trustedNodes(parts.nodes, { clock, isNewSpace: rows.fence === null });
+    this.#parts = { ...parts, nodes };
+  }
+
+  /** The slots of a lock that have a lease, also one that is over. */
+  slotsOf(lock: string): readonly Slot[] {
+    return this.#parts.rows.slotsOf(lock).flatMap((slot) => {
+      const lease = this.leaseOf(slot);
+      return lease === null ? [] : [{ slot, lease }];
+    });
+  }
+
+  /** Those whose lease is held, or whose delay lasts. */
+  closedSlots(lock: string, nowMs: number = this.#parts.clock()): readonly Slot[] {
+    return this.slotsOf(lock).filter(({ lease }) => closedForMs(lease, nowMs) > 0);
+  }
+
+  /** The slot for the next lease: the first one that is not closed. */
+  freeSlot(lock: string): string {
+    const closed = new Set(this.closedSlots(lock).map(({ slot }) => slot));
+    let at = 0;
+    while (closed.has(slotName(lock, at))) at += 1;
+    return slotName(lock, at);
+  }
+
+  /** The slot that has this lease; the first one if none has. */
+  slotWith(lock: string, lease: string): string {
+    return this.slotsOf(lock).find((one) => one.lease.lease === lease)?.slot ?? lock;
+  }
+
+  /** The last lease of a slot. If the clock was set back, the lease is cut to its `ttlMs`. */
+  leaseOf(lock: string): Lease | null {
+    const { rows, clock } = this.#parts;
+    const lease = rows.lease(lock);
+    const nowMs = clock();
+    if (lease?.state !== "held" || lease.endsAtMs - nowMs <= lease.ttlMs) return lease;
+    const endsAtMs = nowMs + lease.ttlMs;
+    this.#change(lock, lease, { endsAtMs });
+    return { ...lease, endsAtMs };
+  }
+
+  /** The answer to a request that was made before; null for a new one, which must queue. */
+  repeated(asked: AcquireRequest): Acquired | null {
+    const { rows, clock } = this.#parts;
+    const { lock, owner, request, call } = asked;
+    const nowMs = clock();
+    for (const { slot, lease } of this.slotsOf(lock)) {
+      if (lease.owner !== owner || lease.request !== request) continue;
+      if (leftMs(lease, nowMs) > 0) {
+        const isReplayed = lease.call !== call;
+        if (isReplayed) rows.save(slot, { ...lease, call: null }, nowMs);
+        return { ...grantOf(lease, nowMs), isReplayed };
+      }
+      const isLate = lease.endsAtMs + REMEMBERED_MS > nowMs;
+      if (lease.isRemembered && isLate) return { kind: "request_finished" };
+    }
+    const isFinished = asked.isRemembered && rows.isFinished(asked, nowMs);
+    return isFinished ? { kind: "request_finished" } : null;
+  }
+
+  /**
+   * Takes the lock on the nodes, or all locks of the request with one lease. Requires that no lease of this space holds
+   * one of them, and that no other `take` of it is open.
+   */
+  async take(asked: AcquireRequest, nodeMs: number, call: () => string | null): Promise<Taken> {
+    const { rows, clock } = this.#parts;
+    const { lock } = asked;
+    const isNewSpace = rows.fence === null;
+    const lack = isNewSpace ? await this.#learnFence(lock) : null;
+    if (lack !== null) return { verdict: lack, lock, lease: null, trips: 1 };
+    const trips = isNewSpace ? 2 : 1;
+    const startedMs = clock();
+    const wanted = this.#newLease(asked, startedMs);
+    const endsAtMs = startedMs + Math.min(nodeMs, wanted.ttlMs);
+    const found = await this.#voteOn("take", lock, wanted, endsAtMs);
+    const nowMs = clock();
+    const isInTime = nowMs >= startedMs && nowMs < wanted.endsAtMs;
+    const isDone = found.verdict.kind === "done";
+    if (isDone && isInTime) {
+      const lease = { ...wanted, call: call() };
+      for (const one of locksOf(lock, lease)) {
+        // A repeated request is recognised by its first lock.
+        rows.save(one, one === lock ? lease : { ...lease, isRemembered: false }, nowMs);
+      }
+      return { ...found, lease, trips };
+    }
+    for (const one of locksOf(lock, wanted)) void this.clean(one, wanted.fence);
+    return { ...found, ...(isDone ? { verdict: NO_NODES } : {}), lease: null, trips };
+  }
+
+  /** Extends a held lease to `wantedMs` from now, or to its hold limit. */
+  async keep(lock: string, lease: Lease, wantedMs: number): Promise<Kept> {
+    const { clock } = this.#parts;
+    const startedMs = clock();
+    const ttlMs = Math.min(wantedMs, lease.holdEndsAtMs - startedMs);
+    const endsAtMs = startedMs + validityMs(ttlMs);
+    if (endsAtMs <= lease.endsAtMs) return { kind: "kept", trips: 0 };
+    const asked = { ...lease, ttlMs };
+    const { verdict } = await this.#voteOn("keep", lock, asked, startedMs + NODE_MS);
+    const trips = 1;
+    const present = this.leaseOf(lock);
+    const nowMs = clock();
+    if (present?.lease !== lease.lease || leftMs(present, nowMs) === 0) {
+      return { kind: "lost", trips };
+    }
+    if (verdict.kind === "too_few_nodes") return { ...verdict, trips };
+    if (verdict.kind === "refused") {
+      this.#change(lock, present, { endsAtMs: nowMs });
+      for (const one of lease.locks ?? []) void this.clean(one, lease.fence);
+      return { kind: "lost", trips };
+    }
+    if (endsAtMs > present.endsAtMs) {
+      this.#change(lock, present, { endsAtMs, ttlMs: Math.max(ttlMs, lease.ttlMs) });
+    }
+    return { kind: "kept", trips };
+  }
+
+  /**
+   * Ends a lease, so that the next waiter of this space can have the lock at once. `endedBy`: null if the request may
+   * be repeated.
+   */
+  end(lock: string, lease: Lease, endedBy: string | null): void {
+    const over = { state: "over", endsAtMs: this.#parts.clock(), endedBy } as const;
+    this.#change(lock, lease, endedBy === null ? { ...over, isRemembered: false } : over);
+  }
+
+  /** Removes leases up to this fencing token from the nodes. Later ones stay. */
+  async clean(lock: string, fence: number): Promise<void> {
+    // An open request could set the lock again after this one.
+    await this.#setting.get(lock);
+    const { rows, nodes, clock } = this.#parts;
+    const last = rows.lease(lock);
+    if (last?.state === "held" && last.fence > fence) return;
+    const step: Step = { verb: "free", lock, fence, value: "", ttlMs: 0 };
+    await vote(nodes, step, clock() + NODE_MS).settled;
+  }
+
+  /** Removes the lock of another Redlock client from the nodes. False when too few nodes answer. */
+  async drop(lock: string): Promise<boolean> {
+    const { nodes, clock } = this.#parts;
+    const step: Step = { verb: "drop", lock, fence: 0, value: "", ttlMs: 0 };
+    return (await vote(nodes, step, clock() + NODE_MS).verdict).kind === "done";
+  }
+
+  /** Asks the nodes who holds a lock. */
+  look(lock: string): Promise<Survey | TooFewNodes> {
+    const { nodes, clock } = this.#parts;
+    const step: Step = { verb: "look", lock, fence: 0, value: "", ttlMs: 0 };
+    return survey(nodes, step, clock() + NODE_MS);
+  }
+
+  /** Changes a lease in the rows of all its locks. */
+  #change(lock: string, lease: Lease, change: Partial<Lease>): void {
+    const { rows, clock } = this.#parts;
+    for (const one of locksOf(lock, lease)) {
+      const row = one === lock ? lease : rows.lease(one);
+      if (row?.lease === lease.lease) rows.save(one, { ...row, ...change }, clock());
+    }
+  }
+
+  /**
+   * Sends a step for all locks of a lease at once. It is done when it is for each of them. Resolves when the lease should be
+   * stored. `clean` waits for that too: it looks whether there is a later lease.
+   */
+  #voteOn(verb: "take" | "keep", lock: string, lease: Lease, endsAtMs: number): Promise<Found> {
+    const rounds = locksOf(lock, lease).map((one) => {
+      return { lock: one, ...vote(this.#parts.nodes, stepOf(verb, one, lease), endsAtMs) };
+    });
+    const found = this.#foundInTurn(lock, rounds);
+    for (const { lock: one, settled } of rounds) {
+      this.#noteSetting(one, Promise.allSettled([settled, found]));
+    }
+    return found;
+  }
+
+  async #foundInTurn(
+    lock: string,
+    rounds: readonly (Vote & Pick<Found, "lock">)[],
+  ): Promise<Found> {
+    const all = await Promise.all(
+      rounds.map(async (round): Promise<Found> => {
+        return { lock: round.lock, verdict: await round.verdict };
+      }),
+    );
+    const failed = all.find(({ verdict }) => verdict.kind !== "done");
+    if (failed !== undefined) return failed;
+    await this.#parts.turn?.();
+    return { lock, verdict: { kind: "done" } };
+  }
+
+  #noteSetting(lock: string, settled: Promise<unknown>): void {
+    const all = Promise.all([this.#setting.get(lock), settled]).then(() => {
+      if (this.#setting.get(lock) === all) this.#setting.delete(lock);
+    });
+    this.#setting.set(lock, all);
+  }
+
+  /** Asks the nodes for the highest fencing token of the space. Null when it is known. Concurrent calls share one request. */
+  #learnFence(lock: string): Promise<TooFewNodes | null> {
+    const learn = async () => {
+      const { rows, clock } = this.#parts;
+      const found = await this.look(lock);
+      if ("kind" in found) return found;
+      // Tokens start at the time or above. So they keep rising even if the nodes have lost the highest one too.
+      rows.beginAbove(Math.max(found.highest, clock()));
+      return null;
+    };
+    this.#learning ??= learn().finally(() => {
+      this.#learning = null;
+    });
+    return this.#learning;
+  }
+
+  #newLease(asked: AcquireRequest, nowMs: number): Lease {
+    const { rows, newId } = this.#parts;
+    const { owner, request, isRemembered, call, maxHoldMs, locks, holders = 1 } = asked;
+    const ttlMs = Math.min(asked.ttlMs, maxHoldMs);
+    const fence = rows.nextFence();
+    return {
+      ...{ owner, request, isRemembered, call, ttlMs, fence },
+      ...(locks === undefined ? {} : { locks }),
+      ...(holders === 1 ? {} : { holders }),
+      lease: `${rows.object}.${fence}.${newId()}`,
+      state: "held",
+      endsAtMs: nowMs + validityMs(ttlMs),
+      holdEndsAtMs: nowMs + maxHoldMs,
+      endedBy: null,
+    };
+  }
+}
+
+function stepOf(verb: Step["verb"], lock: string, { fence, lease, ttlMs }: Lease): Step {
+  return { verb, lock, fence, value: lease, ttlMs };
+}

@@ -1,0 +1,95 @@
+/**
+ * @module
+ * Sends steps to one node, in batches. Steps that arrive while requests are open go together with the next request.
+ * So a space with a hundred busy locks needs no more connections than one with a single lock. `batches/batch-scheduler.ts` decides when.
+ */
+import { UpstreamError } from "../../shared/kernel/errors.ts";
+import type { Clock } from "../../shared/kernel/time.ts";
+import type { SendGate } from "./batches/batch-scheduler.ts";
+import {
+  type LockNode,
+  NODE_MS_MAX,
+  type SendSteps,
+  type Step,
+  type Stepped,
+} from "./lock-node.ts";
+
+/** Open requests to one node. The platform allows an object six, and there are three nodes. */
+const REQUESTS_MAX = 2;
+const STEPS_A_REQUEST_MAX = 100;
+/** Beyond this, steps fail without being sent. */
+const STEPS_WAITING_MAX = 20_000;
+
+interface Waiting {
+  readonly step: Step;
+  readonly endsAtMs: number;
+  readonly resolve: (stepped: Stepped) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+export class StepQueue implements LockNode {
+  readonly id: string;
+  readonly #clock: Clock;
+  readonly #send: SendSteps;
+  readonly #gate: SendGate | null;
+  #waiting: Waiting[] = [];
+  #requests = 0;
+  /** Whether steps should have been sent, and too many requests were open. */
+  #isBehind = false;
+
+  /** @param gate shared by all nodes of a space; without it, steps are sent at once */
+  constructor(id: string, clock: Clock, send: SendSteps, gate: SendGate | null = null) {
+    this.id = id;
+    this.#clock = clock;
+    this.#send = send;
+    this.#gate = gate;
+    gate?.join(() => this.#next());
+  }
+
+  readonly ask = (step: Step, endsAtMs: number): Promise<Stepped> =>
+    new Promise((resolve, reject) => {
+      if (this.#waiting.length >= STEPS_WAITING_MAX) return reject(notSent());
+      this.#waiting.push({ step, endsAtMs, resolve, reject });
+      if (this.#gate === null) this.#next();
+      else this.#gate.wait(step.verb !== "free");
+    });
+
+  #next(): void {
+    while (this.#requests < REQUESTS_MAX && this.#waiting.length > 0) {
+      const batch = this.#waiting.slice(0, STEPS_A_REQUEST_MAX);
+      this.#waiting = this.#waiting.slice(STEPS_A_REQUEST_MAX);
+      const nowMs = this.#clock();
+      const timely = batch.filter(({ endsAtMs }) => endsAtMs > nowMs);
+      for (const late of batch) if (late.endsAtMs <= nowMs) late.reject(notSent());
+      if (timely.length > 0) void this.#request(timely, nowMs);
+    }
+    this.#isBehind = this.#waiting.length > 0;
+  }
+
+  async #request(batch: readonly Waiting[], nowMs: number): Promise<void> {
+    this.#requests += 1;
+    this.#gate?.began();
+    const leftMs = Math.max(...batch.map(({ endsAtMs }) => endsAtMs)) - nowMs;
+    const timeoutMs = Math.min(NODE_MS_MAX, leftMs);
+    try {
+      const steps = batch.map(({ step }) => step);
+      const stepped = await this.#send(steps, timeoutMs);
+      batch.forEach(({ resolve, reject }, at) => {
+        const answer = stepped[at];
+        if (answer) resolve(answer);
+        else
+          reject(new UpstreamError({ dependency: "redis", fault: "refused", outcome: "unknown" }));
+      });
+    } catch (error) {
+      for (const { reject } of batch) reject(error);
+    } finally {
+      this.#requests -= 1;
+      if (this.#gate === null || this.#isBehind) this.#next();
+      this.#gate?.ended();
+    }
+  }
+}
+
+function notSent(): UpstreamError {
+  return new UpstreamError({ dependency: "redis", fault: "timeout", outcome: "not_applied" });
+}

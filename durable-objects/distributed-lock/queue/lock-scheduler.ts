@@ -1,0 +1,370 @@
+/**
+ * @module
+ * Who waits for the locks of a space, and who is next.
+ *
+ * Invariants:
+ *
+ * 1. At most one lease of a lock is being taken at a time, and only if it may share the lock (`semaphore-slots.ts`) with all
+ *    leases that are held or whose delay lasts.
+ * 2. Everything that may free a lock calls `advance`, so that every waiter is served in its turn or gets an answer.
+ * 3. Waiters are in memory only. After a restart the callers ask again and tell how long they have waited. Until they
+ *    have, every lock stays closed, so that nobody who came later is served first.
+ * 4. Waiting costs no request to a node. Only when another Redlock client holds the lock, the first waiter polls the
+ *    nodes.
+ * 5. A request that is repeated soon after its wait has ended gets its place back, which is in the rows.
+ */
+
+import { exponentialDelayMs } from "../../../shared/kernel/backoff.ts";
+import type { After, Random } from "../../../shared/kernel/time.ts";
+import { WAITERS_MAX } from "../../../shared/protocols/distributed-lock/limits.ts";
+import { closedForMs, type Lease, leftMs, locksOf } from "../lease.ts";
+import type { LeaseKeeper, LeaseKeeperParts } from "../lease-store.ts";
+import { NODE_MS, NODE_MS_MAX } from "../lock-node.ts";
+import type { Verdict } from "../majority-vote.ts";
+import { lockOf, mayShare } from "../semaphore-slots.ts";
+import type { CycleLink } from "./deadlock-detector.ts";
+import {
+  type AcquireRequest,
+  type CallRef,
+  type CountedAnswer,
+  grantOf,
+  type LockQueue,
+  type OnTurn,
+  Waiter,
+} from "./lock-queue.ts";
+import { LockQueues, type WaitEdge } from "./lock-queues.ts";
+import { EXPECTED_MS, ExpectedCallers } from "./reserved-positions.ts";
+import { RetryAdvice } from "./retry-after.ts";
+
+/** Callers ask again within this time after a restart. */
+const GATHER_MS = 250;
+/** Pauses between two questions to nodes that did not give a lock. */
+const PROBE_MS_MIN = 50;
+const PROBE_MS_MAX = 1_000;
+
+export interface WaitingLineParts extends LeaseKeeperParts {
+  readonly random: Random;
+  readonly after: After;
+}
+
+export class WaitingLine {
+  readonly #parts: WaitingLineParts;
+  readonly #leases: LeaseKeeper;
+  readonly #advice: RetryAdvice;
+  readonly #queues: LockQueues;
+  readonly #expected = new ExpectedCallers();
+  /** Shortly after a restart: callers that waited before may not have asked again yet. */
+  #mayBeMissing: boolean;
+
+  constructor(parts: WaitingLineParts, leases: LeaseKeeper) {
+    this.#parts = parts;
+    this.#leases = leases;
+    this.#advice = new RetryAdvice(parts.random);
+    this.#queues = new LockQueues(
+      parts.after,
+      (lock) => this.#holdersOf(lock),
+      (waiter) => this.#hasRoom(waiter),
+    );
+    this.#mayBeMissing = parts.rows.waitsUntilMs > parts.clock();
+    if (!this.#mayBeMissing) return;
+    parts.after(GATHER_MS, () => {
+      this.#mayBeMissing = false;
+      for (const lock of this.#queues.locks()) this.advance(lock);
+    });
+  }
+
+  of(lock: string): LockQueue | undefined {
+    return this.#queues.of(lock);
+  }
+
+  edges(): readonly WaitEdge[] {
+    return this.#queues.edges();
+  }
+
+  /**
+   * Answers when the lock is granted or the wait is over.
+   *
+   * @param onTurn called instead when the request is next. The lock is then reserved for it
+   */
+  join(
+    asked: AcquireRequest,
+    onTurn: OnTurn | null = null,
+  ): CountedAnswer | Promise<CountedAnswer> {
+    const { lock, call } = asked;
+    const nowMs = this.#parts.clock();
+    const present = this.#queues.of(lock)?.find(asked);
+    if (present !== undefined) {
+      this.#queues.moveUp(present, nowMs - asked.waitedMs);
+      return present.answerTo(call);
+    }
+    const lack = this.#parts.rows.lackFor(asked, nowMs);
+    if (lack !== null) return { kind: lack, trips: 0 };
+    if (asked.waitMs > 0 && this.#queues.waiting >= WAITERS_MAX) {
+      return { kind: "too_many_waiters", trips: 0 };
+    }
+    const waiter = this.#waiterFor(asked, nowMs, onTurn);
+    const cycle = this.#lineUp(waiter, nowMs);
+    if (cycle !== null) {
+      waiter.timer.cancel();
+      this.advance(lock);
+      return { kind: "deadlock", cycle, trips: 0 };
+    }
+    if (this.#expected.isBack(asked)) this.#queues.open(lock).isKept = false;
+    const answer = waiter.answerTo(call);
+    if (waiter.isOver) this.#endWait(waiter);
+    else {
+      this.advance(lock);
+      waiter.hasWaited = this.#queues.of(lock)?.taking !== waiter;
+      this.#parts.rows.noteWait(waiter.waitsUntilMs);
+    }
+    return answer;
+  }
+
+  /** The caller has disconnected. */
+  leave(ref: CallRef): void {
+    const waiter = this.#queues.of(ref.lock)?.find(ref);
+    waiter?.leave(ref.call);
+    if (!waiter?.isAbandoned || this.#queues.remove(waiter) === null) return;
+    waiter.timer.cancel();
+    this.#keepPlace(waiter, this.#parts.clock());
+    this.advance(ref.lock);
+  }
+
+  /** Ends a lease, and serves the next waiter of each of its locks. */
+  end(slot: string, lease: Lease, endedBy: string | null): void {
+    this.#leases.end(slot, lease, endedBy);
+    const slots = locksOf(slot, lease);
+    for (const one of slots) this.advance(lockOf(one));
+    for (const one of slots) void this.#leases.clean(one, lease.fence);
+  }
+
+  /** Reserves a free lock that nobody waits for. Null for any other: `join` the line. */
+  reserve(asked: AcquireRequest): Waiter | null {
+    const { lock, waitedMs } = asked;
+    const nowMs = this.#parts.clock();
+    const waiter = new Waiter(asked, nowMs - waitedMs);
+    const closedMs = this.#closedForMs(asked, nowMs);
+    const isWaitedFor = this.#mayBeMissing || this.#queues.of(lock) !== undefined;
+    if (isWaitedFor || closedMs + this.#expected.keepForMs(waiter, nowMs) > 0) return null;
+    waiter.isReserved = true;
+    this.#queues.open(lock).taking = waiter;
+    return waiter;
+  }
+
+  /** Whether the lock is still reserved. It is given back when its owner and others would wait for each other. */
+  hasReserved(waiter: Waiter): boolean {
+    return this.#queues.of(waiter.lock)?.taking === waiter;
+  }
+
+  /** Ends a reservation, if it still exists. `found`: what the nodes said when they were asked for the lock. */
+  giveBack(waiter: Waiter, found: Verdict | null = null): void {
+    const { lock, owner } = waiter;
+    const queue = this.#queues.of(lock);
+    if (queue?.taking !== waiter) return;
+    queue.taking = null;
+    if (found?.kind === "done") this.#noteGrant(queue, owner, lock);
+    if (found !== null && found.kind !== "done") this.#obstruct(queue, lock, found);
+    else this.advance(lock);
+  }
+
+  /** Another Redlock client may no longer hold the lock. */
+  tryAgain(lock: string): void {
+    const queue = this.#queues.of(lock);
+    if (queue !== undefined) queue.obstacle = null;
+    this.advance(lock);
+  }
+
+  /** Serves the first waiter if the lock is free. Otherwise plans to look again when it may be. */
+  advance(lock: string): void {
+    const queue = this.#queues.of(lock);
+    if (queue === undefined || queue.taking !== null) return;
+    const first = queue.waiters[0];
+    if (first === undefined) {
+      this.#queues.close(lock);
+      return;
+    }
+    if (this.#mayBeMissing || queue.obstacle?.isFresh) return;
+    const nowMs = this.#parts.clock();
+    const closedMs = this.#closedForMs(first.asked, nowMs);
+    const keptMs = closedMs > 0 ? 0 : this.#expected.keepFree(queue, first, nowMs);
+    if (closedMs + keptMs > 0) {
+      queue.wakeIn(closedMs + keptMs, () => this.advance(lock));
+      return;
+    }
+    queue.sleep();
+    this.#queues.remove(first);
+    queue.taking = first;
+    if (first.onTurn !== null) {
+      first.timer.cancel();
+      first.isReserved = true;
+      first.onTurn(first);
+      return;
+    }
+    this.#serve(queue, first).catch((error: unknown) => {
+      queue.taking = null;
+      first.fail(error);
+      this.advance(lock);
+    });
+  }
+
+  #waiterFor(asked: AcquireRequest, nowMs: number, onTurn: OnTurn | null): Waiter {
+    const newestMs = this.#queues.of(asked.lock)?.waiters.at(-1)?.arrivedAtMs ?? 0;
+    const waiter = new Waiter(asked, Math.max(newestMs, nowMs) - asked.waitedMs, onTurn);
+    const gatherMs = this.#mayBeMissing ? GATHER_MS : 0;
+    const waitMs = Math.max(gatherMs, asked.waitMs - asked.waitedMs);
+    waiter.isOver = waitMs <= 0;
+    waiter.waitsUntilMs = nowMs + waitMs;
+    if (!waiter.isOver) waiter.timer = this.#parts.after(waitMs, () => this.#endWait(waiter));
+    return waiter;
+  }
+
+  /** Puts a new waiter into its queue, unless it would close the cycle that is returned. */
+  #lineUp(waiter: Waiter, nowMs: number): readonly CycleLink[] | null {
+    const cycle = this.#takePlace(waiter, nowMs);
+    const reserved = cycle === null ? [] : this.#queues.reserved();
+    // A request that has reserved locks itself gives those back, and begins again.
+    const hasOwn = reserved.some(({ asked }) => asked.request === waiter.asked.request);
+    if (hasOwn || reserved.length === 0) return cycle;
+    for (const other of reserved) this.giveBack(other);
+    return this.#takePlace(waiter, nowMs);
+  }
+
+  /** Gives a waiter its former place, if it has one that closes no cycle. Otherwise that of its arrival. */
+  #takePlace(waiter: Waiter, nowMs: number): readonly CycleLink[] | null {
+    const { asked, arrivedAtMs } = waiter;
+    const { rows } = this.#parts;
+    const formerMs = asked.isRemembered ? rows.placeOf(asked, nowMs - asked.waitedMs) : null;
+    waiter.arrivedAtMs = Math.min(arrivedAtMs, formerMs ?? arrivedAtMs);
+    const cycle = this.#addUnlessCycle(waiter);
+    if (cycle === null || waiter.arrivedAtMs === arrivedAtMs) return cycle;
+    // While it was away, somebody lined up who holds what its owner also waits for. It can still wait behind them.
+    waiter.arrivedAtMs = arrivedAtMs;
+    waiter.number = null;
+    return this.#addUnlessCycle(waiter);
+  }
+
+  #addUnlessCycle(waiter: Waiter): readonly CycleLink[] | null {
+    this.#queues.add(waiter);
+    const cycle = waiter.asked.waitMs > 0 ? this.#queues.cycleOf(waiter) : null;
+    if (cycle !== null) this.#queues.remove(waiter);
+    return cycle;
+  }
+
+  /**
+   * The time of a waiter is over. It may still get the lock if that is free and only kept for somebody else, or if there is room
+   * and the leases of those before it are still being taken.
+   */
+  #endWait(waiter: Waiter): void {
+    waiter.isOver = true;
+    this.advance(waiter.lock);
+    const queue = this.#queues.of(waiter.lock);
+    const isNearlyServed = queue?.obstacle === null && this.#hasRoom(waiter);
+    if (isNearlyServed || (queue?.isKept && queue.waiters[0] === waiter)) {
+      waiter.timer = this.#parts.after(EXPECTED_MS, () => this.#endWait(waiter));
+    } else this.#turnAway(waiter);
+  }
+
+  /** Answers a waiter whose time is over. Does nothing while its lease is being taken. */
+  #turnAway(waiter: Waiter): void {
+    const position = this.#queues.remove(waiter);
+    if (position === null) return;
+    const { lock, owner, waitMs } = waiter.asked;
+    const nowMs = this.#parts.clock();
+    const [holder = null] = this.#holdersOf(lock);
+    if (this.#keepPlace(waiter, nowMs)) this.#expected.expect(waiter, nowMs);
+    const why = this.#queues.of(lock)?.obstacle?.why;
+    if (holder === null && why?.kind === "too_few_nodes") waiter.answer(why);
+    else {
+      const retryAfterMs = this.#advice.refused({ owner, lock, waitMs }, nowMs);
+      waiter.answer({ kind: "held", holder, position, retryAfterMs });
+    }
+    this.advance(lock);
+  }
+
+  async #serve(queue: LockQueue, first: Waiter): Promise<void> {
+    const { lock, owner } = first.asked;
+    const nodeMs = queue.obstacle?.why.kind === "too_few_nodes" ? NODE_MS_MAX : NODE_MS;
+    const slot = this.#leases.freeSlot(lock);
+    const taken = await this.#leases.take(
+      { ...first.asked, lock: slot },
+      nodeMs,
+      () => first.onlyCall,
+    );
+    const { verdict, lease } = taken;
+    queue.taking = null;
+    first.trips += taken.trips;
+    if (lease !== null) {
+      this.#noteGrant(queue, owner, lock);
+      if (first.isAbandoned) return this.end(slot, lease, null);
+      first.answer(grantOf(lease, this.#parts.clock()));
+      return this.advance(lock);
+    }
+    this.#obstruct(queue, lock, verdict);
+    if (first.isAbandoned) return this.advance(lock);
+    this.#queues.add(first);
+    const hasTooFew = verdict.kind === "too_few_nodes";
+    if (hasTooFew && verdict.refusal !== undefined) {
+      for (const waiter of [...queue.waiters]) this.#turnAway(waiter);
+      return;
+    }
+    const isTriedOnceMore = hasTooFew && queue.obstacle?.times === 1;
+    if (!first.isOver) this.#parts.rows.noteWait(first.waitsUntilMs);
+    else if (!isTriedOnceMore) this.#turnAway(first);
+    // Somebody with an earlier place may come back and be served instead.
+    else first.timer = this.#parts.after(NODE_MS_MAX, () => this.#endWait(first));
+  }
+
+  #noteGrant(queue: LockQueue, owner: string, lock: string): void {
+    queue.obstacle = null;
+    this.#advice.granted(owner, lock);
+  }
+
+  /**
+   * Notes that the nodes did not give a lock, and when to ask them again: if another Redlock client holds it, at the latest
+   * when its key expires.
+   */
+  #obstruct(queue: LockQueue, lock: string, verdict: Verdict): void {
+    const why = verdict.kind === "too_few_nodes" ? verdict : ({ kind: "foreign" } as const);
+    const knownMs = verdict.kind === "refused" ? verdict.leftMs : null;
+    const probeMs = (times: number) => {
+      const backoffMs = exponentialDelayMs(times - 1, {
+        firstMs: PROBE_MS_MIN,
+        maxMs: PROBE_MS_MAX,
+      });
+      const jitteredMs = backoffMs * (0.5 + this.#parts.random() / 2);
+      return Math.min(jitteredMs, (knownMs ?? jitteredMs) + 1);
+    };
+    queue.obstruct(why, probeMs, () => this.advance(lock));
+  }
+
+  /** Keeps the place of a waiter that has left the line. False when its caller cannot repeat the request, or did not wait. */
+  #keepPlace({ asked, arrivedAtMs }: Waiter, nowMs: number): boolean {
+    if (!asked.isRemembered || asked.waitMs === 0) return false;
+    this.#parts.rows.keepPlace(asked, arrivedAtMs, nowMs);
+    return true;
+  }
+
+  /** 0 if the request may share the lock with the present leases. Otherwise the time until the first of them is out of the way. */
+  #closedForMs(asked: AcquireRequest, nowMs: number): number {
+    const leases = this.#leases.closedSlots(asked.lock, nowMs).map(({ lease }) => lease);
+    if (mayShare([...leases, asked])) return 0;
+    return Math.min(...leases.map((lease) => closedForMs(lease, nowMs)));
+  }
+
+  #hasRoom(waiter: Waiter): boolean {
+    const { lock, holders = 1 } = waiter.asked;
+    const queue = this.#queues.of(lock);
+    if (holders === 1 || queue === undefined) return false;
+    const line = queue.waiters.slice(0, queue.waiters.slice(0, holders).indexOf(waiter) + 1);
+    const asked = [queue.taking ?? [], line].flat().map((one) => one.asked);
+    const leases = this.#leases.closedSlots(lock).map(({ lease }) => lease);
+    return line.length > 0 && mayShare([...leases, ...asked]);
+  }
+
+  #holdersOf(lock: string): readonly string[] {
+    const nowMs = this.#parts.clock();
+    const held = this.#leases.slotsOf(lock).filter(({ lease }) => leftMs(lease, nowMs) > 0);
+    const taking = this.#queues.of(lock)?.taking ?? [];
+    return [taking, held.map(({ lease }) => lease)].flat().map(({ owner }) => owner);
+  }
+}

@@ -1,0 +1,202 @@
+/**
+ * @module
+ * Requests for several locks. They get all of them with one lease, or none.
+ *
+ * A request waits in the line of one lock at a time, and never for a lock while the nodes have others for it. Locks that
+ * are free for it meanwhile are reserved in memory only, and only when that is of use:
+ *
+ * 1. While one of its locks has never been free for it, it reserves none of the others. Somebody may hold that one for
+ *    hours, and the others would be closed for as long.
+ * 2. After that it reserves each one that it gets, until it has all. So it gets them however busy they are.
+ * 3. Reservations never cause a deadlock. To the wait graph, the owner holds the lock. A request that would close a cycle
+ *    gives its own reservations back and begins again. If it has none, all others are given back.
+ */
+
+import type { LeaseKeeper } from "../lease-store.ts";
+import { NODE_MS, NODE_MS_MAX } from "../lock-node.ts";
+import {
+  type Acquired,
+  type AcquireRequest,
+  type CountedAnswer,
+  grantOf,
+  nameOf,
+  Waiter,
+} from "./lock-queue.ts";
+import type { WaitingLine, WaitingLineParts } from "./lock-scheduler.ts";
+
+/** How often a request may get a single lock. In 30 s it needs less than a tenth, also while it polls the nodes. */
+const TURNS_MAX = 10_000;
+
+const LEFT = { kind: "left" } as const;
+
+interface Wish {
+  readonly asked: AcquireRequest;
+  readonly startedAtMs: number;
+  /** Whoever waits for the answer. It is in no line itself. */
+  readonly callers: Waiter;
+  readonly reserved: Map<string, Waiter>;
+  /** The locks that were free for it at least once. */
+  readonly seen: Set<string>;
+  /** The lock in whose line it waits. */
+  waitsFor: string | null;
+  nodeMs: number;
+}
+
+export class SeveralLocks {
+  readonly #parts: WaitingLineParts;
+  readonly #leases: LeaseKeeper;
+  readonly #line: WaitingLine;
+  readonly #wishes = new Map<string, Wish>();
+
+  constructor(parts: WaitingLineParts, leases: LeaseKeeper, line: WaitingLine) {
+    this.#parts = parts;
+    this.#leases = leases;
+    this.#line = line;
+  }
+
+  /** Answers when all locks are granted, or the wait is over. */
+  join(asked: AcquireRequest): Promise<CountedAnswer> {
+    const present = this.#wishes.get(nameOf(asked));
+    if (present !== undefined) return present.callers.answerTo(asked.call);
+    const startedAtMs = this.#parts.clock() - asked.waitedMs;
+    const callers = new Waiter(asked, startedAtMs);
+    const wish = { asked, startedAtMs, callers, waitsFor: null, nodeMs: NODE_MS };
+    const answer = callers.answerTo(asked.call);
+    void this.#fulfil({ ...wish, reserved: new Map(), seen: new Set() });
+    return answer;
+  }
+
+  /** The caller has disconnected. */
+  leave(ref: Pick<AcquireRequest, "owner" | "request" | "call">): void {
+    const wish = this.#wishes.get(nameOf(ref));
+    wish?.callers.leave(ref.call);
+    if (!wish?.callers.isAbandoned || wish.waitsFor === null) return;
+    const { owner, request } = ref;
+    this.#line.leave({ lock: wish.waitsFor, owner, request, call: request });
+  }
+
+  async #fulfil(wish: Wish): Promise<void> {
+    const { asked, callers } = wish;
+    this.#wishes.set(nameOf(asked), wish);
+    const end = () => {
+      this.#wishes.delete(nameOf(asked));
+      this.#giveBack(wish);
+    };
+    try {
+      const answer = await this.#obtain(wish);
+      end();
+      callers.answer(answer);
+    } catch (error) {
+      end();
+      callers.fail(error);
+    }
+  }
+
+  async #obtain(wish: Wish): Promise<Acquired> {
+    const { callers, seen, reserved } = wish;
+    const { locks = [], isRemembered } = wish.asked;
+    const { rows, clock } = this.#parts;
+    for (const lock of locks) {
+      const lack = rows.lackFor({ lock, isRemembered }, clock());
+      if (lack !== null) return { kind: lack };
+    }
+    for (let turns = 0; turns < TURNS_MAX; turns += 1) {
+      if (callers.isAbandoned) return LEFT;
+      let missing = locks.filter((lock) => !this.#reserve(wish, lock));
+      if (missing.length === 0) {
+        const taken = await this.#take(wish);
+        if (typeof taken !== "string") return taken;
+        missing = [taken];
+      }
+      const unseen = missing.find((lock) => !seen.has(lock));
+      if (unseen !== undefined) this.#giveBack(wish);
+      const answer = await this.#wait(wish, unseen ?? missing[0] ?? "");
+      if (answer?.kind === "deadlock" && reserved.size > 0) {
+        this.#giveBack(wish);
+        seen.clear();
+      } else if (answer !== null) {
+        if (answer.kind === "held" || answer.kind === "left") this.#keepPlaces(wish);
+        return answer;
+      }
+    }
+    throw new Error("a request for several locks got one in turn too often, and never all of them");
+  }
+
+  /** Whether the lock is reserved for the request: still, or from now on. */
+  #reserve(wish: Wish, lock: string): boolean {
+    const present = wish.reserved.get(lock);
+    if (present !== undefined && this.#line.hasReserved(present)) return true;
+    const waiter = this.#line.reserve(this.#askedFor(wish, lock));
+    this.#note(wish, lock, waiter);
+    return waiter !== null;
+  }
+
+  #note({ reserved, seen }: Wish, lock: string, waiter: Waiter | null): void {
+    if (waiter === null) reserved.delete(lock);
+    else {
+      reserved.set(lock, waiter);
+      seen.add(lock);
+    }
+  }
+
+  /** Waits in the line of one lock. Null when that is reserved. */
+  async #wait(wish: Wish, lock: string): Promise<Acquired | null> {
+    wish.waitsFor = lock;
+    wish.callers.hasWaited = true;
+    const answer = await new Promise<CountedAnswer | null>((resolve, reject) => {
+      const onTurn = (waiter: Waiter) => {
+        this.#note(wish, lock, waiter);
+        resolve(null);
+      };
+      Promise.resolve(this.#line.join(this.#askedFor(wish, lock), onTurn)).then(resolve, reject);
+    });
+    wish.waitsFor = null;
+    return answer?.kind === "held" ? { ...answer, lock } : answer;
+  }
+
+  /** Takes all locks, which are reserved. Returns the one that the nodes did not give. */
+  async #take(wish: Wish): Promise<Acquired | string> {
+    const { asked, callers, reserved, nodeMs, seen } = wish;
+    for (const waiter of reserved.values()) waiter.isReserved = false;
+    const taken = await this.#leases.take(asked, nodeMs, () => callers.onlyCall);
+    const { verdict, lease, lock } = taken;
+    callers.trips += taken.trips;
+    if (lease === null) {
+      const isTooFew = verdict.kind === "too_few_nodes";
+      if (isTooFew && verdict.refusal !== undefined) return verdict;
+      const missed = reserved.get(lock);
+      if (missed !== undefined) this.#line.giveBack(missed, verdict);
+      if (isTooFew) wish.nodeMs = NODE_MS_MAX;
+      seen.delete(lock);
+      return lock;
+    }
+    for (const waiter of reserved.values()) this.#line.giveBack(waiter, verdict);
+    if (!callers.isAbandoned) return grantOf(lease, this.#parts.clock());
+    this.#line.end(lock, lease, null);
+    return LEFT;
+  }
+
+  #giveBack({ reserved }: Wish): void {
+    for (const waiter of reserved.values()) this.#line.giveBack(waiter);
+    reserved.clear();
+  }
+
+  /** A repeat of the request has its place in the line of every lock, not only in the one where it waited last. */
+  #keepPlaces({ asked, startedAtMs }: Wish): void {
+    const { rows, clock } = this.#parts;
+    const { locks = [], owner, request } = asked;
+    if (!asked.isRemembered || asked.waitMs === 0) return;
+    for (const lock of locks) {
+      const place = { lock, owner, request };
+      const formerMs = rows.placeOf(place, startedAtMs) ?? startedAtMs;
+      rows.keepPlace(place, Math.min(formerMs, startedAtMs), clock());
+    }
+  }
+
+  /** The request for one of the locks. */
+  #askedFor({ asked, startedAtMs }: Wish, lock: string): AcquireRequest {
+    const { locks: _, ...rest } = asked;
+    const waitedMs = Math.max(0, this.#parts.clock() - startedAtMs);
+    return { ...rest, lock, call: asked.request, waitedMs };
+  }
+}

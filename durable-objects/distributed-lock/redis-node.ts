@@ -1,0 +1,33 @@
+import type { SpaceKeys } from "../../shared/protocols/distributed-lock/redis-keys.ts";
+import type { RedisPort, RedisReply } from "../../shared/redis/port.ts";
+import { integer, list, MalformedReply } from "../../shared/redis/reply.ts";
+import { defineScript } from "../../shared/redis/script.ts";
+import type { Step, Stepped } from "./lock-node.ts";
+import source from "./lock-steps.lua";
+
+const runSteps = defineScript<readonly string[], readonly (string | number)[], (Stepped | null)[]>(
+  source,
+  readStepped,
+);
+
+/** Runs the steps on one node, in order and in one request. Null: the node has no room for it. @throws UpstreamError */
+export function askRedis(
+  redis: RedisPort,
+  { keys, object }: { readonly keys: SpaceKeys; readonly object: string },
+  steps: readonly Step[],
+  timeoutMs: number,
+): Promise<readonly (Stepped | null)[]> {
+  const locks = steps.map(({ lock }) => keys.lock(lock));
+  const args = steps.flatMap(({ verb, fence, value, ttlMs }) => [verb, fence, value, ttlMs]);
+  return runSteps(redis, [keys.highest, ...locks], [object, ...args], { timeoutMs });
+}
+
+function readStepped(reply: RedisReply): (Stepped | null)[] {
+  const [highest, ...rest] = list(reply).map(integer);
+  if (highest === undefined || rest.length % 2 !== 0) throw new MalformedReply();
+  return Array.from({ length: rest.length / 2 }, (_, at) => {
+    const leftMs = rest[2 * at + 1] ?? -2;
+    if (rest[2 * at] === -1) return null;
+    return { isDone: rest[2 * at] === 1, leftMs: leftMs < 0 ? null : leftMs, highest };
+  });
+}

@@ -1,0 +1,181 @@
+/**
+ * @module
+ * One round of upkeep for a topic: gives the messages of dead consumers to live ones, and trims old messages. It also finds
+ * out when the next round has something to do, if nobody uses the topic until then.
+ *
+ * A round may run twice, late, or not at all. Messages of a dead consumer are delivered again anyway when their time is over,
+ * and producers trim as well.
+ */
+import { type Attempts, attemptRead, attemptWrite } from "../../shared/kernel/attempts.ts";
+import { isBeyondPlan } from "../../shared/kernel/errors.ts";
+import { ANSWER_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
+import {
+  partitionKeys,
+  type TopicKeys,
+  topicKeys,
+} from "../../shared/protocols/line-streams/keys.ts";
+import { CONSUMERS_MAX, PENDING_MAX } from "../../shared/protocols/line-streams/limits.ts";
+import { runReassign } from "../../shared/protocols/line-streams/reassign.ts";
+import { trimmingSource } from "../../shared/protocols/line-streams/trimming.ts";
+import type { RedisPort } from "../../shared/redis/port.ts";
+import { integer, list, MalformedReply, text } from "../../shared/redis/reply.ts";
+import { defineScript } from "../../shared/redis/script.ts";
+import {
+  DEAD_MAX,
+  handovers,
+  type KnownTopic,
+  knownGroup,
+  knownTopic,
+  nextDeathInMs,
+} from "./dead-consumers.ts";
+import trimSource from "./trim.lua";
+
+/** Messages that one script trims, about. */
+const TRIM_MAX = 1_000;
+/** Scripts of one round that trim. */
+const TRIMS_MAX = 64;
+/** Rounds in the retention time of a topic to which nobody writes. So its messages are deleted a little late. */
+const ROUNDS_A_RETENTION = 24;
+
+export interface WatchedTopic {
+  readonly instance: string;
+  readonly tenant: string;
+  readonly topic: string;
+}
+
+export interface UpkeepParts {
+  readonly redis: RedisPort;
+  readonly attempts: Attempts;
+  readonly newId: () => string;
+}
+
+export interface Upkeep {
+  /** Groups that have got messages to deliver. */
+  readonly dueGroups: readonly string[];
+  /** When the next round will have something to do; null for never. */
+  readonly nextInMs: number | null;
+}
+
+/** Runs one round; null when the topic does not exist any more. */
+export async function upkeep(parts: UpkeepParts, watched: WatchedTopic): Promise<Upkeep | null> {
+  const keys = topicKeys(watched, watched.topic);
+  const fields = await hashOf(parts, keys.topic);
+  const config = fields.get("config");
+  const topic = config === undefined ? null : knownTopic(config);
+  if (config === undefined || topic === null) return null;
+  const dueGroups: string[] = [];
+  let nextInMs = Number.POSITIVE_INFINITY;
+  try {
+    for (const field of fields.keys()) {
+      if (!field.startsWith("g ")) continue;
+      const name = field.slice(2);
+      const replaced = await replaceDead(parts, keys, name);
+      if (replaced.moved > 0) dueGroups.push(name);
+      nextInMs = Math.min(nextInMs, replaced.nextInMs);
+    }
+    nextInMs = Math.min(nextInMs, await trimOld(parts, keys, { ...topic, config }));
+  } catch (error) {
+    if (!isBeyondPlan(error)) throw error;
+    // The next round does the rest.
+    nextInMs = 0;
+  }
+  return { dueGroups, nextInMs: nextInMs === Number.POSITIVE_INFINITY ? null : nextInMs };
+}
+
+/** Moves the messages of dead consumers to live ones, and removes the dead. */
+async function replaceDead(parts: UpkeepParts, keys: TopicKeys, name: string) {
+  const groupKeys = keys.group(name);
+  const fields = await hashOf(parts, groupKeys.group);
+  const config = fields.get("config");
+  const group = config === undefined ? null : knownGroup(config);
+  if (config === undefined || group === null) {
+    return { moved: 0, nextInMs: Number.POSITIVE_INFINITY };
+  }
+  // This clock is good enough to see that nobody has died, and saves a command.
+  let nowMs = parts.attempts.clock();
+  if (handovers(fields, group, nowMs).length > 0) nowMs = await storeNowMs(parts);
+  const dead = handovers(fields, group, nowMs);
+  let nextInMs = nextDeathInMs(fields, group, nowMs) ?? Number.POSITIVE_INFINITY;
+  if (dead.length === DEAD_MAX) nextInMs = 0;
+  const partitions = Array.from({ length: group.partitions }, (_, partition) => partition);
+  let moved = 0;
+  for (const { from, to } of dead) {
+    const operation = keys.operation(workerOperationId(parts.newId()));
+    const { reply } = await attemptWrite("redis", parts.attempts, ({ timeoutMs, expiresAtMs }) =>
+      runReassign(
+        parts.redis,
+        [operation, groupKeys.group, ...partitionKeys(keys, groupKeys, partitions)],
+        [
+          config,
+          expiresAtMs,
+          expiresAtMs + ANSWER_MARGIN_MS,
+          name,
+          from,
+          to,
+          0,
+          PENDING_MAX,
+          "remove",
+          1,
+          PENDING_MAX,
+          CONSUMERS_MAX,
+        ],
+        { timeoutMs },
+      ),
+    );
+    if (reply.kind !== "moved") continue;
+    moved += reply.moved;
+    // The pauses double, because the rest may wait hours for a retry. A poll redelivers it anyway when it is due.
+    const silentMs = nowMs - Number(fields.get(`s ${from}`));
+    if (reply.left > 0) nextInMs = Math.min(nextInMs, silentMs);
+  }
+  return { moved, nextInMs };
+}
+
+/** Returns when there will be more to trim. */
+async function trimOld(
+  { redis }: UpkeepParts,
+  keys: TopicKeys,
+  { config, partitions, maxLength, retentionMs }: KnownTopic & { readonly config: string },
+): Promise<number> {
+  if (maxLength === null && retentionMs === null) return Number.POSITIVE_INFINITY;
+  const streams = Array.from({ length: partitions }, (_, partition) => keys.stream(partition));
+  const trim = () =>
+    runTrim(redis, [keys.topic, ...streams], [config, maxLength ?? 0, retentionMs ?? 0, TRIM_MAX]);
+  let done = await trim();
+  for (let trims = 1; done.trimmed >= TRIM_MAX && trims < TRIMS_MAX; trims += 1)
+    done = await trim();
+  const { trimmed, tooOldInMs } = done;
+  if (trimmed >= TRIM_MAX) return 0;
+  if (retentionMs === null || (trimmed === 0 && tooOldInMs === null)) {
+    return Number.POSITIVE_INFINITY;
+  }
+  return Math.max(tooOldInMs ?? 0, retentionMs / ROUNDS_A_RETENTION);
+}
+
+async function hashOf({ redis, attempts }: UpkeepParts, key: string): Promise<Map<string, string>> {
+  const reply = await attemptRead(attempts, (timeoutMs) =>
+    redis.command(["HGETALL", key], { timeoutMs, mayBeBehind: true }),
+  );
+  const flat = list(reply).map(text);
+  const fields = new Map<string, string>();
+  for (let at = 0; at < flat.length; at += 2) fields.set(flat[at] ?? "", flat[at + 1] ?? "");
+  return fields;
+}
+
+async function storeNowMs({ redis, attempts }: UpkeepParts): Promise<number> {
+  const reply = await attemptRead(attempts, (timeoutMs) => redis.command(["TIME"], { timeoutMs }));
+  const [seconds] = list(reply);
+  return integer(seconds) * 1_000;
+}
+
+const runTrim = defineScript<
+  [topic: string, ...streams: string[]],
+  [topic: string, lengthMax: number, retentionMs: number, trimMax: number],
+  { readonly trimmed: number; readonly tooOldInMs: number | null }
+>(trimmingSource(trimSource), (reply) => {
+  const [kind, trimmed, tooOldInMs] = list(reply);
+  if (kind === "stale") return { trimmed: 0, tooOldInMs: 0 };
+  if (kind !== "trimmed") throw new MalformedReply();
+  const inMs = integer(tooOldInMs);
+  return { trimmed: integer(trimmed), tooOldInMs: inMs < 0 ? null : inMs };
+});

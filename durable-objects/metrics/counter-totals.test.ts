@@ -1,0 +1,45 @@
+import { describe, it } from "vitest";
+import { Ledger, SOURCES_MAX } from "./counter-totals.ts";
+
+const HOUR_MS = 60 * 60_000;
+
+const batch = (source: string, trips = 1) => ({ source, sequence: 1, delta: { a: { trips } } });
+
+function storedText(ledger: Ledger, nowMs: number): string {
+  let stored = "";
+  ledger.store(nowMs, (text) => {
+    stored = text;
+  });
+  return stored;
+}
+
+describe("the ledger of all counts", () => {
+  it("forgets the batch numbers of isolates that were silent for an hour", ({ expect }) => {
+    const ledger = new Ledger(null);
+    ledger.add(batch("old"), 0);
+    ledger.add(batch("new"), 1);
+    const text = storedText(ledger, HOUR_MS);
+    expect([text.includes('"old"'), text.includes('"new"')]).toEqual([false, true]);
+    expect(ledger.totals).toEqual({ a: { trips: 2 } });
+  });
+
+  it("remembers a bounded number of isolates: those that delivered last", ({ expect }) => {
+    const ledger = new Ledger(null);
+    for (let i = 0; i <= SOURCES_MAX; i += 1) ledger.add(batch(`isolate-${i}`), 0);
+    ledger.add(batch("isolate-0"), 0);
+    const text = storedText(ledger, 0);
+    expect([text.includes('"isolate-0"'), text.includes('"isolate-1"')]).toEqual([true, false]);
+  });
+
+  it("counts as unstored what could not be written", ({ expect }) => {
+    const ledger = new Ledger(null);
+    ledger.add(batch("a"), 0);
+    const write = () => {
+      throw new Error("full");
+    };
+    expect(() => ledger.store(0, write)).toThrow("full");
+    expect(ledger.storedOf("a")).toBe(0);
+    storedText(ledger, 0);
+    expect(ledger.storedOf("a")).toBe(1);
+  });
+});

@@ -1,0 +1,91 @@
+/**
+ * @module
+ * Which operations fail, and whether that is an alarm.
+ *
+ * A lasting cause is an alarm from its first failure. Any other is one when at least 1 % of an operation's requests have
+ * failed in three windows in a row. A window opens with a request, so time without requests neither raises nor ends it.
+ */
+
+import { FAILURE, type Failing, LASTING } from "../../shared/protocols/metrics/health-signals.ts";
+import type { Counters } from "../../shared/protocols/metrics/totals.ts";
+
+const WINDOW_MS = 15_000;
+const BAD_WINDOWS_MIN = 3;
+const BAD_SHARE = 0.01;
+/** An alarm ends so long after its last failure: a check each minute cannot miss it. */
+const ALARM_MS = 2 * 60_000;
+/** Failures that are further apart have nothing to do with each other. */
+const KEPT_MS = 5 * 60_000;
+
+interface Streak {
+  readonly cause: string;
+  readonly firstAtMs: number;
+  readonly lastAtMs: number;
+  /** Before the open one. */
+  readonly badWindows: number;
+  readonly openedAtMs: number;
+  readonly failed: number;
+  readonly requests: number;
+}
+
+/** By operation; those of a lasting cause by `<operation> <cause>`. Bounded like the counters. */
+export type Streaks = Map<string, Streak>;
+
+/** Adds what an isolate has counted of one operation. */
+export function addFailures(
+  streaks: Streaks,
+  operation: string,
+  counters: Counters,
+  nowMs: number,
+): void {
+  const fresh = { firstAtMs: nowMs, lastAtMs: nowMs, badWindows: 0, openedAtMs: nowMs };
+  let [requests, failed, cause] = [0, 0, ""];
+  for (const [name, count] of Object.entries(counters)) {
+    const [kind, label = ""] = name.split(":");
+    if (kind === "status") requests += count;
+    if (kind !== FAILURE) continue;
+    if (LASTING.has(label)) {
+      streaks.set(`${operation} ${label}`, { ...fresh, cause: label, failed: count, requests: 0 });
+    } else [failed, cause] = [failed + count, label];
+  }
+  if (requests === 0) return;
+  const open = continued(streaks.get(operation), nowMs);
+  if (open === null && failed === 0) {
+    streaks.delete(operation);
+    return;
+  }
+  const before = open ?? { ...fresh, cause, failed: 0, requests: 0 };
+  streaks.set(operation, {
+    ...before,
+    ...(failed > 0 ? { cause, lastAtMs: nowMs } : {}),
+    failed: before.failed + failed,
+    requests: before.requests + requests,
+  });
+}
+
+/** The streak with a window that is open now. Null if it is over. */
+function continued(streak: Streak | undefined, nowMs: number): Streak | null {
+  if (streak === undefined || nowMs - streak.lastAtMs >= KEPT_MS) return null;
+  if (nowMs - streak.openedAtMs < WINDOW_MS) return streak;
+  if (!isBad(streak)) return null;
+  const badWindows = streak.badWindows + 1;
+  return { ...streak, badWindows, openedAtMs: nowMs, failed: 0, requests: 0 };
+}
+
+function isBad({ failed, requests }: Streak): boolean {
+  return failed > 0 && failed >= BAD_SHARE * requests;
+}
+
+/** Forgets what is over, and returns the rest. */
+export function failingOf(streaks: Streaks, nowMs: number): Failing[] {
+  return [...streaks].flatMap(([name, streak]) => {
+    const { cause, firstAtMs, lastAtMs, badWindows } = streak;
+    if (nowMs - lastAtMs >= KEPT_MS) {
+      streaks.delete(name);
+      return [];
+    }
+    const goesOn = badWindows + Number(isBad(streak)) >= BAD_WINDOWS_MIN;
+    const isAlarm = nowMs - lastAtMs < ALARM_MS && (goesOn || LASTING.has(cause));
+    return [{ pattern: name.split(/[. ]/)[0] ?? "", cause, forMs: nowMs - firstAtMs, isAlarm }];
+  });
+}

@@ -1,0 +1,171 @@
+import { describe, it } from "vitest";
+import type { Sign } from "../../shared/protocols/metrics/health-signals.ts";
+import type { Counters } from "../../shared/protocols/metrics/totals.ts";
+import { Watch } from "./health-state.ts";
+
+const START_MS = 1_000_000_000;
+
+/** A hub that is restarted between any two calls. Times are in seconds. */
+function hub() {
+  let text = "{}";
+  const at = <Reply>(seconds: number, call: (watch: Watch, nowMs: number) => Reply) => {
+    const watch = new Watch(JSON.parse(text));
+    const reply = call(watch, START_MS + seconds * 1_000);
+    text = JSON.stringify(watch.stored);
+    return reply;
+  };
+  const ask = (seconds: number, showsGauges = true) =>
+    at(seconds, (watch, nowMs) => watch.ask({ marker: "key", showsGauges }, nowMs));
+  return {
+    at,
+    ask,
+    count: (seconds: number, counters: Counters, subject = "leaderboard.top") =>
+      at(seconds, (watch, nowMs) => watch.add({ delta: { [subject]: counters } }, nowMs)),
+    note: (seconds: number, ...signs: Sign[]) =>
+      at(seconds, (watch, nowMs) => watch.add({ delta: {}, signs }, nowMs)),
+    alarms: (seconds: number) =>
+      ask(seconds).failing.flatMap(({ isAlarm, cause }) => (isAlarm ? [cause] : [])),
+    stopped: (seconds: number) => ask(seconds).stopped.map(({ group }) => group),
+  };
+}
+
+const failed = (count: number, { of }: { readonly of: number }, cause = "redis_unavailable") => ({
+  "status:200": of - count,
+  "status:503": count,
+  [`failure:${cause}`]: count,
+});
+const FINE = { "status:200": 10, requests: 10 };
+
+describe("failures", () => {
+  it("of a lasting cause are an alarm from the first one, for two minutes", ({ expect }) => {
+    const { count, alarms } = hub();
+    count(0, failed(1, { of: 10_000 }, "data_lost"));
+    count(20, FINE);
+    expect([alarms(20), alarms(119), alarms(120)]).toEqual([["data_lost"], ["data_lost"], []]);
+  });
+
+  it("of another cause are one after 30 s, until a window has none", ({ expect }) => {
+    const { count, alarms } = hub();
+    for (let at = 0; at < 30; at += 5) count(at, failed(1, { of: 20 }));
+    expect(alarms(29)).toEqual([]);
+    count(30, failed(1, { of: 20 }));
+    expect(alarms(30)).toEqual(["redis_unavailable"]);
+    count(45, FINE);
+    expect(alarms(45)).toEqual(["redis_unavailable"]);
+    count(60, FINE);
+    expect(alarms(60)).toEqual([]);
+  });
+
+  it("are no alarm below 1 %, or with good windows between them", ({ expect }) => {
+    const [rare, apart] = [hub(), hub()];
+    for (let at = 0; at < 600; at += 5) {
+      rare.count(at, failed(1, { of: 101 }));
+      apart.count(at, at % 45 === 0 ? failed(5, { of: 5 }) : FINE);
+      expect([rare.alarms(at), apart.alarms(at)]).toEqual([[], []]);
+    }
+  });
+
+  it("are an alarm with one request a minute, but not with one an hour", ({ expect }) => {
+    const [minutes, hours] = [hub(), hub()];
+    for (const turn of [0, 1, 2]) {
+      minutes.count(turn * 60, failed(1, { of: 1 }));
+      hours.count(turn * 3_600, failed(1, { of: 1 }));
+    }
+    expect([minutes.alarms(120), hours.alarms(7_200)]).toEqual([["redis_unavailable"], []]);
+  });
+
+  it("of health checks themselves do not count", ({ expect }) => {
+    const { count, ask } = hub();
+    count(0, { ...failed(1, { of: 1 }, "not_configured"), requests: 5 }, "service.ready");
+    expect(ask(1)).toMatchObject({ failing: [], marker: null, survey: null });
+  });
+});
+
+describe("a group", () => {
+  const of = "main/orders";
+  const read = (atMs: number, silentMs = 30_000): Sign => {
+    return { kind: "read", of, group: "mails", atMs, silentMs, isBusy: true };
+  };
+  const sent = (atMs: number): Sign => ({ kind: "sent", of, atMs });
+
+  it("has stopped a minute after a message that it has not looked for", ({ expect }) => {
+    const { note, stopped } = hub();
+    note(0, read(1));
+    expect(stopped(1_000)).toEqual([]);
+    note(1_000, sent(2));
+    note(1_030, sent(3));
+    expect([stopped(1_059), stopped(1_060)]).toEqual([[], ["mails"]]);
+    note(1_070, read(4));
+    expect(stopped(2_000)).toEqual([]);
+  });
+
+  it("has not stopped because the hub hears late of a message", ({ expect }) => {
+    const { note, stopped } = hub();
+    note(0, read(2));
+    note(5, sent(1), { kind: "sent", of: "main/other", atMs: 3 });
+    expect(stopped(100)).toEqual([]);
+  });
+
+  it("may be silent for its visibilityMs, and while it extends messages", ({ expect }) => {
+    const { note, stopped } = hub();
+    note(0, read(1, 600_000), sent(2));
+    expect([stopped(599), stopped(600)]).toEqual([[], ["mails"]]);
+    note(600, { kind: "settled", of, group: "mails", silentMs: 900_000 });
+    expect([stopped(1_499), stopped(1_500)]).toEqual([[], ["mails"]]);
+  });
+
+  it("that falls silent after a full poll gets one survey, which decides at once", ({ expect }) => {
+    const { note, stopped, at, ask } = hub();
+    note(0, {
+      kind: "read",
+      of,
+      group: "mails",
+      atMs: 1,
+      silentMs: 0,
+      isBusy: true,
+      hasMore: true,
+    });
+    const surveyed = [1, 59, 60, 61].map((seconds) => ask(seconds).survey?.topics.length);
+    expect([surveyed, stopped(61)]).toEqual([[1, undefined, 1, undefined], []]);
+    const signs: Sign[] = [{ kind: "sent", of, group: "mails", atMs: 2 }];
+    at(62, (watch, nowMs) => watch.report({ signs }, nowMs));
+    expect(stopped(62)).toEqual(["mails"]);
+  });
+
+  it("has not stopped when it is deleted, or a survey finds no lag", ({ expect }) => {
+    const signs: Sign[] = [
+      { kind: "gone", of },
+      { kind: "received", of, group: "mails", atMs: 3 },
+    ];
+    for (const sign of signs) {
+      const { note, stopped, at, ask } = hub();
+      note(0, read(1), sent(2));
+      expect(ask(59, false).survey).toBeNull();
+      expect(ask(60, false).survey?.topics).toEqual([{ of, groups: ["mails"] }]);
+      at(61, (watch, nowMs) => watch.report({ signs: [sign] }, nowMs));
+      expect(stopped(62)).toEqual([]);
+    }
+  });
+});
+
+describe("looks at the stores", () => {
+  it("are bounded however often the hub is asked, and end with the use", ({ expect }) => {
+    const { count, ask } = hub();
+    const looks = { surveys: 0, markers: 0 };
+    for (let at = 0; at < 3_600; at += 5) {
+      if (at < 600) count(at, FINE);
+      const { survey, marker } = ask(at);
+      looks.surveys += Number(survey !== null);
+      looks.markers += Number(marker !== null);
+    }
+    expect(looks).toEqual({ surveys: 3, markers: 13 });
+  });
+
+  it("take ten topics at a time, the others next", ({ expect }) => {
+    const { note, ask } = hub();
+    const topics = Array.from({ length: 12 }, (_, which) => `main/${which}`);
+    note(0, ...topics.map((of): Sign => ({ kind: "sent", of, atMs: 1 })));
+    const surveyed = [0, 300].map((at) => ask(at).survey?.topics.map(({ of }) => of));
+    expect(surveyed).toEqual([topics.slice(0, 10), topics.slice(10)]);
+  });
+});

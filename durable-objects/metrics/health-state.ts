@@ -1,0 +1,159 @@
+/**
+ * @module
+ * What the hub knows of the health of the deployment, and when the stores may be asked for more.
+ *
+ * Invariants:
+ *
+ * 1. Each look at the stores is given to one caller: a survey at most every `SURVEY_MS`, the marker every `MARKER_MS`.
+ *    Beside these, a group that is in doubt (`stalled-groups.ts`) gets one look at its topic.
+ * 2. Only what was used since its last look is looked at. So watching a deployment that nobody uses sends no command.
+ * 3. The main Redis is emptied if a marker that it has had is missing. The marker never expires.
+ */
+
+import type {
+  Gauge,
+  Place,
+  Question,
+  Report,
+  Survey,
+  Watched,
+} from "../../shared/protocols/metrics/health-signals.ts";
+import type { Counted } from "../../shared/protocols/metrics/totals.ts";
+import { addFailures, failingOf, type Streaks } from "./failing-operations.ts";
+import { addSign, type Groups, stoppedOf, takeDoubted } from "./stalled-groups.ts";
+
+const SURVEY_MS = 5 * 60_000;
+/** Below a minute, so that a check each minute always reads it. */
+const MARKER_MS = 50_000;
+/** Topics of one survey, and stores. The others wait for the next one: the Free plan allows a request 50 subrequests. */
+const SURVEYED_MAX = 10;
+/** Topics and stores that wait for a survey, and those whose gauges are kept. */
+const PLACES_MAX = 200;
+
+/** Health checks and scrapes are neither use nor customers. */
+const OWN = "service.";
+
+interface State {
+  readonly streaks: Streaks;
+  readonly groups: Groups;
+  readonly gauges: Map<string, readonly Gauge[]>;
+  /** Used since their last survey, the earliest first. */
+  readonly patterns: Set<string>;
+  readonly topics: Set<Place>;
+  readonly stores: Set<Place>;
+  surveyAtMs: number;
+  /** The key that the main Redis has had. */
+  marker: string | null;
+  markerAtMs: number;
+  isUsedSinceMarker: boolean;
+  isEmptied: boolean;
+}
+
+type InJson<Value> = Value extends Iterable<infer Entry> & object ? readonly Entry[] : Value;
+
+export type StoredWatch = { readonly [Name in keyof State]?: InJson<State[Name]> };
+
+export class Watch {
+  readonly #state: State;
+
+  constructor(stored: StoredWatch = {}) {
+    this.#state = {
+      ...{ surveyAtMs: 0, marker: null, markerAtMs: 0, isUsedSinceMarker: false, isEmptied: false },
+      ...stored,
+      streaks: new Map(stored.streaks),
+      groups: new Map(stored.groups),
+      gauges: new Map(stored.gauges),
+      patterns: new Set(stored.patterns),
+      topics: new Set(stored.topics),
+      stores: new Set(stored.stores),
+    };
+  }
+
+  get stored(): StoredWatch {
+    const { streaks, groups, gauges, patterns, topics, stores } = this.#state;
+    const maps = { streaks: [...streaks], groups: [...groups], gauges: [...gauges] };
+    const sets = { patterns: [...patterns], topics: [...topics], stores: [...stores] };
+    return { ...this.#state, ...maps, ...sets };
+  }
+
+  add({ delta, signs = [] }: Omit<Counted, "sequence">, nowMs: number): void {
+    const state = this.#state;
+    for (const [subject, counters] of Object.entries(delta)) {
+      if (subject.startsWith(OWN)) continue;
+      addFailures(state.streaks, subject, counters, nowMs);
+      const { requests = 0 }: { readonly requests?: number } = counters;
+      if (requests === 0) continue;
+      state.patterns.add(subject.split(".")[0] ?? "");
+      state.isUsedSinceMarker = true;
+    }
+    for (const sign of signs) {
+      addSign(state.groups, sign, nowMs);
+      const used = sign.kind === "store" ? state.stores : state.topics;
+      const isUse = sign.kind !== "read" || sign.isBusy;
+      if (isUse && used.size < PLACES_MAX) used.add(sign.of);
+    }
+  }
+
+  ask({ marker, showsGauges }: Question, nowMs: number): Watched {
+    const state = this.#state;
+    const stopped = stoppedOf(state.groups, nowMs);
+    const isEmptied = state.isEmptied && marker === state.marker;
+    const suspects = stopped.map(({ of }) => of);
+    const due = showsGauges || suspects.length > 0 ? this.#survey(suspects, nowMs) : null;
+    return {
+      failing: failingOf(state.streaks, nowMs),
+      stopped,
+      isEmptied,
+      gauges: showsGauges ? [...state.gauges.values()].flat() : [],
+      marker: marker === null ? null : this.#markerWork(marker, isEmptied, nowMs),
+      survey: due ?? this.#surveyOfDoubted(nowMs),
+    };
+  }
+
+  report({ marker, gauges = {}, signs = [] }: Report, nowMs: number): void {
+    const state = this.#state;
+    if (marker !== undefined) [state.marker, state.isEmptied] = [marker.key, !marker.isThere];
+    for (const sign of signs) addSign(state.groups, sign, nowMs);
+    for (const [asked, found] of Object.entries(gauges)) {
+      state.gauges.delete(asked);
+      if (found.length > 0) state.gauges.set(asked, found);
+      const [oldest = ""] = state.gauges.keys();
+      if (state.gauges.size > PLACES_MAX) state.gauges.delete(oldest);
+    }
+  }
+
+  #markerWork(key: string, isEmptied: boolean, nowMs: number): Watched["marker"] {
+    const state = this.#state;
+    if (nowMs - state.markerAtMs < MARKER_MS) return null;
+    if (!state.isUsedSinceMarker && !isEmptied) return null;
+    [state.markerAtMs, state.isUsedSinceMarker] = [nowMs, false];
+    return key === state.marker ? "read" : "set";
+  }
+
+  /** @param suspects topics with a stopped group: a lost sign of life must not keep an alarm up */
+  #survey(suspects: readonly Place[], nowMs: number): Survey | null {
+    const state = this.#state;
+    if (nowMs - state.surveyAtMs < SURVEY_MS) return null;
+    const patterns = [...state.patterns];
+    const topics = [...new Set([...suspects, ...state.topics])].slice(0, SURVEYED_MAX);
+    const stores = [...state.stores].slice(0, SURVEYED_MAX);
+    if (patterns.length + topics.length + stores.length === 0) return null;
+    state.surveyAtMs = nowMs;
+    state.patterns.clear();
+    for (const topic of topics) state.topics.delete(topic);
+    for (const store of stores) state.stores.delete(store);
+    return { patterns, topics: this.#withGroups(topics), stores };
+  }
+
+  #surveyOfDoubted(nowMs: number): Survey | null {
+    const topics = this.#withGroups(takeDoubted(this.#state.groups, SURVEYED_MAX, nowMs));
+    return topics.length === 0 ? null : { patterns: [], topics, stores: [] };
+  }
+
+  #withGroups(topics: readonly Place[]): Survey["topics"] {
+    const known = [...this.#state.groups.values()];
+    const groupsOf = (topic: Place) =>
+      known.flatMap(({ of, group }) => (of === topic ? [group] : []));
+    return topics.map((of) => ({ of, groups: groupsOf(of) }));
+  }
+}

@@ -1,0 +1,79 @@
+/**
+ * @module
+ * Which consumer groups have stopped, without asking Redis: a message was sent after the group's last look, and its
+ * consumers have been silent since. A group is known from its first look, so one that has never had a consumer cannot stop.
+ *
+ * A group that falls silent after a look that may have left messages behind is in doubt. One survey decides.
+ */
+import type { Place, Sign, StoppedGroup } from "../../shared/protocols/metrics/health-signals.ts";
+
+/** Beyond it, those that were silent longest are forgotten. */
+const GROUPS_MAX = 500;
+/** Enough to start a consumer again. */
+const SILENT_MS_MIN = 60_000;
+
+interface Group extends StoppedGroup {
+  readonly readAtMs: number;
+  readonly sentAtMs: number;
+  readonly silentMs: number;
+  /** By the hub's clock: its last sign of life, or later when its first message began to wait. */
+  readonly sinceMs: number;
+  /** `likely` by its last look; `asked` once a survey has been handed out for it. */
+  readonly backlog?: "likely" | "asked" | undefined;
+}
+
+/** By `<tenant>/<topic>/<group>`. */
+export type Groups = Map<string, Group>;
+
+export function addSign(groups: Groups, sign: Sign, nowMs: number): void {
+  if (sign.kind === "store") return;
+  if (sign.kind === "read") {
+    const { of, group, atMs, silentMs } = sign;
+    const name = `${of}/${group}`;
+    const known = groups.get(name);
+    const [readAtMs, sentAtMs] = [Math.max(atMs, known?.readAtMs ?? 0), known?.sentAtMs ?? 0];
+    const backlog = sign.hasMore ? "likely" : undefined;
+    groups.delete(name);
+    groups.set(name, { of, group, readAtMs, sentAtMs, silentMs, sinceMs: nowMs, backlog });
+    const [oldest = ""] = groups.keys();
+    if (groups.size > GROUPS_MAX) groups.delete(oldest);
+    return;
+  }
+  for (const [name, known] of groups) {
+    if (known.of !== sign.of || (sign.group ?? known.group) !== known.group) continue;
+    if (sign.kind === "gone") groups.delete(name);
+    else if (sign.kind === "settled") {
+      const silentMs = Math.max(sign.silentMs, known.silentMs);
+      groups.set(name, { ...known, silentMs, sinceMs: nowMs });
+    } else if (sign.kind === "received") {
+      const readAtMs = Math.max(sign.atMs, known.readAtMs);
+      groups.set(name, { ...known, readAtMs, backlog: undefined });
+    } else if (sign.atMs > known.sentAtMs) {
+      const sinceMs = hasUnread(known) || known.backlog === "asked" ? known.sinceMs : nowMs;
+      groups.set(name, { ...known, sentAtMs: sign.atMs, sinceMs });
+    }
+  }
+}
+
+export function stoppedOf(groups: Groups, nowMs: number): StoppedGroup[] {
+  return [...groups.values()]
+    .filter((one) => hasUnread(one) && isSilent(one, nowMs))
+    .map(({ of, group }) => ({ of, group }));
+}
+
+/** The topics of up to `max` groups that are in doubt. Each group is returned once for its silence. */
+export function takeDoubted(groups: Groups, max: number, nowMs: number): Place[] {
+  const doubted = [...groups]
+    .filter(([, one]) => one.backlog === "likely" && !hasUnread(one) && isSilent(one, nowMs))
+    .slice(0, max);
+  for (const [name, one] of doubted) groups.set(name, { ...one, backlog: "asked" });
+  return [...new Set(doubted.map(([, { of }]) => of))];
+}
+
+function isSilent({ sinceMs, silentMs }: Group, nowMs: number): boolean {
+  return nowMs - sinceMs >= Math.max(SILENT_MS_MIN, silentMs);
+}
+
+function hasUnread({ sentAtMs, readAtMs }: Group): boolean {
+  return sentAtMs > readAtMs;
+}

@@ -1,0 +1,311 @@
+/**
+ * @module
+ * Looks after the three nodes that vote. One round does what is due, in this order:
+ *
+ * 1. *Look*: ask each node whether it has its data.
+ * 2. *Found*, once: give all nodes their first votes, only when all of them say that they are empty. Which candidates
+ *    are admitted is stored first, so a node that loses its data in between is not taken for a new one.
+ * 3. *Recover* a node that has lost its data (`recover-node.ts`). Both other nodes are needed. All records are compared
+ *    after that.
+ * 4. *Replay* hints to a node that was away, and compare all records if an operator asked for it or hints are missing
+ *    (`repair.ts`).
+ * 5. *Collect* what is left of deleted records (`collect-tombstones.ts`), until nothing is.
+ *
+ * A round may stop anywhere: the next one continues from the rows and from what the nodes say.
+ */
+import { newBallot } from "../../shared/protocols/quorum-consistency/ballot.ts";
+import {
+  COLLECT_AFTER_MS,
+  collect,
+} from "../../shared/protocols/quorum-consistency/collect-tombstones.ts";
+import { epochAfter } from "../../shared/protocols/quorum-consistency/epoch.ts";
+import type { Standing } from "../../shared/protocols/quorum-consistency/node-interface.ts";
+import { MAJORITY } from "../../shared/protocols/quorum-consistency/query-voters.ts";
+import {
+  beginRecovery,
+  continueRecovery,
+  type KeepingQuorum,
+} from "../../shared/protocols/quorum-consistency/recover-node.ts";
+import type { RedisNode } from "../../shared/protocols/quorum-consistency/redis/redis-node.ts";
+import { repairStripe, replayHints } from "../../shared/protocols/quorum-consistency/repair.ts";
+import { STRIPES } from "../../shared/protocols/quorum-consistency/stripe.ts";
+import { VOTERS } from "../../shared/protocols/quorum-consistency/voters.ts";
+import type { KeeperRows, Operation } from "./maintenance-rows.ts";
+
+interface KeeperQuorum extends KeepingQuorum {
+  readonly voters: readonly RedisNode[];
+}
+
+export interface KeeperParts {
+  readonly rows: KeeperRows;
+  /** Makes the voters for one round, with its deadline. */
+  readonly quorum: () => KeeperQuorum;
+  readonly newId: () => string;
+}
+
+export interface Next {
+  /** When the next round is due; null when nothing is left to do. */
+  readonly inMs: number | null;
+  /** Something is wrong with a node that this round could not repair. */
+  readonly isBlocked: boolean;
+}
+
+/** A node has missed a record, has lost its data, or answers after it was away. */
+export type News = "missed" | "empty" | "back";
+
+const AT_ONCE: Next = { inMs: 0, isBlocked: false };
+const BLOCKED: Next = { inMs: 500, isBlocked: true };
+/** The longest pause while a node stays away. Each round costs a request to each node. */
+const BLOCKED_MS_MAX = 3_600_000;
+/** Stripes that are compared in one step. */
+const STRIPES_AT_ONCE = 4;
+/**
+ * A round starts no further steps after this time, so that it stays within its deadline and the platform's limit of
+ * calls.
+ */
+const STEPS_MS = 500;
+
+export class Keeper {
+  readonly #parts: KeeperParts;
+  /** How often `deleted` was called. */
+  #deletions = 0;
+
+  constructor(parts: KeeperParts) {
+    this.#parts = parts;
+  }
+
+  begin(kind: Operation["kind"], node: string): string {
+    const id = this.#parts.newId();
+    const total = kind === "replay" ? 0 : STRIPES;
+    this.#parts.rows.operations.save({
+      id,
+      kind,
+      node,
+      state: "running",
+      moved: 0,
+      total,
+      detail: "",
+    });
+    return id;
+  }
+
+  /** An operation; its `detail` names the nodes that it waits for. */
+  operation(id: string): Operation | null {
+    const { rows } = this.#parts;
+    const { awaited } = rows.facts;
+    const operation = rows.operations.find(id);
+    if (operation?.state !== "running" || awaited.length === 0) return operation;
+    return { ...operation, detail: `Waiting for ${awaited.join(" and ")} to answer.` };
+  }
+
+  /** Does what is due. */
+  async round(): Promise<Next> {
+    const { rows } = this.#parts;
+    const quorum = this.#parts.quorum();
+    // REDIS_NODES is wrong. An operation without nodes would seem to succeed.
+    if (quorum.voters.length < VOTERS) return BLOCKED;
+    const standings = await Promise.all(quorum.voters.map(standingOf));
+    const awaited = quorum.voters.flatMap(({ id }, at) => (standings[at] === null ? [id] : []));
+    if (awaited.join() !== rows.facts.awaited.join()) rows.note({ awaited });
+    const bootstrap = rows.operations.running().find(({ kind }) => kind === "bootstrap");
+    // Not while a node is away: the others would lose their data, and could not be founded again.
+    if (bootstrap !== undefined) {
+      if (awaited.length > 0) return BLOCKED;
+      // A node that votes in between was restored from a backup, and has its records again.
+      const moved = standings.includes("voting") ? 0 : bootstrap.moved;
+      return await this.#discard(quorum, { ...bootstrap, moved, total: STRIPES });
+    }
+    const voting = quorum.voters.filter((_, at) => standings[at] === "voting");
+    const empty = quorum.voters.filter((_, at) => standings[at] === "empty");
+    if (voting.length > 0 && !rows.facts.isFounded && rows.facts.founding === null) {
+      rows.note({ isFounded: true });
+    }
+    if (!rows.facts.isFounded) {
+      const isFresh = empty.length === quorum.voters.length || rows.facts.founding !== null;
+      return isFresh && (await this.#found(quorum)) ? AT_ONCE : BLOCKED;
+    }
+    const lostNodes = empty.length > VOTERS - MAJORITY ? empty.length : 0;
+    if (lostNodes !== rows.facts.lostNodes) rows.note({ lostNodes });
+    const [lost] = empty;
+    if (lost !== undefined) {
+      return voting.length < MAJORITY ? BLOCKED : await this.#recover(quorum, lost);
+    }
+    return await this.#mend(quorum, voting);
+  }
+
+  /** Whether no round is needed at once, because the next one is planned for the same reason. */
+  isKnown(what: News): boolean {
+    const { blockedSinceMs, lostNodes, awaited } = this.#parts.rows.facts;
+    if (what === "empty") return lostNodes > 0;
+    return blockedSinceMs !== null && (what === "missed" || awaited.length === 0);
+  }
+
+  /**
+   * How long to wait after a round; null when nothing is left to do. While something is wrong, it is a quarter of the time
+   * for which it has been.
+   */
+  pauseMs({ inMs, isBlocked }: Next, nowMs: number): number | null {
+    const { rows } = this.#parts;
+    const sinceMs = rows.facts.blockedSinceMs;
+    const blockedSinceMs = isBlocked ? (sinceMs ?? nowMs) : null;
+    if (blockedSinceMs !== sinceMs) rows.note({ blockedSinceMs });
+    if (blockedSinceMs === null || inMs === null) return inMs;
+    return Math.min(BLOCKED_MS_MAX, Math.max(inMs, (nowMs - blockedSinceMs) / 4));
+  }
+
+  /** Gives all nodes their first votes. Stores the candidates before any of them votes. */
+  async #found(quorum: KeeperQuorum): Promise<boolean> {
+    const { rows, newId } = this.#parts;
+    const { clock, random } = quorum.attempts;
+    if (rows.facts.founding === null) {
+      const candidates: Record<string, string> = {};
+      for (const node of quorum.voters) {
+        const candidate = await node.join(newId());
+        if (candidate === null) return false;
+        candidates[node.id] = candidate;
+      }
+      const ids = quorum.voters.map(({ id }) => id);
+      const epoch = epochAfter("", newBallot(clock, random, ""), ids);
+      rows.note({ founding: { epoch, candidates } });
+    }
+    const { epoch = "", candidates = {} } = rows.facts.founding ?? {};
+    for (const node of quorum.voters) await node.admit(candidates[node.id] ?? "", epoch);
+    rows.note({ isFounded: true, founding: null });
+    return true;
+  }
+
+  /** Gives a node its vote back. Stores each step. */
+  async #recover(quorum: KeeperQuorum, lost: RedisNode): Promise<Next> {
+    const { rows, newId } = this.#parts;
+    const { clock } = quorum.attempts;
+    const untilMs = clock() + STEPS_MS;
+    const { recovery } = rows.facts;
+    let step = recovery?.lost === lost.id ? recovery : await beginRecovery(quorum, lost, newId());
+    while (typeof step !== "string") {
+      rows.note({ recovery: step });
+      if (clock() >= untilMs) return AT_ONCE;
+      step = await continueRecovery(quorum, step);
+    }
+    rows.note({ recovery: null, ...(step === "admitted" ? { repairFrom: 0 } : {}) });
+    return step === "admitted" ? AT_ONCE : BLOCKED;
+  }
+
+  async #mend(quorum: KeeperQuorum, voting: readonly RedisNode[]): Promise<Next> {
+    const { rows } = this.#parts;
+    if (voting.length < quorum.voters.length) return BLOCKED;
+    const { clock } = quorum.attempts;
+    const untilMs = clock() + STEPS_MS;
+    let [isAllReplayed, movedInAll] = [true, 0];
+    const replay = rows.operations.running().filter(({ kind }) => kind === "replay");
+    for (const { id } of quorum.voters) {
+      const { moved, isDone, isOverflowed } = await replayHints(quorum, id, untilMs);
+      if (isOverflowed) rows.note({ repairFrom: 0 });
+      isAllReplayed &&= isDone;
+      movedInAll += moved;
+      for (const operation of replay.filter(({ node }) => node === "" || node === id)) {
+        const before = rows.operations.find(operation.id) ?? operation;
+        rows.operations.save({
+          ...before,
+          moved: before.moved + moved,
+          total: before.total + moved,
+        });
+      }
+    }
+    if (isAllReplayed) for (const { id } of replay) this.#end(id, "All missed writes were sent.");
+    let isRepairing = await this.#repair(quorum);
+    while (isRepairing && clock() < untilMs) isRepairing = await this.#repair(quorum);
+    if (isRepairing) return AT_ONCE;
+    if (isAllReplayed) return await this.#collect(quorum);
+    // A node may answer and yet take no record, because it is full.
+    return movedInAll > 0 ? AT_ONCE : BLOCKED;
+  }
+
+  /** A record was deleted, or expires. What is left of it is removed in `inMs`, or earlier together with others. */
+  deleted(inMs: number, nowMs: number): void {
+    const { rows } = this.#parts;
+    const dueMs = rows.facts.collectAtMs;
+    const atMs = nowMs + inMs;
+    this.#deletions += 1;
+    if (dueMs === null || dueMs > atMs) rows.note({ collectAtMs: atMs });
+  }
+
+  /** Removes what is left of deleted records if it is time to, and tells when to come back for the rest. */
+  async #collect(quorum: KeeperQuorum): Promise<Next> {
+    const { rows } = this.#parts;
+    const { clock } = quorum.attempts;
+    const dueMs = rows.facts.collectAtMs;
+    if (dueMs !== null && dueMs <= clock()) {
+      const deletions = this.#deletions;
+      const { nextInMs } = await collect(quorum);
+      // At 0, more are due than fit into one round: continue without a pause.
+      let pauseMs = nextInMs ? Math.max(nextInMs, COLLECT_AFTER_MS) : nextInMs;
+      // Another record was deleted meanwhile.
+      if (this.#deletions > deletions)
+        pauseMs = Math.min(pauseMs ?? COLLECT_AFTER_MS, COLLECT_AFTER_MS);
+      rows.note({ collectAtMs: pauseMs === null ? null : clock() + pauseMs });
+    }
+    const { collectAtMs } = rows.facts;
+    const inMs = collectAtMs === null ? null : Math.max(0, collectAtMs - clock());
+    return { inMs, isBlocked: false };
+  }
+
+  /**
+   * Compares the next stripes: for an operator's operation first, then for the keeper itself. False when there is
+   * nothing to compare.
+   */
+  async #repair(quorum: KeeperQuorum): Promise<boolean> {
+    const { rows } = this.#parts;
+    const operation = rows.operations.running().find(({ kind }) => kind === "repair");
+    const from = operation?.moved ?? rows.facts.repairFrom;
+    if (from === null) return false;
+    const until = Math.min(STRIPES, from + STRIPES_AT_ONCE);
+    const stripes = Array.from({ length: until - from }, (_, at) => from + at);
+    const counts = await Promise.all(stripes.map((stripe) => repairStripe(quorum, stripe)));
+    const behind = counts.reduce((sum, count) => sum + count, 0);
+    if (operation === undefined) rows.note({ repairFrom: until < STRIPES ? until : null });
+    else {
+      // The stored row has the running count only in `detail`, so the sentence must start with it.
+      const found = Number(operation.detail.split(" ")[0] || 0) + behind;
+      rows.operations.save({
+        ...operation,
+        moved: until,
+        detail: `${found} records were brought up to date.`,
+      });
+      if (until === STRIPES) this.#end(operation.id);
+    }
+    return true;
+  }
+
+  /** Deletes all records, from the stripe `moved` on. Stores each step. */
+  async #discard(quorum: KeeperQuorum, operation: Operation): Promise<Next> {
+    const { rows } = this.#parts;
+    const { clock } = quorum.attempts;
+    const untilMs = clock() + STEPS_MS;
+    rows.operations.save(operation);
+    // First all votes are taken away: two nodes that still vote would acknowledge writes that are deleted next.
+    for (const node of quorum.voters) await node.resign();
+    for (let stripe = operation.moved; stripe < STRIPES; stripe += 1) {
+      if (stripe > operation.moved && clock() >= untilMs) return AT_ONCE;
+      for (const node of quorum.voters) await node.discard(stripe);
+      rows.operations.save({ ...operation, moved: stripe + 1 });
+    }
+    const nothing = { founding: null, repairFrom: null, recovery: null, lostNodes: 0 };
+    rows.note({ isFounded: false, ...nothing });
+    this.#end(operation.id, "All keys were deleted. The nodes start empty.");
+    return AT_ONCE;
+  }
+
+  #end(id: string, detail?: string): void {
+    const operation = this.#parts.rows.operations.find(id);
+    if (operation === null) return;
+    this.#parts.rows.operations.save({
+      ...operation,
+      state: "done",
+      detail: detail ?? operation.detail,
+    });
+  }
+}
+
+async function standingOf(node: RedisNode): Promise<Standing["kind"] | null> {
+  return await node.look().catch(() => null);
+}

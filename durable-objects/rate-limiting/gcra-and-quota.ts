@@ -1,0 +1,197 @@
+/**
+ * @module
+ * `gcra` and quotas, by the rules of gcra-state.lua, quota.lua, gcra-decision.lua, gcra.lua and settle-gcra.lua in `functions/rate-limiting/redis/`.
+ * The reasons stand there. `test/stores/parity.redis.test.ts` of that pattern holds both to the same answers.
+ */
+import {
+  type CallOf,
+  HOLDS_MAX,
+  KEEP_MS_MIN,
+  KEYS_LOOKED_AT,
+  type LevelRules,
+  type Rate,
+  type ReplyOf,
+} from "../../shared/protocols/rate-limiting/store-operations.ts";
+import { effective, settleOnce, type Work } from "./idempotency.ts";
+
+/** How much longer than its period the level of a quota is kept. */
+const QUOTA_MARGIN_MS = 3_600_000;
+
+interface Stored {
+  /** A unit raises it by `windowMs`, and each millisecond lowers it by `limit`. */
+  level: number;
+  /** When it was so high. Of a quota: the number of the period. */
+  readonly at: number;
+  /** When a check first saw the clock behind `at`, or 0. */
+  readonly backMs: number;
+  readonly rate: Rate;
+  /** The one that ends first is first. */
+  holds: readonly { readonly id: number; readonly units: number; readonly untilMs: number }[];
+}
+
+/** A level at this moment. */
+interface Found extends Stored {
+  readonly rules: LevelRules;
+  readonly nowMs: number;
+  /** Until it drains again. */
+  readonly behindMs: number;
+  /** Only of a quota: until its period ends. */
+  readonly leftMs?: number;
+  readonly newer: Rate | null;
+  /** It must be stored, also if nothing is charged. */
+  readonly isOutdated: boolean;
+  /** It had the hold that ends with this call. */
+  readonly wasHeld: boolean;
+}
+
+export function judgeLevels(
+  work: Work,
+  { checks, charges, ends = 0 }: CallOf<"judgeLevels">,
+): ReplyOf<"judgeLevels"> {
+  const judged = [];
+  for (const { cost, ...rules } of checks) {
+    let found = readLevel(work, rules, ends);
+    // Other objects are charging this check already, so it cannot begin again.
+    if (found?.wasHeld && found.newer)
+      found = readLevel(work, { ...rules, rate: found.newer }, ends);
+    if (found === null) return { kind: "clock", storeNowMs: work.nowMs };
+    const waitMs = found.wasHeld ? 0 : waitMsOf(found, cost, typeof charges === "object");
+    judged.push({ found, cost, waitMs });
+  }
+  const newer = judged.map(({ found }) => found.newer);
+  if (newer.some((rate) => rate !== null)) return { kind: "stale", newer };
+  const allowed = judged.every(({ waitMs }) => waitMs === 0);
+  const charge = allowed && charges;
+  for (const { found, cost } of judged) {
+    if (charge === true) found.level += cost * found.rate.windowMs;
+    else if (charge) {
+      const hold = { id: charge.id, units: cost, untilMs: work.nowMs + charge.ttlMs };
+      found.holds = [...found.holds, hold].sort((a, b) => a.untilMs - b.untilMs);
+    }
+    if (charge || found.isOutdated || found.wasHeld) store(work, found);
+  }
+  const verdicts = judged.map(({ found, waitMs }) => verdictOf(found, waitMs));
+  return { kind: "judged", allowed, verdicts };
+}
+
+export function settleLevel(work: Work, call: CallOf<"settleLevel">): ReplyOf<"settleLevel"> {
+  const found = readLevel(work, call, call.ends);
+  if (found === null) return { kind: "clock", storeNowMs: work.nowMs };
+  if (found.newer) return { kind: "stale", newer: [found.newer] };
+  return settleOnce(work, call, () => {
+    const { limit, windowMs, burst } = found.rate;
+    const usage = { used: found.level, usedMax: (burst + limit) * windowMs };
+    const by = effective(call.units * windowMs, usage);
+    found.level += by;
+    if (by !== 0 || found.wasHeld) store(work, found);
+    const { allowed, ...rest } = verdictOf(found, waitMsOf(found, 1, false));
+    return { units: Math.floor(by / windowMs + 0.5), facts: { allowed, limit, ...rest } };
+  });
+}
+
+/** `next` is null at the end of this object. */
+export function keysOfLevels(
+  { rows }: Work,
+  { prefix, part, after }: CallOf<"keysOfLevels">,
+): ReplyOf<"keysOfLevels"> {
+  const found = rows.keysAfter(after, KEYS_LOOKED_AT);
+  const counted = found.filter(([, row]) => row.entries.some(([name]) => name.startsWith(prefix)));
+  const last = found[KEYS_LOOKED_AT - 1];
+  return { keys: counted.map(([key]) => key), next: last ? { part, after: last[0] } : null };
+}
+
+/** Null when the present period is not among those of the call. */
+function readLevel({ rows, nowMs }: Work, rules: LevelRules, ends: number): Found | null {
+  const { revision, since = 0, limit, windowMs, burst } = rules.rate;
+  const stored = rows.ofKey(rules.key).get<Stored>(rules.level);
+  const isOurs = ({ rate }: Stored) =>
+    rate.revision >= since &&
+    !rules.others.includes(`${rate.limit} ${rate.windowMs} ${rate.burst}`);
+  const kept = stored && isOurs(stored) ? stored : undefined;
+  const now = rules.periods ? inPeriod(kept, rules.periods, nowMs) : drained(kept, rules, nowMs);
+  if (now === null) return null;
+  const running = kept?.holds.filter(({ untilMs }) => untilMs > nowMs) ?? [];
+  const holds = running.filter(({ id }) => id !== ends);
+  return {
+    ...now,
+    rules,
+    nowMs,
+    rate: { revision, limit, windowMs, burst },
+    holds,
+    wasHeld: holds.length < running.length,
+    newer: kept && kept.rate.revision > revision ? kept.rate : null,
+    isOutdated: kept !== undefined && (now.isOutdated || kept.rate.revision < revision),
+  };
+}
+
+type Now = Pick<Found, "level" | "at" | "backMs" | "behindMs" | "leftMs" | "isOutdated">;
+
+function drained(kept: Stored | undefined, { rate }: LevelRules, nowMs: number): Now {
+  if (kept === undefined) return { level: 0, at: nowMs, backMs: 0, behindMs: 0, isOutdated: false };
+  let { level, at, backMs } = kept;
+  if (at <= nowMs) backMs = 0;
+  else if (backMs === 0 || backMs > nowMs) backMs = nowMs;
+  const fromMs = backMs > 0 ? Math.min(at, backMs + rate.windowMs) : at;
+  if (nowMs >= fromMs) {
+    [level, at, backMs] = [Math.max(0, level - kept.rate.limit * (nowMs - fromMs)), nowMs, 0];
+  }
+  const isOtherWindow = kept.rate.windowMs !== rate.windowMs;
+  if (isOtherWindow) level = Math.ceil((level / kept.rate.windowMs) * rate.windowMs);
+  const isOutdated = isOtherWindow || kept.backMs !== backMs || kept.rate.limit !== rate.limit;
+  return { level, at, backMs, behindMs: Math.max(0, fromMs - nowMs), isOutdated };
+}
+
+function inPeriod(
+  kept: Stored | undefined,
+  [first = 0, ...startsMs]: readonly number[],
+  nowMs: number,
+): Now | null {
+  const i = startsMs.findLastIndex((startMs) => startMs <= nowMs);
+  const [endMs, nextEndMs] = startsMs.slice(i + 1);
+  if (i < 0 || endMs === undefined || nextEndMs === undefined) return null;
+  const { level = 0, at = 0 } = kept ?? {};
+  const current = first + i;
+  const plain = { backMs: 0, behindMs: 0, isOutdated: false };
+  if (at === current + 1) return { ...plain, level, at, leftMs: nextEndMs - nowMs };
+  return { ...plain, level: at < current ? 0 : level, at: current, leftMs: endMs - nowMs };
+}
+
+/** Until a cost may pass: the earliest of now and the ends of the holds, each with the time that the level needs to drain. */
+function waitMsOf(found: Found, cost: number, isHold: boolean): number {
+  const { level, holds, nowMs, leftMs, behindMs } = found;
+  const { limit, windowMs, burst } = found.rate;
+  let held = heldOf(found);
+  let bestMs = Number.POSITIVE_INFINITY;
+  for (const [i, { units, untilMs }] of [{ units: 0, untilMs: nowMs }, ...holds].entries()) {
+    held -= units;
+    if ((held > 0 && held + cost > burst) || (isHold && holds.length - i >= HOLDS_MAX)) continue;
+    const over = level + (held + cost - burst) * windowMs;
+    const drainMs = over > 0 ? (leftMs ?? Math.ceil(over / limit) + behindMs) : 0;
+    bestMs = Math.min(bestMs, Math.max(untilMs - nowMs, drainMs));
+  }
+  return bestMs;
+}
+
+function heldOf({ holds }: Found): number {
+  return holds.reduce((sum, { units }) => sum + units, 0);
+}
+
+function resetMsOf({ level, rate, holds, nowMs, leftMs, behindMs }: Found): number {
+  const drainMs = level > 0 ? Math.ceil(level / rate.limit) + behindMs : 0;
+  return leftMs ?? Math.max(drainMs, (holds.at(-1)?.untilMs ?? nowMs) - nowMs);
+}
+
+function verdictOf(found: Found, retryAfterMs: number) {
+  const { burst, windowMs } = found.rate;
+  const remaining = Math.max(0, Math.floor(burst - found.level / windowMs) - heldOf(found));
+  return { allowed: retryAfterMs === 0, remaining, resetMs: resetMsOf(found), retryAfterMs };
+}
+
+function store({ rows }: Work, found: Found): void {
+  const { level, at, backMs, rate, holds, rules, leftMs } = found;
+  const marginMs = leftMs === undefined ? 0 : QUOTA_MARGIN_MS;
+  const ttlMs = Math.max(resetMsOf(found), KEEP_MS_MIN) + marginMs;
+  rows
+    .ofKey(rules.key)
+    .set(rules.level, { level, at, backMs, rate, holds } satisfies Stored, ttlMs);
+}

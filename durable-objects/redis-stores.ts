@@ -1,0 +1,49 @@
+/**
+ * @module
+ * The Redis databases of a deployment, as a Durable Object asks them.
+ */
+import { redisDatabases } from "../shared/config/databases.ts";
+import type { WorkerEnv } from "../shared/config/read-binding.ts";
+import { type ReadStores, readStores } from "../shared/config/redis-stores.ts";
+import type { Deadline } from "../shared/kernel/deadline.ts";
+import { UpstreamError } from "../shared/kernel/errors.ts";
+import { storeTraffic } from "../shared/kernel/store-call-counter.ts";
+import type { Clock } from "../shared/kernel/time.ts";
+import type { RedisPort } from "../shared/redis/port.ts";
+import { type RedisDatabase, upstashDatabase } from "../shared/redis/upstash.ts";
+
+export interface ObjectStores {
+  readonly config: ReadStores;
+  /**
+   * The database of this name (`redisDatabases`), for work that ends at the deadline.
+   *
+   * @throws UpstreamError where the deployment does not name it
+   */
+  readonly redisNamed: (name: string, deadline: Deadline) => RedisPort;
+}
+
+export function objectStores(env: WorkerEnv, clock: Clock): ObjectStores {
+  const config = readStores({ ...env });
+  const databases = new Map(redisDatabases(config).map((database) => [database.name, database]));
+  // Made on first use: an isolate may have thousands of objects, and most of them ask one database.
+  const clients = new Map<string, RedisDatabase>();
+  const traffic = storeTraffic(clock);
+  return {
+    config,
+    redisNamed(name, deadline) {
+      const database = databases.get(name);
+      if (database === undefined) throw notConfigured();
+      const client = clients.get(name) ?? upstashDatabase(database, clock);
+      clients.set(name, client);
+      return client.port({ traffic, deadline });
+    },
+  };
+}
+
+function notConfigured(): UpstreamError {
+  return new UpstreamError({
+    dependency: "redis",
+    fault: "unreachable",
+    outcome: "not_applied",
+  });
+}

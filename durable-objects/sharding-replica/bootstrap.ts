@@ -1,0 +1,113 @@
+/**
+ * @module
+ * Starts the directory for the first time, and continues after a shard has lost its data.
+ *
+ * The owners are decided and saved first, then the shards are told, then the Workers. So the directory can crash at any
+ * point and continue from there.
+ */
+import type { StoreShard } from "../../shared/config/databases.ts";
+import { takeBack } from "./cutover.ts";
+import { firstMembers, ownersByMarks } from "./ownership.ts";
+import { mark, type ShardStore, stateOf } from "./redis/migration-scripts.ts";
+import type { DirectoryRows, OwnerRow } from "./rows.ts";
+
+export interface Beginners {
+  readonly rows: DirectoryRows;
+  readonly shards: readonly StoreShard[];
+  readonly storeOf: (shard: string) => ShardStore;
+  readonly storeAt: (database: string, shard: string) => ShardStore;
+}
+
+/** Assigns the slots. Returns false when the marks on the shards show a loss that nobody has accepted. */
+export async function begin(beginners: Beginners, isLossAccepted: boolean): Promise<boolean> {
+  const { rows, shards, storeAt } = beginners;
+  if (!rows.isBegun()) {
+    const marks = new Map(
+      await Promise.all(
+        shards.map(async ({ id, primary }) => {
+          const state = await stateOf(storeAt(primary, id));
+          return [id, state.marks] as const;
+        }),
+      ),
+    );
+    const owners = ownersByMarks(marks, firstMembers(shards), isLossAccepted);
+    if (owners === null) return false;
+    const all = [...marks.values()].flatMap((ofShard) => [...ofShard.values()]);
+    rows.begin(all.reduce((highest, { epoch }) => Math.max(highest, epoch), 0));
+    const members = new Set(owners.map(({ shard }) => shard));
+    for (const { id } of shards) if (members.has(id)) addShard(rows, id);
+    const epoch = rows.nextEpoch();
+    for (const [slot, { shard, since }] of owners.entries()) {
+      rows.saveOwner(slot, shard, since ?? epoch);
+    }
+  }
+  await tellShards(beginners, rows.owners());
+  rows.publish(() => {});
+  return true;
+}
+
+export function addShard(rows: DirectoryRows, id: string): void {
+  const position = rows.shards().length;
+  rows.saveShard({ id, position, incarnation: rows.nextEpoch(), promoted: "", isDown: 0 });
+}
+
+/** Tells each shard which slots it owns, with one call for all slots of the same epoch. Safe to repeat. */
+async function tellShards({ storeOf }: Beginners, owners: readonly OwnerRow[]): Promise<void> {
+  const groups = new Map<string, { shard: string; since: number; slots: number[] }>();
+  for (const { slot, shard, since } of owners) {
+    const group = groups.get(`${shard} ${since}`) ?? { shard, since, slots: [] };
+    groups.set(`${shard} ${since}`, group);
+    group.slots.push(slot);
+  }
+  const after = ["absent", "fenced"] as const;
+  await Promise.all(
+    [...groups.values()].map(({ shard, since, slots }) =>
+      mark(storeOf(shard), slots, { epoch: since, state: "own", after }),
+    ),
+  );
+}
+
+/**
+ * Serves slots again that their shard has lost. A slot that had just moved there gets its data back from its source, if
+ * the source still has it. The others start empty. Returns how many are empty.
+ */
+export async function acceptLoss(beginners: Beginners): Promise<number> {
+  const { rows, storeOf } = beginners;
+  let lost = 0;
+  for (const shard of rows.shards()) {
+    const owned = rows.owners().filter((owner) => owner.shard === shard.id);
+    if (owned.length === 0) continue;
+    const { marks } = await stateOf(storeOf(shard.id));
+    const missing = owned.flatMap(({ slot }) => (marks.has(slot) ? [] : [slot]));
+    if (missing.length === 0) continue;
+    // Taken before the epoch of the marks: a directory that is rebuilt from the marks must not reuse this number.
+    const incarnation = rows.nextEpoch();
+    const slots = await withoutSource(beginners, shard.id, missing);
+    const epoch = rows.nextEpoch();
+    await mark(storeOf(shard.id), slots, { epoch, state: "own", after: ["absent"] });
+    rows.publish(() => {
+      rows.saveShard({ ...shard, incarnation });
+      for (const slot of slots) rows.saveOwner(slot, shard.id, epoch);
+    });
+    lost += slots.length;
+  }
+  return lost;
+}
+
+/** Gives slots that had just moved to the shard back to their sources. Returns the other slots. */
+async function withoutSource(
+  beginners: Beginners,
+  shard: string,
+  slots: readonly number[],
+): Promise<readonly number[]> {
+  const left = new Set(slots);
+  const moved = beginners.rows
+    .moves()
+    .filter(({ slot, target, step }) => left.has(slot) && target === shard && step === "switched");
+  for (const source of new Set(moved.map((move) => move.source))) {
+    const ofSource = moved.flatMap((move) => (move.source === source ? [move.slot] : []));
+    const empty = await takeBack(beginners, { source, slots: ofSource });
+    for (const slot of ofSource) if (!empty.includes(slot)) left.delete(slot);
+  }
+  return [...left];
+}

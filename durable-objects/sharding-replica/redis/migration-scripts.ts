@@ -1,0 +1,277 @@
+/**
+ * @module
+ * Typed wrappers of the scripts that the directory runs on the shards. Every call is safe to repeat. A call
+ * that arrives after the slot got a newer mark changes nothing.
+ */
+import { FENCES_KEPT_MS } from "../../../shared/protocols/records/write-conditions.ts";
+import { memberIn, withExpiring } from "../../../shared/protocols/sharding-replica/expiring.ts";
+import type { ShardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
+import { TOMBSTONE_MS } from "../../../shared/protocols/sharding-replica/sequence.ts";
+import {
+  type Mark,
+  type MarkState,
+  parseMark,
+} from "../../../shared/protocols/sharding-replica/slot-marks.ts";
+import { stripeOf } from "../../../shared/protocols/sharding-replica/slots.ts";
+import type { RedisPort, RedisReply } from "../../../shared/redis/port.ts";
+import { integer, list, nullable, text } from "../../../shared/redis/reply.ts";
+import { defineScript } from "../../../shared/redis/script.ts";
+import leftoversSource from "./clean-expiry-index.lua";
+import digestSource from "./digest.lua";
+import exportSource from "./export.lua";
+import importSource from "./import.lua";
+import changesSource from "./list-changes.lua";
+import stateSource from "./read-shard-state.lua";
+import removeSource from "./remove.lua";
+import markSource from "./set-slot-marks.lua";
+
+/** One database of a shard, and the names of its keys. */
+export interface ShardStore {
+  readonly redis: RedisPort;
+  readonly keys: ShardKeys;
+}
+
+export interface NewMark {
+  readonly epoch: number;
+  /** `absent` refuses the slot, as if it had no mark, until an operator accepts the loss. */
+  readonly state: MarkState | "absent";
+  /** The mark replaces only these states. */
+  readonly after: readonly (MarkState | "absent")[];
+  /** The sequence that the previous owner of the slots had reached. */
+  readonly reached?: number;
+}
+
+/** Sets the marks of slots. Returns the marks that it did not replace, by slot. */
+export async function mark(
+  { redis, keys }: ShardStore,
+  slots: readonly number[],
+  { epoch, state, after, reached = 0 }: NewMark,
+): Promise<ReadonlyMap<number, Mark | null>> {
+  const stripes = [...new Set(slots.map(stripeOf))];
+  const slotsOf = (stripe: number) => slots.filter((slot) => stripeOf(slot) === stripe).join(" ");
+  return await runMark(
+    redis,
+    stripes.map((stripe) => keys.stripe(stripe)),
+    [epoch, state, after.join(" "), reached, ...stripes.map(slotsOf)],
+  );
+}
+
+const runMark = defineScript<string[], (string | number)[], ReadonlyMap<number, Mark | null>>(
+  markSource,
+  (reply) => {
+    const refused = list(reply);
+    return new Map(
+      refused.flatMap((slot, index) =>
+        index % 2 === 0 ? [[integer(slot), parseMark(text(refused[index + 1]))] as const] : [],
+      ),
+    );
+  },
+);
+
+export interface Change {
+  readonly slot: number;
+  readonly member: string;
+  /** The member's place in the index of keys that expire, if it was found there. */
+  readonly entry?: string;
+  readonly sequence: number;
+}
+
+export interface SlotChanges {
+  readonly slot: number;
+  readonly mark: Mark | null;
+  /** By ascending sequence. */
+  readonly changes: readonly Change[];
+  /** Whoever has these changes has everything up to this sequence. */
+  readonly upTo: number;
+  /** False when the shard has more changes. */
+  readonly isAll: boolean;
+}
+
+export interface SlotCursor {
+  readonly slot: number;
+  readonly after: number;
+}
+
+/** The next `max` changes of each slot after a sequence. */
+export async function changesAfter(
+  { redis, keys }: ShardStore,
+  cursors: readonly SlotCursor[],
+  max: number,
+): Promise<readonly SlotChanges[]> {
+  const replies = await runChanges(
+    redis,
+    cursors.flatMap(({ slot }) => [
+      keys.stripe(slot),
+      keys.live(slot),
+      keys.dead(slot),
+      keys.guarded(slot),
+      keys.expiring(slot),
+    ]),
+    [max, ...cursors.flatMap(({ slot, after }) => [slot, after])],
+  );
+  return cursors.map(({ slot, after }, index) => {
+    const [mark, last, live, dead, guarded, expiring] = list(replies[index]);
+    const entries = changesOf(slot, expiring).map((change) => {
+      return { ...change, member: memberIn(change.member), entry: change.member };
+    });
+    const found = [...[live, dead, guarded].map((members) => changesOf(slot, members)), entries];
+    const all = found.flat().sort((a, b) => a.sequence - b.sequence);
+    const changes = all.slice(0, max);
+    const isAll = found.every(({ length }) => length < max) && all.length <= max;
+    const lastSequence = changes.at(-1)?.sequence ?? after;
+    const upTo = isAll ? Math.max(nullable(last, integer) ?? 0, lastSequence) : lastSequence;
+    return { slot, mark: parseMark(nullable(mark, text) ?? ""), changes, upTo, isAll };
+  });
+}
+
+const runChanges = defineScript<string[], number[], readonly RedisReply[]>(changesSource, list);
+
+function changesOf(slot: number, reply: RedisReply | undefined): readonly Change[] {
+  const pairs = list(reply);
+  return pairs.flatMap((member, index) =>
+    index % 2 === 0 ? [{ slot, member: text(member), sequence: integer(pairs[index + 1]) }] : [],
+  );
+}
+
+/** The stored fields of a record: change, writes, version, type, value, expiry. Null when it does not exist. */
+export type RawRecord = readonly string[] | null;
+
+/** Reads the first of these records: at least one, and no more once their values have `bytesMax` bytes. */
+export function exportRecords(
+  { redis, keys }: ShardStore,
+  members: readonly string[],
+  bytesMax: number,
+): Promise<readonly RawRecord[]> {
+  return runExport(redis, members.map(keys.record), [bytesMax]);
+}
+
+const runExport = defineScript<string[], [number], readonly RawRecord[]>(exportSource, (reply) =>
+  list(reply).map((record) => {
+    const fields = list(record);
+    return fields[0] === null ? null : fields.map((field) => nullable(field, text) ?? "");
+  }),
+);
+
+export interface Import {
+  readonly slot: number;
+  /** The slot must have the mark `importing` of this epoch. */
+  readonly epoch: number;
+  readonly member: string;
+  readonly record: readonly string[];
+}
+
+/** Copies records to a shard. Returns the slots that refuse them. */
+export function importRecords(
+  { redis, keys }: ShardStore,
+  records: readonly Import[],
+): Promise<ReadonlySet<number>> {
+  return runImport(redis, recordKeys(keys, records), [
+    TOMBSTONE_MS,
+    FENCES_KEPT_MS,
+    ...records.flatMap(({ slot, epoch, member, record }) => [
+      slot,
+      `${epoch} importing`,
+      member,
+      ...record,
+    ]),
+  ]);
+}
+
+const runImport = defineScript<string[], (string | number)[], ReadonlySet<number>>(
+  withExpiring(importSource),
+  slotsOf,
+);
+
+/** Deletes records. Returns the slots whose mark is not `gone` of this epoch; nothing is deleted there. */
+export function removeRecords(
+  { redis, keys }: ShardStore,
+  epoch: number,
+  records: readonly Pick<Change, "slot" | "member" | "entry">[],
+): Promise<ReadonlySet<number>> {
+  const args = records.flatMap(({ slot, member, entry = "" }) => [slot, member, entry]);
+  return runRemove(redis, recordKeys(keys, records), [`${epoch} gone`, ...args]);
+}
+
+const runRemove = defineScript<string[], (string | number)[], ReadonlySet<number>>(
+  removeSource,
+  slotsOf,
+);
+
+/** Removes entries from the index of keys that expire, except those that belong to their records. */
+export function removeLeftovers(
+  { redis, keys }: ShardStore,
+  changes: readonly Pick<Change, "slot" | "member" | "entry">[],
+): Promise<null> {
+  const stored = changes.flatMap(({ slot, member }) => [keys.expiring(slot), keys.record(member)]);
+  return runLeftovers(
+    redis,
+    stored,
+    changes.map(({ entry = "" }) => entry),
+  );
+}
+
+const runLeftovers = defineScript<string[], string[], null>(leftoversSource, () => null);
+
+function slotsOf(reply: RedisReply): ReadonlySet<number> {
+  return new Set(list(reply).map(integer));
+}
+
+function recordKeys(keys: ShardKeys, records: readonly Pick<Change, "slot" | "member">[]) {
+  return records.flatMap(({ slot, member }) => [
+    keys.stripe(slot),
+    keys.live(slot),
+    keys.dead(slot),
+    keys.guarded(slot),
+    keys.expiring(slot),
+    keys.record(member),
+  ]);
+}
+
+/**
+ * A digest of each slot. Two shards have the same one if they have the same keys with the same last changes.
+ *
+ * @param fromMs records that Redis deletes earlier than this do not count
+ */
+export function digestsOf(
+  { redis, keys }: ShardStore,
+  slots: readonly number[],
+  fromMs: number,
+): Promise<readonly string[]> {
+  const indexes = slots.flatMap((slot) => [keys.live(slot), keys.expiring(slot)]);
+  return runDigest(redis, indexes, [fromMs]);
+}
+
+const runDigest = defineScript<string[], [number], readonly string[]>(digestSource, (reply) =>
+  list(reply).map(text),
+);
+
+export interface ShardState {
+  /** The marks by slot. */
+  readonly marks: ReadonlyMap<number, Mark>;
+  /** The sum of the last sequences of all stripes. Of two replicas, the one with the higher sum is more advanced. */
+  readonly sequences: number;
+  /** The highest sequence of all stripes. */
+  readonly newest: number;
+}
+
+export function stateOf({ redis, keys }: ShardStore): Promise<ShardState> {
+  return runState(redis, keys.stripes(), []);
+}
+
+const runState = defineScript<readonly string[], [], ShardState>(stateSource, (reply) => {
+  const marks = new Map<number, Mark>();
+  let [sequences, newest] = [0, 0];
+  for (const fields of list(reply).map(list)) {
+    for (let at = 0; at < fields.length; at += 2) {
+      if (fields[at] === "last") {
+        const last = integer(fields[at + 1]);
+        sequences += last;
+        newest = Math.max(newest, last);
+        continue;
+      }
+      const mark = parseMark(text(fields[at + 1]));
+      if (mark !== null) marks.set(integer(fields[at]), mark);
+    }
+  }
+  return { marks, sequences, newest };
+});

@@ -1,0 +1,92 @@
+/**
+ * @module
+ * Calls to the Durable Objects of the pattern. Each store is one object.
+ */
+import type { CorruptPlace } from "../../durable-objects/bloom-sstable/corruption.ts";
+import type {
+  Damaged,
+  OrDamaged,
+  SstableStore,
+} from "../../durable-objects/bloom-sstable/sstable-store.ts";
+import { attemptRead } from "../../shared/kernel/attempts.ts";
+import { after } from "../../shared/kernel/time.ts";
+import type { Deps } from "../runtime/deps.ts";
+import {
+  askObject,
+  type ObjectCallOptions,
+  objectBinding,
+} from "../runtime/durable-object-call.ts";
+
+export type SstableStoreStub = Pick<
+  SstableStore,
+  | "get"
+  | "mget"
+  | "write"
+  | "writeExpiring"
+  | "writeBatch"
+  | "writeBatchExpiring"
+  | "writeBatchIf"
+  | "list"
+  | "listReversed"
+  | "flush"
+  | "compact"
+  | "verify"
+  | "stats"
+>;
+
+/** An object is named `<instance>/<tenant>/<store>`. */
+const SSTABLE_STORE = objectBinding<SstableStoreStub>("SSTABLE_STORE");
+
+/** The stored data that the reply needs is damaged. */
+export class CorruptStore extends Error {
+  override readonly name = "CorruptStore";
+  readonly place: CorruptPlace;
+  readonly isClosed: boolean;
+
+  constructor({ place, isClosed }: Damaged) {
+    super(place.detail);
+    this.place = place;
+    this.isClosed = isClosed;
+  }
+}
+
+export interface StoreRef {
+  readonly tenant: string;
+  readonly store: string;
+}
+
+/** @throws CorruptStore, UpstreamError */
+export async function askStore<Answer>(
+  deps: Pick<Deps, "config" | "isolate" | "traffic" | "attempts">,
+  { tenant, store }: StoreRef,
+  options: ObjectCallOptions,
+  ask: (stub: SstableStoreStub) => Promise<OrDamaged<Answer>>,
+): Promise<Answer> {
+  const { config, isolate, traffic, attempts } = deps;
+  const scope = { traffic, deadline: attempts.deadline, after };
+  const name = `${config.instance}/${tenant}/${store}`;
+  const object = { of: SSTABLE_STORE, objects: isolate.objects, name };
+  const answer = await askObject(scope, object, options, ask);
+  if (answer.kind === "corrupt") throw new CorruptStore(answer);
+  return answer.answer;
+}
+
+/**
+ * A page of the list of all stores (`store-registry.ts`), as `<tenant>/<store>`.
+ *
+ * @throws CorruptStore, UpstreamError
+ */
+export async function listStores(
+  { config, isolate, traffic, attempts }: Pick<Deps, "config" | "isolate" | "traffic" | "attempts">,
+  page: { readonly prefix: string; readonly after: string; readonly limit: number },
+): Promise<{ readonly names: readonly string[]; readonly next: string | null }> {
+  const scope = { traffic, deadline: attempts.deadline, after };
+  const object = { of: SSTABLE_STORE, objects: isolate.objects, name: config.instance };
+  const query = { prefix: page.prefix, start: `${page.after}\0`, end: null, limit: page.limit };
+  const reply = await attemptRead(attempts, (timeoutMs) =>
+    askObject(scope, object, { outcome: "not_applied", timeoutMs }, (stub) => stub.list(query)),
+  );
+  if (reply.kind === "corrupt") throw new CorruptStore(reply);
+  const { items = [], next = null } = reply.answer ?? {};
+  return { names: items.map(({ key }) => key), next };
+}

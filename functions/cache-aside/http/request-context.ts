@@ -1,0 +1,89 @@
+import type { Config } from "../../../shared/config/config.ts";
+import type { PostgresPort } from "../../../shared/postgres/port.ts";
+import type { Deps, Stores } from "../../runtime/deps.ts";
+import { postgresPort } from "../../runtime/postgres.ts";
+import { createSettler } from "../outbox-scheduler.ts";
+import { installed, installState } from "../postgres/auto-migrate.ts";
+import { createGate } from "../postgres-read-limit.ts";
+import { DIRECT_READS_MAX, type Reading } from "../read.ts";
+import { SUBJECT } from "../stats.ts";
+import type { AfterReply, CacheStores } from "../stores.ts";
+
+/** What the requests of an isolate share. No promise of the pattern depends on it. */
+type Shared = ReturnType<typeof createShared>;
+
+function createShared() {
+  return {
+    gate: createGate(DIRECT_READS_MAX),
+    schema: installState(),
+    settler: createSettler(),
+  };
+}
+
+const kept = new WeakMap<Config, Shared>();
+
+/** An app may have several databases or instances. Their outboxes must not be mixed. */
+export function sharedOf({ config }: Pick<Deps, "config">): Shared {
+  const known = kept.get(config);
+  if (known !== undefined) return known;
+  const shared = createShared();
+  kept.set(config, shared);
+  return shared;
+}
+
+/** The stores of a request. Postgres creates the tables of the pattern when they are missing. */
+export function storesOf(deps: Deps, stores: Stores = deps): CacheStores {
+  const { attempts, traffic, redis } = stores;
+  return { attempts, traffic, redis, postgres: postgresOf(deps, stores) };
+}
+
+function postgresOf(deps: Deps, stores: Stores): PostgresPort {
+  const { isolate } = deps;
+  return installed(postgresPort(isolate, stores), sharedOf(deps).schema, stores.attempts, () =>
+    isolate.metrics.countFailure(SUBJECT, "postgres_empty"),
+  );
+}
+
+/** Gives such stores to work after the reply, too. */
+export function afterReplyOf(deps: Deps): AfterReply {
+  return (work) => deps.afterReply((stores) => work(storesOf(deps, stores)));
+}
+
+export function readingOf(deps: Deps): Reading {
+  return new RequestReading(deps, sharedOf(deps));
+}
+
+/**
+ * A class for its getter. In an object literal, a getter would cost each request a hidden class of its own, and that keeps
+ * everything the request has made in memory until the next full garbage collection.
+ */
+class RequestReading implements Reading {
+  readonly #deps: Deps;
+  readonly attempts: Reading["attempts"];
+  readonly redis: Reading["redis"];
+  readonly clock: Reading["clock"];
+  readonly random: Reading["random"];
+  readonly newId: Reading["newId"];
+  readonly afterReply: AfterReply;
+  readonly gate: Reading["gate"];
+  readonly settler: Shared["settler"];
+  readonly count: Reading["count"];
+
+  constructor(deps: Deps, shared: Shared) {
+    this.#deps = deps;
+    this.attempts = deps.attempts;
+    this.redis = deps.redis;
+    this.clock = deps.clock;
+    this.random = deps.random;
+    this.newId = deps.newId;
+    this.afterReply = afterReplyOf(deps);
+    this.gate = shared.gate;
+    this.settler = shared.settler;
+    this.count = (what) => deps.countEvent(SUBJECT, what);
+  }
+
+  /** Made when it is first used: a hit does not need it. */
+  get postgres(): PostgresPort {
+    return postgresOf(this.#deps, this.#deps);
+  }
+}

@@ -1,0 +1,23 @@
+/**
+ * @module
+ * For projects that have copied this folder and run `cacheAsideJobs` on a schedule. No promise needs a job: requests finish
+ * what others have left (`outbox-scheduler.ts`). Each run wakes Postgres.
+ */
+import { drainOutbox } from "./outbox.ts";
+import { installed, installState } from "./postgres/auto-migrate.ts";
+import type { CacheStores } from "./stores.ts";
+
+interface Job {
+  readonly operation: string;
+  readonly run: (stores: CacheStores, config: { readonly instance: string }) => Promise<unknown>;
+}
+
+export const cacheAsideJobs: readonly Job[] = [
+  {
+    operation: "cache-aside.drain",
+    run: ({ redis, postgres, attempts }, { instance }) => {
+      const stores = { redis, postgres: installed(postgres, installState(), attempts), attempts };
+      return drainOutbox(stores, instance);
+    },
+  },
+];

@@ -1,0 +1,74 @@
+import { describe, it } from "vitest";
+import { useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { countPending } from "../outbox.ts";
+import type { ItemRef } from "../redis/keys.ts";
+import { cacheAsideJobs } from "../scheduled-jobs.ts";
+import { createFixture } from "./fixture.ts";
+
+const stores = useTestStores("redis", "postgres");
+
+const { isolate, written } = createFixture("upkeep", () => stores);
+
+/** Runs the jobs as a schedule does. */
+async function run({ instance }: ItemRef, deadlineMs = 20_000): Promise<void> {
+  for (const job of cacheAsideJobs) await job.run(isolate().stores(deadlineMs), { instance });
+}
+
+/** Leaves tombstones and outbox rows that are an hour old. */
+async function leave({ instance }: ItemRef, count: number): Promise<void> {
+  const { postgres } = isolate().stores(60_000);
+  const old = "clock_timestamp() - interval '1 hour'";
+  await postgres.query(
+    `INSERT INTO edge_kv_items (instance, tenant, id, version, deleted_at, updated_at)
+     SELECT $1, 'test', 'gone-' || n, n, ${old}, ${old} FROM generate_series(1, $2::int) n`,
+    [instance, count],
+  );
+  await postgres.query(
+    `INSERT INTO edge_kv_items_outbox SELECT $1, 'test', 'gone-' || n, n, ${old} FROM generate_series(1, $2::int) n`,
+    [instance, count],
+  );
+}
+
+async function left({ instance }: ItemRef) {
+  const { postgres } = isolate().stores();
+  const [row] = await postgres.query(
+    "SELECT count(*) AS n FROM edge_kv_items WHERE instance = $1 AND deleted_at IS NOT NULL",
+    [instance],
+  );
+  return { tombstones: Number(row?.["n"]), pending: await countPending(postgres, instance) };
+}
+
+describe("a scheduled job", () => {
+  it("deletes tombstones while Redis is down", async ({ expect }) => {
+    const { item } = await written("redis-down");
+    await leave(item, 3);
+    stores.redis.faults.add({ target: "main", kind: "refuse" });
+    await expect(run(item)).rejects.toMatchObject({ dependency: "redis" });
+    expect(await left(item)).toEqual({ tombstones: 0, pending: 3 });
+  });
+
+  it("goes on until nothing is left", async ({ expect }) => {
+    const { item } = await written("backlog");
+    await leave(item, 450);
+    await run(item);
+    expect(await left(item)).toEqual({ tombstones: 0, pending: 0 });
+  });
+
+  it("leaves the rest to its next run if the time is short", async ({ expect }) => {
+    const { item } = await written("no-time");
+    await leave(item, 3);
+    await run(item, 1_900);
+    expect(await left(item)).toEqual({ tombstones: 3, pending: 3 });
+  });
+});
+
+describe("requests", () => {
+  it("settle what others have left, portion by portion", async ({ expect }) => {
+    const { item, service } = await written("by-requests");
+    await leave(item, 450);
+    await service.put(item, "1");
+    await service.settled();
+    expect(await left(item)).toEqual({ tombstones: 0, pending: 0 });
+    expect(service.failures).toEqual([]);
+  });
+});

@@ -1,0 +1,88 @@
+/**
+ * @module
+ * The line above everything: do all stores work, and if not, what is broken and how to repair it. The local stack knows it
+ * from its fault endpoint, a deployment from its own readiness.
+ */
+import { computed, type ReadonlySignal, signal, useSignal } from "@preact/signals";
+import { useEffect } from "preact/hooks";
+import type { AnswerOf } from "../../../shared/client/index.ts";
+import { broken, type Faults, openFaults } from "../stack/faults.ts";
+import { Action } from "../view/action-button.tsx";
+import { checkKey } from "./api-key.ts";
+
+const LOCAL_EVERY_MS = 1_000;
+const READY_EVERY_MS = 60_000;
+
+const readiness = signal<AnswerOf<"GET /health/ready">["data"]>(undefined);
+
+export const downStores: ReadonlySignal<ReadonlySet<string>> = computed(() => {
+  if (LOCAL_STACK && broken.value !== null) return new Set(broken.value.keys());
+  const down = readiness.value?.dependencies.filter(({ state }) => state === "down");
+  return new Set(down?.map(({ name }) => name.replace(/^node\//, "")));
+});
+
+export function StoreLine({ apiKey }: { readonly apiKey: string }) {
+  const faults = LOCAL_STACK ? openFaults(apiKey) : null;
+  const isAnswered = useRepeated(faults === null ? READY_EVERY_MS : LOCAL_EVERY_MS, async () => {
+    if (faults !== null) return await faults.look();
+    // It answers 503 when a store is down, and says which one all the same.
+    readiness.value = await (await fetch("/health/ready")).json();
+  });
+  // A stack that was started anew may have another key.
+  useEffect(() => void checkKey(), [apiKey, isAnswered]);
+  const silence = LOCAL_STACK
+    ? "The stack does not answer. Does npm start still run?"
+    : "No answer";
+  const trouble = !isAnswered ? silence : faults === null ? whatIsNotReady() : whatIsBroken(faults);
+  return (
+    <div class={trouble === "" ? "stores good" : "stores bad"}>
+      <span role="status">
+        {trouble === "" ? `All stores ${faults === null ? "answer" : "work"}` : trouble}
+      </span>
+      {LOCAL_STACK && faults !== null && isAnswered && !!trouble && (
+        <Action run={() => faults.repairAll().then(keepFocus)}>Repair everything</Action>
+      )}
+    </div>
+  );
+}
+
+/** The button goes with the last fault. */
+const keepFocus = () => document.querySelector("main")?.focus({ preventScroll: true });
+
+/** Empty: nothing. Null: it is not known yet. */
+function whatIsBroken({ broken }: Faults): string | null {
+  return broken.value && [...broken.value].map(([store, what]) => `${store} is ${what}`).join(", ");
+}
+
+function whatIsNotReady(): string | null {
+  if (readiness.value === undefined) return null;
+  const { status, alarms, configuration } = readiness.value;
+  if (status === "ready") return "";
+  const down = [...downStores.value];
+  const said = [
+    ...(down.length > 0 ? [`No answer from ${down.join(", ")}`] : []),
+    ...configuration,
+    ...alarms.flatMap(({ cause, detail }) =>
+      cause === "wrong_secret" ? [] : `${cause}: ${detail}`,
+    ),
+  ];
+  return said.join(". ") || "The service is not ready";
+}
+
+/** While somebody looks at the page. False if the last time has failed. */
+export function useRepeated(everyMs: number, work: () => Promise<unknown>): boolean {
+  const isAnswered = useSignal(true);
+  useEffect(() => {
+    const run = async () => {
+      if (document.hidden) return;
+      isAnswered.value = await work().then(
+        () => true,
+        () => false,
+      );
+    };
+    void run();
+    const timer = setInterval(run, everyMs);
+    return () => clearInterval(timer);
+  }, [everyMs]);
+  return isAnswered.value;
+}

@@ -1,0 +1,42 @@
+import { afterEach, beforeEach, it, vi } from "vitest";
+import { openStage } from "./demo-context.ts";
+
+beforeEach(() => void vi.stubGlobal("localStorage", { setItem() {}, removeItem() {} }));
+afterEach(() => vi.unstubAllGlobals());
+
+it("a write without an answer is not sent again when the panel was closed and has deleted its data", async ({
+  expect,
+}) => {
+  const sent: (string | undefined)[] = [];
+  vi.stubGlobal("LOCAL_STACK", false);
+  vi.stubGlobal("location", { origin: "http://console.test" });
+  vi.stubGlobal("fetch", async (_url: string, { method }: RequestInit) => {
+    sent.push(method);
+    if (method === "PUT") throw new Error("no answer");
+    return new Response(null, { status: 204 });
+  });
+  const { stage, close } = openStage("key");
+  const path = { key: "k" };
+  stage.atEnd("DELETE /coordinator-ring/keys/{key}", { path });
+  const write = stage.kv.request("PUT /coordinator-ring/keys/{key}", { path, body: "1" });
+  await vi.waitFor(() => expect(sent).toEqual(["PUT"]));
+  close();
+  await expect(write).rejects.toBe(stage.signal.reason);
+  await vi.waitFor(() => expect(sent).toEqual(["PUT", "DELETE"]));
+});
+
+it("what a panel has read is sent back with all its digits", async ({ expect }) => {
+  const sent: unknown[] = [];
+  vi.stubGlobal("LOCAL_STACK", false);
+  vi.stubGlobal("location", { origin: "http://console.test" });
+  vi.stubGlobal("fetch", async (_url: string, { body }: RequestInit) => {
+    sent.push(body);
+    const headers = { "Content-Type": "application/json", "Kv-Request-Id": "1" };
+    return new Response('{"id":76561198012345679}', { headers });
+  });
+  const { kv } = openStage("key").stage;
+  const path = { id: "ann" };
+  const { data } = await kv.request("GET /cache-aside/items/{id}", { path });
+  await kv.request("PUT /cache-aside/items/{id}", { path, body: data });
+  expect(sent).toEqual([null, '{"id":76561198012345679}']);
+});

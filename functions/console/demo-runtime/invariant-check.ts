@@ -1,0 +1,34 @@
+/** @module Something that a demonstration claims, and how often it has checked it. */
+import { signal } from "@preact/signals";
+import type { Figure } from "../view/demo-layout.tsx";
+
+export class Claim {
+  readonly checked = signal(0);
+  /** How many of the checks have failed. */
+  readonly wrong = signal(0);
+
+  check(holds: boolean): void {
+    this.checked.value += 1;
+    if (!holds) this.wrong.value += 1;
+  }
+
+  /** `how`, if a check has failed. */
+  broken(how: string): string | false {
+    return this.wrong.value > 0 && how;
+  }
+
+  /** "late writes refused: 2 of 2". */
+  share(label: string): Figure {
+    const [checked, wrong] = [this.checked.value, this.wrong.value];
+    if (checked === 0) return { label, value: "–" };
+    return { label, value: `${checked - wrong} of ${checked}`, tone: wrong === 0 ? "good" : "bad" };
+  }
+
+  /** "lost (83 reads checked): 0". Green only after a check. */
+  figure(label: string, checks: string): Figure {
+    const [checked, wrong] = [this.checked.value, this.wrong.value];
+    if (checked === 0) return { label, value: "–" };
+    const tone = wrong === 0 ? "good" : "bad";
+    return { label: `${label} (${checked} ${checks} checked)`, value: wrong, tone };
+  }
+}

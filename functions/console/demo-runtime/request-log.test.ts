@@ -1,0 +1,32 @@
+import { describe, it } from "vitest";
+import type { TypedCall } from "../../../shared/client/index.ts";
+import { journalOf, shortened } from "./request-log.ts";
+
+const STATS = "GET /bloom-sstable/stores/{store}/stats";
+const LIST = "GET /bloom-sstable/stores/{store}/keys";
+const path = { store: "s" };
+
+describe("the last requests", () => {
+  it("keep a rare request although another one is frequent", async ({ expect }) => {
+    const answer = async () => ({ data: {} });
+    const { request, sent } = journalOf(answer as unknown as TypedCall, () => 0);
+    await request(LIST, { path });
+    for (let times = 0; times < 20; times += 1) await request(STATS, { path });
+    expect(sent.value.map(({ route }) => route)).toEqual([STATS, STATS, STATS, STATS, LIST]);
+  });
+
+  it("show the beginning of the first entry of a long batch", ({ expect }) => {
+    const operations = Array.from({ length: 100 }, (_, key) => ({
+      key,
+      value: "AAAA".repeat(500),
+    }));
+    const { input, entries } = shortened({ path, body: { operations } });
+    expect(input).toEqual({ path, body: { operations: [{ key: 0, value: "AAAA".repeat(10) }] } });
+    expect(entries).toBe(100);
+  });
+
+  it("show a short batch as it is", ({ expect }) => {
+    const input = { path, body: { operations: ["A".repeat(500)] } };
+    expect(shortened(input)).toEqual({ input, entries: null });
+  });
+});

@@ -1,0 +1,19 @@
+import { describe, it } from "vitest";
+import { createApp } from "../../app.ts";
+import { createDepsFor } from "../../runtime/deps.ts";
+import { withShortReplies } from "./compact-responses.ts";
+
+const CONTEXT = { waitUntil: () => undefined, passThroughOnException: () => undefined, props: {} };
+
+describe("the document of the API reference", () => {
+  it("has no references, and the codes of each refusal in one line", async ({ expect }) => {
+    const app = createApp(createDepsFor());
+    const env = { INSTANCE: "test" } as Env;
+    const reply = await app.request("/openapi.json", {}, env, CONTEXT as never);
+    const { paths } = withShortReplies(JSON.parse(await reply.text()));
+    expect(JSON.stringify(paths)).not.toContain('"$ref"');
+    const { responses } = paths["/leaderboard/boards/{board}"]?.["put"] ?? {};
+    expect(responses?.["409"]).toEqual({ description: "Conflict `board_differs`" });
+    expect(Object.keys(responses?.["201"]?.content ?? {})).toEqual(["application/json"]);
+  });
+});

@@ -1,0 +1,29 @@
+import { describe, it } from "vitest";
+import { createEarlierReplies } from "./response-placeholders.ts";
+
+describe("what examples take from earlier replies", () => {
+  it("is the field of the latest reply that has it", ({ expect }) => {
+    const replies = createEarlierReplies();
+    replies.add({ lease: "first" });
+    replies.add({ lease: 'second "quoted"', messages: [{ receipt: "a/b" }] });
+    replies.add([]);
+    expect(replies.inBody('{"lease":"{last.lease}"}')).toBe(
+      JSON.stringify({ lease: 'second "quoted"' }),
+    );
+    expect(replies.inUrl("/x/%7Blast.messages.0.receipt%7D")).toBe("/x/a%2Fb");
+  });
+
+  it("is the name of the field when no reply had it, so that the service says what is missing", ({
+    expect,
+  }) => {
+    const replies = createEarlierReplies();
+    replies.add(null);
+    replies.add({ operation: { id: 1 } });
+    expect(replies.inUrl("/operations/%7Blast.operation%7D")).toBe("/operations/operation");
+  });
+
+  it("leaves other braces as they are", ({ expect }) => {
+    const body = '{"payload":{"text":"Dear {name}"},"more":{}}';
+    expect(createEarlierReplies().inBody(body)).toBe(body);
+  });
+});

@@ -1,0 +1,113 @@
+/** @module Writes 10,000 orders, and reads back each one that was acknowledged. Meanwhile the Worker may be killed. */
+import { signal } from "@preact/signals";
+import type { Operations } from "../../../../shared/client/index.ts";
+import { newId } from "../../../../shared/client/new-id.ts";
+import type { Stage } from "../../demo-runtime/demo-context.ts";
+import { must } from "../../view/unwrap.ts";
+import { countIntact, ORDERS, orderOf, type Stored } from "./orders.ts";
+
+export type StoreStats = Operations["GET /bloom-sstable/stores/{store}/stats"]["data"];
+
+export const BATCH = 100;
+/** One for all pages: a store cannot be deleted. */
+const path = { store: "console-orders" };
+/** The orders expire: a page that is closed has no time to delete so many. */
+const ORDER_TTL_MS = 10 * 60_000;
+/** The Worker is killed while so many orders of a run are acknowledged: not at its very beginning, and not at its end. */
+const [KILL_FROM, KILL_UNTIL] = [2_000, 8_000];
+/** So many new tables are merged. */
+const MERGED_FROM = 4;
+const STEP_MS = 25;
+
+export class Orders {
+  readonly phase = signal<"writing" | "checking" | "checked" | "stopped">("stopped");
+  readonly acknowledged = signal(0);
+  /** Acknowledged orders that a read did not return as they were written. Null until all were read. */
+  readonly lost = signal<number | null>(null);
+  readonly wasKilled = signal(false);
+  /** From the last acknowledgement before the Worker was killed to the first one after it. */
+  readonly silenceMs = signal<number | null>(null);
+  readonly stats = signal<StoreStats | null>(null);
+  /** The most memory that all stores of the isolate had together. */
+  readonly memoryBytesMax = signal(0);
+  readonly #stage: Stage;
+  #runs = 0;
+
+  constructor(stage: Stage) {
+    this.#stage = stage;
+    this.write();
+    stage.every(250, () => this.#look());
+  }
+
+  get isBusy(): boolean {
+    return this.phase.value === "writing" || this.phase.value === "checking";
+  }
+
+  /** Changes all orders and reads them back, unless that is going on. */
+  write(): void {
+    if (this.isBusy) return;
+    const [run, startMs] = [++this.#runs, performance.now()];
+    [this.phase.value, this.acknowledged.value, this.wasKilled.value] = ["writing", 0, false];
+    [this.lost.value, this.silenceMs.value] = [null, null];
+    this.#stage.run(async () => {
+      try {
+        await this.#stage.crowd(ORDERS / BATCH, (batch) => this.#writeBatch(batch, run));
+        this.phase.value = "checking";
+        const intact = countIntact(await this.#readAll(), run);
+        // While the page was hidden, the first ones have expired.
+        if (performance.now() - startMs > ORDER_TTL_MS) return;
+        [this.lost.value, this.phase.value] = [ORDERS - intact, "checked"];
+      } finally {
+        if (this.isBusy) this.phase.value = "stopped";
+      }
+    });
+  }
+
+  async killWhileWriting(): Promise<void> {
+    const { faults, pause, trace } = this.#stage;
+    while (this.isBusy && this.acknowledged.value >= KILL_UNTIL) await pause(STEP_MS);
+    this.write();
+    while (this.isBusy && this.acknowledged.value < KILL_FROM) await pause(STEP_MS);
+    trace.mark("Worker killed", "bad");
+    await faults?.harm("worker", "crash");
+    [this.wasKilled.value, this.silenceMs.value] = [true, null];
+  }
+
+  async #writeBatch(batch: number, run: number): Promise<void> {
+    const { kv, answered, prefix, trace } = this.#stage;
+    const operations = Array.from({ length: BATCH }, (_, place) => {
+      const { key, valueBase64 } = orderOf(batch * BATCH + place, run);
+      return { put: { key: `${prefix}/${key}`, valueBase64, ttlMs: ORDER_TTL_MS } };
+    });
+    const same = { path, body: { operations }, idempotencyKey: newId() };
+    await must(answered(() => kv.request("POST /bloom-sstable/stores/{store}/batch", same)));
+    const sinceMs = performance.now() - (trace.ticksOf("orders").at(-1)?.atMs ?? 0);
+    if (this.wasKilled.value) this.silenceMs.value ??= sinceMs;
+    trace.tick("orders", "var(--c1)");
+    this.acknowledged.value += BATCH;
+  }
+
+  async #readAll(cursor = ""): Promise<readonly Stored[]> {
+    const { kv, answered } = this.#stage;
+    const query = { prefix: `${this.#stage.prefix}/`, limit: 1_000, cursor };
+    const list = () => kv.request("GET /bloom-sstable/stores/{store}/keys", { path, query });
+    const page = await must(answered(list));
+    const stored = page.items.map((one) => ({ ...one, key: one.key.slice(query.prefix.length) }));
+    return page.cursor === null ? stored : [...stored, ...(await this.#readAll(page.cursor))];
+  }
+
+  /** Notes when memory becomes a table, and when tables are merged. */
+  async #look(): Promise<void> {
+    const { kv, trace } = this.#stage;
+    const tablesOf = ({ levels }: StoreStats) => levels[0]?.tables ?? 0;
+    const before = this.stats.value;
+    if (!this.isBusy && before?.immutableBytes === 0 && tablesOf(before) < MERGED_FROM) return;
+    const asked = { path, deadlineMs: 1_000 };
+    const { data } = await kv.request("GET /bloom-sstable/stores/{store}/stats", asked);
+    if (data === undefined) return;
+    this.stats.value = data;
+    this.memoryBytesMax.value = Math.max(this.memoryBytesMax.value, data.ledgerBytes);
+    if (before && tablesOf(data) > tablesOf(before)) trace.tick("new table", "var(--c2)");
+    if (before && data.compactions > before.compactions) trace.tick("merge", "var(--c3)");
+  }
+}

@@ -1,0 +1,68 @@
+/**
+ * @module
+ * A shop whose price changes all the time, while readers look at it: none of them may see a price that is older than the
+ * last confirmed change.
+ */
+import { signal } from "@preact/signals";
+import type { Stage } from "../../demo-runtime/demo-context.ts";
+import { Claim } from "../../demo-runtime/invariant-check.ts";
+import { READERS, type Rush, sourceOf } from "./stampede.ts";
+
+/** Without the cache, no change is confirmed. */
+const CHANGE_MS = 2_000;
+const LANES = {
+  cached: ["cache", "var(--c1)"],
+  loaded: ["database", "var(--c2)"],
+  direct: ["database", "var(--c2)"],
+  failed: ["nobody", "var(--bad)"],
+} as const;
+
+export function shopWithAPrice(stage: Stage) {
+  const { kv, trace } = stage;
+  /** The last confirmed one; 0 before the first. */
+  const price = signal(0);
+  /** The last reader of the changing price has got it. */
+  const isServed = signal(true);
+  const fresh = new Claim();
+  const rush = signal<Rush | null>(null);
+  const [changing, offer] = [{ id: `${stage.prefix}-price` }, { id: `${stage.prefix}-offer` }];
+  for (const path of [changing, offer]) stage.atEnd("DELETE /cache-aside/items/{id}", { path });
+  const write = (path: typeof offer, price: number) =>
+    kv.request("PUT /cache-aside/items/{id}", { path, body: { price }, deadlineMs: CHANGE_MS });
+  const read = async (path: typeof offer) => {
+    const { data, error, response } = await kv.request("GET /cache-aside/items/{id}", { path });
+    const source = sourceOf(error ? null : response.headers.get("Cache-Status"));
+    return { source, price: Number(Object(data).price), isGone: error?.code === "not_found" };
+  };
+
+  stage.every(2_000, async (next) => {
+    // A change that is not confirmed may have taken effect. Then readers see a newer price, never an older one.
+    if ((await write(changing, next)).error !== undefined) return;
+    price.value = next;
+    trace.tick("changes", "var(--ink)");
+  });
+  stage.every(200, async () => {
+    const atLeast = price.value;
+    if (atLeast === 0) return;
+    const found = await read(changing);
+    const [lane, colour] = LANES[found.source];
+    trace.tick(lane, colour);
+    isServed.value = found.source !== "failed";
+    if (isServed.value || found.isGone) fresh.check(found.price >= atLeast);
+  });
+
+  /** Lets many readers ask for a price that is not in the cache, because it was just changed. */
+  const sendReaders = async () => {
+    const { error } = await write(offer, Math.random());
+    // Without the cache the price is stored all the same, and the readers find it.
+    if (error !== undefined && error.code !== "invalidation_pending") throw new Error(error.detail);
+    rush.value = { answers: [] };
+    await stage.crowd(READERS, async () => {
+      const sentMs = performance.now();
+      const { source } = await read(offer);
+      const answer = { source, tookMs: performance.now() - sentMs };
+      rush.value = { answers: [...(rush.value?.answers ?? []), answer] };
+    });
+  };
+  return { price, isServed, fresh, rush, sendReaders };
+}

@@ -1,0 +1,132 @@
+/**
+ * @module
+ * Counts up in a few keys all the time and reads them back: what was confirmed must still be there, whatever happens to the
+ * nodes meanwhile.
+ */
+import { computed, type ReadonlySignal, type Signal, signal } from "@preact/signals";
+import type { AnswerOf } from "../../../../shared/client/index.ts";
+import type { Stage } from "../../demo-runtime/demo-context.ts";
+import { nowMs } from "../../view/clock.ts";
+import { colourOf } from "../../view/colours.ts";
+
+export type Ring = NonNullable<AnswerOf<"GET /coordinator-ring/ring">["data"]>;
+export type RingStory = ReturnType<typeof writeAndReadBack>;
+
+export interface WrittenKey {
+  readonly name: number;
+  /** The node that confirmed the last write. */
+  readonly leader: string | null;
+  /** Who led when it was last read back. */
+  readonly readFrom: string | null;
+  /** How long a write has waited for a new leader, at most. */
+  readonly waitedMs: number;
+}
+
+/** The last thing that the user has done to a node. */
+interface Act {
+  readonly node: string;
+  readonly what: string;
+  readonly atMs: number;
+  /** Of the ring, before it. */
+  readonly epoch: number;
+  /** When an emptied node had its data again. */
+  readonly filledAfterMs?: number;
+}
+
+const KEYS = 6;
+const WRITE_EVERY_MS = 250;
+const WRITES_PER_READ = 4;
+const LOOK_EVERY_MS = 250;
+const REST_AFTER_MS = 120_000;
+/** Keys without a leader must not keep the page from learning of the new one: it sends few requests at once. */
+const WITHIN_MS = 2_000;
+
+export function writeAndReadBack(stage: Stage) {
+  const { kv, trace } = stage;
+  const ring = signal<Ring | null>(null);
+  const act = signal<Act | null>(null);
+  /** How many confirmed writes were read back, and how many of them were missing. */
+  const sums = signal({ checked: 0, lost: 0 });
+  const empty = computed(() =>
+    act.value?.what === "emptied" && act.value.filledAfterMs === undefined ? act.value.node : null,
+  );
+  const keys = Array.from({ length: KEYS }, (_, index) =>
+    signal<WrittenKey>({ name: index + 1, leader: null, readFrom: null, waitedMs: 0 }),
+  );
+
+  // A page that is left open must not write for ever.
+  const touchedAtMs = signal(performance.now());
+  for (const event of ["pointermove", "click", "keydown"]) {
+    addEventListener(event, () => (touchedAtMs.value = nowMs.peek()), { signal: stage.signal });
+  }
+  const isResting = computed(() => nowMs.value - touchedAtMs.value > REST_AFTER_MS);
+
+  stage.every(LOOK_EVERY_MS, async (round) => {
+    if (isResting.peek()) return;
+    const { data, error } = await kv.request("GET /coordinator-ring/ring");
+    if (error?.code === "missing_scope") throw new Error(error.detail);
+    if (round === 1) for (const key of keys) countUp(stage, key, { ring, sums, isResting });
+    if (data === undefined) return;
+    ring.value = data;
+    const last = empty.value === null ? null : act.value;
+    // One new epoch may only give leaders back to a repaired node. To fill a node takes two or more.
+    if (last === null || data.copying > 0 || data.epoch < last.epoch + 2) return;
+    act.value = { ...last, filledAfterMs: performance.now() - last.atMs };
+    trace.mark("filled", "good");
+  });
+
+  const harmed = (node: string, what: string) => {
+    trace.mark(`${node} ${what}`, what === "repaired" ? "good" : "bad");
+    act.value = { node, what, epoch: ring.value?.epoch ?? 0, atMs: performance.now() };
+  };
+  const all = computed(() => keys.map(({ value }) => value));
+  return { keys: all, ring, sums, act, empty, isResting, harmed };
+}
+
+interface Shared {
+  readonly ring: ReadonlySignal<Ring | null>;
+  readonly sums: Signal<{ readonly checked: number; readonly lost: number }>;
+  readonly isResting: ReadonlySignal<boolean>;
+}
+
+/** Each write replaces only the version before it. So it cannot cover up that the one before was lost. */
+function countUp(stage: Stage, key: Signal<WrittenKey>, { ring, sums, isResting }: Shared): void {
+  const { kv, trace } = stage;
+  const asked = { path: { key: `${stage.prefix}/${key.peek().name}` }, deadlineMs: WITHIN_MS };
+  let [count, unchecked, waitedMs] = [0, 0, 0];
+  let version: string | undefined;
+  const write = async () => {
+    const startMs = performance.now();
+    const { data, response } = await kv.request("PUT /coordinator-ring/keys/{key}", {
+      ...asked,
+      headers: version === undefined ? { "If-None-Match": "*" } : { "If-Match": `"${version}"` },
+      body: String(count + 1),
+    });
+    waitedMs += performance.now() - startMs;
+    if (data === undefined) return false;
+    const [before, leader] = [key.value, response.headers.get("Kv-Node")];
+    if (leader !== before.leader) {
+      const longest = before.leader === null ? 0 : Math.max(before.waitedMs, waitedMs);
+      key.value = { ...before, leader, waitedMs: longest };
+    }
+    trace.tick(`key ${before.name}`, colourOf(ring.value?.nodes.map(({ id }) => id) ?? [], leader));
+    [count, unchecked, waitedMs, version] = [count + 1, unchecked + 1, 0, data.version];
+    return true;
+  };
+  const readBack = async () => {
+    const { data, error } = await kv.request("GET /coordinator-ring/keys/{key}", asked);
+    if (error !== undefined && error.code !== "not_found") return;
+    // A write that failed may have taken effect all the same. Then a read finds more, never less.
+    const found = Number((await data?.text()) ?? 0);
+    const { checked, lost } = sums.value;
+    sums.value = { checked: checked + unchecked, lost: lost + Math.max(0, count - found) };
+    key.value = { ...key.value, readFrom: key.value.leader };
+    [count, unchecked, version] = [found, 0, data?.headers.get("ETag")?.split('"')[1]];
+  };
+  stage.atEnd("DELETE /coordinator-ring/keys/{key}", { path: asked.path });
+  stage.every(WRITE_EVERY_MS, async (round) => {
+    if (isResting.peek()) return;
+    const isDue = (round + key.value.name) % WRITES_PER_READ === 0;
+    if (!(await write()) || isDue || key.value.readFrom !== key.value.leader) await readBack();
+  });
+}

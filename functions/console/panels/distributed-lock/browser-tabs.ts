@@ -1,0 +1,115 @@
+/**
+ * @module
+ * Each window that shows this wants the same lock. Its holder sends heartbeats. A window that is closed releases nothing,
+ * like a process that dies: its lease runs out, and the next in line gets the lock.
+ */
+import { signal } from "@preact/signals";
+import { newId } from "../../../../shared/client/new-id.ts";
+import type { Stage } from "../../demo-runtime/demo-context.ts";
+import { Claim } from "../../demo-runtime/invariant-check.ts";
+import { Trace } from "../../demo-runtime/timeline-events.ts";
+import { lockOf } from "./locks.ts";
+
+export const WINDOW_TTL_MS = 3_000;
+/** Of this window, and of the others. */
+export const SIDES = ["this one", "another"] as const;
+/** Of two tabs only one is visible. So a hidden one goes on for this long. */
+const UNSEEN_MAX_MS = 120_000;
+/** The local stack keeps a closed window in line until its request ends. */
+const WAIT_MS = 8_000;
+
+interface Seen {
+  readonly holder: { readonly isMe: boolean; readonly fence: number } | null;
+  /** When the lease ends without a further heartbeat. */
+  readonly untilMs: number;
+  /** Whether each one who waits is this window, the next one first. */
+  readonly line: readonly boolean[];
+}
+
+export class Windows {
+  readonly seen = signal<Seen>({ holder: null, untilMs: 0, line: [] });
+  /** The lease of this window. */
+  readonly mine = signal<{ lease: string; fence: number; isInherited: boolean } | null>(null);
+  /** Each lease of this window has a higher token than all that it has seen before. */
+  readonly rising = new Claim();
+  readonly trace = new Trace();
+  readonly #stage: Stage;
+  readonly #lock: ReturnType<typeof lockOf>;
+  /** The last lease of another window. Its end counts only while this one waits for it. */
+  #other = { fence: 0, untilMs: Number.POSITIVE_INFINITY };
+  #isPolite = false;
+  #visibleAtMs = performance.now();
+
+  /** @param isShown it takes part while this is true */
+  constructor(stage: Stage, isShown: () => boolean) {
+    this.#stage = stage;
+    this.#lock = lockOf(stage, "windows", "windows");
+    // With the same id, a request keeps its place in line.
+    let requestId = newId();
+    this.#every(20, isShown, async () => {
+      if (this.mine.value !== null) return;
+      const wish = { ttlMs: WINDOW_TTL_MS, waitMs: WAIT_MS, requestId };
+      const { data, error } = await this.#lock.acquire("window", wish);
+      if (error?.code !== "held") requestId = newId();
+      if (error?.retryable === false) throw new Error(error.detail);
+      if (data === undefined) return error.code === "held" ? undefined : stage.pause(1_000);
+      if (!isShown()) return void (await this.#lock.release(data.lease));
+      const isInherited = this.#other.untilMs < performance.now();
+      if (this.#other.fence > 0) this.rising.check(data.fence > this.#other.fence);
+      if (isInherited) this.trace.mark("lease ran out", "good");
+      this.#other.untilMs = Number.POSITIVE_INFINITY;
+      this.mine.value = { lease: data.lease, fence: data.fence, isInherited };
+    });
+    this.#every(700, isShown, async () => {
+      const mine = this.mine.value;
+      const answer = mine && (await this.#lock.heartbeat(mine.lease));
+      if (answer?.error?.retryable === false && this.mine.value === mine) this.mine.value = null;
+    });
+    this.#every(250, isShown, () => this.#look());
+  }
+
+  /** Opens this page again. The new window gets the lock first, so that it is the one to close. */
+  openAnother(): void {
+    const left = screenX + outerWidth - 480;
+    // It gets a copy of this tab's storage, and with it the API key.
+    const opened = open(location.href, "_blank", `popup,width=480,height=860,left=${left}`);
+    if (opened === null) throw new Error("The browser did not open it. Allow pop-ups here.");
+    this.#isPolite = true;
+  }
+
+  async passOn(): Promise<void> {
+    const mine = this.mine.value;
+    if (mine === null) return;
+    await this.#lock.release(mine.lease);
+    if (this.mine.value === mine) this.mine.value = null;
+  }
+
+  async #look(): Promise<void> {
+    const askedMs = performance.now();
+    const state = await this.#lock.state();
+    if (state === undefined) return;
+    const me = this.#lock.ownerOf("window");
+    const untilMs = askedMs + (state.expiresInMs ?? 0);
+    const holder = state.holder ? { isMe: state.holder === me, fence: state.fence ?? 0 } : null;
+    this.seen.value = { holder, untilMs, line: state.waiters.map(({ owner }) => owner === me) };
+    this.trace.bar(SIDES[0], holder?.isMe ? "var(--c1)" : null);
+    this.trace.bar(SIDES[1], holder?.isMe === false ? "var(--c2)" : null);
+    if (holder?.isMe === false) {
+      this.#other = { fence: holder.fence, untilMs };
+      this.#isPolite = false;
+    } else if (this.#isPolite && state.waiting > 0) await this.passOn();
+  }
+
+  #every(pauseMs: number, isShown: () => boolean, round: () => Promise<void>): void {
+    const { pause, run, signal: closed } = this.#stage;
+    run(async () => {
+      while (!closed.aborted) {
+        if (isShown()) await round();
+        else this.#other.untilMs = Number.POSITIVE_INFINITY;
+        if (!document.hidden) this.#visibleAtMs = performance.now();
+        const goesOn = isShown() && performance.now() - this.#visibleAtMs < UNSEEN_MAX_MS;
+        await (goesOn ? new Promise((resolve) => setTimeout(resolve, pauseMs)) : pause(250));
+      }
+    });
+  }
+}

@@ -1,0 +1,115 @@
+/**
+ * @module
+ * Four workers write to one file, and a lock lets them do so one after the other. The user can freeze the one that has the
+ * lock: its lease ends, others write, and then its own write comes too late.
+ */
+import { signal } from "@preact/signals";
+import type { Stage } from "../../demo-runtime/demo-context.ts";
+import { Claim } from "../../demo-runtime/invariant-check.ts";
+import { colourOf } from "../../view/colours.ts";
+import { isBroken, type Lease } from "./lease.ts";
+import { lockOf, nameOf, SPACE, token } from "./locks.ts";
+
+export const WORKERS = ["ann", "bob", "cid", "dan"] as const;
+/** How long a lease lasts if its owner does not release it. */
+export const TTL_MS = 2_000;
+const WORK_MS = 1_000;
+const STEP_MS = 100;
+/** So that one can read what happens. */
+const READING_MS = 1_500;
+
+export class Workers {
+  readonly says = signal(
+    "Four workers write to one file. The lock lets them do so one after the other. What if its holder freezes, and wakes up too late?",
+  );
+  /** The latest lease. */
+  readonly lease = signal<Lease | null>(null);
+  /** Who is in line, the next one first. */
+  readonly line = signal<readonly string[]>([]);
+  /** The lease of the last write that was acknowledged. */
+  readonly file = signal<Lease | null>(null);
+  readonly frozen = signal<{ lease: Lease; does: "frozen" | "awake" | "refused" } | null>(null);
+  /** A lease begins after the one before, and has a higher token. */
+  readonly alone = new Claim();
+  /** A write with an outdated token changes nothing. */
+  readonly fenced = new Claim();
+  readonly #stage: Stage;
+  readonly #lock: ReturnType<typeof lockOf>;
+  readonly #path: { readonly key: string };
+  /** Set while the user wants the next holder to freeze. Called when that is over. */
+  #thawed: (() => void) | null = null;
+
+  /** @param isShown they rest while it is false */
+  constructor(stage: Stage, isShown: () => boolean) {
+    this.#stage = stage;
+    this.#lock = lockOf(stage, "file");
+    this.#path = { key: `${stage.prefix}/file` };
+    stage.atEnd("DELETE /quorum-consistency/keys/{key}", { path: this.#path });
+    for (const worker of WORKERS) stage.every(400, async () => isShown() && this.#takeTurn(worker));
+    stage.every(300, async () => {
+      const state = isShown() && (await this.#lock.state());
+      if (state) this.line.value = state.waiters.map(({ owner }) => nameOf(owner));
+    });
+  }
+
+  /** Freezes whoever has the lock. Ends when its late write was answered. */
+  freeze(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#thawed = resolve;
+    });
+  }
+
+  async #takeTurn(owner: string): Promise<void> {
+    const { pause, trace } = this.#stage;
+    const askedMs = performance.now();
+    const { data } = await this.#lock.acquire(owner, { ttlMs: TTL_MS, waitMs: 10_000 });
+    if (data === undefined) return;
+    const untilMs = askedMs + data.waitedMs + data.expiresInMs;
+    const lease = { owner, fence: data.fence, fromMs: performance.now(), untilMs };
+    if (this.lease.value !== null) this.alone.check(!isBroken([this.lease.value], lease));
+    this.lease.value = lease;
+    trace.tick(owner, colourOf(WORKERS, owner), untilMs);
+    for (let ms = 0; ms < WORK_MS && this.#thawed === null; ms += STEP_MS) await pause(STEP_MS);
+    const thawed = this.#thawed;
+    this.#thawed = null;
+    await (thawed === null ? this.#write(lease) : this.#writeLate(lease).finally(thawed));
+    trace.bar(owner, null);
+    if (this.lease.value === lease) this.lease.value = { ...lease, untilMs: performance.now() };
+    await this.#lock.release(data.lease);
+  }
+
+  async #write(lease: Lease) {
+    const isLate = lease.fence < (this.file.value?.fence ?? 0);
+    const headers = { "Kv-Fence": `${SPACE}/${this.#lock.name}/${lease.fence}` };
+    const write = { path: this.#path, headers, body: `${lease.owner} ${lease.fence}` };
+    const { error } = await this.#stage.kv.request("PUT /quorum-consistency/keys/{key}", write);
+    const isRefused = error?.code === "stale_fence";
+    if (error === undefined) this.file.value = lease;
+    if (isLate && (error === undefined || isRefused)) this.fenced.check(isRefused);
+    return { error, isRefused };
+  }
+
+  async #writeLate(lease: Lease): Promise<void> {
+    const { kv, answered, pause, trace } = this.#stage;
+    const { owner, fence } = lease;
+    trace.mark(`${owner} frozen`, "bad");
+    this.frozen.value = { lease, does: "frozen" };
+    this.says.value = `**${owner} is frozen.** Its lease ends by itself after two seconds. Then the next in line gets the lock, with a higher token.`;
+    while (this.file.value === null || this.file.value.fence <= fence) await pause(STEP_MS);
+    const later = this.file.value;
+    this.frozen.value = { lease, does: "awake" };
+    this.says.value = `**${later.owner} has written to the file** with ${token(later.fence)}. ${owner} wakes up, knows nothing of that, and writes with ${token(fence)} …`;
+    await pause(READING_MS);
+    if ((await answered(() => this.#write(lease))).isRefused) {
+      const path = this.#path;
+      const read = await answered(() => kv.request("GET /quorum-consistency/keys/{key}", { path }));
+      const [by, kept] = (await read.data?.text())?.split(" ") ?? [];
+      if (!(Number(kept) >= later.fence)) this.fenced.check(false);
+      trace.mark("late write refused", "good");
+      this.frozen.value = { lease, does: "refused" };
+      this.says.value = `**The late write of ${owner} was refused**: its ${token(fence)} is outdated. The file has kept what ${by} wrote with ${token(Number(kept))}.`;
+      await pause(2 * READING_MS);
+    }
+    this.frozen.value = null;
+  }
+}

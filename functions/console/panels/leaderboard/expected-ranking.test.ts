@@ -1,0 +1,31 @@
+import { describe, it } from "vitest";
+import { ranked, withResult, wrongPlaces } from "./expected-ranking.ts";
+
+const points = new Map([
+  ["ann", 30],
+  ["ben", 50],
+  ["cleo", 30],
+]);
+
+describe("the board that must be", () => {
+  it("adds up the results of a player", ({ expect }) => {
+    expect(withResult(points, "ann", 5).get("ann")).toBe(35);
+    expect(withResult(points, "dan", 5).get("dan")).toBe(5);
+  });
+
+  it("ranks by points, and equal points by name", ({ expect }) => {
+    expect(ranked(points).map(({ rank, member }) => `${rank} ${member}`)).toEqual([
+      "1 ben",
+      "2 ann",
+      "3 cleo",
+    ]);
+  });
+
+  it("notices a wrong score, a wrong place and a missing player", ({ expect }) => {
+    const board = ranked(points);
+    expect(wrongPlaces(board, points)).toBe(0);
+    expect(wrongPlaces(ranked(withResult(points, "ben", 1)), points)).toBe(1);
+    expect(wrongPlaces(ranked(withResult(points, "cleo", 1)), points)).toBe(2);
+    expect(wrongPlaces(board.slice(0, 2), points)).toBe(1);
+  });
+});

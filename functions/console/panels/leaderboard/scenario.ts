@@ -1,0 +1,113 @@
+/**
+ * @module
+ * Fifty players send their results to a board. After each round the whole board is compared with what their points add up
+ * to: a result that counted twice would show.
+ */
+import { signal } from "@preact/signals";
+import { newId } from "../../../../shared/client/new-id.ts";
+import type { Stage } from "../../demo-runtime/demo-context.ts";
+import { must } from "../../view/unwrap.ts";
+import { type Entry, type Points, withResult, wrongPlaces } from "./expected-ranking.ts";
+
+/** The player whom the user watches. */
+export const ME = "You";
+export const PLAYERS = (
+  `${ME} Ada Aiko Amir Ana Ben Bo Carla Chen Cleo Dan Dara Eva Emil Fay Finn Gia Hana Hugo Ida Ines Ivan Jana Jay Joy Kai ` +
+  "Kim Lea Leo Lin Luz Mara Max Mei Mia Nico Nina Noor Olga Omar Otto Pia Rao Rita Ravi Sam Sara Tom Uma Zoe"
+).split(" ");
+
+type Result = Pick<Entry, "member" | "score">;
+
+const upTo = (max: number) => 1 + Math.floor(Math.random() * max);
+const allWin = (max: number) => PLAYERS.map((member) => ({ member, score: upTo(max) }));
+const someResult = () => ({ member: PLAYERS[upTo(PLAYERS.length) - 1] ?? ME, score: upTo(100) });
+
+export class Players {
+  readonly says = signal("The players come to the board …");
+  /** The best first. Empty until everybody has a first result. */
+  readonly entries = signal<readonly Entry[]>([]);
+  /** How many places are not as the results say. */
+  readonly wrong = signal(0);
+  /** The service did not know the board any more, although it had taken results. */
+  readonly isLost = signal(false);
+  readonly results = signal(0);
+  readonly requests = signal(0);
+  readonly #stage: Stage;
+  readonly #path: { readonly board: string };
+  #points: Points = new Map();
+  #lastTurn: Promise<unknown> = Promise.resolve();
+
+  constructor(stage: Stage) {
+    this.#stage = stage;
+    this.#path = { board: stage.prefix };
+    stage.atEnd("DELETE /leaderboard/boards/{board}", { path: this.#path });
+    const round = () =>
+      this.entries.value.length === 0 ? this.#begin() : this.#play([someResult(), someResult()], 1);
+    stage.every(700, () => this.#inTurn(round));
+  }
+
+  get myPlace(): number | undefined {
+    return this.entries.value.find(({ member }) => member === ME)?.rank;
+  }
+
+  playAll(): Promise<void> {
+    this.says.value = "50 players play, and each sends its result twice …";
+    return this.#show(allWin(100), 2, "50 results came twice, and each counted once.");
+  }
+
+  playMine(): Promise<void> {
+    this.says.value = "You have won, and your phone sends the result 5 times …";
+    const results = [{ member: ME, score: 200 }];
+    return this.#show(results, 5, "Your result came 5 times, and counted once.");
+  }
+
+  #show(results: readonly Result[], times: number, claim: string): Promise<void> {
+    return this.#inTurn(async () => {
+      const from = this.myPlace;
+      await this.#play(results, times);
+      const to = this.myPlace;
+      const moved = from === to ? `stayed number ${to}` : `went from place ${from} to place ${to}`;
+      this.says.value = `**${claim}** You ${moved}.`;
+    });
+  }
+
+  /** Everybody brings so many points that one result does not turn the board over. */
+  async #begin(): Promise<void> {
+    const { kv, answered } = this.#stage;
+    this.isLost.value = this.results.value > 0;
+    this.#points = new Map();
+    const body = { order: "desc", mode: "increment", tie: "member" } as const;
+    const board = { path: this.#path, body };
+    await must(answered(() => kv.request("PUT /leaderboard/boards/{board}", board)));
+    await this.#play(allWin(1_000), 1);
+    this.says.value =
+      "50 players collect points, and you are one of them. Phones send a result again when they hear no answer. It must count once.";
+  }
+
+  /** Sends each result `times` times at once, and then compares the board. */
+  async #play(results: readonly Result[], times: number): Promise<void> {
+    const { kv, answered } = this.#stage;
+    const path = this.#path;
+    const sent = results.flatMap((body) => {
+      const same = { path, body, idempotencyKey: newId() };
+      const send = () =>
+        answered(() => kv.request("POST /leaderboard/boards/{board}/scores", same));
+      this.#points = withResult(this.#points, body.member, body.score);
+      return Array.from({ length: times }, send);
+    });
+    await Promise.all(sent);
+    this.results.value += results.length;
+    this.requests.value += sent.length;
+    const top = { path, query: { limit: PLAYERS.length } };
+    const { data } = await answered(() => kv.request("GET /leaderboard/boards/{board}/top", top));
+    this.entries.value = data?.entries ?? [];
+    if (data !== undefined) this.wrong.value = wrongPlaces(data.entries, this.#points);
+  }
+
+  /** The board is compared while nobody plays. */
+  #inTurn(work: () => Promise<void>): Promise<void> {
+    const done = this.#lastTurn.then(work);
+    this.#lastTurn = done.catch(() => undefined);
+    return done;
+  }
+}

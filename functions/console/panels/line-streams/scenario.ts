@@ -1,0 +1,247 @@
+/**
+ * @module
+ * Orders are sent all the time, and three workers do them. What was accepted must be done, whoever dies, and those of one
+ * customer in their order.
+ */
+import { signal } from "@preact/signals";
+import type { Stage } from "../../demo-runtime/demo-context.ts";
+import { Claim } from "../../demo-runtime/invariant-check.ts";
+import { must } from "../../view/unwrap.ts";
+import {
+  afterPoll,
+  changed,
+  customerOf,
+  DELIVERIES_MAX,
+  heldBy,
+  isOutOfDeliveries,
+  newOrder,
+  type Order,
+  type Orders,
+  PARTITIONS,
+  VISIBILITY_MS,
+  WAITING,
+  WAITING_MAX,
+  waitingIn,
+  without,
+} from "./orders.ts";
+
+export const WORKERS = ["Ann", "Ben", "Cleo"];
+const GROUP = "/line-streams/topics/{topic}/groups/{group}";
+const WORK_MS = 500;
+
+const numberOf = (payload: unknown) => Number(Object(payload).order);
+
+export class Shop {
+  readonly says = signal("The shop opens …");
+  readonly orders = signal<Orders>(new Map());
+  /** The workers that were killed. They say nothing any more. */
+  readonly dead = signal<readonly string[]>([]);
+  readonly accepted = signal(0);
+  readonly done = signal(0);
+  /** Accepted orders that were gone with their topic. */
+  readonly vanished = signal(0);
+  /** No order is done after a later one of the same customer. */
+  readonly inOrder = new Claim();
+  /** From the last kill until others had all orders of that worker. */
+  readonly handOverMs = signal<number | null>(null);
+  readonly #stage: Stage;
+  readonly #path: { readonly topic: string; readonly group: string };
+  /** Who works on an order at this moment. */
+  readonly #atWork = new Set<string>();
+  /** By customer. */
+  readonly #lastDone = new Map<string, number>();
+  #killed = { worker: "", atMs: 0, left: new Set<number>(), takers: new Set<string>() };
+  /** What was accepted and not done when Redis went down. */
+  #beforeOutage: readonly number[] | null = null;
+  /** Null while there is no topic. */
+  #openedMs: number | null = null;
+  #lastNumber = 0;
+
+  constructor(stage: Stage) {
+    this.#stage = stage;
+    this.#path = { topic: stage.prefix, group: "workers" };
+    stage.atEnd("DELETE /line-streams/topics/{topic}", { path: this.#path });
+    stage.every(250, async () => {
+      if (this.#openedMs === null) await this.#open();
+      if (waitingIn(this.orders.value) < WAITING_MAX) await this.send(false);
+    });
+    for (const worker of WORKERS) stage.every(0, () => this.#work(worker));
+    stage.every(500, () => this.#findLetters());
+    stage.every(250, async () => this.#followOutage());
+  }
+
+  /** @param isBad workers fail on it */
+  async send(isBad: boolean): Promise<void> {
+    const number = ++this.#lastNumber;
+    this.orders.value = new Map(this.orders.value).set(number, newOrder(number, isBad));
+    const body = { key: customerOf(number), payload: { order: number } };
+    const message = { path: this.#path, body };
+    const { data } = await this.#stage.kv.request(
+      "POST /line-streams/topics/{topic}/messages",
+      message,
+    );
+    if (data === undefined || !("partition" in data)) return this.#forget(number);
+    this.accepted.value += 1;
+    // A worker may have it already.
+    if (this.orders.value.get(number)?.at !== WAITING) return;
+    this.#change(number, { partition: data.partition, dueMs: performance.now() });
+    if (isBad) this.says.value = `**Nobody can do order ${number}.** The other orders go on …`;
+  }
+
+  /** Waits until a worker has something in its hands. */
+  async kill(): Promise<void> {
+    const { pause, trace } = this.#stage;
+    const held = (name: string) => heldBy(this.orders.value, name).map(({ number }) => number);
+    while (this.#atWork.size === 0) await pause(20);
+    const [worker = ""] = [...this.#atWork].sort((a, b) => held(b).length - held(a).length);
+    const left = new Set(held(worker));
+    this.#killed = { worker, atMs: performance.now(), left, takers: new Set() };
+    this.#atWork.delete(worker);
+    this.dead.value = [...this.dead.value, worker];
+    trace.bar(worker, null);
+    trace.mark(`${worker} killed`, "bad");
+    this.says.value = `**${worker} was killed with ${left.size === 1 ? "an order" : `${left.size} orders`}.** What nobody reports as done goes to others after ${VISIBILITY_MS / 1000} s. Until then the orders behind wait …`;
+  }
+
+  startAgain(worker: string): void {
+    this.dead.value = this.dead.value.filter((one) => one !== worker);
+    this.#stage.trace.mark(`${worker} started`, "good");
+  }
+
+  /** Sends a dead letter again, to workers that can do the order by now. */
+  async sendAgain({ number, at }: Order): Promise<void> {
+    this.#change(number, { isBad: false, isLate: true, deliveries: 0 });
+    await must(this.#stage.kv.request(`POST ${GROUP}/dead-letters/redrive`, this.#letter(at)));
+    // A worker may have it already.
+    if (this.orders.value.get(number)?.at.kind !== "dead") return;
+    this.#change(number, { at: WAITING, dueMs: performance.now() });
+    this.says.value = `Order ${number} is on its way again …`;
+  }
+
+  async discard({ number, at }: Order): Promise<void> {
+    await must(this.#stage.kv.request(`POST ${GROUP}/dead-letters/discard`, this.#letter(at)));
+    this.#forget(number);
+    this.says.value = `Order ${number} is deleted for good, because you wanted it.`;
+  }
+
+  async #open(): Promise<void> {
+    const { kv, answered } = this.#stage;
+    const path = this.#path;
+    const topic = { path, body: { partitions: PARTITIONS } };
+    await must(answered(() => kv.request("PUT /line-streams/topics/{topic}", topic)));
+    const rules = { visibilityMs: VISIBILITY_MS, maxDeliveries: DELIVERIES_MAX, ordered: true };
+    const group = { path, body: { from: "earliest", ...rules } };
+    await must(answered(() => kv.request(`PUT ${GROUP}`, group)));
+    this.vanished.value += this.#acceptedNumbers().length;
+    [this.orders.value, this.#openedMs] = [new Map(), performance.now()];
+    this.says.value =
+      "Customers send orders, and three workers do them. Kill a worker while it holds some: others must get them.";
+  }
+
+  /** Receives up to two orders, works on one after the other, and says when each is done. */
+  async #work(by: string): Promise<void> {
+    const { kv, pause, trace } = this.#stage;
+    const [path, beganMs] = [this.#path, performance.now()];
+    if (this.#openedMs === null || this.dead.value.includes(by)) return pause(100);
+    const poll = { path, body: { consumer: by, max: 2, waitMs: 1_000 } };
+    const { data, error } = await kv.request(`POST ${GROUP}/poll`, poll);
+    // The store was emptied.
+    if (error?.code === "no_such_group" && beganMs > this.#openedMs) this.#openedMs = null;
+    if (data === undefined) return pause(500);
+    const got = data.messages.map((message) => ({ ...message, number: numberOf(message.payload) }));
+    this.orders.value = afterPoll(this.orders.value, {
+      by,
+      beganMs,
+      endedMs: performance.now(),
+      got,
+    });
+    for (const { number } of got) this.#noteTaken(number, by);
+    for (const { number, partition, receipt } of got) {
+      this.#atWork.add(by);
+      trace.bar(by, `var(--c${partition + 1})`);
+      await pause(WORK_MS);
+      if (!this.#atWork.delete(by)) return;
+      trace.bar(by, null);
+      const [isBad, receipts] = [this.orders.value.get(number)?.isBad, [receipt]];
+      const settled = await (isBad
+        ? kv.request(`POST ${GROUP}/nack`, { path, body: { receipts, delayMs: 100 } })
+        : kv.request(`POST ${GROUP}/ack`, { path, body: { receipts } }));
+      const order = this.orders.value.get(number);
+      if (order !== undefined && settled.error === undefined) this.#noteSettled(order);
+    }
+  }
+
+  #noteTaken(number: number, by: string): void {
+    const { worker, atMs, left, takers } = this.#killed;
+    if (!left.delete(number)) return;
+    takers.add(by);
+    if (left.size > 0) return;
+    this.handOverMs.value = performance.now() - atMs;
+    this.#stage.trace.mark("handed over", "good");
+    this.says.value = `**${[...takers].join(" and ")} got what ${worker} held.** Nothing is lost.`;
+  }
+
+  #noteSettled({ number, isBad, isLate, deliveries }: Order): void {
+    if (isBad) {
+      this.#change(number, { at: WAITING, dueMs: performance.now() });
+      this.says.value = `**Nobody can do order ${number}.** ${deliveries} of ${DELIVERIES_MAX} attempts have failed. The other orders go on …`;
+      return;
+    }
+    this.#forget(number);
+    this.done.value += 1;
+    if (isLate) {
+      this.says.value = `**Order ${number} is done.** It was a dead letter, and came back.`;
+      return;
+    }
+    this.inOrder.check(number > (this.#lastDone.get(customerOf(number)) ?? 0));
+    this.#lastDone.set(customerOf(number), number);
+  }
+
+  /** Looks for the dead letters of orders that nobody gets any more. */
+  async #findLetters(): Promise<void> {
+    const all = [...this.orders.value.values()];
+    const sought = all.filter((order) => isOutOfDeliveries(order, performance.now()));
+    if (sought.length === 0) return;
+    const { data } = await this.#stage.kv.request(`GET ${GROUP}/dead-letters`, {
+      path: this.#path,
+    });
+    for (const { id, payload } of data?.deadLetters ?? []) {
+      const number = numberOf(payload);
+      if (!sought.some((order) => order.number === number)) continue;
+      this.#change(number, { at: { kind: "dead", id } });
+      this.says.value = `**Order ${number} has failed ${DELIVERIES_MAX} times and is a dead letter.** It waits there until you send it again or discard it.`;
+    }
+  }
+
+  #followOutage(): void {
+    if (this.#stage.faults?.broken.value?.has("main")) {
+      this.#beforeOutage = this.#acceptedNumbers();
+      this.says.value =
+        "**Redis is down.** The service accepts no orders, and says so. Those that it accepted before wait on the disk …";
+    } else if (this.#beforeOutage !== null) {
+      const left = this.#acceptedNumbers().filter((one) =>
+        this.#beforeOutage?.includes(one),
+      ).length;
+      this.says.value = `**Redis is back.** ${left > 0 ? `Orders from before that are still to be done: ${left} …` : "All orders that it had accepted before are done."}`;
+      if (left === 0) this.#beforeOutage = null;
+    }
+  }
+
+  /** Of those that are still to be done. */
+  #acceptedNumbers(): readonly number[] {
+    const all = [...this.orders.value.values()];
+    return all.filter((one) => one.partition !== null && !one.isBad).map(({ number }) => number);
+  }
+
+  #letter(at: Order["at"]) {
+    return { path: this.#path, body: { ids: at.kind === "dead" ? [at.id] : [] } };
+  }
+
+  #change(number: number, change: Partial<Order>): void {
+    this.orders.value = changed(this.orders.value, number, change);
+  }
+
+  #forget(number: number): void {
+    this.orders.value = without(this.orders.value, number);
+  }
+}

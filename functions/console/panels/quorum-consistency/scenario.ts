@@ -1,0 +1,130 @@
+/**
+ * @module
+ * Writes a few keys all the time, reads them back, and looks which version each node has, whatever happens to the nodes
+ * meanwhile.
+ */
+import { signal } from "@preact/signals";
+import type { Stage } from "../../demo-runtime/demo-context.ts";
+import { Claim } from "../../demo-runtime/invariant-check.ts";
+import { colourOf } from "../../view/colours.ts";
+
+export interface Copy {
+  readonly key: string;
+  readonly node: string;
+  /** The number that the node has, if that is known. */
+  readonly value: number | undefined;
+  readonly isCurrent: boolean;
+  /** It has lost its data, and does not vote until it has them again. */
+  readonly isFilling: boolean;
+}
+
+export const KEYS = ["key 1", "key 2", "key 3", "key 4"];
+const VERSIONS_MAX = 2_000;
+
+export class Quorum {
+  readonly nodes = signal<readonly string[]>([]);
+  readonly copies = signal<readonly Copy[]>([]);
+  /** How many keys the nodes still have to get. */
+  readonly missed = signal(0);
+  readonly writes = signal(0);
+  /** A read returns at least what was acknowledged before it began. */
+  readonly kept = new Claim();
+  /** No write is refused while two nodes work. */
+  readonly served = new Claim();
+  /** The writes since a node was last broken or repaired, and the slowest one before that. */
+  readonly recent = signal({ writes: 0, slowestMs: 0, beforeMs: null as number | null });
+  readonly #stage: Stage;
+  /** By key: the number that was written last and acknowledged. */
+  readonly #latest = new Map<string, number>();
+  /** By version: the number that was written with it. */
+  readonly #values = new Map<string | null, number>();
+
+  constructor(stage: Stage) {
+    this.#stage = stage;
+    for (const key of KEYS) {
+      stage.atEnd("DELETE /quorum-consistency/keys/{key}", this.#of(key));
+      stage.every(250, (value) => this.#write(key, value));
+      stage.every(1_000, () => this.#read(key));
+    }
+    stage.every(300, async () => {
+      for (const key of KEYS) await this.#lookAt(key);
+      const nodes = this.nodes.value;
+      for (const node of nodes)
+        stage.trace.bar(node, this.hasAll(node) ? colourOf(nodes, node) : null);
+      const { data } = await stage.kv.request("GET /quorum-consistency/hints");
+      if (data) this.missed.value = data.nodes.reduce((sum, { pending }) => sum + pending, 0);
+    });
+  }
+
+  /** A node is about to be broken or repaired. */
+  measureAnew(): void {
+    this.recent.value = { writes: 0, slowestMs: 0, beforeMs: this.recent.value.slowestMs };
+  }
+
+  /** What the user has done to a node. */
+  harmOf(node: string): string | undefined {
+    return this.#stage.faults?.broken.value?.get(node);
+  }
+
+  hasAll(node: string): boolean {
+    const current = this.copies.value.filter((copy) => copy.node === node && copy.isCurrent);
+    return current.length === KEYS.length && this.harmOf(node) === undefined;
+  }
+
+  isFilling(node: string): boolean {
+    return this.copies.value.some((copy) => copy.node === node && copy.isFilling);
+  }
+
+  #hasMajority(): boolean {
+    return this.nodes.value.filter((node) => this.harmOf(node) || this.isFilling(node)).length < 2;
+  }
+
+  #of(key: string) {
+    return { path: { key: `${this.#stage.prefix}/${key.at(-1)}` } };
+  }
+
+  async #write(key: string, value: number): Promise<void> {
+    const { kv, trace } = this.#stage;
+    const [startMs, hadMajority] = [performance.now(), this.#hasMajority()];
+    const write = { ...this.#of(key), body: String(value) };
+    const { data, error } = await kv.request("PUT /quorum-consistency/keys/{key}", write);
+    if (error?.status !== 0 && hadMajority && this.#hasMajority()) this.served.check(!error);
+    if (data === undefined) return;
+    this.#latest.set(key, value);
+    this.#values.set(data.version, value);
+    const [oldest = null] = this.#values.keys();
+    if (this.#values.size > VERSIONS_MAX) this.#values.delete(oldest);
+    trace.tick(key, "var(--ink)");
+    this.writes.value += 1;
+    const recent = this.recent.value;
+    const slowestMs = Math.max(recent.slowestMs, performance.now() - startMs);
+    this.recent.value = { ...recent, writes: recent.writes + 1, slowestMs };
+  }
+
+  async #read(key: string): Promise<void> {
+    const { kv } = this.#stage;
+    const atLeast = this.#latest.get(key);
+    if (atLeast === undefined) return;
+    const { data, error } = await kv.request("GET /quorum-consistency/keys/{key}", this.#of(key));
+    if (!error || error.code === "not_found")
+      this.kept.check(Number(await data?.text()) >= atLeast);
+  }
+
+  async #lookAt(key: string): Promise<void> {
+    const { kv } = this.#stage;
+    const atLeast = this.#latest.get(key);
+    const { data } = await kv.request("GET /quorum-consistency/keys/{key}/replicas", this.#of(key));
+    if (data === undefined || atLeast === undefined) return;
+    const before = this.copies.value;
+    const copies = data.replicas.map(({ node, version, state }): Copy => {
+      const value = this.#values.get(version);
+      const last = before.find((copy) => copy.key === key && copy.node === node)?.value;
+      // A write is acknowledged when two nodes have it. The third one gets it a moment later.
+      const isClose = state === "behind" && value !== undefined && value >= atLeast - 1;
+      const isCurrent = version !== null && (state === "ok" || isClose);
+      return { key, node, value: value ?? last, isCurrent, isFilling: state === "recovering" };
+    });
+    this.nodes.value = copies.map(({ node }) => node);
+    this.copies.value = [...before.filter((copy) => copy.key !== key), ...copies];
+  }
+}

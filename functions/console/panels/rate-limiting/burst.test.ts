@@ -1,0 +1,36 @@
+import { describe, it } from "vitest";
+import { type Flood, verdictOn } from "./burst.ts";
+
+/** Half of the answers come at once, the others after `tookMs`. */
+function flood(
+  { passed, refused = 0, unanswered = 0 }: Record<string, number>,
+  tookMs = 4_000,
+): Flood {
+  const answers = [
+    ...Array(passed).fill(true),
+    ...Array(unanswered).fill(null),
+    ...Array(refused).fill(false),
+  ].map((passed, index) => ({ atMs: index === 0 ? 0 : tookMs, passed }));
+  return { customer: "Ben", startedAtMs: 0, answers };
+}
+
+describe("the check of a flood", () => {
+  it("accepts exactly the limit", ({ expect }) => {
+    expect(verdictOn(flood({ passed: 100, refused: 100 }))).toBe("exact");
+  });
+
+  it("notices a single request too many, and one too few", ({ expect }) => {
+    expect(verdictOn(flood({ passed: 101, refused: 99 }))).toBe("too_many");
+    expect(verdictOn(flood({ passed: 99, refused: 101 }))).toBe("too_few");
+  });
+
+  it("knows that a request without an answer may be counted", ({ expect }) => {
+    expect(verdictOn(flood({ passed: 98, refused: 100, unanswered: 2 }))).toBe("exact");
+    expect(verdictOn(flood({ passed: 97, refused: 101, unanswered: 2 }))).toBe("too_few");
+  });
+
+  it("allows one more for each 18 seconds that the requests took", ({ expect }) => {
+    expect(verdictOn(flood({ passed: 101, refused: 99 }, 18_000))).toBe("exact");
+    expect(verdictOn(flood({ passed: 102, refused: 98 }, 18_000))).toBe("too_many");
+  });
+});

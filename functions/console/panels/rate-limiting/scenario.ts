@@ -1,0 +1,68 @@
+/**
+ * @module
+ * Customers of a service with a limit. Each has a limit of its own. One sends 200 requests at once, while the others send
+ * one now and then.
+ */
+import { signal } from "@preact/signals";
+import type { Stage } from "../../demo-runtime/demo-context.ts";
+import { Claim } from "../../demo-runtime/invariant-check.ts";
+import { must } from "../../view/unwrap.ts";
+import { type Answered, type Flood, POLICY, REQUESTS } from "./burst.ts";
+
+export const CUSTOMERS = ["Ben", "Cleo", "Dan"] as const;
+/** They take turns, so that each of them keeps to the limit. */
+const OTHERS = 20;
+
+export function customersWithALimit(stage: Stage) {
+  const { kv, trace } = stage;
+  const path = { policy: stage.prefix };
+  /** The latest one. */
+  const flood = signal<Flood | null>(null);
+  const floods = signal(0);
+  /** Who keeps to the limit is not refused. */
+  const others = new Claim();
+  const body = { ...POLICY, onError: "closed" } as const;
+  const create = () => kv.request("PUT /rate-limiting/policies/{policy}", { path, body });
+  const ask = async (customer: string, key: string): Promise<Answered> => {
+    const check = { path, body: { key } };
+    const { data } = await kv.request("POST /rate-limiting/policies/{policy}/check", check);
+    trace.tick(customer, data ? `var(--c${data.allowed ? 1 : 2})` : "var(--soft)");
+    return { atMs: performance.now(), passed: data?.allowed ?? null };
+  };
+  let lastPassed: boolean | null = null;
+  stage.atEnd("DELETE /rate-limiting/policies/{policy}", { path });
+  stage.every(1_000, async (count) => {
+    // Before the first request, and when the store was emptied.
+    if (lastPassed === null) await create();
+    lastPassed = (await ask("others", `other-${count % OTHERS}`)).passed;
+    if (lastPassed !== null) others.check(lastPassed);
+  });
+
+  const nextCustomer = () => CUSTOMERS[floods.value % CUSTOMERS.length] ?? "";
+  /** Ends when all requests are answered. The next one is sent at the moment that the service names. */
+  const send = async () => {
+    await must(create());
+    // The name comes back after a while, and its limit shall be whole again.
+    const [customer, key] = [nextCustomer(), `customer-${floods.value}`];
+    let mine: Flood = { customer, startedAtMs: performance.now(), answers: [] };
+    flood.value = mine;
+    const note = (change: Partial<Flood>) => {
+      const isLatest = flood.value === mine;
+      mine = { ...mine, ...change };
+      if (isLatest) flood.value = mine;
+    };
+    await stage.crowd(REQUESTS, () =>
+      ask(customer, key).then((answer) => note({ answers: [...mine.answers, answer] })),
+    );
+    floods.value += 1;
+    stage.run(async () => {
+      const asked = { path: { ...path, key } };
+      const { data } = await kv.request("GET /rate-limiting/policies/{policy}/keys/{key}", asked);
+      if (data === undefined) return;
+      note({ nextAtMs: performance.now() + data.retryAfterMs });
+      await stage.pause(data.retryAfterMs);
+      note({ next: await ask(customer, key) });
+    });
+  };
+  return { flood, floods, others, nextCustomer, send };
+}

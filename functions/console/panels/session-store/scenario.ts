@@ -1,0 +1,142 @@
+/**
+ * @module
+ * Ann is signed in on two devices. On each, two tabs put pens into the cart at the same moment, and then the cart is compared
+ * with what was acknowledged.
+ *
+ * A browser has one session cookie for this page. So the devices take turns: each gets its own cookie again when it repeats
+ * its sign-in with the same idempotency key.
+ */
+import { type Signal, signal } from "@preact/signals";
+import { newId } from "../../../../shared/client/new-id.ts";
+import type { Stage } from "../../demo-runtime/demo-context.ts";
+import { Claim } from "../../demo-runtime/invariant-check.ts";
+import { must } from "../../view/unwrap.ts";
+import { type Device, isRight, newDevice } from "./device.ts";
+
+/** A cart takes 999 of an article. */
+const PENS_OF_A_KIND = 900;
+const ADD = "POST /session-store/session/cart/{sku}/add";
+
+export class Shopper {
+  readonly phone = signal(newDevice("phone", "var(--c1)", newId()));
+  readonly laptop = signal(newDevice("laptop", "var(--c2)", newId()));
+  readonly edits = signal(0);
+  /** How long a session lives: unused, and at most. */
+  readonly life = signal<{ readonly idleMs: number; readonly absoluteMs: number } | null>(null);
+  /** What is said of a visitor who signs in. */
+  readonly visit = signal<string | null>(null);
+  /** A cart has each pen once. */
+  readonly counted = new Claim();
+  /** After she has signed out, each request is refused. */
+  readonly out = new Claim();
+  readonly #stage: Stage;
+  readonly #path: { readonly userId: string };
+  /** Until Ann wants to be signed out, no session may end. */
+  #wantsOut = false;
+
+  constructor(stage: Stage) {
+    this.#stage = stage;
+    this.#path = { userId: `${stage.prefix}-ann` };
+    stage.atEnd("DELETE /session-store/users/{userId}/sessions", { path: this.#path });
+    for (const device of [this.phone, this.laptop]) stage.every(300, () => this.#use(device));
+  }
+
+  signOutEverywhere(): Promise<void> {
+    const { kv, trace } = this.#stage;
+    return this.#as(this.laptop, async () => {
+      this.#wantsOut = true;
+      await must(kv.request("DELETE /session-store/users/{userId}/sessions", { path: this.#path }));
+      trace.mark("signed out", "good");
+      // With the cookie that was good a moment ago.
+      const { error } = await kv.request("GET /session-store/session");
+      if (!error || error.code === "no_session") this.out.check(error !== undefined);
+      for (const one of [this.phone, this.laptop])
+        one.value = { ...one.value, state: "signed out" };
+    });
+  }
+
+  signInAgain(): Promise<void> {
+    return this.#withCookie(async () => {
+      this.#stage.trace.mark("signed in", "good");
+      this.#wantsOut = false;
+      for (const one of [this.phone, this.laptop]) {
+        one.value = newDevice(one.value.name, one.value.colour, newId());
+      }
+    });
+  }
+
+  /** A visitor fills a cart, and then signs in as Ann: the cart must come with her. */
+  async signInWithCart(): Promise<void> {
+    const { kv, prefix, pause } = this.#stage;
+    const { userId } = this.#path;
+    this.visit.value = "A visitor puts 3 pens into a cart, and then signs in as Ann …";
+    const come = async () => {
+      // If the sign-in fails, the session of the visitor ends by itself.
+      const visitor = { userId: `${prefix}-visitor`, guest: true, idleMs: 60_000 };
+      await must(kv.request("POST /session-store/sessions", { body: visitor }));
+      await must(kv.request(ADD, { path: { sku: "pen" }, body: { quantity: 3 } }));
+      await must(kv.request("POST /session-store/sessions", { body: { userId, adopt: true } }));
+      const session = await must(kv.request("GET /session-store/session"));
+      await must(kv.request("DELETE /session-store/session"));
+      this.counted.check(session.userId === userId && session.cart["pen"] === 3);
+      this.visit.value =
+        "**The cart has come with her:** the 3 pens that Ann chose before she signed in are still there.";
+    };
+    // The pause is for reading.
+    const shown = this.#withCookie(come).then(() => pause(6_000));
+    await shown.finally(() => (this.visit.value = null));
+  }
+
+  /** Runs `work` while nobody else uses the session cookie of this browser, not even another tab of this page. */
+  async #withCookie(work: () => Promise<void>): Promise<void> {
+    await navigator.locks.request("session cookie", { signal: this.#stage.signal }, work);
+  }
+
+  /** @param work runs with the cookie of the device. It gets the code with which its sign-in was refused, if it was */
+  #as(device: Signal<Device>, work: (refusal?: string) => Promise<void>): Promise<void> {
+    return this.#withCookie(async () => {
+      const { name, signIn: idempotencyKey } = device.value;
+      const signIn = { body: { ...this.#path, device: name }, idempotencyKey };
+      await work(
+        (await this.#stage.kv.request("POST /session-store/sessions", signIn)).error?.code,
+      );
+    });
+  }
+
+  #use(device: Signal<Device>): Promise<void> {
+    return this.#as(device, async (refusal) => {
+      if (refusal !== undefined && refusal !== "session_ended") return;
+      if (device.value.state === "signed out") {
+        this.out.check(refusal !== undefined);
+        this.#stage.trace.tick(`${device.value.name} 1`, "var(--line)");
+      } else if (refusal === undefined) await this.#shop(device);
+      // Her cart is gone with her session.
+      else if (!this.#wantsOut) this.counted.check(false);
+    });
+  }
+
+  /** Both tabs add a pen at once. Then the cart must have all of them. */
+  async #shop(device: Signal<Device>): Promise<void> {
+    const { kv, trace } = this.#stage;
+    const { name, colour, pens, unsure } = device.value;
+    const path = { sku: `pen-${Math.floor((pens + unsure) / PENS_OF_A_KIND) + 1}` };
+    const add = async (tab: number) => {
+      const { error } = await kv.request(ADD, { path, body: { quantity: 1 } });
+      const now = device.value;
+      if (error === undefined) {
+        this.edits.value += 1;
+        trace.tick(`${name} ${tab}`, colour);
+        device.value = { ...now, state: "signed in", pens: now.pens + 1 };
+      } else if (error.outcome !== "not_applied") device.value = { ...now, unsure: now.unsure + 1 };
+    };
+    await Promise.all([add(1), add(2)]);
+    const { data } = await kv.request("GET /session-store/session");
+    if (data === undefined) return;
+    const { createdAt, lastSeenAt, idleExpiresAt, absoluteExpiresAt, cart } = data;
+    this.life.value = {
+      idleMs: idleExpiresAt - lastSeenAt,
+      absoluteMs: absoluteExpiresAt - createdAt,
+    };
+    this.counted.check(isRight(device.value, cart));
+  }
+}

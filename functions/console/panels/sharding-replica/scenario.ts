@@ -1,0 +1,111 @@
+/**
+ * @module
+ * Customers change their carts all the time and look at them at once, each with a session. Somebody else looks at all
+ * carts without one.
+ */
+import { signal } from "@preact/signals";
+import type { Stage } from "../../demo-runtime/demo-context.ts";
+import { Claim } from "../../demo-runtime/invariant-check.ts";
+import { isMoving, type Migration, type Shard, withSpare } from "./shards.ts";
+
+export interface Cart {
+  readonly customer: string;
+  readonly key: string;
+  /** The shard that answered last. */
+  shard: string | null;
+  /** How many changes the customer has made or seen. No later look may show them fewer. */
+  changes: number;
+  headers: { readonly "Kv-Session"?: string };
+}
+
+const CUSTOMERS = ["Ada", "Ben", "Cleo", "Dan", "Eva", "Finn", "Gus", "Hana", "Ida", "Jon"];
+const RECENT_MAX = 30;
+
+const colourOfLook = (isOld: boolean) => (isOld ? "var(--c5)" : "var(--soft)");
+
+export class Shop {
+  readonly carts: readonly Cart[];
+  readonly shards = signal<readonly Shard[]>([]);
+  /** The one that runs, or the last one that ran since the panel was opened. */
+  readonly migration = signal<Migration | null>(null);
+  /** Customers see their own changes. */
+  readonly own = new Claim();
+  /** How often somebody else saw a cart without its latest change. */
+  readonly older = signal(0);
+  /** Of the customers' latest looks: whether a copy answered, not the database itself. */
+  readonly fromCopies = signal<readonly boolean[]>([]);
+  readonly #stage: Stage;
+
+  constructor(stage: Stage) {
+    this.#stage = stage;
+    this.carts = CUSTOMERS.map((customer) => {
+      const key = `${stage.prefix}/${customer}`;
+      const cart: Cart = { customer, key, shard: null, changes: 0, headers: {} };
+      stage.atEnd("DELETE /sharding-replica/keys/{key}", { path: { key } });
+      stage.every(700, async (count) => {
+        if (count % 2 === 1) await this.#change(cart, count);
+        if (cart.changes > 0) await this.#look(cart);
+      });
+      return cart;
+    });
+    stage.every(500, () => this.#lookAtAll());
+    stage.every(400, () => this.#followShards());
+  }
+
+  async #change(cart: Cart, change: number): Promise<void> {
+    const put = { path: { key: cart.key }, headers: cart.headers, body: String(change) };
+    const { data, response } = await this.#stage.kv.request(
+      "PUT /sharding-replica/keys/{key}",
+      put,
+    );
+    // A change that failed may have taken effect all the same. Then a look finds more, never less.
+    if (data === undefined) return;
+    keepSession(cart, response);
+    cart.changes = change;
+  }
+
+  async #look(cart: Cart): Promise<void> {
+    const { kv, trace } = this.#stage;
+    const get = { path: { key: cart.key }, headers: cart.headers };
+    const { data, error, response } = await kv.request("GET /sharding-replica/keys/{key}", get);
+    if (response === undefined || (error !== undefined && error.code !== "not_found")) return;
+    keepSession(cart, response);
+    const seen = Number((await data?.text()) ?? 0);
+    const [shard = null, role] = response.headers.get("Kv-Served-By")?.split("/") ?? [];
+    trace.tick("customers", colourOfLook(seen < cart.changes));
+    this.own.check(seen >= cart.changes);
+    this.fromCopies.value = [...this.fromCopies.value, role === "replica"].slice(-RECENT_MAX);
+    [cart.shard, cart.changes] = [shard, Math.max(seen, cart.changes)];
+  }
+
+  async #lookAtAll(): Promise<void> {
+    const { kv, trace } = this.#stage;
+    const atLeast = this.carts.map(({ changes }) => changes);
+    const keys = this.carts.map(({ key }) => key);
+    const { data } = await kv.request("POST /sharding-replica/mget", { body: { keys } });
+    if (data === undefined) return;
+    const old = data.items.filter(
+      ({ status, valueBase64 = "" }, index) =>
+        (status === 200 || status === 404) && Number(atob(valueBase64)) < (atLeast[index] ?? 0),
+    );
+    this.older.value += old.length;
+    trace.tick("others", colourOfLook(old.length > 0));
+  }
+
+  async #followShards(): Promise<void> {
+    const { kv } = this.#stage;
+    const before = this.shards.value;
+    const { data } = await kv.request("GET /sharding-replica/shards");
+    if (data !== undefined) this.shards.value = LOCAL_STACK ? withSpare(data.shards) : data.shards;
+    // Once more after its end, for the final figures.
+    if (![...before, ...this.shards.value].some(isMoving)) return;
+    const path = { migration: "latest" };
+    const latest = await kv.request("GET /sharding-replica/migrations/{migration}", { path });
+    if (latest.data !== undefined) this.migration.value = latest.data;
+  }
+}
+
+function keepSession(cart: Cart, { headers }: Response): void {
+  const session = headers.get("Kv-Session");
+  if (session !== null) cart.headers = { "Kv-Session": session };
+}

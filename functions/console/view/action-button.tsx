@@ -1,0 +1,30 @@
+/** @module A button that does something on a server: it waits for it, and says what went wrong. */
+import type { ComponentChildren } from "preact";
+import { useAttempts } from "./use-action.tsx";
+
+export interface ActionProps {
+  readonly children: ComponentChildren;
+  readonly run: () => Promise<unknown>;
+  /** `main`: the one that a newcomer should press. `harm`: it breaks or deletes something. */
+  readonly kind?: "main" | "harm" | undefined;
+  readonly disabled?: boolean | undefined;
+}
+
+export function Action({ children, run, kind, disabled = false }: ActionProps) {
+  const { isBusy, attempt, failure } = useAttempts();
+  return (
+    <>
+      <button
+        type="button"
+        class={`action ${kind ?? ""}`}
+        // With `disabled` it would lose the focus.
+        aria-disabled={disabled || isBusy}
+        aria-busy={isBusy}
+        onClick={() => disabled || isBusy || attempt(run)}
+      >
+        {children}
+      </button>
+      {failure}
+    </>
+  );
+}

@@ -1,0 +1,187 @@
+/** @module A button that changes data. Where it needs texts or cannot be undone, it asks in a dialog first. */
+import { signal, useSignal } from "@preact/signals";
+import { type ComponentChildren, createContext } from "preact";
+import { useContext, useEffect, useLayoutEffect, useRef } from "preact/hooks";
+import { linkTo, place } from "../../app/hash-route.ts";
+import { type Answer, refresh } from "./data-loader.tsx";
+
+/** The place of the list or the open name that a part stands in. */
+export const Here = createContext<readonly string[] | null>(null);
+
+export interface Field {
+  readonly label: string;
+  /** What it shows at first. */
+  readonly value?: string | undefined;
+  readonly kind?: "number" | "lines";
+  readonly isOptional?: boolean;
+}
+
+type Texts<Name extends string> = (name: Name) => string;
+
+export interface CommandProps<Name extends string, Data> {
+  readonly label: string;
+  /** What will happen, and whether it can be undone. */
+  readonly says?: string;
+  readonly fields?: Readonly<Record<Name, Field>>;
+  /** On the button in the dialog. Default: the label. */
+  readonly button?: string;
+  readonly isHarmful?: boolean;
+  /** The user reads the problem that it answers, or the error that it throws. */
+  readonly run: (text: Texts<Name>) => Promise<Answer<Data>>;
+  /** Tells what has happened. */
+  readonly done?: string | ((data: Data) => string);
+  /** It deletes the open name, so its list is shown next. */
+  readonly closes?: boolean;
+  /** The field with the name to open next. */
+  readonly opens?: NoInfer<Name>;
+}
+
+const notice = signal("");
+
+/** Says what the last command has done, until the user presses another button or a link. */
+export function Notice() {
+  useEffect(() => {
+    const forget = ({ target }: Event) => {
+      if (target instanceof Element && target.closest("a, button")) notice.value = "";
+    };
+    addEventListener("click", forget, { capture: true });
+    return () => {
+      removeEventListener("click", forget, { capture: true });
+      notice.value = "";
+    };
+  }, []);
+  return (
+    <p class="notice" role="status">
+      {notice.value}
+    </p>
+  );
+}
+
+export function Command<Name extends string, Data>(props: CommandProps<Name, Data>) {
+  const here = useContext(Here) ?? [];
+  // As they were at the click: what is read later must not change what the user agrees to.
+  const asked = useSignal<typeof props | null>(null);
+  const isBusy = useSignal(false);
+  const failure = useSignal<string | null>(null);
+  const [button, dialog] = [useRef<HTMLButtonElement>(null), useRef<HTMLDialogElement>(null)];
+  useLayoutEffect(() => dialog.current?.showModal(), [asked.value]);
+  // A button that goes with its row leaves the focus nearby.
+  useLayoutEffect(() => {
+    const own = button.current;
+    return () => {
+      if (document.activeElement === own) own?.closest<HTMLElement>("[tabindex='-1']")?.focus();
+    };
+  }, []);
+
+  const perform = async ({ run, done, closes, opens }: typeof props, form?: HTMLFormElement) => {
+    if (isBusy.value) return;
+    const texts = new FormData(form);
+    const text = (name: Name) => String(texts.get(name));
+    [isBusy.value, failure.value] = [true, null];
+    try {
+      const { data, error } = await run(text);
+      if (error !== undefined) throw new Error(error.detail);
+      dialog.current?.close();
+      notice.value = typeof done === "function" && data ? done(data) : String(done ?? "Done.");
+      if (closes) goTo(here.slice(0, -1));
+      if (opens !== undefined) goTo([...here, text(opens)]);
+      refresh();
+    } catch (error) {
+      failure.value = error instanceof Error ? error.message : String(error);
+    }
+    isBusy.value = false;
+  };
+  const close = () => {
+    // A failure may mean that the page shows something old.
+    if (failure.value !== null) refresh();
+    [asked.value, failure.value] = [null, null];
+  };
+  const problem = failure.value !== null && (
+    <p class="problem" role="alert">
+      {failure.value}
+    </p>
+  );
+  const press = () => {
+    if (props.says === undefined && props.fields === undefined) void perform(props);
+    else asked.value = props;
+  };
+  const shown = asked.value;
+  return (
+    <>
+      <button
+        type="button"
+        ref={button}
+        class={props.isHarmful ? "action harm" : "action"}
+        aria-busy={isBusy.value}
+        onClick={press}
+      >
+        {props.label}
+      </button>
+      {shown === null ? (
+        problem
+      ) : (
+        <dialog ref={dialog} aria-label={shown.label} onClose={close}>
+          {question(shown, problem, (form) => perform(shown, form))}
+        </dialog>
+      )}
+    </>
+  );
+}
+
+function question<Name extends string, Data>(
+  { label, says, fields, button, isHarmful }: CommandProps<Name, Data>,
+  problem: ComponentChildren,
+  agree: (form: HTMLFormElement) => void,
+) {
+  return (
+    <form
+      onSubmit={(event) => {
+        event.preventDefault();
+        agree(event.currentTarget);
+      }}
+    >
+      <h2>{label}</h2>
+      {says !== undefined && <p>{says}</p>}
+      {Object.entries<Field>(fields ?? {}).map(input)}
+      {problem}
+      <div class="actions">
+        <button type="submit" class={isHarmful ? "action harm" : "action main"}>
+          {button ?? label}
+        </button>
+        {/* It has the focus, so that holding Enter on the first button deletes nothing. */}
+        <button
+          type="button"
+          class="action"
+          onClick={({ currentTarget }) => currentTarget.closest("dialog")?.close()}
+          autofocus={fields === undefined}
+        >
+          Cancel
+        </button>
+      </div>
+    </form>
+  );
+}
+
+function input([name, { label, value, kind, isOptional }]: readonly [string, Field]) {
+  const common = { name, defaultValue: value, required: !isOptional, spellcheck: false };
+  return (
+    // biome-ignore lint/a11y/noLabelWithoutControl: it has one of the two.
+    <label key={name}>
+      {label}
+      {kind === "lines" ? (
+        <textarea {...common} />
+      ) : (
+        <input
+          {...common}
+          {...(kind === "number" ? { type: "number", min: 0, step: "any" } : {})}
+        />
+      )}
+    </label>
+  );
+}
+
+/** At once, so that what was deleted is not read again. */
+function goTo(parts: readonly string[]): void {
+  place.value = parts;
+  location.hash = linkTo(...parts);
+}

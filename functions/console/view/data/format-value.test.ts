@@ -1,0 +1,37 @@
+import { describe, it } from "vitest";
+import { edited, previewOf, readable } from "./format-value.ts";
+
+const bytes = (text: string) => new TextEncoder().encode(text);
+const base64 = (value: string | Uint8Array) => Buffer.from(value).toString("base64");
+const JSON_TYPE = "application/json";
+
+describe("a value", () => {
+  it("is indented if it is JSON, with all its digits and its fields in their order", ({
+    expect,
+  }) => {
+    const json = '{"b":[1.0,{}],"2":"a, \\"{b}\\": c","id":12345678901234567890}';
+    const text = `{\n  "b": [\n    1.0,\n    {}\n  ],\n  "2": "a, \\"{b}\\": c",\n  "id": 12345678901234567890\n}`;
+    expect(readable(bytes(json), JSON_TYPE)).toEqual({ kind: "JSON", text });
+    expect(edited(text, bytes(json), JSON_TYPE)).toBe(json);
+  });
+
+  it("is text or bytes otherwise, whatever its type says", ({ expect }) => {
+    expect(readable(bytes("{ é"), JSON_TYPE)).toEqual({ kind: "text", text: "{ é" });
+    expect(readable(Uint8Array.of(0xff, 10), "text/plain")).toEqual({
+      kind: "bytes",
+      text: "ff 0a",
+    });
+    expect(readable(Uint8Array.of(0, 65), "text/plain").kind).toBe("bytes");
+  });
+
+  it("stays JSON if its type says so, and keeps the ends of its lines", ({ expect }) => {
+    expect(() => edited("red", bytes("{}"), JSON_TYPE)).toThrow("This is no JSON.");
+    expect(edited("red", bytes("{}"), "text/plain")).toBe("red");
+    expect(edited("a\nc", bytes("a\r\nb"), "text/csv")).toBe("a\r\nc");
+  });
+
+  it("has its beginning in a list, also where that cuts a character", ({ expect }) => {
+    expect(previewOf(base64(`${"a".repeat(89)}é and more`))).toBe("a".repeat(89));
+    expect(previewOf(base64(Uint8Array.of(0xc3)))).toBe("(bytes)");
+  });
+});

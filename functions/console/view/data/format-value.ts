@@ -1,0 +1,93 @@
+/** @module A stored value as what it is: JSON, text or bytes. Nothing here changes a digit or the order of fields. */
+import { parseExactly } from "../../../../shared/kernel/json/lossless-numbers.ts";
+
+export interface Readable {
+  readonly kind: "JSON" | "text" | "bytes";
+  /** Indented JSON, the text, or the first bytes in hexadecimal. */
+  readonly text: string;
+}
+
+/** A string, a mark, or another value of JSON. */
+export const JSON_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[{}[\]:,]|[^\s{}[\]:,"]+/g;
+const BYTES_SHOWN = 1_024;
+const PREVIEW_BYTES = 90;
+/** Deeper levels are indented no further: the text would grow with the square of the depth. */
+const DEPTH_MAX = 20;
+
+export function readable(bytes: Uint8Array, type: string): Readable {
+  const text = textIn(bytes);
+  if (text === null) {
+    const hex = Array.from(bytes.slice(0, BYTES_SHOWN), (byte) =>
+      byte.toString(16).padStart(2, "0"),
+    );
+    return { kind: "bytes", text: hex.join(" ") + (bytes.length > BYTES_SHOWN ? " …" : "") };
+  }
+  const mayBeJson = /json/i.test(type) || /^\s*[{[]/.test(text);
+  return mayBeJson && isJson(text)
+    ? { kind: "JSON", text: indented(text) }
+    : { kind: "text", text };
+}
+
+/**
+ * What to store for the text that a user has made of a value: in the form that the value had.
+ *
+ * @throws Error if the type promises JSON, and this is none
+ */
+export function edited(text: string, before: Uint8Array, type: string): string {
+  const old = textIn(before) ?? "";
+  const wasJson = readable(before, type).kind === "JSON";
+  if (wasJson && /json/i.test(type)) jsonIn(text);
+  if (wasJson && isJson(text) && old === compact(old)) return compact(text);
+  // A browser's field turns each end of a line into \n.
+  return old.includes("\r\n") ? text.replaceAll("\n", "\r\n") : text;
+}
+
+/** The beginning of a value, for a list. */
+export function previewOf(base64: string): string {
+  const start = atob(base64.slice(0, (PREVIEW_BYTES / 3) * 4));
+  const bytes = Uint8Array.from(start, (character) => character.charCodeAt(0));
+  return textIn(bytes, { stream: bytes.length === PREVIEW_BYTES }) ?? "(bytes)";
+}
+
+/** The JSON value that a user has written, to be sent with all its digits. @throws Error that says how to write one */
+export function jsonIn(text: string): unknown {
+  if (isJson(text)) return parseExactly(text);
+  throw new Error('This is no JSON. Write a text as "red", and several fields as {"car":"red"}.');
+}
+
+export function isJson(text: string): boolean {
+  try {
+    JSON.parse(text);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** Null: no UTF-8, or with characters that no text has. With `stream` the last character may be cut in two. */
+function textIn(bytes: Uint8Array, options?: { readonly stream: boolean }): string | null {
+  try {
+    const text = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes, options);
+    return bytes.some((byte) => byte < 9 || (byte > 13 && byte < 27)) ? null : text;
+  } catch {
+    return null;
+  }
+}
+
+function compact(json: string): string {
+  return json.match(JSON_TOKEN)?.join("") ?? "";
+}
+
+function indented(json: string): string {
+  let depth = 0;
+  const line = (deeper: number) => {
+    depth += deeper;
+    return `\n${"  ".repeat(Math.min(depth, DEPTH_MAX))}`;
+  };
+  return compact(json).replace(new RegExp(`{}|\\[]|${JSON_TOKEN.source}`, "g"), (token) => {
+    if (token === "{" || token === "[") return token + line(1);
+    if (token === "}" || token === "]") return line(-1) + token;
+    if (token === ",") return token + line(0);
+    return token === ":" ? ": " : token;
+  });
+}

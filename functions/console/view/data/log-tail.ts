@@ -1,0 +1,21 @@
+/** @module The latest entries of a log that the service gives from its beginning. */
+import type { Answer } from "./data-loader.tsx";
+
+const PAGE = 1_000;
+const SHOWN = 50;
+
+/** The latest first. @param read gives the page behind `after`, whose `next` is behind its last entry */
+export async function latestOf<Page extends { readonly next: number }, Entry>(
+  read: (page: { readonly after: number; readonly limit: number }) => Promise<Answer<Page>>,
+  entriesOf: (page: Page) => readonly Entry[],
+): Promise<Answer<readonly Entry[]>> {
+  let latest: readonly Entry[] = [];
+  for (let after = 0; ; ) {
+    const { data, error } = await read({ after, limit: PAGE });
+    if (data === undefined) return { error };
+    const entries = entriesOf(data);
+    latest = [...latest, ...entries].slice(-SHOWN);
+    if (entries.length < PAGE) return { data: latest.toReversed() };
+    after = data.next;
+  }
+}

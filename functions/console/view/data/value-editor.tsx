@@ -1,0 +1,151 @@
+/** @module One value, with what one can do about it. A change counts only if the value is still the one that is shown. */
+import { useSignal } from "@preact/signals";
+import type { ComponentChildren } from "preact";
+import { duration } from "../duration.ts";
+import { Command } from "./command-button.tsx";
+import type { Answer } from "./data-loader.tsx";
+import { edited, JSON_TOKEN, readable } from "./format-value.ts";
+import { counted, Facts, when } from "./layout-parts.tsx";
+
+export interface Value {
+  readonly bytes: Uint8Array;
+  readonly type: string;
+  readonly version: string;
+  /** On the clock of `performance.now()`. */
+  readonly expiresAtMs: number | undefined;
+}
+
+/** The value that the service has answered with, just now. */
+export function valueIn(bytes: Uint8Array, { headers }: Response): Value {
+  const leftMs = headers.get("Kv-Expires-In-Ms");
+  return {
+    bytes,
+    type: headers.get("Content-Type") ?? "application/octet-stream",
+    // An edge that compresses a reply puts `W/` before the quotes.
+    version: headers.get("ETag")?.split('"')[1] ?? "",
+    expiresAtMs: leftMs === null ? undefined : performance.now() + Number(leftMs),
+  };
+}
+
+type Condition = { readonly "If-Match": string };
+
+export interface ShownValueProps {
+  readonly name: string;
+  readonly value: Value;
+  readonly lives: ComponentChildren;
+  readonly put: (
+    text: string,
+    headers: Condition,
+    query: { readonly ttlMs?: number },
+  ) => Promise<Answer<unknown>>;
+  readonly remove: (headers: Condition) => Promise<Answer<unknown>>;
+  /** More buttons. */
+  readonly children?: ComponentChildren;
+}
+
+const CHARACTERS_SHOWN = 20_000;
+const CHANGED =
+  "Somebody has changed or deleted it since it was shown, and that stays. Cancel to see it.";
+
+export function ShownValue({ name, value, lives, put, remove, children }: ShownValueProps) {
+  const { bytes, type, version, expiresAtMs } = value;
+  const { kind, text } = readable(bytes, type);
+  const condition = { "If-Match": `"${version}"` };
+  const life = () =>
+    expiresAtMs === undefined
+      ? {}
+      : { ttlMs: Math.max(1, Math.round(expiresAtMs - performance.now())) };
+  const { ttlMs } = life();
+  const start = text.slice(0, CHARACTERS_SHOWN);
+  return (
+    <>
+      <figure class="value">
+        <figcaption>
+          <span>
+            <b>{kind === "bytes" ? "binary" : kind}</b>, {counted(bytes.length, "byte")}
+          </span>
+          <Copy key={version} bytes={bytes} isText={kind !== "bytes"} />
+        </figcaption>
+        {/* biome-ignore lint/a11y/noNoninteractiveTabindex: without it nobody can scroll the value with the keyboard. */}
+        <pre tabIndex={0}>
+          {kind === "JSON" ? coloured(start) : start}
+          {start !== text && <small> … Copy it to see the rest.</small>}
+        </pre>
+      </figure>
+      <div class="actions">
+        {kind !== "bytes" && (
+          <Command
+            label="Edit"
+            says={`${name} keeps its type${ttlMs === undefined ? "" : ", and expires when it would have"}.`}
+            fields={{ text: { label: "Value", value: text, kind: "lines", isOptional: true } }}
+            button="Save"
+            run={(texts) =>
+              unless412(CHANGED, put(edited(texts("text"), bytes, type), condition, life()))
+            }
+            done={`${name} is saved.`}
+          />
+        )}
+        {children}
+        <Command
+          label="Delete"
+          isHarmful
+          says={`${name} is deleted. This cannot be undone.`}
+          run={() => unless412(CHANGED, remove(condition))}
+          done={`${name} is deleted.`}
+          closes
+        />
+      </div>
+      <Facts
+        of={{
+          Expires:
+            ttlMs === undefined ? "never" : `in ${duration(ttlMs)}: ${when(Date.now() + ttlMs)}`,
+          Type: type,
+          Version: version,
+          Lives: lives,
+        }}
+      />
+    </>
+  );
+}
+
+/** Says in its own words that the condition of a write does not hold. */
+export async function unless412<Data>(says: string, write: Promise<Answer<Data>>) {
+  const answer = await write;
+  // After `unknown`, the other write may be this one.
+  if (answer.error?.status === 412 && answer.error.outcome !== "unknown") throw new Error(says);
+  return answer;
+}
+
+/** Copies the value as it is stored. */
+function Copy({ bytes, isText }: { readonly bytes: Uint8Array; readonly isText: boolean }) {
+  const label = useSignal(isText ? "Copy" : "Copy as Base64");
+  const copy = async () => {
+    const text = isText
+      ? new TextDecoder().decode(bytes)
+      : btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""));
+    try {
+      await navigator.clipboard.writeText(text);
+      label.value = "Copied";
+    } catch {
+      label.value = "The browser does not allow copying";
+    }
+  };
+  return (
+    <button type="button" class="action" aria-live="polite" onClick={copy}>
+      {label.value}
+    </button>
+  );
+}
+
+function coloured(json: string): ComponentChildren {
+  const parts = json.split(new RegExp(`(${JSON_TOKEN.source})`));
+  return parts.map((part, index) => {
+    if (!/^["\w-]/.test(part)) return part;
+    const kind = parts[index + 2] === ":" ? "field" : part.startsWith('"') ? "string" : "literal";
+    return (
+      <span key={index} class={kind}>
+        {part}
+      </span>
+    );
+  });
+}

@@ -1,0 +1,42 @@
+/** @module The last requests of a panel, folded away: as curl, and as code with the client. */
+import { type ReadonlySignal, useSignal } from "@preact/signals";
+import { asClientCode, asCurl, type Sent, shortened } from "../demo-runtime/request-log.ts";
+
+export function Requests({ sent }: { readonly sent: ReadonlySignal<readonly Sent[]> }) {
+  const isOpen = useSignal(false);
+  return (
+    <details class="requests" onToggle={(event) => (isOpen.value = event.currentTarget.open)}>
+      <summary>The last requests, as curl and as code</summary>
+      {isOpen.value && <RequestList sent={sent} />}
+    </details>
+  );
+}
+
+function RequestList({ sent }: { readonly sent: ReadonlySignal<readonly Sent[]> }) {
+  return (
+    <ol>
+      {sent.value.map((one) => (
+        <li key={one}>
+          <OneRequest {...one} />
+        </li>
+      ))}
+    </ol>
+  );
+}
+
+function OneRequest({ route, input: whole, status, tookMs }: Sent) {
+  const { input, entries } = shortened(whole);
+  return (
+    <>
+      <span>
+        {status === 0 ? "no answer" : status} after {Math.round(tookMs)} ms
+        {entries !== null && `, for ${entries} entries. This is the beginning of the first:`}
+      </span>
+      <pre>
+        {asCurl({ route, input })}
+        {"\n"}
+        {asClientCode({ route, input })}
+      </pre>
+    </>
+  );
+}

@@ -1,0 +1,129 @@
+/**
+ * @module
+ * The HTTP routes that read several keys at once, or list them.
+ */
+import type * as z from "zod";
+import { assert } from "../../../shared/kernel/assert.ts";
+import { UpstreamError } from "../../../shared/kernel/errors.ts";
+import { type KeyRange, listKeys } from "../../../shared/protocols/coordinator-ring/list.ts";
+import type {
+  InRing,
+  RingRecord,
+} from "../../../shared/protocols/coordinator-ring/node-interface.ts";
+import { partitionOf } from "../../../shared/protocols/coordinator-ring/partition.ts";
+import {
+  type FoundMany,
+  readRecords,
+} from "../../../shared/protocols/coordinator-ring/read-many.ts";
+import { type Call, endpoint } from "../../http/endpoint.ts";
+import { keyCursor, keyIn } from "../../http/key-value/key-cursor.ts";
+import {
+  failedBy,
+  type ListReply,
+  type ReadItem,
+  withinReply,
+} from "../../http/key-value/mget-and-list-schema.ts";
+import { refuseKey } from "../../http/key-value/problems.ts";
+import {
+  keysUntilFound,
+  type Look,
+  type NamesAsked,
+} from "../../http/key-value/skip-empty-pages.ts";
+import { json } from "../../http/reply.ts";
+import { JSON_BODY_BYTES_MAX } from "../../http/request/body.ts";
+import { type ReplySize, withReplyMemory } from "../../http/request/reply-memory.ts";
+import { explainRingFault } from "./problems.ts";
+import { ringOf } from "./request-context.ts";
+import { LIST, MGET } from "./schema.ts";
+
+/** How many bytes of base64 values one node returns. */
+const REPLY_BYTES_MAX = JSON_BODY_BYTES_MAX;
+/** Not even the first value. */
+const NO_VALUES = -1;
+
+export const manyKeyRoutes = [
+  endpoint("POST /mget", MGET, async (call) => {
+    const { keys } = call.body;
+    const places = new Map(keys.map((key) => [key, placeOf(call, key)]));
+    const found = await withReplyMemory(call, FOUND_SIZE, () =>
+      readRecords(ringOf(call, REPLY_BYTES_MAX), [...places.values()], REPLY_BYTES_MAX),
+    );
+    const items = keys.map((key) => itemOf(key, found.get(places.get(key) as InRing)));
+    const error = [...found.values()].find((one) => one instanceof UpstreamError);
+    const failedKey = failedBy(call, error, explainRingFault(error));
+    return { ...json({ items: withinReply(items) }, 200), failedKey };
+  }),
+  endpoint("GET /keys", LIST, async (call) => {
+    const { prefix, limit, cursor, values } = call.query;
+    const { tenant } = call.principal;
+    const list = `coordinator-ring/${tenant}`;
+    const after = cursor === "" ? null : keyIn(list, cursor);
+    if (cursor !== "" && !after?.startsWith(prefix)) return refuseKey("bad_cursor");
+    const asked = { after, limit, valueBytes: values === "true" ? REPLY_BYTES_MAX : 0 };
+    const { items, next } = await keysUntilFound(call.deps.attempts.deadline, asked, (names) =>
+      lookAtKeys(call, { tenant, prefix, ...names }),
+    );
+    return json({ items, cursor: next === null ? null : keyCursor(list, next) }, 200);
+  }),
+];
+
+type ListItem = z.output<typeof ListReply>["items"][number];
+
+/** Reads what exists under the next names. */
+async function lookAtKeys(
+  call: Call,
+  { valueBytes, ...range }: KeyRange & NamesAsked,
+): Promise<Look<ListItem, string>> {
+  const hasValues = valueBytes > 0;
+  const bytesMax = hasValues ? valueBytes : NO_VALUES;
+  const { places, isLast } = await listKeys(ringOf(call), range);
+  const found = await withReplyMemory(call, FOUND_SIZE, () =>
+    readRecords(ringOf(call, bytesMax), places, bytesMax),
+  );
+  const { items, looked } = pageOf(places, found, hasValues);
+  assert(looked > 0 || places.length === 0, "the first value of a page is never left out");
+  const last = isLast && looked === places.length ? undefined : places[looked - 1];
+  return { items, next: last?.key.key ?? null };
+}
+
+/** The texts of the nodes' replies, the parsed values, and the text and bytes of the reply. */
+const FOUND_SIZE: ReplySize<FoundMany> = {
+  copies: 4,
+  sizeOf: (found) => {
+    const values = [...found.values()].map((one) => ("value" in one ? one.value : null));
+    return values.reduce((sum, value) => sum + (value?.valueBase64.length ?? 0), 0);
+  },
+};
+
+export function placeOf(call: Call, key: string): InRing {
+  const place = { tenant: call.principal.tenant, key };
+  return { partition: partitionOf(place), key: place };
+}
+
+function itemOf(key: string, found: RingRecord | UpstreamError | undefined): ReadItem {
+  if (found === undefined || found instanceof UpstreamError) return { key, status: 503 };
+  if (found.value === null) return { key, status: 404 };
+  const { version } = found.value;
+  return found.isLeftOut ? { key, status: 413, version } : { key, status: 200, ...found.value };
+}
+
+/** The keys that exist, up to the first value that does not fit into the reply, and how many places that were. */
+function pageOf(
+  places: readonly InRing[],
+  found: FoundMany,
+  hasValues: boolean,
+): { readonly items: readonly ListItem[]; readonly looked: number } {
+  const records = places.map((at) => found.get(at));
+  const failure = records.find((record) => record instanceof UpstreamError);
+  if (failure !== undefined) throw failure;
+  const read = withinReply(places.map(({ key }, at) => itemOf(key.key, records[at])));
+  const cut = hasValues ? read.findIndex(({ status }) => status === 413) : -1;
+  const looked = cut === -1 ? places.length : cut;
+  const items = places.slice(0, looked).flatMap(({ key }, at): ListItem[] => {
+    const record = records[at];
+    if (record === undefined || !("value" in record) || record.value === null) return [];
+    const { valueBase64, ...listed } = record.value;
+    return [{ key: key.key, ...listed, ...(hasValues && { valueBase64 }) }];
+  });
+  return { items, looked };
+}

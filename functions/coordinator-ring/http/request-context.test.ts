@@ -1,0 +1,29 @@
+import { describe, it } from "vitest";
+import { readConfig } from "../../../shared/config/config.ts";
+import type { Call } from "../../http/endpoint.ts";
+import { ringOf } from "./request-context.ts";
+
+describe("a deployment without Redis", () => {
+  it("is told what to configure, not that the leader is down", ({ expect }) => {
+    const deps = { config: readConfig({}), clock: () => 0, attempts: {} };
+    const call = { deps, spec: {}, bodyBytes: [] } as unknown as Call;
+    expect(() => ringOf(call)).toThrow("UPSTASH_REDIS_REST_URL is not set");
+  });
+});
+
+describe("a node that was taken out of REDIS_NODES before it left the ring", () => {
+  it("counts as a node that does not answer, so the others serve its keys", async ({ expect }) => {
+    const named = ["a", "b", "c"].map((id) => ({
+      id,
+      url: `http://${id}`,
+      token: "t",
+      role: "voter",
+    }));
+    const config = readConfig({ REDIS_NODES: JSON.stringify(named) });
+    const deps = { config, clock: () => 0, attempts: {} };
+    const { nodes } = ringOf({ deps, spec: {}, bodyBytes: [] } as unknown as Call);
+    const ask = { partition: 0, epoch: 1, keys: [], isWhole: true };
+    const answer = (async () => await nodes.read("gone", ask))();
+    await expect(answer).rejects.toMatchObject({ fault: "unreachable", outcome: "not_applied" });
+  });
+});

@@ -1,0 +1,132 @@
+/**
+ * @module
+ * Connects a request to the ring: its nodes, the cached map and the coordinator.
+ */
+import type { RingCoordinator } from "../../../durable-objects/coordinator-ring/ring-coordinator.ts";
+import type { Config } from "../../../shared/config/config.ts";
+import { storeNodes } from "../../../shared/config/databases.ts";
+import { growingTimeout } from "../../../shared/kernel/attempts.ts";
+import { after } from "../../../shared/kernel/time.ts";
+import type { RingClient } from "../../../shared/protocols/coordinator-ring/protocol-context.ts";
+import {
+  type NodeKeys,
+  nodeKeys,
+} from "../../../shared/protocols/coordinator-ring/redis/node-keys.ts";
+import {
+  NODE_TIMEOUT_MS,
+  nodeGone,
+  redisNodes,
+} from "../../../shared/protocols/coordinator-ring/redis/redis-nodes.ts";
+import type { Call } from "../../http/endpoint.ts";
+import { firstTimeoutMs } from "../../http/key-value/timeout.ts";
+import { NotConfigured } from "../../http/problems/not-configured.ts";
+import { type Deps, missingStore } from "../../runtime/deps.ts";
+import { askObject, objectBinding } from "../../runtime/durable-object-call.ts";
+import { KnownRing, type MapSource } from "../ring-map.ts";
+
+type CoordinatorStub = Pick<
+  DurableObjectStub<RingCoordinator>,
+  | "map"
+  | "complain"
+  | "state"
+  | "lost"
+  | "locate"
+  | "partitions"
+  | "events"
+  | "join"
+  | "leave"
+  | "discard"
+  | "recover"
+  | "operation"
+>;
+
+/** There is one object for each `INSTANCE`, with that name. */
+const RING_COORDINATOR = objectBinding<CoordinatorStub>("RING_COORDINATOR");
+
+/** Kept between the requests of an isolate. */
+interface IsolateRing {
+  readonly known: KnownRing;
+  readonly keysOf: (node: string) => NodeKeys;
+  readonly databases: ReadonlyMap<string, string>;
+}
+
+const rings = new WeakMap<Config, IsolateRing>();
+
+/** @param bytesMax how many bytes of values a node may return to one call. Default: as many as lately. */
+export function ringOf(call: Call, bytesMax?: number): RingClient {
+  const { deps } = call;
+  const { config, clock, attempts } = deps;
+  let ring = rings.get(config);
+  if (ring === undefined) {
+    ring = isolateRing(config);
+    rings.set(config, ring);
+  }
+  const { known, keysOf, databases } = ring;
+  const redisOf = (node: string) => {
+    const database = databases.get(node);
+    if (database === undefined) throw nodeGone();
+    return deps.redisNamed(database);
+  };
+  const timeoutMs = growingTimeout(clock, firstTimeoutMs(call, NODE_TIMEOUT_MS, bytesMax));
+  return {
+    nodes: redisNodes({ keysOf, redisOf, timeoutMs }),
+    map: known.mapFor(mapSource(deps), clock),
+    attempts,
+    afterReply: deps.waitUntil,
+    isUsedUp: (node) => {
+      const database = deps.isolate.redisByName.get(databases.get(node) ?? "");
+      return database?.isUsedUp() ?? false;
+    },
+  };
+}
+
+function isolateRing(config: Config): IsolateRing {
+  const nodes = storeNodes(config);
+  if (nodes === null) throw new NotConfigured(config.faults.redisNodes ?? "");
+  // Otherwise each node would merely count as unavailable, and the caller would be told to retry.
+  if (config.redisNodes === null && config.redis === null) throw missingStore(config, "redis");
+  return {
+    known: new KnownRing(),
+    keysOf: nodeKeys(config.instance),
+    databases: new Map(nodes.map(({ id, database }) => [id, database])),
+  };
+}
+
+function mapSource(deps: Deps): MapSource {
+  const { config, isolate } = deps;
+  const askLater = (ask: (stub: CoordinatorStub) => Promise<unknown>, lost?: () => void) =>
+    deps.afterReply(async ({ traffic, attempts }) => {
+      try {
+        await coordinatorOf({ config, isolate, traffic, attempts }, ask);
+      } catch (error) {
+        lost?.();
+        throw error;
+      }
+    });
+  return {
+    map: () => coordinatorOf(deps, (stub) => stub.map()),
+    mapLater: (take) => askLater(async (stub) => take(await stub.map())),
+    report: ({ news, ...report }, lost) =>
+      askLater((stub) => stub.complain([{ ...report, complaint: news }]), lost),
+  };
+}
+
+const CALL_MS = 1_000;
+
+type Asking = Pick<Deps, "config" | "isolate" | "traffic"> & {
+  readonly attempts: Pick<Deps["attempts"], "deadline">;
+};
+
+export function coordinatorOf<Reply>(
+  { config, isolate, traffic, attempts: { deadline } }: Asking,
+  ask: (stub: CoordinatorStub) => Promise<Reply>,
+  timeoutMs = CALL_MS,
+) {
+  const coordinator = {
+    of: RING_COORDINATOR,
+    objects: isolate.objects,
+    name: config.instance,
+  };
+  const options = { timeoutMs, outcome: "unknown" } as const;
+  return askObject({ traffic, deadline, after }, coordinator, options, ask);
+}

@@ -1,0 +1,169 @@
+import { Coordinator } from "../../../durable-objects/coordinator-ring/coordinator.ts";
+import { RingRows } from "../../../durable-objects/coordinator-ring/ring-rows.ts";
+import { isLost } from "../../../durable-objects/coordinator-ring/ring-state.ts";
+import type { Sql } from "../../../durable-objects/sql.ts";
+import { assert } from "../../../shared/kernel/assert.ts";
+import { deadlineAfter } from "../../../shared/kernel/deadline.ts";
+import { UpstreamError } from "../../../shared/kernel/errors.ts";
+import type { RingClient } from "../../../shared/protocols/coordinator-ring/protocol-context.ts";
+import { readRecord } from "../../../shared/protocols/coordinator-ring/read.ts";
+import { modelPort } from "../../../shared/protocols/coordinator-ring/test/model-port.ts";
+import { NodeModel } from "../../../shared/protocols/coordinator-ring/test/node-model.ts";
+import { writeRecord } from "../../../shared/protocols/coordinator-ring/write.ts";
+import { KnownRing, type Report } from "../ring-map.ts";
+import { placeOf } from "./fixture.ts";
+
+export const NODES = ["node-1", "node-2", "node-3"];
+const ALARMS_MAX = 1_000;
+const LOST = new UpstreamError({ dependency: "redis", fault: "timeout", outcome: "unknown" });
+
+/** A ring in memory with a clock of its own. It counts what costs money: calls to nodes, written rows, and alarms. */
+export class QuietRing {
+  nowMs = 1_700_000_000_000;
+  readonly down = new Set<string>();
+  /** Whether the next call to a node gets lost. */
+  isLost = () => false;
+  /** Whether reports of Workers do not reach the coordinator. */
+  isReportLost = false;
+  calls = 0;
+  rows = 0;
+  alarms = 0;
+  /** When the object's alarm is due. */
+  #alarmAtMs: number | null = null;
+  #ids = 0;
+  readonly #clock = () => this.nowMs;
+  /** How far the clock of a node is ahead of the others. */
+  readonly aheadMs = new Map<string, number>();
+  readonly models = new Map(
+    NODES.map((node) => [node, new NodeModel(() => this.nowMs + (this.aheadMs.get(node) ?? 0))]),
+  );
+  readonly #nodes = modelPort(async (node, happen) => {
+    this.calls += 1;
+    this.nowMs += 1;
+    if (this.down.has(node) || this.isLost()) throw LOST;
+    return happen(this.models.get(node) as NodeModel);
+  });
+  readonly #known = new KnownRing();
+  readonly #sql: Sql;
+  #coordinator: Coordinator;
+
+  constructor(sql: Sql) {
+    this.#sql = sql;
+    this.#coordinator = this.#started();
+  }
+
+  get coordinator(): Coordinator {
+    return this.#coordinator;
+  }
+
+  /** The platform removes an idle object from memory. */
+  evict(): void {
+    this.#coordinator = this.#started();
+  }
+
+  /** Partitions that only an operator can open again. */
+  lost(): number {
+    return new RingRows(this.#sql).partitions.filter(isLost).length;
+  }
+
+  leaderOf(key: string): string {
+    return this.#coordinator.texts()[placeOf(key).partition]?.split(" ")[1] ?? "";
+  }
+
+  /** How many records all nodes have together. */
+  records(): number {
+    const all = [...this.models.values()].flatMap(({ records }) => [...records.values()]);
+    return all.flatMap((found) => [...found.values()]).filter(({ ballot }) => ballot.epoch > 0)
+      .length;
+  }
+
+  /** Whether all nodes have the same records in the partition of the key. */
+  isAlike(key: string): boolean {
+    const { partition } = placeOf(key);
+    const digests = [...this.models.values()].map((model) => model.told([partition])[0]?.digest);
+    return new Set(digests).size === 1;
+  }
+
+  reset(): void {
+    [this.calls, this.rows, this.alarms] = [0, 0, 0];
+  }
+
+  /** Lets time pass, with all alarms that come due. */
+  async pass(ms: number): Promise<void> {
+    const untilMs = this.nowMs + ms;
+    while (this.#alarmAtMs !== null && this.#alarmAtMs <= untilMs) {
+      this.nowMs = Math.max(this.nowMs, this.#alarmAtMs);
+      this.#alarmAtMs = null;
+      this.alarms += 1;
+      assert(this.alarms < ALARMS_MAX, "the coordinator rests when nothing is left to do");
+      this.#wakeIn(await this.#coordinator.round());
+    }
+    this.nowMs = Math.max(this.nowMs, untilMs);
+  }
+
+  async get(key: string): Promise<string | undefined> {
+    return (await readRecord(this.#client(), placeOf(key))).record.value?.valueBase64;
+  }
+
+  async put(key: string, text: string | null, ttlMs?: number): Promise<void> {
+    this.#ids += 1;
+    const op = { id: `op${this.#ids}`, body: "", nonce: "" };
+    const content = text === null ? null : { valueBase64: text, contentType: "" };
+    const write = { ...placeOf(key), content, op, condition: { kind: "none" } } as const;
+    await writeRecord(this.#client(), ttlMs === undefined ? write : { ...write, ttlMs });
+  }
+
+  #started(): Coordinator {
+    const counting: Sql = {
+      exec: (query, ...values) => {
+        if (/^(INSERT|DELETE)/.test(query)) this.rows += 1;
+        return this.#sql.exec(query, ...values);
+      },
+    };
+    return new Coordinator({
+      rows: new RingRows(counting),
+      nodes: this.#nodes,
+      configured: NODES.map((id) => ({ id, role: "voter" as const })),
+      clock: this.#clock,
+      newId: () => "id",
+    });
+  }
+
+  /** An operator looks at the state of the nodes, or has changed something. */
+  async look(): Promise<void> {
+    await this.#coordinator.examine();
+    this.#wakeIn(this.#coordinator.restMs());
+  }
+
+  #wakeIn(delayMs: number | null): void {
+    if (delayMs === null) return;
+    this.#alarmAtMs = Math.min(this.#alarmAtMs ?? Number.POSITIVE_INFINITY, this.nowMs + delayMs);
+  }
+
+  #client(): RingClient {
+    const map = () => {
+      this.#wakeIn(this.#coordinator.restMs());
+      return { texts: this.#coordinator.texts(), down: this.#coordinator.down() };
+    };
+    const source = {
+      map: async () => map(),
+      mapLater: (take: (found: ReturnType<typeof map>) => void) => take(map()),
+      report: ({ partition, node, news, inMs }: Report) => {
+        if (this.isReportLost) return;
+        this.#coordinator.reported(partition, node, news, inMs);
+        this.#wakeIn(this.#coordinator.restMs());
+      },
+    };
+    return {
+      nodes: this.#nodes,
+      map: this.#known.mapFor(source, this.#clock),
+      attempts: {
+        deadline: deadlineAfter(this.#clock, 5_000),
+        clock: this.#clock,
+        random: () => 0.5,
+        sleep: (ms) => this.pass(ms),
+      },
+      afterReply: () => {},
+    };
+  }
+}

@@ -1,0 +1,173 @@
+/**
+ * @module
+ * Answers a request of the client by calling its endpoint: no Request, no routing, no API key. Data passes through JSON in
+ * both directions, so that a caller gets what it would get over HTTP, and shares no object with a cache.
+ */
+
+import { onAbort } from "../../shared/client/abortable.ts";
+import type { ApiRequest } from "../../shared/client/request.ts";
+import type { Answer } from "../../shared/client/response.ts";
+import type { WorkerEnv } from "../../shared/config/read-binding.ts";
+import { outliving } from "../http/client-disconnect.ts";
+import type { Arrival, ArrivedBody, Endpoint } from "../http/endpoint.ts";
+import { account, type Performed, perform } from "../http/perform.ts";
+import { tooLarge } from "../http/problems/common-problems.ts";
+import { NotConfigured } from "../http/problems/not-configured.ts";
+import { type Problem, problemParts } from "../http/problems/problem-reply.ts";
+import type { Principal } from "../http/request/auth.ts";
+import type { HasRoomFor } from "../http/request/body.ts";
+import { Overloaded } from "../http/request/overloaded.ts";
+import { isUtf8Within } from "../http/request/utf8-text.ts";
+import { type Deps, depsFor } from "../runtime/deps.ts";
+
+export interface Place {
+  /** By route, as the client names it. */
+  readonly endpoints: ReadonlyMap<string, Endpoint>;
+  readonly env: WorkerEnv;
+  readonly principal: Principal;
+}
+
+/** @throws the reason of `signal`, as soon as it is aborted */
+export async function answerOf(
+  { endpoints, env, principal }: Place,
+  request: ApiRequest,
+  deadlineMs: number,
+  signal: AbortSignal | undefined,
+): Promise<Answer> {
+  const endpoint = endpoints.get(request.route);
+  if (endpoint === undefined) {
+    const [, pattern] = request.route.split("/");
+    return errorOf(new NotConfigured(`Give the pattern ${pattern} to patternsOf.`).problem);
+  }
+  waitUntil ??= await findWaitUntil();
+  signal?.throwIfAborted();
+  const startedAtMs = performance.now();
+  const { operation, takesBytes = false } = endpoint.spec;
+  const deps = depsFor(env, { deadlineMs, waitUntil, operation: () => operation });
+  const arrival = new DirectArrival(request, { deps, principal, takesBytes, signal });
+  const answer = perform(endpoint, arrival).then((performed) => {
+    account(deps, operation, performed, performance.now() - startedAtMs);
+    // A lock or messages, for a caller who has stopped waiting.
+    if (performed.reply.kind === "late" && signal?.aborted) performed.reply.giveBack();
+    return answerFrom(performed, request);
+  });
+  if (signal === undefined) return await answer;
+  return await new Promise((resolve, reject) => {
+    const unlisten = onAbort(signal, () => {
+      deps.waitUntil(answer);
+      reject(signal.reason);
+    });
+    answer.then(resolve, reject).finally(unlisten);
+  });
+}
+
+/** `outliving`, for the request in which it is called. */
+export async function outlivingRequest<Result>(work: () => Promise<Result>): Promise<Result> {
+  waitUntil ??= await findWaitUntil();
+  return await outliving({ waitUntil }, work());
+}
+
+/** Keeps the request alive in which it is called. */
+let waitUntil: Deps["waitUntil"] | undefined;
+
+/** Imported so late because an app's tests may run in Node. There, work goes on by itself. */
+async function findWaitUntil(): Promise<Deps["waitUntil"]> {
+  try {
+    return (await import("cloudflare:workers")).waitUntil ?? (() => {});
+  } catch {
+    return () => {};
+  }
+}
+
+function answerFrom({ reply, headers }: Performed, { method }: ApiRequest): Answer {
+  switch (reply.kind) {
+    case "problem":
+      return errorOf(reply.problem);
+    case "json":
+      return { data: JSON.parse(JSON.stringify(reply.data)) };
+    case "late":
+      return { data: JSON.parse(reply.json()) };
+    case "json_text": {
+      // A Response is dear. It is made only for the version of an item.
+      const hasVersion = method === "GET" && "ETag" in headers;
+      const data: unknown = JSON.parse(reply.text);
+      return hasVersion ? { data, response: new Response(null, { headers }) } : { data };
+    }
+    case "content": {
+      const response = new Response(reply.content, { headers });
+      return { data: response, response };
+    }
+    case "empty":
+      return {};
+    case "events":
+      throw new TypeError("No method of the objects reads a stream.");
+  }
+}
+
+function errorOf(problem: Problem): Answer {
+  return { error: JSON.parse(problemParts(problem).body) };
+}
+
+const ENCODER = new TextEncoder();
+
+interface Known {
+  readonly deps: Deps;
+  readonly principal: Principal;
+  readonly takesBytes: boolean;
+  readonly signal: AbortSignal | undefined;
+}
+
+class DirectArrival implements Arrival {
+  readonly deps: Deps;
+  readonly method: string;
+  readonly url: string;
+  readonly params: Arrival["params"];
+  readonly query: Arrival["query"];
+  readonly isByKey = false;
+  readonly #request: ApiRequest;
+  readonly #known: Known;
+
+  constructor(request: ApiRequest, known: Known) {
+    const { route, input } = request;
+    this.deps = known.deps;
+    this.method = request.method;
+    this.url = request.url;
+    this.params = textsOf(input.path, (name) => route.includes(`{${name}}`));
+    this.query = textsOf(input.query);
+    this.#request = request;
+    this.#known = known;
+  }
+
+  caller(): Principal {
+    return this.#known.principal;
+  }
+
+  header(name: string): string | undefined {
+    // A key may be a number, in JavaScript.
+    return this.#request.headers[name]?.toString();
+  }
+
+  signal(): AbortSignal {
+    return this.#known.signal ?? new AbortController().signal;
+  }
+
+  body(bytesMax: number, hasRoomFor: HasRoomFor): ArrivedBody {
+    // The objects send only text.
+    const text = String(this.#request.body ?? "");
+    if (!isUtf8Within(text, bytesMax)) return tooLarge({ what: "body", bytesMax });
+    if (!hasRoomFor(text.length)) throw new Overloaded();
+    return this.#known.takesBytes ? (ENCODER.encode(text) as Uint8Array<ArrayBuffer>) : text;
+  }
+}
+
+/** As they would stand in a URL. */
+function textsOf(
+  values: Readonly<Record<string, unknown>> = {},
+  isTaken: (name: string) => boolean = () => true,
+): Record<string, string> {
+  const texts: Record<string, string> = {};
+  for (const [name, value] of Object.entries(values)) {
+    if (value !== undefined && isTaken(name)) texts[name] = String(value);
+  }
+  return texts;
+}

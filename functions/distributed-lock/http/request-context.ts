@@ -1,0 +1,75 @@
+import { storeNodes } from "../../../shared/config/databases.ts";
+import { lockStoreOf } from "../../../shared/config/lock-store.ts";
+import type { Attempts } from "../../../shared/kernel/attempts.ts";
+import type { StoreTraffic } from "../../../shared/kernel/store-call-counter.ts";
+import { after } from "../../../shared/kernel/time.ts";
+import { lockVoters } from "../../../shared/protocols/distributed-lock/redis-keys.ts";
+import type { Call } from "../../http/endpoint.ts";
+import { NotConfigured } from "../../http/problems/not-configured.ts";
+import type { Deps } from "../../runtime/deps.ts";
+import { askObject, objectBinding } from "../../runtime/durable-object-call.ts";
+import type { AskSpace, LockAccess, LockServerStub } from "../lock-calls.ts";
+
+const LOCK_SERVER = objectBinding<LockServerStub>("LOCK_SERVER");
+
+export type SpaceCall = Call<{ readonly space: string }>;
+
+export interface RequestAccess extends LockAccess {
+  /** Ids of the nodes that vote; none if locks do not use Redis. */
+  readonly redisNodes: readonly string[];
+}
+
+/**
+ * What a request needs to use the locks.
+ *
+ * @throws NotConfigured when a setting of Redis, LOCK_STORE or INSTANCE is there and cannot be used
+ */
+export function accessOf(call: SpaceCall): RequestAccess {
+  const { deps } = call;
+  const { instance } = deps.config;
+  const { tenant } = call.principal;
+  const space = { instance, tenant, space: call.params.space };
+  const redisNodes = votersOf(deps);
+  const name = `${instance}/${tenant}/${space.space}`;
+  const object = { of: LOCK_SERVER, objects: deps.isolate.objects, name };
+  const outcome = call.spec.mutates ? "unknown" : "not_applied";
+  const askWith =
+    (stores: { readonly attempts: Attempts; readonly traffic: StoreTraffic }): AskSpace =>
+    (send, options = {}) => {
+      const { deadline } = stores.attempts;
+      const scope = { traffic: stores.traffic, deadline, after };
+      return askObject(scope, object, { outcome, ...options }, send);
+    };
+  return {
+    space,
+    redisNodes,
+    countTrips(trips) {
+      if (redisNodes.length > 0) deps.traffic.add({ trips, requests: trips * redisNodes.length });
+    },
+    ask: askWith(deps),
+    attempts: deps.attempts,
+    newId: deps.newId,
+    afterReply: (work) => deps.afterReply((stores) => work({ ask: askWith(stores) })),
+  };
+}
+
+/** Found once for each isolate. */
+const VOTERS = new WeakMap<Deps["config"], readonly string[]>();
+
+function votersOf(deps: Deps): readonly string[] {
+  const known = VOTERS.get(deps.config);
+  if (known !== undefined) return known;
+  const { faults } = deps.config;
+  // INSTANCE is in the name of the object. With the default in its place, a held lock would look free.
+  if (faults.instance !== null) throw new NotConfigured(faults.instance);
+  const store = lockStoreOf(deps.config);
+  if (store.kind === "malformed") throw new NotConfigured(store);
+  const nodes = store.kind === "objects" ? [] : storeNodes(deps.config);
+  if (nodes === null) throw new NotConfigured(faults.redisNodes ?? "");
+  const voters = lockVoters(nodes);
+  // Throws when one is not configured. The object uses the same databases, but could not tell the caller which one.
+  for (const { database } of voters) deps.redisNamed(database);
+  const ids = voters.map(({ id }) => id);
+  VOTERS.set(deps.config, ids);
+  return ids;
+}

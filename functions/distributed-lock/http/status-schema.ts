@@ -1,0 +1,139 @@
+/**
+ * @module
+ * The requests and replies of the endpoints that show who holds locks and who waits.
+ */
+import * as z from "zod";
+import { NAME } from "../../../shared/kernel/name-rule.ts";
+import { FORCED_MAX, LISTED_MAX } from "../../../shared/protocols/distributed-lock/limits.ts";
+import type { EndpointSpec } from "../../http/endpoint.ts";
+import { LogPage, NextNames, namesPage } from "../../http/request/names.ts";
+import { LockParams, NODES_PROBLEMS, OBJECT_PROBLEMS, redisPlaces, SpaceParams } from "./schema.ts";
+
+export const STATE = {
+  operation: "distributed-lock.state",
+  summary: "Show who holds a lock and who waits for it",
+  scope: "read",
+  mutates: false,
+  params: LockParams,
+  replies: {
+    200: {
+      description:
+        "The lock. `holder` is missing when nobody or another Redlock client holds it. Of several holders, it is the one whose lease ends last",
+      schema: z.object({
+        state: z.enum(["free", "held", "delayed"]).meta({
+          description: "`delayed`: the last lease expired, and the lock stays closed for a moment",
+        }),
+        holder: z.string().optional(),
+        fence: z
+          .int()
+          .meta({ description: "Fencing token of the last lease; 0 when there was none recently" }),
+        expiresInMs: z.int().optional(),
+        waiting: z.int().meta({ description: "How many requests wait for the lock" }),
+        waiters: z
+          .array(z.object({ owner: z.string(), waitedMs: z.int() }))
+          .meta({ description: `The first ${LISTED_MAX} in line, in their order` }),
+        ...redisPlaces,
+        redisNodes: z
+          .array(z.string())
+          .meta({ description: "The Redis nodes that vote on this lock; none without Redis" }),
+      }),
+    },
+  },
+  problems: NODES_PROBLEMS,
+} as const satisfies EndpointSpec;
+
+export const LIST = {
+  operation: "distributed-lock.list",
+  summary: "List the held locks of a space, by name",
+  scope: "read",
+  mutates: false,
+  params: SpaceParams,
+  query: namesPage((cursor) => NAME.test(cursor.replace(/!\d+$/, ""))),
+  replies: {
+    200: {
+      description:
+        "One page. `cursor` is null on the last one. A lock is listed once for each holder. Locks that other Redlock clients hold are not listed",
+      schema: z.object({
+        locks: z.array(
+          z.object({
+            lock: z.string(),
+            holder: z.string().meta({ description: "The owner" }),
+            fence: z.int().meta({ description: "Fencing token of the lease" }),
+            expiresInMs: z.int(),
+            waiting: z.int().meta({ description: "How many requests wait for the lock" }),
+          }),
+        ),
+        cursor: z.string().nullable(),
+      }),
+    },
+  },
+  problems: OBJECT_PROBLEMS,
+} as const satisfies EndpointSpec;
+
+export const SPACES = {
+  operation: "distributed-lock.list-spaces",
+  summary: "List the spaces in which a lock was ever asked for, by name",
+  scope: "read",
+  mutates: false,
+  query: namesPage((cursor) => NAME.test(cursor)),
+  replies: {
+    200: {
+      description: "One page",
+      schema: z.object({ spaces: z.array(SpaceParams), cursor: NextNames }),
+    },
+  },
+  problems: OBJECT_PROBLEMS,
+} as const satisfies EndpointSpec;
+
+export const GRAPH = {
+  operation: "distributed-lock.graph",
+  summary: "Show which owner waits for which",
+  scope: "read",
+  mutates: false,
+  params: SpaceParams,
+  replies: {
+    200: {
+      description: "`cycles` is always empty: a request that would cause a deadlock is refused",
+      schema: z.object({
+        edges: z
+          .array(z.object({ owner: z.string(), waitsFor: z.string(), lock: z.string() }))
+          .meta({ description: `At most ${LISTED_MAX}` }),
+        cycles: z.array(z.never()),
+      }),
+    },
+  },
+  problems: OBJECT_PROBLEMS,
+} as const satisfies EndpointSpec;
+
+export const FORCED = {
+  operation: "distributed-lock.forced",
+  summary: `List the last ${FORCED_MAX} leases that were ended by force, oldest first`,
+  scope: "read",
+  mutates: false,
+  params: SpaceParams,
+  query: LogPage,
+  replies: {
+    200: {
+      description: "One page. Pass `next` as `after` to get the following page",
+      schema: z.object({
+        forced: z.array(
+          z.object({
+            seq: z.int(),
+            at: z.int().meta({ description: "Milliseconds since 1970 UTC" }),
+            lock: z.string(),
+            holder: z
+              .string()
+              .optional()
+              .meta({ description: "The owner. Missing for another Redlock client" }),
+            fence: z
+              .int()
+              .meta({ description: "Fencing token of the lease; 0 for another Redlock client" }),
+            byKey: z.string().meta({ description: "Name of the API key that ended the lease" }),
+          }),
+        ),
+        next: z.int(),
+      }),
+    },
+  },
+  problems: OBJECT_PROBLEMS,
+} as const satisfies EndpointSpec;

@@ -1,0 +1,60 @@
+/**
+ * @module
+ * Watches requests for several locks from inside the object: who is refused must hold none of them. Its callers cannot
+ * see that.
+ */
+import { readLease } from "../../../durable-objects/distributed-lock/lease.ts";
+import { readRows, type Sql } from "../../../durable-objects/sql.ts";
+import type { Clock } from "../../../shared/kernel/time.ts";
+import type { LockServerStub } from "../lock-calls.ts";
+import type { Held, Witness } from "./invariant-checker.ts";
+
+export class SeveralWitness {
+  readonly #sql: Sql;
+  readonly #clock: Clock;
+  readonly #witness: Witness;
+  /** The owners of requests that have no answer yet. */
+  readonly #open = new Map<string, string>();
+
+  /** @param clock that of the object */
+  constructor(sql: Sql, clock: Clock, witness: Witness) {
+    this.#sql = sql;
+    this.#clock = clock;
+    this.#witness = witness;
+  }
+
+  readonly acquireAll =
+    (stub: LockServerStub): LockServerStub["acquireAll"] =>
+    async (of, asked) => {
+      const { request, owner, locks = [] } = asked;
+      this.#open.set(request, owner);
+      const answer = await stub.acquireAll(of, asked);
+      this.#open.delete(request);
+      const { kind } = answer;
+      if (kind === "granted") {
+        for (const lock of locks) this.#witness.granted(owner, lock, answer);
+      } else if (kind !== "left") {
+        for (const { lock } of this.#heldBy(new Map([[request, owner]]))) {
+          this.#witness.wrongs.push(`partial: ${owner} has ${lock} after the answer "${kind}"`);
+        }
+      }
+      return answer;
+    };
+
+  /** What requests hold that still wait for others. */
+  partial(): readonly Held[] {
+    return this.#heldBy(this.#open);
+  }
+
+  #heldBy(owners: ReadonlyMap<string, string>): readonly Held[] {
+    // The table does not exist before the first request.
+    if (owners.size === 0) return [];
+    const rows = readRows<{ lock: string; json: string }>(this.#sql, "SELECT * FROM leases");
+    return rows.flatMap(({ lock, json }) => {
+      const { request, state, endsAtMs } = readLease(json);
+      const holder = owners.get(request);
+      const isHeld = state === "held" && endsAtMs > this.#clock();
+      return isHeld && holder !== undefined ? [{ lock, holder }] : [];
+    });
+  }
+}

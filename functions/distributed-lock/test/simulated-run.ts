@@ -1,0 +1,297 @@
+/**
+ * @module
+ * One simulated run. Some owners take locks, work, sleep beyond the end of their leases and wait for each other.
+ * Meanwhile nodes fail, messages are lost and the object is restarted. In some runs its clock is changed. In others
+ * nodes lose their data; those have no other Redlock clients, as nothing would keep two of them apart. Nor has a
+ * space that is without Redis at any time, nor a run with several holders.
+ */
+import { validityMs } from "../../../durable-objects/distributed-lock/lease.ts";
+import { deadlineAfter } from "../../../shared/kernel/deadline.ts";
+import { UpstreamError } from "../../../shared/kernel/errors.ts";
+import { Network } from "../../../shared/testing/simulation/network.ts";
+import { Simulation } from "../../../shared/testing/simulation/simulation.ts";
+import {
+  type AcquireWish,
+  type AskSpace,
+  acquire,
+  keep,
+  type LockAccess,
+  type LockServerStub,
+  release,
+} from "../lock-calls.ts";
+import { Witness } from "./invariant-checker.ts";
+import { SeveralWitness } from "./multi-lock-checker.ts";
+import { type Form, NODES, SimulatedSpace, type SimulatedSpaceOptions } from "./simulated-space.ts";
+
+const OWNERS = ["ann", "bob", "cid", "dan", "eve"] as const;
+const LOCKS = ["a", "b"] as const;
+/** In a run with several holders, the owners disagree about their number. */
+const HOLDERS = [1, 2, 2, 2, 3, 3, 3];
+const TURNS = 4;
+/** How often an owner repeats a request that has waited in vain. */
+const WAITS_MAX = 3;
+const STORY_MS = 12_000;
+const SPACE = { instance: "i", tenant: "t", space: "s" };
+
+export interface Told {
+  readonly wrongs: readonly string[];
+  readonly answers: readonly string[];
+}
+
+export interface StoryOptions extends SimulatedSpaceOptions {
+  /** Whether locks have several holders. Default: false. */
+  readonly isShared?: boolean;
+}
+
+export async function lockStory(seed: number, options: StoryOptions): Promise<Told> {
+  const world = new Simulation(seed, setImmediate);
+  const story = new LockStory(world, options, {
+    areClocksTrue: seed % 3 !== 0,
+    isDataKept: seed % 5 !== 0,
+  });
+  await world.run(story.run());
+  return { wrongs: story.witness.wrongs, answers: story.answers };
+}
+
+interface Promises {
+  readonly areClocksTrue: boolean;
+  readonly isDataKept: boolean;
+}
+
+class LockStory {
+  readonly witness: Witness;
+  readonly answers: string[] = [];
+  readonly #world: Simulation;
+  readonly #network: Network;
+  readonly #space: SimulatedSpace;
+  readonly #kept: Promises;
+  readonly #several: SeveralWitness;
+  readonly #form: Form;
+  readonly #isShared: boolean;
+  #isOver = false;
+
+  constructor(world: Simulation, options: StoryOptions, kept: Promises) {
+    this.#world = world;
+    this.#kept = kept;
+    this.#form = options.form ?? "with Redis";
+    this.#isShared = options.isShared ?? false;
+    this.witness = new Witness(world.clock, kept.areClocksTrue, this.#isShared);
+    const objectClock = () => world.clock() + this.#space.clockStepMs;
+    this.#several = new SeveralWitness(options.sql, objectClock, this.witness);
+    this.#network = new Network(world);
+    const weather = { lostRequest: 0.02, lostAnswer: 0.03, doubled: 0.03, late: 0.03 };
+    this.#network.weather = { ...weather, travelMs: [1, 12], lateMs: 1_500 };
+    const disguise = (stub: LockServerStub, ...rest: [never]) =>
+      this.#witnessed(options.disguise?.(stub, ...rest) ?? stub);
+    this.#space = new SimulatedSpace(world, this.#network, {
+      lostAnswers: 0.03,
+      ...options,
+      disguise: disguise as NonNullable<SimulatedSpaceOptions["disguise"]>,
+    });
+  }
+
+  async run(): Promise<void> {
+    const troubles = [this.#trouble(), this.#lookOut()];
+    const hasOthers = this.#kept.isDataKept && this.#form === "with Redis" && !this.#isShared;
+    const foreigners = hasOthers ? [this.#foreigner()] : [];
+    await Promise.all([...OWNERS.map((owner) => this.#owner(owner)), ...foreigners]);
+    this.#isOver = true;
+    await Promise.all(troubles);
+  }
+
+  /** Lets the witness see each grant when it leaves the object: there the fencing tokens must rise. */
+  #witnessed(stub: LockServerStub): LockServerStub {
+    return {
+      ...stub,
+      acquireAll: this.#several.acquireAll(stub),
+      acquire: async (of, asked) => {
+        const { owner, lock, request } = asked;
+        this.witness.asks(request, lock);
+        const answer = await stub.acquire(of, asked);
+        if (answer.kind === "granted") this.witness.granted(owner, lock, answer, request);
+        return answer;
+      },
+    };
+  }
+
+  #access(deadlineMs: number): LockAccess {
+    const { clock, random, sleep } = this.#world;
+    const { ask, newId } = this.#space;
+    const deadline = deadlineAfter(clock, deadlineMs);
+    const afterReply: LockAccess["afterReply"] = (work) => {
+      work({ ask }).catch(() => {});
+    };
+    const askInTime: AskSpace = (call) =>
+      new Promise((resolve, reject) => {
+        this.#world.after(deadline.remainingMs(), () => reject(tooLate()));
+        ask(call).then(resolve, reject);
+      });
+    const attempts = { deadline, clock, random, sleep };
+    const access = { space: SPACE, ask: askInTime, newId, afterReply, attempts };
+    return { ...access, countTrips: () => {} };
+  }
+
+  async #owner(owner: string): Promise<void> {
+    const world = this.#world;
+    for (let turn = 0; turn < TURNS; turn += 1) {
+      await world.sleep(world.between(0, 800));
+      const [first = "a", second = "b"] = world.isLucky(0.5) ? LOCKS : [...LOCKS].reverse();
+      if (world.isLucky(0.3)) await this.#hold(owner, [first, second]);
+      else {
+        await this.#hold(owner, [first], async () => {
+          if (world.isLucky(0.6)) await this.#hold(owner, [second]);
+        });
+      }
+    }
+  }
+
+  /** Takes locks together, works, changes what they protect, which checks the fencing token, and releases them. */
+  async #hold(owner: string, locks: readonly string[], work = async () => {}): Promise<void> {
+    const world = this.#world;
+    const isSeveral = locks.length > 1;
+    const waitMs = world.pick([0, 1_500, 6_000]);
+    const ttlMs = world.pick([400, 3_000, 5_000]);
+    const maxHoldMs = world.pick([600, 60_000]);
+    const holders = this.#isShared && !isSeveral ? world.pick(HOLDERS) : 1;
+    const wish = { locks, owner, ttlMs, waitMs, maxHoldMs, holders };
+    const requestId = world.isLucky(0.5) ? this.#space.newId() : null;
+    const waited = waitMs > 0 ? locks : [];
+    const waits = waited.map((lock) => this.witness.waits(owner, lock, waitMs, isSeveral, holders));
+    let answer = await this.#acquire({ ...wish, requestId });
+    for (let times = 1; times < WAITS_MAX && answer.kind === "held"; times += 1) {
+      if (waitMs === 0 || requestId === null) break;
+      this.answers.push("held and asked again");
+      for (const wait of waits) this.witness.waitsOn(wait, waitMs);
+      answer = await this.#acquire({ ...wish, requestId });
+    }
+    this.answers.push(isSeveral ? `all ${answer.kind}` : answer.kind);
+    for (const wait of waits) {
+      if (answer.kind === "granted") this.witness.served(wait);
+      else this.witness.waitsNoMore(wait);
+    }
+    if (answer.kind !== "granted") return;
+    const { lease, fence, expiresInMs } = answer;
+    for (const lock of locks) {
+      const hold = { lock, lease, holder: owner, holders };
+      this.answers.push(`holder ${this.witness.holds(hold, expiresInMs, maxHoldMs)}`);
+    }
+    // Any of them stands for all.
+    const lock = world.pick(locks);
+    await work();
+    await world.sleep(world.between(0, 300));
+    if (world.isLucky(0.3)) {
+      const kept = await keep(this.#access(1_000), lock, lease, null).catch(failure);
+      if (kept.kind === "kept") this.witness.keeps(lease, kept.expiresInMs);
+      this.answers.push(kept.kind);
+    }
+    // Sometimes the owner sleeps far beyond the end of its lease, and does not notice.
+    if (world.isLucky(0.15)) await world.sleep(world.between(500, 6_000));
+    const check = async (stub: LockServerStub) => {
+      const answer = await stub.check(lock, fence);
+      if (answer.kind === "accepted") this.witness.accepted(lock, fence, lease);
+      return answer;
+    };
+    const checked = await this.#space.ask(check).catch(failure);
+    this.answers.push(checked.kind);
+    this.witness.drops(lease);
+    this.answers.push(await release(this.#access(2_000), lock, lease).catch(() => "failed"));
+  }
+
+  /** Some callers disconnect early. Some ask twice, take the first answer and abandon the other request. */
+  async #acquire(wish: AcquireWish) {
+    const world = this.#world;
+    const startedMs = world.clock();
+    const isTwice = wish.requestId !== null && world.isLucky(0.2);
+    const calls = [new AbortController(), ...(isTwice ? [new AbortController()] : [])];
+    const leave = () => {
+      for (const call of calls) call.abort();
+    };
+    if (world.isLucky(0.1)) world.after(world.between(1, 1_000), leave);
+    const asked = calls.map(async ({ signal }, at) => {
+      await world.sleep(at * world.between(1, 300));
+      const access = this.#access(wish.waitMs + 2_000);
+      return { at, answer: await acquire(access, wish, signal).catch(failure) };
+    });
+    const first = await Promise.race(asked);
+    calls.forEach((call, at) => {
+      if (at !== first.at) call.abort();
+    });
+    const tookMs = world.clock() - startedMs;
+    if (tookMs > wish.waitMs + 2_100) this.witness.wrongs.push("late: told too late");
+    return first.answer;
+  }
+
+  /** Another Redlock client on the same nodes. */
+  async #foreigner(): Promise<void> {
+    const world = this.#world;
+    for (let turn = 0; turn < 12; turn += 1) {
+      await world.sleep(world.between(50, 900));
+      const [lock, lease, ttlMs] = [world.pick(LOCKS), `f${turn}`, 700];
+      const startedMs = world.clock();
+      const ask = (happen: (id: string) => boolean) =>
+        Promise.all(
+          NODES.map((to) => {
+            const call = { from: "foreigner", to, timeoutMs: 50, happen: () => happen(to) };
+            return this.#network.call(call).catch(() => false);
+          }),
+        );
+      const node = (id: string) => this.#space.nodes.get(id);
+      const set = await ask((id) => node(id)?.setForeign(lock, lease, ttlMs) ?? false);
+      const leftMs = validityMs(ttlMs) - (world.clock() - startedMs);
+      if (set.filter(Boolean).length >= 2 && leftMs > 0) {
+        this.answers.push("foreign");
+        this.witness.holds({ lock, lease, holder: "foreigner" }, leftMs);
+        await world.sleep(world.between(0, 900));
+        this.witness.drops(lease);
+      }
+      await ask((id) => {
+        node(id)?.deleteForeign(lock, lease);
+        return true;
+      });
+    }
+  }
+
+  async #trouble(): Promise<void> {
+    const world = this.#world;
+    while (!this.#isOver) {
+      await world.sleep(world.between(100, 2_000));
+      const node = world.pick(NODES);
+      // Without nodes that could fail, the object is restarted more often.
+      switch (world.between(this.#form === "without Redis" ? 2 : 0, 3)) {
+        case 0:
+          this.#network.stop(node);
+          await world.sleep(world.between(50, 1_500));
+          if (!this.#kept.isDataKept) this.#space.nodes.get(node)?.empty();
+          this.#network.start(node);
+          break;
+        case 1:
+          this.#network.slow(node, world.between(50, 500));
+          await world.sleep(world.between(50, 1_500));
+          this.#network.slow(node, 0);
+          break;
+        case 2:
+          this.#space.restart();
+          break;
+        default:
+          if (!this.#kept.areClocksTrue)
+            this.#space.clockStepMs += world.between(-STORY_MS, STORY_MS);
+      }
+    }
+  }
+
+  async #lookOut(): Promise<void> {
+    while (!this.#isOver) {
+      await this.#world.sleep(50);
+      this.witness.look(this.#several.partial());
+    }
+  }
+}
+
+function failure(error: unknown): { readonly kind: "failed" } {
+  if (error instanceof UpstreamError) return { kind: "failed" };
+  throw error;
+}
+
+function tooLate(): UpstreamError {
+  return new UpstreamError({ dependency: "durable-object", fault: "timeout", outcome: "unknown" });
+}

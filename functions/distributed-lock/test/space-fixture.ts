@@ -1,0 +1,63 @@
+import type { Sql } from "../../../durable-objects/sql.ts";
+import { deadlineAfter } from "../../../shared/kernel/deadline.ts";
+import { Network } from "../../../shared/testing/simulation/network.ts";
+import { Simulation } from "../../../shared/testing/simulation/simulation.ts";
+import { type AcquireWish, acquire, keep, type LockAccess, release } from "../lock-calls.ts";
+import { type Form, NODES, SimulatedSpace } from "./simulated-space.ts";
+
+export const SPACE = { instance: "i", tenant: "t", space: "s" };
+export const TTL_MS = 20_000;
+
+/** A space whose object can be restarted, and what callers do with its lock `a`. */
+export function newSpace(newRows: () => Sql, form: Form = "with Redis") {
+  const world = new Simulation(1, setImmediate);
+  let rows = newRows();
+  const sql = { exec: (...query: Parameters<typeof rows.exec>) => rows.exec(...query) };
+  const network = new Network(world);
+  const space = new SimulatedSpace(world, network, { sql, form });
+  const { clock, random, sleep } = world;
+  const access = (): LockAccess => ({
+    space: SPACE,
+    ask: space.ask,
+    newId: space.newId,
+    countTrips: () => {},
+    afterReply: (work) => void work({ ask: space.ask }),
+    attempts: { deadline: deadlineAfter(clock, 60_000), clock, random, sleep },
+  });
+  const take = (
+    owner: string,
+    { lock = "a", ...more }: Partial<AcquireWish> & { readonly lock?: string } = {},
+    signal = new AbortController().signal,
+  ) => {
+    const wish = { locks: [lock], owner, ttlMs: TTL_MS, waitMs: 0, maxHoldMs: 60_000 };
+    return acquire(access(), { ...wish, requestId: null, ...more }, signal);
+  };
+  const granted = async (taken: ReturnType<typeof take>) => {
+    const answer = await taken;
+    if (answer.kind !== "granted") throw new Error(answer.kind);
+    return answer;
+  };
+  const beat = (lease: string, ttlMs = TTL_MS, lock = "a") => keep(access(), lock, lease, ttlMs);
+  const give = (lease: string, lock = "a") => release(access(), lock, lease);
+  const foreign = (does: "set" | "delete") => {
+    for (const id of NODES) {
+      if (does === "set") space.nodes.get(id)?.setForeign("a", "f", TTL_MS);
+      else space.nodes.get(id)?.deleteForeign("a", "f");
+    }
+  };
+  const loseRows = () => {
+    rows = newRows();
+    space.restart();
+  };
+  return { world, network, space, take, granted, beat, give, foreign, loseRows };
+}
+
+export type Space = ReturnType<typeof newSpace>;
+
+/** Runs stories, each in a new space of this form. */
+export function storiesIn(newRows: () => Sql, form: Form) {
+  return (story: (space: Space) => Promise<void>): Promise<void> => {
+    const space = newSpace(newRows, form);
+    return space.world.run(story(space));
+  };
+}

@@ -1,0 +1,139 @@
+/**
+ * @module
+ * What every key-value pattern accepts and answers when it reads several keys at once, or lists them.
+ */
+import * as z from "zod";
+import type { Call, EndpointSpec } from "../endpoint.ts";
+import { problemOf } from "../problems/common-problems.ts";
+import type { Refusal } from "../problems/problem.ts";
+import type { JsonReply } from "../reply.ts";
+import { JSON_BODY_BYTES_MAX } from "../request/body.ts";
+import { EXPIRES_IN_MS } from "./expiry.ts";
+import { Key, type KeyValueSpecs, merged, Version } from "./schema.ts";
+import { PAGE_END } from "./skip-empty-pages.ts";
+
+const KEYS_MAX = 100;
+const PAGE_MAX = 1_000;
+const PAGE_DEFAULT = 100;
+
+export const MgetBody = z.strictObject({ keys: z.array(Key).min(1).max(KEYS_MAX) });
+
+const expiresInMs = z.int().optional().meta({ description: EXPIRES_IN_MS });
+
+export const MgetReply = z.object({
+  items: z.array(
+    z.object({
+      key: z.string(),
+      status: z
+        .union([z.literal(200), z.literal(404), z.literal(413), z.literal(503)])
+        .meta({ description: "413: the value did not fit into this reply. Read it by itself" }),
+      version: Version.optional(),
+      contentType: z.string().optional(),
+      valueBase64: z.string().optional(),
+      expiresInMs,
+    }),
+  ),
+});
+
+export type ReadItem = z.output<typeof MgetReply>["items"][number];
+
+/** One page of a list of keys. A pattern that keeps its keys in order adds parameters of its own. */
+export const ListQuery = z.strictObject({
+  prefix: z.string().default("").meta({ description: "List only keys that begin with this" }),
+  limit: z.coerce.number().int().min(1).max(PAGE_MAX).default(PAGE_DEFAULT),
+  cursor: z.string().default("").meta({ description: "The `cursor` of the previous page" }),
+  values: z
+    .enum(["true", "false"])
+    .default("true")
+    .meta({ description: "`false` lists the keys without their values" }),
+});
+
+export const ListReply = z.object({
+  items: z.array(
+    z.object({
+      key: z.string(),
+      version: Version,
+      contentType: z.string(),
+      valueBase64: z.string().optional().meta({ description: "Missing with `values=false`" }),
+      expiresInMs,
+    }),
+  ),
+  cursor: z.string().nullable(),
+});
+
+/** `POST /mget` and `GET /keys` of patterns that store each key on several nodes. Only `mget` has the reply headers. */
+export function manyKeysSpecs<ReadQuery extends z.ZodType>({
+  pattern,
+  readQuery,
+  replyHeaders,
+  readProblems,
+}: Pick<KeyValueSpecs<ReadQuery>, "pattern" | "readQuery" | "replyHeaders" | "readProblems">) {
+  const common = { 503: ["redis_unavailable", "overloaded"], 504: ["deadline"] };
+  const problems = merged(common, readProblems);
+  return {
+    mget: {
+      operation: `${pattern}.mget`,
+      summary: "Read up to 100 keys with one call to each node",
+      scope: "read",
+      mutates: false,
+      query: readQuery,
+      body: MgetBody,
+      example: { keys: ["docs-example"] },
+      replies: {
+        200: {
+          description:
+            "One item for each key, in the order of the request. Each is read as strongly as by itself; together they are no snapshot",
+          schema: MgetReply,
+          headers: replyHeaders,
+        },
+      },
+      problems,
+    },
+    list: {
+      operation: `${pattern}.list`,
+      summary: "List keys with their values, in no particular order",
+      scope: "read",
+      mutates: false,
+      query: ListQuery,
+      replies: {
+        200: {
+          description: `One page. ${PAGE_END}. The list is no snapshot: a key that exists all the time is listed once, and one that is written or deleted meanwhile may be listed or not`,
+          schema: ListReply,
+        },
+      },
+      problems: { 400: ["bad_cursor"], ...problems },
+    },
+  } as const satisfies Record<string, EndpointSpec>;
+}
+
+/** For the alarm, which would see only the 200. Without an error, no key has failed. */
+export function failedBy(
+  { deps }: Call,
+  error: unknown,
+  explained: Refusal | null = null,
+): JsonReply["failedKey"] {
+  if (error === undefined) return undefined;
+  const { status, code } = explained ?? problemOf(error, deps);
+  return { status, code, error };
+}
+
+/** The size of an item without its key and value. JSON may write one character of a key as six (`\u0000`). */
+const ITEM_BYTES = 512;
+const CHARACTER_BYTES_MAX = 6;
+
+/** Replaces values that would make the reply larger than `JSON_BODY_BYTES_MAX` by the status 413. */
+export function withinReply(items: readonly ReadItem[]): readonly ReadItem[] {
+  let bytes = items.reduce(
+    (sum, { key }) => sum + ITEM_BYTES + key.length * CHARACTER_BYTES_MAX,
+    0,
+  );
+  return items.map((item) => {
+    const valueBytes = item.valueBase64?.length ?? 0;
+    if (valueBytes === 0 || bytes + valueBytes <= JSON_BODY_BYTES_MAX) {
+      bytes += valueBytes;
+      return item;
+    }
+    const { key, version } = item;
+    return { key, status: 413, ...(version === undefined ? {} : { version }) };
+  });
+}

@@ -1,0 +1,27 @@
+import { UpstreamError } from "../../../shared/kernel/errors.ts";
+import { LASTING } from "../../../shared/protocols/metrics/health-signals.ts";
+import { STORE_LIMITS } from "../problems/store-limits.ts";
+
+/** Who allows less time has caused the 504. */
+const HURRIED_MS = 500;
+
+const FULL: ReadonlySet<string | null> = new Set(["OOM", "53100"]);
+
+interface Ended {
+  readonly status: number;
+  readonly code: string | null;
+  readonly error: unknown;
+}
+
+/** Why the service has failed a request, as the alarm names it. Null if it has not: the caller can mend what went wrong. */
+export function causeOf({ status, code, error }: Ended, durationMs: number): string | null {
+  if (status < 500) return code !== null && LASTING.has(code) ? code : null;
+  if (status === 504 && durationMs < HURRIED_MS) return null;
+  if (!(error instanceof UpstreamError)) return code ?? "internal";
+  const store = error.dependency.replace("-", "_");
+  if (FULL.has(error.storeCode)) return `${store}_full`;
+  // Only a limit that refuses everybody asks for a long pause.
+  const isClosed = STORE_LIMITS.get(error.storeCode)?.retryAfterMs !== undefined;
+  if (isClosed) return `${store}_refused`;
+  return code === "deadline" || code === null ? `${store}_unavailable` : code;
+}

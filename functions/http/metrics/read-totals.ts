@@ -1,0 +1,22 @@
+import { after } from "../../../shared/kernel/time.ts";
+import type { Totals } from "../../../shared/protocols/metrics/totals.ts";
+import type { Stores } from "../../runtime/deps.ts";
+import { callObject } from "../../runtime/durable-object-call.ts";
+import type { Isolate } from "../../runtime/isolate-state.ts";
+import { NotConfigured } from "../problems/not-configured.ts";
+import { NO_HUB } from "./hub-binding.ts";
+
+/** Bound of one call to the hub. */
+const HUB_CALL_MS = 1_000;
+
+/** Everything ever counted, this isolate's counts until now included. @throws UpstreamError, NotConfigured */
+export async function metricsTotals(
+  { metricsHub, flush }: Pick<Isolate, "metricsHub" | "flush">,
+  { traffic, attempts: { deadline } }: Stores,
+): Promise<Totals> {
+  if (metricsHub === null || flush === null) throw new NotConfigured(NO_HUB);
+  const scope = { traffic, deadline, after };
+  const options = { timeoutMs: HUB_CALL_MS, outcome: "not_applied" } as const;
+  await callObject(scope, options, () => flush.now());
+  return await callObject(scope, options, () => metricsHub().read());
+}

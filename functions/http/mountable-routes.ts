@@ -1,0 +1,69 @@
+/**
+ * @module
+ * The routes of a pattern for anybody's Hono app. They run with a context of their own, so their variables and those of
+ * the app never meet, and they answer every path below their prefix as the service does.
+ */
+import { Hono, type HonoRequest } from "hono";
+import { basePath } from "hono/route";
+import { depsFor } from "../runtime/deps.ts";
+import type { AppEnv } from "./app-env.ts";
+import { framedApp } from "./base-app.ts";
+import type { Endpoint } from "./endpoint.ts";
+import { checkCallbacks } from "./hono/check-callbacks.ts";
+import { executionContextOf } from "./hono/execution-context.ts";
+import type { Pattern } from "./hono/pattern-type.ts";
+import { joinHeaders } from "./hono/raw-response-headers.ts";
+import { honoOf } from "./hono-routes.ts";
+import type { Authentication } from "./request/auth.ts";
+import { authenticationOf, type MountOptions } from "./request/principal.ts";
+
+/** What the app around the routes knows of a request. */
+interface Arrival {
+  /** Without the prefix. */
+  readonly path: string;
+  readonly caller: Authentication | undefined;
+}
+
+/** @param routes if there are more than those of the endpoints */
+export function pattern<Id extends string>(
+  id: Id,
+  endpoints: readonly Endpoint[],
+  routes: () => Hono<AppEnv> = () => honoOf(endpoints),
+): Pattern<Id> {
+  return Object.assign((options?: MountOptions) => mounted(routes(), options), { id, endpoints });
+}
+
+/** @param paths that they answer; default: all */
+export function mounted(routes: Hono<AppEnv>, options: MountOptions = {}, paths = ["*"]): Hono {
+  const { caller } = options;
+  checkCallbacks(options, ["caller"]);
+  const arrivals = new WeakMap<Request, Arrival>();
+  const app = framedApp(depsFor, (request) => arrivals.get(request)?.path)
+    .use(async (c, next) => {
+      const said = arrivals.get(c.req.raw)?.caller;
+      if (said !== undefined) c.set("caller", said);
+      await next();
+    })
+    .route("/", routes);
+  return new Hono().on("ALL", paths, async (c) => {
+    const path = c.req.path.slice(basePath(c).length);
+    const said = caller === undefined ? undefined : authenticationOf(await caller(c));
+    const request = await unread(c.req);
+    arrivals.set(request, { path: path.startsWith("/") ? path : `/${path}`, caller: said });
+    const reply = await app.fetch(request, c.env ?? {}, executionContextOf(c));
+    joinHeaders(c);
+    if (isPersonal(reply)) c.header("Cache-Control", undefined);
+    return reply;
+  });
+}
+
+/** Whether the reply is for one visitor. What the app says of caches then does not count. */
+function isPersonal({ headers }: Response): boolean {
+  return headers.has("Set-Cookie") || /\bcookie\b/i.test(headers.get("Vary") ?? "");
+}
+
+/** The request with its body, also when the app has read it already, for example to check a signature. */
+async function unread(request: HonoRequest): Promise<Request> {
+  const { raw } = request;
+  return raw.bodyUsed ? new Request(raw, { body: await request.arrayBuffer() }) : raw;
+}

@@ -1,0 +1,44 @@
+/**
+ * @module
+ * The answer when no endpoint matches: 405 if the path exists with another method (204 for OPTIONS), else 404.
+ */
+import type { Context } from "hono";
+import type { RouterRoute } from "hono/types";
+import type { AppEnv } from "./app-env.ts";
+import type { EndpointSpec } from "./endpoint.ts";
+import { endpointOf } from "./hono-routes.ts";
+import { type MethodTable, routeFor } from "./paths/allowed-methods.ts";
+import { pathAdvice } from "./paths/path-hints.ts";
+import { methodNotAllowed, notFound } from "./problems/common-problems.ts";
+import { refused, respond } from "./respond.ts";
+
+const METHODS = ["GET", "PUT", "POST", "PATCH", "DELETE"] as const;
+
+/** @param routes of the whole app: one of them may be what the caller meant */
+export function unmatched(
+  c: Context<AppEnv>,
+  router: MethodTable,
+  routes: readonly RouterRoute[] = [],
+): Response {
+  const specs = METHODS.map((method) => specFor(router, method, c.req.path));
+  const taken = METHODS.filter((_, place) => specs[place] !== null);
+  if (taken.length === 0) return respond(c, refused(c, notFound(pathAdvice(c.req.path, routes))));
+  if (takesCookie(c, specs)) c.set("isCookiePreflight", true);
+  const allowed = [...taken, ...(taken.includes("GET") ? ["HEAD"] : []), "OPTIONS"];
+  if (c.req.method !== "OPTIONS") return respond(c, refused(c, methodNotAllowed(allowed)));
+  return c.body(null, 204, { Allow: allowed.join(", ") });
+}
+
+/** Of a preflight the method that is asked for decides; a path may take a cookie for one and a key for another. */
+function takesCookie(c: Context<AppEnv>, specs: readonly (EndpointSpec | null)[]): boolean {
+  const asked = c.req.header("Access-Control-Request-Method");
+  return specs.some(
+    (spec, place) =>
+      spec?.credential !== undefined && (asked === undefined || METHODS[place] === asked),
+  );
+}
+
+function specFor(router: MethodTable, method: string, path: string): EndpointSpec | null {
+  const route = routeFor(router, method, path);
+  return route === null ? null : endpointOf(route);
+}

@@ -1,0 +1,162 @@
+/**
+ * @module
+ * The replies of an operation: those that it declares, and the problems that every endpoint of its kind may answer.
+ */
+import * as z from "zod";
+import type { EndpointSpec, ReplySpec } from "../endpoint.ts";
+import { WITH_RETRY_AFTER } from "../problems/problem-reply.ts";
+import { jsonSchemaOf, type Reply } from "./spec-types.ts";
+
+/** What `problem()` writes. Some problems have further members (RFC 9457 section 3.2). */
+export const ProblemSchema = z
+  .looseObject({
+    type: z.string().meta({ format: "uri" }),
+    title: z.string(),
+    status: z.int().min(400).max(599),
+    code: z.string().meta({ description: "Stable, snake_case: what a program branches on" }),
+    detail: z.string().meta({ description: "What is wrong and what to do" }),
+    retryable: z.boolean().meta({ description: "Whether the same request may succeed later" }),
+    outcome: z
+      .enum(["not_applied", "applied", "unknown"])
+      .optional()
+      .meta({ description: "Of a failed write: whether it took effect" }),
+    retryAfterMs: z
+      .int()
+      .optional()
+      .meta({ description: "On 423, 429 and 503: when to try again" }),
+    errors: z.array(z.object({ at: z.string(), message: z.string() })).optional(),
+  })
+  .meta({ description: "Problem details (RFC 9457)" });
+
+/** Headers of every reply, as components that replies refer to. */
+export const COMMON_HEADERS = headerObjects({
+  "Kv-Request-Id": "The id of this request in the service's log",
+  "Kv-Cost":
+    "`trips=N, requests=N`: round trips to stores one after another, and requests to stores in all",
+  "Server-Timing":
+    "How long the request waited for Redis (`redis`), Postgres (`db`) and Durable Objects (`do`), in milliseconds",
+  "Kv-Durability":
+    "`single-database` if all data is in one Redis database and nothing survives its loss",
+  "Retry-After": "Whole seconds, at least 1",
+});
+
+const EVERY_REPLY = referring("Kv-Request-Id", "Kv-Cost", "Server-Timing", "Kv-Durability");
+
+const STATUS_TEXT: Readonly<Record<number, string>> = {
+  400: "Invalid request",
+  401: "Missing or unknown credential",
+  403: "Not allowed",
+  404: "Not found",
+  409: "Conflict",
+  412: "Precondition failed",
+  413: "Too large",
+  414: "URL too long",
+  415: "Unsupported media type",
+  421: "The owner of the data has changed",
+  422: "The request cannot be fulfilled as it is",
+  423: "Locked",
+  429: "Too many requests",
+  500: "A bug of the service",
+  503: "A dependency is not available, or there is too much load",
+  504: "Deadline exceeded",
+};
+
+export function repliesOf(spec: EndpointSpec): Readonly<Record<string, Reply>> {
+  const replies = new Map<number, Reply>();
+  for (const [status, reply] of Object.entries(spec.replies)) {
+    replies.set(Number(status), declared(reply));
+  }
+  for (const [status, codes] of problemCodes(spec)) {
+    replies.set(status, withProblem(replies.get(status), status, codes));
+  }
+  return Object.fromEntries([...replies].sort(([a], [b]) => a - b));
+}
+
+function declared({ description, schema, contentType, headers }: ReplySpec): Reply {
+  return {
+    description,
+    headers: { ...EVERY_REPLY, ...headerObjects(headers ?? {}) },
+    ...(schema === undefined
+      ? {}
+      : {
+          content: {
+            [contentType ?? "application/json"]: { schema: jsonSchemaOf(schema, "output") },
+          },
+        }),
+  };
+}
+
+/** Codes by status: the endpoint's own, and those that its parts imply. */
+export function problemCodes(spec: EndpointSpec): ReadonlyMap<number, ReadonlySet<string>> {
+  const codes = new Map<number, Set<string>>();
+  const add = (status: number, ...more: readonly string[]) => {
+    const known = codes.get(status) ?? new Set();
+    for (const code of more) known.add(code);
+    codes.set(status, known);
+  };
+  for (const [status, own] of Object.entries(spec.problems ?? {})) add(Number(status), ...own);
+  add(400, "bad_query", "bad_header");
+  if (spec.params !== undefined || spec.body !== undefined) add(400, "bad_name");
+  if (hasKey(spec)) add(400, "bad_key");
+  if (spec.takesBytes || spec.body !== undefined) {
+    add(413, "too_large");
+    add(503, "overloaded");
+    add(400, "bad_encoding");
+    add(415, "unsupported_encoding");
+  }
+  if (spec.body !== undefined) {
+    add(400, "bad_body", "malformed_json");
+    add(415, "unsupported_media_type");
+  }
+  add(414, "uri_too_long");
+  add(500, "internal");
+  if (spec.credential !== undefined) add(503, "not_configured");
+  if (spec.scope === null) return codes;
+  add(401, "unauthorized");
+  add(403, "missing_scope");
+  add(503, "not_configured");
+  return codes;
+}
+
+/** Keys of the key-value patterns are no names: their path parameter is called `key`. */
+function hasKey({ params }: EndpointSpec): boolean {
+  return params instanceof z.ZodObject && "key" in params.shape;
+}
+
+function withProblem(reply: Reply | undefined, status: number, codes: ReadonlySet<string>): Reply {
+  const code = { type: "string", enum: [...codes].sort() };
+  return {
+    description: reply?.description ?? STATUS_TEXT[status] ?? "Problem",
+    headers: {
+      ...EVERY_REPLY,
+      ...(WITH_RETRY_AFTER.has(status) ? referring("Retry-After") : {}),
+      ...reply?.headers,
+    },
+    content: {
+      ...reply?.content,
+      "application/problem+json": {
+        schema: {
+          allOf: [
+            { $ref: "#/components/schemas/Problem" },
+            { type: "object", properties: { code } },
+          ],
+        },
+      },
+    },
+  };
+}
+
+function referring(...names: readonly string[]) {
+  return Object.fromEntries(
+    names.map((name) => [name, { $ref: `#/components/headers/${name}` }] as const),
+  );
+}
+
+function headerObjects(headers: Readonly<Record<string, string>>) {
+  return Object.fromEntries(
+    Object.entries(headers).map(([name, description]) => [
+      name,
+      { description, schema: { type: "string" as const } },
+    ]),
+  );
+}

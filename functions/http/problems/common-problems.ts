@@ -1,0 +1,237 @@
+/**
+ * @module
+ * The problems that any endpoint may answer. Those of a pattern stand in its own `http/problems.ts`.
+ */
+import {
+  ENOUGH_FOR_ONE_TENANT,
+  isKeyScope,
+  type Scope,
+} from "../../../shared/config/scopes-and-tenants.ts";
+import { RETRY_TIME_MIN_MS } from "../../../shared/kernel/attempts.ts";
+import { UpstreamError } from "../../../shared/kernel/errors.ts";
+import type { Deps } from "../../runtime/deps.ts";
+import type { Arrival, Call } from "../endpoint.ts";
+import { type Authentication, credentialFault } from "../request/auth.ts";
+import { ACCEPT_ENCODING, BrokenEncoding } from "../request/content-encoding.ts";
+import { Overloaded } from "../request/overloaded.ts";
+import { NotConfigured } from "./not-configured.ts";
+import { Refusal } from "./problem.ts";
+import type { FieldError } from "./problem-reply.ts";
+import { STORE_LIMITS } from "./store-limits.ts";
+
+export function invalid(code: string, errors: readonly FieldError[]): Refusal {
+  const [first] = errors;
+  const detail =
+    first === undefined ? "The request is not valid." : `${first.at} ${first.message}.`;
+  return new Refusal({ status: 400, code, title: "Invalid request", detail, errors });
+}
+
+export function badPath(params: Arrival["params"], errors: readonly FieldError[]): Refusal {
+  return invalid("key" in params ? "bad_key" : "bad_name", errors);
+}
+
+export function badHeader(error: FieldError): Refusal {
+  return invalid("bad_header", [error]);
+}
+
+/** @param fault of the body, as the end of a sentence */
+export function malformedJson(fault: string): Refusal {
+  const detail = `The body ${fault}.`;
+  return new Refusal({ status: 400, code: "malformed_json", title: "Malformed JSON", detail });
+}
+
+export function tooLarge({
+  what,
+  bytesMax,
+}: {
+  readonly what: string;
+  readonly bytesMax: number;
+}): Refusal {
+  const detail = `The ${what} must have at most ${bytesMax} bytes.`;
+  return new Refusal({ status: 413, code: "too_large", title: "Too large", detail });
+}
+
+export function uriTooLong(charactersMax: number): Refusal {
+  const detail = `The URL must have at most ${charactersMax} characters.`;
+  return new Refusal({ status: 414, code: "uri_too_long", title: "URL too long", detail });
+}
+
+/** @param detail what to do */
+export function unsupportedMediaType(detail: string): Refusal {
+  const title = "Unsupported media type";
+  return new Refusal({ status: 415, code: "unsupported_media_type", title, detail });
+}
+
+export function unsupportedEncoding(): Refusal {
+  return new Refusal({
+    status: 415,
+    code: "unsupported_encoding",
+    title: "Unsupported content encoding",
+    detail:
+      "The body may be compressed with gzip or deflate, once. Use one of these, or send it as it is, without Content-Encoding.",
+    headers: { "Accept-Encoding": ACCEPT_ENCODING },
+  });
+}
+
+function brokenEncoding(): Refusal {
+  const detail =
+    "The body is not what its Content-Encoding says, or its end is missing. Compress it again, or send it as it is, without this header.";
+  return new Refusal({
+    status: 400,
+    code: "bad_encoding",
+    title: "Broken content encoding",
+    detail,
+  });
+}
+
+export function unauthorized(
+  kind: Exclude<Authentication["kind"], "known">,
+  authorization = "",
+): Refusal {
+  const detail = {
+    missing: "Send an API key: `Authorization: Bearer <key>`.",
+    malformed: `The Authorization header must be \`Bearer <key>\`. ${credentialFault(authorization)}`,
+    unknown:
+      "This deployment does not know this API key. Check the URL and the key; the local stack prints both when it starts.",
+    stranger: "This app does not know who calls. Sign in first.",
+  }[kind];
+  const headers = { "WWW-Authenticate": 'Bearer realm="edge-kv-patterns"' };
+  return new Refusal({ status: 401, code: "unauthorized", title: "Unauthorized", detail, headers });
+}
+
+export function missingScope(scope: Scope, { isByKey }: Pick<Arrival, "isByKey">): Refusal {
+  const isMounted = !isByKey;
+  const toDo = isMounted
+    ? "The app around these routes can give it to you: `caller` returns the scopes."
+    : "Add it to the entry of your key in API_KEYS, or use another key.";
+  const needed = isMounted ? "the scope" : "an API key with the scope";
+  const enough = ENOUGH_FOR_ONE_TENANT.get(scope);
+  const why = enough && `It concerns all tenants: "${enough}" is enough only while there is one. `;
+  const detail = `This call needs ${needed} "${scope}". ${why ?? ""}${toDo}`;
+  return new Refusal({ status: 403, code: "missing_scope", title: "Missing scope", detail });
+}
+
+/** Does not suggest adding the scope: the key may be public. */
+export function limitedKey(held: readonly string[], scope: Scope, operation: string): Refusal {
+  const ofPattern = `${operation.split(".", 1)[0]}:${scope}`;
+  const needed = isKeyScope(ofPattern) ? `"${scope}" or "${ofPattern}"` : `"${scope}"`;
+  const detail = `This call needs an API key with the scope ${needed}. This key is limited to ${held.join(", ")}: use another one.`;
+  return new Refusal({ status: 403, code: "missing_scope", title: "Missing scope", detail });
+}
+
+export function otherTenant(): Refusal {
+  const detail = 'Kv-Tenant needs an API key whose entry in API_KEYS lists the scope "operator".';
+  return new Refusal({ status: 403, code: "missing_scope", title: "Missing scope", detail });
+}
+
+/** @param advice what to change, or where to look */
+export function notFound(advice: string): Refusal {
+  const detail = `No endpoint has this path. ${advice}`;
+  return new Refusal({ status: 404, code: "no_such_endpoint", title: "Not found", detail });
+}
+
+export function methodNotAllowed(allowed: readonly string[]): Refusal {
+  const allow = allowed.join(", ");
+  return new Refusal({
+    status: 405,
+    code: "method_not_allowed",
+    title: "Method not allowed",
+    detail: `This path takes these methods: ${allow}.`,
+    headers: { Allow: allow },
+  });
+}
+
+/** @param version of the thing as it is stored; null when there is none */
+export function preconditionFailed(
+  call: Pick<Call, "header">,
+  thing: "item" | "key" | "session",
+  version: string | null,
+): Refusal {
+  const present = call.header("If-None-Match") === "*" ? "exists already" : "has another version";
+  return new Refusal({
+    status: 412,
+    code: "precondition_failed",
+    title: "Precondition failed",
+    detail:
+      version === null
+        ? `There is no such ${thing}.`
+        : `The ${thing} ${present}. Its version is in the ETag header: read it, and decide again.`,
+    headers: version === null ? {} : { ETag: `"${version}"` },
+  });
+}
+
+/** @param highest fencing token that was used */
+export function staleFence(highest: number): Refusal {
+  return new Refusal({
+    status: 409,
+    code: "stale_fence",
+    title: "Stale fencing token",
+    detail:
+      "A higher fencing token was used before: somebody else has the lock. Stop your work on this resource.",
+    members: { highest },
+  });
+}
+
+export function idempotencyMismatch(): Refusal {
+  return new Refusal({
+    status: 422,
+    code: "idempotency_mismatch",
+    title: "Idempotency key reused",
+    detail:
+      "This Idempotency-Key was used before with another body. Use a new key for each new request.",
+    retryable: false,
+    outcome: "not_applied",
+  });
+}
+
+function notConfigured({ problem: missing }: NotConfigured): Refusal {
+  return new Refusal({ ...missing, outcome: "not_applied" });
+}
+
+function overloaded(): Refusal {
+  return new Refusal({
+    status: 503,
+    code: "overloaded",
+    title: "Too many large requests",
+    detail:
+      "Other large requests use all the memory of this isolate. Wait as Retry-After says, and send fewer of them at the same time, or smaller ones.",
+    outcome: "not_applied",
+  });
+}
+
+/**
+ * A dependency has failed: 504 when it did not answer and the caller's deadline leaves no time to ask again, else 503.
+ */
+function upstreamProblem(error: UpstreamError, { attempts }: Deps): Refusal {
+  const { outcome } = error;
+  const leftMs = attempts.deadline.remainingMs();
+  if (error.fault === "timeout" && leftMs <= RETRY_TIME_MIN_MS) {
+    const detail = `${error.dependency} did not answer before the deadline. Allow more time with the header Kv-Deadline-Ms.`;
+    return new Refusal({
+      status: 504,
+      code: "deadline",
+      title: "Deadline exceeded",
+      detail,
+      outcome,
+    });
+  }
+  return new Refusal({
+    status: 503,
+    code: `${error.dependency.replace("-", "_")}_unavailable`,
+    title: "Dependency unavailable",
+    detail: `${error.dependency} is not available (${error.fault}). Try again later.`,
+    ...STORE_LIMITS.get(error.storeCode),
+    outcome,
+  });
+}
+
+/** Answers whatever a handler has thrown. The reply never has the text of an error: it may hold a value. */
+export function problemOf(error: unknown, deps: Deps): Refusal {
+  if (error instanceof UpstreamError) return upstreamProblem(error, deps);
+  if (error instanceof NotConfigured) return notConfigured(error);
+  if (error instanceof Overloaded) return overloaded();
+  if (error instanceof BrokenEncoding) return brokenEncoding();
+  const detail =
+    "This is a bug of the service. Please report it with the Kv-Request-Id of this response.";
+  return new Refusal({ status: 500, code: "internal", title: "Internal error", detail });
+}

@@ -1,0 +1,82 @@
+/**
+ * @module
+ * The frame around every request. Before the handler it sets the deadline and the stores; after it, it adds the id, the
+ * cost and the timing to the reply, counts the reply, and logs a sample.
+ *
+ * Each header that is read or set is a call into the runtime, and those are the most expensive part of this file.
+ */
+import type { Context, MiddlewareHandler } from "hono";
+import { LOGGED_ONE_IN } from "../../shared/config/log-sample.ts";
+import type { Spent } from "../../shared/kernel/store-call-counter.ts";
+import type { Deps, DepsFor } from "../runtime/deps.ts";
+import type { AppEnv } from "./app-env.ts";
+import { applyCors, applySessionCors } from "./cors.ts";
+import { logSample } from "./log.ts";
+import { UNMATCHED } from "./metrics/registry.ts";
+import { account } from "./perform.ts";
+import { badHeader, uriTooLong } from "./problems/common-problems.ts";
+import { DEADLINE, DEADLINE_MS_DEFAULT } from "./request/headers.ts";
+import { refused, respond } from "./respond.ts";
+
+/** Half of the platform's limit (Workers limits, "URL size"), so that this service answers and not the platform. */
+const URL_CHARACTERS_MAX = 8_192;
+
+export function requestFrame(depsFor: DepsFor): MiddlewareHandler<AppEnv> {
+  return async function requestFrame(c, next) {
+    const startedAtMs = performance.now();
+    const wanted = c.req.header(DEADLINE.name);
+    const isDeadlineValid = wanted === undefined || DEADLINE.pattern.test(wanted);
+    const deps = depsFor(c.env, {
+      deadlineMs: wanted !== undefined && isDeadlineValid ? Number(wanted) : DEADLINE_MS_DEFAULT,
+      waitUntil: (work) => c.executionCtx.waitUntil(work),
+      operation: () => operationOf(c),
+    });
+    const { url } = c.req;
+    c.set("deps", deps);
+    c.set("url", url);
+    if (url.length > URL_CHARACTERS_MAX) {
+      c.res = respond(c, refused(c, uriTooLong(URL_CHARACTERS_MAX)));
+    } else if (!isDeadlineValid) {
+      const refusal = badHeader({ at: `header.${DEADLINE.name}`, message: DEADLINE.rule });
+      c.res = respond(c, refused(c, refusal));
+    } else await next();
+
+    setHeaders(c, deps, deps.traffic.spent());
+    const ending = c.get("performed") ?? { status: c.res.status, code: null, error: c.error };
+    const operation = operationOf(c);
+    const durationMs = performance.now() - startedAtMs;
+    account(deps, operation, ending, durationMs);
+    const { status, code } = ending;
+    if (status < 500 && deps.random() < 1 / LOGGED_ONE_IN) {
+      logSample({ requestId: deps.requestId, operation, status, code, durationMs });
+    }
+  };
+}
+
+function operationOf(c: Context<AppEnv>): string {
+  return c.get("endpoint")?.operation ?? UNMATCHED;
+}
+
+function setHeaders(c: Context<AppEnv>, { requestId, config }: Deps, spent: Spent): void {
+  const { headers } = c.res;
+  headers.set("Kv-Request-Id", requestId);
+  headers.set("Kv-Cost", `trips=${spent.trips}, requests=${spent.requests}`);
+  headers.set("Server-Timing", serverTiming(spent));
+  headers.set("X-Content-Type-Options", "nosniff");
+  if (!headers.has("Cache-Control")) headers.set("Cache-Control", "no-store");
+  if (config.durability === "single-database" && !config.isWithoutRedis) {
+    headers.set("Kv-Durability", "single-database");
+  }
+  if (c.get("endpoint")?.credential !== undefined || c.get("isCookiePreflight")) {
+    applySessionCors(c, config.sessionOrigins);
+  } else if (config.corsOrigins.length > 0) applyCors(c, config.corsOrigins);
+}
+
+function serverTiming({ durationMs }: Spent): string {
+  const { redis = 0, postgres = 0, "durable-object": object = 0 } = durationMs;
+  return `redis;dur=${tenths(redis)}, db;dur=${tenths(postgres)}, do;dur=${tenths(object)}`;
+}
+
+function tenths(ms: number): number {
+  return Math.round(ms * 10) / 10;
+}

@@ -1,0 +1,63 @@
+/**
+ * @module
+ * Who calls mounted routes, as the app around them says it.
+ */
+import type { Context } from "hono";
+import {
+  MAIN_TENANT,
+  SCOPES,
+  SCOPES_DEFAULT,
+  type Scope,
+  withIncluded,
+} from "../../../shared/config/scopes-and-tenants.ts";
+import { PLAIN_NAME } from "../../../shared/kernel/name-rule.ts";
+import type { Authentication, Principal } from "./auth.ts";
+
+export interface Caller {
+  /**
+   * For an app with several: names and keys belong to a tenant, and no tenant sees those of another. 1 to 128 characters of
+   * `A-Z a-z 0-9 . _ ~ : @ -`. Default `main`, as for API keys. `undefined` is refused: it is a caller whose tenant is unknown.
+   */
+  readonly tenant?: string;
+  /**
+   * What the caller may do. Default: `read` and `write`. `admin` may also delete the tenant's data. `operator` may change
+   * nodes and shards and delete the data of all tenants; `admin` includes it in an app that names no tenant.
+   */
+  readonly scopes?: readonly Scope[] | undefined;
+}
+
+export interface MountOptions {
+  /**
+   * Says who calls, after your app has checked it. Null for somebody who may not: the answer is then 401. Without this option
+   * callers send an API key, and `API_KEYS` in `env` lists the keys.
+   */
+  readonly caller?: ((c: Context) => Caller | null | Promise<Caller | null>) | undefined;
+}
+
+/** @param caller what the app has returned. The compiler does not see what `c.get("user") && { tenant }` is for a stranger */
+export function authenticationOf(caller: Caller | null): Authentication {
+  if (!caller) return { kind: "stranger" };
+  if (typeof caller !== "object") {
+    throw new TypeError(`\`caller\` must return { tenant, scopes } or null, and not ${caller}`);
+  }
+  return { kind: "known", principal: principalOf(caller) };
+}
+
+/** @throws TypeError for a tenant or a scope that cannot be right */
+export function principalOf(caller: Caller): Principal {
+  const isOnlyTenant = !("tenant" in caller);
+  const tenant = isOnlyTenant ? MAIN_TENANT : caller.tenant;
+  // Variables of an app often have the type `any`. Whoever has no tenant must not get the data of `main`, or of "undefined".
+  if (typeof tenant !== "string" || !PLAIN_NAME.test(tenant)) {
+    throw new TypeError(
+      `the tenant must be a text of 1 to 128 characters of A-Z a-z 0-9 . _ ~ : @ -, and not ${JSON.stringify(tenant)}`,
+    );
+  }
+  const { scopes = SCOPES_DEFAULT } = caller;
+  if (!Array.isArray(scopes) || !scopes.every((scope) => SCOPES.includes(scope))) {
+    throw new TypeError(
+      `the scopes must be a list of ${SCOPES.join(", ")}, and not ${JSON.stringify(scopes)}`,
+    );
+  }
+  return { keyId: tenant, tenant, scopes: withIncluded(scopes, { isOnlyTenant }) };
+}

@@ -1,0 +1,86 @@
+/**
+ * @module
+ * The whole app with the routes of a test, called without a socket.
+ */
+import { type Sleep, sleep } from "../../../shared/kernel/time.ts";
+import { createApp } from "../../app.ts";
+import { createDepsFor } from "../../runtime/deps.ts";
+import type { Endpoint } from "../endpoint.ts";
+import { honoOf } from "../hono-routes.ts";
+import { ProblemSchema } from "../openapi/responses.ts";
+
+/** So that tests need not wait long until counts are delivered and stored. */
+const briefSleep: Sleep = (ms) => sleep(ms / 20);
+
+export interface Answer {
+  readonly status: number;
+  readonly headers: Headers;
+  readonly text: string;
+  /** The problem's code; throws when the reply is no well-formed problem. */
+  readonly code: string;
+  json(): unknown;
+}
+
+export interface Shell {
+  /** `path` may be a whole URL. Sends the API key, unless `headers` has its own Authorization, which may be empty. */
+  call(path: string, init?: RequestInit & { readonly headers?: HeadersInit }): Promise<Answer>;
+  /** What the handlers gave to `waitUntil`. */
+  readonly works: Promise<unknown>[];
+}
+
+export interface ShellOptions {
+  readonly env: Env;
+  readonly key: string;
+  readonly routes?: readonly Endpoint[];
+  /** Bindings that differ from those of the test Worker. An empty one counts as not set. */
+  readonly bindings?: Readonly<Record<string, string>>;
+}
+
+/** `routes` are mounted at `/t`. */
+export function startShell({ env, key, routes, bindings = {} }: ShellOptions): Shell {
+  const app = createApp(createDepsFor(briefSleep));
+  if (routes !== undefined) app.route("/t", honoOf(routes));
+  const bound: Env = { ...env, ...bindings };
+  const works: Promise<unknown>[] = [];
+  const context = {
+    waitUntil: (work: Promise<unknown>) => works.push(work),
+    passThroughOnException: () => undefined,
+    props: {},
+  } as unknown as ExecutionContext;
+  return {
+    works,
+    async call(path, init = {}) {
+      const headers = new Headers(init.headers);
+      if (!headers.has("Authorization")) headers.set("Authorization", `Bearer ${key}`);
+      if (headers.get("Authorization") === "") headers.delete("Authorization");
+      const request = new Request(new URL(path, "http://shell.test"), { ...init, headers });
+      return answerOf(await app.fetch(request, bound, context));
+    },
+  };
+}
+
+/** All test files share one metrics hub, so their failures are alarms in it. */
+export function withOwnHub(env: Env, name: string = crypto.randomUUID()): Env {
+  const METRICS_HUB = { getByName: () => env.METRICS_HUB.getByName(name) };
+  return { ...env, METRICS_HUB } as unknown as Env;
+}
+
+async function answerOf(response: Response): Promise<Answer> {
+  const text = await response.text();
+  const json = () => JSON.parse(text) as unknown;
+  return {
+    status: response.status,
+    headers: response.headers,
+    text,
+    json,
+    get code() {
+      if (response.headers.get("Content-Type") !== "application/problem+json") {
+        throw new Error(`no problem: ${response.status} ${text}`);
+      }
+      // It may have members of its own (RFC 9457 section 3.2).
+      const problem = ProblemSchema.parse(json());
+      if (problem.status !== response.status) throw new Error("the problem has another status");
+      return problem.code;
+    },
+  };
+}

@@ -1,0 +1,99 @@
+/**
+ * @module
+ * A board's configuration, and the text it is stored as.
+ *
+ *     <revision> <createdAtMs> 1 desc best earliest daily,weekly ordinal
+ *     <revision> <createdAtMs> 2 desc best earliest daily,weekly dense Europe/Berlin
+ *
+ * The `1` or `2` is the version of the format; `-` stands for no windows. Only a board with dense ranks or a time zone has
+ * version 2, so that earlier Workers refuse those and serve all others. Scripts compare the whole stored text with the one
+ * that the Worker has cached, so a Worker never acts on a configuration that has been replaced.
+ */
+import { MalformedReply } from "../../shared/redis/reply.ts";
+import type { Order } from "./score-encoding.ts";
+import { WINDOWS, type Window } from "./time-windows.ts";
+
+export const ORDERS = ["desc", "asc"] as const satisfies readonly Order[];
+export const MODES = ["set", "best", "increment"] as const;
+export const TIES = ["earliest", "latest", "member"] as const;
+export const RANK_MODES = ["ordinal", "competition", "dense"] as const;
+
+export type Mode = (typeof MODES)[number];
+export type Tie = (typeof TIES)[number];
+export type RankMode = (typeof RANK_MODES)[number];
+
+/** What the caller chooses. */
+export interface BoardDefinition {
+  readonly order: Order;
+  readonly mode: Mode;
+  readonly tie: Tie;
+  /** Without repeats, in the order of `WINDOWS`. */
+  readonly windows: readonly Window[];
+  readonly rankMode: RankMode;
+  /** Whose midnight begins a period. Default: UTC. */
+  readonly timeZone?: string | undefined;
+}
+
+export interface Board extends BoardDefinition {
+  /** Changes when the board is created and when it is reset: random characters, a dash, and that time (Unix, ms). */
+  readonly revision: string;
+  readonly createdAtMs: number;
+  /** The stored text. */
+  readonly text: string;
+}
+
+const UTC = "UTC";
+
+export function definitionText(definition: BoardDefinition): string {
+  const { order, mode, tie, rankMode, timeZone = UTC } = definition;
+  const windows = definition.windows.length === 0 ? "-" : definition.windows.join(",");
+  const fields = [order, mode, tie, windows, rankMode].join(" ");
+  return rankMode === "dense" || timeZone !== UTC ? `2 ${fields} ${timeZone}` : `1 ${fields}`;
+}
+
+/** @throws MalformedReply when the text is not of this format */
+export function parseBoard(text: string): Board {
+  const [revision, createdAt, format, order, mode, tie, windows, rankMode, timeZone] =
+    text.split(" ");
+  const createdAtMs = Number(createdAt);
+  if (!revision || format !== (timeZone ? "2" : "1") || !Number.isSafeInteger(createdAtMs)) {
+    throw new MalformedReply();
+  }
+  return {
+    revision,
+    createdAtMs,
+    order: oneOf(ORDERS, order),
+    mode: oneOf(MODES, mode),
+    tie: oneOf(TIES, tie),
+    windows: windows === "-" ? [] : (windows ?? "").split(",").map((name) => oneOf(WINDOWS, name)),
+    rankMode: oneOf(RANK_MODES, rankMode),
+    ...(timeZone && timeZone !== UTC ? { timeZone } : {}),
+    text,
+  };
+}
+
+function oneOf<Value extends string>(values: readonly Value[], text: string | undefined): Value {
+  const found = values.find((value) => value === text);
+  if (found === undefined) throw new MalformedReply();
+  return found;
+}
+
+export interface Difference {
+  readonly field: keyof BoardDefinition | "dense";
+  /** The value on the board, as JSON. */
+  readonly present: string;
+}
+
+/** The fields in which the wanted definition differs from the board. */
+export function differences(board: BoardDefinition, wanted: BoardDefinition): Difference[] {
+  const fields = ["order", "mode", "tie", "windows", "rankMode", "dense", "timeZone"] as const;
+  const [present, other] = [asCallersWrite(board), asCallersWrite(wanted)];
+  return fields
+    .filter((field) => String(present[field]) !== String(other[field]))
+    .map((field) => ({ field, present: JSON.stringify(present[field]) }));
+}
+
+function asCallersWrite({ rankMode, timeZone = UTC, ...same }: BoardDefinition) {
+  const dense = rankMode === "dense";
+  return { ...same, timeZone, dense, rankMode: dense ? "competition" : rankMode };
+}

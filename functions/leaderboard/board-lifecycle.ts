@@ -1,0 +1,78 @@
+/**
+ * @module
+ * Creating, resetting and deleting a board.
+ *
+ * Every call has an operation id. The store keeps what it answered to that id until the call has expired, and
+ * answers a late copy of the call the same. So a late copy neither brings a deleted board back nor clears a new one.
+ */
+import { attemptWrite } from "../../shared/kernel/attempts.ts";
+import { ANSWER_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
+import { type BoardDefinition, definitionText } from "./board-config.ts";
+import { type LeaderboardAccess, withDay } from "./context.ts";
+import { everyRankingId } from "./open-rankings.ts";
+import {
+  type Cleared,
+  type Created,
+  runClearBoard,
+  runCreateBoard,
+} from "./redis/board-scripts.ts";
+import { boardKeys } from "./redis/keys.ts";
+
+/** Creates a board unless there is one of this name. One round trip. */
+export async function createBoard(
+  access: LeaderboardAccess,
+  name: string,
+  definition: BoardDefinition,
+): Promise<Created> {
+  const keys = boardKeys(access.space, name);
+  const revision = access.newId();
+  const operation = keys.operation(workerOperationId(access.newId()));
+  const { reply } = await attemptWrite("redis", access.attempts, ({ timeoutMs, expiresAtMs }) =>
+    runCreateBoard(
+      access.redis,
+      [operation, keys.board, keys.metadata],
+      [definitionText(definition), revision, expiresAtMs, expiresAtMs + ANSWER_MARGIN_MS],
+      { timeoutMs },
+    ),
+  );
+  access.known.set(keys.board, reply.board, access.attempts.clock());
+  return reply;
+}
+
+/** Deletes a board with all its entries; `no_such_board` says that there was none. One round trip. */
+export async function removeBoard(access: LeaderboardAccess, name: string): Promise<Cleared> {
+  return await clear(access, name, "");
+}
+
+/**
+ * Removes all entries and keeps the configuration. Submits that were sent before, and cursors, are refused
+ * afterwards. One round trip.
+ */
+export async function resetBoard(access: LeaderboardAccess, name: string): Promise<Cleared> {
+  return await clear(access, name, access.newId());
+}
+
+/** @param revision the board's next one; empty to delete the board */
+async function clear(access: LeaderboardAccess, name: string, revision: string): Promise<Cleared> {
+  const keys = boardKeys(access.space, name);
+  const operation = keys.operation(workerOperationId(access.newId()));
+  const { reply } = await attemptWrite("redis", access.attempts, ({ timeoutMs, expiresAtMs }) =>
+    withDay(access, (day) =>
+      runClearBoard(
+        access.redis,
+        [
+          operation,
+          keys.board,
+          keys.metadata,
+          keys.members,
+          keys.sequence,
+          ...everyRankingId(day).flatMap((id) => [keys.ranking(id), keys.scores(id)]),
+        ],
+        [revision, expiresAtMs, expiresAtMs + ANSWER_MARGIN_MS, day],
+        { timeoutMs },
+      ),
+    ),
+  );
+  access.known.delete(keys.board);
+  return reply;
+}

@@ -1,0 +1,71 @@
+/**
+ * @module
+ * Ranks some members among themselves, such as a player and their friends.
+ */
+import type { LeaderboardAccess } from "./context.ts";
+import { type Entry, entriesOf } from "./entries.ts";
+import type { RankingChoice } from "./open-rankings.ts";
+import { runAmong } from "./redis/ranking-scripts.ts";
+import { type Ending, type NotReadable, readRanking } from "./resolve-ranking.ts";
+
+export interface Among extends Ending {
+  readonly kind: "among";
+  /** The best first. Their ranks count these members only. */
+  readonly entries: readonly Entry[];
+  /** Those who are not in the ranking, in the order of the call. */
+  readonly unknown: readonly string[];
+}
+
+/** At most `RANKS_MAX` members. A member that is named twice has one entry. */
+export async function rankAmong(
+  access: LeaderboardAccess,
+  name: string,
+  choice: RankingChoice,
+  members: readonly string[],
+): Promise<Among | NotReadable> {
+  const wanted = [...new Set(members)];
+  return await readRanking<Among>(access, name, choice, async (target, timeoutMs) => {
+    const { board, keys, rankingId, day, ending } = target;
+    const reply = await runAmong(
+      access.redis,
+      [keys.board, keys.ranking(rankingId), keys.members, keys.metadata],
+      [board.text, day, board.rankMode, board.tie, rankingId, 0, ...wanted],
+      { timeoutMs },
+    );
+    if (reply.kind !== "among") return reply;
+    const found = reply.found.flatMap((one) => one ?? []).sort(byPlace);
+    const stretch = {
+      total: found.length,
+      from: 0,
+      better: 0,
+      elements: found.map(({ element }) => element),
+      storedScores: found.map(({ storedScore }) => storedScore),
+      metadata: found.map(({ metadata }) => metadata),
+    };
+    const unknown = wanted.filter((_, which) => reply.found[which] === null);
+    return { kind: "among", entries: entriesOf(stretch, board), unknown, ...ending };
+  });
+}
+
+interface Placed {
+  /** As the sorted set has it, see entries.ts. */
+  readonly element: string;
+  readonly storedScore: number;
+}
+
+/** The order of the sorted set: the lowest stored score first, and equal ones by the bytes of their elements. */
+export function byPlace(a: Placed, b: Placed): number {
+  return a.storedScore - b.storedScore || byBytes(a.element, b.element);
+}
+
+/** In UTF-8 the order of bytes is that of code points. That of JavaScript differs beyond U+FFFF. */
+function byBytes(a: string, b: string): number {
+  const [left, right] = [[...a], [...b]];
+  const at = left.findIndex((character, i) => character !== right[i]);
+  if (at === -1) return left.length - right.length;
+  return pointAt(left, at) - pointAt(right, at);
+}
+
+function pointAt(characters: readonly string[], at: number): number {
+  return characters[at]?.codePointAt(0) ?? -1;
+}

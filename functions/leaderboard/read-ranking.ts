@@ -1,0 +1,208 @@
+/**
+ * @module
+ * Reading a ranking. Each call runs one script, so all that it returns was true at one instant.
+ */
+import type { LeaderboardAccess } from "./context.ts";
+import { type Entry, entriesOf, placeCharacters, type Stretch } from "./entries.ts";
+import { type Cursor, encodeCursor } from "./http/cursor.ts";
+import type { RankingChoice } from "./open-rankings.ts";
+import { runAround, runPage, runRanks } from "./redis/ranking-scripts.ts";
+import type { Correction } from "./redis/stale-config.ts";
+import { type Ending, type NotReadable, readRanking, type Target } from "./resolve-ranking.ts";
+import { mirrored } from "./score-encoding.ts";
+
+/** Most entries in one reply. */
+export const PAGE_ENTRIES_MAX = 1_000;
+
+/** The largest radius whose `2 * radius + 1` entries fit into one page. */
+export const RADIUS_MAX = 499;
+
+export const RANKS_MAX = 100;
+
+export interface Page extends Ending {
+  readonly kind: "page";
+  readonly entries: readonly Entry[];
+  readonly total: number;
+  /** For the next page; null on the last one. */
+  readonly cursor: string | null;
+}
+
+export interface RankOf {
+  readonly member: string;
+  readonly rank: number | null;
+  readonly score: number | null;
+}
+
+export interface Ranks extends Ending {
+  readonly kind: "ranks";
+  readonly entries: readonly RankOf[];
+}
+
+export interface NoSuchMember {
+  readonly kind: "no_such_member";
+}
+
+/** The cursor belongs to another board or window, to a period that has ended, or to the time before a reset. */
+export interface StaleCursor {
+  readonly kind: "stale_cursor";
+}
+
+/** The best entries, or those after a cursor. One round trip while the board is cached, like all reads here. */
+export async function readTop(
+  access: LeaderboardAccess,
+  name: string,
+  choice: RankingChoice,
+  { limit, cursor }: { readonly limit: number; readonly cursor: Cursor | null },
+): Promise<Page | StaleCursor | NotReadable> {
+  const start = cursor === null ? 0 : { storedScore: cursor.storedScore, element: cursor.element };
+  return await readRanking<Page | StaleCursor>(access, name, choice, async (target, timeoutMs) => {
+    const reply = await page(access, target, { start, limit, timeoutMs });
+    const isForeign =
+      cursor !== null &&
+      (cursor.revision !== target.board.revision || cursor.rankingId !== target.rankingId);
+    return reply.kind === "page" && isForeign ? { kind: "stale_cursor" } : reply;
+  });
+}
+
+/** The entries from one position to another. Positions count from 1, and both ends are included. */
+export async function readRange(
+  access: LeaderboardAccess,
+  name: string,
+  choice: RankingChoice,
+  { from, to }: { readonly from: number; readonly to: number },
+): Promise<Page | NotReadable> {
+  return await readRanking<Page>(access, name, choice, (target, timeoutMs) =>
+    page(access, target, { start: from - 1, limit: to - from + 1, timeoutMs }),
+  );
+}
+
+/**
+ * A member's entry with `radius` neighbours on each side. Near the top or the end of the ranking the other side
+ * has more, so that there are always `2 * radius + 1` entries if the ranking has as many.
+ */
+export async function readAround(
+  access: LeaderboardAccess,
+  name: string,
+  choice: RankingChoice,
+  { member, radius }: { readonly member: string; readonly radius: number },
+): Promise<Page | NoSuchMember | NotReadable> {
+  return await readRanking<Page | NoSuchMember>(access, name, choice, async (target, timeoutMs) => {
+    const { board, keys, rankingId, day } = target;
+    const reply = await runAround(
+      access.redis,
+      [keys.board, keys.ranking(rankingId), keys.metadata, keys.members, keys.scores(rankingId)],
+      [board.text, day, board.rankMode, board.tie, rankingId, member, radius],
+      { timeoutMs },
+    );
+    return reply.kind === "stretch" ? pageOf(reply.stretch, target) : reply;
+  });
+}
+
+export interface Rank extends Ending {
+  readonly kind: "rank";
+  readonly rank: number;
+  readonly score: number;
+  /** Entries in the ranking. */
+  readonly total: number;
+}
+
+/** One member's rank and score. */
+export async function readRank(
+  access: LeaderboardAccess,
+  name: string,
+  choice: RankingChoice,
+  member: string,
+): Promise<Rank | NoSuchMember | NotReadable> {
+  return await readRanking<Rank | NoSuchMember>(access, name, choice, async (target, timeoutMs) => {
+    const reply = await ranks(access, target, { members: [member], countsEntries: 1, timeoutMs });
+    if (reply.kind !== "ranks") return reply;
+    const [found = null] = reply.found;
+    if (found === null) return { kind: "no_such_member" };
+    const { rank, storedScore } = found;
+    const score = mirrored(storedScore, target.board.order);
+    return { kind: "rank", rank, score, total: reply.total ?? 0, ...target.ending };
+  });
+}
+
+/** The ranks of at most `RANKS_MAX` members, in the order of the call; null for members that are not in the ranking. */
+export async function readRanks(
+  access: LeaderboardAccess,
+  name: string,
+  choice: RankingChoice,
+  members: readonly string[],
+): Promise<Ranks | NotReadable> {
+  return await readRanking<Ranks>(access, name, choice, async (target, timeoutMs) => {
+    const reply = await ranks(access, target, { members, countsEntries: 0, timeoutMs });
+    if (reply.kind !== "ranks") return reply;
+    const entries = members.map((member, i) => {
+      const found = reply.found[i] ?? null;
+      if (found === null) return { member, rank: null, score: null };
+      return { member, rank: found.rank, score: mirrored(found.storedScore, target.board.order) };
+    });
+    return { kind: "ranks", entries, ...target.ending };
+  });
+}
+
+interface RanksCall {
+  readonly members: readonly string[];
+  readonly countsEntries: 0 | 1;
+  readonly timeoutMs: number;
+}
+
+function ranks(
+  access: LeaderboardAccess,
+  { board, keys, rankingId, day }: Target,
+  { members, countsEntries, timeoutMs }: RanksCall,
+) {
+  return runRanks(
+    access.redis,
+    [keys.board, keys.ranking(rankingId), keys.members, keys.scores(rankingId)],
+    [board.text, day, board.rankMode, board.tie, rankingId, countsEntries, ...members],
+    { timeoutMs },
+  );
+}
+
+async function page(
+  access: LeaderboardAccess,
+  target: Target,
+  {
+    start,
+    limit,
+    timeoutMs,
+  }: {
+    /** A position from 0, or the last entry of the page before. */
+    readonly start: number | Pick<Cursor, "storedScore" | "element">;
+    readonly limit: number;
+    readonly timeoutMs: number;
+  },
+): Promise<Page | Correction> {
+  const { board, keys, rankingId, day } = target;
+  const place =
+    typeof start === "number"
+      ? ([start, "", ""] as const)
+      : (["", start.storedScore, start.element] as const);
+  const reply = await runPage(
+    access.redis,
+    [keys.board, keys.ranking(rankingId), keys.metadata, keys.scores(rankingId)],
+    [board.text, day, board.rankMode, placeCharacters(board), limit, ...place],
+    { timeoutMs },
+  );
+  return reply.kind === "stretch" ? pageOf(reply.stretch, target) : reply;
+}
+
+function pageOf(stretch: Stretch, { board, rankingId, ending }: Target): Page {
+  const { total, from, elements, storedScores } = stretch;
+  const element = elements.at(-1);
+  const storedScore = storedScores.at(-1);
+  const isEnd =
+    element === undefined || storedScore === undefined || from + elements.length >= total;
+  return {
+    kind: "page",
+    entries: entriesOf(stretch, board),
+    total,
+    ...ending,
+    cursor: isEnd
+      ? null
+      : encodeCursor({ revision: board.revision, rankingId, storedScore, element }),
+  };
+}

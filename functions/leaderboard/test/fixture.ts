@@ -1,0 +1,43 @@
+/**
+ * @module
+ * The test isolate with the cache of the leaderboard.
+ */
+
+import { boundedCache } from "../../../shared/kernel/bounded-cache.ts";
+import {
+  createIsolate,
+  type Isolate,
+  type IsolateDatabase,
+  type IsolateOptions,
+} from "../../runtime/test/isolate.ts";
+import type { Board, BoardDefinition } from "../board-config.ts";
+import { KNOWN_BOARDS, type LeaderboardAccess } from "../context.ts";
+import { type BoardKeys, boardKeys } from "../redis/keys.ts";
+
+export interface Stand extends Isolate<LeaderboardAccess> {
+  keys(board: string): BoardKeys;
+  /** Another isolate of the same deployment: it has cached nothing yet. */
+  another(): Stand;
+}
+
+export function createStand(database: IsolateDatabase, options: IsolateOptions = {}): Stand {
+  const isolate = createIsolate(database, options);
+  const known = boundedCache<Board>(KNOWN_BOARDS);
+  return {
+    ...isolate,
+    request: (timed) => ({ ...isolate.request(timed), known }),
+    keys: (board) => boardKeys(isolate.space, board),
+    another: () => createStand(database, { ...options, instance: isolate.instance }),
+  };
+}
+
+export function definitionOf(definition: Partial<BoardDefinition> = {}): BoardDefinition {
+  return {
+    order: "desc",
+    mode: "set",
+    tie: "member",
+    windows: [],
+    rankMode: "ordinal",
+    ...definition,
+  };
+}

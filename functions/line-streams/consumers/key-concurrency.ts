@@ -1,0 +1,103 @@
+/**
+ * @module
+ * At most so many calls for one key at a time, without holding up other keys.
+ *
+ * A message whose key is busy is parked: it is returned to Redis with a delay, and that delivery does not count. Only its id
+ * stays here. Each call that ends makes the next parked message of its key due. If this object is lost, they all come when
+ * their delay is over.
+ */
+
+import type { Settlement } from "../acknowledge.ts";
+import type { Receipt } from "../identifiers/receipt.ts";
+import { type MessagePlace, messageId } from "../message-id.ts";
+import { type Delivery, POLL_MAX } from "../poll.ts";
+
+const PARKED_MS = 60_000;
+/** More for each message that is parked already, so that to park them again never takes all the time. */
+const PARKED_MS_EACH = 20;
+/** Ids that are remembered. Further messages come only when their delay is over. */
+const PARKED_MAX = 50_000;
+/** The nonce of a message that was returned (`acknowledge.lua`). */
+const RETURNED = "-";
+
+type Settle = (receipts: readonly Receipt[], settlement: Settlement) => Promise<unknown>;
+
+export class KeyLimit {
+  readonly #settle: Settle;
+  readonly #perKey: number;
+  readonly #calls = new Map<string, number>();
+  /** By key and id, the oldest first. */
+  readonly #parked = new Map<string, Map<string, MessagePlace>>();
+  #parkedCount = 0;
+  /** A key for each call that has ended since the last look. */
+  readonly #freed: string[] = [];
+  /** The last look has left room, because its messages were parked. */
+  #isSkipping = false;
+
+  constructor(perKey: number, settle: Settle) {
+    this.#settle = settle;
+    this.#perKey = perKey;
+  }
+
+  /** Counts a call until the returned function is called. Messages without a key have no limit. */
+  enter(key: string | null): () => void {
+    if (key === null) return () => {};
+    this.#calls.set(key, (this.#calls.get(key) ?? 0) + 1);
+    return () => {
+      const left = (this.#calls.get(key) ?? 0) - 1;
+      if (left > 0) this.#calls.set(key, left);
+      else this.#calls.delete(key);
+      this.#freed.push(key);
+    };
+  }
+
+  /** Before a look: makes parked messages due whose key has room. Returns how many messages the look shall take. */
+  async prepare(room: number): Promise<number> {
+    const receipts = this.#freed.splice(0).flatMap((key) => {
+      const [first] = this.#parked.get(key)?.values() ?? [];
+      if (first === undefined) return [];
+      this.#forget(key, first);
+      return [{ ...first, nonce: RETURNED }];
+    });
+    if (receipts.length > 0) {
+      await this.#settle(receipts, { kind: "extend", visibilityMs: 0 });
+    }
+    return this.#isSkipping ? POLL_MAX : room;
+  }
+
+  /** After a look: the messages whose calls may begin. Parks those of busy keys, and returns those for which there is no room. */
+  async admit(found: readonly Delivery[], room: number): Promise<readonly Delivery[]> {
+    const calls = new Map(this.#calls);
+    const [admitted, parked, surplus]: [Delivery[], Delivery[], Delivery[]] = [[], [], []];
+    for (const message of found) {
+      const { key } = message;
+      if (key !== null) this.#forget(key, message);
+      if (key !== null && (calls.get(key) ?? 0) >= this.#perKey) {
+        parked.push(message);
+        this.#remember(key, message);
+      } else if (admitted.length < room) {
+        admitted.push(message);
+        if (key !== null) calls.set(key, (calls.get(key) ?? 0) + 1);
+      } else surplus.push(message);
+    }
+    this.#isSkipping = parked.length > 0 && admitted.length < room;
+    const giveBack = (messages: readonly Delivery[], delayMs: number) =>
+      messages.length > 0 && this.#settle(messages, { kind: "return", delayMs });
+    const parkedMs = PARKED_MS + PARKED_MS_EACH * this.#parkedCount;
+    await Promise.all([giveBack(parked, parkedMs), giveBack(surplus, 0)]);
+    return admitted;
+  }
+
+  #remember(key: string, { partition, streamId }: MessagePlace): void {
+    if (this.#parkedCount >= PARKED_MAX) return;
+    const place = { partition, streamId };
+    this.#parked.set(key, (this.#parked.get(key) ?? new Map()).set(messageId(place), place));
+    this.#parkedCount += 1;
+  }
+
+  #forget(key: string, place: MessagePlace): void {
+    const ofKey = this.#parked.get(key);
+    if (ofKey?.delete(messageId(place))) this.#parkedCount -= 1;
+    if (ofKey?.size === 0) this.#parked.delete(key);
+  }
+}

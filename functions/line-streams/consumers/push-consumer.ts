@@ -1,0 +1,281 @@
+/**
+ * @module
+ * What the object of one group does: it runs the client's `Consumer` while there are messages, and then sleeps.
+ *
+ * Invariants:
+ *
+ * 1. While a run lasts, an alarm is set. So a new object goes on when this one is killed.
+ * 2. A run ends only when it holds nothing, and a look has found nothing and was not overtaken by a wake-up. It leaves an alarm
+ *    for the next message that is due, and for the end of an announcement (`schedule-wakeup.ts`). Without either it leaves none.
+ * 3. No alarm waits for a handler: the run goes on beside them. So a slow handler holds up no other message.
+ * 4. Every wake-up is followed by an alarm, and no look begins in between. Cloudflare allows 16 nested calls between objects and
+ *    counts from an object's newest event, so handlers that send to their own topic or to each other would otherwise go one
+ *    level deeper with each message. An alarm starts at the top, and also renews the subrequests (`subrequest-budget.ts`).
+ */
+import { wakeBy } from "../../../durable-objects/set-alarm.ts";
+import { call, type Service, send } from "../../../shared/client/call.ts";
+import type { TypedCall } from "../../../shared/client/call-types.ts";
+import { Consumer, type Message } from "../../../shared/client/consumer/poll-loop.ts";
+import type { Ask } from "../../../shared/client/objects/object-of.ts";
+import type { Route } from "../../../shared/client/routes.ts";
+import type { WorkerEnv } from "../../../shared/config/read-binding.ts";
+import { exponentialDelayMs } from "../../../shared/kernel/backoff.ts";
+import { serviceOf } from "../../direct/patterns-of.ts";
+import { logFailure } from "../../http/log.ts";
+import { type Deps, depsFor } from "../../runtime/deps.ts";
+import { accessOf } from "../http/request-context.ts";
+import { lineStreams } from "../index.ts";
+import { CONSUMER, Source } from "./fetch-messages.ts";
+import { Handler } from "./handler.ts";
+import { consumersOf } from "./registry.ts";
+import type { ConsumedGroup, Expected } from "./schedule-wakeup.ts";
+import { WebhookPause } from "./webhook-pause.ts";
+
+interface Stored {
+  readonly of: ConsumedGroup;
+  /** Until then, announced messages may be appended. */
+  readonly expectedUntilMs: number;
+  /** Runs in a row that have ended with a failure. */
+  readonly failures: number;
+}
+
+const STORED = "consumed";
+/** Between two alarms of a run, at most. */
+const WATCH_MS = 10_000;
+const FAILED_MS_FIRST = 1_000;
+const FAILED_MS_MAX = 300_000;
+/** Deadline of a look. */
+const LOOK_MS = 10_000;
+const OPERATION = "line-streams.deliver";
+
+const serviceIn = serviceOf([lineStreams]);
+
+export class Courier {
+  readonly #ctx: DurableObjectState;
+  readonly #env: WorkerEnv;
+  readonly #pause: WebhookPause;
+  #source: Source | undefined;
+  /** Null between two runs. */
+  #stop: AbortController | null = null;
+  /** Something has happened since the last look began. */
+  #shallLook = true;
+  /** Ends the wait of the run. */
+  #goOn = () => {};
+  /** Requests that wait for the next alarm. */
+  readonly #awaitingAlarm: (() => void)[] = [];
+
+  constructor(ctx: DurableObjectState, env: WorkerEnv) {
+    this.#ctx = ctx;
+    this.#env = env;
+    this.#pause = new WebhookPause(ctx.storage.kv);
+  }
+
+  get hasGroup(): boolean {
+    return this.#stored() !== undefined;
+  }
+
+  async expect(of: ConsumedGroup, forMs: number): Promise<Expected> {
+    // First: when it fails, so does the send, and there is nothing to look for.
+    try {
+      if ((await this.#sourceOf(of)?.define()) === false) return "too_many_topics";
+    } catch (error) {
+      // The sender does not learn why.
+      logFailure({
+        requestId: this.#deps().requestId,
+        operation: OPERATION,
+        code: "define_failed",
+        error,
+      });
+      throw error;
+    }
+    const { expectedUntilMs = 0, failures = 0 } = this.#stored() ?? {};
+    const untilMs = this.#deps().clock() + forMs;
+    this.#store({ of, expectedUntilMs: Math.max(expectedUntilMs, untilMs), failures });
+    await wakeBy(this.#ctx.storage, untilMs);
+    return "expected";
+  }
+
+  async wake(): Promise<void> {
+    this.#shallLook = true;
+    await this.#ringNow();
+  }
+
+  async alarm(): Promise<void> {
+    await this.#ctx.storage.setAlarm(this.#deps().clock() + WATCH_MS);
+    this.#source?.budget.renew(this.#deps().clock());
+    for (const resume of this.#awaitingAlarm.splice(0)) resume();
+    this.#stir();
+    const stored = this.#stored();
+    if (this.#stop !== null || stored === undefined) return;
+    this.#stop = new AbortController();
+    this.#ctx.waitUntil(this.#run(stored.of, this.#stop.signal));
+  }
+
+  async #run(of: ConsumedGroup, stop: AbortSignal): Promise<void> {
+    try {
+      const beganAtMs = this.#deps().clock();
+      this.#shallLook = false;
+      // Undefined if the consumer was removed from the code, or the deployment that adds it has reached the sender first.
+      const source = this.#sourceOf(of);
+      const pausedUntilMs = source ? this.#pause.untilMs(source.declared) : 0;
+      if (pausedUntilMs > beganAtMs)
+        return await this.#sleep({ untilMs: pausedUntilMs, failures: 0 });
+      const group = await source?.begin();
+      if (!source || !group) {
+        const untilMs = this.#shallLook ? beganAtMs : this.#expectedAfter(beganAtMs);
+        return await this.#sleep({ untilMs, failures: 0 });
+      }
+      const { visibilityMs, ordered: isOrdered } = group;
+      const service = this.#serviceOf(of);
+      const ask: Ask = async (route, input) => {
+        if (route.endsWith("/poll")) {
+          const { max } = input.body as { readonly max: number };
+          return { data: { messages: await this.#poll(source, max) } };
+        }
+        const answer = await call(service, route as Route, input);
+        if (!route.endsWith("/extend")) this.#stir();
+        return answer;
+      };
+      const path = { topic: of.topic, group: of.group };
+      const { clock, random } = this.#deps();
+      const pause = (forMs: number) => this.#pause.set(source.declared, clock() + forMs);
+      const handler = new Handler(of, source, { env: this.#env, clock, random, pause });
+      await new Consumer(
+        { request: ask as unknown as TypedCall, clock: service.clock, path, visibilityMs },
+        {
+          consumer: CONSUMER,
+          leaves: false,
+          isOrdered,
+          parallel: source.declared.parallel,
+          retryMs: source.declared.retryMs,
+          work: (message, signal) => handler.handle(message, signal),
+          retry: (message, error) => handler.retry(message, error).then(() => this.#stir()),
+          onError: (error, message) => handler.report(error, message),
+        },
+      ).run(stop);
+    } catch (error) {
+      await this.#failed(error, !stop.aborted);
+    }
+  }
+
+  /** Acknowledges and extends messages. A failed attempt may lack a subrequest, so its retry gets an alarm first. */
+  #serviceOf({ tenant }: ConsumedGroup): Service {
+    const service = serviceIn(this.#env, { tenant });
+    return {
+      ...service,
+      perform: async (request, timeoutMs, signal) => {
+        const answer = await send(service, request, { timeoutMs, signal });
+        if (answer.error?.retryable) await this.#ringNow();
+        return answer;
+      },
+    };
+  }
+
+  /** Answers a poll of the `Consumer`. After an empty answer it polls again, with the room that it has by then. */
+  async #poll(source: Source, free: number): Promise<readonly Message[]> {
+    const { storage } = this.#ctx;
+    const { clock } = this.#deps();
+    const { budget, declared } = source;
+    const isEmptyHanded = free === declared.parallel;
+    const pausedUntilMs = this.#pause.untilMs(declared);
+    const isPaused = pausedUntilMs > clock();
+    if (isPaused && isEmptyHanded) {
+      await this.#sleep({ untilMs: pausedUntilMs, failures: 0 });
+      return [];
+    }
+    const wantsLook = !isPaused && (this.#shallLook || isEmptyHanded);
+    const room = Math.min(free, budget.room);
+    if (!wantsLook || room === 0) {
+      const stirred = new Promise<void>((resolve) => {
+        this.#goOn = resolve;
+      });
+      if (wantsLook && budget.isRenewable) await this.#ringNow();
+      else if (isPaused && pausedUntilMs < Infinity) await wakeBy(storage, pausedUntilMs);
+      await stirred;
+      return [];
+    }
+    this.#shallLook = false;
+    const lookedAtMs = clock();
+    try {
+      const { messages, hasMore, dueInMs } = await source.take(room, isEmptyHanded);
+      this.#shallLook ||= hasMore;
+      const dueAtMs = clock() + dueInMs;
+      if (messages.length === 0 && isEmptyHanded && !this.#shallLook) {
+        const untilMs = Math.min(dueAtMs, this.#expectedAfter(lookedAtMs));
+        await this.#sleep({ untilMs, failures: 0 });
+      } else if (dueAtMs < Infinity) await wakeBy(storage, dueAtMs);
+      return messages;
+    } catch (error) {
+      await this.#failed(error, isEmptyHanded);
+      return [];
+    }
+  }
+
+  /** The end of the announcements; Infinity if they were over by then. */
+  #expectedAfter(atMs: number): number {
+    const { expectedUntilMs = 0 } = this.#stored() ?? {};
+    return expectedUntilMs > atMs ? expectedUntilMs : Infinity;
+  }
+
+  /** Sets an immediate alarm. No further call starts before it. */
+  #ringNow(): Promise<void> {
+    this.#source?.budget.suspend();
+    return wakeBy(this.#ctx.storage, this.#deps().clock());
+  }
+
+  async #nextAlarm(): Promise<void> {
+    const rung = new Promise<void>((resolve) => this.#awaitingAlarm.push(resolve));
+    await this.#ringNow();
+    await rung;
+  }
+
+  #stir(): void {
+    this.#shallLook = true;
+    this.#goOn();
+  }
+
+  /** A run that does not end looks again when a message is done, or with its next alarm. */
+  async #failed(error: unknown, endsRun: boolean): Promise<void> {
+    const { requestId, clock } = this.#deps();
+    logFailure({ requestId, operation: OPERATION, code: "look_failed", error });
+    if (!endsRun) return;
+    const { failures = 0 } = this.#stored() ?? {};
+    const pauseMs = exponentialDelayMs(failures, {
+      firstMs: FAILED_MS_FIRST,
+      maxMs: FAILED_MS_MAX,
+    });
+    await this.#sleep({ untilMs: clock() + pauseMs, failures: failures + 1 });
+  }
+
+  /** Ends the run. Nothing is awaited before the alarm is changed, so no wake-up can come in between. */
+  #sleep({ untilMs, failures }: { untilMs: number; failures: number }): Promise<void> {
+    const { storage } = this.#ctx;
+    this.#stop?.abort();
+    this.#stop = null;
+    const stored = this.#stored();
+    if (stored !== undefined && stored.failures !== failures) this.#store({ ...stored, failures });
+    return untilMs === Infinity ? storage.deleteAlarm() : storage.setAlarm(untilMs);
+  }
+
+  /** Undefined when the Worker has no such consumer. */
+  #sourceOf(of: ConsumedGroup): Source | undefined {
+    const declared = consumersOf(this.#deps().config, of).find(({ group }) => group === of.group);
+    const access = () => accessOf({ deps: this.#deps(), principal: of });
+    const nextAlarm = () => this.#nextAlarm();
+    this.#source ??= declared && new Source(of, declared, { access, nextAlarm });
+    return this.#source;
+  }
+
+  #deps(): Deps {
+    const waitUntil = (work: Promise<unknown>) => this.#ctx.waitUntil(work);
+    return depsFor(this.#env, { deadlineMs: LOOK_MS, waitUntil, operation: () => OPERATION });
+  }
+
+  #stored(): Stored | undefined {
+    return this.#ctx.storage.kv.get(STORED);
+  }
+
+  #store(stored: Stored): void {
+    this.#ctx.storage.kv.put(STORED, stored);
+  }
+}

@@ -1,0 +1,79 @@
+/**
+ * @module
+ * A group's configuration, and the text in which it is stored.
+ *
+ *     1 <revision> <createdAtMs> <partitions> <from> <visibilityMs> <maxDeliveries> <ordered>
+ *
+ * The first number is the version of this format; `ordered` is 0 or 1. The number of partitions is the topic's. It is
+ * repeated here, so that a poll needs only the configuration of its group.
+ */
+import { integer, MalformedReply } from "../../shared/redis/reply.ts";
+
+/** Groups of one topic. */
+export const GROUPS_MAX = 32;
+
+/** What the caller decides. */
+export interface GroupDefinition {
+  /** As the creator wrote it: `earliest`, `latest`, the id of a message, or a time (`identifiers/start-position.ts`). */
+  readonly from: string;
+  readonly visibilityMs: number;
+  readonly maxDeliveries: number;
+  readonly ordered: boolean;
+}
+
+export interface Group extends GroupDefinition {
+  /** Random, another one each time the group is created. */
+  readonly revision: string;
+  readonly createdAtMs: number;
+  readonly partitions: number;
+  /** The stored text. */
+  readonly text: string;
+}
+
+export interface StoredGroup extends Group {
+  /** The highest revision that a caller gave with a definition. It is not in the text, which earlier versions write anew. */
+  readonly definitionRevision?: number;
+}
+
+const FORMAT = "1";
+
+export function groupText(definition: GroupDefinition): string {
+  const { from, visibilityMs, maxDeliveries, ordered } = definition;
+  return [from, visibilityMs, maxDeliveries, ordered ? 1 : 0].join(" ");
+}
+
+/** @throws MalformedReply when the text is not of this format */
+export function parseGroup(text: string): Group {
+  const [format, revision, createdAt, partitions, from, visibilityMs, maxDeliveries, ordered] =
+    text.split(" ");
+  if (format !== FORMAT || !revision || !from) throw new MalformedReply();
+  return {
+    revision,
+    createdAtMs: integer(createdAt),
+    partitions: integer(partitions),
+    from,
+    visibilityMs: integer(visibilityMs),
+    maxDeliveries: integer(maxDeliveries),
+    ordered: integer(ordered) === 1,
+    text,
+  };
+}
+
+/** @param definitionRevision 0 when there is none */
+export function storedGroup(group: Group, definitionRevision: number): StoredGroup {
+  return { ...group, ...(definitionRevision > 0 && { definitionRevision }) };
+}
+
+export interface Difference {
+  readonly field: keyof GroupDefinition;
+  /** The group's value, as JSON. */
+  readonly present: string;
+}
+
+/** The fields in which the group differs from the wanted definition. */
+export function differences(group: GroupDefinition, wanted: GroupDefinition): Difference[] {
+  const fields = ["from", "visibilityMs", "maxDeliveries", "ordered"] as const;
+  return fields
+    .filter((field) => group[field] !== wanted[field])
+    .map((field) => ({ field, present: JSON.stringify(group[field]) }));
+}

@@ -1,0 +1,105 @@
+import type { BoundedCache } from "../../../shared/kernel/bounded-cache.ts";
+import { after } from "../../../shared/kernel/time.ts";
+import type { TopicSign } from "../../../shared/protocols/metrics/health-signals.ts";
+import type { Monitor } from "../../../shared/protocols/waiting/monitor.ts";
+import type { RedisPort } from "../../../shared/redis/port.ts";
+import type { Call } from "../../http/endpoint.ts";
+import type { Deps, Stores } from "../../runtime/deps.ts";
+import { streamMonitor } from "../../runtime/stream-monitors.ts";
+import { announced } from "../consumers/schedule-wakeup.ts";
+import {
+  type Calm,
+  KNOWN_CALM,
+  KNOWN_GROUPS,
+  KNOWN_TOPICS,
+  type StreamsAccess,
+} from "../context.ts";
+import type { Group } from "../group-config.ts";
+import type { Topic } from "../topic-config.ts";
+
+interface Asker {
+  readonly deps: Deps;
+  readonly principal: Pick<Call["principal"], "tenant">;
+  /** A ticket. */
+  readonly credential?: Call["credential"];
+}
+
+/** What a request gives to the pattern. */
+export function accessOf(call: Asker): StreamsAccess {
+  const { deps } = call;
+  return new RequestAccess(call, deps);
+}
+
+/** The same with a deadline of its own, for work that outlives the deadline of the request. */
+export function accessFor(call: Asker, deadlineMs: number): StreamsAccess {
+  const { deps } = call;
+  return new RequestAccess(call, deps.storesFor(deadlineMs));
+}
+
+/** A class with getters, so that each request creates only what it uses. */
+class RequestAccess implements StreamsAccess {
+  readonly #asker: Asker;
+  readonly #deps: Deps;
+  readonly #stores: Stores;
+  readonly space: StreamsAccess["space"];
+
+  constructor(asker: Asker, stores: Stores) {
+    this.#asker = asker;
+    this.#deps = asker.deps;
+    this.#stores = stores;
+    this.space = { instance: asker.deps.config.instance, tenant: asker.principal.tenant };
+  }
+
+  get redis(): RedisPort {
+    return this.#stores.redis;
+  }
+
+  readonly sent = (): number => this.#stores.traffic.spent().requests;
+
+  get attempts(): StreamsAccess["attempts"] {
+    return this.#stores.attempts;
+  }
+
+  get newId(): StreamsAccess["newId"] {
+    return this.#deps.newId;
+  }
+
+  get random(): StreamsAccess["random"] {
+    return this.#deps.random;
+  }
+
+  get topics(): BoundedCache<Topic> {
+    return this.#deps.caches.named("line-streams.topics", KNOWN_TOPICS);
+  }
+
+  get groups(): BoundedCache<Group> {
+    return this.#deps.caches.named("line-streams.groups", KNOWN_GROUPS);
+  }
+
+  get calm(): BoundedCache<Calm> {
+    return this.#deps.caches.named("line-streams.calm", KNOWN_CALM);
+  }
+
+  get monitor(): Monitor {
+    const { traffic, attempts } = this.#stores;
+    const scope = { traffic, deadline: attempts.deadline, after };
+    return streamMonitor(this.#deps.isolate.objects, this.space, scope);
+  }
+
+  announced<Reply>(topic: string, write: () => Promise<Reply>): Promise<Reply | null> {
+    return announced(this.#deps, this.#stores, { tenant: this.space.tenant, topic }, write);
+  }
+
+  note(topic: string, sign: TopicSign): void {
+    // A page in a browser may be closed at any time. Its server acknowledges, so only polls make a group known.
+    if (this.#asker.credential) return;
+    const { isolate, waitUntil } = this.#deps;
+    isolate.metrics.note({ ...sign, of: `${this.space.tenant}/${topic}` });
+    // A subscription or a consumer in this Worker ends no request. While it only waits, it shall not call the hub.
+    if (sign.kind !== "read" || sign.isBusy) isolate.flush?.plan(waitUntil);
+  }
+
+  readonly afterReply: StreamsAccess["afterReply"] = (work, isIdle) => {
+    this.#deps.afterReply((stores) => work(new RequestAccess(this.#asker, stores)), isIdle);
+  };
+}

@@ -1,0 +1,53 @@
+/**
+ * @module
+ * Makes waiting cheap. A group is calm when it has no message that is unread, unacknowledged, or due soon. A consumer that
+ * has waited in vain and finds its group calm rests: for `REST_MS`, its polls only check that nothing has happened.
+ *
+ * Invariants:
+ *
+ * 1. The check says "calm" only if a look would find nothing. A calm group gets something to deliver only by a new entry in
+ *    a stream, a delayed message, or new settings, and the check reads all three. So it depends neither on the monitor nor on
+ *    the version of the Worker that writes.
+ * 2. A consumer counts as alive until its rest ends. It holds no message, and one that it receives ends the rest.
+ */
+import { type Attempts, attemptRead } from "../../shared/kernel/attempts.ts";
+import { integer } from "../../shared/redis/reply.ts";
+import { defineScript } from "../../shared/redis/script.ts";
+import { type Calm, type GroupName, keysOf, type StreamsAccess } from "./context.ts";
+import { storedConsumer } from "./identifiers/consumer-name.ts";
+import calmSource from "./redis/is-idle.lua";
+import { partitionsOf } from "./topic-config.ts";
+
+export const REST_MS = 10 * 60_000;
+/** For a store whose clock is set back a little. */
+const MARGIN_MS = 1_000;
+
+interface Check extends GroupName {
+  readonly consumer: string;
+  readonly waitMs: number;
+}
+
+/** Whether the consumer has nothing to receive, and nothing becomes due during its wait. One round trip, three commands. */
+export async function isStillCalm(
+  access: StreamsAccess,
+  { topic, group: name, consumer, waitMs }: Check,
+  { group, sinceMs, storeAheadMs }: Calm,
+  attempts: Attempts,
+): Promise<boolean> {
+  const keys = keysOf(access, topic);
+  const untilMs = Math.ceil(attempts.clock() + storeAheadMs + waitMs + MARGIN_MS);
+  return await attemptRead(attempts, (timeoutMs) =>
+    runCalm(
+      access.redis,
+      [keys.group(name).group, ...partitionsOf(group).map(keys.stream)],
+      [group.text, storedConsumer(consumer), untilMs, sinceMs - MARGIN_MS],
+      { timeoutMs },
+    ),
+  );
+}
+
+const runCalm = defineScript<
+  [group: string, ...streams: string[]],
+  [group: string, consumer: string, untilMs: number, sinceMs: number],
+  boolean
+>(calmSource, (reply) => integer(reply) === 1);

@@ -1,0 +1,45 @@
+import type { Expired } from "../../../shared/kernel/attempts.ts";
+import { type Stale, staleOrExpired } from "../../../shared/redis/cached-config.ts";
+import { integer, list, MalformedReply, text } from "../../../shared/redis/reply.ts";
+import { defineScript } from "../../../shared/redis/script.ts";
+import type { ReceiptStatus } from "../identifiers/receipt.ts";
+import settleSource from "./acknowledge.lua";
+
+const STATUSES = new Map<string, ReceiptStatus>([
+  ["o", "ok"],
+  ["s", "stale"],
+  ["g", "gone"],
+]);
+
+/** Acknowledges messages, returns them, or extends their time. */
+export const runSettle = defineScript<
+  [operation: string, group: string, ...partitionsAndFormerOperation: string[]],
+  [
+    group: string,
+    expiresAtMs: number,
+    answerUntilMs: number,
+    kind: "ack" | "nack" | "return" | "extend",
+    ms: number,
+    ordered: number,
+    groupName: string,
+    ...receipts: (string | number)[],
+  ],
+  | {
+      readonly kind: "settled";
+      /** One for each receipt. */
+      readonly statuses: readonly ReceiptStatus[];
+      /** Whether a poll may be waiting for messages of this group. */
+      readonly isAwaited: boolean;
+    }
+  | Stale
+  | Expired
+>(settleSource, (reply) => {
+  const [kind, letters, isAwaited] = list(reply);
+  if (kind !== "settled") return staleOrExpired(reply);
+  const statuses = [...text(letters)].map((letter) => STATUSES.get(letter) ?? malformed());
+  return { kind, statuses, isAwaited: integer(isAwaited) === 1 };
+});
+
+function malformed(): never {
+  throw new MalformedReply();
+}

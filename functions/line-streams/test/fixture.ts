@@ -1,0 +1,126 @@
+/**
+ * @module
+ * The test isolate with the caches of streams. Waiting polls share a `WaitRoom`, as they do in the Durable Object.
+ */
+
+import { WaitRoom } from "../../../durable-objects/line-streams/waiting-polls.ts";
+import { boundedCache } from "../../../shared/kernel/bounded-cache.ts";
+import { type After, after as realAfter, sleep } from "../../../shared/kernel/time.ts";
+import { type TopicKeys, topicKeys } from "../../../shared/protocols/line-streams/keys.ts";
+import type { Monitor } from "../../../shared/protocols/waiting/monitor.ts";
+import {
+  createIsolate,
+  type Isolate,
+  type IsolateDatabase,
+  type IsolateOptions,
+} from "../../runtime/test/isolate.ts";
+import {
+  type Calm,
+  KNOWN_CALM,
+  KNOWN_GROUPS,
+  KNOWN_TOPICS,
+  type StreamsAccess,
+} from "../context.ts";
+import type { Group } from "../group-config.ts";
+import type { Topic } from "../topic-config.ts";
+
+export interface Stand extends Isolate<StreamsAccess> {
+  keys(topic: string): TopicKeys;
+  /** Another isolate of the same deployment, with empty caches and the same waiting polls. */
+  another(): Stand;
+  /** Every waiter is forgotten, as when the object is evicted. */
+  forgetWaiters(): void;
+  /** Waits for all work that runs after replies. */
+  settled(): Promise<void>;
+}
+
+export interface StandOptions extends IsolateOptions {
+  /** The timers of waiting polls. */
+  readonly after?: After;
+  readonly rooms?: Rooms;
+  /** A planted bug: a waiter is registered only when it begins to wait. */
+  readonly registersLate?: boolean;
+}
+
+/** Timers for waiting polls that never fire: such a poll ends by a wake-up, or not at all. */
+export const NEVER: After = () => ({ cancel: () => {} });
+
+export function createStand(database: IsolateDatabase, options: StandOptions = {}): Stand {
+  const { rooms = createRooms(options), random = Math.random, registersLate = false } = options;
+  const isolate = createIsolate(database, { ...options, random });
+  const topics = boundedCache<Topic>(KNOWN_TOPICS);
+  const groups = boundedCache<Group>(KNOWN_GROUPS);
+  const calm = boundedCache<Calm>(KNOWN_CALM);
+  const monitor = registersLate ? lateMonitor(rooms) : monitorOver(rooms);
+  const later: Promise<unknown>[] = [];
+  const request: Stand["request"] = (timed) => ({
+    ...isolate.request(timed),
+    random,
+    topics,
+    groups,
+    calm,
+    monitor,
+    note: () => {},
+    announced: (_, write) => write(),
+    afterReply: (work) => later.push(work(request())),
+  });
+  const same = { ...options, instance: isolate.instance, rooms, registersLate: false };
+  return {
+    ...isolate,
+    request,
+    keys: (topic) => topicKeys(isolate.space, topic),
+    another: () => createStand(database, same),
+    forgetWaiters: rooms.forget,
+    async settled() {
+      while (later.length > 0) await Promise.all(later.splice(0));
+    },
+  };
+}
+
+/** The rooms of all topics, as the objects hold them. */
+interface Rooms {
+  of(topic: string): WaitRoom;
+  forget(): void;
+}
+
+function createRooms({ clock = Date.now, after = realAfter }: StandOptions): Rooms {
+  const rooms = new Map<string, WaitRoom>();
+  return {
+    of(topic) {
+      const room = rooms.get(topic) ?? new WaitRoom({ clock, after });
+      rooms.set(topic, room);
+      return room;
+    },
+    forget: () => rooms.clear(),
+  };
+}
+
+function monitorOver(rooms: Rooms): Monitor {
+  return {
+    watch: async () => {},
+    changed: async () => {},
+    appended: async (topic) => rooms.of(topic).wakeOneOfEach(),
+    async due(topic, group, dueInMs) {
+      if (dueInMs <= 0) rooms.of(topic).wakeOne(group);
+      else rooms.of(topic).due(group, dueInMs);
+    },
+    register: async ({ topic, group, waiter }, consumer) =>
+      rooms.of(topic).register(group, waiter, consumer),
+    dismiss: async (topic, group, consumer) => rooms.of(topic).dismiss(group, consumer),
+    next: ({ topic, group, waiter }, waitMs, dueInMs) =>
+      rooms.of(topic).next(group, waiter, waitMs, dueInMs),
+    done: async ({ topic, group, waiter }, hasMore) => rooms.of(topic).done(group, waiter, hasMore),
+  };
+}
+
+function lateMonitor(rooms: Rooms): Monitor {
+  return {
+    ...monitorOver(rooms),
+    register: async () => "registered",
+    async next({ topic, group, waiter }, waitMs, dueInMs) {
+      await sleep(10);
+      rooms.of(topic).register(group, waiter);
+      return await rooms.of(topic).next(group, waiter, waitMs, dueInMs);
+    },
+  };
+}

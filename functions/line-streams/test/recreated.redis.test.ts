@@ -1,0 +1,169 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import { beforeEach, describe, inject, it } from "vitest";
+import { readLetters, redriveAll } from "../dead-letters.ts";
+import { removeGroup, removeTopic } from "../delete.ts";
+import { eventsOf } from "../http/subscribe.ts";
+import { decodeCursor } from "../identifiers/cursor.ts";
+import { encodeReceipt } from "../identifiers/receipt.ts";
+import { readPending } from "../pending.ts";
+import { ACK, type Calls, createCalls, GROUP, payloadsOf, told } from "./calls.ts";
+import { createStand, type Stand } from "./fixture.ts";
+
+let stand: Stand;
+let calls: Calls;
+
+beforeEach(() => {
+  stand = createStand(inject("redis"));
+  calls = createCalls(stand);
+});
+
+const OF = { group: GROUP };
+
+describe("an idempotency key that was used for a deleted topic", () => {
+  it("is new for a topic created later with the same name", async ({ expect }) => {
+    const topic = await calls.newTopic();
+    const first = await calls.produce(topic, ["a"], { key: "k" });
+    const other = createCalls(stand.another());
+    expect(await other.produce(topic, ["a"], { key: "k" })).toMatchObject({ isReplay: true });
+    await removeTopic(stand.request(), topic);
+    for (const isReplay of [false, true]) {
+      const again = await other.produce(topic, ["a"], { key: "k" });
+      expect(again).toMatchObject({ kind: "appended", isReplay });
+      expect(again).not.toMatchObject({ places: first.kind === "appended" ? first.places : [] });
+    }
+    await calls.newGroup(topic);
+    expect(payloadsOf(await calls.take(topic))).toEqual(["a"]);
+    await removeTopic(stand.request(), topic);
+    expect(await calls.produce(topic, ["b"], { key: "k" })).toMatchObject({ isReplay: false });
+  });
+
+  it("is judged by the age of the answer if the first version stored it", async ({ expect }) => {
+    const topic = await calls.newTopic();
+    const { redis } = stand.request();
+    const key = stand.keys(topic).operation("caller-messages-k");
+    const first = await calls.produce(topic, ["a"], { key: "k" });
+    const answer = String(await redis.command(["GET", key]));
+    // `<fingerprint> <nonce> <partition> <stream id>`
+    const old = answer.split(" ").slice(0, 4).join(" ");
+    expect(answer.length).toBeGreaterThan(old.length);
+    await redis.command(["SET", key, old]);
+    const replayed = await calls.produce(topic, ["a"], { key: "k" });
+    expect(replayed).toEqual({ ...first, isReplay: true, isAwaited: true });
+    await removeTopic(stand.request(), topic);
+    await sleep(2);
+    expect(await calls.produce(topic, ["a"], { key: "k" })).toMatchObject({ isReplay: false });
+  });
+});
+
+describe("a group that is created again under the name of a deleted one", () => {
+  async function withLetters(payloads: readonly string[]): Promise<string> {
+    const topic = await calls.newTopic();
+    await calls.newGroup(topic, { maxDeliveries: 1 });
+    await calls.produce(topic, payloads);
+    await calls.take(topic);
+    await sleep(1_050);
+    await calls.take(topic);
+    return topic;
+  }
+
+  it("does not receive what was redriven for the old one", async ({ expect }) => {
+    const topic = await withLetters(["a", "b"]);
+    await redriveAll(stand.request(), { ...OF, topic });
+    await removeGroup(stand.request(), topic, GROUP);
+    await calls.newGroup(topic);
+    expect(told(await calls.take(topic))).toEqual(["a 1", "b 1"]);
+  });
+
+  it("knows no receipt of the old one, also if it was acknowledged there", async ({ expect }) => {
+    const topic = await calls.newTopic();
+    await calls.newGroup(topic);
+    await calls.produce(topic, ["a", "b"]);
+    const held = await calls.take(topic);
+    const [a, b] = held;
+    if (!a || !b) throw new Error("two messages");
+    for (const some of [[a], [a, b]]) {
+      await calls.settle(topic, some, ACK);
+      await removeGroup(stand.request(), topic, GROUP);
+      await calls.newGroup(topic);
+      expect(new Set(await calls.settle(topic, some, ACK))).toEqual(new Set(["gone"]));
+    }
+    expect(told(await calls.take(topic))).toEqual(["a 1", "b 1"]);
+  });
+
+  it("still has the answers that the first version stored", async ({ expect }) => {
+    const topic = await calls.newTopic();
+    await calls.newGroup(topic);
+    await calls.produce(topic, ["a"]);
+    const held = await calls.take(topic);
+    await calls.settle(topic, held, ACK);
+    const { redis } = stand.request();
+    const { revision } = await groupOf(topic);
+    const receipt = held.map(encodeReceipt).join();
+    const nameFor = (group: string) =>
+      stand.keys(topic).operation(`settle-${group} ack 0 ${receipt}`);
+    await redis.command(["RENAME", nameFor(revision), nameFor(GROUP)]);
+    expect(await calls.settle(topic, held, ACK)).toEqual(["ok"]);
+  });
+
+  it("receives what the first version has redriven for it", async ({ expect }) => {
+    const topic = await calls.newTopic();
+    await calls.newGroup(topic);
+    const { redis } = stand.request();
+    const entry = ["p", '"a"', "k", "", "g", GROUP];
+    await redis.command(["XADD", stand.keys(topic).stream(0), "*", ...entry]);
+    expect(told(await calls.take(topic))).toEqual(["a 1"]);
+  });
+
+  it("refuses the cursors of the old one, and takes those of the first version", async ({
+    expect,
+  }) => {
+    const topic = await withLetters(["a", "b"]);
+    const of = { ...OF, topic };
+    await redriveAll(stand.request(), of);
+    await calls.produce(topic, ["c"]);
+    await calls.take(topic);
+    const pendingAfter = (cursor: string | null) => {
+      const after = cursor === null ? null : decodeCursor(cursor);
+      return readPending(stand.request(), of, { consumer: null, limit: 1, after });
+    };
+    const page = await pendingAfter(null);
+    const cursor = page.kind === "pending" ? (page.cursor ?? "") : "";
+    const [partition, streamId] = cursor.split(".");
+    expect(await pendingAfter(cursor)).toMatchObject({ kind: "pending", pending: [{}] });
+    const old = `${partition}.${streamId}`;
+    expect(await pendingAfter(old)).toMatchObject({ kind: "pending", pending: [{}] });
+    await removeGroup(stand.request(), topic, GROUP);
+    await calls.newGroup(topic);
+    expect(await pendingAfter(cursor)).toEqual({ kind: "bad_cursor" });
+    const letters = { limit: 1, after: decodeCursor(cursor) };
+    expect(await readLetters(stand.request(), of, letters)).toEqual({ kind: "bad_cursor" });
+    const first = { limit: 1, after: decodeCursor(`${streamId}-${partition}`) };
+    expect(await readLetters(stand.request(), of, first)).toMatchObject({ kind: "letters" });
+  });
+
+  it("gives nothing to a subscription to the old one", async ({ expect }) => {
+    const topic = await calls.newTopic();
+    await calls.newGroup(topic);
+    const { revision } = await groupOf(topic);
+    const subscription = { ...OF, topic, consumer: "ann", revision };
+    const events = eventsOf(
+      subscription,
+      (deadlineMs) => stand.request({ deadlineMs }),
+      new AbortController().signal,
+    );
+    expect((await events.next()).value).toBe("retry: 1000\n\n");
+    const next = events.next();
+    await sleep(300);
+    await removeGroup(stand.request(), topic, GROUP);
+    await calls.newGroup(topic);
+    await calls.produce(topic, ["a"]);
+    expect((await next).done).toBe(true);
+    expect(told(await calls.take(topic, { consumer: "bob" }))).toEqual(["a 1"]);
+  });
+
+  async function groupOf(topic: string) {
+    const { group } = stand.keys(topic).group(GROUP);
+    const config = await stand.request().redis.command(["HGET", group, "config"]);
+    return { revision: String(config).split(" ")[1] ?? "" };
+  }
+});

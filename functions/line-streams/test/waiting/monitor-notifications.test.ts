@@ -1,0 +1,46 @@
+import { describe, it } from "vitest";
+import { needsUpkeep, type StreamsAccess } from "../../context.ts";
+import { parseGroup } from "../../group-config.ts";
+
+const newGroup = () => parseGroup("1 r 5 4 latest 30000 3 1");
+
+/** A request at a time; `told` has what the monitor was told after replies. */
+function access({ fails = false } = {}) {
+  const told: [topic: string, inMs: number][] = [];
+  const later: Promise<unknown>[] = [];
+  const monitor = {
+    async watch(topic: string, inMs: number) {
+      if (fails) throw new Error("not reached");
+      told.push([topic, inMs]);
+    },
+  };
+  const at = (nowMs: number) => {
+    const parts: unknown = {
+      attempts: { clock: () => nowMs },
+      monitor,
+      afterReply: (work: (access: unknown) => Promise<unknown>) => later.push(work(parts)),
+    };
+    return parts as StreamsAccess;
+  };
+  return { at, told, later };
+}
+
+describe("the monitor of a topic in use", () => {
+  it("is told once in half of the time until it has something to do", ({ expect }) => {
+    const { at, told } = access();
+    const group = newGroup();
+    for (let nowMs = 0; nowMs < 180_000; nowMs += 1_000) {
+      needsUpkeep(at(nowMs), "a", { of: group, inMs: 90_000 });
+    }
+    expect(told).toEqual(Array(4).fill(["a", 90_000]));
+  });
+
+  it("is told again when it could not be reached", async ({ expect }) => {
+    const { at, later } = access({ fails: true });
+    const group = newGroup();
+    needsUpkeep(at(0), "a", { of: group, inMs: 90_000 });
+    await expect(later[0]).rejects.toThrow("not reached");
+    needsUpkeep(at(1), "a", { of: group, inMs: 90_000 });
+    await expect(later[1]).rejects.toThrow("not reached");
+  });
+});

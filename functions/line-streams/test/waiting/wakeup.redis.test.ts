@@ -1,0 +1,95 @@
+import { beforeEach, describe, expect, it } from "vitest";
+import { FaultyLink } from "../../../../local/testing/faulty-link.ts";
+import { useDirectRedis } from "../../../../local/testing/use-test-stores.ts";
+import { removeTopic } from "../../delete.ts";
+import { ACK, type Calls, createCalls, payloadsOf } from "../calls.ts";
+import { createStand, type Stand } from "../fixture.ts";
+
+const redis = useDirectRedis();
+let link: FaultyLink;
+let stand: Stand;
+let calls: Calls;
+
+beforeEach(() => {
+  link = new FaultyLink();
+  stand = createStand(link.redis(redis), link);
+  calls = createCalls(stand);
+});
+
+const WAIT_MS = 5_000;
+
+/** Time passes on the clock of the link only when every poll has looked and waits. */
+const allWait = () => link.sleep(1);
+
+/** Runs a test in which no poll waits until its last look, which would find the messages as well. */
+const atOnce = (test: () => Promise<void>) => async () => {
+  await link.run(test);
+  expect(link.tookMs).toBe(1);
+};
+
+const GROUP = { visibilityMs: 60_000 };
+
+describe("a waiting poll is woken", () => {
+  it(
+    "by an acknowledgement that frees the next message of an ordered group",
+    atOnce(async () => {
+      const topic = await calls.newTopic();
+      await calls.newGroup(topic, { ...GROUP, ordered: true });
+      await calls.produce(topic, ["a", "b"]);
+      const first = await calls.take(topic, { max: 1 });
+      const waiting = calls.take(topic, { consumer: "bob", waitMs: WAIT_MS });
+      await allWait();
+      await calls.settle(topic, first, ACK);
+      expect(payloadsOf(await waiting)).toEqual(["b"]);
+    }),
+  );
+
+  it(
+    "for messages in partitions that the first poll did not reach",
+    atOnce(async () => {
+      const topic = await calls.newTopic({ partitions: 64 });
+      await calls.newGroup(topic, GROUP);
+      const waits = ["ann", "bob"].map((consumer) =>
+        calls.take(topic, { consumer, waitMs: WAIT_MS }),
+      );
+      await allWait();
+      const keys = Array.from({ length: 40 }, (_, i) => [`key ${i}`, `${i}`] as const);
+      await calls.produce(topic, keys);
+      for (const messages of await Promise.all(waits)) expect(messages.length).toBeGreaterThan(0);
+    }),
+  );
+
+  it(
+    "for messages that the first poll may not hold",
+    atOnce(async () => {
+      const topic = await calls.newTopic();
+      await calls.newGroup(topic, GROUP);
+      const waits = ["ann", "bob"].map((consumer) =>
+        calls.take(topic, { consumer, waitMs: WAIT_MS }),
+      );
+      await allWait();
+      // Through the link, whose clock would otherwise go on meanwhile.
+      await link
+        .redis(redis)
+        .command(["HSET", stand.keys(topic).group("group").group, "c ann", 999]);
+      await calls.produce(topic, ["a", "b", "c"]);
+      const lengths = (await Promise.all(waits)).map((messages) => messages.length);
+      expect(lengths).toEqual([1, 2]);
+    }),
+  );
+
+  it(
+    "after its topic and group were deleted and created again",
+    atOnce(async () => {
+      const topic = await calls.newTopic();
+      await calls.newGroup(topic, GROUP);
+      const waiting = calls.take(topic, { waitMs: WAIT_MS });
+      await allWait();
+      await removeTopic(stand.request(), topic);
+      await calls.produce(topic, ["old"]);
+      await calls.newGroup(topic, { ...GROUP, from: "latest" });
+      await calls.produce(topic, ["new"]);
+      expect(payloadsOf(await waiting)).toEqual(["new"]);
+    }),
+  );
+});

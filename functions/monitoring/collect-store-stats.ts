@@ -1,0 +1,126 @@
+/**
+ * @module
+ * Asks the stores for what no request sees: memory, lag, dead letters, damage. The hub says when, and about what. What does
+ * not answer keeps its earlier gauges.
+ */
+import { UpstreamError } from "../../shared/kernel/errors.ts";
+import type { Gauge, Report, Sign, Survey } from "../../shared/protocols/metrics/health-signals.ts";
+import { askStore, CorruptStore } from "../bloom-sstable/store-calls.ts";
+import type { GaugeName } from "../http/metrics/prometheus.ts";
+import { NotConfigured } from "../http/problems/not-configured.ts";
+import { readGroup } from "../line-streams/groups.ts";
+import { accessFor } from "../line-streams/http/request-context.ts";
+import { readStats } from "../line-streams/stats.ts";
+import { quorumWith } from "../quorum-consistency/http/request-context.ts";
+import { hintsOf } from "../quorum-consistency/replica-status.ts";
+import type { AllStores, Deps } from "../runtime/deps.ts";
+import { askDirectory } from "../sharding-replica/directory-calls.ts";
+import { RequestAccess } from "../sharding-replica/http/request-context.ts";
+import { shardStates } from "../sharding-replica/shard-states.ts";
+import { labelsOf } from "./alerts.ts";
+
+/** How far this clock may be ahead of Redis, by whose clock the group's next look is noted. An idle group makes no further one. */
+const AHEAD_MS_MAX = 1_000;
+
+const READ = { outcome: "not_applied" } as const;
+
+const gauge = (name: GaugeName, labels: Gauge[1], value: number | boolean): Gauge => [
+  name,
+  labels,
+  Number(value),
+];
+
+export async function surveyed(deps: Deps, stores: AllStores, survey: Survey): Promise<Report> {
+  const gauges: Record<string, readonly Gauge[]> = {};
+  const signs: Sign[] = [];
+  const ask = async (about: string, find: () => Promise<readonly Gauge[]>) => {
+    try {
+      gauges[about] = await find();
+    } catch (error) {
+      if (!(error instanceof UpstreamError || error instanceof NotConfigured)) throw error;
+    }
+  };
+  const ifUsed = (pattern: string, find: typeof hints) =>
+    survey.patterns.includes(pattern) ? ask(pattern, () => find(deps, stores)) : null;
+  // One kind after the other: a call that waits for one of the six connections uses up its timeout.
+  await ifUsed("quorum-consistency", hints);
+  await ifUsed("sharding-replica", shards);
+  const databases = survey.patterns.length === 0 ? [] : [...deps.isolate.redisByName.keys()];
+  await Promise.all([
+    ...databases.map((name) => ask(name, () => memory(stores, name))),
+    ...survey.stores.map((of) => ask(`store ${of}`, () => damage(deps, stores, of))),
+    ...survey.topics.map((topic) => ask(`topic ${topic.of}`, () => groups(deps, topic, signs))),
+  ]);
+  return { gauges, signs };
+}
+
+/** The size that a plan of Upstash limits has a field of its own. */
+async function memory(stores: AllStores, database: string): Promise<Gauge[]> {
+  const info = String(await stores.redisNamed(database).command(["INFO"]));
+  const field = (name: string) => Number(new RegExp(`^${name}:(\\d+)`, "m").exec(info)?.[1] ?? 0);
+  const bytes = field("total_data_size") || field("used_memory");
+  const bytesMax = field("max_data_size") || field("maxmemory");
+  return [
+    gauge("redis_memory_bytes", { database }, bytes),
+    ...(bytesMax > 0 ? [gauge("redis_memory_max_bytes", { database }, bytesMax)] : []),
+  ];
+}
+
+async function hints(deps: Deps, stores: AllStores): Promise<Gauge[]> {
+  const nodes = await hintsOf(quorumWith(deps, stores));
+  return nodes.map(({ node, overflowed }) => gauge("hints_overflowed", { node }, overflowed));
+}
+
+async function shards(deps: Deps, stores: AllStores): Promise<Gauge[]> {
+  const access = new RequestAccess(deps, "", stores);
+  const overview = await askDirectory(access.directory, READ, (stub) => stub.overview());
+  if (overview === null) return [];
+  const id = overview.migration?.id;
+  const migration = id ? await askDirectory(access.directory, READ, (s) => s.migration(id)) : null;
+  const replicas = (await shardStates(access, overview.map)).flatMap((shard) => shard.replicas);
+  return [
+    gauge("migration_trouble", {}, Boolean(migration?.trouble)),
+    ...replicas.flatMap(({ database, lagMs }) =>
+      lagMs === null ? [] : [gauge("replica_lag_seconds", { database }, lagMs / 1_000)],
+    ),
+  ];
+}
+
+async function damage({ config, isolate }: Deps, stores: AllStores, of: string): Promise<Gauge[]> {
+  const [tenant = "", store = ""] = of.split("/");
+  const scope = { config, isolate, traffic: stores.traffic, attempts: stores.attempts };
+  const isDamaged = await askStore(scope, { tenant, store }, READ, (stub) => stub.stats()).then(
+    (stats) => stats.damage !== null,
+    (error: unknown) => error instanceof CorruptStore || Promise.reject(error),
+  );
+  return [gauge("store_damage", labelsOf(of, "store"), isDamaged)];
+}
+
+/** Also corrects what the hub has concluded from requests: an isolate may have died with a sign that it had not delivered. */
+async function groups(
+  deps: Deps,
+  { of, groups: known }: Survey["topics"][number],
+  signs: Sign[],
+): Promise<Gauge[]> {
+  const [tenant = "", topic = ""] = of.split("/");
+  const access = accessFor({ deps, principal: { tenant } }, 5_000);
+  const atMs = deps.clock();
+  const found = (await readStats(access, topic))?.groups ?? [];
+  for (const group of known) {
+    const { lag, pending } = found.find((one) => one.group === group) ?? {};
+    if (lag === undefined) signs.push({ kind: "gone", of, group });
+    else if (lag === 0) signs.push({ kind: "received", of, group, atMs });
+    // In an ordered group, messages may wait behind one that is retried later.
+    else if (pending === 0 || !(await readGroup(access, topic, group))?.ordered) {
+      signs.push({ kind: "sent", of, group, atMs: atMs - AHEAD_MS_MAX });
+    }
+  }
+  return found.flatMap(({ group, lag, dead, oldestPendingMs }) => {
+    const labels = { ...labelsOf(of, "topic"), group };
+    return [
+      gauge("group_lag", labels, lag),
+      gauge("group_dead", labels, dead),
+      gauge("group_oldest_pending_seconds", labels, (oldestPendingMs ?? 0) / 1_000),
+    ];
+  });
+}

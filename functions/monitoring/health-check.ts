@@ -1,0 +1,65 @@
+/**
+ * @module
+ * One check of the deployment: asks the hub what requests have met, and does the looks at the stores that it hands out.
+ */
+import { UpstreamError } from "../../shared/kernel/errors.ts";
+import { after } from "../../shared/kernel/time.ts";
+import type { Report, Watched } from "../../shared/protocols/metrics/health-signals.ts";
+import type { Totals } from "../../shared/protocols/metrics/totals.ts";
+import { type MetricsHubStub, NO_HUB } from "../http/metrics/hub-binding.ts";
+import { NotConfigured } from "../http/problems/not-configured.ts";
+import type { Deps, Stores } from "../runtime/deps.ts";
+import { callObject } from "../runtime/durable-object-call.ts";
+import { markerOf } from "./alerts.ts";
+import { surveyed } from "./collect-store-stats.ts";
+import { PROBE_MS } from "./probe.ts";
+
+export interface Checked extends Watched {
+  /** Empty unless `showsGauges`. */
+  readonly totals: Totals;
+}
+
+/** Includes what this isolate has counted until now. @throws UpstreamError of the hub, NotConfigured */
+export async function askHub(deps: Deps, stores: Stores, showsGauges: boolean): Promise<Checked> {
+  const { isolate, config } = deps;
+  const marker = isolate.redis === null ? null : markerOf(config);
+  await callHub(deps, stores, async () => await isolate.flush?.now());
+  const checked = await callHub<Checked>(deps, stores, (hub) => hub.check({ marker, showsGauges }));
+  const { survey } = checked;
+  if (survey !== null) {
+    deps.afterReply(async (later) => report(deps, later, await surveyed(deps, later, survey)));
+  }
+  return checked;
+}
+
+/** Looks at the marker if that is due. What the hub knows stays true while Redis does not answer. */
+export async function withMarker<Known extends Watched>(deps: Deps, known: Known): Promise<Known> {
+  if (known.marker === null) return known;
+  const key = markerOf(deps.config);
+  const stores = deps.storesFor(2 * PROBE_MS);
+  try {
+    const isNew = known.marker === "set";
+    const isThere = (await stores.redis.command(isNew ? ["SET", key, 1] : ["GET", key])) !== null;
+    if (isNew || isThere === known.isEmptied) {
+      await report(deps, stores, { marker: { key, isThere } });
+    }
+    return { ...known, isEmptied: !isThere };
+  } catch (error) {
+    if (error instanceof UpstreamError) return known;
+    throw error;
+  }
+}
+
+function report(deps: Deps, stores: Stores, found: Report): Promise<void> {
+  return callHub(deps, stores, (hub) => hub.report(found));
+}
+
+function callHub<Reply>(
+  { isolate: { metricsHub } }: Deps,
+  { traffic, attempts: { deadline } }: Stores,
+  call: (hub: MetricsHubStub) => Promise<Reply>,
+): Promise<Reply> {
+  if (metricsHub === null) throw new NotConfigured(NO_HUB);
+  const options = { timeoutMs: PROBE_MS, outcome: "not_applied" } as const;
+  return callObject({ traffic, deadline, after }, options, () => call(metricsHub()));
+}

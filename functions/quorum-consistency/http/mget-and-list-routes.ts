@@ -1,0 +1,93 @@
+/**
+ * @module
+ * The HTTP routes that read several keys at once, or list them.
+ */
+import {
+  type FoundValue,
+  type ManyNames,
+  type ManyRead,
+  readMany,
+  readManyAny,
+} from "../../../shared/protocols/quorum-consistency/read-many.ts";
+import { tenantKey } from "../../../shared/redis/keys.ts";
+import { type Call, endpoint } from "../../http/endpoint.ts";
+import { keyCursor, keyIn } from "../../http/key-value/key-cursor.ts";
+import { type ReadItem, withinReply } from "../../http/key-value/mget-and-list-schema.ts";
+import { refuseKey } from "../../http/key-value/problems.ts";
+import { keysUntilFound } from "../../http/key-value/skip-empty-pages.ts";
+import { json } from "../../http/reply.ts";
+import { JSON_BODY_BYTES_MAX } from "../../http/request/body.ts";
+import { type ReplySize, withReplyMemory } from "../../http/request/reply-memory.ts";
+import { type KeysPage, listKeys } from "../list.ts";
+import { quorumOf, tellDiffering } from "./request-context.ts";
+import { LIST, MGET } from "./schema.ts";
+
+/** How often a value is in memory while it is read: each node sends it. */
+export const READ_COPIES = 12;
+
+const bytesIn = (values: readonly (FoundValue | null)[]) =>
+  values.reduce((sum, value) => sum + (value?.valueBase64?.length ?? 0), 0);
+
+const MGET_SIZE: ReplySize<ManyRead["values"]> = {
+  copies: READ_COPIES,
+  sizeOf: (values) => bytesIn([...values.values()]),
+};
+
+const PAGE_SIZE: ReplySize<KeysPage> = {
+  copies: READ_COPIES,
+  sizeOf: ({ items }) => bytesIn(items),
+};
+
+export const manyKeysRoutes = [
+  endpoint("POST /mget", MGET, async (call) => {
+    const { keys } = call.body;
+    const { level } = call.query;
+    const { tenant } = call.principal;
+    call.setHeader("Kv-Consistency", level === "one" ? "eventual" : "linearizable");
+    const names = [...new Set(keys.map((key) => tenantKey(tenant, key)))];
+    const asked = { names, valueBytes: JSON_BODY_BYTES_MAX };
+    const values = await withReplyMemory(call, MGET_SIZE, () =>
+      level === "one" ? readManyAny(quorumOf(call), asked) : readNewest(call, asked),
+    );
+    const items = keys.map((key) => itemOf(key, values.get(tenantKey(tenant, key))));
+    return json({ items: withinReply(items) }, 200);
+  }),
+  endpoint("GET /keys", LIST, async (call) => {
+    const { prefix, limit, cursor, values } = call.query;
+    const { tenant } = call.principal;
+    const list = `quorum-consistency/${tenant}`;
+    const after = cursor === "" ? null : keyIn(list, cursor);
+    if (cursor !== "" && !after?.startsWith(prefix)) return refuseKey("bad_cursor");
+    const asked = { after, limit, valueBytes: values === "true" ? JSON_BODY_BYTES_MAX : 0 };
+    const page = await keysUntilFound(call.deps.attempts.deadline, asked, (names) =>
+      withReplyMemory(call, PAGE_SIZE, () =>
+        listKeys(quorumOf(call), { tenant, prefix, ...names }),
+      ),
+    );
+    const items = page.items.map(({ key, ...value }) => ({ key, ...inJson(value) }));
+    return json({ items, cursor: page.next === null ? null : keyCursor(list, page.next) }, 200);
+  }),
+];
+
+async function readNewest(call: Call, asked: ManyNames): Promise<ManyRead["values"]> {
+  const { values, differing } = await readMany(quorumOf(call), asked);
+  tellDiffering(call.deps, differing);
+  return values;
+}
+
+/** @param value undefined when the nodes did not agree on it in time */
+function itemOf(key: string, value: FoundValue | null | undefined): ReadItem {
+  if (value === undefined) return { key, status: 503 };
+  if (value === null) return { key, status: 404 };
+  if (value.valueBase64 === null) return { key, status: 413, version: value.version };
+  return { key, status: 200, ...inJson(value) };
+}
+
+function inJson({ version, contentType, valueBase64, expiresInMs }: FoundValue) {
+  return {
+    version,
+    contentType,
+    ...(valueBase64 === null ? {} : { valueBase64 }),
+    ...(expiresInMs === null ? {} : { expiresInMs }),
+  };
+}

@@ -1,0 +1,34 @@
+import { describe, it } from "vitest";
+import { COLLECT_AFTER_MS } from "../../../shared/protocols/quorum-consistency/collect-tombstones.ts";
+import { createDepsFor } from "../../runtime/deps.ts";
+import { tellExpiry, tellKeeper } from "./request-context.ts";
+
+describe("what the keeper is told", () => {
+  it("is sent again when no answer arrives", async ({ expect }) => {
+    const told: number[] = [];
+    const attend = async (inMs: number) => {
+      told.push(inMs);
+      if (told.length === 1) throw new Error("The connection was lost.");
+    };
+    const works: Promise<unknown>[] = [];
+    const waitUntil = (work: Promise<unknown>) => works.push(work);
+    const env = { QUORUM_KEEPER: { getByName: () => ({ attend }) } };
+    tellKeeper(createDepsFor()(env, { deadlineMs: 1_000, waitUntil }), "deleted");
+    for (const work of works) await work;
+    expect(told).toEqual([COLLECT_AFTER_MS, COLLECT_AFTER_MS]);
+  });
+
+  it("is when the first value expires, as the keeper then finds the others", async ({ expect }) => {
+    const told: number[] = [];
+    const attend = async (inMs: number) => {
+      told.push(inMs - COLLECT_AFTER_MS);
+    };
+    const works: Promise<unknown>[] = [];
+    const waitUntil = (work: Promise<unknown>) => works.push(work);
+    const env = { QUORUM_KEEPER: { getByName: () => ({ attend }) } };
+    const deps = createDepsFor()(env, { deadlineMs: 1_000, waitUntil });
+    for (const ttlMs of [60_000, 60_000, 90_000, 1_000, 5_000]) tellExpiry(deps, ttlMs);
+    for (const work of works) await work;
+    expect(told).toEqual([60_000, 1_000]);
+  });
+});

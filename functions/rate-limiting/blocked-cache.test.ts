@@ -1,0 +1,87 @@
+import { describe, it } from "vitest";
+import { boundedCache } from "../../shared/kernel/bounded-cache.ts";
+import {
+  BLOCKED,
+  type Blocked,
+  memoryKey,
+  noteChange,
+  recall,
+  stillBlocked,
+} from "./blocked-cache.ts";
+import type { Algorithm } from "./policy.ts";
+
+const policy = { name: "p", algorithm: "gcra", limit: 10, windowMs: 1_000, burst: 10 } as const;
+const refused = { allowed: false, limit: 10, remaining: 1, resetMs: 900, retryAfterMs: 300 };
+const blocked: Blocked = {
+  judged: [
+    { policy, verdict: refused },
+    { policy, verdict: { ...refused, allowed: true, retryAfterMs: 0, resetMs: 100 } },
+  ],
+  costs: [2, 1],
+  revisions: [7, 3],
+  sentAtMs: 4_900,
+  toldAtMs: 5_000,
+};
+
+const asked = (
+  costs: readonly number[],
+  revisions: readonly number[] = [7, 3],
+  algorithm: Algorithm = "gcra",
+) =>
+  costs.map((cost, i) => ({ cost, policy: { ...policy, algorithm, revision: revisions[i] ?? 0 } }));
+
+describe("a remembered refusal", () => {
+  it("is repeated with the time that is left", ({ expect }) => {
+    expect(stillBlocked(blocked, asked([2, 1]), 5_150)?.map(({ verdict }) => verdict)).toEqual([
+      { ...refused, resetMs: 750, retryAfterMs: 150 },
+      { ...refused, allowed: true, resetMs: 0, retryAfterMs: 0 },
+    ]);
+  });
+
+  it("holds until the check may pass, and not when the clock went back", ({ expect }) => {
+    expect(stillBlocked(blocked, asked([2, 1]), 5_199)).not.toBeNull();
+    expect(stillBlocked(blocked, asked([2, 1]), 5_200)).toBeNull();
+    expect(stillBlocked(blocked, asked([2, 1]), 4_999)).toBeNull();
+  });
+
+  it("holds for the same cost or more", ({ expect }) => {
+    expect(stillBlocked(blocked, asked([3, 1]), 5_000)).not.toBeNull();
+    expect(stillBlocked(blocked, asked([1, 1]), 5_000)).toBeNull();
+  });
+
+  it("tells a higher cost its own waiting time", ({ expect }) => {
+    const times = (costs: readonly number[], nowMs = 5_000) =>
+      stillBlocked(blocked, asked(costs), nowMs)?.map(({ verdict }) => verdict.retryAfterMs);
+    // A unit comes back every 100 ms, and 9 units are used of the first policy.
+    expect(times([3, 1])).toEqual([300, 0]);
+    expect(times([10, 1])).toEqual([900, 0]);
+    expect(times([10, 1], 5_150)).toEqual([750, 0]);
+    expect(times([2, 10])).toEqual([300, 100]);
+    expect(stillBlocked(blocked, asked([2, 10]), 5_000)?.[1]?.verdict.allowed).toBe(false);
+    const window = { ...blocked, judged: blocked.judged.slice(0, 1) };
+    expect(stillBlocked(window, asked([5], [7], "fixed-window"), 5_000)).toEqual(window.judged);
+  });
+
+  it("ends when one of its levels has changed since the store was asked", ({ expect }) => {
+    const cache = boundedCache<Blocked>(BLOCKED);
+    const find = () => recall(cache, ["a", "b"], asked([2, 1]), 5_010);
+    cache.set(memoryKey(["a", "b"]), blocked, 4_900);
+    noteChange(cache, ["c"], 5_000);
+    noteChange(cache, ["b"], 4_900);
+    expect(find()).not.toBeNull();
+    noteChange(cache, ["b"], 4_901);
+    expect(find()).toBeNull();
+  });
+
+  it("holds for the same policies or older ones", ({ expect }) => {
+    expect(stillBlocked(blocked, asked([2, 1], [6, 1]), 5_000)).not.toBeNull();
+    expect(stillBlocked(blocked, asked([2, 1], [7, 4]), 5_000)).toBeNull();
+  });
+
+  it("has a short name that differs for each list of levels", ({ expect }) => {
+    const long = (last: string) => Array.from({ length: 8 }, () => `${"%E2".repeat(500)}${last}`);
+    expect(memoryKey(long("a")).length).toBeLessThanOrEqual(256);
+    expect(memoryKey(long("a"))).not.toBe(memoryKey(long("b")));
+    expect(memoryKey(["a", "b"])).not.toBe(memoryKey(["b", "a"]));
+  });
+});

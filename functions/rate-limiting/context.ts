@@ -1,0 +1,68 @@
+import { type Attempts, attemptWrite, type Expired } from "../../shared/kernel/attempts.ts";
+import type { BoundedCache, BoundedCacheOptions } from "../../shared/kernel/bounded-cache.ts";
+import type { Dependency } from "../../shared/kernel/errors.ts";
+import { ANSWER_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
+import type { Clock } from "../../shared/kernel/time.ts";
+import type {
+  CallOf,
+  Once,
+  ReplyOf,
+  StepName,
+} from "../../shared/protocols/rate-limiting/store-operations.ts";
+import type { Blocked } from "./blocked-cache.ts";
+import type { Policy } from "./policy.ts";
+import { type LimitSpace, limitKeys } from "./redis/keys.ts";
+
+/** What the pattern needs of its surroundings for one request. */
+export interface LimiterAccess {
+  readonly store: LimitStore;
+  readonly attempts: Attempts;
+  readonly space: LimitSpace;
+  /** 128 random bits, in characters of base64url. */
+  readonly newId: () => string;
+  /** Cached policies, by tenant and name. */
+  readonly policies: BoundedCache<Policy>;
+  /** The same policies, kept longer: they say what happens while the store does not answer. */
+  readonly lastKnown: BoundedCache<Policy>;
+  /** Refused checks that cannot pass yet. */
+  readonly blocked: BoundedCache<Blocked>;
+}
+
+/** Redis (`redis/redis-store.ts`) or Durable Objects (`durable-object/object-store.ts`). All that decides is above this. */
+export interface LimitStore {
+  readonly dependency: Dependency;
+  /**
+   * Sends one step once. Without `timeoutMs` it may take until the deadline.
+   *
+   * @throws UpstreamError
+   */
+  run<Name extends StepName>(
+    step: Name,
+    call: CallOf<Name>,
+    timeoutMs?: number,
+  ): Promise<ReplyOf<Name>>;
+}
+
+/** After this time every isolate knows a change of a policy. */
+const POLICY_TTL_MS = 5_000;
+
+export const POLICIES: BoundedCacheOptions = { entriesMax: 1_000, ttlMs: POLICY_TTL_MS };
+export const LAST_KNOWN: BoundedCacheOptions = { entriesMax: 1_000, ttlMs: 600_000 };
+
+/** Says how much of `budgetMs` is left, counted from now. One budget covers all round trips of a call. */
+export function timeLeft(clock: Clock, budgetMs: number): () => number {
+  const endsAtMs = clock() + budgetMs;
+  return () => Math.max(0, endsAtMs - clock());
+}
+
+/** Sends a write until the store has answered. All its copies are one operation, so it takes effect once. */
+export async function writeOnce<Reply extends { readonly kind: string }>(
+  { store, attempts, space, newId }: LimiterAccess,
+  send: (once: Once, timeoutMs: number) => Promise<Reply | Expired>,
+): Promise<Reply> {
+  const operation = limitKeys(space).operation(workerOperationId(newId()));
+  const { reply } = await attemptWrite(store.dependency, attempts, ({ timeoutMs, expiresAtMs }) =>
+    send({ operation, expiresAtMs, answerUntilMs: expiresAtMs + ANSWER_MARGIN_MS }, timeoutMs),
+  );
+  return reply;
+}

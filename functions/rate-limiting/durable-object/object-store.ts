@@ -1,0 +1,171 @@
+/**
+ * @module
+ * The limiter's store in Durable Objects. A tenant has one object for its policies, and `OBJECTS` for its counts. The hash of a key
+ * says which of them has all that the key has used, so a check of one key is one call, by however many policies.
+ */
+import type { LimitStoreChoice } from "../../../shared/config/rate-limit-store.ts";
+import { unsetFault } from "../../../shared/config/read-binding.ts";
+import type { Attempts } from "../../../shared/kernel/attempts.ts";
+import { UpstreamError } from "../../../shared/kernel/errors.ts";
+import { hash32 } from "../../../shared/kernel/hash32.ts";
+import { warnOnce } from "../../../shared/kernel/warn-once.ts";
+import type {
+  CallOf,
+  ReplyOf,
+  StepName,
+} from "../../../shared/protocols/rate-limiting/store-operations.ts";
+import { NotConfigured } from "../../http/problems/not-configured.ts";
+import {
+  askObject,
+  notBound,
+  type ObjectBinding,
+  type ObjectCallScope,
+  type ObjectLookup,
+  objectBinding,
+} from "../../runtime/durable-object-call.ts";
+import { type LimitStore, timeLeft } from "../context.ts";
+import { holdIdOf } from "../gcra.ts";
+import type { LimitSpace } from "../redis/keys.ts";
+
+/** Never change it: where a count is stored depends on it. */
+const OBJECTS = 32;
+
+/** How long the units of a check over several objects stay reserved when its Worker dies. */
+const HOLD_MS = 10_000;
+
+export interface LimitCounterStub {
+  run<Name extends StepName>(step: Name, call: CallOf<Name>): Promise<ReplyOf<Name>>;
+}
+
+const LIMIT_COUNTER: ObjectBinding<LimitCounterStub> = objectBinding("LIMIT_COUNTER");
+
+const MOVED_TO_REDIS =
+  "rate-limiting counts in Redis because Redis is configured and RATE_LIMIT_STORE is not set. Counts and policies in the Durable Object LimitCounter do not apply, so every limit and quota counted there starts from zero. Set RATE_LIMIT_STORE to durable-objects to keep using them, or to redis to confirm the choice.";
+
+/**
+ * Whether a deployment counts in objects, and not in Redis.
+ *
+ * @throws NotConfigured when it should and cannot
+ */
+export function countsInObjects(choice: LimitStoreChoice, objects: ObjectLookup): boolean {
+  if (choice.kind === "malformed") throw new NotConfigured(choice);
+  if (choice.kind === "redis") {
+    if (!choice.isSaid && objects(LIMIT_COUNTER) !== null) warnOnce(MOVED_TO_REDIS);
+    return false;
+  }
+  if (objects(LIMIT_COUNTER) !== null) return true;
+  const unbound = notBound(LIMIT_COUNTER);
+  if (choice.isSaid) throw unbound;
+  throw new NotConfigured(
+    unsetFault("UPSTASH_REDIS_REST_URL"),
+    `Or count without Redis: ${unbound.message}`,
+  );
+}
+
+export interface ObjectWork extends Omit<ObjectCallScope, "deadline"> {
+  readonly objects: ObjectLookup;
+  readonly attempts: Attempts;
+  readonly newId: () => string;
+}
+
+export function objectStore(work: ObjectWork, { instance, tenant }: LimitSpace): LimitStore {
+  const { objects, traffic, after, attempts, newId } = work;
+  const ask: LimitStore["run"] = (step, call, timeoutMs = Number.POSITIVE_INFINITY) => {
+    const name = `${instance}/${tenant}/${objectFor(call)}`;
+    const isRead = "charges" in call ? !call.charges : !("operation" in call);
+    return askObject(
+      { traffic, after, deadline: attempts.deadline },
+      { of: LIMIT_COUNTER, objects, name },
+      { timeoutMs, outcome: isRead ? "not_applied" : "unknown" },
+      (stub) => stub.run(step, call),
+    );
+  };
+  const apart: { readonly [Name in StepName]?: Run<Name> } = {
+    judgeLevels(call, timeoutMs = Number.POSITIVE_INFINITY) {
+      const leftMs = timeLeft(attempts.clock, timeoutMs);
+      return judgeTogether((part) => ask("judgeLevels", part, leftMs()), call, newId);
+    },
+    async keysOfLevels(call, timeoutMs) {
+      const { keys, next } = await ask("keysOfLevels", call, timeoutMs);
+      const part = Number(call.part) + 1;
+      return { keys, next: next ?? (part < OBJECTS ? { part: String(part), after: "" } : null) };
+    },
+  };
+  return {
+    dependency: "durable-object",
+    run: (step, call, timeoutMs) => apart[step]?.(call, timeoutMs) ?? ask(step, call, timeoutMs),
+  };
+}
+
+type Run<Name extends StepName> = (
+  call: CallOf<Name>,
+  timeoutMs?: number,
+) => Promise<ReplyOf<Name>>;
+
+function objectFor(call: CallOf<StepName>): number | "policies" {
+  if ("checks" in call) return objectOf(call.checks[0]?.key ?? "");
+  // A cursor comes from the caller, and must not create a further object.
+  if ("part" in call) return Number(call.part) % OBJECTS;
+  return "key" in call ? objectOf(call.key) : "policies";
+}
+
+function objectOf(key: string): number {
+  return hash32(key) % OBJECTS;
+}
+
+/**
+ * Checks whose keys are in several objects take two round trips. Each object first reserves its costs. Then all charge them, or
+ * all give them back. A reservation that nobody ends returns by itself.
+ *
+ * @throws UpstreamError; in the second round trip some of the objects may have charged
+ */
+async function judgeTogether(
+  judge: Run<"judgeLevels">,
+  call: CallOf<"judgeLevels">,
+  newId: () => string,
+): Promise<ReplyOf<"judgeLevels">> {
+  const objects = call.checks.map(({ key }) => objectOf(key));
+  const parts = [...new Set(objects)].map((one) =>
+    call.checks.filter((_, i) => objects[i] === one),
+  );
+  if (parts.length === 1) return await judge(call);
+  const id = holdIdOf(newId());
+  const charges = { id, ttlMs: HOLD_MS };
+  const first = await Promise.allSettled(parts.map((checks) => judge({ checks, charges })));
+  const isHeld = first.map((one) => one.status === "fulfilled" && isAllowed(one.value));
+  const areAllHeld = isHeld.every(Boolean);
+  const replies = await Promise.all(
+    parts.map(async (checks, i) => {
+      const one = first[i];
+      if (one?.status !== "fulfilled") return null;
+      if (!isHeld[i]) return one.value;
+      const ended = judge({ checks, charges: areAllHeld && call.charges, ends: id });
+      // A refusal stays one, or a policy that is `open` would let it pass.
+      if (!areAllHeld) return await ended.catch(() => one.value);
+      return await ended.catch((error: unknown) => {
+        // The other objects may have charged, and a caller sends again what is `not_applied`.
+        throw error instanceof UpstreamError ? error.withOutcome("unknown") : error;
+      });
+    }),
+  );
+  for (const one of first) if (one.status === "rejected") throw one.reason;
+  if (areAllHeld && !replies.every(isAllowed)) {
+    throw new UpstreamError({ dependency: "durable-object", fault: "timeout", outcome: "unknown" });
+  }
+  const clock = replies.find((reply) => reply?.kind === "clock");
+  if (clock) return clock;
+  const places = call.checks.map((check) => {
+    const part = parts.findIndex((checks) => checks.includes(check));
+    return { reply: replies[part], at: parts[part]?.indexOf(check) ?? 0 };
+  });
+  const newer = places.map(({ reply, at }) => (reply?.kind === "stale" && reply.newer[at]) || null);
+  if (newer.some(Boolean)) return { kind: "stale", newer };
+  const verdicts = places.flatMap(({ reply, at }) =>
+    reply?.kind === "judged" ? (reply.verdicts[at] ?? []) : [],
+  );
+  return { kind: "judged", allowed: areAllHeld, verdicts };
+}
+
+function isAllowed(reply: ReplyOf<"judgeLevels"> | null): boolean {
+  return reply?.kind === "judged" && reply.allowed;
+}

@@ -1,0 +1,156 @@
+/**
+ * @module
+ * Settling: somebody has checked with an estimated cost, and knows after the work what it really took.
+ *
+ * Invariants:
+ *
+ * 1. A settle takes effect once or never, however often and late its copies arrive.
+ * 2. It counts when it arrives, as a check does. Nobody gets back more than the key has used and still counts. So a key never
+ *    has more than one that has used nothing.
+ * 3. What is charged need not be left. Then the key owes it, and its checks are refused until that is paid. It owes at most
+ *    `limit` units, which come back in one window. What exceeds that is not charged.
+ * 4. A reservation is settled once: the first settlement ends its hold and charges what was used, also when the hold has ended by
+ *    itself. Later ones get the first answer, for as long as an idempotency key is kept.
+ */
+import { attemptWrite, type Expired, type WriteAttempt } from "../../shared/kernel/attempts.ts";
+import { type Operation, operationOf } from "../../shared/kernel/idempotency.ts";
+import { shortHash } from "../../shared/kernel/short-hash.ts";
+import {
+  type Answered,
+  type Settle,
+  weighted,
+} from "../../shared/protocols/rate-limiting/store-operations.ts";
+import { noteChange } from "./blocked-cache.ts";
+import type { LimiterAccess } from "./context.ts";
+import type { Verdict } from "./decision.ts";
+import { byClock, CORRECTIONS_MAX, holdIdOf, levelOf, neverAgreed, rulesOf } from "./gcra.ts";
+import { doubtPolicy } from "./policies.ts";
+import { hasLevels, type Policy } from "./policy.ts";
+import { limitKeys } from "./redis/keys.ts";
+import { bucketVerdict, fixedVerdict, slidingVerdict } from "./windows/decision.ts";
+import { windowKeys } from "./windows/windows.ts";
+
+export interface Settlement {
+  readonly policy: Policy;
+  readonly key: string;
+  /** Above 0 to charge more, below 0 to give back. */
+  readonly units: number;
+  /** Only with `gcra` and quotas. It takes the place of the idempotency key, and `units` is all that was used. */
+  readonly reservation?: string | undefined;
+}
+
+/** `facts`: what a check of cost 1 would be answered. */
+export type Settled = Answered<Verdict>;
+
+/**
+ * Charges more than a check has charged, or gives back. One round trip.
+ *
+ * @param idempotencyKey null when the caller has none: the caller's own repeats then count again
+ */
+export async function settleUsage(
+  access: LimiterAccess,
+  settlement: Settlement,
+  idempotencyKey: string | null,
+): Promise<Settled> {
+  const { policy, key, units, reservation } = settlement;
+  // An answer belongs to one life of the policy. When it is created again, nothing of the old one counts.
+  const scope = `${policy.name}/${reservation ? "reserved" : "settle"}/${policy.algorithm}/${policy.since ?? 0}`;
+  const name = reservation ?? idempotencyKey;
+  const caller = name === null ? null : { idempotencyKey: name, scope };
+  const fingerprint = () => shortHash(reservation ? key : `${units} ${key}`);
+  const operation = operationOf(access.newId(), caller, fingerprint);
+  const settle = hasLevels(policy) ? settleLevel : settleWindow;
+  const { reply } = await attemptWrite(access.store.dependency, access.attempts, (attempt) =>
+    settle(access, callOf(access, settlement, operation, attempt)),
+  );
+  const { level } = levelOf(access, policy, key);
+  noteChange(access.blocked, [level], access.attempts.clock());
+  return reply;
+}
+
+interface Call {
+  readonly policy: Policy;
+  readonly settle: Settle;
+  /** The id of the hold that ends, or 0. */
+  readonly ends: number;
+  readonly timeoutMs: number;
+}
+
+function callOf(
+  { space }: LimiterAccess,
+  { policy, key, units, reservation }: Settlement,
+  { id, answerMs, fingerprint, nonce }: Operation,
+  attempt: WriteAttempt,
+): Call {
+  // A clock may have fractions of a millisecond, which Redis refuses.
+  const expiresAtMs = Math.floor(attempt.expiresAtMs);
+  const operation = limitKeys(space).operation(id);
+  const once = {
+    operation,
+    expiresAtMs,
+    answerUntilMs: expiresAtMs + answerMs,
+    fingerprint,
+    nonce,
+  };
+  const ends = reservation ? holdIdOf(reservation) : 0;
+  return { policy, settle: { ...once, key, units }, ends, timeoutMs: attempt.timeoutMs };
+}
+
+/** Up to `CORRECTIONS_MAX` more round trips, as a check has (`gcra.ts`). */
+async function settleLevel(
+  access: LimiterAccess,
+  { policy, settle, ends, timeoutMs }: Call,
+): Promise<Settled | Expired> {
+  let level = levelOf(access, policy, settle.key);
+  for (let corrections = 0; corrections <= CORRECTIONS_MAX; corrections += 1) {
+    const call = { ...settle, ...rulesOf(level), ends };
+    const reply = await access.store.run("settleLevel", call, timeoutMs);
+    if (reply.kind === "clock") level = byClock(level, reply.storeNowMs);
+    else if (reply.kind !== "stale") return reply;
+    else {
+      doubtPolicy(access, policy.name);
+      level = { ...level, rate: reply.newer[0] ?? level.rate };
+    }
+  }
+  throw neverAgreed(access.store);
+}
+
+async function settleWindow(
+  access: LimiterAccess,
+  { policy, settle, timeoutMs }: Call,
+): Promise<Settled | Expired> {
+  const { store, space, attempts } = access;
+  const { algorithm, limit, windowMs, burst } = policy;
+  const nowMs = Math.floor(attempts.clock());
+  const port = { keys: limitKeys(space), clock: () => nowMs };
+  const [first = "", counter = ""] = windowKeys(port, { policy, key: settle.key });
+  const call = { ...settle, limit, windowMs, nowMs };
+  if (algorithm === "token-bucket") {
+    const reply = await store.run("settleBucket", { ...call, bucket: first, burst }, timeoutMs);
+    return withVerdict(reply, (bucket) =>
+      bucketVerdict({ ...bucket, windowMs }, { ...bucket, cost: 1, allowed: bucket.tokens > 0 }),
+    );
+  }
+  if (algorithm === "fixed-window") {
+    const reply = await store.run("settleCounter", { ...call, counter }, timeoutMs);
+    return withVerdict(reply, (counted) =>
+      fixedVerdict({ ...counted, windowMs }, { ...counted, allowed: counted.used < counted.limit }),
+    );
+  }
+  // A new algorithm does not compile here until it has its case. Those with levels never come here.
+  algorithm satisfies "sliding-window" | "gcra" | "quota";
+  const reply = await store.run("settleCounter", { ...call, counter, previous: first }, timeoutMs);
+  return withVerdict(reply, (counted) => {
+    const { used, usedBefore } = counted;
+    const before = weighted(usedBefore, counted.nowMs % windowMs, windowMs);
+    const allowed = before + used < counted.limit;
+    return slidingVerdict({ ...counted, windowMs }, { ...counted, cost: 1, allowed });
+  });
+}
+
+function withVerdict<Facts>(
+  reply: Answered<Facts> | Expired,
+  verdictOf: (facts: Facts) => Verdict,
+): Settled | Expired {
+  return reply.kind === "settled" ? { ...reply, facts: verdictOf(reply.facts) } : reply;
+}

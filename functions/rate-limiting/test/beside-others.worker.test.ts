@@ -1,4 +1,0 @@
-import { inject } from "vitest";
-import { describeBesideOthers } from "./beside-others.ts";
-
-describeBesideOthers("workerd", inject("redis"));

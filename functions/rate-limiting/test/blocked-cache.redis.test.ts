@@ -1,0 +1,65 @@
+import { setTimeout as pause } from "node:timers/promises";
+import { describe, inject, it } from "vitest";
+import { checkNamed } from "../check.ts";
+import { readPolicy } from "../policies.ts";
+import { resetUsage } from "../usage.ts";
+import { createCalls } from "./calls.ts";
+import { createStand } from "./fixture.ts";
+
+const HOUR_MS = 3_600_000;
+
+/** An isolate with two policies, and how often it has asked the store. */
+async function isolate() {
+  let asked = 0;
+  const stand = createStand(inject("redis"), {
+    wrap: (port) => ({
+      ...port,
+      script: (...call) => {
+        asked += 1;
+        return port.script(...call);
+      },
+    }),
+  });
+  const calls = createCalls(stand);
+  const narrow = await calls.newPolicy({ limit: 10, windowMs: HOUR_MS });
+  const wide = await calls.newPolicy({ limit: 100, windowMs: HOUR_MS });
+  /** For how many units of the narrow policy a check must wait; 0 when it passes. */
+  const units = async (policies: readonly string[], cost: number) => {
+    const named = policies.map((policy) => ({ policy, key: "ann", cost }));
+    const decision = await checkNamed(stand.request(), named);
+    const [first] = decision.kind === "judged" ? decision.judged : [];
+    return Math.round((first?.verdict.retryAfterMs ?? Number.NaN) / (HOUR_MS / 10));
+  };
+  return { stand, calls, narrow, wide, units, asked: () => asked };
+}
+
+describe("a refusal from memory", () => {
+  it("tells a check its own waiting time, not that of a cheaper one", async ({ expect }) => {
+    const { narrow, units, asked } = await isolate();
+    await units([narrow], 10);
+    expect(await units([narrow], 1)).toBe(1);
+    const before = asked();
+    expect(await units([narrow], 10)).toBe(10);
+    expect(await units([narrow], 4)).toBe(4);
+    expect(asked()).toBe(before);
+  });
+
+  it("ends when a cheaper check has passed by one of its policies", async ({ expect }) => {
+    const { calls, narrow, wide, units } = await isolate();
+    await units([narrow], 5);
+    expect(await units([narrow, wide], 6)).toBe(1);
+    await pause(2);
+    expect(await calls.check(narrow, "ann", 4)).toMatchObject({ allowed: true });
+    expect(await units([narrow, wide], 6)).toBe(5);
+  });
+
+  it("ends when one of its policies was reset", async ({ expect }) => {
+    const { stand, narrow, wide, units } = await isolate();
+    await units([narrow], 10);
+    expect(await units([narrow, wide], 1)).toBe(1);
+    const found = await readPolicy(stand.request(), narrow);
+    if (found === null) throw new Error("no policy");
+    await resetUsage(stand.request(), found, "ann");
+    expect(await units([narrow, wide], 1)).toBe(0);
+  });
+});

@@ -1,0 +1,92 @@
+/**
+ * @module
+ * The test isolate with the caches of the limiter.
+ */
+
+import { boundedCache } from "../../../shared/kernel/bounded-cache.ts";
+import type { Dependency } from "../../../shared/kernel/errors.ts";
+import { storeTraffic } from "../../../shared/kernel/store-call-counter.ts";
+import { type After, after, type Clock } from "../../../shared/kernel/time.ts";
+import type { ObjectLookup } from "../../runtime/durable-object-call.ts";
+import {
+  createIsolate,
+  type Isolate,
+  type IsolateDatabase,
+  type IsolateOptions,
+  type IsolateRequest,
+} from "../../runtime/test/isolate.ts";
+import { BLOCKED, type Blocked } from "../blocked-cache.ts";
+import { LAST_KNOWN, type LimiterAccess, POLICIES } from "../context.ts";
+import { objectStore } from "../durable-object/object-store.ts";
+import type { Policy, PolicyDefinition } from "../policy.ts";
+import { type LimitKeys, limitKeys } from "../redis/keys.ts";
+import { redisStore } from "../redis/redis-store.ts";
+import { withFrozenClock } from "./stores/frozen-clock.ts";
+
+export interface Stand extends Isolate<LimiterAccess & IsolateRequest> {
+  readonly keys: LimitKeys;
+  /** Another isolate of the same deployment: it has cached nothing yet. */
+  another(): Stand;
+}
+
+export interface Way {
+  /** Sets the clock of the store. Entries still expire by that of the machine. */
+  readonly storeClock?: Clock;
+  /** That of a `FaultyLink`. */
+  readonly carry?: <Reply>(
+    dependency: Dependency,
+    send: () => Promise<Reply>,
+    options?: { readonly timeoutMs?: number; readonly isRead?: boolean },
+  ) => Promise<Reply>;
+}
+
+/** See `stores/both-stores.ts`. */
+interface Objects {
+  readonly spent: { readonly calls: number };
+  lookup(way: Way): ObjectLookup;
+}
+
+/** While a test sets this, every stand counts there and not in its Redis. */
+export const present: { objects: Objects | null } = { objects: null };
+
+export interface StandOptions extends IsolateOptions, Way {
+  readonly after?: After;
+  /** Counts there, and not in the database. */
+  readonly objects?: Objects | undefined;
+}
+
+export function createStand(database: IsolateDatabase, options: StandOptions = {}): Stand {
+  const isolate = createIsolate(database, { isReplica: false, ...options });
+  const storeOf = ({ redis, attempts, newId, space }: IsolateRequest) => {
+    const { storeClock } = options;
+    const objects = (options.objects ?? present.objects)?.lookup(options);
+    if (!objects) return redisStore(storeClock ? withFrozenClock(redis, storeClock) : redis, space);
+    const traffic = storeTraffic(attempts.clock);
+    return objectStore({ objects, traffic, attempts, newId, after: options.after ?? after }, space);
+  };
+  const policies = boundedCache<Policy>(POLICIES);
+  const lastKnown = boundedCache<Policy>(LAST_KNOWN);
+  const blocked = boundedCache<Blocked>(BLOCKED);
+  return {
+    ...isolate,
+    request(timed) {
+      const request = isolate.request(timed);
+      return { ...request, store: storeOf(request), policies, lastKnown, blocked };
+    },
+    keys: limitKeys(isolate.space),
+    another: () => createStand(database, { ...options, instance: isolate.instance }),
+  };
+}
+
+/** Ten a minute by `gcra`, closed, unless said otherwise. */
+export function definitionOf(definition: Partial<PolicyDefinition> = {}): PolicyDefinition {
+  const limit = definition.limit ?? 10;
+  return {
+    algorithm: "gcra",
+    limit,
+    windowMs: 60_000,
+    burst: limit,
+    onError: "closed",
+    ...definition,
+  };
+}

@@ -1,0 +1,109 @@
+import { describe, it } from "vitest";
+import { useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { deletePolicy, putPolicy, readPolicy } from "../policies.ts";
+import { ALGORITHMS, definitionText, type PolicyDefinition, WINDOW_MS_MAX } from "../policy.ts";
+import { createCalls } from "./calls.ts";
+import { createStand, definitionOf } from "./fixture.ts";
+import { itOnBoth } from "./stores/both-stores.ts";
+
+/** Windows end by the clock: shorter ones would end during some runs. */
+const HOURLY = { limit: 3, windowMs: WINDOW_MS_MAX } as const;
+const WINDOWS = ALGORITHMS.filter((algorithm) => algorithm !== "gcra");
+
+const { redis, direct } = useTestStores("redis");
+
+function limiter() {
+  const stand = createStand(redis);
+  const calls = createCalls(stand);
+  const put = (name: string, definition: Partial<PolicyDefinition> = {}) =>
+    putPolicy(stand.request(), name, definitionOf({ ...HOURLY, ...definition }));
+  return { stand, calls, put, remove: (name: string) => deletePolicy(stand.request(), name) };
+}
+
+describe("a policy that is deleted and created again", () => {
+  for (const algorithm of ALGORITHMS) {
+    itOnBoth(`begins with nothing used, each time (${algorithm})`, async ({ expect }) => {
+      const { stand, calls, put, remove } = limiter();
+      await put("p", { algorithm });
+      for (let time = 0; time < 3; time += 1) {
+        expect(await calls.passes("p", 5)).toBe(3);
+        await remove("p");
+        expect(await put("p", { algorithm })).toMatchObject({ kind: "created" });
+      }
+      const elsewhere = createCalls(stand.another());
+      expect(await elsewhere.check("p")).toMatchObject({ allowed: true, remaining: 2 });
+      await put("p", { algorithm, onError: "open" });
+      expect(await calls.check("p")).toMatchObject({ allowed: true, remaining: 1 });
+    });
+  }
+
+  itOnBoth(
+    "begins with nothing used when another algorithm had the name in between",
+    async ({ expect }) => {
+      const { calls, put, remove } = limiter();
+      for (const algorithm of [...ALGORITHMS, ...ALGORITHMS]) {
+        await put("p", { algorithm });
+        expect(await calls.passes("p", 5), algorithm).toBe(3);
+        await remove("p");
+      }
+    },
+  );
+
+  it("leaves a mark for as long as its counters may live", async ({ expect }) => {
+    const { stand, put, remove } = limiter();
+    const lifeMs = async (definition: Partial<PolicyDefinition>) => {
+      await put("p", definition);
+      await remove("p");
+      return await direct.pttl(stand.keys.former("p"));
+    };
+    expect(await lifeMs({ algorithm: "gcra" })).toBe(-2);
+    const bucket = { algorithm: "token-bucket", limit: 1, windowMs: 60_000, burst: 9 } as const;
+    const bucketMs = await lifeMs(bucket);
+    expect(bucketMs).toBeGreaterThan(600_000);
+    expect(bucketMs).toBeLessThanOrEqual(610_000);
+    const short = { algorithm: "fixed-window", limit: 1, windowMs: 1_000 } as const;
+    expect(await lifeMs(short)).toBeGreaterThan(600_000);
+  });
+});
+
+describe("a policy that the first release has stored", () => {
+  it("keeps its counters, also when it is changed", async ({ expect }) => {
+    const { stand, calls, put } = limiter();
+    const { keys } = stand;
+    const window = Math.floor(Date.now() / HOURLY.windowMs);
+    const store = async (algorithm: PolicyDefinition["algorithm"]) => {
+      const text = definitionText(definitionOf({ ...HOURLY, algorithm }));
+      await direct.hset(keys.policies, algorithm, `1 ${text}`);
+    };
+    await direct.set(keys.revision, 4);
+    for (const algorithm of ALGORITHMS) await store(algorithm);
+    const level = `${2 * HOURLY.windowMs} ${Date.now()} 1 3 ${HOURLY.windowMs} 3 0`;
+    await direct.set(keys.level("gcra", "ann"), level);
+    await direct.set(`${keys.counters("fixed-window")}:ann:${window}`, 2);
+    await direct.set(`${keys.counters("sliding-window")}:ann:${window}`, 2);
+    const bucket = { refilledAt: Date.now(), tokens: 1 };
+    await direct.hset(`${keys.counters("token-bucket")}:3%20ann`, bucket);
+    for (const algorithm of ALGORITHMS) {
+      expect(await put(algorithm, { algorithm }), algorithm).toMatchObject({ kind: "unchanged" });
+      await put(algorithm, { algorithm, onError: "open" });
+      expect(await calls.passes(algorithm, 3), algorithm).toBe(1);
+    }
+  });
+});
+
+describe("the first release, which still runs during a deployment", () => {
+  it("counts in the same place for a policy that has no predecessor", async ({ expect }) => {
+    const { stand, calls, put } = limiter();
+    await put("gcra");
+    await calls.check("gcra");
+    const level = await direct.get(stand.keys.level("gcra", "ann"));
+    expect(level).toMatch(new RegExp(`^${HOURLY.windowMs} \\d+ 1 3 ${HOURLY.windowMs} 3 0$`));
+    for (const algorithm of WINDOWS) {
+      await put(algorithm, { algorithm });
+      // Its text has the form that the first release stores: so both make the same keys from it.
+      const text = definitionText(definitionOf({ ...HOURLY, algorithm }));
+      const revision = (await readPolicy(stand.request(), algorithm))?.revision;
+      expect(await direct.hget(stand.keys.policies, algorithm)).toBe(`${revision} ${text}`);
+    }
+  });
+});

@@ -1,0 +1,118 @@
+/**
+ * @module
+ * The Lua scripts and the steps of the object are two texts of the same rules. Both get the same random calls, at the same
+ * instants, and must answer alike.
+ */
+import { describe, it } from "vitest";
+import { useDirectRedis } from "../../../../local/testing/use-test-stores.ts";
+import { dice } from "../../../../shared/kernel/seeded-random.ts";
+import type { LimiterAccess } from "../../context.ts";
+import { holdIdOf, judgeGcra, levelOf } from "../../gcra.ts";
+import { deletePolicy, listPolicies, putPolicy } from "../../policies.ts";
+import {
+  ALGORITHMS,
+  hasLevels,
+  type Policy,
+  type PolicyDefinition,
+  quotaOf,
+} from "../../policy.ts";
+import { type Settlement, settleUsage } from "../../settle-usage.ts";
+import { lookAtUsage, resetUsage } from "../../usage.ts";
+import { judgeWindow, windowPort } from "../../windows/windows.ts";
+import { createStand, definitionOf } from "../fixture.ts";
+import { TestObjects } from "./both-stores.ts";
+
+const SEEDS = 6;
+const STEPS = 400;
+/** Entries expire by the clock of the machine, so no window is shorter than a test. */
+const HOUR_MS = 3_600_000;
+const PAUSES_MS = [0, 0, 0, 0, 1, 60_000, HOUR_MS / 3, HOUR_MS, 9 * HOUR_MS, -HOUR_MS / 2];
+
+const redis = useDirectRedis();
+
+type Call = (access: LimiterAccess) => Promise<unknown>;
+
+function createWorkload(seed: number) {
+  const random = dice(seed);
+  const upTo = (n: number) => Math.floor(random() * n);
+  const pick = <Item>(items: readonly Item[]) => items[upTo(items.length)] as Item;
+  const definition = (algorithm: PolicyDefinition["algorithm"]): PolicyDefinition => {
+    const limit = pick([7, 10]);
+    if (algorithm === "quota") return quotaOf({ algorithm, limit, period: "day", onError: "open" });
+    const windowMs = algorithm === "gcra" ? pick([1, 1, 1, 3]) * HOUR_MS : HOUR_MS;
+    const burst = { gcra: pick([5, 12]), "token-bucket": 12 }[algorithm as string] ?? limit;
+    return definitionOf({ algorithm, limit, windowMs, burst });
+  };
+  /** Mostly the newest policy, at times that of an isolate which is behind, or one that was made anew. */
+  const policyAt = (step: number, algorithm: PolicyDefinition["algorithm"]): Policy => ({
+    ...definition(algorithm),
+    name: algorithm,
+    revision: 2 + Math.floor(step / 40) - (step < 320 ? pick([0, 0, 0, 1]) : 0),
+    ...(step >= 320 && { since: 10 }),
+    others: new Set(upTo(30) === 0 ? [`7 ${HOUR_MS} 5`] : []),
+  });
+  const reserved: Omit<Settlement, "units">[] = [];
+  const ofCounts = (step: number): Call => {
+    const policy = policyAt(step, pick([...ALGORITHMS, "gcra", "gcra", "quota"]));
+    const [key, cost, units] = [pick(["ann", "ann", "bob"]), 1 + upTo(4), upTo(30) - 12];
+    const also = { policy: policyAt(step, policy.timeZone ? "gcra" : "quota"), key };
+    const checks = upTo(3) === 0 ? [{ policy, key }, also] : [{ policy, key }];
+    const charges =
+      upTo(4) === 0 ? { id: holdIdOf(`${step}`), ttlMs: pick([60_000, HOUR_MS]) } : true;
+    if (charges !== true && hasLevels(policy))
+      reserved.push({ policy, key, reservation: `${step}` });
+    const earlier = upTo(2) === 0 ? pick(reserved.slice(-3)) : undefined;
+    const settlement = earlier ? { ...earlier, units: cost - 1 } : { policy, key, units };
+    const idempotencyKey = pick([null, null, `${key} ${Math.floor(step / 50)}`]);
+    const check: Call = (access) => {
+      if (!hasLevels(policy)) {
+        return judgeWindow(
+          windowPort(access, () => 10_000),
+          { policy, key, cost },
+        );
+      }
+      const asked = checks.map((one) => ({ ...levelOf(access, one.policy, one.key), cost }));
+      return judgeGcra(access.store, asked, { charges });
+    };
+    const settle: Call = (access) => settleUsage(access, settlement, idempotencyKey);
+    const look: Call = (access) => lookAtUsage(access, policy, key);
+    const reset: Call = (access) => resetUsage(access, policy, key);
+    return upTo(40) === 0 ? reset : pick([check, check, check, check, settle, look]);
+  };
+  const ofPolicies = (): Call => {
+    const name = pick(["a", "b"]);
+    const wanted = definition(pick(["gcra", "quota", "fixed-window", "fixed-window"]));
+    const revision = pick([undefined, 1, 2, 3]);
+    const put: Call = (access) => putPolicy(access, name, wanted, revision);
+    return pick([put, put, put, put, listPolicies, (access) => deletePolicy(access, name)]);
+  };
+  return (step: number) => ({
+    pauseMs: pick(PAUSES_MS),
+    call: upTo(5) === 0 ? ofPolicies() : ofCounts(step),
+  });
+}
+
+/** Redis leaves out `since` where it does not need it. */
+const textOf = (answer: unknown) =>
+  JSON.stringify(answer, (name, value) => (name === "since" ? undefined : value));
+
+describe("Redis and the objects", () => {
+  it.for(Array.from({ length: SEEDS }, (_, seed) => seed))(
+    "give the same answers to the same calls (seed %i)",
+    async (seed, { expect }) => {
+      // Ahead of the machine, so that no write has expired.
+      let nowMs = Date.UTC(2100, 0, 1);
+      const options = { clock: () => nowMs, storeClock: () => nowMs };
+      const stands = [undefined, new TestObjects()].map((objects) =>
+        createStand(redis, { ...options, objects }),
+      );
+      const next = createWorkload(seed);
+      for (let step = 0; step < STEPS; step += 1) {
+        const { pauseMs, call } = next(step);
+        nowMs += pauseMs;
+        const [ofRedis, ofObjects] = await Promise.all(stands.map((one) => call(one.request())));
+        expect(textOf(ofObjects), `step ${step}`).toBe(textOf(ofRedis));
+      }
+    },
+  );
+});

@@ -1,0 +1,67 @@
+/**
+ * @module
+ * What the counts of `fixed-window`, `sliding-window` and `token-bucket` mean for whoever asked.
+ */
+
+import { weighted } from "../../../shared/protocols/rate-limiting/store-operations.ts";
+import type { Verdict } from "../decision.ts";
+import type { Policy } from "../policy.ts";
+import { slidingWaitMs } from "./sliding-window.ts";
+
+type Rules = Pick<Policy, "limit" | "windowMs">;
+
+interface Asked {
+  readonly allowed: boolean;
+  /** By the Worker's clock. */
+  readonly nowMs: number;
+}
+
+/** @param used units in this window */
+export function fixedVerdict(
+  { limit, windowMs }: Rules,
+  { allowed, nowMs, used }: Asked & { readonly used: number },
+): Verdict {
+  const resetMs = windowMs - (nowMs % windowMs);
+  const remaining = Math.max(0, limit - used);
+  return { allowed, limit, remaining, resetMs, retryAfterMs: allowed ? 0 : resetMs };
+}
+
+export interface Sliding extends Asked {
+  readonly cost: number;
+  /** Units in this window, and in the previous one. */
+  readonly used: number;
+  readonly usedBefore: number;
+}
+
+export function slidingVerdict(
+  rules: Rules,
+  { allowed, nowMs, cost, used, usedBefore }: Sliding,
+): Verdict {
+  const { limit, windowMs } = rules;
+  const sinceStartMs = nowMs % windowMs;
+  const before = weighted(usedBefore, sinceStartMs, windowMs);
+  const wait = { cost, used, usedBefore, sinceStartMs };
+  return {
+    allowed,
+    limit,
+    remaining: Math.max(0, limit - before - used),
+    resetMs: windowMs - sinceStartMs,
+    retryAfterMs: allowed ? 0 : slidingWaitMs(rules, wait),
+  };
+}
+
+export interface Bucket extends Asked {
+  readonly cost: number;
+  /** Less than 0 when the key owes some. */
+  readonly tokens: number;
+  readonly refilledAtMs: number;
+}
+
+export function bucketVerdict(
+  { limit, windowMs }: Rules,
+  { allowed, nowMs, cost, tokens, refilledAtMs }: Bucket,
+): Verdict {
+  const afterMs = (refills: number) => refilledAtMs + refills * windowMs - nowMs;
+  const retryAfterMs = allowed ? 0 : afterMs(Math.ceil((cost - tokens) / limit));
+  return { allowed, limit, remaining: Math.max(0, tokens), resetMs: afterMs(1), retryAfterMs };
+}

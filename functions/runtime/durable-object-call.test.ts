@@ -1,0 +1,121 @@
+import { describe, it } from "vitest";
+import { deadlineAfter } from "../../shared/kernel/deadline.ts";
+import { UpstreamError } from "../../shared/kernel/errors.ts";
+import { storeTraffic } from "../../shared/kernel/store-call-counter.ts";
+import { callObject, objectBinding, objectsOf } from "./durable-object-call.ts";
+
+function scope(deadlineMs = 10_000) {
+  let nowMs = 0;
+  const clock = () => nowMs;
+  const traffic = storeTraffic(clock);
+  const timers: { readonly ms: number; isStopped: boolean }[] = [];
+  const after = (ms: number, work: () => void) => {
+    const started = { ms, isStopped: false };
+    timers.push(started);
+    if (ms <= 5_000) {
+      queueMicrotask(() => {
+        nowMs += ms;
+        work();
+      });
+    }
+    return {
+      cancel() {
+        started.isStopped = true;
+      },
+    };
+  };
+  return { traffic, deadline: deadlineAfter(clock, deadlineMs), after, timers };
+}
+
+const never = () => new Promise<never>(() => undefined);
+
+const failing = (properties: object) => () =>
+  Promise.reject(Object.assign(new Error("canary"), properties));
+
+async function errorOf(work: Promise<unknown>): Promise<UpstreamError> {
+  const error = await work.catch((thrown: unknown) => thrown);
+  if (error instanceof UpstreamError) return error;
+  throw new Error(`expected an UpstreamError, got ${String(error)}`);
+}
+
+describe("a call to a Durable Object", () => {
+  it("returns the reply, and does not count as a round trip to a store", async ({ expect }) => {
+    const parts = scope();
+    const reply = await callObject(parts, { outcome: "unknown" }, async () => "reply");
+    expect(reply).toBe("reply");
+    expect(parts.timers).toEqual([{ ms: 10_000, isStopped: true }]);
+    expect(parts.traffic.spent()).toMatchObject({ trips: 0, requests: 0 });
+  });
+
+  it("says that the Free plan is used up, and that nothing was applied", async ({ expect }) => {
+    for (const amount of ["rows written", "volume of requests", "duration"]) {
+      const message = `Exceeded allowed ${amount} in Durable Objects free tier.`;
+      const refused = () => Promise.reject(new Error(message));
+      expect(await errorOf(callObject(scope(), { outcome: "unknown" }, refused))).toMatchObject({
+        fault: "refused",
+        outcome: "not_applied",
+        storeCode: "FREE_TIER",
+      });
+    }
+  });
+
+  it("ends with its own timeout or the deadline, whichever comes first", async ({ expect }) => {
+    for (const [deadlineMs, timeoutMs, boundMs] of [
+      [2_000, 300, 300],
+      [200, 300, 200],
+    ] as const) {
+      const parts = scope(deadlineMs);
+      const error = await errorOf(callObject(parts, { timeoutMs, outcome: "unknown" }, never));
+      expect(error).toMatchObject({
+        dependency: "durable-object",
+        fault: "timeout",
+        outcome: "unknown",
+      });
+      expect(parts.timers).toEqual([{ ms: boundMs, isStopped: false }]);
+    }
+  });
+
+  it("is not made once the deadline has passed", async ({ expect }) => {
+    let calls = 0;
+    const count = async () => {
+      calls += 1;
+    };
+    const error = await errorOf(callObject(scope(0), { outcome: "unknown" }, count));
+    expect([error.fault, error.outcome, calls]).toEqual(["timeout", "not_applied", 0]);
+  });
+
+  it("has changed nothing when the object was overloaded", async ({ expect }) => {
+    const call = failing({ overloaded: true, retryable: true });
+    expect(await errorOf(callObject(scope(), { outcome: "unknown" }, call))).toMatchObject({
+      fault: "refused",
+      outcome: "not_applied",
+    });
+  });
+
+  it("has the outcome that its caller names when it fails, and nothing of the error's text", async ({
+    expect,
+  }) => {
+    for (const outcome of ["unknown", "not_applied"] as const) {
+      const error = await errorOf(callObject(scope(), { outcome }, failing({ remote: true })));
+      expect(error).toMatchObject({ fault: "unreachable", outcome });
+      expect(`${error.stack}${JSON.stringify(error)}`).not.toContain("canary");
+    }
+  });
+});
+
+describe("LOCATION_HINT", () => {
+  /** What the namespace is asked for. */
+  const asked = (env: object) =>
+    objectsOf({ ...env, ROOM: { getByName: (...given: unknown[]) => given } })(
+      objectBinding("ROOM"),
+    )?.("a");
+
+  it("goes with every request for an object", ({ expect }) => {
+    expect(asked({ LOCATION_HINT: "weur" })).toEqual(["a", { locationHint: "weur" }]);
+    expect(asked({})).toEqual(["a", undefined]);
+  });
+
+  it("lets no object be created while it is malformed", ({ expect }) => {
+    expect(() => asked({ LOCATION_HINT: "europe" })).toThrow("LOCATION_HINT is malformed");
+  });
+});

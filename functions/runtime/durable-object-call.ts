@@ -1,0 +1,134 @@
+/**
+ * @module
+ * Finds Durable Objects by their binding, else among the Worker's exports, and calls them like any other dependency: the
+ * call is timed, ends with the deadline, and fails with an UpstreamError that holds nothing of what the object has thrown.
+ */
+import { exportedNamespace } from "../../shared/config/exported-objects.ts";
+import { readLocationHint } from "../../shared/config/location-hint.ts";
+import type { Deadline } from "../../shared/kernel/deadline.ts";
+import {
+  isSubrequestLimit,
+  type Outcome,
+  SUBREQUESTS,
+  UpstreamError,
+  type UpstreamFault,
+} from "../../shared/kernel/errors.ts";
+import type { StoreTraffic } from "../../shared/kernel/store-call-counter.ts";
+import type { After } from "../../shared/kernel/time.ts";
+import { TimedOut, within } from "../../shared/kernel/timeout.ts";
+import { NotConfigured, notBoundMessage } from "../http/problems/not-configured.ts";
+
+export interface ObjectCallScope {
+  readonly traffic: StoreTraffic;
+  readonly deadline: Deadline;
+  readonly after: After;
+}
+
+export interface ObjectCallOptions {
+  /** Default: until the deadline, which always counts. */
+  readonly timeoutMs?: number;
+  /** The outcome of a call whose response is lost: `not_applied` for reads. */
+  readonly outcome: Outcome;
+}
+
+/** A binding of Durable Objects in wrangler.toml, with the type of what its objects can be asked. */
+export interface ObjectBinding<Stub> {
+  readonly binding: string;
+  /** Never set: it only carries the type. */
+  readonly stub?: Stub;
+}
+
+export function objectBinding<Stub>(binding: string): ObjectBinding<Stub> {
+  return { binding };
+}
+
+/** Makes a fresh stub by the object's name: a stub that has thrown may stay broken. */
+export type Stubs<Stub> = (name: string) => Stub;
+
+/** Finds the objects of a binding; null when the deployment does not have it. */
+export type ObjectLookup = <Stub>(binding: ObjectBinding<Stub>) => Stubs<Stub> | null;
+
+export function objectsOf(env: object): ObjectLookup {
+  const namespaces = env as Readonly<Record<string, DurableObjectNamespace | undefined>>;
+  const hint = readLocationHint(namespaces);
+  const options =
+    hint.kind === "set" ? { locationHint: hint.value as DurableObjectLocationHint } : undefined;
+  return <Stub>({ binding }: ObjectBinding<Stub>) => {
+    const namespace = namespaces[binding] ?? exportedNamespace<DurableObjectNamespace>(binding);
+    if (namespace === undefined) return null;
+    return (name: string) => {
+      // An object never moves, so none is created in a place that was not meant.
+      if (hint.kind === "malformed") throw new NotConfigured(hint);
+      return namespace.getByName(name, options) as Stub;
+    };
+  };
+}
+
+export interface NamedObject<Stub> {
+  readonly of: ObjectBinding<Stub>;
+  readonly objects: ObjectLookup;
+  readonly name: string;
+}
+
+/** @throws UpstreamError when the object does not answer, NotConfigured without the binding */
+export async function askObject<Stub, Reply>(
+  scope: ObjectCallScope,
+  { of, objects, name }: NamedObject<Stub>,
+  options: ObjectCallOptions,
+  ask: (stub: Stub) => Promise<Reply>,
+): Promise<Reply> {
+  const stubs = objects(of);
+  if (stubs === null) throw notBound(of);
+  return await callObject(scope, options, () => ask(stubs(name)));
+}
+
+export function notBound({ binding }: ObjectBinding<unknown>): NotConfigured {
+  return new NotConfigured(notBoundMessage(binding));
+}
+
+/**
+ * Runs one call. An answer that comes too late is dropped.
+ *
+ * @throws UpstreamError of the dependency `durable-object`
+ */
+export function callObject<Reply>(
+  { traffic, deadline, after }: ObjectCallScope,
+  { timeoutMs, outcome }: ObjectCallOptions,
+  call: () => Promise<Reply>,
+): Promise<Reply> {
+  return traffic.run("durable-object", async () => {
+    const boundMs = Math.min(timeoutMs ?? Number.POSITIVE_INFINITY, deadline.remainingMs());
+    if (boundMs <= 0) throw failure("timeout", "not_applied");
+    const answer = call();
+    try {
+      return await within(after, boundMs, answer);
+    } catch (error) {
+      if (error instanceof TimedOut) throw failure("timeout", outcome);
+      if (isSubrequestLimit(error)) throw failure("refused", "not_applied", SUBREQUESTS);
+      if (isUsedUp(error)) throw failure("refused", "not_applied", "FREE_TIER");
+      throw isOverloaded(error)
+        ? failure("refused", "not_applied")
+        : failure("unreachable", outcome);
+    }
+  });
+}
+
+/** An overloaded object refuses before it runs anything (Durable Objects docs, "Error handling"). */
+function isOverloaded(error: unknown): boolean {
+  return error instanceof Error && "overloaded" in error && error.overloaded === true;
+}
+
+/**
+ * The account has used up what the Free plan allows a day, such as requests or written rows. An object saves a change in one
+ * transaction, which then fails as a whole.
+ */
+function isUsedUp(error: unknown): boolean {
+  return error instanceof Error && USED_UP.test(error.message);
+}
+
+const USED_UP = /^Exceeded allowed .+ in Durable Objects free tier/;
+
+function failure(fault: UpstreamFault, outcome: Outcome, storeCode?: string): UpstreamError {
+  const code = storeCode === undefined ? {} : { storeCode };
+  return new UpstreamError({ dependency: "durable-object", fault, outcome, ...code });
+}

@@ -1,0 +1,113 @@
+/**
+ * @module
+ * What an isolate keeps from request to request. All of it is bounded. None of it is a promise: the platform cancels a
+ * promise together with the request that made it.
+ */
+
+import { type Config, readConfig } from "../../shared/config/config.ts";
+import { redisDatabases } from "../../shared/config/databases.ts";
+import type { WorkerEnv } from "../../shared/config/read-binding.ts";
+import { withIncluded } from "../../shared/config/scopes-and-tenants.ts";
+import { type BoundedCache, boundedCache } from "../../shared/kernel/bounded-cache.ts";
+import type { Clock, Random, Sleep } from "../../shared/kernel/time.ts";
+import { type RedisDatabase, upstashDatabase } from "../../shared/redis/upstash.ts";
+import { delivery } from "../http/metrics/delivery.ts";
+import { type MetricsFlush, metricsFlush } from "../http/metrics/flush.ts";
+import { type MetricsHubStub, metricsHubOf } from "../http/metrics/hub-binding.ts";
+import { type MetricsRegistry, metricsRegistry } from "../http/metrics/registry.ts";
+import { type Keyring, VERIFIED_KEYS_MAX, VERIFIED_TTL_MS } from "../http/request/auth.ts";
+import { requestIds } from "../http/request-id.ts";
+import { type ObjectLookup, objectsOf } from "./durable-object-call.ts";
+import { mainDatabase } from "./middleware-redis.ts";
+
+export interface Isolate {
+  readonly config: Config;
+  readonly keyring: Keyring | null;
+  /** The main Redis; null when it is not configured. */
+  readonly redis: RedisDatabase | null;
+  /** Every configured Redis database by its name (`databases.ts`), each with a breaker of its own. */
+  readonly redisByName: ReadonlyMap<string, RedisDatabase>;
+  readonly caches: Caches;
+  readonly metrics: MetricsRegistry;
+  /** Null without the binding METRICS_HUB: counts then stay where they are. */
+  readonly flush: MetricsFlush | null;
+  readonly metricsHub: (() => MetricsHubStub) | null;
+  /** The Durable Objects of each binding. */
+  readonly objects: ObjectLookup;
+  readonly nextRequestId: () => string;
+}
+
+/** Caches of an isolate by name, made on first use. */
+export interface Caches {
+  named<Value>(
+    name: string,
+    options: { readonly entriesMax: number; readonly ttlMs: number },
+  ): BoundedCache<Value>;
+}
+
+export interface IsolateParts {
+  readonly clock: Clock;
+  readonly sleep: Sleep;
+  readonly random: Random;
+  readonly newId: () => string;
+}
+
+/** Call it inside a request: outside of one the platform gives no random numbers. */
+export function isolateOf(env: WorkerEnv, { clock, sleep, random, newId }: IsolateParts): Isolate {
+  const config = readConfig({ ...env });
+  const canServe = config.faults.instance === null;
+  const redisByName = new Map(
+    (canServe ? redisDatabases(config) : []).map(({ name, ...address }) => [
+      name,
+      name === "redis" ? mainDatabase(env, address) : upstashDatabase(address, clock),
+    ]),
+  );
+  const metrics = metricsRegistry();
+  const objects = objectsOf(env);
+  const metricsHub = metricsHubOf(objects);
+  return {
+    config,
+    keyring: canServe ? keyringOf(config) : null,
+    redis: redisByName.get("redis") ?? null,
+    redisByName,
+    caches: cachesOf(),
+    metrics,
+    metricsHub,
+    objects,
+    flush:
+      metricsHub === null
+        ? null
+        : metricsFlush({ delivery: delivery(newId(), metrics), sink: metricsHub, clock, sleep }),
+    nextRequestId: requestIds(random),
+  };
+}
+
+function keyringOf({ apiKeys }: Config): Keyring | null {
+  if (apiKeys === null) return null;
+  const isOnlyTenant = new Set(apiKeys.map(({ tenant }) => tenant)).size === 1;
+  const principals = new Map(
+    apiKeys.map(({ id, sha256, tenant, scopes }) => [
+      sha256,
+      {
+        keyId: id,
+        tenant,
+        scopes: withIncluded(scopes, { isOnlyTenant }),
+        // Not by `admin`: tenants can have data and no key.
+        isForAnyTenant: scopes.includes("operator"),
+      },
+    ]),
+  );
+  const verified = boundedCache<never>({ entriesMax: VERIFIED_KEYS_MAX, ttlMs: VERIFIED_TTL_MS });
+  return { principals, verified };
+}
+
+function cachesOf(): Caches {
+  const byName = new Map<string, BoundedCache<unknown>>();
+  return {
+    named<Value>(name: string, options: { readonly entriesMax: number; readonly ttlMs: number }) {
+      const cache = byName.get(name) ?? boundedCache<unknown>(options);
+      byName.set(name, cache);
+      return cache as BoundedCache<Value>;
+    },
+  };
+}

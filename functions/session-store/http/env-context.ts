@@ -1,0 +1,63 @@
+import type { Context } from "hono";
+import {
+  given,
+  jsonSetting,
+  required,
+  type WorkerEnv,
+} from "../../../shared/config/read-binding.ts";
+import { SESSION_SECRETS, type SessionSecret } from "../../../shared/config/session-secrets.ts";
+import { executionContextOf } from "../../http/hono/execution-context.ts";
+import { watcher } from "../../http/hono/monitoring-hook.ts";
+import { NotConfigured } from "../../http/problems/not-configured.ts";
+import { appRedis, logged } from "../../runtime/middleware-redis.ts";
+import { newId } from "../../runtime/new-id.ts";
+import type { SessionAccess } from "../context.ts";
+import { SESSION_POLICY } from "../lifetime-policy.ts";
+
+/** The longest time that a request waits for its session. */
+const DEADLINE_MS = 2_000;
+/** How long work after the reply may take; the platform ends it after 30 s. */
+const AFTER_REPLY_MS = 10_000;
+
+/**
+ * The sessions of a Worker, from the bindings in its `env`: `UPSTASH_REDIS_REST_URL`, `UPSTASH_REDIS_REST_TOKEN`,
+ * `SESSION_SECRETS` and, if several apps share the database, `INSTANCE`.
+ *
+ * @throws NotConfigured
+ */
+export function envAccess(c: Context): SessionAccess {
+  try {
+    return accessOf(c);
+  } catch (error) {
+    watcher.tell?.(c, { operation: "session-store.middleware-read", error });
+    throw error;
+  }
+}
+
+function accessOf(c: Context): SessionAccess {
+  const env: WorkerEnv = c.env ?? {};
+  const { instance, forWork } = appRedis(env);
+  return {
+    ...forWork(DEADLINE_MS),
+    instance,
+    secrets: secretsOf(env),
+    policy: SESSION_POLICY,
+    newId,
+    afterReply: (work) => executionContextOf(c).waitUntil(work(forWork(AFTER_REPLY_MS))),
+  };
+}
+
+type Secrets = readonly [SessionSecret, ...SessionSecret[]];
+
+/** Read once for each isolate. */
+const known = new WeakMap<WorkerEnv, Secrets>();
+
+function secretsOf(env: WorkerEnv): Secrets {
+  const read = known.get(env);
+  if (read !== undefined) return read;
+  const setting = jsonSetting({ ...env }, "SESSION_SECRETS", SESSION_SECRETS);
+  const secrets = given(setting);
+  if (secrets === null) throw logged(new NotConfigured(required(setting) ?? ""));
+  known.set(env, secrets);
+  return secrets;
+}

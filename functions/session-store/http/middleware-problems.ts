@@ -1,0 +1,169 @@
+/**
+ * @module
+ * The problems that the middleware answers in any Hono app. It knows nothing of this project's context, so it uses
+ * `problemReply` and not the table of `problems.ts`.
+ */
+import type { Context } from "hono";
+import { HTTPException } from "hono/http-exception";
+import { type Outcome, UpstreamError } from "../../../shared/kernel/errors.ts";
+import { type Problem, problemParts, problemReply } from "../../http/problems/problem-reply.ts";
+import {
+  FIELDS_MAX,
+  QUANTITY_MAX,
+  SESSION_BYTES_MAX,
+  SESSIONS_MAX,
+  SKUS_MAX,
+} from "../lifetime-policy.ts";
+import { isSafe } from "./csrf.ts";
+
+/** Why the middleware answers instead of the route. */
+export type Refusal = keyof typeof REFUSALS;
+
+export const REFUSALS = {
+  no_session: {
+    status: 401,
+    title: "No session",
+    detail:
+      "The session cookie is missing or not valid, a newer one has replaced it, or the session has ended. Sign in again.",
+  },
+  bad_origin: {
+    status: 403,
+    title: "Bad origin",
+    detail:
+      "A request that can change something must have an Origin header with an origin that this app allows: its own, or one in the option `origins` or in SESSION_ORIGINS. Browsers send it by themselves.",
+  },
+  too_large: {
+    status: 413,
+    title: "Session too large",
+    detail: `All fields and the cart of a session together can have at most ${SESSION_BYTES_MAX} bytes, names included. Store large data elsewhere, and only its id in the session.`,
+  },
+  too_many_fields: {
+    status: 409,
+    title: "Too many fields",
+    detail: `A session can have at most ${FIELDS_MAX} fields. Remove some first.`,
+  },
+  cart_full: {
+    status: 409,
+    title: "Cart full",
+    detail: `A cart can have at most ${SKUS_MAX} different articles. Remove one first.`,
+  },
+  quantity_range: {
+    status: 422,
+    title: "Quantity out of range",
+    detail: `The cart can have at most ${QUANTITY_MAX} of one article. Add fewer.`,
+  },
+  idempotency_mismatch: {
+    status: 422,
+    title: "Idempotency key reused",
+    detail:
+      "This idempotency key was used before with another quantity. Use a new key for each new request.",
+  },
+  other_user: {
+    status: 409,
+    title: "Session of another user",
+    detail:
+      "The cookie of this request belongs to another user who has signed in, and nobody else gets their cart and fields. Sign that user out first (DELETE /session-store/session), or leave `adopt` out.",
+  },
+  too_many_sessions: {
+    status: 409,
+    title: "Too many sessions",
+    detail: `The user had ${SESSIONS_MAX} open sessions. Try again: the session that was used least lately then ends.`,
+    retryable: true,
+  },
+  session_ended: {
+    status: 409,
+    title: "Session ended",
+    detail:
+      "An earlier request with this Idempotency-Key began a session, and that has ended. Use a new key to begin another one.",
+  },
+  signing_secret_unknown: {
+    status: 503,
+    title: "Signing secret unknown",
+    detail:
+      "The new cookie needs a signing secret that this Worker does not have yet. Try again: every Worker has it when the deployment is complete.",
+  },
+  store_unavailable: {
+    status: 503,
+    title: "Sessions unavailable",
+    detail:
+      "The session store does not answer. The changes of this request may not be saved. Try again later.",
+  },
+} as const;
+
+/** Answers instead of the route, which has not run. */
+export function refuseBefore(c: Context, code: Refusal): void {
+  answer(c, code, isSafe(c.req.method) ? undefined : "not_applied");
+}
+
+/**
+ * Answers instead of the route, which has run: its content goes, and what else it and other middleware have set stays, such
+ * as CORS, security headers and cookies. The outcome is unknown, because the route may have changed more than the session.
+ */
+export function refuseAfter(c: Context, code: Refusal): void {
+  const { body, headers } = c.res;
+  // Ends a stream that nobody will read. It fails for one that somebody else reads.
+  body?.cancel().catch(() => undefined);
+  const kept = new Headers(headers);
+  for (const name of [...kept.keys()]) if (OF_CONTENT.test(name)) kept.delete(name);
+  c.res = undefined;
+  c.res = new Response(null, { headers: kept });
+  answer(c, code, "unknown");
+}
+
+/** Headers that describe the content of a reply, or what a client or cache may do with it. */
+const OF_CONTENT =
+  /^(?:content-(?!security-policy)|.*(?:cache|surrogate)-control$|(?:accept-ranges|age|etag|expires|last-modified|link|location|refresh|retry-after)$)/;
+
+function answer(c: Context, code: Refusal, outcome: Outcome | undefined): void {
+  c.res = problemReply(c, { code, ...REFUSALS[code], outcome });
+  c.header("Cache-Control", "no-store");
+}
+
+/** What a route's call throws when the store has refused it. */
+export function refusalError(code: Refusal, outcome?: Outcome): Error {
+  return problemError({ code, ...REFUSALS[code] }, outcome);
+}
+
+/** For the calls that report a failure by their return value, which the app may ignore. */
+export function logReturned(call: string, kind: string, advice: string): void {
+  console.error(`session-store: ${call} failed and returned "${kind}". ${advice}`);
+}
+
+/** The same for a wrong argument, which a route has usually taken from its request. */
+export function invalidError(code: "bad_name" | "bad_body" | "bad_header", fault: string): Error {
+  return problemError({ code, status: 400, title: "Invalid request", detail: `${fault}.` });
+}
+
+/** `outcome` is that of the call. The reply cannot state it for the request: the route may have placed an order before. */
+function problemError(problem: Problem, outcome: Outcome = "not_applied"): Error {
+  const { status, code, detail: message } = problem;
+  const { body, headers } = problemParts({ ...problem, outcome: "unknown" });
+  const res = new Response(body, { status, headers });
+  return Object.assign(new HTTPException(status, { res, message }), {
+    code,
+    outcome,
+  });
+}
+
+/**
+ * A failure of the store in a route is 503 `store_unavailable`, where the app has no `onError` of its own: Hono asks the error.
+ *
+ * @param ofRequest the outcome that the reply names. Default: that of `work`
+ */
+export async function answeringFailures<Result>(
+  work: () => Promise<Result>,
+  ofRequest?: Outcome,
+): Promise<Result> {
+  try {
+    return await work();
+  } catch (error) {
+    if (!(error instanceof UpstreamError)) throw error;
+    const getResponse = () => {
+      const outcome = ofRequest ?? error.outcome;
+      const problem = { code: "store_unavailable", ...REFUSALS.store_unavailable, outcome };
+      const { body, headers } = problemParts(problem);
+      return new Response(body, { status: problem.status, headers });
+    };
+    throw Object.assign(error, { getResponse });
+  }
+}

@@ -1,0 +1,25 @@
+import { MAIN_TENANT } from "../../../shared/config/scopes-and-tenants.ts";
+import type { Call } from "../../http/endpoint.ts";
+import { signingSecretsOf } from "../../runtime/signing-secrets.ts";
+import type { SessionAccess } from "../context.ts";
+import { SESSION_POLICY } from "../lifetime-policy.ts";
+import { LEGACY_TENANT, type LegacyOwner } from "../tenants.ts";
+
+/** What the operations need for this request. @throws NotConfigured when the signing secrets cannot be used */
+export function accessOf(call: Pick<Call, "deps">): SessionAccess {
+  const { redis, attempts, newId, config, afterReply } = call.deps;
+  return {
+    redis,
+    attempts,
+    newId,
+    afterReply,
+    instance: config.instance,
+    secrets: signingSecretsOf(config),
+    policy: SESSION_POLICY,
+  };
+}
+
+export function legacyOwnerOf(call: Pick<Call, "deps">): LegacyOwner {
+  const keys = [...(call.deps.keyring?.principals.values() ?? [])];
+  return keys.some(({ tenant }) => tenant === LEGACY_TENANT) ? LEGACY_TENANT : MAIN_TENANT;
+}

@@ -1,0 +1,72 @@
+/**
+ * @module
+ * Checks the session cookie of a request before anything else of it is read, without a call to a store.
+ */
+import type { SessionSecret } from "../../../shared/config/session-secrets.ts";
+import type { BoundedCacheOptions } from "../../../shared/kernel/bounded-cache.ts";
+import type { Call, CredentialSpec } from "../../http/endpoint.ts";
+import { signingSecretsOf } from "../../runtime/signing-secrets.ts";
+import { cookieContext, cookieIn, openCookie, type SessionCookie } from "../cookie.ts";
+import { isTrusted } from "./csrf.ts";
+import { refuse } from "./problems.ts";
+
+export const SESSION_COOKIE: CredentialSpec = {
+  scheme: "sessionCookie",
+  admit(arrival) {
+    const cookie = presentedCookie(arrival);
+    if (cookie === "bad_origin") return refuse(cookie);
+    if (cookie === null) return refuse("no_session");
+    return new Admitted(cookie);
+  },
+};
+
+/**
+ * The checked cookie of any request; null when it has none that is valid. `bad_origin`: the page that sent the request may
+ * not use the cookie.
+ */
+export function presentedCookie(
+  call: Pick<Call, "deps" | "method" | "url" | "header">,
+): SessionCookie | null | "bad_origin" {
+  const { sessionOrigins, allowsLanHttp } = call.deps.config;
+  const secrets = signingSecretsOf(call.deps.config);
+  const { method, url } = call;
+  const header = (name: string) => call.header(name);
+  if (!isTrusted({ method, url, header }, sessionOrigins)) return "bad_origin";
+  return cookieIn(call.header("Cookie"), cookieContext(url, allowsLanHttp).name, (text) =>
+    opened(call.deps, text, secrets),
+  );
+}
+
+/** Caches checked cookies, so that a busy session costs one HMAC a minute. */
+const OPENED_COOKIES: BoundedCacheOptions = { entriesMax: 1_000, ttlMs: 60_000 };
+
+function opened(
+  { caches, clock, config }: Call["deps"],
+  text: string,
+  secrets: readonly SessionSecret[],
+): SessionCookie | null {
+  const known = caches.named<SessionCookie>("session-store.cookies", OPENED_COOKIES);
+  const nowMs = clock();
+  const remembered = known.get(text, nowMs);
+  if (remembered !== undefined) return remembered;
+  const cookie = openCookie(text, { instance: config.instance, secrets });
+  if (cookie !== null) known.set(text, cookie, nowMs);
+  return cookie;
+}
+
+/** The checked cookie of the request. */
+export function cookieOf(call: Call): SessionCookie {
+  const admitted = call.credential;
+  if (!(admitted instanceof Admitted))
+    throw new TypeError("this endpoint does not declare SESSION_COOKIE as its credential");
+  return admitted.cookie;
+}
+
+/** A class, so that `cookieOf` can tell it from the credential of another pattern. */
+class Admitted {
+  readonly cookie: SessionCookie;
+
+  constructor(cookie: SessionCookie) {
+    this.cookie = cookie;
+  }
+}

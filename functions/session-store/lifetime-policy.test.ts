@@ -1,0 +1,28 @@
+import { describe, it } from "vitest";
+import { LIFE_MS_MAX, LIFE_MS_MIN, lifeFault } from "./lifetime-policy.ts";
+
+const HOUR_MS = 3_600_000;
+const policy = { absoluteMs: 12 * HOUR_MS };
+
+describe("the life that the creator of a session chooses", () => {
+  it("may be anything from a minute to 400 days", ({ expect }) => {
+    const allowed = [
+      {},
+      { idleMs: LIFE_MS_MIN },
+      { idleMs: 12 * HOUR_MS },
+      { absoluteMs: LIFE_MS_MIN },
+      { idleMs: LIFE_MS_MAX, absoluteMs: LIFE_MS_MAX },
+    ];
+    for (const life of allowed) expect(lifeFault(life, policy), JSON.stringify(life)).toBeNull();
+    for (const ms of [0, -1, LIFE_MS_MIN - 1, LIFE_MS_MAX + 1, 60_000.5, Number.NaN]) {
+      expect(lifeFault({ idleMs: ms }, policy)).toMatch(/^idleMs must be between 60000 and /);
+      expect(lifeFault({ absoluteMs: ms }, policy)).toMatch(/^absoluteMs must be between /);
+    }
+  });
+
+  it("has no idle limit beyond the absolute one, which would never count", ({ expect }) => {
+    const rule = /^idleMs must not be above absoluteMs, which is 43200000 unless/;
+    expect(lifeFault({ idleMs: 12 * HOUR_MS + 1 }, policy)).toMatch(rule);
+    expect(lifeFault({ idleMs: 2 * HOUR_MS, absoluteMs: HOUR_MS }, policy)).toMatch(rule);
+  });
+});

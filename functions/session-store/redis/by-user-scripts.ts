@@ -1,0 +1,108 @@
+/**
+ * @module
+ * The scripts for a caller who has no cookie of the user.
+ */
+import type { Expired, WriteAttempt } from "../../../shared/kernel/attempts.ts";
+import { ANSWER_MARGIN_MS } from "../../../shared/kernel/idempotency.ts";
+import type { RedisPort } from "../../../shared/redis/port.ts";
+import { expired, integer, list, nullable, text } from "../../../shared/redis/reply.ts";
+import { defineScript } from "../../../shared/redis/script.ts";
+import countSource from "./count-by-user.lua";
+import type { SessionKeys } from "./keys.ts";
+import listSource from "./list-by-user.lua";
+import { type ListedSession, listedSessions } from "./list-script.ts";
+import endAllSource from "./revoke-all-by-user.lua";
+import endSource from "./revoke-by-user.lua";
+import ownersSource from "./session-owners.lua";
+
+export interface UserSessionsFound {
+  readonly nowMs: number;
+  readonly sessions: readonly ListedSession[];
+}
+
+/** Sends one attempt to read the list. */
+export function sendListOfUser(
+  redis: RedisPort,
+  userKey: string,
+  timeoutMs: number,
+): Promise<UserSessionsFound> {
+  return runList(redis, [userKey], [], { timeoutMs });
+}
+
+const runList = defineScript<[user: string], [], UserSessionsFound>(listSource, (reply) => {
+  const [now, flat] = list(reply);
+  return { nowMs: integer(now), sessions: listedSessions(flat) };
+});
+
+/** Takes the keys of users. */
+export const countOfUsers = defineScript(countSource, (reply) =>
+  list(reply).map((user) => {
+    const [count, seen, publicId] = list(user);
+    return { sessions: integer(count), lastSeenAtMs: integer(seen), publicId: text(publicId) };
+  }),
+);
+
+/** Takes the keys of sessions. `userId` is null for one that is gone. */
+export const ownersOf = defineScript(ownersSource, (reply) =>
+  list(reply).map((session) => {
+    const [userId, guest] = list(session);
+    return { userId: nullable(userId, text), isGuest: guest === "1" };
+  }),
+);
+
+export interface UserSessionEnding {
+  readonly publicId: string;
+  readonly attempt: WriteAttempt;
+}
+
+/** Sends one attempt to end one session. */
+export function sendEndOfUser(
+  redis: RedisPort,
+  keys: SessionKeys,
+  { publicId, attempt: { timeoutMs, expiresAtMs } }: UserSessionEnding,
+): Promise<{ readonly kind: "ended" } | Expired> {
+  return runEnd(redis, [keys.user, keys.session], [publicId, expiresAtMs], { timeoutMs });
+}
+
+const runEnd = defineScript<
+  [user: string, session: string],
+  [publicId: string, expiresAtMs: number],
+  { readonly kind: "ended" } | Expired
+>(endSource, (reply) => {
+  const [kind] = list(reply);
+  return kind === "ended" ? { kind } : expired(reply);
+});
+
+export interface AllEnding {
+  /** The same for every attempt of one call. */
+  readonly operationKey: string;
+  readonly userKey: string;
+  readonly attempt: WriteAttempt;
+}
+
+export interface AllEnded {
+  readonly kind: "ended";
+  readonly count: number;
+  /** Their public ids; empty when an earlier attempt ended them. */
+  readonly ended: readonly string[];
+}
+
+/** Sends one attempt to end all sessions. */
+export function sendEndAllOfUser(
+  redis: RedisPort,
+  { operationKey, userKey, attempt: { timeoutMs, expiresAtMs } }: AllEnding,
+): Promise<AllEnded | Expired> {
+  return runEndAll(redis, [operationKey, userKey], [expiresAtMs, expiresAtMs + ANSWER_MARGIN_MS], {
+    timeoutMs,
+  });
+}
+
+const runEndAll = defineScript<
+  [operation: string, user: string],
+  [expiresAtMs: number, answerUntilMs: number],
+  AllEnded | Expired
+>(endAllSource, (reply) => {
+  const [kind, count, ended] = list(reply);
+  if (kind !== "ended") return expired(reply);
+  return { kind, count: integer(count), ended: list(ended).map(text) };
+});

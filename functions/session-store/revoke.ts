@@ -1,0 +1,91 @@
+/**
+ * @module
+ * Ends sessions: the caller's own, another one of the same user, or all others.
+ *
+ * Invariants:
+ *
+ * 1. A session ends with all its tokens, whichever of them the caller sends.
+ * 2. Ending all others raises the user's epoch. A request that is under way for one of them finds an epoch above
+ *    its own and changes nothing.
+ * 3. After ending all others, the caller's session has one valid token. So if somebody else has a copy of an older or
+ *    newer cookie of this session, that copy opens nothing either.
+ */
+import { attemptWrite } from "../../shared/kernel/attempts.ts";
+import { workerOperationId } from "../../shared/kernel/idempotency.ts";
+import {
+  linkedKeysOf,
+  markAmbiguous,
+  type NoSession,
+  newToken,
+  type SessionAccess,
+  type Successor,
+  sealed,
+} from "./context.ts";
+import type { SessionCookie } from "./cookie.ts";
+import { sessionKeys } from "./redis/keys.ts";
+import { sendEndOthers } from "./redis/revoke-others-script.ts";
+import { sendEnd } from "./redis/revoke-script.ts";
+import type { LegacyOwner } from "./tenants.ts";
+
+export type Ended =
+  | { readonly kind: "ended" }
+  /** The caller's session is open, but the token that was sent is no longer valid for it. */
+  | { readonly kind: "left_behind" }
+  /** The caller's session had ended before. */
+  | NoSession;
+
+/** Ends one session of the user in one round trip; by default the caller's own. */
+export async function endSession(
+  access: SessionAccess,
+  cookie: SessionCookie,
+  publicId: string = cookie.publicId,
+  legacyOwner?: LegacyOwner,
+): Promise<Ended> {
+  const isOwn = publicId === cookie.publicId;
+  const linked = isOwn ? null : linkedKeysOf(access, { ...cookie, publicId }, legacyOwner);
+  const written = await attemptWrite("redis", access.attempts, (attempt) =>
+    sendEnd(access, cookie, { publicId, linked, attempt }),
+  );
+  return markAmbiguous(written);
+}
+
+/** Its cookie is the one that still works, for a caller whose cookie had been rotated. */
+export type OthersEnded =
+  | ({ readonly kind: "ended"; readonly ended: number } & Successor)
+  | NoSession;
+
+/** Ends every session of the user but the caller's, in one round trip. */
+export async function endOtherSessions(
+  access: SessionAccess,
+  cookie: SessionCookie,
+  legacyOwner?: LegacyOwner,
+): Promise<OthersEnded> {
+  const linked = linkedKeysOf(access, cookie, legacyOwner);
+  const [newest] = access.secrets;
+  const freshToken = newToken(access);
+  const operationId = workerOperationId(access.newId());
+  const { reply } = await attemptWrite("redis", access.attempts, (attempt) =>
+    sendEndOthers(access, cookie, { operationId, freshToken, linked, attempt }),
+  );
+  if (reply.kind === "no_session") return reply;
+  const { kind, ended, freshLifeMs: lifeMs } = reply;
+  if (lifeMs === null) return { kind, ended, cookie: null };
+  return { kind, ended, cookie: sealed(access, { ...cookie, token: freshToken }, newest), lifeMs };
+}
+
+/**
+ * Frees the memory of sessions that have ended and that nobody can open any more. If that fails, Redis deletes them at
+ * their idle limit.
+ */
+export function removeAfterReply(
+  access: SessionAccess,
+  tenant: string,
+  publicIds: readonly string[],
+): void {
+  if (publicIds.length === 0) return;
+  const keys = publicIds.map(
+    (publicId) =>
+      sessionKeys({ instance: access.instance, tenant }, { userHash: "", publicId }).session,
+  );
+  access.afterReply(({ redis }) => redis.command(["DEL", ...keys]));
+}

@@ -1,0 +1,105 @@
+import { describe, inject, it } from "vitest";
+import { createTap } from "../../../../local/testing/redis-interceptor.ts";
+import { withStoreClock } from "../../../../local/testing/store-clock.ts";
+import type { RedisPort } from "../../../../shared/redis/port.ts";
+import { SESSIONS_MAX } from "../../lifetime-policy.ts";
+import { sessionKeys } from "../../redis/keys.ts";
+import { createCalls } from "../calls.ts";
+import { createStand, type Stand } from "../fixture.ts";
+
+const MINUTE_MS = 60_000;
+
+const tap = createTap(() => createStand(inject("redis")).request().redis);
+const stand = createStand(inject("redis"), { wrap: tap.wrap });
+const { begin, read, set, rotate, lives, opened, listOfUser, endOfUser, endAllOfUser } =
+  createCalls(stand);
+
+const NO_SESSION = { kind: "no_session" };
+
+async function isStored({ instance, request }: Stand, cookie: string): Promise<boolean> {
+  const { session } = sessionKeys({ instance, tenant: "test" }, opened(cookie));
+  return (await request().redis.command(["EXISTS", session])) === 1;
+}
+
+describe("a sign-in of a user who has as many sessions as allowed", () => {
+  it("ends the session that was used least lately, and no other", async ({ expect }) => {
+    let aheadMs = 0;
+    const wrap = (port: RedisPort) => withStoreClock(port, () => aheadMs);
+    const world = stand.another({ wrap });
+    const calls = createCalls(world);
+    const userId = "full-user";
+    const [used, unused] = [await calls.begin({ userId }), await calls.begin({ userId })];
+    aheadMs = 16 * MINUTE_MS;
+    world.setAhead(aheadMs);
+    await calls.set(used, { a: 1 });
+    for (let open = 2; open < SESSIONS_MAX; open += 1) await calls.begin({ userId });
+    expect(await calls.listOfUser(userId)).toHaveLength(SESSIONS_MAX);
+    expect(await world.settled()).toBe(0);
+
+    const newest = await calls.begin({ userId });
+    expect(await isStored(world, unused)).toBe(true);
+    for (const attempt of [calls.read, calls.rotate, calls.list, calls.end, calls.endOthers]) {
+      expect(await attempt(unused)).toEqual(NO_SESSION);
+    }
+    expect(await calls.set(unused, { a: 1 })).toEqual(NO_SESSION);
+    expect([await calls.lives(used), await calls.lives(newest)]).toEqual([true, true]);
+    expect(await calls.listOfUser(userId)).toHaveLength(SESSIONS_MAX);
+    await world.settled();
+    expect(await isStored(world, unused)).toBe(false);
+  });
+
+  it("ends one session for each new one, also if many begin at once", async ({ expect }) => {
+    const userId = "busy-user";
+    const all = await Promise.all(Array.from({ length: 130 }, () => begin({ userId })));
+    const alive = await Promise.all(all.map(lives));
+    expect(alive.filter((isAlive) => isAlive)).toHaveLength(SESSIONS_MAX);
+  });
+});
+
+describe("the end of all sessions of a user", () => {
+  it("ends them for requests that are under way, and removes them from Redis", async ({
+    expect,
+  }) => {
+    const userId = "banned-user";
+    const [a, b, other] = [await begin({ userId }), await begin({ userId }), await begin()];
+    tap.beforeNext(() => endAllOfUser(userId));
+    expect(await rotate(a)).toEqual(NO_SESSION);
+    expect(await set(b, { a: 1 })).toEqual(NO_SESSION);
+    expect(await read(b)).toEqual(NO_SESSION);
+    await stand.settled();
+    expect([await isStored(stand, a), await isStored(stand, b)]).toEqual([false, false]);
+    expect(await lives(other)).toBe(true);
+  });
+
+  it("does not end sessions that began since, if a copy arrives late", async ({ expect }) => {
+    const userId = "back-user";
+    await begin({ userId });
+    expect(await endAllOfUser(userId)).toBe(1);
+    const since = await begin({ userId });
+    expect(await tap.again(1)).toEqual(["ended", "1", []]);
+    expect(await lives(since)).toBe(true);
+    expect(await endAllOfUser("nobody")).toBe(0);
+  });
+
+  it("does nothing after its expiry by the store's clock, nor does the end of one", async ({
+    expect,
+  }) => {
+    const userId = "late-end-user";
+    const cookie = await begin({ userId });
+    const { publicId } = opened(cookie);
+    const timed = { deadlineMs: 150 };
+    for (const work of [
+      () => endAllOfUser(userId, timed),
+      () => endOfUser(userId, publicId, timed),
+    ]) {
+      stand.setAhead(-MINUTE_MS);
+      await tap.holding(work);
+      stand.setAhead(0);
+      expect(await tap.again()).toEqual(["expired", expect.any(Number)]);
+    }
+    expect(await lives(cookie)).toBe(true);
+    await endOfUser(userId, publicId);
+    expect(await lives(cookie)).toBe(false);
+    expect(await listOfUser(userId)).toEqual([]);
+  });
+});

@@ -1,0 +1,59 @@
+/**
+ * @module
+ * The test isolate with the secrets and the policy of sessions. Work after a reply waits until a test asks for it.
+ */
+
+import type { SessionSecret } from "../../../shared/config/session-secrets.ts";
+import {
+  createIsolate,
+  type Isolate,
+  type IsolateDatabase,
+  type IsolateOptions,
+} from "../../runtime/test/isolate.ts";
+import type { SessionAccess, SessionStores } from "../context.ts";
+import { SESSION_POLICY, type SessionPolicy } from "../lifetime-policy.ts";
+
+type Secrets = readonly [SessionSecret, ...SessionSecret[]];
+
+export interface Stand extends Isolate<SessionAccess> {
+  /** Does the work that was left for after the replies, and returns how many pieces there were. */
+  settled(): Promise<number>;
+  /** Starts another Worker of the same deployment, with other options. */
+  another(options?: StandOptions): Stand;
+}
+
+export interface StandOptions extends IsolateOptions {
+  readonly policy?: Partial<SessionPolicy>;
+  readonly secrets?: Secrets;
+}
+
+export const OLD_SECRET: SessionSecret = { kid: "old", secret: "o".repeat(32) };
+export const NEW_SECRET: SessionSecret = { kid: "new", secret: "n".repeat(32) };
+
+export function createStand(database: IsolateDatabase, options: StandOptions = {}): Stand {
+  const isolate = createIsolate(database, options);
+  const { instance } = isolate;
+  const { policy = {}, secrets = [OLD_SECRET] } = options;
+  const later: ((stores: SessionStores) => Promise<unknown>)[] = [];
+  return {
+    ...isolate,
+    request(timed) {
+      const { redis, attempts, newId } = isolate.request(timed);
+      return {
+        redis,
+        attempts,
+        instance,
+        secrets,
+        policy: { ...SESSION_POLICY, ...policy },
+        newId: () => newId().slice(0, 22),
+        afterReply: (work) => void later.push(work),
+      };
+    },
+    async settled() {
+      const works = later.splice(0);
+      for (const work of works) await work(isolate.request());
+      return works.length;
+    },
+    another: (different = {}) => createStand(database, { ...options, instance, ...different }),
+  };
+}

@@ -1,0 +1,188 @@
+import { describe, inject, it } from "vitest";
+import { createTap } from "../../../local/testing/redis-interceptor.ts";
+import { withStoreClock } from "../../../local/testing/store-clock.ts";
+import { UpstreamError } from "../../../shared/kernel/errors.ts";
+import { createSession } from "../create.ts";
+import { SESSION_BYTES_MAX, SESSIONS_MAX } from "../lifetime-policy.ts";
+import { createCalls, nextCookie } from "./calls.ts";
+import { createStand } from "./fixture.ts";
+
+const clock = { aheadMs: 0 };
+const tap = createTap(() => createStand(inject("redis")).request().redis);
+const stand = createStand(inject("redis"), {
+  wrap: (port) => tap.wrap(withStoreClock(port, () => clock.aheadMs)),
+});
+const calls = createCalls(stand);
+const { begin, create, read, set, update, rotate, end, endOthers, list, lives, opened } = calls;
+
+const newUser = () => `ann-${crypto.randomUUID()}`;
+const guest = (options = {}) => begin({ isGuest: true, ...options });
+const add = (cookie: string, name: `c:${string}`, value = 1) =>
+  update(cookie, { changes: [{ kind: "add", name, value }] });
+
+describe("a sign-in of a guest", () => {
+  it("goes on with the cart and the fields, under a new id and a new token", async ({ expect }) => {
+    const userId = newUser();
+    const old = await guest({ data: [["theme", '"dark"']] });
+    await add(old, "c:pen", 2);
+    const created = await create({ userId, adopts: old, data: [["step", "1"]] });
+    expect(created).toMatchObject({ kind: "created", isAdopted: true, isReplay: false });
+    const next = nextCookie(created);
+    const found = await read(next);
+    expect(found).toMatchObject({
+      session: {
+        userId,
+        data: [
+          ["step", "1"],
+          ["theme", '"dark"'],
+        ],
+        cart: [["pen", 2]],
+        version: "1",
+      },
+    });
+    expect(found).not.toHaveProperty("session.isGuest");
+    const [before, after] = [opened(old), opened(next)];
+    expect(after.publicId).not.toBe(before.publicId);
+    expect(after.token).not.toBe(before.token);
+    expect(await lives(old)).toBe(false);
+    expect(await rotate(old)).toEqual({ kind: "no_session" });
+  });
+
+  it("takes the fields of the sign-in where both have one", async ({ expect }) => {
+    const old = await guest({ data: [["theme", '"dark"']] });
+    const next = await begin({ adopts: old, data: [["theme", '"light"']] });
+    expect(await read(next)).toMatchObject({ session: { data: [["theme", '"light"']] } });
+  });
+
+  it("takes over an edit of the same moment, or refuses it", async ({ expect }) => {
+    const old = await guest();
+    tap.beforeNext(() => add(old, "c:pen"));
+    const next = await begin({ adopts: old });
+    expect(await read(next)).toMatchObject({ session: { cart: [["pen", 1]] } });
+    expect(await add(old, "c:cup")).toEqual({ kind: "no_session" });
+    const other = await guest();
+    tap.beforeNext(() => begin({ adopts: other }));
+    expect(await add(other, "c:cup")).toEqual({ kind: "no_session" });
+  });
+
+  it("also finds the guest by a cookie that has just been rotated", async ({ expect }) => {
+    const old = await guest();
+    const rotated = nextCookie(await rotate(old));
+    expect(await create({ adopts: old })).toMatchObject({ isAdopted: true });
+    expect(await lives(rotated)).toBe(false);
+  });
+
+  it("begins empty if the guest's session has ended", async ({ expect }) => {
+    const ended = await guest({ data: [["a", "1"]] });
+    await end(ended);
+    const loggedIn = await guest({ data: [["a", "1"]] });
+    await rotate(loggedIn, "login");
+    const expired = await guest({ data: [["a", "1"]] });
+    for (const old of [ended, loggedIn, expired]) {
+      if (old === expired) clock.aheadMs = 31 * 60_000;
+      stand.setAhead(clock.aheadMs);
+      const created = await create({ adopts: old });
+      expect(created).toMatchObject({ kind: "created", isAdopted: false });
+      expect(await read(nextCookie(created))).toMatchObject({ session: { data: [] } });
+    }
+    clock.aheadMs = 0;
+    stand.setAhead(0);
+  });
+
+  it("is refused as a whole if both together are too large", async ({ expect }) => {
+    const half = JSON.stringify("x".repeat(SESSION_BYTES_MAX / 2 - 3));
+    const old = await guest({ data: [["a", half]] });
+    const userId = newUser();
+    const large = await create({ userId, adopts: old, data: [["b", `${half} `]] });
+    expect(large).toEqual({ kind: "too_large", isReplay: false });
+    expect([await lives(old), await calls.listOfUser(userId)]).toEqual([true, []]);
+    const next = await begin({ userId, adopts: old, data: [["b", half]] });
+    expect(await set(next, { c: 1 })).toMatchObject({ kind: "too_large" });
+  });
+});
+
+describe("a sign-in while somebody else is signed in", () => {
+  it("gets nothing of the other user's, and changes nothing", async ({ expect }) => {
+    const bob = await begin({ userId: newUser(), data: [["address", '"Bern"']] });
+    const userId = newUser();
+    expect(await create({ userId, adopts: bob })).toEqual({ kind: "other_user", isReplay: false });
+    expect([await lives(bob), await calls.listOfUser(userId)]).toEqual([true, []]);
+  });
+
+  it("gets nothing of a session of another tenant either", async ({ expect }) => {
+    const old = await guest({ data: [["a", "1"]] });
+    const wish = { tenant: "other", userId: "ann", data: [], device: null, idempotencyKey: null };
+    const created = await createSession(stand.request(), { ...wish, adopts: opened(old) });
+    expect(created).toMatchObject({ kind: "created", isAdopted: false });
+    expect(await lives(old)).toBe(true);
+  });
+});
+
+describe("a second sign-in of the same user", () => {
+  it("replaces the session, and ends no other one for it", async ({ expect }) => {
+    const userId = newUser();
+    const first = await begin({ userId });
+    for (let open = 1; open < SESSIONS_MAX; open += 1) await begin({ userId });
+    await set(first, { a: 1 });
+    const second = await begin({ userId, adopts: first });
+    expect(await read(second)).toMatchObject({ session: { data: [["a", "1"]] } });
+    expect(await list(second)).toMatchObject({ devices: { length: SESSIONS_MAX } });
+    expect(await stand.settled()).toBe(0);
+  });
+
+  it("ends with all others, as every session does", async ({ expect }) => {
+    const userId = newUser();
+    const mine = await begin({ userId });
+    const next = await begin({ userId, adopts: await begin({ userId }) });
+    expect(await endOthers(mine)).toMatchObject({ ended: 1 });
+    expect(await lives(next)).toBe(false);
+  });
+});
+
+describe("a sign-in of a guest that is sent again", () => {
+  it("gets the same session, also with another idempotency key or none", async ({ expect }) => {
+    const userId = newUser();
+    const old = await guest({ data: [["a", "1"]] });
+    const clicks = [{}, { idempotencyKey: "k1" }, { data: [["at", "2"]] as const }, {}];
+    const answers = await Promise.all(
+      clicks.map((click) => create({ userId, adopts: old, ...click })),
+    );
+    expect(new Set(answers.map(nextCookie)).size).toBe(1);
+    expect(answers.filter((answer) => "isReplay" in answer && answer.isReplay)).toHaveLength(3);
+    expect(await calls.listOfUser(userId)).toHaveLength(1);
+    // Somebody else who signs in with the old cookie finds nothing.
+    expect(await create({ adopts: old })).toMatchObject({ isAdopted: false, isReplay: false });
+  });
+
+  it("finds the cart although the first response was lost", async ({ expect }) => {
+    const userId = newUser();
+    const old = await guest({ data: [["a", "1"]] });
+    const lossy = createCalls(
+      stand.another({
+        wrap: (port) => ({
+          command: port.command,
+          async script(...call) {
+            await port.script(...call);
+            throw new UpstreamError({ dependency: "redis", fault: "timeout", outcome: "unknown" });
+          },
+        }),
+      }),
+    );
+    const lost = lossy.create({ userId, adopts: old, deadlineMs: 300 });
+    await expect(lost).rejects.toMatchObject({ outcome: "unknown" });
+    const next = await begin({ userId, adopts: old });
+    expect(await read(next)).toMatchObject({ session: { data: [["a", "1"]] } });
+  });
+
+  it("does not bring back the session that it had begun", async ({ expect }) => {
+    const userId = newUser();
+    const old = await guest({ data: [["a", "1"]] });
+    const first = await begin({ userId, adopts: old });
+    await end(first);
+    await tap.again(1);
+    expect([await lives(old), await lives(first)]).toEqual([false, false]);
+    const second = await create({ userId, adopts: old });
+    expect(second).toMatchObject({ kind: "created", isAdopted: false });
+    expect(nextCookie(second)).not.toBe(first);
+  });
+});

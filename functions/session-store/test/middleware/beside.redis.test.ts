@@ -1,4 +1,0 @@
-import { inject } from "vitest";
-import { describeBeside } from "./beside.ts";
-
-describeBeside("Node", inject("redis"));

@@ -1,4 +1,0 @@
-import { inject } from "vitest";
-import { describeOwnResponse } from "./own-response.ts";
-
-describeOwnResponse("workerd", inject("redis"));

@@ -1,0 +1,139 @@
+/**
+ * @module
+ * Sign-in in routes that answer with a Response which Hono has not made. The same tests run in Node and in workerd.
+ */
+import { type Context, Hono, type MiddlewareHandler } from "hono";
+import { setCookie } from "hono/cookie";
+import { HTTPException } from "hono/http-exception";
+import { logger } from "hono/logger";
+import { methodNotAllowed } from "hono/method-not-allowed";
+import { Hono as Quick } from "hono/quick";
+import { LinearRouter } from "hono/router/linear-router";
+import { RegExpRouter } from "hono/router/reg-exp-router";
+import { TrieRouter } from "hono/router/trie-router";
+import { Hono as Tiny } from "hono/tiny";
+import { describe, it } from "vitest";
+import { type SessionVariables, session, signIn } from "../../index.ts";
+import { createStand, type Stand } from "../fixture.ts";
+
+const ORIGIN = "https://shop.test";
+const WISH = { tenant: "shop", userId: "ann", data: [], device: null, idempotencyKey: null };
+
+/** With cookies of its own, and a wish that would show the session to everybody. */
+function ofLibrary(): Response {
+  const headers = new Headers({ "Cache-Control": "public, max-age=60", Location: "/home" });
+  for (const name of ["state", "theme"]) headers.append("Set-Cookie", `${name}=1; Path=/`);
+  return new Response(null, { status: 302, headers });
+}
+
+/** What a route returns after the sign-in, with the status and the cookies that must arrive beside that of the session. */
+const REPLIES: readonly [
+  what: string,
+  make: (c: Context) => Response,
+  status: number,
+  ...own: string[],
+][] = [
+  ["c.text", (c) => c.text("in"), 200],
+  ["c.body", (c) => c.body(null, 204, { "Set-Cookie": "theme=1; Path=/" }), 204, "theme"],
+  ["Response.json", () => Response.json({ ok: true }), 200],
+  ["Response.redirect", () => Response.redirect(`${ORIGIN}/home`, 303), 303],
+  ["a 304", () => new Response(null, { status: 304 }), 304],
+  ["a stream", () => new Response(new Blob(["in"]).stream()), 200],
+  ["a library's Response", ofLibrary, 302, "state", "theme"],
+  [
+    "an HTTPException of a library",
+    () => {
+      throw new HTTPException(302, { res: ofLibrary() });
+    },
+    302,
+    "state",
+    "theme",
+  ],
+];
+
+/** What stands before the route, with the cookie that it sets. */
+function surroundings(stand: Stand): readonly [string, MiddlewareHandler | null, ...string[]][] {
+  const isOpen: MiddlewareHandler = session({
+    access: () => stand.request(),
+    onNoSession: (_, next) => next(),
+  });
+  return [
+    ["nothing", null],
+    ["a logger", logger(() => {})],
+    [
+      "a cookie that was set before",
+      async (c, next) => {
+        setCookie(c, "lang", "de");
+        await next();
+      },
+      "lang",
+    ],
+    [
+      "a cookie that is set afterwards",
+      async (c, next) => {
+        await next();
+        setCookie(c, "lang", "de");
+      },
+      "lang",
+    ],
+    ["session()", isOpen],
+  ];
+}
+
+/** @param database the Redis of the test run */
+export function describeOwnResponse(
+  runtime: string,
+  database: { readonly url: string; readonly token: string },
+): void {
+  const stand = createStand(database);
+
+  describe(`signIn in a route that returns a Response of its own, in ${runtime}`, () => {
+    for (const [around, middleware, ...set] of surroundings(stand)) {
+      it(`sends all cookies behind ${around}`, async ({ expect }) => {
+        const seen = new Map<string, unknown>();
+        const wanted = new Map<string, unknown>();
+        for (const [what, make, status, ...own] of REPLIES) {
+          const app = new Hono<{ Variables: Partial<SessionVariables> }>();
+          if (middleware !== null) app.use(middleware);
+          app.post("/", async (c) => {
+            await signIn(c, stand.request(), WISH);
+            return make(c);
+          });
+          app.onError((error, c) =>
+            error instanceof HTTPException ? error.getResponse() : c.text(error.message, 500),
+          );
+          const reply = await app.request(ORIGIN, { method: "POST", headers: { Origin: ORIGIN } });
+          const cookies = reply.headers.getSetCookie().map((cookie) => cookie.split("=")[0]);
+          seen.set(what, [reply.status, reply.headers.get("Cache-Control"), ...cookies.sort()]);
+          wanted.set(what, [status, "no-store", ...["__Host-sid", ...set, ...own].sort()]);
+        }
+        expect(seen).toEqual(wanted);
+      });
+    }
+
+    it("sends the cookie whatever router the app has", async ({ expect }) => {
+      const apps = {
+        tiny: new Tiny(),
+        quick: new Quick(),
+        linear: new Hono({ router: new LinearRouter() }),
+        regExp: new Hono({ router: new RegExpRouter() }),
+        trie: new Hono({ router: new TrieRouter() }),
+      };
+      for (const [which, app] of Object.entries(apps)) {
+        app.post("/sign-in/:user", async (c) => {
+          await signIn(c, stand.request(), { ...WISH, userId: c.req.param("user") });
+          return Response.json({ ok: true });
+        });
+        const reply = await app.request(`${ORIGIN}/sign-in/ann`, { method: "POST" });
+        expect(reply.headers.get("Set-Cookie"), which).toContain("__Host-sid=");
+      }
+    });
+
+    it("leaves alone what a middleware keeps in a router of its own", async ({ expect }) => {
+      const app = new Hono();
+      app.use(methodNotAllowed({ app })).post("/sign-in", (c) => c.text("in"));
+      const reply = await app.request("/sign-in");
+      expect([reply.status, reply.headers.get("Allow")]).toEqual([405, "POST"]);
+    });
+  });
+}

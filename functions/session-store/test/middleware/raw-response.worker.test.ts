@@ -1,0 +1,4 @@
+import { inject } from "vitest";
+import { describeOwnResponse } from "./raw-response.ts";
+
+describeOwnResponse("workerd", inject("redis"));

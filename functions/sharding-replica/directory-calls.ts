@@ -1,0 +1,58 @@
+/**
+ * @module
+ * Calls to the shard directory, the Durable Object that knows which shard owns which slots.
+ */
+import type { ShardDirectory } from "../../durable-objects/sharding-replica/shard-directory.ts";
+import type { Outcome } from "../../shared/kernel/errors.ts";
+import type { ShardMap } from "../../shared/protocols/sharding-replica/shard-map.ts";
+import {
+  askObject,
+  type ObjectCallScope,
+  type ObjectLookup,
+  objectBinding,
+} from "../runtime/durable-object-call.ts";
+
+export type ShardDirectoryStub = Pick<
+  ShardDirectory,
+  "map" | "overview" | "start" | "migration" | "rollBack" | "failOver" | "acceptLoss"
+>;
+
+/** There is one object for each deployment, named like its instance. */
+const SHARD_DIRECTORY = objectBinding<ShardDirectoryStub>("SHARD_DIRECTORY");
+
+/** Slots have lost their data, and no operator has accepted the loss yet. */
+export class DataLost extends Error {
+  override readonly name = "DataLost";
+  /** Whether the write that failed because of it may have been applied. */
+  readonly outcome: Outcome;
+
+  constructor(outcome: Outcome = "not_applied") {
+    super();
+    this.outcome = outcome;
+  }
+}
+
+/** The timeout of a call, unless it says otherwise. */
+const CALL_MS = 2_000;
+
+export interface DirectoryScope extends ObjectCallScope {
+  readonly objects: ObjectLookup;
+  readonly instance: string;
+}
+
+/** Makes one call to the directory. `outcome` says what a failed call means for the caller. */
+export function askDirectory<Reply>(
+  scope: DirectoryScope,
+  { outcome, timeoutMs = CALL_MS }: { readonly outcome: Outcome; readonly timeoutMs?: number },
+  call: (stub: ShardDirectoryStub) => Promise<Reply>,
+): Promise<Reply> {
+  const directory = { of: SHARD_DIRECTORY, objects: scope.objects, name: scope.instance };
+  return askObject(scope, directory, { outcome, timeoutMs }, call);
+}
+
+/** @throws DataLost */
+export async function fetchMap(scope: DirectoryScope): Promise<ShardMap> {
+  const reply = await askDirectory(scope, { outcome: "not_applied" }, (stub) => stub.map());
+  if (reply.kind === "data_lost") throw new DataLost();
+  return reply.map;
+}

@@ -1,0 +1,72 @@
+/**
+ * @module
+ * The items of a reply to `mget`, `mset` or a list. Each tells the result of its own key only.
+ */
+import type * as z from "zod";
+import { keyOf } from "../../../shared/redis/keys.ts";
+import {
+  type ListReply,
+  type ReadItem,
+  withinReply,
+} from "../../http/key-value/mget-and-list-schema.ts";
+import type { NamePage, Place } from "../list.ts";
+import type { Found } from "../read.ts";
+import type { Written } from "../write.ts";
+import type { MsetReply } from "./schema.ts";
+
+export type WrittenItem = z.output<typeof MsetReply>["items"][number];
+export type ListItem = z.output<typeof ListReply>["items"][number];
+
+export function itemRead(key: string, read: Found | undefined): ReadItem {
+  if (read?.kind !== "read") return { key, status: 503 };
+  if (read.found === null) return { key, status: 404 };
+  const { version, valueBase64, ...record } = read.found;
+  if (valueBase64 === null) return { key, status: 413, version };
+  return { key, status: 200, version, valueBase64, ...record };
+}
+
+/** A page ends before the first value that does not fit into the reply. */
+export function itemsListed(
+  { members, next }: NamePage,
+  reads: ReadonlyMap<string, Found>,
+  hasValues: boolean,
+): { readonly items: readonly ListItem[]; readonly next: Place | null } {
+  const found = members.map(({ member }) => itemRead(keyOf(member), reads.get(member)));
+  const fitting = withinReply(found);
+  const items: ListItem[] = [];
+  for (const [index, { member, place }] of members.entries()) {
+    const read = reads.get(member);
+    if (read?.kind !== "read" || read.found === null) continue;
+    if (hasValues && fitting[index]?.status === 413) return { items, next: place };
+    const { valueBase64, ...record } = read.found;
+    const value = valueBase64 === null ? {} : { valueBase64 };
+    items.push({ key: keyOf(member), ...record, ...value });
+  }
+  return { items, next };
+}
+
+export function itemWritten(key: string, written: Written | undefined): WrittenItem {
+  switch (written?.kind) {
+    case undefined:
+      return { key, status: 503, outcome: "unknown" };
+    case "lost":
+    case "moving":
+      return { key, status: 503, outcome: written.outcome };
+    case "failed": {
+      const { outcome } = written.error;
+      return { key, status: 503, outcome: outcome === "not_applied" ? outcome : "unknown" };
+    }
+    case "judged":
+      return itemJudged(key, written.written);
+  }
+}
+
+function itemJudged(
+  key: string,
+  written: Extract<Written, { readonly kind: "judged" }>["written"],
+): WrittenItem {
+  if (written.kind === "written") {
+    return { key, status: written.isCreated ? 201 : 200, version: written.version };
+  }
+  return { key, status: written.kind === "mismatch" ? 422 : 503, outcome: "not_applied" };
+}

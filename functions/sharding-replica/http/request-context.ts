@@ -1,0 +1,70 @@
+import type { BoundedCache } from "../../../shared/kernel/bounded-cache.ts";
+import { after } from "../../../shared/kernel/time.ts";
+import type { ShardMap } from "../../../shared/protocols/sharding-replica/shard-map.ts";
+import type { RedisPort } from "../../../shared/redis/port.ts";
+import type { Call } from "../../http/endpoint.ts";
+import { NotConfigured } from "../../http/problems/not-configured.ts";
+import type { AllStores, Deps } from "../../runtime/deps.ts";
+import { KNOWN_LOADS, KNOWN_MAP, type KnownMap, type ShardingAccess } from "../context.ts";
+import { type DirectoryScope, fetchMap } from "../directory-calls.ts";
+
+/** The stores and caches of one request. */
+export function accessOf(call: Pick<Call, "deps" | "principal">): RequestAccess {
+  return new RequestAccess(call.deps, call.principal.tenant);
+}
+
+/** One is made for every request, so its parts are created only when they are used. */
+export class RequestAccess implements ShardingAccess {
+  readonly #deps: Deps;
+  readonly #stores: AllStores;
+  readonly tenant: string;
+
+  constructor(deps: Deps, tenant: string, stores: AllStores = deps) {
+    this.#deps = deps;
+    this.#stores = stores;
+    this.tenant = tenant;
+  }
+
+  get instance(): string {
+    return this.#deps.config.instance;
+  }
+
+  get attempts(): ShardingAccess["attempts"] {
+    return this.#stores.attempts;
+  }
+
+  get maps(): BoundedCache<KnownMap> {
+    return this.#deps.caches.named("sharding-replica.map", KNOWN_MAP);
+  }
+
+  get loads(): BoundedCache<number> {
+    return this.#deps.caches.named("sharding-replica.loads", KNOWN_LOADS);
+  }
+
+  /** @throws NotConfigured when no Redis database is configured for the shards */
+  get directory(): DirectoryScope {
+    const { isolate, config } = this.#deps;
+    const { traffic, attempts } = this.#stores;
+    const { faults, redisShards } = config;
+    const fault = faults.redisShards ?? (redisShards === null ? faults.redis : null);
+    if (fault !== null) throw new NotConfigured(fault);
+    const { deadline } = attempts;
+    return {
+      ...{ traffic, deadline, after },
+      objects: isolate.objects,
+      instance: this.instance,
+    };
+  }
+
+  redisNamed(name: string): RedisPort {
+    return this.#stores.redisNamed(name);
+  }
+
+  afterReply(work: (access: ShardingAccess) => Promise<unknown>): void {
+    this.#deps.afterReply((stores) => work(new RequestAccess(this.#deps, this.tenant, stores)));
+  }
+
+  fetchMap(): Promise<ShardMap> {
+    return fetchMap(this.directory);
+  }
+}

@@ -1,0 +1,249 @@
+/**
+ * @module
+ * Asks shards about slots: a replica that has everything the session has seen, otherwise the primary.
+ *
+ * Invariants:
+ *
+ * 1. A read never shows older data than earlier reads and writes of its session did, however far replicas are behind
+ *    and however old this Worker's shard map is (`read-consistency.ts`).
+ * 2. The primary is asked after a replica only when the replica was behind or did not answer.
+ */
+import { attemptRead, RETRY_TIME_MIN_MS } from "../../shared/kernel/attempts.ts";
+import { UpstreamError } from "../../shared/kernel/errors.ts";
+import type { ShardKeys } from "../../shared/protocols/sharding-replica/keys.ts";
+import {
+  type MappedShard,
+  type Place,
+  placeOf,
+  type ShardMap,
+} from "../../shared/protocols/sharding-replica/shard-map.ts";
+import { stripeOf } from "../../shared/protocols/sharding-replica/slots.ts";
+import type { RedisPort } from "../../shared/redis/port.ts";
+import type { Session } from "./consistency-token.ts";
+import {
+  currentMap,
+  freshMap,
+  keysOf,
+  nextMap,
+  pauseBeforeMs,
+  primaryOf,
+  readersMap,
+  type ShardingAccess,
+} from "./context.ts";
+import { type Sight, type Verdict, verdictOn } from "./read-consistency.ts";
+import { chooseReplica, measured } from "./replica-choice.ts";
+
+/** Where a read may be served. `any` treats the primary like one of the replicas. */
+export type ReadFrom = "primary" | "replica" | "any";
+
+/** How long to wait for a replica before the primary is asked. */
+const REPLICA_MS = 300;
+
+/** A question about one slot. */
+export interface Question {
+  readonly slot: number;
+}
+
+export interface Reply extends Sight {
+  /** The session must not see the stripe at an earlier sequence again. */
+  readonly sequence: number;
+}
+
+export interface Questions<Asked extends Question, Told extends Reply> {
+  readonly questions: readonly Asked[];
+  readonly from: ReadFrom;
+  /** Asks one database. It replies to each question, in their order. */
+  readonly ask: (
+    redis: RedisPort,
+    keys: ShardKeys,
+    questions: readonly Asked[],
+    timeoutMs: number,
+  ) => Promise<readonly Told[]>;
+}
+
+export type Answer<Told> =
+  | {
+      readonly kind: "read";
+      readonly told: Told;
+      readonly servedBy: { readonly shard: string; readonly role: "primary" | "replica" };
+    }
+  | Unanswered;
+
+export type Unanswered =
+  /** Until the deadline no shard said that it owns the slot. */
+  | { readonly kind: "moving" }
+  /** The owner has lost the data of the slot. */
+  | { readonly kind: "lost" }
+  | { readonly kind: "failed"; readonly error: UpstreamError };
+
+export interface Answers<Asked, Told> {
+  readonly answers: ReadonlyMap<Asked, Answer<Told>>;
+  /** Data that the session had seen is lost. */
+  readonly isReset: boolean;
+}
+
+/** Takes one round trip, and a second one for what a replica could not answer. */
+export async function askShards<Asked extends Question, Told extends Reply>(
+  access: ShardingAccess,
+  session: Session,
+  { questions, from, ask }: Questions<Asked, Told>,
+): Promise<Answers<Asked, Told>> {
+  const { attempts } = access;
+  let { map, isReset } = await mapFor(access, session, from);
+  const answers = new Map<Asked, Answer<Told>>();
+  const first = {
+    from: isReset ? "primary" : from,
+    isStrict: from === "primary",
+    looks: 0,
+  } as const;
+  let left: readonly Wanted<Asked>[] = questions.map((question) => ({ ...first, question }));
+  while (left.length > 0) {
+    const groups = byStore(access, map, left, session);
+    const judged = await Promise.all(groups.map((one) => askGroup(access, session, map, one, ask)));
+    const again: Wanted<Asked>[] = [];
+    for (const { wanted, verdict, answer } of judged.flat()) {
+      answers.set(wanted.question, answer);
+      isReset ||= verdict === "reset";
+      if (verdict === "behind") again.push({ ...wanted, from: "primary" });
+      if (verdict === "moved") again.push({ ...wanted, looks: wanted.looks + 1 });
+    }
+    left = again;
+    const looks = left.reduce((most, wanted) => Math.max(most, wanted.looks), 0);
+    if (judged.flat().every(({ verdict }) => verdict !== "moved")) continue;
+    const pauseMs = pauseBeforeMs(looks - 1);
+    if (attempts.deadline.remainingMs() <= RETRY_TIME_MIN_MS + pauseMs) break;
+    if (pauseMs > 0) await attempts.sleep(pauseMs);
+    map = await nextMap(access, map);
+  }
+  return { answers, isReset };
+}
+
+/** How often the directory is asked for a map that is as new as the one the session was last served by. */
+const NEWER_MAP_ROUNDS = 8;
+
+async function mapFor(
+  access: ShardingAccess,
+  session: Session,
+  from: ReadFrom,
+): Promise<{ map: ShardMap; isReset: boolean }> {
+  // The primary in an old map may have been replaced without knowing it.
+  let map = await (from === "primary" ? currentMap(access) : readersMap(access));
+  for (let round = 0; map.epoch < session.epoch && round < NEWER_MAP_ROUNDS; round += 1) {
+    await access.attempts.sleep(pauseBeforeMs(round));
+    map = await freshMap(access);
+  }
+  const isFromElsewhere = map.epoch < session.epoch;
+  if (isFromElsewhere) session.forgetAll();
+  const hasLost = session.keepOnly(new Set(map.shards.map(({ incarnation }) => incarnation)));
+  return { map, isReset: hasLost || isFromElsewhere };
+}
+
+interface Wanted<Asked> {
+  readonly question: Asked;
+  readonly from: ReadFrom;
+  readonly isStrict: boolean;
+  /** How often the directory was asked for a new map because of this read. */
+  readonly looks: number;
+}
+
+interface Group<Asked> {
+  readonly shard: MappedShard;
+  /** The name of the replica's database; null for the primary. */
+  readonly replica: string | null;
+  readonly wanted: (Wanted<Asked> & { readonly place: Place })[];
+}
+
+/**
+ * Groups the reads so that each database gets one call. All reads of a shard that may use a replica use the same one.
+ */
+function byStore<Asked extends Question>(
+  access: ShardingAccess,
+  map: ShardMap,
+  left: readonly Wanted<Asked>[],
+  session: Session,
+): readonly Group<Asked>[] {
+  const chosen = new Map<string, string | null>();
+  const groups = new Map<string, Group<Asked>>();
+  for (const wanted of left) {
+    const place = placeOf(map, wanted.question.slot);
+    const { shard, slot } = place;
+    const choose = (from: "replica" | "any") => {
+      const replica = chosen.get(shard.id) ?? chooseReplica(access, shard, from);
+      chosen.set(shard.id, replica);
+      return replica;
+    };
+    const isForPrimary = !Number.isFinite(session.needs(shard.incarnation, stripeOf(slot)));
+    const replica = wanted.from === "primary" || isForPrimary ? null : choose(wanted.from);
+    const name = `${shard.id} ${replica}`;
+    const group = groups.get(name) ?? { shard, replica, wanted: [] };
+    groups.set(name, group);
+    group.wanted.push({ ...wanted, place });
+  }
+  return [...groups.values()];
+}
+
+interface Judged<Asked, Told> {
+  readonly wanted: Wanted<Asked>;
+  readonly verdict: Verdict | "failed";
+  readonly answer: Answer<Told>;
+}
+
+async function askGroup<Asked extends Question, Told extends Reply>(
+  access: ShardingAccess,
+  session: Session,
+  map: ShardMap,
+  { shard, replica, wanted }: Group<Asked>,
+  ask: Questions<Asked, Told>["ask"],
+): Promise<readonly Judged<Asked, Told>[]> {
+  const questions = wanted.map(({ question }) => question);
+  const send = (timeoutMs: number) => {
+    const redis = replica === null ? primaryOf(access, shard) : access.redisNamed(replica);
+    return ask(redis, keysOf(access, shard.id), questions, timeoutMs);
+  };
+  const measure = measured(access, shard, replica);
+  try {
+    const isPrimary = replica === null;
+    const replies = await (isPrimary ? attemptRead(access.attempts, send) : send(REPLICA_MS));
+    measure.answered();
+    return replies.flatMap((told, index) => {
+      const one = wanted[index];
+      return one === undefined ? [] : [judged(session, map, { shard, replica }, one, told)];
+    });
+  } catch (error) {
+    if (!(error instanceof UpstreamError)) throw error;
+    measure.failed();
+    const verdict = replica === null ? "failed" : "behind";
+    return wanted.map((one) => ({ wanted: one, verdict, answer: { kind: "failed", error } }));
+  }
+}
+
+/** Decides whether the reply may be shown to the client. If so, the session remembers it. */
+function judged<Asked extends Question, Told extends Reply>(
+  session: Session,
+  map: ShardMap,
+  { shard, replica }: Pick<Group<Asked>, "shard" | "replica">,
+  wanted: Group<Asked>["wanted"][number],
+  told: Told,
+): Judged<Asked, Told> {
+  const role = replica === null ? "primary" : "replica";
+  const { place, looks, isStrict } = wanted;
+  const stripe = stripeOf(place.slot);
+  const needs = session.needs(shard.incarnation, stripe);
+  const expected = {
+    role,
+    mapEpoch: map.epoch,
+    since: place.since,
+    needs,
+    looks,
+    isStrict,
+  } as const;
+  const verdict = verdictOn(told, expected);
+  if (verdict === "lost") return { wanted, verdict, answer: { kind: "lost" } };
+  if (verdict !== "current" && verdict !== "reset") {
+    return { wanted, verdict, answer: { kind: "moving" } };
+  }
+  if (verdict === "reset") session.forget(shard.incarnation, stripe);
+  session.servedBy(map.epoch);
+  session.saw(shard.incarnation, stripe, told.sequence);
+  return { wanted, verdict, answer: { kind: "read", told, servedBy: { shard: shard.id, role } } };
+}

@@ -1,0 +1,65 @@
+import type { ShardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
+import { TOMBSTONE_MS } from "../../../shared/protocols/sharding-replica/sequence.ts";
+import { parseMark } from "../../../shared/protocols/sharding-replica/slot-marks.ts";
+import type { RedisPort, RedisReply } from "../../../shared/redis/port.ts";
+import { integer, list, nullable, text } from "../../../shared/redis/reply.ts";
+import { defineScript } from "../../../shared/redis/script.ts";
+import type { Question, Reply } from "../query-shards.ts";
+import namesSource from "./list-keys.lua";
+
+export interface NameQuestion extends Question {
+  /** Leaves out members whose last change is not after this sequence. */
+  readonly after: number;
+}
+
+export interface NamesReply extends Reply {
+  readonly members: readonly string[];
+  /** The `after` of the next question; null when the whole slot was looked at. */
+  readonly next: number | null;
+}
+
+export interface NamesAsked {
+  readonly questions: readonly NameQuestion[];
+  readonly prefix: string;
+  /** With so many found members, no further slot is looked at. */
+  readonly limit: number;
+  /** How many members to look at. */
+  readonly looksMax: number;
+  readonly timeoutMs: number;
+}
+
+export function findNames(
+  redis: RedisPort,
+  keys: ShardKeys,
+  { questions, prefix, limit, looksMax, timeoutMs }: NamesAsked,
+): Promise<readonly NamesReply[]> {
+  return runNames(
+    redis,
+    questions.flatMap(({ slot }) => [keys.stripe(slot), keys.live(slot), keys.expiring(slot)]),
+    [
+      prefix,
+      limit,
+      looksMax,
+      TOMBSTONE_MS,
+      ...questions.flatMap(({ slot, after }) => [slot, after]),
+    ],
+    { timeoutMs },
+  );
+}
+
+const runNames = defineScript<string[], (string | number)[], readonly NamesReply[]>(
+  namesSource,
+  (reply) => list(reply).map(namesOf),
+);
+
+function namesOf(reply: RedisReply): NamesReply {
+  const [mark, last, next, ...members] = list(reply);
+  const sequence = nullable(last, integer) ?? 0;
+  return {
+    mark: parseMark(nullable(mark, text) ?? ""),
+    last: sequence,
+    sequence,
+    next: nullable(next, integer),
+    members: members.map(text),
+  };
+}

@@ -1,0 +1,180 @@
+/**
+ * @module
+ * Runs the pattern over a real Redis inside a test: shards, their directory, and isolates with their own cached maps.
+ */
+import { Directory } from "../../../durable-objects/sharding-replica/directory.ts";
+import type { Sql } from "../../../durable-objects/sql.ts";
+import type { StoreShard } from "../../../shared/config/databases.ts";
+import { boundedCache } from "../../../shared/kernel/bounded-cache.ts";
+import { deadlineAfter } from "../../../shared/kernel/deadline.ts";
+import { UpstreamError } from "../../../shared/kernel/errors.ts";
+import { type Clock, sleep as realSleep, type Sleep } from "../../../shared/kernel/time.ts";
+import type { Content, Op, Precondition } from "../../../shared/protocols/records/write-types.ts";
+import type { ShardMap } from "../../../shared/protocols/sharding-replica/shard-map.ts";
+import type { RedisPort } from "../../../shared/redis/port.ts";
+import { Session } from "../consistency-token.ts";
+import { KNOWN_LOADS, KNOWN_MAP, type KnownMap, type ShardingAccess } from "../context.ts";
+import type { ReadFrom } from "../query-shards.ts";
+import { type Found, readAll } from "../read.ts";
+import { memberNamed } from "../stored-key.ts";
+import { type Written, writeAll } from "../write.ts";
+
+export interface StandParts {
+  /** The directory's own database. */
+  readonly sql: Sql;
+  readonly shards: readonly StoreShard[];
+  /** A database by its name. */
+  readonly redisNamed: (name: string) => RedisPort;
+  /** What the directory uses instead of `redisNamed`. */
+  readonly directoryRedis?: (name: string) => RedisPort;
+  readonly addressOf?: (name: string) => string;
+  /** The clock of the directory. */
+  readonly clock?: Clock;
+  readonly directorySleep?: Sleep;
+  readonly workerClock?: Clock;
+  /** How callers wait while a slot is between two shards. */
+  readonly sleep?: Sleep;
+}
+
+export interface Stand {
+  readonly instance: string;
+  readonly directory: Directory;
+  /** Crashes the directory. A new one continues from its rows, or from the given ones. */
+  replaceDirectory(rows?: Sql): Directory;
+  /** Makes the directory unreachable for all Workers. */
+  cutOff(): void;
+  /** A new Worker isolate without a cached map. */
+  isolate(): Isolate;
+}
+
+export interface Isolate {
+  /** Starts a request with its deadline. */
+  request(options?: { readonly deadlineMs?: number }): ShardingAccess;
+  put(session: Session, key: string, value: string, more?: PutOptions): Promise<Written>;
+  delete(session: Session, key: string): Promise<Written>;
+  get(session: Session, key: string, from?: ReadFrom): Promise<Found & { isReset: boolean }>;
+  /** The value as text, or null when the key does not exist. Throws when no shard served the read. */
+  textOf(session: Session, key: string, from?: ReadFrom): Promise<string | null>;
+}
+
+interface PutOptions {
+  readonly op?: Op;
+  readonly condition?: Precondition;
+  readonly ttlMs?: number | undefined;
+  readonly deadlineMs?: number;
+}
+
+export const contentOf = (text: string): Content => ({
+  valueBase64: btoa(text),
+  contentType: "text/plain",
+});
+
+const now: Clock = () => Date.now();
+
+let ops = 0;
+export const newOp = (): Op => ({ id: String(++ops).padStart(32, "0"), body: "", nonce: "" });
+
+export function createStand(parts: StandParts): Stand {
+  const instance = `test-${crypto.randomUUID()}`;
+  const { sql, shards, redisNamed, directoryRedis = redisNamed, clock = now } = parts;
+  const { addressOf = (name) => name } = parts;
+  const { sleep = realSleep, directorySleep = realSleep, workerClock = now } = parts;
+  const newDirectory = (rows: Sql) =>
+    new Directory({
+      sql: rows,
+      instance,
+      shards,
+      redisNamed: directoryRedis,
+      addressOf,
+      clock,
+      sleep: directorySleep,
+      newId: () => crypto.randomUUID(),
+    });
+  let directory = newDirectory(sql);
+  let isCutOff = false;
+  const fetchMap = async (): Promise<ShardMap> => {
+    if (isCutOff) {
+      const fault = "unreachable";
+      throw new UpstreamError({ dependency: "durable-object", fault, outcome: "not_applied" });
+    }
+    const reply = await directory.map();
+    if (reply.kind !== "map") throw new Error(reply.kind);
+    return structuredClone(reply.map);
+  };
+  return {
+    instance,
+    get directory() {
+      return directory;
+    },
+    replaceDirectory(rows = sql) {
+      directory = newDirectory(rows);
+      return directory;
+    },
+    cutOff() {
+      isCutOff = true;
+    },
+    isolate: () => isolateOf({ instance, redisNamed, fetchMap, sleep, workerClock }),
+  };
+}
+
+interface IsolateParts {
+  readonly instance: string;
+  readonly redisNamed: (name: string) => RedisPort;
+  readonly fetchMap: () => Promise<ShardMap>;
+  readonly sleep: Sleep;
+  readonly workerClock: Clock;
+}
+
+function isolateOf({
+  instance,
+  redisNamed,
+  fetchMap,
+  sleep,
+  workerClock: clock,
+}: IsolateParts): Isolate {
+  const maps = boundedCache<KnownMap>(KNOWN_MAP);
+  const loads = boundedCache<number>(KNOWN_LOADS);
+  const request: Isolate["request"] = ({ deadlineMs = 5_000 } = {}) => ({
+    instance,
+    tenant: "test",
+    attempts: { deadline: deadlineAfter(clock, deadlineMs), clock, random: Math.random, sleep },
+    redisNamed,
+    fetchMap,
+    maps,
+    loads,
+  });
+  const write = async (
+    session: Session,
+    key: string,
+    content: Content | null,
+    { op = newOp(), condition = { kind: "none" }, ttlMs, deadlineMs = 5_000 }: PutOptions = {},
+  ): Promise<Written> => {
+    const member = memberNamed("test", key);
+    const writes = [{ ...member, content, ttlMs }];
+    const access = request({ deadlineMs });
+    const written = (await writeAll(access, session, { writes, op, condition })).get(member.member);
+    if (written === undefined) throw new Error("no answer to a write");
+    return written;
+  };
+  const get: Isolate["get"] = async (session, key, from = "replica") => {
+    const member = memberNamed("test", key);
+    const { reads, isReset } = await readAll(request(), session, [member], from);
+    const read = reads.get(member.member);
+    if (read === undefined) throw new Error("no answer to a read");
+    return { ...read, isReset };
+  };
+  return {
+    request,
+    put: (session, key, value, more) => write(session, key, contentOf(value), more),
+    delete: (session, key) => write(session, key, null),
+    get,
+    async textOf(session, key, from) {
+      const read = await get(session, key, from);
+      if (read.kind !== "read") throw new Error(read.kind);
+      return read.found === null ? null : atob(read.found.valueBase64 ?? "");
+    },
+  };
+}
+
+/** The session that a client sends with each request. */
+export const newSession = () => new Session();

@@ -1,0 +1,267 @@
+import { beforeEach, describe, it } from "vitest";
+import { ROLLBACK_MS } from "../../../durable-objects/sharding-replica/migrate.ts";
+import { memorySql } from "../../../local/testing/memory-sql.ts";
+import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
+import { WRITE_EXPIRY_MARGIN_MS } from "../../../shared/kernel/deadline.ts";
+import { UpstreamError, type UpstreamFault } from "../../../shared/kernel/errors.ts";
+import { sleep } from "../../../shared/kernel/time.ts";
+import { shardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
+import type { RedisPort, Script } from "../../../shared/redis/port.ts";
+import { memberNamed } from "../stored-key.ts";
+import { writeAll } from "../write.ts";
+import { contentOf, createStand, newOp, newSession, type Stand } from "./fixture.ts";
+
+const SHARDS = ["a", "b", "c", "d"].map((id) => ({ id, primary: id, replicas: [] }));
+const KEYS = Array.from({ length: 60 }, (_, index) => `key-${index}`);
+
+interface Call {
+  readonly shard: string;
+  readonly script: Script;
+  readonly args: readonly (string | number)[];
+}
+
+const redis = useDirectRedis();
+let stand: Stand;
+let nowMs: number;
+/** Replaces the reply of a shard to the directory; undefined lets the call through. */
+let instead: (call: Call) => string[] | undefined;
+/** Throws when the reply of the shard to the directory is lost. */
+let heard: (call: Call) => void;
+/** The faults of the callers' next calls; null lets a call through. */
+let faults: (UpstreamFault | null)[];
+/** How long each pause of a caller takes at least. */
+let pauseMinMs: number;
+
+function directoryRedis(shard: string): RedisPort {
+  return {
+    command: redis.command,
+    async script(script, keys, args) {
+      const call = { shard, script, args };
+      const reply = instead(call) ?? (await redis.script(script, keys, args));
+      heard(call);
+      return reply;
+    },
+  };
+}
+
+const callersRedis: RedisPort = {
+  command: (args) => redis.command(args),
+  async script(script, keys, args) {
+    const fault = faults.shift() ?? null;
+    if (fault === null) return await redis.script(script, keys, args);
+    const outcome = fault === "timeout" ? "unknown" : "not_applied";
+    throw new UpstreamError({ dependency: "redis", fault, outcome });
+  },
+};
+
+function unreachable(): never {
+  throw new UpstreamError({ dependency: "redis", fault: "unreachable", outcome: "not_applied" });
+}
+
+const isOwning = ({ shard, args }: Call) => shard === "d" && args[1] === "own";
+const isDigest = ({ script }: Call) => script.source.includes("return digests");
+
+beforeEach(async () => {
+  instead = () => undefined;
+  heard = () => {};
+  faults = [];
+  pauseMinMs = 0;
+  nowMs = Date.now();
+  stand = createStand({
+    sql: memorySql(),
+    shards: SHARDS,
+    redisNamed: () => callersRedis,
+    directoryRedis,
+    clock: () => nowMs,
+    sleep: (ms) => sleep(Math.max(ms, pauseMinMs)),
+  });
+  for (const key of KEYS) await stand.isolate().put(newSession(), key, key);
+  await stand.directory.start("join", "d");
+});
+
+async function finish(): Promise<string | undefined> {
+  for (let waitMs = await stand.directory.work(); waitMs !== null; ) {
+    nowMs += waitMs;
+    waitMs = await stand.directory.work();
+  }
+  return stand.directory.migration("latest")?.phase;
+}
+
+/** The states of all marks on a shard. */
+async function statesOf(shard: string): Promise<readonly string[]> {
+  const states = new Set<string>();
+  for (const stripe of shardKeys(stand.instance, shard).stripes()) {
+    for (const field of (await redis.command(["HVALS", stripe])) as (string | number)[]) {
+      const [, state] = String(field).split(" ");
+      if (state !== undefined) states.add(state);
+    }
+  }
+  return [...states];
+}
+
+async function writeEach(
+  deadlineMs: number,
+  worker = stand.isolate(),
+): Promise<ReadonlySet<string>> {
+  const access = worker.request({ deadlineMs });
+  const writes = KEYS.map((key) => ({ ...memberNamed("test", key), content: contentOf("new") }));
+  const asked = { writes, op: newOp(), condition: { kind: "none" } } as const;
+  const written = await writeAll(access, newSession(), asked);
+  return new Set([...written.values()].map(({ kind }) => kind));
+}
+
+describe("a migration", () => {
+  it("is undone when the copies never become equal, and leaves nothing on the target", async ({
+    expect,
+  }) => {
+    let digests = 0;
+    instead = (call) =>
+      isDigest(call) ? Array.from({ length: 16 }, () => `${++digests}`) : undefined;
+    expect(await finish()).toBe("rolled_back");
+    expect(await statesOf("d")).toEqual(["gone"]);
+  });
+
+  it("to a shard that does not answer can be undone", async ({ expect }) => {
+    instead = ({ shard }) => (shard === "d" ? unreachable() : undefined);
+    await expect(stand.directory.work()).rejects.toThrow("unreachable");
+    const trouble = () => stand.directory.migration("latest")?.trouble;
+    expect(trouble()).toBe("The Redis database d fails: unreachable.");
+    stand.directory.rollBack("latest");
+    expect(await finish()).toBe("rolled_back");
+    expect(trouble()).toBeNull();
+    expect(await stand.directory.start("leave", "c")).toMatchObject({ kind: "started" });
+    expect(await finish()).toBe("done");
+    expect(await writeEach(5_000)).toEqual(new Set(["judged"]));
+  });
+
+  it("does not empty the source when the target has lost its data", async ({ expect }) => {
+    const waitMs = await stand.directory.work();
+    expect(stand.directory.migration("latest")).toMatchObject({ movedSlots: 256 });
+    const session = newSession();
+    for (const key of KEYS) await stand.isolate().put(session, key, "late");
+    const target = shardKeys(stand.instance, "d");
+    const members = KEYS.map((key) => memberNamed("test", key));
+    await redis.command(["DEL", ...target.stripes()]);
+    await redis.command(["DEL", ...members.map(({ member }) => target.record(member))]);
+    await redis.command(["DEL", ...members.map(({ slot }) => target.live(slot))]);
+    nowMs += waitMs ?? 0;
+    await expect(stand.directory.work()).rejects.toThrow("shard d has no mark");
+    expect(stand.directory.migration("latest")?.trouble).toContain("Shard d has lost");
+    expect(await stand.directory.acceptLoss()).toBe(0);
+    expect(await finish()).toBe("done");
+    expect((await stand.isolate().get(session, "any")).isReset).toBe(true);
+    const shown = new Set<string | null>();
+    for (const key of KEYS) {
+      const text = await stand.isolate().textOf(newSession(), key);
+      shown.add(text === key ? "from before the switch" : text);
+    }
+    expect(shown).toEqual(new Set(["late", "from before the switch"]));
+  });
+
+  it("can be undone and repeated when its target dies while it becomes the owner", async ({
+    expect,
+  }) => {
+    heard = (call) => {
+      if (!isOwning(call)) return;
+      instead = ({ shard }) => (shard === "d" ? unreachable() : undefined);
+      unreachable();
+    };
+    await expect(stand.directory.work()).rejects.toThrow("unreachable");
+    stand.directory.rollBack("latest");
+    expect(await finish()).toBe("rolled_back");
+    expect(await writeEach(1_000)).toEqual(new Set(["judged"]));
+    [instead, heard] = [() => undefined, () => {}];
+    await stand.directory.start("join", "d");
+    expect(await finish()).toBe("done");
+    for (const key of KEYS) expect(await stand.isolate().textOf(newSession(), key)).toBe("new");
+  });
+
+  it("waits before it gives a slot back to a recent owner that Workers may still write to", async ({
+    expect,
+  }) => {
+    await stand.directory.work();
+    stand.directory.rollBack("latest");
+    expect(await stand.directory.work()).toBeNull();
+    await stand.directory.start("join", "d");
+    expect(await stand.directory.work()).toBe(ROLLBACK_MS);
+    expect(stand.directory.migration("latest")).toMatchObject({ movedSlots: 0 });
+    expect(await finish()).toBe("done");
+  });
+
+  it("lets the source take writes again when its target dies at the switch", async ({ expect }) => {
+    let isFenced = false;
+    instead = ({ shard, args }) => {
+      isFenced ||= args[1] === "fenced";
+      return isFenced && shard === "d" ? unreachable() : undefined;
+    };
+    await expect(stand.directory.work()).rejects.toThrow("unreachable");
+    expect(isFenced).toBe(true);
+    expect(await writeEach(1_000)).toEqual(new Set(["judged"]));
+    instead = () => undefined;
+    expect(await finish()).toBe("done");
+  });
+});
+
+describe("a slot that stays between two shards", () => {
+  beforeEach(async () => {
+    instead = (call) => (isOwning(call) ? unreachable() : undefined);
+    await stand.directory.work().catch(() => {});
+  });
+
+  it("can be read many times, and no session is told of a loss", async ({ expect }) => {
+    const worker = stand.isolate();
+    const session = newSession();
+    const resets = new Set<boolean>();
+    for (const key of [...KEYS, ...KEYS]) resets.add((await worker.get(session, key)).isReset);
+    expect(resets).toEqual(new Set([false]));
+  });
+
+  it("answers `unknown` only when no copy of the write can take effect any more", async ({
+    expect,
+  }) => {
+    const worker = stand.isolate();
+    for (const key of KEYS) {
+      faults = ["timeout"];
+      const startedAtMs = Date.now();
+      const written = await worker.put(newSession(), key, "new", { deadlineMs: 1_000 });
+      if (written.kind === "judged") continue;
+      // The deadline may have left no time for the last attempt.
+      const told = written.kind === "failed" ? written.error : written;
+      expect(told).toMatchObject({ outcome: "unknown" });
+      // Both clocks round to milliseconds, so a timer can seem to fire up to 1 ms early.
+      const tookMs = Date.now() + 1 - startedAtMs;
+      expect(tookMs).toBeGreaterThanOrEqual(1_000 - WRITE_EXPIRY_MARGIN_MS);
+      return;
+    }
+    throw new Error("no key was between two shards");
+  });
+
+  it("answers `unknown` when one shard may have applied a write and the next one fails", async ({
+    expect,
+  }) => {
+    for (const key of KEYS) {
+      faults = ["timeout", null, "circuit_open"];
+      const written = await stand.isolate().put(newSession(), key, "new", { deadlineMs: 500 });
+      if (written.kind === "judged") continue;
+      expect(written).toMatchObject({ kind: "failed", error: { outcome: "unknown" } });
+      return;
+    }
+    throw new Error("no key was between two shards");
+  });
+
+  it("is named as the reason, though a busy machine leaves no time for a last attempt", async ({
+    expect,
+  }) => {
+    pauseMinMs = 950;
+    expect(await writeEach(1_000)).toEqual(new Set(["judged", "moving"]));
+  });
+
+  it("does not hide the results of other writes when the directory is unreachable", async ({
+    expect,
+  }) => {
+    const worker = stand.isolate();
+    await worker.get(newSession(), "any");
+    stand.cutOff();
+    expect(await writeEach(1_000, worker)).toEqual(new Set(["judged", "moving"]));
+  });
+});

@@ -1,0 +1,49 @@
+/**
+ * @module
+ * Times one operation on two Workers in turns of one call. Whatever slows the machine meets both, so their ratio is
+ * free of it. Both also get the same number of calls, so V8 has optimized both equally far.
+ */
+import { throwIfStopped } from "../../local/command/stop-signals.ts";
+import type { Operation } from "../../local/costs/operations.ts";
+import { median } from "../statistics/quantile.ts";
+
+export type Side = "old" | "new";
+
+export interface Timing {
+  /** The time of the new version divided by that of the old one: the median of all rounds. */
+  readonly ratio: number;
+  readonly oldMs: number;
+}
+
+/** This part of the rounds only warms up. */
+const WARM_UP = 0.25;
+
+export async function timeInTurns(
+  sides: Readonly<Record<Side, Operation>>,
+  { ms, signal }: { readonly ms: number; readonly signal: AbortSignal },
+  clock = () => performance.now(),
+): Promise<Timing> {
+  const turn = async ({ before, run }: Operation) => {
+    await before?.();
+    const startMs = clock();
+    await run();
+    return clock() - startMs;
+  };
+  await Promise.all([sides.old.prepare?.(), sides.new.prepare?.()]);
+  const rounds: Timing[] = [];
+  for (let endMs = Number.POSITIVE_INFINITY; clock() < endMs; ) {
+    throwIfStopped(signal);
+    // Each side runs once after itself and once after the other, whose work may not be over.
+    const firstMs = await turn(sides.old);
+    const newMs = ((await turn(sides.new)) + (await turn(sides.new))) / 2;
+    const oldMs = (firstMs + (await turn(sides.old))) / 2;
+    rounds.push({ ratio: newMs / oldMs, oldMs });
+    // The time counts from here, because the first round may have waited for the pattern to begin.
+    endMs = Math.min(endMs, clock() + ms);
+  }
+  const warm = rounds.slice(Math.floor(rounds.length * WARM_UP));
+  return {
+    ratio: median(warm.map(({ ratio }) => ratio)),
+    oldMs: median(warm.map(({ oldMs }) => oldMs)),
+  };
+}

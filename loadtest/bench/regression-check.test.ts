@@ -1,0 +1,68 @@
+import { describe, it } from "vitest";
+import { RunStoppedError } from "../../local/command/stop-signals.ts";
+import { timeInTurns } from "./interleaved-timing.ts";
+import { isSuspect, verdictOf, verdictText } from "./regression-check.ts";
+
+const timings = (...ratios: number[]) => ratios.map((ratio) => ({ ratio, oldMs: 2 }));
+
+describe("timing in turns", () => {
+  /** The machine gets slower with every call, and stands still for a while in every 21st. */
+  function machine() {
+    let [nowMs, calls] = [0, 0];
+    const work = (ms: number) => async () => {
+      calls += 1;
+      nowMs += ms * (1 + calls / 100) + (calls % 21 === 0 ? 50 : 0);
+    };
+    return { work, clock: () => nowMs };
+  }
+  const limits = { ms: 2_000, signal: new AbortController().signal };
+
+  it("finds 10 % on a machine that changes its speed, and leaves out what prepares a call", async ({
+    expect,
+  }) => {
+    const { work, clock } = machine();
+    const old = { id: "a", before: work(0), run: work(1) };
+    const sides = { old, new: { id: "a", before: work(3), run: work(1.1) } };
+    expect((await timeInTurns(sides, limits, clock)).ratio).toBeCloseTo(1.1, 3);
+  });
+
+  it("sends no further round after a stop", async ({ expect }) => {
+    const stop = new AbortController();
+    let calls = 0;
+    const run = async () => {
+      calls += 1;
+      stop.abort();
+    };
+    const sides = { old: { id: "a", run }, new: { id: "a", run } };
+    await expect(timeInTurns(sides, { ms: 1_000, signal: stop.signal })).rejects.toThrow(
+      RunStoppedError,
+    );
+    expect(calls).toBe(4);
+  });
+});
+
+describe("the verdict", () => {
+  it.for([
+    ["slower", [1.03, 1.06, 1.1, 1.08]],
+    ["faster", [0.97, 0.94, 0.9, 0.92]],
+    ["same", [1.04, 1.04, 1.04, 1.3]],
+    ["same", [1.2, 1.2, 1.2, 1.02]],
+    ["same", [0.8, 0.8, 0.8, 0.98]],
+  ] as const)("is %s for the pairs %j", ([verdict, ratios], { expect }) => {
+    expect(verdictOf(timings(...ratios))).toBe(verdict);
+  });
+
+  it("is never a difference for a row that was left out of later pairs", ({ expect }) => {
+    for (let ratio = 0.8; ratio < 1.2; ratio += 0.001) {
+      expect(isSuspect(timings(ratio)) || verdictOf(timings(ratio)) === "same").toBe(true);
+    }
+  });
+
+  it("ends the table with what differs", ({ expect }) => {
+    const results = new Map([["ring-read", timings(1.01)]]);
+    expect(verdictText(results)).toMatch(/No difference of 5 % or more was found\.$/);
+    results.set("cache-hit", timings(1.1, 1.2, 1.1));
+    expect(verdictText(results)).toMatch(/cache-hit +2\.00 ms +\+10\.0 % +slower/);
+    expect(verdictText(results)).toMatch(/The new version is slower in cache-hit\.$/);
+  });
+});

@@ -1,0 +1,51 @@
+/**
+ * @module
+ * Says whether an operation is slower, from its timings in several pairs of processes. One pair is not enough: two processes of
+ * the same bundle differ by a few percent for as long as they run.
+ */
+import { median } from "../statistics/quantile.ts";
+import type { Timing } from "./interleaved-timing.ts";
+
+/** An operation that has differed by less so far is not measured again. */
+const SUSPECT = 0.035;
+/** Smaller differences are not named. */
+const NAMED = 0.05;
+
+export type Verdict = "slower" | "faster" | "same";
+
+const ratioOf = (timings: readonly Timing[]) => median(timings.map(({ ratio }) => ratio));
+const differsBy = (timings: readonly Timing[], part: number) =>
+  Math.abs(Math.log(ratioOf(timings))) >= Math.log(1 + part);
+
+export const isSuspect = (timings: readonly Timing[]): boolean => differsBy(timings, SUSPECT);
+
+/** Names a difference if its median is large enough, and every pair has found at least half of that. */
+export function verdictOf(timings: readonly Timing[]): Verdict {
+  if (!differsBy(timings, NAMED)) return "same";
+  if (timings.every(({ ratio }) => ratio > 1 + NAMED / 2)) return "slower";
+  return timings.every(({ ratio }) => ratio < 1 - NAMED / 2) ? "faster" : "same";
+}
+
+/** A table of all operations, and one sentence. */
+export function verdictText(results: ReadonlyMap<string, readonly Timing[]>): string {
+  const percent = (ratio: number) => `${ratio < 1 ? "" : "+"}${((ratio - 1) * 100).toFixed(1)} %`;
+  const line = (id: string, ms: string, change: string, rest: string) =>
+    `  ${id.padEnd(20)}${ms.padStart(9)}${change.padStart(10)}   ${rest}`.trimEnd();
+  const lines = [...results].map(([id, timings]) => {
+    const ms = `${median(timings.map(({ oldMs }) => oldMs)).toFixed(2)} ms`;
+    const verdict = verdictOf(timings);
+    const each = timings.length > 1 ? timings.map(({ ratio }) => percent(ratio)).join(", ") : "";
+    const rest = `${(verdict === "same" ? "" : verdict).padEnd(8)}${each}`;
+    return line(id, ms, percent(ratioOf(timings)), rest);
+  });
+  const named = (["slower", "faster"] as const).flatMap((verdict) => {
+    const ids = [...results].filter(([, all]) => verdictOf(all) === verdict).map(([id]) => id);
+    return ids.length === 0 ? [] : [`The new version is ${verdict} in ${ids.join(", ")}.`];
+  });
+  return [
+    line("operation", "old", "new", "verdict in each pair"),
+    ...lines,
+    "",
+    named.join("\n") || `No difference of ${NAMED * 100} % or more was found.`,
+  ].join("\n");
+}

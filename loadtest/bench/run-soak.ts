@@ -1,0 +1,99 @@
+import { randomBytes } from "node:crypto";
+import { progressLine } from "../../local/command/progress-line.ts";
+import { k6 } from "../../local/doctor/k6.ts";
+import type { DiscoveredJourney } from "../plan/discover.ts";
+import { TIERS, VUS_DEFAULT } from "../protocol/tiers.ts";
+import { LoadFailedError } from "../runner/run-k6.ts";
+import { runSession } from "../runner/run-session.ts";
+import type { Target } from "../runner/target.ts";
+import {
+  GROWTH_MAX_MIB,
+  judgeSteadiness,
+  type LongLoad,
+  PACE_MIN,
+  type SteadyRun,
+  steadiness,
+} from "./soak.ts";
+
+export interface SteadyOptions {
+  readonly target: Target;
+  readonly journeys: readonly DiscoveredJourney[];
+  /** Number of measured runs, after one warm-up run. */
+  readonly runs: number;
+  readonly say: (line: string) => void;
+  readonly signal: AbortSignal;
+}
+
+/** Returns whether no pattern became slower or larger, and all runs were valid. */
+export async function runSteady(options: SteadyOptions): Promise<boolean> {
+  const { path } = await k6(options.say, options.signal);
+  let isKept = true;
+  for (const journey of options.journeys) {
+    isKept = (await steadyPattern(journey, path, options)) && isKept;
+  }
+  return isKept;
+}
+
+async function steadyPattern(
+  journey: DiscoveredJourney,
+  k6Path: string,
+  { target, runs, say, signal }: SteadyOptions,
+): Promise<boolean> {
+  const { pattern } = journey.meta;
+  const results: SteadyRun[] = [];
+  let isValid = true;
+  for (let run = 0; run <= runs; run += 1) {
+    const label = run === 0 ? `${pattern} warm-up` : `${pattern} run ${run} of ${runs}`;
+    const { load, reasons } = await heavyLoad(label, journey, { k6Path, target, signal });
+    if (run === 0) continue;
+    const steady = steadiness(load);
+    results.push(steady);
+    isValid = isValid && reasons.length === 0;
+    say(`  ${label}: ${text(steady)}${reasons.length === 0 ? "" : "  INVALID"}`);
+    for (const reason of reasons) say(`    ${reason}`);
+  }
+  const verdict = judgeSteadiness(results);
+  const { pace, growthMib, growthWorstMib, isPaceKept, isSizeKept } = verdict;
+  say(
+    `${pattern}: ${isPaceKept ? "speed ok" : "GETS SLOWER"}: late throughput is ${pace.toFixed(3)} of the early one (median; at least ${PACE_MIN})`,
+  );
+  say(
+    `${pattern}: ${isSizeKept ? "memory ok" : "MEMORY GROWS"}: the Worker grew by ${growthMib.toFixed(1)} MiB (median; at most ${GROWTH_MAX_MIB}; highest ${growthWorstMib.toFixed(1)})`,
+  );
+  return isValid && isPaceKept && isSizeKept;
+}
+
+const text = ({ pace, growthMib }: SteadyRun): string =>
+  `throughput of the last 10,000 requests ${pace.toFixed(3)} of that of the second 10,000; memory of the Worker ${growthMib >= 0 ? "+" : ""}${growthMib.toFixed(1)} MiB`;
+
+interface Judged {
+  readonly load: LongLoad;
+  /** Why its numbers cannot be used. */
+  readonly reasons: readonly string[];
+}
+
+async function heavyLoad(
+  label: string,
+  journey: DiscoveredJourney,
+  context: { k6Path: string; target: Target; signal: AbortSignal },
+): Promise<Judged> {
+  const progress = progressLine(label);
+  const [, , { id: tier, requests }] = TIERS;
+  try {
+    const { session } = await runSession({
+      ...context,
+      ...{ journey, repeat: 0, isFreshProcess: false, seed: 1 },
+      runId: `steady-${randomBytes(4).toString("hex")}`,
+      async drive(send) {
+        await send({ kind: "response", tiers: [tier], callers: VUS_DEFAULT, requests });
+      },
+      onProgress: (done) => progress.show(`${done.toLocaleString("en-US")} requests`),
+    });
+    const { loads, resources, failures, doubts } = session;
+    const [load] = loads;
+    if (load === undefined) throw new LoadFailedError("k6 sent no load.");
+    return { load: { requests: load.requests, resources }, reasons: [...failures, ...doubts] };
+  } finally {
+    progress.end();
+  }
+}

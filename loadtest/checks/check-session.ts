@@ -1,0 +1,199 @@
+/**
+ * @module
+ * Judges a session: what the pattern did wrong (`failures`), and why the numbers cannot be trusted (`doubts`).
+ *
+ * Most doubts are about k6, the load generator: it must not be what limits the answers of a single caller. Three signs are
+ * checked, because each cause shows in another one:
+ *
+ * 1. the CPU time of k6, compared with what it may use (CPU affinity, cgroup quota, GOMAXPROCS);
+ * 2. the time that the caller spent between an answer and the next request;
+ * 3. whether the system stopped or throttled k6, or kept it on CPUs that were fully busy.
+ *
+ * With many callers k6 may well be the limit. The report then names it as such.
+ */
+
+import type { JourneyMeta } from "../protocol/journey-meta.ts";
+import type { RequestRecord } from "../protocol/k6-output.ts";
+import type { Load, Resources, Run, Session } from "../run-file/schema.ts";
+import { percent, whole } from "../statistics/format.ts";
+import { type Span, singleLoad, spanOf, sumOf } from "../statistics/load-numbers.ts";
+import {
+  CALLERS_IDLE_MAX,
+  cpusOf,
+  GENERATOR_BUSY_MAX,
+  OTHERS_MAX,
+  othersPart,
+} from "../statistics/resources.ts";
+
+/** k6 needs about half as long between two requests at best. Beside a fast service that is a large part, and no doubt. */
+const USUAL_PAUSE_MS = 0.5;
+/** The part of the time in which a cgroup quota may throttle k6. */
+const THROTTLED_SHARE_MAX = 0.05;
+/** The highest use of the CPUs that k6 is limited to. */
+const PINNED_BUSY_MAX = 0.95;
+/** Samples are taken several times a second. A longer gap means that the machine was overloaded. */
+const SAMPLE_GAP_MAX_MS = 1_000;
+const CODES_MAX = 5;
+
+/** A service may refuse requests when it has too many. These answers are honest, and the stored data is unchanged or unknown. */
+const REFUSALS: readonly number[] = [0, 429, 503, 504];
+/** The part of the requests that may be refused while there is only one caller. */
+const REFUSED_ALONE_MAX = 0.01;
+
+interface Answered {
+  readonly records: readonly RequestRecord[];
+  readonly loads: readonly Load[];
+  /** Of the journey, which compares the stored data with all requests. */
+  readonly findings: Session["findings"];
+  /** Of the history, which knows which requests were refused. */
+  readonly history: Session["findings"];
+  readonly operations: JourneyMeta["operations"];
+}
+
+/** The journey found these answers wrong. A limiter answers 429 also when it is right, and a journey that threw has status 0. */
+const FOUND_WRONG = /^(?:journey_failed|refused_early|wrong_)/;
+
+const isRefusal = ({ status, error }: Pick<RequestRecord, "status" | "error">): boolean =>
+  error !== null &&
+  !FOUND_WRONG.test(error) &&
+  (error === "contended" || REFUSALS.includes(status));
+
+interface Verdict {
+  readonly failures: string[];
+  /** What nobody can judge, because writes were refused. */
+  readonly unjudged: string[];
+}
+
+export function judgeAnswers({ records, loads, findings, history, operations }: Answered): Verdict {
+  const wrong = records.filter((record) => record.error !== null && !isRefusal(record));
+  const alone = loads.filter(({ kind }) => kind === "response").flatMap(answersOf);
+  const refusedAlone = alone.filter(isRefusal);
+  const isRefusing = refusedAlone.length > alone.length * REFUSED_ALONE_MAX;
+  // A refused read changes nothing, so it excuses no lost data.
+  const refusedWrites = records.filter(
+    (record) => isRefusal(record) && operations[record.operation]?.kind !== "read",
+  ).length;
+  // After refused writes the stored data may differ from what all requests would have left.
+  const isUnjudged = refusedWrites > 0 && wrong.length === 0;
+  return {
+    failures: [
+      ...(wrong.length > 0 ? [`errors and wrong answers: ${shareText(wrong, records)}`] : []),
+      ...(isRefusing ? [`refused with a single caller: ${shareText(refusedAlone, alone)}`] : []),
+      ...violationsOf(isUnjudged ? history : [...findings, ...history]).map(
+        (violation) => `this does not hold: ${violation}`,
+      ),
+    ],
+    unjudged: violationsOf(isUnjudged ? findings : []).map(
+      (violation) =>
+        `${refusedWrites} requests were refused, so nobody knows whether this holds: ${violation}`,
+    ),
+  };
+}
+
+const violationsOf = (findings: Session["findings"]): string[] =>
+  findings
+    .filter((finding) => finding.violations.length > 0)
+    .map(({ name, violations }) => `${name} (${violations[0]})`);
+
+const answersOf = ({ requests: { outcome, outcomes } }: Load) =>
+  outcome.flatMap((place) => outcomes[place] ?? []);
+
+/** `12 of 4,000 (deadline, no_reply)` */
+function shareText(some: readonly Pick<RequestRecord, "error">[], all: readonly unknown[]): string {
+  const codes = [...new Set(some.map(({ error }) => error))].slice(0, CODES_MAX).join(", ");
+  return `${whole(some.length)} of ${whole(all.length)} (${codes})`;
+}
+
+interface Sampled {
+  readonly loads: readonly Load[];
+  readonly resources: Resources | null;
+}
+
+interface Judged extends Sampled, Pick<Session, "findings"> {
+  readonly isComplete: boolean;
+  readonly gaps: readonly string[];
+}
+
+export function doubtsOf({ loads, findings, resources, isComplete, gaps }: Judged): string[] {
+  return [
+    ...gaps,
+    ...loads.map(loadDoubt),
+    !isComplete && "k6 did not finish",
+    findings.length === 0 && "the stored data was not verified after the loads",
+    ...(resources === null
+      ? ["CPU and memory were not sampled"]
+      : resourceDoubts(loads, resources)),
+  ].filter((doubt) => doubt !== false);
+}
+
+/** Other programs are the only doubt for which a session is measured again. */
+export function disturbedPart({ loads, resources }: Sampled): number {
+  return resources === null ? 0 : (othersPart(resources, loads.map(spanOf)) ?? 0);
+}
+
+function loadDoubt(load: Load): string | false {
+  const { kind, callers, requests } = load;
+  if (requests.endStepMs.length === 0)
+    return `a load of ${callers} callers (${kind}) has no result`;
+  const { idlePart: idle, meanMs } = singleLoad(load);
+  const pauseMs = (meanMs * idle) / (1 - idle);
+  return (
+    kind === "response" &&
+    idle > CALLERS_IDLE_MAX &&
+    pauseMs > USUAL_PAUSE_MS &&
+    `k6 was too slow: its caller spent ${percent(idle)} of the time between requests (allowed: ${percent(CALLERS_IDLE_MAX)})`
+  );
+}
+
+function resourceDoubts(loads: readonly Load[], resources: Resources): (string | false)[] {
+  const { timesMs, processes, generator } = resources;
+  const { limits, stoppedSamples, throttledMs, allowedCpusBusy } = generator;
+  const { allowedCpus, machineCpus, limitedBy } = limits;
+  const limit = limitedBy === null ? "" : ` (limited by ${limitedBy})`;
+  const spans = loads.map(spanOf);
+  const others = disturbedPart({ loads, resources });
+  const alone = loads.filter(({ kind }) => kind === "response").map(spanOf);
+  const share = (cpusOf(resources, "generator", alone) ?? 0) / allowedCpus;
+  const pinnedBusy = allowedCpus < machineCpus ? (allowedCpusBusy ?? 0) : 0;
+  const endMs = Math.max(0, ...spans.map(({ toMs }) => toMs));
+  // Between two loads the lab itself is busy with the answers.
+  const gapMs = timesMs.reduce((most, atMs, place) => {
+    const within = ({ fromMs, toMs }: Span) =>
+      Math.min(atMs, toMs) - Math.max(timesMs[place - 1] ?? atMs, fromMs);
+    return Math.max(
+      most,
+      sumOf(spans, (span) => Math.max(0, within(span))),
+    );
+  }, 0);
+  return [
+    others > OTHERS_MAX &&
+      `other programs or virtual machines used ${percent(others)} of the CPU (allowed: ${percent(OTHERS_MAX)})`,
+    !processes.some(({ role }) => role === "generator") && "CPU and memory of k6 were not sampled",
+    share >= GENERATOR_BUSY_MAX &&
+      `k6 was the bottleneck for a single caller: it used ${percent(share)} of the ${allowedCpus} CPUs that it may use${limit}`,
+    stoppedSamples > 0 &&
+      `k6 was slowed down: a signal had stopped it in ${stoppedSamples} samples`,
+    throttledMs > sumOf(spans, ({ fromMs, toMs }) => toMs - fromMs) * THROTTLED_SHARE_MAX &&
+      `k6 was slowed down: a cgroup quota throttled it for ${Math.round(throttledMs)} ms`,
+    pinnedBusy > PINNED_BUSY_MAX &&
+      `k6 was slowed down: it may use only ${allowedCpus} of ${machineCpus} CPUs${limit}, and these were ${percent(pinnedBusy)} busy`,
+    ((timesMs[0] ?? 1) > 0 || (timesMs.at(-1) ?? 0) < endMs) &&
+      "CPU and memory were not sampled over all loads",
+    gapMs > SAMPLE_GAP_MAX_MS &&
+      `the machine was overloaded: CPU and memory were not sampled for ${Math.round(gapMs)} ms`,
+  ];
+}
+
+/** The verdict on a whole run. What several repeats have in common is said once. `unfinished`: why sessions are missing. */
+export function judgeRun(
+  sessions: readonly Session[],
+  unfinished: string | null = null,
+): Run["verdict"] {
+  const reasons = new Set(
+    sessions.flatMap(({ pattern, failures, doubts }) =>
+      [...failures, ...doubts].map((reason) => `${pattern}: ${reason}`),
+    ),
+  );
+  if (unfinished !== null) reasons.add(unfinished);
+  return { valid: reasons.size === 0, reasons: [...reasons] };
+}

@@ -1,0 +1,96 @@
+/**
+ * @module
+ * Judges whether the history of a load is linearizable, for patterns whose versions cannot be compared. Each write of a key
+ * has a token of its own, and `shared/histories/register-check.ts` judges the tokens.
+ *
+ * 1. Times are whole milliseconds of one clock, rounded down. A request counts as earlier than another only if it ended in an
+ *    earlier millisecond than the other began. So rounding may hide a violation, but never invents one.
+ * 2. A failed request may have written or not. If any request failed, a token that no known write has counts as written by
+ *    such a request, at any time.
+ */
+import {
+  checkRegister,
+  type RegisterOperation,
+  type RegisterVerdict,
+} from "../../shared/histories/register-check.ts";
+import { timelinePage } from "../../shared/histories/timeline.ts";
+import type { Finding, Observation, Observed } from "../protocol/k6-output.ts";
+
+export interface Judged {
+  readonly finding: Finding;
+  /** The violation as an HTML page. */
+  readonly page: string | null;
+}
+
+/** `areWritesComplete`: every request of the load was answered. Returns `null` if there was nothing to judge. */
+export function checkRegisters(
+  observed: readonly Observed[],
+  areWritesComplete: boolean,
+): Judged | null {
+  const known = observed.flatMap(operationsOf);
+  if (known.length === 0) return null;
+  const operations = areWritesComplete ? known : [...known, ...lostWrites(known)];
+  const verdict = checkRegister(operations);
+  const violations = verdict.kind === "violation" ? [`key ${verdict.key}: ${verdict.reason}`] : [];
+  return {
+    finding: {
+      name: "all requests together are linearizable",
+      checked: known.length,
+      violations,
+    },
+    page: pageOf(verdict, operations),
+  };
+}
+
+function operationsOf({ startMs, endMs, history, request }: Observed): RegisterOperation[] {
+  return history.map((observation) => ({
+    client: request === undefined ? aside(observation) : `request ${request}`,
+    key: observation.key,
+    call:
+      observation.kind === "write"
+        ? { kind: "write", value: String(observation.token) }
+        : { kind: "read" },
+    startedAt: startMs,
+    ended: { at: endMs, answer: foundBy(observation) },
+  }));
+}
+
+const aside = ({ kind }: Observation): string => (kind === "write" ? "setup" : "verification");
+
+/** Token 0 stands for a key without a value. */
+const foundBy = ({ kind, token }: Observation): string | null =>
+  kind === "write" || token === 0 ? null : String(token);
+
+/** One write for each token that was read but that no known write has. It begins before all other requests. */
+function lostWrites(known: readonly RegisterOperation[]): readonly RegisterOperation[] {
+  const name = (key: string, value: string) => `${key} ${value}`;
+  const written = new Set(
+    known.flatMap(({ key, call }) => (call.kind === "write" ? [name(key, call.value)] : [])),
+  );
+  const startedAt = known.reduce(
+    (first, operation) => Math.min(first, operation.startedAt),
+    Number.POSITIVE_INFINITY,
+  );
+  return known.flatMap(({ key, call, ended }): RegisterOperation[] => {
+    const value = ended?.answer ?? null;
+    if (call.kind === "write" || value === null || written.has(name(key, value))) return [];
+    written.add(name(key, value));
+    const write = { kind: "write", value } as const;
+    return [{ client: "a failed request", key, call: write, startedAt, ended: null }];
+  });
+}
+
+const pageOf = (
+  verdict: RegisterVerdict,
+  operations: readonly RegisterOperation[],
+): string | null =>
+  verdict.kind === "linearizable"
+    ? null
+    : timelinePage(verdict, operations, {
+        call: (call) => (call.kind === "write" ? `write ${call.value}` : "read"),
+        answer: (found, call) => {
+          if (call.kind === "write") return "done";
+          return found === null ? "found no value" : `found ${found}`;
+        },
+        unit: "ms",
+      });

@@ -1,0 +1,80 @@
+/** @module Which pattern to take for which job. Measured numbers choose between patterns that do the same one. */
+
+import { costRange } from "../../local/costs/docs-table.ts";
+import { pinnedCounts } from "../../local/costs/recorded-counts.ts";
+import type { PatternId } from "../../shared/patterns.ts";
+import { callersText, rateText, timeText } from "../statistics/format.ts";
+import { type Estimate, isCertainlyBetter } from "../statistics/interval.ts";
+import { callersOf, type PatternResult } from "../statistics/results.ts";
+import { JOBS, type Job } from "./use-cases.ts";
+
+export interface Advice extends Omit<Job, "patterns"> {
+  /** `null`: every pattern for this job failed in this run. */
+  readonly take: PatternId | null;
+  readonly reason: string;
+  /** One for each of `figureNames`. */
+  readonly figures: readonly string[];
+  /** Other patterns for the same job, each with how it differs, in sentences. */
+  readonly instead: readonly { readonly pattern: PatternId; readonly difference: string }[];
+}
+
+/** Without jobs whose patterns were not measured. */
+export const adviceOf = (results: readonly PatternResult[]): Advice[] =>
+  JOBS.flatMap(({ patterns, ...job }): Advice[] => {
+    const measured = patterns.flatMap(([id, reason]) =>
+      results.filter(({ pattern }) => pattern.id === id).map((one) => ({ ...one, id, reason })),
+    );
+    if (measured.length === 0) return [];
+    const sound = measured.filter(({ failures }) => failures.length === 0);
+    const [take, ...others] = sound.toSorted((a, b) => differences(a, b)[0]?.sign ?? 0);
+    if (take === undefined) {
+      const reason = `${measured.map(({ id }) => id).join(" and ")} failed in this run.`;
+      return [{ ...job, take: null, reason, figures: ["–", "–", "–"], instead: [] }];
+    }
+    const instead = others.map((other) => {
+      const words = differences(other, take).map(({ word }) => word);
+      // What both need has been said.
+      const own = other.reason.split(/(?<=\.) /).filter((one) => !take.reason.includes(one));
+      const difference = [`${words.join(", ") || "alike"} in this run.`, ...own].join(" ");
+      return { pattern: other.id, difference };
+    });
+    return [{ ...job, take: take.id, reason: take.reason, figures: figuresOf(take), instead }];
+  });
+
+/** Lower is better, and the most important is the first. Outages are measured once, with random faults. */
+const CRITERIA: readonly [string, string, (result: PatternResult) => Estimate | undefined][] = [
+  ["shorter outages", "longer outages", ({ outage }) => within(outageMs(outage), 2)],
+  ["faster", "slower", ({ response }) => response[0]?.meanMs],
+  ["cheaper", "more expensive", ({ usdPerMillion }) => within(usdPerMillion ?? undefined, 1.1)],
+];
+
+/** Shorter waits say nothing about a fault: clients of torture also wait so long for each other. */
+const OUTAGE_MS_MIN = 500;
+const outageMs = (outage: PatternResult["outage"]): number | undefined =>
+  outage === null ? undefined : Math.max(OUTAGE_MS_MIN, outage.longestMs);
+
+/** In what `a` is certainly better (-1) or worse (1) than `b`. */
+const differences = (a: PatternResult, b: PatternResult) =>
+  CRITERIA.flatMap(([better, worse, estimateOf]) => {
+    const [ofA, ofB] = [estimateOf(a), estimateOf(b)];
+    if (ofA === undefined || ofB === undefined) return [];
+    if (isCertainlyBetter(ofA, ofB, "lower")) return [{ sign: -1, word: better }];
+    return isCertainlyBetter(ofB, ofA, "lower") ? [{ sign: 1, word: worse }] : [];
+  });
+
+/** The intervals of two values overlap unless they differ by more than this factor. */
+const within = (value: number | undefined, factor: number): Estimate | undefined =>
+  value === undefined ? undefined : { value, low: value, high: value * factor };
+
+export const figureNames = (patterns: readonly PatternResult[]): string[] => [
+  callersText(callersOf(patterns)),
+  "Capacity",
+  "A million cost",
+];
+
+/** Mean response time, capacity, and the range of prices in `docs/costs.md`. */
+export const figuresOf = ({ pattern, response: [light], capacity }: PatternResult): string[] => [
+  light === undefined ? "–" : timeText(light.meanMs.value),
+  capacity?.perSecond ? rateText(capacity.perSecond.value) : "–",
+  costRange(pinnedCounts()[pattern.id] ?? {}),
+];

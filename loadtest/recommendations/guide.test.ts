@@ -1,0 +1,230 @@
+import { describe, it } from "vitest";
+import { PATTERNS, type PatternId } from "../../shared/patterns.ts";
+import type { Run } from "../run-file/schema.ts";
+import { type Results, resultsOf } from "../statistics/results.ts";
+import { syntheticRun } from "../test/synthetic-run.ts";
+import { type Guide, guideOf, guideOfRun } from "./guide.ts";
+
+const whole = resultsOf(syntheticRun());
+
+const job = ({ jobs }: Guide, id: string) => jobs.find((one) => one.id === id);
+
+const SURVIVORS = ["coordinator-ring", "quorum-consistency"] as const;
+
+/** A run of both patterns that survive a lost node, in which `slow` takes half as long again. */
+function survivorsOf(slow: PatternId, outages: Readonly<Partial<Record<PatternId, number>>>): Run {
+  // The second pattern of a synthetic run is slower by itself.
+  const slower = {
+    "quorum-consistency": 1 / 1.15,
+    [slow]: slow === "quorum-consistency" ? 1.3 : 1.5,
+  };
+  const run = syntheticRun({ patterns: SURVIVORS, slower });
+  const measuredAt = "2026-01-01T00:00:00.000Z";
+  return {
+    ...run,
+    outages: SURVIVORS.flatMap((pattern) => {
+      const longestMs = outages[pattern];
+      return longestMs === undefined
+        ? []
+        : [{ pattern, longestMs, faults: 9, measuredAt, commit: null }];
+    }),
+  };
+}
+
+describe("the advice for a job", () => {
+  it("exists for every job, and names a pattern that was made for it", ({ expect }) => {
+    const { jobs } = guideOf(whole);
+    expect(jobs.map(({ need, take }) => [need, take])).toEqual([
+      ["rankings", "leaderboard"],
+      ["API limits", "rate-limiting"],
+      ["logins and carts", "session-store"],
+      ["faster reads of a database", "cache-aside"],
+      ["keys that survive the loss of a database", "quorum-consistency"],
+      ["one worker at a time", "distributed-lock"],
+      ["messages", "line-streams"],
+      ["many small writes to sorted keys", "bloom-sstable"],
+      ["more than one Redis can take", "sharding-replica"],
+    ]);
+  });
+
+  it("says what the default deployment lacks, and that writes of the ring can pause", ({
+    expect,
+  }) => {
+    for (const [slow, fast] of [SURVIVORS, SURVIVORS.toReversed()]) {
+      if (slow === undefined) continue;
+      const advice = job(guideOfRun(survivorsOf(slow, {})), "survival");
+      expect(advice?.take).toBe(fast);
+      expect(advice?.reason).toContain("three independent databases in REDIS_NODES");
+      expect(advice?.reason.includes("wait 1 to 3 s")).toBe(fast === "coordinator-ring");
+    }
+  });
+
+  it("changes with the outages if these differ, however fast the patterns are", ({ expect }) => {
+    const take = (outages: Readonly<Partial<Record<PatternId, number>>>) =>
+      job(guideOfRun(survivorsOf("quorum-consistency", outages)), "survival");
+    const short = take({ "quorum-consistency": 300, "coordinator-ring": 4_200 });
+    expect(short?.take).toBe("quorum-consistency");
+    expect(short?.instead[0]?.difference).toMatch(
+      /^longer outages, faster.* Writes wait 1 to 3 s when a leader fails\.$/,
+    );
+    const flipped = take({ "quorum-consistency": 4_200, "coordinator-ring": 300 });
+    expect(flipped?.take).toBe("coordinator-ring");
+  });
+
+  it("changes with the response times if the outages are alike, or were not measured", ({
+    expect,
+  }) => {
+    const alike = { "quorum-consistency": 3_000, "coordinator-ring": 4_200 };
+    const short = { "quorum-consistency": 550, "coordinator-ring": 260 };
+    for (const outages of [alike, short, {}, { "quorum-consistency": 300 }]) {
+      for (const [slow, fast] of [SURVIVORS, SURVIVORS.toReversed()]) {
+        if (slow === undefined) continue;
+        const advice = job(guideOfRun(survivorsOf(slow, outages)), "survival");
+        expect(advice?.take).toBe(fast);
+      }
+    }
+  });
+
+  it("leaves out jobs for which nothing was measured, as in a run that was stopped", ({
+    expect,
+  }) => {
+    const run = syntheticRun({ patterns: ["line-streams", "leaderboard"] });
+    const sessions = run.sessions.filter(({ pattern }) => pattern === "line-streams");
+    const { jobs, reliability } = guideOfRun({ ...run, sessions });
+    expect(jobs.map(({ id }) => id)).toEqual(["messages"]);
+    expect(reliability.map(({ pattern }) => pattern)).toEqual(["line-streams"]);
+  });
+});
+
+describe("a pattern that failed", () => {
+  const guide = guideOfRun(syntheticRun({ failing: "quorum-consistency" }));
+
+  it("heads the patterns to avoid, and the other nine are ranked", ({ expect }) => {
+    expect(guide.avoid[0]).toEqual({
+      ...{ pattern: "quorum-consistency", when: "", isFailed: true },
+      reason: "99 % of the requests failed (status_503)",
+    });
+    expect(guide.needs[0]?.best).toMatchObject([{ pattern: "coordinator-ring" }]);
+    expect(guide.reliability.at(-1)?.pattern).toBe("quorum-consistency");
+    expect(guide.reliability.filter(({ rank }) => rank === 1)).toHaveLength(9);
+  });
+
+  it("is named with the load from which it fails, if it answers fewer callers", ({ expect }) => {
+    const perSecond = { value: 640, low: 620, high: 660 };
+    const levels = [1, 2, 16].map((callers) => ({
+      ...{ callers, perSecond, limitMs: 9, holds: true },
+      errorRate: callers === 16 ? 0.004 : 0,
+    }));
+    const { patterns, ...results } = withCapacity({ perSecond, levels });
+    const failed = patterns.map((one) => ({
+      ...{ ...one, answers: 1_000, wrongAnswers: 4, failures: ["4 wrong", "3 wrong"] },
+      errors: [{ load: "", operation: "", code: "deadline", status: 503, count: 4 }],
+    }));
+    expect(guideOf({ ...results, patterns: failed }).avoid).toMatchObject([
+      { when: "from 16 callers on", reason: "0.4 % of the requests failed (deadline)" },
+    ]);
+  });
+
+  it("is replaced where another one does the same job", ({ expect }) => {
+    expect(job(guide, "survival")?.take).toBe("coordinator-ring");
+  });
+
+  it("leaves its job without a recommendation if it is the only one", ({ expect }) => {
+    const alone = guideOfRun(syntheticRun({ failing: "leaderboard" }));
+    expect(job(alone, "rankings")).toMatchObject({ take: null, instead: [] });
+  });
+});
+
+/** The results of a run of one pattern, with another capacity. */
+function withCapacity(change: Partial<NonNullable<Results["patterns"][0]["capacity"]>>): Results {
+  const results = resultsOf(syntheticRun({ patterns: ["leaderboard"] }));
+  return {
+    ...results,
+    patterns: results.patterns.map((one) => ({
+      ...one,
+      capacity: one.capacity && { ...one.capacity, ...change },
+    })),
+  };
+}
+
+describe("the patterns to avoid at a load", () => {
+  it("are none if no pattern broke down", ({ expect }) => {
+    expect(guideOf(whole).avoid).toEqual([]);
+  });
+
+  it("are those that lose a fifth of their rate, or answer with errors, beyond their capacity", ({
+    expect,
+  }) => {
+    const perSecond = { value: 640, low: 620, high: 660 };
+    const level = { callers: 64, perSecond, limitMs: 2_100, errorRate: 0, holds: false };
+    const avoid = (errorRate: number, keptBeyond: number) =>
+      guideOf(withCapacity({ perSecond, keptBeyond, levels: [{ ...level, errorRate }] })).avoid;
+    expect(avoid(0, 0.8)).toEqual([]);
+    expect(avoid(0, 0.5)).toMatchObject([
+      {
+        when: "above 640/s in this test",
+        reason: "with 64 callers its rate falls to 50 % of the highest",
+      },
+    ]);
+    expect(avoid(0.4, 0.5)).toMatchObject([
+      { when: "above 640/s in this test", reason: "errors 40 %, P99 2.1 s", isFailed: false },
+    ]);
+  });
+
+  it("are those that break the limit with one caller", ({ expect }) => {
+    const [one] = guideOf(withCapacity({ perSecond: null, callers: null })).avoid;
+    expect(one?.when).toBe("if you need P99 under 50 ms");
+  });
+});
+
+describe("the guide of the source article", () => {
+  const { needs, reliability } = guideOf(whole);
+
+  it("is there point by point", ({ expect }) => {
+    expect(needs.map(({ title }) => title)).toEqual([
+      ...["Consistency first", "Throughput", "Response time", "Large volume", "Real time"],
+    ]);
+    expect(reliability).toHaveLength(PATTERNS.length);
+  });
+
+  it("compares the survivors of a lost database by their speed, and no lock with them", ({
+    expect,
+  }) => {
+    const ranked = needs[0]?.best.map(({ pattern }) => pattern);
+    expect(ranked?.toSorted()).toEqual([...SURVIVORS]);
+  });
+
+  it("names no best where the run cannot tell many patterns apart", ({ expect }) => {
+    const response = whole.patterns[0]?.response ?? [];
+    const patterns = whole.patterns.map((one) => ({ ...one, response }));
+    expect(needs[2]?.best).toHaveLength(3);
+    expect(guideOf({ ...whole, patterns }).needs[2]?.best).toEqual([]);
+  });
+});
+
+describe("what to watch in production", () => {
+  it("has alarm values of the run only if a deployment was measured", ({ expect }) => {
+    const results = resultsOf(syntheticRun({ isRemote: true }));
+    const steady = results.patterns
+      .find(({ pattern }) => pattern.id === "leaderboard")
+      ?.steady.find(({ part }) => part === 0.7);
+    const ofBoard = ({ watch }: Guide) =>
+      watch.filter(({ metric }) => metric.includes("leaderboard"));
+    expect(ofBoard(guideOf(results))[0]?.alarm).toBe(
+      `above ${Math.round(steady?.perSecond ?? 0)}/s for 5 minutes: 70 % of the capacity`,
+    );
+    expect(ofBoard(guideOf(whole))).toEqual([]);
+  });
+
+  it("leaves out operations that wait for a message or a lock", ({ expect }) => {
+    const patterns = ["line-streams", "distributed-lock"] as const;
+    const { watch } = guideOfRun(syntheticRun({ patterns, isRemote: true }));
+    const times = watch.flatMap(({ metric }) => (metric.includes("_seconds") ? [metric] : []));
+    expect(times).toContainEqual(
+      expect.stringContaining('{pattern="line-streams",operation!~"poll|subscribe"}'),
+    );
+    expect(times).toContainEqual(
+      expect.stringContaining('{pattern="distributed-lock",operation!~"acquire"}'),
+    );
+  });
+});

@@ -1,0 +1,53 @@
+/** @module What frames the advice, in one line each: whether to trust the run, what its numbers mean, and what changed. */
+import { commandText } from "../../local/command/install-location.ts";
+import type { Compared, ComparedMetric, Comparison } from "../statistics/compare.ts";
+import { limitText, percentText, rateText, timeText, whole } from "../statistics/format.ts";
+import type { Results } from "../statistics/results.ts";
+import type { Trust } from "../statistics/run-validity.ts";
+import type { Avoid } from "./patterns-to-avoid.ts";
+
+/** `Trustworthy · 3 repeats · 3 % of the CPU used by others · 0 wrong answers of 120,000` */
+export function trustText(trust: Trust): string {
+  const { isTrustworthy, repeats, othersPart, answers, wrongAnswers, violations } = trust;
+  return [
+    isTrustworthy ? "Trustworthy" : "NOT TRUSTWORTHY",
+    `${repeats} ${repeats === 1 ? "repeat" : "repeats"}`,
+    ...(othersPart === null ? [] : [`${percentText(othersPart)} of the CPU used by others`]),
+    `${whole(wrongAnswers)} wrong answers of ${whole(answers)}`,
+    ...(violations === 0 ? [] : [`${whole(violations)} failed checks`]),
+  ].join(" · ");
+}
+
+/** What the numbers beside the advice are, and what most often limited the capacity. */
+export function figuresNote({ limit, patterns, isDeployment }: Results): string {
+  const causes = patterns.flatMap(({ capacity }) => capacity?.bottleneck ?? []);
+  const count = (cause: string) => causes.filter((one) => one === cause).length;
+  const [most] = causes.toSorted((a, b) => count(b) - count(a));
+  const cause = most === undefined ? "" : `; bottleneck: mostly ${most}`;
+  return [
+    `Times are averages, ${isDeployment ? "with the network" : "without a network: a deployment adds its round trips"}.`,
+    `Capacity: highest rate with ${limitText(limit)} in this test${cause}.`,
+    "Prices: a million of the cheapest and of the most expensive operation, at list prices. Most of it is Redis commands, which a fixed plan does not charge for.",
+    `Your month, also with other products: ${commandText("costs")}`,
+  ].join(" ");
+}
+
+/** `leaderboard above 640/s in this test: errors 40 %, P99 2.1 s` */
+export const avoidText = ({ pattern, when, reason }: Avoid): string =>
+  `${pattern}${when === "" ? "" : ` ${when}`}: ${reason}`;
+
+/** `since 20261122-101500-1f2e: 1 worse, 2 better, 27 not distinguishable` */
+export const changedText = ({ baselineId, ...counts }: Comparison): string =>
+  `since ${baselineId}: ${counts.worse} worse, ${counts.better} better, ${counts.notDistinguishable} not distinguishable`;
+
+export const METRICS: Readonly<Record<ComparedMetric, string>> = {
+  response: "response time",
+  capacity: "capacity",
+  tail: "P99 at 70 % of the capacity",
+};
+
+/** `leaderboard: response time 3.1 ms, was 2.6 ms (worse)` */
+export function changeText({ pattern, metric, now, before, difference }: Compared): string {
+  const text = metric === "capacity" ? rateText : timeText;
+  return `${pattern}: ${METRICS[metric]} ${text(now)}, was ${text(before)} (${difference})`;
+}

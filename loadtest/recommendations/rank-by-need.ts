@@ -1,0 +1,95 @@
+/** @module What the source article ranks by: five needs, and reliability. A ranking compares patterns, and recommends none. */
+import type { PatternId } from "../../shared/patterns.ts";
+import { rateText, timeText } from "../statistics/format.ts";
+import { type Estimate, isCertainlyBetter, proportion } from "../statistics/interval.ts";
+import type { PatternResult } from "../statistics/results.ts";
+import { rank } from "./ranking.ts";
+
+interface Measure {
+  readonly name: string;
+  readonly better: "higher" | "lower";
+  readonly of: (result: PatternResult) => Estimate | null | undefined;
+}
+
+const MEAN: Measure = { name: "mean", better: "lower", of: ({ response }) => response[0]?.meanMs };
+const P99: Measure = { name: "P99", better: "lower", of: ({ response }) => response[0]?.p99Ms };
+const CAPACITY: Measure = {
+  name: "capacity",
+  better: "higher",
+  of: ({ capacity }) => capacity?.perSecond,
+};
+
+/** `among`: the only patterns that meet the need. */
+const NEEDS: readonly [title: string, advice: string, Measure, among?: readonly PatternId[]][] = [
+  [
+    "Consistency first",
+    "These two keep each key linearizable when a database is lost. To change several keys together, take a transaction in Postgres.",
+    MEAN,
+    ["coordinator-ring", "quorum-consistency"],
+  ],
+  ["Throughput", "Send batches, and cache. That gains more than another pattern does.", CAPACITY],
+  [
+    "Response time",
+    "Run the Worker near its databases. In a deployment the round trips take most of the time.",
+    MEAN,
+  ],
+  [
+    "Large volume",
+    "Take a larger database first. Beyond that, these two grow by adding databases.",
+    CAPACITY,
+    ["sharding-replica", "coordinator-ring"],
+  ],
+  [
+    "Real time",
+    "A waiting client gets a message at once, and ranks are current after each submit. For a chat or a shared document, take a Durable Object with WebSockets.",
+    P99,
+    ["line-streams", "leaderboard"],
+  ],
+];
+
+/** Patterns that are named for a need. Of more, none is if the best is not certainly better than any other. */
+const NAMED_MAX = 3;
+
+export interface Need {
+  readonly title: string;
+  readonly advice: string;
+  /** What the numbers are, such as `capacity`. */
+  readonly measure: string;
+  /** Best first, with numbers such as `3.1 ms`. Empty: too little data, or no clear best. */
+  readonly best: readonly { readonly pattern: PatternId; readonly number: string }[];
+}
+
+/** Without patterns that failed. */
+export const rankNeeds = (results: readonly PatternResult[]): Need[] =>
+  NEEDS.map(([title, advice, { name, better, of }, among]) => {
+    const candidates = results.flatMap((result) => {
+      const [pattern, estimate] = [result.pattern.id, of(result)];
+      const isCandidate = result.failures.length === 0 && (among?.includes(pattern) ?? true);
+      return isCandidate && estimate ? [{ pattern, estimate }] : [];
+    });
+    const sign = better === "higher" ? -1 : 1;
+    const sorted = candidates.toSorted((a, b) => sign * (a.estimate.value - b.estimate.value));
+    const isClear =
+      sorted.length <= NAMED_MAX ||
+      sorted.some(({ estimate }) =>
+        isCertainlyBetter(sorted[0]?.estimate ?? estimate, estimate, better),
+      );
+    const text = better === "higher" ? rateText : timeText;
+    const best = sorted
+      .slice(0, isClear ? NAMED_MAX : 0)
+      .map(({ pattern, estimate }) => ({ pattern, number: text(estimate.value) }));
+    return { title, advice, measure: name, best };
+  });
+
+/** Most reliable first, by the part of answers and checks that was wrong. */
+export const rankReliability = (results: readonly PatternResult[]) =>
+  rank(
+    results.map((result) => ({
+      ...{ result, pattern: result.pattern.id },
+      estimate: proportion(
+        result.wrongAnswers + result.violations,
+        result.answers + result.checked,
+      ),
+    })),
+    "lower",
+  );

@@ -1,0 +1,112 @@
+/**
+ * @module
+ * What a run says, as small files for other programs. `loadtest/README.md` describes them.
+ */
+
+import type { Comparison } from "../statistics/compare.ts";
+import { type Advice, figureNames } from "./advice.ts";
+import type { Guide } from "./guide.ts";
+import { avoidText, changedText, changeText, figuresNote, trustText } from "./headlines.ts";
+import { type PatternSummary, type Summary, summaryOf } from "./summary-json.ts";
+
+/** The text of each file, by its name. */
+export function summaryFiles(guide: Guide): ReadonlyMap<string, string> {
+  const summary = summaryOf(guide);
+  return new Map([
+    ["summary.json", `${JSON.stringify(summary, null, 2)}\n`],
+    ["summary.md", summaryMarkdown(guide)],
+    ["summary.csv", summaryCsv(summary)],
+  ]);
+}
+
+/** The first screen of the report, for the description of a pull request. */
+function summaryMarkdown({ results, jobs, avoid, comparison }: Guide): string {
+  const { run } = results;
+  const paragraphs = [
+    `**Load lab: ${escaped(trustText(results.trust))}**`,
+    list(results.trust.doubts),
+    comparison === null ? "" : changes(comparison),
+    [
+      row(["I need …", "Take", "Why", "Something else", ...figureNames(results.patterns)]),
+      "|---|---|---|---|--:|--:|--:|",
+      ...jobs.map((job) => row(cells(job))),
+    ].join("\n"),
+    avoid.length === 0 ? "" : `**Avoid**\n\n${list(avoid.map(avoidText))}`,
+    escaped(figuresNote(results)),
+    `Run \`${run.id}\`, ${escaped(run.target.name)}.`,
+  ];
+  return `${paragraphs.filter((text) => text !== "").join("\n\n")}\n`;
+}
+
+function changes(comparison: Comparison): string {
+  const different = comparison.rows.filter(({ difference }) => difference !== "none");
+  const details = list([...different.map(changeText), ...comparison.caveats]);
+  const headline = `**Changed ${escaped(changedText(comparison))}**`;
+  return details === "" ? headline : `${headline}\n\n${details}`;
+}
+
+function cells({ need, take, reason, instead, otherwise, figures }: Advice): string[] {
+  const others = instead.map(({ pattern, difference }) => `Or ${pattern}: ${difference}`);
+  return [need, take ?? "nothing", [reason, ...others].join(" "), otherwise, ...figures];
+}
+
+const row = (cells: readonly string[]): string => `| ${cells.map(escaped).join(" | ")} |`;
+
+const list = (items: readonly string[]): string =>
+  items.map((item) => `- ${escaped(item)}`).join("\n");
+
+/** Texts of the run are shown as they are: they form no markup, no table cell, and mention nobody. */
+const escaped = (text: string): string =>
+  text
+    .replace(/[\\`*_{}[\]<>|#]/g, "\\$&")
+    .replace(/\s+/g, " ")
+    .replaceAll("@", "@\u200b");
+
+type Cell = string | number | boolean | null;
+
+/** Rows end with CRLF (RFC 4180). */
+const ROW_END = "\r\n";
+
+const COLUMNS: Readonly<Record<string, (pattern: PatternSummary, summary: Summary) => Cell>> = {
+  run: (_, { run }) => run,
+  target: (_, { target }) => target,
+  pattern: ({ pattern }) => pattern,
+  ok: ({ ok }) => ok,
+  callers: ({ callers }) => callers,
+  mean_ms: ({ meanMs }) => meanMs?.value ?? null,
+  p50_ms: ({ p50Ms }) => p50Ms,
+  p95_ms: ({ p95Ms }) => p95Ms,
+  p99_ms: ({ p99Ms }) => p99Ms,
+  capacity_per_second: ({ capacityPerSecond }) => capacityPerSecond?.value ?? null,
+  p99_at_work_ms: ({ p99AtWorkMs }) => p99AtWorkMs,
+  answers: ({ answers }) => answers,
+  wrong_answers: ({ wrongAnswers }) => wrongAnswers,
+  usd_per_million: ({ usdPerMillion }) => usdPerMillion,
+  longest_outage_ms: ({ longestOutageMs }) => longestOutageMs,
+  avoid: ({ pattern }, { avoid }) =>
+    avoid
+      .filter((one) => one.pattern === pattern)
+      .map(({ when, reason }) => [when, reason].filter((text) => text !== "").join(": "))
+      .join("; "),
+};
+
+/** One row for each pattern, for spreadsheets. */
+function summaryCsv(summary: Summary): string {
+  const rows: Cell[][] = [
+    Object.keys(COLUMNS),
+    ...summary.patterns.map((pattern) =>
+      Object.values(COLUMNS).map((cellOf) => cellOf(pattern, summary)),
+    ),
+  ];
+  return rows.map((row) => row.map(csvCell).join(",") + ROW_END).join("");
+}
+
+/**
+ * A text that a spreadsheet would take for a formula gets an apostrophe, which makes it text (OWASP, "CSV injection"). Numbers
+ * stay numbers, negative ones too.
+ */
+export function csvCell(cell: Cell): string {
+  if (typeof cell !== "string") return cell === null ? "" : String(cell);
+  const text = /^[=+\-@\t\r]/.test(cell) ? `'${cell}` : cell;
+  return /[",\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
+}

@@ -1,0 +1,150 @@
+/**
+ * @module
+ * The content of `summary.json`. Programs of other people read it: fields are only added. If one must change its meaning or go,
+ * `version` rises.
+ */
+import type { PatternId } from "../../shared/patterns.ts";
+import type { Run } from "../run-file/schema.ts";
+import type { Compared, Comparison } from "../statistics/compare.ts";
+import type { Estimate } from "../statistics/interval.ts";
+import { atWork, type PatternResult } from "../statistics/results.ts";
+import type { Guide } from "./guide.ts";
+
+const FORMAT = "edge-kv-patterns/summary";
+const VERSION = 1;
+
+export interface Summary {
+  readonly format: typeof FORMAT;
+  readonly version: typeof VERSION;
+  /** The id of the run, and when and on which commit it was made. */
+  readonly run: string;
+  readonly startedAt: string;
+  readonly commit: string | null;
+  /** `local stack`, or host and port. */
+  readonly target: string;
+  /** Whether the numbers can be trusted and no pattern failed. */
+  readonly valid: boolean;
+  readonly reasons: readonly string[];
+  readonly repeats: number;
+  /** The limit for response times that defines the capacity. */
+  readonly limit: Run["limit"];
+  readonly patterns: readonly PatternSummary[];
+  readonly jobs: readonly JobSummary[];
+  /** Patterns that failed or broke down. `when` is empty if that is so at any load. */
+  readonly avoid: readonly {
+    readonly pattern: PatternId;
+    readonly when: string;
+    readonly reason: string;
+  }[];
+  /** `null`: the run was compared with no other. */
+  readonly changes: ChangeSummary | null;
+}
+
+/** A measured number with its 95 % interval. */
+type Interval = Readonly<Record<"value" | "low" | "high", number>>;
+
+export interface PatternSummary {
+  readonly pattern: PatternId;
+  /** Whether it did nothing wrong. */
+  readonly ok: boolean;
+  /** Concurrent callers when the response time was measured. */
+  readonly callers: number | null;
+  readonly meanMs: Interval | null;
+  readonly p50Ms: number | null;
+  readonly p95Ms: number | null;
+  readonly p99Ms: number | null;
+  /** Right answers per second while the limit holds. `null`: it breaks with one caller, or was not measured. */
+  readonly capacityPerSecond: Interval | null;
+  /** P99 at 70 % of the capacity. */
+  readonly p99AtWorkMs: number | null;
+  readonly answers: number;
+  readonly wrongAnswers: number;
+  readonly usdPerMillion: number | null;
+  /** Longest time without a write while nodes failed, from the torture command. */
+  readonly longestOutageMs: number | null;
+}
+
+interface JobSummary {
+  readonly id: string;
+  readonly need: string;
+  /** `null`: every pattern for the job failed. */
+  readonly take: PatternId | null;
+  readonly instead: readonly PatternId[];
+}
+
+interface ChangeSummary {
+  /** The id of the earlier run. */
+  readonly since: string;
+  readonly worse: number;
+  readonly better: number;
+  readonly notDistinguishable: number;
+  /** Only what is worse or better. `metric` is `response`, `capacity` or `tail`. */
+  readonly differences: readonly Compared[];
+  readonly caveats: readonly string[];
+}
+
+export function summaryOf({ results, comparison, ...guide }: Guide): Summary {
+  const { run, patterns, limit, trust } = results;
+  return {
+    format: FORMAT,
+    version: VERSION,
+    run: run.id,
+    startedAt: run.startedAt,
+    commit: run.fingerprint.commit,
+    target: run.target.name,
+    valid: run.verdict.valid,
+    reasons: run.verdict.reasons,
+    repeats: trust.repeats,
+    limit,
+    patterns: patterns.map(patternSummary),
+    jobs: guide.jobs.map(({ id, need, take, instead }) => ({
+      ...{ id, need, take },
+      instead: instead.map(({ pattern }) => pattern),
+    })),
+    avoid: guide.avoid.map(({ pattern, when, reason }) => ({ pattern, when, reason })),
+    changes: comparison === null ? null : changeSummary(comparison),
+  };
+}
+
+function patternSummary(result: PatternResult): PatternSummary {
+  const [response] = result.response;
+  return {
+    pattern: result.pattern.id,
+    ok: result.failures.length === 0,
+    callers: response?.callers ?? null,
+    meanMs: interval(response?.meanMs),
+    p50Ms: orNull(response?.p50Ms?.value),
+    p95Ms: orNull(response?.p95Ms?.value),
+    p99Ms: orNull(response?.p99Ms?.value),
+    capacityPerSecond: interval(result.capacity?.perSecond),
+    p99AtWorkMs: orNull(atWork(result)?.p99Ms?.value),
+    answers: result.answers,
+    wrongAnswers: result.wrongAnswers,
+    usdPerMillion: orNull(result.usdPerMillion),
+    longestOutageMs: result.outage?.longestMs ?? null,
+  };
+}
+
+function changeSummary({ baselineId, rows, caveats, ...counts }: Comparison): ChangeSummary {
+  return {
+    since: baselineId,
+    ...counts,
+    differences: rows
+      .filter(({ difference }) => difference !== "none")
+      .map(({ pattern, metric, now, before, difference }) => ({
+        ...{ pattern, metric, now: rounded(now), before: rounded(before), difference },
+      })),
+    caveats,
+  };
+}
+
+const interval = (estimate: Estimate | null | undefined): Interval | null =>
+  estimate
+    ? { value: rounded(estimate.value), low: rounded(estimate.low), high: rounded(estimate.high) }
+    : null;
+
+const orNull = (value: number | null | undefined): number | null =>
+  value === null || value === undefined ? null : rounded(value);
+
+/** More digits would only be noise. */
+const rounded = (value: number): number => Number(value.toPrecision(4));

@@ -1,0 +1,38 @@
+import { describe, it } from "vitest";
+import { type SyntheticPlan, syntheticRun } from "../test/synthetic-run.ts";
+import { guideOfRun } from "./guide.ts";
+import { COLUMNS_MAX, guideText } from "./terminal-summary.ts";
+
+function textOf(plan: SyntheticPlan, before: SyntheticPlan | null = null): string {
+  return guideText(guideOfRun(syntheticRun(plan), before && syntheticRun(before)));
+}
+
+describe("the first screen on a terminal", () => {
+  it("says whether to trust the run, what to take, what to avoid and what changed", ({
+    expect,
+  }) => {
+    const text = textOf({ failing: "leaderboard" }, { seed: 2, slower: { "cache-aside": 1.5 } });
+    expect(text).toMatch(
+      /^Trustworthy · 3 repeats · 2 % of the CPU used by others · [\d,]+ wrong/m,
+    );
+    expect(text).toMatch(/^API limits +rate-limiting +[\d.]+ ms +\d+\/s +\$[\d.]+ to \$[\d.]+$/m);
+    expect(text).toMatch(/^ {2}Something else: Cloudflare Queues, if /m);
+    expect(text).toMatch(/^ {2}Or coordinator-ring: longer outages, /m);
+    expect(text.replaceAll("\n", " ")).toContain(
+      "P99 under 50 ms in this test; bottleneck: mostly ",
+    );
+    expect(text).toMatch(/^AVOID {4}leaderboard: 99 % of the requests failed/m);
+    expect(text).toMatch(/^CHANGED {2}since .*: \d worse, \d better, \d+ not distinguishable$/m);
+  });
+
+  it("gives the reason before the numbers if the run cannot be trusted", ({ expect }) => {
+    const text = textOf({ disturbed: "cache-aside" });
+    expect(text.indexOf("NOT TRUSTWORTHY")).toBeLessThan(text.indexOf("I need"));
+    expect(text).toContain("  cache-aside, repeat 1: other programs used 30 % of the CPU");
+  });
+
+  it("fits into the width of a terminal", ({ expect }) => {
+    const text = textOf({ failing: "cache-aside", disturbed: "leaderboard" }, { seed: 2 });
+    for (const line of text.split("\n")) expect(line.length).toBeLessThanOrEqual(COLUMNS_MAX);
+  });
+});

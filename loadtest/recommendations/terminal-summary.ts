@@ -1,0 +1,66 @@
+/** @module The first screen of the report for the terminal, at most 100 columns wide. */
+import type { Comparison } from "../statistics/compare.ts";
+import { type Advice, figureNames } from "./advice.ts";
+import type { Guide } from "./guide.ts";
+import { avoidText, changedText, changeText, figuresNote, trustText } from "./headlines.ts";
+
+export const COLUMNS_MAX = 100;
+const INDENT = 9;
+
+export function guideText(guide: Guide): string {
+  const { results, comparison } = guide;
+  const avoid =
+    guide.avoid.length === 0
+      ? ["nothing: no pattern broke down in this run"]
+      : guide.avoid.map(avoidText);
+  return [
+    "KEY-VALUE PATTERNS: WHICH ONE, AND WHAT IT COSTS",
+    ...wrapped(trustText(results.trust), ""),
+    ...results.trust.doubts.flatMap((doubt) => wrapped(doubt, "  ")),
+    "",
+    row("I need …", "Take", figureNames(results.patterns)),
+    ...guide.jobs.flatMap(jobLines),
+    "",
+    ...wrapped(figuresNote(results), ""),
+    "",
+    ...labelled("AVOID", avoid),
+    ...(comparison === null ? [] : labelled("CHANGED", changeLines(comparison))),
+  ].join("\n");
+}
+
+const jobLines = ({ need, take, reason, figures, instead, otherwise }: Advice): string[] => [
+  row(need, take ?? "nothing", figures),
+  ...[
+    reason,
+    ...instead.map(({ pattern, difference }) => `Or ${pattern}: ${difference}`),
+    `Something else: ${otherwise}`,
+  ].flatMap((text) => wrapped(text, "  ")),
+];
+
+const row = (need: string, take: string, [time = "", rate = "", price = ""]: readonly string[]) =>
+  need.padEnd(42) + take.padEnd(19) + time.padStart(10) + rate.padStart(10) + price.padStart(18);
+
+const changeLines = (comparison: Comparison): string[] => [
+  changedText(comparison),
+  ...comparison.rows.filter(({ difference }) => difference !== "none").map(changeText),
+  ...comparison.caveats,
+];
+
+/** The first line begins with the label, the others below its text. */
+function labelled(label: string, texts: readonly string[]): string[] {
+  const lines = texts.flatMap((text) => wrapped(text, " ".repeat(INDENT)));
+  return lines.map((line, place) => (place === 0 ? label.padEnd(INDENT) + line.trimStart() : line));
+}
+
+/** Breaks a text between words. Every line begins with `indent`. */
+function wrapped(text: string, indent: string): string[] {
+  const lines: string[] = [];
+  let line = "";
+  for (const word of text.split(" ")) {
+    if (line !== "" && indent.length + line.length + 1 + word.length > COLUMNS_MAX) {
+      lines.push(indent + line);
+      line = word;
+    } else line = line === "" ? word : `${line} ${word}`;
+  }
+  return [...lines, indent + line];
+}

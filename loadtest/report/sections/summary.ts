@@ -1,0 +1,87 @@
+/** @module The first screen: can the numbers be trusted, which pattern for which job, what to avoid, and what changed. */
+import { type Advice, figureNames } from "../../recommendations/advice.ts";
+import type { Guide } from "../../recommendations/guide.ts";
+import { figuresNote, trustText } from "../../recommendations/headlines.ts";
+import type { Avoid } from "../../recommendations/patterns-to-avoid.ts";
+import type { Run } from "../../run-file/schema.ts";
+import type { PatternResult } from "../../statistics/results.ts";
+import type { Trust } from "../../statistics/run-validity.ts";
+import { element, join, type Markup } from "../markup.ts";
+import { changes } from "./comparison.ts";
+import { details, list, number, paragraph, patternLinks, table } from "./table.ts";
+
+export function firstScreen(guide: Guide): Markup {
+  const { results, comparison } = guide;
+  return element(
+    "section",
+    { id: "first" },
+    element("h1", {}, "Key-value patterns: which one, and what it costs"),
+    element("p", { class: "soft" }, lead(results.run)),
+    verdict(results.trust),
+    element("div", { id: "jobs" }, jobsTable(guide.jobs, results.patterns)),
+    element("p", { class: "soft" }, figuresNote(results)),
+    avoidList(guide.avoid),
+    comparison && element("div", { class: "callout" }, changes(comparison)),
+  );
+}
+
+function lead({ startedAt, target, fingerprint: { cpuModel, cpus } }: Run): string {
+  const machine = `one machine for stores, Worker and load generator (${cpuModel}, ${cpus} CPUs)`;
+  return `Measured on ${target.kind === "remote" ? target.name : machine}, ${startedAt.slice(0, 10)}`;
+}
+
+function verdict(trust: Trust): Markup {
+  const [judgement = "", ...facts] = trustText(trust).split(" · ");
+  const again = trust.discarded.length;
+  if (again > 0) facts.push(`${again} ${again === 1 ? "repeat" : "repeats"} measured again`);
+  const [style, color, sign] = trust.isTrustworthy
+    ? ["verdict", "good", "✓"]
+    : ["verdict invalid", "bad", "✗"];
+  return element(
+    "div",
+    { class: style },
+    paragraph(
+      element("b", { class: color }, `${sign} ${judgement}`),
+      ...facts.map((fact) => ` · ${fact}`),
+    ),
+    trust.doubts.length === 0 ? null : list(trust.doubts),
+  );
+}
+
+/** Patterns on the first screen; further ones are one click away. */
+const AVOID_MAX = 4;
+
+function avoidList(avoid: readonly Avoid[]): Markup {
+  if (avoid.length === 0) {
+    const text = " nothing: no pattern broke down in this run.";
+    return element("div", { class: "callout" }, element("b", {}, "Avoid"), text);
+  }
+  const items = avoid.map(({ pattern, when, reason }) =>
+    join([element("b", {}, pattern), `${when === "" ? "" : ` ${when}`}: ${reason}`]),
+  );
+  const more = items.slice(AVOID_MAX);
+  return element(
+    "div",
+    { class: "callout" },
+    element("b", { class: "bad" }, "Avoid"),
+    list(items.slice(0, AVOID_MAX)),
+    more.length === 0 ? null : details(`${more.length} more`, list(more)),
+  );
+}
+
+function jobsTable(jobs: readonly Advice[], patterns: readonly PatternResult[]): Markup {
+  const columns = ["I need …", "Take", ...figureNames(patterns).map(number), "Or something else"];
+  const rows = jobs.map(({ need, take, reason, figures, instead, otherwise }) => [
+    need,
+    join([
+      take === null ? element("b", {}, "nothing") : patternLinks(take),
+      element("small", {}, reason),
+      ...instead.map(({ pattern, difference }) =>
+        element("small", {}, "Or ", patternLinks(pattern), `: ${difference}`),
+      ),
+    ]),
+    ...figures,
+    element("small", {}, otherwise),
+  ]);
+  return table(null, columns, rows);
+}

@@ -1,0 +1,104 @@
+/**
+ * @module
+ * Runs k6, the load generator, for one task of a journey. Addresses and keys are passed in the environment, because every user of
+ * the machine can read arguments. k6 writes its lines to a file, so it never waits for a reader.
+ */
+import { spawn } from "node:child_process";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { DiscoveredJourney } from "../plan/discover.ts";
+import { type Output, parseOutput } from "../protocol/k6-output.ts";
+import { reportsRejectedSetup } from "../protocol/setup-failure.ts";
+import type { Task } from "../protocol/tasks.ts";
+import type { Target } from "./target.ts";
+
+const ERROR_TEXT_MAX = 4_000;
+const PROGRESS_MS = 1_000;
+const QUIET = ["--quiet", "--no-usage-report", "--summary-mode=disabled", "--address=localhost:0"];
+
+export interface GeneratorOptions {
+  readonly k6Path: string;
+  readonly journey: DiscoveredJourney;
+  readonly target: Target;
+  /** Unique. The journey uses it in every name that it creates. */
+  readonly runId: string;
+  readonly seed: number;
+}
+
+export interface Watching {
+  /** Aborting kills k6. */
+  readonly signal?: AbortSignal | undefined;
+  readonly onStart?: (pid: number) => void;
+  /** Called once a second with the number of lines so far. */
+  readonly onLines?: (count: number) => void;
+}
+
+/** k6 did not do its task. The message contains its output. */
+export class LoadFailedError extends Error {
+  override readonly name = "LoadFailedError";
+
+  /** Whether the service refused the setup. Otherwise k6 or the network may be at fault. */
+  get isRefused(): boolean {
+    return reportsRejectedSetup(this.message);
+  }
+}
+
+/** @throws LoadFailedError, also if k6 was killed */
+export async function runK6(
+  options: GeneratorOptions,
+  task: Task,
+  { signal, onStart, onLines }: Watching = {},
+): Promise<Output> {
+  const folder = mkdtempSync(join(tmpdir(), "kv-lab-"));
+  const [taskPath, linesPath] = [join(folder, "task.json"), join(folder, "lines.txt")];
+  writeFileSync(taskPath, JSON.stringify(task));
+  writeFileSync(linesPath, "");
+  const child = spawn(
+    options.k6Path,
+    ["run", ...QUIET, "--log-format=raw", "--console-output", linesPath, options.journey.path],
+    {
+      env: environment(options, taskPath),
+      stdio: ["ignore", "ignore", "pipe"],
+      // Its own process group: Ctrl-C reaches only the lab, which then has the data deleted.
+      detached: true,
+      signal,
+      killSignal: "SIGKILL",
+    },
+  );
+  let errors = "";
+  const note = (text: unknown) => {
+    errors = `${errors}${text}`.slice(-ERROR_TEXT_MAX);
+  };
+  child.on("error", note).stderr.on("data", note);
+  if (child.pid !== undefined) onStart?.(child.pid);
+  const progress = setInterval(() => onLines?.(linesIn(readFileSync(linesPath))), PROGRESS_MS);
+  const code = await new Promise((resolve) => child.once("close", resolve));
+  clearInterval(progress);
+  const output = parseOutput(readFileSync(linesPath, "utf8"));
+  rmSync(folder, { recursive: true, force: true });
+  if (code === 0) return output;
+  const said = [...output.notes, errors.trim()].join("\n");
+  throw new LoadFailedError(`k6 ended before the loads did. Its output:\n${said}`);
+}
+
+function environment({ target, runId, seed }: GeneratorOptions, taskPath: string) {
+  // K6_VUS and its like would replace the options of the journey.
+  const shell = Object.entries(process.env).filter(([name]) => !name.startsWith("K6_"));
+  return {
+    // With one caller k6 has a small heap. By default it would pause to collect it after every 60 requests, which shows in the P99.
+    GOGC: "800",
+    ...Object.fromEntries(shell),
+    KV_LAB_URL: target.url,
+    KV_LAB_KEY: target.key,
+    KV_LAB_RUN: runId,
+    KV_LAB_SEED: String(seed),
+    KV_LAB_TASK: taskPath,
+  };
+}
+
+function linesIn(bytes: Buffer): number {
+  let count = 0;
+  for (let at = bytes.indexOf(10); at !== -1; at = bytes.indexOf(10, at + 1)) count += 1;
+  return count;
+}

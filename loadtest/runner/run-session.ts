@@ -1,0 +1,175 @@
+/**
+ * @module
+ * One session: the setup of a journey, its loads one after the other, the verification of the stored data, and the verdict. CPU
+ * and memory are sampled during the loads.
+ */
+import { setTimeout as sleep } from "node:timers/promises";
+import { RunStoppedError, throwIfStopped } from "../../local/command/stop-signals.ts";
+import { judgeHistory, type Page } from "../checks/check-consistency.ts";
+import { doubtsOf, judgeAnswers } from "../checks/check-session.ts";
+import { type SendLoad, scheduleOf, type WantedLoad } from "../plan/plan.ts";
+import type { Output, RequestRecord } from "../protocol/k6-output.ts";
+import { toColumns } from "../run-file/requests.ts";
+import type { Load, Session } from "../run-file/schema.ts";
+import { callersText } from "../statistics/format.ts";
+import { type GeneratorOptions, LoadFailedError, runK6 } from "./run-k6.ts";
+import { knownStack } from "./sampler/roles.ts";
+import { startSampler } from "./sampler/sampler.ts";
+import { countedBetween, readStoreCounters } from "./stack/store-counters.ts";
+
+/** After the last reply the service may still have background work, which the stores should count. */
+const REST_MS = 250;
+/** Time to delete the data. A deployment may be far away. */
+const CLEAN_UP_MS = { local: 60_000, remote: 300_000 } as const;
+
+export interface SessionOptions extends GeneratorOptions {
+  readonly repeat: number;
+  readonly isFreshProcess: boolean;
+  /** Sends the loads. Each resolves with its numbers, so that the next one can depend on them. */
+  readonly drive: (send: SendLoad) => Promise<void>;
+  /** Called with the number of answers of the load in progress. */
+  readonly onProgress: (done: number, wanted: WantedLoad) => void;
+  /** Aborting stops the loads, deletes the data, and throws `RunStoppedError`. */
+  readonly signal: AbortSignal;
+}
+
+export interface FinishedSession {
+  readonly session: Session;
+  /** Descriptions of wrong answers, and warnings of k6. */
+  readonly notes: readonly string[];
+  readonly pages: readonly Page[];
+}
+
+/** @throws LoadFailedError, RunStoppedError */
+export async function runSession(options: SessionOptions): Promise<FinishedSession> {
+  const { signal, target } = options;
+  throwIfStopped(signal);
+  // The lab's own stack is emptied before each run.
+  let isLeft = target.restartWorker === null;
+  let setUp: Output | null = null;
+  const cleanUp = async () => {
+    if (!isLeft || setUp === null) return;
+    const task = { kind: "clean-up", obtained: setUp.obtained } as const;
+    const patience = AbortSignal.timeout(CLEAN_UP_MS[target.kind]);
+    isLeft = (await runK6(options, task, { signal: patience }).catch(failed)) === null;
+  };
+  try {
+    // An interrupted setup would leave data that nobody knows of.
+    setUp = await runK6(options, { kind: "setup", obtained: [] }, isLeft ? {} : { signal });
+    return await measure(options, setUp).finally(cleanUp);
+  } catch (error) {
+    if (!signal.aborted) throw error;
+    throw isLeft
+      ? new RunStoppedError("The run was stopped. Some of its data could not be deleted.")
+      : new RunStoppedError();
+  }
+}
+
+function failed(error: unknown): null {
+  if (error instanceof LoadFailedError) return null;
+  throw error;
+}
+
+async function measure(options: SessionOptions, setUp: Output): Promise<FinishedSession> {
+  const { journey, repeat, isFreshProcess, signal } = options;
+  const { obtained } = setUp;
+  const { loads, outputs, gaps, resources, stores } = await sendLoads(options, obtained);
+  const records = outputs.flatMap((output) => output.records);
+  const task = { kind: "verify", obtained, indexes: records.map(({ index }) => index) } as const;
+  const verified = await runK6(options, task, { signal }).catch(failed);
+  throwIfStopped(signal);
+  const asides = [...setUp.asides, ...(verified?.asides ?? [])];
+  const history = judgeHistory({ records, asides }, journey.meta, repeat);
+  const stored = verified?.findings ?? [];
+  const { failures, unjudged } = judgeAnswers({
+    ...{ records, loads, findings: stored, history: history.findings },
+    operations: journey.meta.operations,
+  });
+  const findings = [...stored, ...history.findings];
+  const doubts = doubtsOf({ loads, findings, resources, gaps, isComplete: verified !== null });
+  const measured = loads.reduce((sum, { requests }) => sum + requests.endStepMs.length, 0);
+  const session: Session = {
+    ...{ pattern: journey.meta.pattern, repeat, isFreshProcess },
+    warmupRequests: records.length - measured,
+    ...{ loads, cost: costByOperation(records), stores, findings, resources, failures },
+    doubts: [...doubts, ...unjudged],
+    discarded: [],
+  };
+  return { session, notes: outputs.flatMap(({ notes }) => notes), pages: history.pages };
+}
+
+async function sendLoads(options: SessionOptions, obtained: readonly string[]) {
+  const { target, signal, drive, onProgress } = options;
+  const stack = target.stack();
+  const loads: Load[] = [];
+  const outputs: Output[] = [];
+  const gaps: string[] = [];
+  let first = 0;
+  let generatorPid: number | null = null;
+  const onStart = (pid: number) => {
+    generatorPid = pid;
+  };
+  const send: SendLoad = async (wanted) => {
+    throwIfStopped(signal);
+    onProgress(0, wanted);
+    const task = { kind: "load", obtained, load: scheduleOf(wanted, first, target.kind) } as const;
+    const onLines = (count: number) => onProgress(count, wanted);
+    const output = await runK6(options, task, { signal, onStart, onLines });
+    first += wanted.requests;
+    outputs.push(output);
+    gaps.push(...gapsOf(wanted, output.records.length));
+    const load = loadOf(wanted, output.records);
+    if (wanted.kind !== "warm-up") loads.push(load);
+    return load;
+  };
+  const countStores = async () => stack && readStoreCounters(stack);
+  const before = await countStores();
+  const known = { labPid: process.pid, stack: stack && knownStack(stack) };
+  const sampler = await startSampler(() => ({ ...known, generatorPid }));
+  await drive(send).finally(sampler.stop);
+  await sleep(REST_MS);
+  const zeroMs = loads[0]?.startMs ?? Date.now();
+  const resources = sampler.resources(zeroMs);
+  // A local service that the lab does not know cannot be told from other programs.
+  if (target.kind === "local" && stack === null) resources.machineCpuMs = null;
+  return {
+    ...{ outputs, gaps, resources },
+    loads: loads.map((load) => ({ ...load, startMs: load.startMs - zeroMs })),
+    stores: countedBetween(before, await countStores()),
+  };
+}
+
+/** Other loads end with their time. */
+function gapsOf({ kind, callers, requests }: WantedLoad, sent: number): string[] {
+  if (sent >= requests || (kind !== "response" && kind !== "steady")) return [];
+  const load = kind === "steady" ? "a constant rate" : callersText(callers);
+  return [`only ${sent} of ${requests} requests were sent in time (${load})`];
+}
+
+/** Its `startMs` is the start of its first request, since 1970. */
+function loadOf(wanted: WantedLoad, records: readonly RequestRecord[]): Load {
+  const { kind, callers, tiers = [], perSecond = null, part = null, forMs = null } = wanted;
+  const startMs = records.reduce((first, one) => Math.min(first, one.startMs), Date.now());
+  const ended = records.map((one) => ({ ...one, endMs: one.startMs + one.elapsedMs - startMs }));
+  return {
+    kind: kind === "warm-up" ? "capacity" : kind,
+    tier: tiers.at(-1) ?? null,
+    ...(tiers.length > 1 ? { firstTiers: tiers.slice(0, -1) } : {}),
+    ...{ callers, perSecond, part, plannedMs: forMs, startMs, requests: toColumns(ended) },
+  };
+}
+
+function costByOperation(records: readonly RequestRecord[]): Session["cost"] {
+  const sums = new Map<number, Session["cost"][number]>();
+  for (const { operation, trips, storeRequests } of records) {
+    if (trips < 0) continue;
+    const sum = sums.get(operation) ?? { operation, replies: 0, trips: 0, requests: 0 };
+    sums.set(operation, {
+      operation,
+      replies: sum.replies + 1,
+      trips: sum.trips + trips,
+      requests: sum.requests + storeRequests,
+    });
+  }
+  return [...sums.values()].toSorted((a, b) => a.operation - b.operation);
+}

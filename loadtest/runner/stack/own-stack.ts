@@ -1,0 +1,66 @@
+/**
+ * @module
+ * Starts a local stack for the time of a run, on free ports and with its own data folder.
+ */
+import { existsSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { commandText, DATA_DIR } from "../../../local/command/install-location.ts";
+import { throwIfStopped } from "../../../local/command/stop-signals.ts";
+import { readStack, type StackFile } from "../../../local/stack-file.ts";
+import { lockDataFolder } from "../../../local/supervisor/processes/folder-lock.ts";
+import { reserveStackPorts } from "../../../local/supervisor/reserved-ports.ts";
+import { StackStartError, spawnStack } from "../../../local/supervisor/spawned-stack.ts";
+
+/** Not the default data folder itself, so that a run never changes the data of the user's own stack. */
+const LAB_DIR = join(DATA_DIR, "lab");
+
+/** Folders with data; the others keep what was compiled and the secrets. */
+const STORES = ["redis", "postgres", "worker"];
+
+export interface OwnStack {
+  stack(): StackFile;
+  stop(): Promise<void>;
+}
+
+export interface OwnStackOptions {
+  readonly dataDir?: string;
+  /** Deletes the data of earlier runs first. */
+  readonly isEmptied?: boolean;
+  /** Further arguments of `npm start`. */
+  readonly more?: readonly string[];
+}
+
+/** Aborting during the start stops the stack again and throws `RunStoppedError`. */
+export async function startOwnStack(
+  say: (line: string) => void,
+  signal: AbortSignal,
+  { dataDir = LAB_DIR, isEmptied = false, more = [] }: OwnStackOptions = {},
+): Promise<OwnStack> {
+  throwIfStopped(signal);
+  const other = readStack(dataDir);
+  if (other !== null) {
+    throw new StackStartError(
+      `Another run is using the stack at ${other.url}. Wait until it ends. If that run was killed, stop its stack: kill -INT ${other.pid}`,
+    );
+  }
+  if (isEmptied) await deleteData(dataDir);
+  const ports = await reserveStackPorts().catch(({ message }: Error) => {
+    throw new StackStartError(
+      `${message} Stop programs that listen there, or start a stack yourself with ${commandText("start")} and give its folder with --data.`,
+    );
+  });
+  const spawned = spawnStack({ bases: ports.bases, dataDir, more });
+  spawned.process.once("exit", ports.release);
+  const first = await spawned.ready(signal);
+  say(`The local stack is ready at ${first.url}.`);
+  return { stack: () => readStack(dataDir) ?? first, stop: spawned.stop };
+}
+
+/** Deletes nothing under a stack that has just begun to start. The start after this says then that the folder is in use. */
+async function deleteData(dataDir: string): Promise<void> {
+  if (!existsSync(dataDir)) return;
+  const lock = await lockDataFolder(dataDir, "").catch(() => null);
+  if (lock === null) return;
+  for (const store of STORES) rmSync(join(dataDir, store), { recursive: true, force: true });
+  await lock.release();
+}

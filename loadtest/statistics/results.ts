@@ -1,0 +1,162 @@
+/**
+ * @module
+ * What a run says about each pattern. Report, guide, summaries and comparisons use only these numbers, so they always agree.
+ */
+import { type TierId, WORKING_PART } from "../protocol/tiers.ts";
+import type { MeasuredPattern, Outage, Run } from "../run-file/schema.ts";
+import { type CapacityResult, capacityOf } from "./capacity.ts";
+import { type ErrorCount, errorsOf } from "./errors.ts";
+import { type Estimate, overRepeats, percentileMs } from "./interval.ts";
+import { type LoadNumbers, type Repeated, repeatsOf, sumOf, wrongPart } from "./load-numbers.ts";
+import { usdPerMillion } from "./price.ts";
+import { mean } from "./quantile.ts";
+import { type Usage, usageOf } from "./resources.ts";
+import { type Trust, trustOf } from "./run-validity.ts";
+
+export interface Results {
+  readonly run: Run;
+  /** In the order of the run. */
+  readonly patterns: readonly PatternResult[];
+  /** The limit that defines the capacity: this part of the requests must be faster than `ms`. */
+  readonly limit: Run["limit"];
+  /** Whether a deployment was measured. Rates and times of a test machine say nothing about one. */
+  readonly isDeployment: boolean;
+  readonly trust: Trust;
+}
+
+export interface PatternResult {
+  readonly pattern: MeasuredPattern;
+  /** Lightest first; empty if nothing could be measured. */
+  readonly response: readonly ResponseResult[];
+  readonly capacity: CapacityResult | null;
+  /** At 50, 70 and 90 % of the capacity. */
+  readonly steady: readonly SteadyResult[];
+  /** Of all loads and repeats: the answers, and how many were errors or wrong. */
+  readonly answers: number;
+  readonly wrongAnswers: number;
+  readonly errors: readonly ErrorCount[];
+  /** What the pattern did wrong, each sentence once. Such a pattern is never recommended. */
+  readonly failures: readonly string[];
+  /** Checks of stored data and histories, and how many failed. */
+  readonly checked: number;
+  readonly violations: number;
+  readonly outage: Outage | null;
+  /** Estimated cost of a million requests of this mix in a deployment, in US dollars; `null`: not counted. */
+  readonly usdPerMillion: number | null;
+  /** Store round trips and requests for each operation, as averages; `null`: no reply told them. */
+  readonly operations: readonly OperationCost[];
+}
+
+interface OperationCost {
+  readonly label: string;
+  readonly share: number;
+  readonly roundTrips: number | null;
+  readonly storeRequests: number | null;
+}
+
+/** `null`: fewer than ten requests were slower. */
+type Percentiles = Readonly<Record<"p50Ms" | "p95Ms" | "p99Ms", Estimate | null>>;
+
+/** One load of a fixed number of requests, over all repeats. */
+export interface ResponseResult extends Usage, Percentiles {
+  readonly tier: TierId;
+  readonly requests: number;
+  readonly callers: number;
+  readonly repeats: number;
+  /** Right answers per second. */
+  readonly perSecond: Estimate;
+  readonly meanMs: Estimate;
+  readonly errorRate: number;
+}
+
+export interface SteadyResult extends Percentiles {
+  /** Of the capacity: 0.5, 0.7 or 0.9. */
+  readonly part: number;
+  readonly perSecond: number;
+  /** Right answers per second. Below `perSecond`: the pattern did not keep up. */
+  readonly answeredPerSecond: Estimate;
+}
+
+/** The same run always gives the same numbers. */
+export function resultsOf(run: Run): Results {
+  const patterns = run.patterns.map((pattern) => resultOf(run, pattern));
+  const { limit, target } = run;
+  return {
+    run,
+    patterns,
+    limit,
+    isDeployment: target.kind === "remote",
+    trust: trustOf(run, patterns),
+  };
+}
+
+export const atWork = ({ steady }: PatternResult): SteadyResult | null =>
+  steady.find(({ part }) => part === WORKING_PART) ?? null;
+
+/** Of the response loads: 1 as in the source article, or 16 in runs of the first format. */
+export const callersOf = (patterns: readonly PatternResult[]): number =>
+  patterns.flatMap(({ response }) => response)[0]?.callers ?? 1;
+
+function resultOf(run: Run, pattern: MeasuredPattern): PatternResult {
+  const sessions = run.sessions.filter((session) => session.pattern === pattern.id);
+  const findings = sessions.flatMap((session) => session.findings);
+  const groups = repeatsOf(sessions);
+  const response = groups.flatMap(responseOf);
+  const errors = errorsOf(pattern, sessions);
+  const loads = sessions.flatMap((session) => session.loads);
+  return {
+    pattern,
+    response,
+    capacity: capacityOf(groups, run.limit),
+    steady: groups.flatMap(steadyOf),
+    answers: sumOf(loads, ({ requests }) => requests.outcome.length),
+    wrongAnswers: sumOf(errors, ({ count }) => count),
+    errors,
+    failures: [...new Set(sessions.flatMap((session) => session.failures))],
+    checked: sumOf(findings, ({ checked }) => checked),
+    violations: sumOf(findings, ({ violations }) => violations.length),
+    outage: run.outages.find((outage) => outage.pattern === pattern.id) ?? null,
+    usdPerMillion: usdPerMillion(pattern, sessions, response[0]?.meanMs.value ?? 0),
+    operations: pattern.operations.map(({ label, share }, operation) => {
+      const costs = sessions.flatMap(({ cost }) =>
+        cost.filter((one) => one.operation === operation),
+      );
+      const replies = sumOf(costs, (cost) => cost.replies);
+      return {
+        label,
+        share,
+        roundTrips: replies === 0 ? null : sumOf(costs, ({ trips }) => trips) / replies,
+        storeRequests: replies === 0 ? null : sumOf(costs, ({ requests }) => requests) / replies,
+      };
+    }),
+  };
+}
+
+const percentilesOf = (repeats: readonly LoadNumbers[]): Percentiles => ({
+  p50Ms: percentileMs(repeats, 0.5),
+  p95Ms: percentileMs(repeats, 0.95),
+  p99Ms: percentileMs(repeats, 0.99),
+});
+
+function responseOf({ load: { tier, callers }, repeats }: Repeated): ResponseResult | [] {
+  if (tier === null) return [];
+  return {
+    ...{ tier, callers, repeats: repeats.length },
+    requests: Math.max(...repeats.map(({ requests }) => requests)),
+    perSecond: overRepeats(repeats.map(({ perSecond }) => perSecond)),
+    meanMs: overRepeats(repeats.map(({ meanMs }) => meanMs)),
+    errorRate: wrongPart(repeats),
+    ...percentilesOf(repeats),
+    ...usageOf(repeats),
+  };
+}
+
+function steadyOf({ load: { part }, repeats }: Repeated): SteadyResult | [] {
+  if (part === null) return [];
+  return {
+    part,
+    perSecond: mean(repeats.map(({ load }) => load.perSecond ?? 0)),
+    answeredPerSecond: overRepeats(repeats.map(({ perSecond }) => perSecond)),
+    ...percentilesOf(repeats),
+  };
+}

@@ -1,0 +1,157 @@
+import { describe, it } from "vitest";
+import type { KeyValueCall } from "../../../shared/histories/register-model.ts";
+import { type KeyReply, type Meaning, meaningOf, meaningOfAll, requestOf } from "./http-mapping.ts";
+
+const read: KeyValueCall = { kind: "read" };
+const write: KeyValueCall = { kind: "write", value: "1.1" };
+const create: KeyValueCall = { ...write, only: { kind: "absent" } };
+const remove: KeyValueCall = { kind: "delete" };
+
+const reply = (status: number, text: string, etag: string | null = null): KeyReply => ({
+  status,
+  text,
+  etag,
+  isReplayed: false,
+});
+
+const problem = (status: number, code: string, outcome?: string): KeyReply =>
+  reply(status, JSON.stringify({ code, outcome }));
+
+describe("a call as a request", () => {
+  const options = { deadlineMs: 700, idempotencyKey: null };
+  const headers = { "kv-deadline-ms": "700" };
+
+  it("carries its condition and its Idempotency-Key in headers", ({ expect }) => {
+    expect(requestOf(read, options)).toEqual({
+      method: "GET",
+      headers,
+      body: null,
+      isOfSession: false,
+    });
+    expect(requestOf(remove, options)).toEqual({
+      method: "DELETE",
+      headers,
+      body: null,
+      isOfSession: false,
+    });
+    expect(requestOf(create, { ...options, idempotencyKey: "a" })).toEqual({
+      method: "PUT",
+      headers: {
+        ...headers,
+        "content-type": "text/plain",
+        "idempotency-key": "a",
+        "if-none-match": "*",
+      },
+      body: "1.1",
+      isOfSession: false,
+    });
+    const known = { ...write, only: { kind: "version", version: "v" } } as const;
+    expect(requestOf(known, options).headers).toMatchObject({ "if-match": '"v"' });
+    expect(requestOf({ ...write, ttlMs: 500 }, options).query).toBe("?ttlMs=500");
+  });
+});
+
+describe("the meaning of a reply", () => {
+  const cases: readonly [what: string, KeyValueCall, KeyReply, Meaning][] = [
+    [
+      "the value and version that were read",
+      read,
+      reply(200, "x", '"v"'),
+      {
+        kind: "answered",
+        answer: { kind: "found", record: { value: "x", version: "v" } },
+      },
+    ],
+    [
+      "the key does not exist",
+      read,
+      problem(404, "not_found"),
+      { kind: "answered", answer: { kind: "found", record: null } },
+    ],
+    [
+      "the write created the key",
+      write,
+      reply(201, '{"version":"v"}', '"v"'),
+      { kind: "answered", answer: { kind: "done", version: "v", created: true } },
+    ],
+    [
+      "the write replaced the value",
+      write,
+      reply(200, '{"version":"v"}', 'W/"v"'),
+      { kind: "answered", answer: { kind: "done", version: "v", created: false } },
+    ],
+    ["the key was deleted", remove, reply(204, ""), { kind: "answered", answer: { kind: "done" } }],
+    [
+      "the condition failed, and which version is there",
+      create,
+      { ...problem(412, "precondition_failed", "not_applied"), etag: '"v"' },
+      { kind: "answered", answer: { kind: "refused", record: { version: "v" } } },
+    ],
+    [
+      "the write was applied although the call failed",
+      write,
+      problem(503, "x", "applied"),
+      { kind: "answered", answer: { kind: "done" } },
+    ],
+    [
+      "the write was not applied",
+      write,
+      problem(503, "no_leader", "not_applied"),
+      { kind: "not applied", code: "no_leader" },
+    ],
+    [
+      "the outcome is unknown, and a later write ends it",
+      write,
+      problem(504, "deadline", "unknown"),
+      { kind: "unknown", code: "deadline", isSettled: true },
+    ],
+    [
+      "the outcome is unknown and still open",
+      write,
+      problem(409, "contended", "unknown"),
+      { kind: "unknown", code: "contended", isSettled: false },
+    ],
+    [
+      "the read failed",
+      read,
+      problem(503, "no_leader"),
+      { kind: "not applied", code: "no_leader" },
+    ],
+  ];
+  for (const [what, call, given, meaning] of cases) {
+    it(what, ({ expect }) => expect(meaningOf(call, given)).toEqual(meaning));
+  }
+
+  it.for<[string, KeyValueCall, KeyReply]>([
+    ["a failed write without its outcome", write, problem(503, "no_leader")],
+    ["a bug of the service", write, problem(500, "internal", "unknown")],
+    [
+      "a refusal of a write without a condition",
+      write,
+      problem(412, "precondition_failed", "not_applied"),
+    ],
+    ["different versions in body and header", write, reply(200, '{"version":"w"}', '"v"')],
+    ["an unknown route", read, problem(404, "no_such_endpoint")],
+    ["a body that is not JSON", read, reply(502, "<html>")],
+  ])("is a breach of the contract: %s", ([, call, given], { expect }) => {
+    expect(meaningOf(call, given).kind).toBe("breach");
+  });
+});
+
+describe("a write that was sent several times", () => {
+  const lost: Meaning = { kind: "unknown", code: "no_reply", isSettled: false };
+  const over: Meaning = { kind: "unknown", code: "deadline", isSettled: true };
+  const denied: Meaning = { kind: "not applied", code: "no_leader" };
+  const done: Meaning = { kind: "answered", answer: { kind: "done", version: "v" } };
+
+  it("has the outcome of the last answer, if that covers all attempts", ({ expect }) => {
+    expect(meaningOfAll([lost, done])).toEqual(done);
+    expect(meaningOfAll([denied, denied])).toEqual(denied);
+    expect(meaningOfAll([denied, over])).toEqual(over);
+  });
+
+  it("stays unknown if only one of its attempts was certainly not applied", ({ expect }) => {
+    expect(meaningOfAll([lost, denied])).toMatchObject({ kind: "unknown", isSettled: false });
+    expect(meaningOfAll([lost, over])).toMatchObject({ kind: "unknown", isSettled: false });
+  });
+});

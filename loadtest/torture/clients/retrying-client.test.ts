@@ -1,0 +1,22 @@
+import { it } from "vitest";
+import { Tally } from "../run-totals.ts";
+import type { KeyReply } from "./http-mapping.ts";
+import type { KeyClient } from "./key-client.ts";
+import { LiveKey } from "./live-key.ts";
+import { Caller } from "./retrying-client.ts";
+
+const DONE: KeyReply = { status: 201, etag: '"1"', isReplayed: false, text: '{"version":"1"}' };
+const FAILED: KeyReply = { status: 500, etag: null, isReplayed: false, text: "Internal error" };
+
+it("reports a repeated write whose answer the contract does not allow", async ({ expect }) => {
+  const replies = [DONE, FAILED];
+  const client = { hasSessions: false, send: async () => replies.shift() } as unknown as KeyClient;
+  const tally = new Tally(0);
+  const clock = () => 0;
+  // With this `random` every write has an Idempotency-Key and is repeated.
+  const caller = new Caller({ name: "client", client, random: () => 0, clock, tally });
+  const key = new LiveKey("k", "busy", { clock, lateMs: 0 });
+  await caller.call(key, { kind: "write", value: "a" });
+  expect(replies).toEqual([]);
+  expect(tally.breaches).toEqual(['write "a" on key k, sent again: 500 Internal error']);
+});

@@ -1,0 +1,115 @@
+/**
+ * @module
+ * One client: sends a call to the service and returns its outcome. It repeats a write with an `Idempotency-Key` until
+ * the outcome is known, and sometimes once more: the answer must then be the same as before.
+ */
+import { setTimeout as sleep } from "node:timers/promises";
+import type { KeyValueAnswer, KeyValueCall } from "../../../shared/histories/register-model.ts";
+import type { Random } from "../../../shared/kernel/time.ts";
+import { asked, told } from "../format-calls.ts";
+import type { Tally } from "../run-totals.ts";
+import {
+  type CallOptions,
+  type KeyReply,
+  type Meaning,
+  meaningOf,
+  meaningOfAll,
+  requestOf,
+} from "./http-mapping.ts";
+import type { KeyClient } from "./key-client.ts";
+import type { LiveKey } from "./live-key.ts";
+
+export interface CallerSettings {
+  readonly name: string;
+  readonly client: KeyClient;
+  readonly random: Random;
+  readonly clock: () => number;
+  readonly tally: Tally;
+}
+
+const DEADLINES_MS = [700, 1_000, 1_000, 2_000] as const;
+const DEADLINE_MS_DEFAULT = 1_000;
+const IDEMPOTENT_SHARE = 0.4;
+/** Share of the reads that only promise read-your-writes and monotonic reads, where the pattern offers them. */
+const SESSION_SHARE = 0.6;
+const REPEATED_SHARE = 0.3;
+/** Attempts of one write under one `Idempotency-Key`. */
+const ATTEMPTS_MAX = 4;
+const REPEAT_PAUSE_MS = 100;
+
+export class Caller {
+  readonly #settings: CallerSettings;
+  #turns = 0;
+
+  constructor(settings: CallerSettings) {
+    this.#settings = settings;
+  }
+
+  async call(key: LiveKey, call: KeyValueCall): Promise<Meaning> {
+    const { name, clock, tally } = this.#settings;
+    const options = this.#options(key, call);
+    const startedAt = clock();
+    const settle = options.isOfSession ? key.beginOfSession(name) : key.begin(name, call);
+    const attempts: Meaning[] = [];
+    do {
+      if (attempts.length > 0) await sleep(REPEAT_PAUSE_MS);
+      attempts.push(await this.#send(key, call, options));
+    } while (options.idempotencyKey !== null && isWorthRepeating(attempts));
+    const meaning = meaningOfAll(attempts);
+    settle(meaning);
+    tally.settled({ key, call, startedAt, endedAt: clock(), meaning });
+    if (options.idempotencyKey !== null && meaning.kind === "answered") {
+      await this.#repeat(key, call, { options, answer: meaning.answer });
+    }
+    return meaning;
+  }
+
+  #options(key: LiveKey, call: KeyValueCall): CallOptions {
+    const { name, client, random } = this.#settings;
+    this.#turns += 1;
+    const isIdempotent = call.kind !== "read" && key.use !== "plain" && random() < IDEMPOTENT_SHARE;
+    const { hasSessions } = client;
+    return {
+      isOfSession:
+        hasSessions && call.kind === "read" && key.use === "plain" && random() < SESSION_SHARE,
+      deadlineMs: DEADLINES_MS[Math.floor(random() * DEADLINES_MS.length)] ?? DEADLINE_MS_DEFAULT,
+      idempotencyKey: isIdempotent ? `${name}.${this.#turns}`.replaceAll(" ", "-") : null,
+    };
+  }
+
+  async #send(key: LiveKey, call: KeyValueCall, options: CallOptions): Promise<Meaning> {
+    const { client } = this.#settings;
+    const delivery = await client.send(key.name, requestOf(call, options), options.deadlineMs);
+    if (delivery === "lost") return { kind: "unknown", code: "no_reply", isSettled: false };
+    if (delivery === "not sent") return { kind: "not applied", code: "no_connection" };
+    return meaningOf(call, delivery satisfies KeyReply);
+  }
+
+  async #repeat(
+    key: LiveKey,
+    call: KeyValueCall,
+    { options, answer }: { readonly options: CallOptions; readonly answer: KeyValueAnswer },
+  ): Promise<void> {
+    const { random, tally } = this.#settings;
+    if (random() >= REPEATED_SHARE) return;
+    const again = await this.#send(key, call, options);
+    if (again.kind === "breach") {
+      tally.breach(`${asked(call)} on key ${key.name}, sent again: ${again.detail}`);
+    }
+    if (again.kind !== "answered") return;
+    const [first, second] = [told(answer), told(again.answer)];
+    if (first === second) return;
+    tally.breach(
+      `${asked(call)} on key ${key.name}, sent again with the same Idempotency-Key: first answer "${first}", second answer "${second}"`,
+    );
+  }
+}
+
+function isWorthRepeating(attempts: readonly Meaning[]): boolean {
+  const last = attempts.at(-1);
+  return (
+    attempts.length < ATTEMPTS_MAX &&
+    (last?.kind === "unknown" || last?.kind === "not applied") &&
+    attempts.some(({ kind }) => kind === "unknown")
+  );
+}

@@ -1,0 +1,105 @@
+/**
+ * @module
+ * Writes all that a pattern has into a file. Until that is complete, the file has another name, so that nobody takes a part
+ * for the whole.
+ */
+import {
+  appendFileSync,
+  existsSync,
+  renameSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from "node:fs";
+import type { Copied } from "./pattern-adapter.ts";
+import { deleteProgress, type Progress, readProgress, writeProgress } from "./progress-file.ts";
+import { linesOf } from "./read-lines.ts";
+import { isStillFirst, mayGoOn } from "./resume-check.ts";
+
+export interface Copy {
+  readonly file: string;
+  /** What is copied, and from or to where. Null for an import that does not remember its progress. */
+  readonly copy: string | null;
+  /** After an interruption. Default: it goes on if the part before is the same in file and service, and else begins anew. */
+  readonly repeat?: "anew" | "unchecked" | undefined;
+  /** Tells users where it goes on. */
+  readonly say?: (sentence: string) => void;
+  /** Called after each step, with the number of records since the beginning. */
+  readonly onProgress: (records: number) => void;
+  /** Aborted: the copy ends after the current step, and can go on later. */
+  readonly signal: AbortSignal;
+}
+
+export interface Exported {
+  readonly records: number;
+  readonly isComplete: boolean;
+}
+
+/** @throws ServiceFailed; Error with a sentence for users */
+export async function exportFile<Entry>(
+  wish: Copy,
+  reader: () => Copied<Entry>,
+): Promise<Exported> {
+  const { file, onProgress, signal } = wish;
+  const copy = wish.copy ?? "";
+  const partial = `${file}.partial`;
+  if (existsSync(file)) {
+    throw new Error(`${file} exists already. Delete it, or name another file.`);
+  }
+  const before = readProgress(file, copy);
+  const progress = isUsable(partial, before) ? before : null;
+  if (progress !== null) truncateSync(partial, progress.bytes);
+  const isSame = () => isStillFirst(linesOf(partial), reader(), signal);
+  const goesOn = progress !== null && (await mayGoOn(wish, progress.records + 1, isSame));
+  if (signal.aborted) return { records: progress?.records ?? 0, isComplete: false };
+  if (!goesOn) deleteProgress(file);
+  const copied = reader();
+  let { next, start, ...written } = await begin(partial, goesOn ? progress : null, copied);
+  for (;;) {
+    if (signal.aborted) return { records: written.records, isComplete: false };
+    const page = await copied.read(next);
+    if (page.isVoid) {
+      truncateSync(partial, start.bytes);
+      written = start;
+    }
+    if (page.isStart) start = written;
+    for (const [at, line] of page.lines.entries()) {
+      // Other programs can write rows into Postgres that the API would not accept.
+      const fault = copied.parse(JSON.parse(line), line);
+      if (typeof fault !== "string") continue;
+      wish.say?.(
+        `${file}, line ${written.records + at + 1}: ${fault}. The file cannot be imported. Fix that record in the service, and export again.`,
+      );
+    }
+    const text = page.lines.map((line) => `${line}\n`).join("");
+    appendFileSync(partial, text);
+    written = {
+      records: written.records + page.lines.length,
+      bytes: written.bytes + Buffer.byteLength(text),
+    };
+    onProgress(written.records);
+    if (page.next === null) break;
+    next = page.next;
+    writeProgress(file, { copy, ...written, start, next });
+  }
+  renameSync(partial, file);
+  deleteProgress(file);
+  return { records: written.records, isComplete: true };
+}
+
+/** After a power failure, the file can be shorter than it was. Only the progress of an import has a hash. */
+function isUsable(partial: string, progress: Progress | null): boolean {
+  const sizeBytes = statSync(partial, { throwIfNoEntry: false })?.size ?? -1;
+  return progress !== null && progress.hash === undefined && sizeBytes >= progress.bytes;
+}
+
+async function begin<Entry>(partial: string, progress: Progress | null, copied: Copied<Entry>) {
+  if (progress === null) {
+    writeFileSync(partial, "", { mode: 0o600 });
+    const nothing = { records: 0, bytes: 0 };
+    return { ...nothing, start: nothing, next: "" };
+  }
+  const { records, bytes, next, start = { records, bytes } } = progress;
+  if (copied.resume) for await (const line of linesOf(partial)) copied.resume(line);
+  return { records, bytes, start, next };
+}

@@ -1,0 +1,140 @@
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { gzipSync } from "node:zlib";
+import { afterAll, describe, it } from "vitest";
+import { checkFile } from "./import-file.ts";
+import type { Copied } from "./pattern-adapter.ts";
+import { csvLines } from "./patterns/board-csv.ts";
+import { parseRecord } from "./patterns/key-record.ts";
+
+const folder = mkdtempSync(join(tmpdir(), "formats-"));
+afterAll(() => rmSync(folder, { recursive: true }));
+
+function saved(content: string | Uint8Array): string {
+  const file = join(folder, crypto.randomUUID());
+  writeFileSync(file, content);
+  return file;
+}
+
+it("a file that has no lines of JSON is named as what it is", async ({ expect }) => {
+  const record = { key: "a", value: "1" };
+  const line = `${JSON.stringify(record)}\n`;
+  const files: readonly (readonly [string | Uint8Array, string])[] = [
+    ["key,value\na,1\n", "is CSV"],
+    ['"key";"value"\n', "is CSV"],
+    [JSON.stringify([record], null, 2), "is a JSON array"],
+    [JSON.stringify([record]), "is a JSON array"],
+    [`\n${JSON.stringify(record, null, 2)}`, "is pretty-printed JSON"],
+    [
+      Buffer.from(`${line.repeat(2)}{"key":"Zoë"}\n`, "latin1"),
+      'line 3: this is not UTF-8. It is in a legacy encoding, such as Windows-1252 ("Zoë").',
+    ],
+    [Buffer.from(line, "utf16le"), "UTF-16 without a byte-order mark"],
+    [Buffer.from("fffe00007b000000", "hex"), "is UTF-32"],
+    [Buffer.from("山田\u00e9,5\n", "utf16le"), "as UTF-16 without a byte-order mark does"],
+    [gzipSync(line), "compressed with gzip"],
+    ["PK\x03\x04", "a workbook or an archive"],
+  ];
+  const copied = { parse: parseRecord } as unknown as Copied<unknown>;
+  for (const [content, named] of files) {
+    await expect(checkFile(saved(content), copied, null)).rejects.toThrow(named);
+  }
+});
+
+describe("a board as CSV", () => {
+  /** `<line> <member> <score>` */
+  async function rowsOf(content: string | Uint8Array, say = (_: string) => {}): Promise<string[]> {
+    const rows: string[] = [];
+    let number = 0;
+    for await (const line of csvLines(saved(content), { board: "arena", prefix: "", say })) {
+      number += 1;
+      if (line !== "") rows.push(`${number} ${JSON.parse(line).member} ${JSON.parse(line).score}`);
+    }
+    return rows;
+  }
+
+  it("is read as spreadsheets save it", async ({ expect }) => {
+    const files = {
+      'member,score\n007,5\n"Lee, ""Z""",-3': ["2 007 5", '3 Lee, "Z" -3'],
+      "\ufeffsep=;\r\nScore;Rank; Member \r\n;;\r\n5,00;1;Zoë\r\n": ["4 Zoë 5"],
+      'member\tscore\tnote\nann\t5\t"two\nlines"\nben\t6\t': ["2 ann 5", "4 ben 6"],
+      "ｍｅｍｂｅｒ,score\n山田,４２００\n佐藤,－７": ["2 山田 4200", "3 佐藤 -7"],
+      "علي,\u061c-٤٢٩\nرضا,۱۹۰\nराम,४२\nสมชาย,๙๐\nann,−𝟡𝟘": [
+        "1 علي -429",
+        "2 رضا 190",
+        "3 राम 42",
+        "4 สมชาย 90",
+        "5 ann -90",
+      ],
+      "ann,5\rben,6\r": ["1 ann 5", "2 ben 6"],
+    };
+    for (const [content, rows] of Object.entries(files))
+      expect(await rowsOf(content)).toEqual(rows);
+  });
+
+  it("is imported with a warning if its last row may be a sum", async ({ expect }) => {
+    const warningsFor = async (scores: readonly number[]) => {
+      const said: string[] = [];
+      const lines = scores.map((score, at) => `${at === scores.length - 1 ? "合計" : at},${score}`);
+      const rows = await rowsOf(`member,score\n${lines.join("\n")}\n,\n`, (text) =>
+        said.push(text),
+      );
+      expect(rows).toHaveLength(scores.length);
+      return said;
+    };
+    const sums = [
+      [4_200, 7, 4_207],
+      [5, -5, 0],
+      [100, 1, 2, 3],
+      [1, 2, 3, 40, 50, 90, 93],
+    ];
+    for (const scores of sums) {
+      expect(await warningsFor(scores)).toEqual([
+        expect.stringContaining(`line ${scores.length + 1}: the last row may be a sum`),
+      ]);
+    }
+    const others = [[0], [5, 5], [5, 5, 5], [30, 20, 10], [1, 2, 3, 9], [7, 0, 0, 0]];
+    for (const scores of others) expect(await warningsFor(scores)).toEqual([]);
+  });
+
+  it.for([
+    ["Shift-JIS", "8e529363", "山田"],
+    ["EUC-JP", "a4b5a4afa4e9", "さくら"],
+    ["GBK", "d5c5ceb0", "张伟"],
+    ["EUC-KR", "b1e8c3b6bcf6", "김철수"],
+    ["Big5", "b3afa46aa4e5", "陳大文"],
+    ["Windows-1250", "a3756b61737a", "Łukasz"],
+    ["Windows-1251", "c8e2e0ed", "Иван"],
+    ["Windows-1252", "4dfc6c6c6572", "Müller"],
+    ["Windows-1253", "cddfeaeff2", "Νίκος"],
+    ["Windows-1254", "49fefd6b", "Işık"],
+    ["Windows-1255", "e3e5e3", "דוד"],
+    ["Windows-1256", "e3cde3cf", "محمد"],
+  ] as const)("in %s is rejected with that name", async ([name, hex, member], { expect }) => {
+    const file = Buffer.concat([Buffer.from("member,score\n"), Buffer.from(`${hex}2c35`, "hex")]);
+    const message = await rowsOf(file).catch(String);
+    expect(message).toContain(`${name} ("${member}")`);
+    if (!name.startsWith("Windows")) expect(message).not.toContain("Windows-1252");
+  });
+
+  it("is refused where it could be misread", async ({ expect }) => {
+    const files = {
+      "member;score\nann;1.000": "line 2: score must be a whole number without separators",
+      "member,score\nann,1,200": "line 2: it has more than 2 cells",
+      "member,score\nann,1\nben,2\nTotal,3": "line 4: Total is the sum",
+      "member,score\nann,４，２００": "without separators or units, and not ４，２００",
+      "member,score\nann,四千": "written in digits, and not 四千",
+      "member,score\nann,10²": "and not 10²",
+      "member,score\nann,4.2E+11": "is in scientific notation",
+      "member,score\nann,": "line 2: score is missing",
+      "member,score\n7.65612E+16,1": "line 2: the member 7.65612E+16 looks like a long number",
+      'member,score\n"ann,1\nben,2': "line 2: a quote is not closed",
+      "name,points\nann,1": "needs a header with the columns member and score",
+      "17,42": "needs a header",
+      '{"board":"arena"}': "is JSON",
+    };
+    for (const [content, why] of Object.entries(files))
+      await expect(rowsOf(content)).rejects.toThrow(why);
+  });
+});

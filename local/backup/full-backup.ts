@@ -1,0 +1,264 @@
+/**
+ * @module
+ * `--all`: a folder with a file for each tenant, pattern and store. `backup.json` lists the files with their checksums. Until
+ * all are complete, the folder has another name.
+ */
+import { createHash } from "node:crypto";
+import {
+  createReadStream,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
+import { dirname, join } from "node:path";
+import * as z from "zod";
+import type { Client } from "../../shared/client/index.ts";
+import { hash32 } from "../../shared/kernel/hash32.ts";
+import type { Copy } from "./export-file.ts";
+import { type Part, ServiceFailed } from "./pattern-adapter.ts";
+import { storesAt } from "./patterns/key-values.ts";
+import { COPIED_NAMES, type CopiedPattern, copiedAt } from "./patterns/patterns.ts";
+import { leftOutOf, otherTenantsNotice } from "./restore-notices.ts";
+
+export interface Backup extends Copy {
+  /** Without a tenant: that of the API key. */
+  readonly clientOf: (tenant?: string) => Client;
+  /** The tenant of the API key. An older service does not report it. */
+  readonly keyTenant?: string | undefined;
+  /** Only these; null for all. */
+  readonly tenants: readonly string[] | null;
+  readonly patterns: readonly CopiedPattern[] | null;
+  readonly say: (sentence: string) => void;
+}
+
+export interface Ended {
+  readonly isComplete: boolean;
+  readonly text: string;
+}
+
+const INDEX = "backup.json";
+
+const Index = z.object({
+  format: z.literal(1),
+  createdAt: z.string(),
+  /** A board that had been reset has `resetAt`. Earlier versions did not write it. */
+  recordsResets: z.boolean().default(false),
+  files: z.array(
+    z.object({
+      tenant: z.string(),
+      pattern: z.enum(COPIED_NAMES),
+      store: z.string(),
+      records: z.int(),
+      sha256: z.string(),
+    }),
+  ),
+});
+
+type Listed = z.infer<typeof Index>["files"][number];
+type Source = Pick<Listed, "tenant" | "pattern" | "store">;
+
+/** @throws Error with a sentence for users: nothing may be missing */
+export async function exportAll(backup: Backup): Promise<Ended> {
+  const { file: folder, say, signal } = backup;
+  if (existsSync(folder)) throw new Error(`${folder} exists already. Name another folder.`);
+  const partial = `${folder}.partial`;
+  const tenants = backup.tenants ?? (await tenantsAt(backup.clientOf()));
+  // To compare the files with the service would take as long as to read them again.
+  if (existsSync(partial) && backup.repeat !== "unchecked") {
+    say("It was interrupted, and begins anew. With --unchecked it keeps what it has read.");
+    rmSync(partial, { recursive: true });
+  }
+  mkdirSync(partial, { recursive: true, mode: 0o700 });
+  const files: Listed[] = [];
+  for (const tenant of tenants) {
+    for (const pattern of backup.patterns ?? COPIED_NAMES) {
+      let source = { tenant, pattern, store: "" };
+      try {
+        const stores = pattern === "bloom-sstable" ? await storesAt(backup.clientOf(tenant)) : [""];
+        for (const store of stores) {
+          source = { tenant, pattern, store };
+          const file = join(partial, pathOf(source));
+          mkdirSync(dirname(file), { recursive: true });
+          if (!existsSync(file)) await fileAt(backup, source).exportTo({ ...backup, file });
+          if (signal.aborted) return { isComplete: false, text: `${folder} is not complete.` };
+          files.push({ ...source, ...(await contentOf(file)) });
+        }
+      } catch (error) {
+        const missing = missingDatabase(error);
+        if (missing === undefined) throw new Error(`${failure(source, error)} There is no backup.`);
+        say(`${pattern} is left out: ${missing} is not set.`);
+      }
+    }
+  }
+  await expectTenants(backup, files);
+  const index = { format: 1, createdAt: new Date().toISOString(), recordsResets: true, files };
+  writeFileSync(join(partial, INDEX), `${JSON.stringify(index, null, 2)}\n`);
+  renameSync(partial, folder);
+  return { isComplete: true, text: `${folder} has ${summaryOf(files)}\n${leftOutOf(backup)}` };
+}
+
+/** A tenant that was named and has no records must at least exist. */
+async function expectTenants({ tenants, clientOf }: Backup, files: readonly Listed[]) {
+  const empty = (tenants ?? []).filter(
+    (name) => !files.some(({ tenant, records }) => tenant === name && records > 0),
+  );
+  const known = empty.length > 0 ? await tenantsAt(clientOf()) : [];
+  const unknown = empty.find((name) => !known.includes(name));
+  if (unknown === undefined) return;
+  throw new Error(
+    `Nothing was found of the tenant ${unknown}. Is it misspelled? There is no backup.`,
+  );
+}
+
+/** A file that fails does not keep the others from being restored. @throws Error with sentences for users */
+export async function importAll(backup: Backup): Promise<Ended> {
+  const { file: folder, say } = backup;
+  const { createdAt, recordsResets, files } = await chosenFiles(backup);
+  const legacyBackupAtMs = recordsResets ? undefined : Date.parse(createdAt);
+  say(`The backup is from ${createdAt}.`);
+  const failures: { readonly pattern: string; readonly text: string; readonly isDown: boolean }[] =
+    [];
+  let expired = 0;
+  // Definitions first: programs are waiting for them.
+  const placeOf = ({ pattern }: Source) => COPIED_NAMES.indexOf(pattern);
+  for (const source of files.toSorted((one, other) => placeOf(other) - placeOf(one))) {
+    const { pattern } = source;
+    if (failures.some((one) => one.isDown && one.pattern === pattern)) continue;
+    try {
+      const file = join(folder, pathOf(source));
+      const done = await fileAt(backup, { ...source, legacyBackupAtMs }).importFrom({
+        ...backup,
+        file,
+        copy: null,
+      });
+      if (!done.isComplete) return { isComplete: false, text: "Not everything is restored." };
+      expired += done.expired;
+    } catch (error) {
+      // Then its other files would fail in the same way, each after a long wait.
+      const isDown =
+        (error instanceof ServiceFailed && error.isPassing) || missingDatabase(error) !== undefined;
+      failures.push({ pattern, text: failure(source, error), isDown });
+    }
+  }
+  const tenants = files.map(({ tenant }) => tenant);
+  const notices = [leftOutOf(backup), ...otherTenantsNotice(tenants, backup.keyTenant)];
+  if (failures.length > 0) {
+    for (const notice of notices) say(notice);
+    const patterns = new Set(failures.map(({ pattern }) => pattern));
+    const rest = `All other patterns are restored. Remove the cause, and repeat the command with --pattern ${[...patterns]}.`;
+    throw new Error([...failures.map(({ text }) => text), rest].join("\n"));
+  }
+  const left =
+    expired === 0
+      ? ""
+      : `\n${expired} of them were left out: they have expired, or their window is gone.`;
+  return {
+    isComplete: true,
+    text: [`Restored: ${summaryOf(files)}${left}`, ...notices].join("\n"),
+  };
+}
+
+/** Those that have records. Throws if one is not as it was written. */
+async function chosenFiles({ file: folder, tenants, patterns }: Backup) {
+  const { files: all, ...index } = readIndex(folder);
+  const missing =
+    tenants?.find((name) => !all.some(({ tenant }) => tenant === name)) ??
+    patterns?.find(
+      (name) => name !== "bloom-sstable" && !all.some(({ pattern }) => pattern === name),
+    );
+  if (missing !== undefined)
+    throw new Error(`${folder} has nothing of ${missing}. Nothing was imported.`);
+  const files = all.filter(
+    ({ tenant, pattern, records }) =>
+      records > 0 && (tenants?.includes(tenant) ?? true) && (patterns?.includes(pattern) ?? true),
+  );
+  for (const listed of files) {
+    const file = join(folder, pathOf(listed));
+    if (existsSync(file) && (await contentOf(file)).sha256 === listed.sha256) continue;
+    throw new Error(`${file} is missing, or is not as the export wrote it. Nothing was imported.`);
+  }
+  return { ...index, files };
+}
+
+function readIndex(folder: string) {
+  try {
+    return Index.parse(JSON.parse(readFileSync(join(folder, INDEX), "utf8")));
+  } catch {
+    throw new Error(
+      `${folder} is no complete backup: it needs the ${INDEX} that export --all writes last.`,
+    );
+  }
+}
+
+async function tenantsAt(client: Client): Promise<string[]> {
+  const tenants = new Set<string>();
+  for (let cursor: string | null = "0"; cursor !== null; ) {
+    const query: { cursor: string } = { cursor };
+    const { data, error } = await client.request("GET /tenants", { query });
+    if (data === undefined) throw new ServiceFailed(error);
+    for (const tenant of data.tenants) tenants.add(tenant);
+    cursor = data.cursor;
+  }
+  return [...tenants].sort();
+}
+
+function fileAt({ clientOf, say }: Backup, source: Source & Pick<Part, "legacyBackupAtMs">) {
+  const { tenant } = source;
+  const told = (sentence: string) => say(`Tenant ${tenant}: ${sentence}`);
+  return copiedAt(clientOf(tenant), { ...source, prefix: "", isBackup: true, say: told });
+}
+
+const DATABASE_SETTINGS = ["DATABASE_URL", "UPSTASH_REDIS_REST_URL", "REDIS_NODES", "REDIS_SHARDS"];
+
+/** The unset setting, if the deployment has no database for a pattern. A malformed secret or a missing token is a failure. */
+function missingDatabase(error: unknown): string | undefined {
+  if (!(error instanceof ServiceFailed) || error.code !== "not_configured") return undefined;
+  // Fallback for older services, which have no `missingSetting`. Do not reword: this is what they send.
+  const name = error.missingSetting ?? /^(\w+) is not set\./.exec(error.message)?.[1];
+  return DATABASE_SETTINGS.find((setting) => setting === name);
+}
+
+const failure = ({ tenant, pattern, store }: Source, error: unknown): string =>
+  `${pattern}${store && `, store ${store},`} of the tenant ${tenant}: ${Object(error).message}`;
+
+function pathOf({ tenant, pattern, store }: Source): string {
+  return `${join(fileName(tenant), pattern, store && fileName(store))}.jsonl`;
+}
+
+/** Some file systems ignore case, or refuse a colon or the name of a device. */
+function fileName(name: string): string {
+  const plain = name.toLowerCase().replace(/[^a-z0-9_-]|^(?=(con|prn|aux|nul|com\d|lpt\d)$)/g, "_");
+  return plain === name ? name : `${plain}~${hash32(name).toString(16)}`;
+}
+
+const LINE_FEED = 10;
+
+async function contentOf(file: string): Promise<Pick<Listed, "records" | "sha256">> {
+  const sha256 = createHash("sha256");
+  let records = 0;
+  for await (const bytes of createReadStream(file) as AsyncIterable<Buffer>) {
+    sha256.update(bytes);
+    for (let at = bytes.indexOf(LINE_FEED); at >= 0; at = bytes.indexOf(LINE_FEED, at + 1))
+      records += 1;
+  }
+  return { records, sha256: sha256.digest("hex") };
+}
+
+/** The sum, and a line for each tenant. */
+function summaryOf(files: readonly Listed[]): string {
+  const count = (some: readonly Listed[]) =>
+    some.reduce((sum, { records }) => sum + records, 0).toLocaleString("en-US");
+  const lines = [...new Set(files.map(({ tenant }) => tenant))].map((tenant) => {
+    const counts = COPIED_NAMES.flatMap((pattern) => {
+      const records = count(
+        files.filter((one) => one.tenant === tenant && one.pattern === pattern),
+      );
+      return records === "0" ? [] : `${pattern} ${records}`;
+    });
+    return `  ${tenant}: ${counts.join("; ") || "nothing"}`;
+  });
+  return [`${count(files)} records.`, ...lines].join("\n");
+}

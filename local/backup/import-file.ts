@@ -1,0 +1,128 @@
+/**
+ * @module
+ * Writes the entries of a file into a pattern. First the whole file is checked, so that one with a wrong line changes nothing.
+ */
+import { hash32 } from "../../shared/kernel/hash32.ts";
+import { parseJson } from "../../shared/kernel/json/parse-json.ts";
+import type { Copy } from "./export-file.ts";
+import { type Copied, EntryRefused, type Line } from "./pattern-adapter.ts";
+import { deleteProgress, type Progress, readProgress, writeProgress } from "./progress-file.ts";
+import { linesOf, otherFormat } from "./read-lines.ts";
+import { isStillThere, mayGoOn } from "./resume-check.ts";
+
+/** Written one step after the other: after an interruption, the import goes on with a whole one. */
+const STEP_RECORDS = 256;
+
+export interface Imported {
+  /** All records of the file that were written, also before an interruption. */
+  readonly records: number;
+  /** Left out, because their time was over. */
+  readonly expired: number;
+  readonly isComplete: boolean;
+}
+
+interface HashedLine<Entry> extends Line<Entry> {
+  /** Of all lines up to this one. */
+  readonly hash: number;
+}
+
+/** @throws ServiceFailed; Error with a sentence for users */
+export async function importFile<Entry>(wish: Copy, copied: Copied<Entry>): Promise<Imported> {
+  const { file, copy, onProgress, signal } = wish;
+  const before = await checkFile(file, copied, copy === null ? null : readProgress(file, copy));
+  const lastLine = Number(before?.next);
+  const isSame = () => isStillThere(entriesOf(file, copied), { copied, lastLine, signal });
+  const progress = before !== null && (await mayGoOn(wish, lastLine + 1, isSame)) ? before : null;
+  const doneLines = Number(progress?.next ?? 0);
+  let records = progress?.records ?? 0;
+  let expired = 0;
+  for await (const step of steps(entriesOf(file, copied), copied, doneLines)) {
+    if (signal.aborted) return { records, expired, isComplete: false };
+    const leftOut = await writeStep(file, step, copied);
+    expired += leftOut;
+    records += step.length - leftOut;
+    const { number, hash } = step.at(-1) ?? { number: 0, hash: 0 };
+    if (copy !== null) writeProgress(file, { copy, records, bytes: 0, next: String(number), hash });
+    onProgress(records);
+  }
+  if (copy !== null) deleteProgress(file);
+  return { records, expired, isComplete: true };
+}
+
+/** Checks every line. Returns `progress` if it is that of this file. @throws ServiceFailed; Error with a sentence for users */
+export async function checkFile<Entry>(
+  file: string,
+  copied: Copied<Entry>,
+  progress: Progress | null,
+): Promise<Progress | null> {
+  let isOwn = false;
+  try {
+    for await (const line of entriesOf(file, copied)) {
+      await copied.check?.(line);
+      isOwn ||= String(line.number) === progress?.next && line.hash === progress.hash;
+    }
+  } catch (error) {
+    throw explained(file, error, "Nothing was imported.");
+  }
+  return isOwn ? progress : null;
+}
+
+const explained = (file: string, error: unknown, state: string): unknown =>
+  error instanceof EntryRefused
+    ? new Error(
+        `${file}, line ${error.line}: the service refuses this record. ${error.message} ${state}`,
+      )
+    : error;
+
+async function* entriesOf<Entry>(
+  file: string,
+  copied: Copied<Entry>,
+): AsyncGenerator<HashedLine<Entry>> {
+  let number = 0;
+  let hash = 0;
+  for await (const line of (copied.linesOf ?? linesOf)(file)) {
+    number += 1;
+    if (line.trim() === "") continue;
+    const parsed = parseJson(line, { isSingleLine: true });
+    const format = hash === 0 ? otherFormat(line, parsed.kind === "json") : null;
+    if (format !== null) throw new Error(`${file} ${format} Nothing was imported.`);
+    const entry = parsed.kind === "json" ? copied.parse(parsed.value, line) : parsed.fault;
+    if (typeof entry === "string") {
+      throw new Error(`${file}, line ${number}: ${entry}. Nothing was imported.`);
+    }
+    hash = hash32(`${hash} ${line}`);
+    yield { number, entry, hash };
+  }
+}
+
+async function* steps<Entry>(
+  lines: AsyncIterable<HashedLine<Entry>>,
+  { mayPart = () => true }: Pick<Copied<Entry>, "mayPart">,
+  doneLines: number,
+): AsyncGenerator<HashedLine<Entry>[]> {
+  let step: HashedLine<Entry>[] = [];
+  for await (const line of lines) {
+    if (line.number <= doneLines) continue;
+    const last = step.at(-1);
+    if (last !== undefined && step.length >= STEP_RECORDS && mayPart(last.entry, line.entry)) {
+      yield step;
+      step = [];
+    }
+    step.push(line);
+  }
+  if (step.length > 0) yield step;
+}
+
+async function writeStep<Entry>(
+  file: string,
+  step: readonly Line<Entry>[],
+  copied: Copied<Entry>,
+): Promise<number> {
+  try {
+    return await copied.write(step);
+  } catch (error) {
+    // No check foresees that a store becomes full, or what others change meanwhile.
+    const state = `What is before line ${step[0]?.number} is written, and perhaps some of the next ${step.length} records. Remove the cause and repeat the command.`;
+    throw explained(file, error, state);
+  }
+}

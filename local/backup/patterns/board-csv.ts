@@ -1,0 +1,117 @@
+/**
+ * @module
+ * A board as a spreadsheet saves it (RFC 4180): the columns `member` and `score`, separated by commas, semicolons or tabs.
+ */
+import type { Part } from "../pattern-adapter.ts";
+import { linesOf } from "../read-lines.ts";
+import { parseScore } from "./csv-score.ts";
+import { createTotals } from "./csv-totals.ts";
+
+const SEPARATORS = [",", ";", "\t", "|"];
+/** A title may stand above the header. */
+const HEADER_LINES_MAX = 10;
+/** Of one row: a cell in quotes can have line breaks. */
+const ROW_LINES_MAX = 100;
+
+interface Columns {
+  /** Of the header; 0 without one. */
+  readonly line: number;
+  readonly separator: string;
+  readonly names: readonly string[];
+}
+
+/** The rows as lines of JSON, with their own line numbers: all other lines are empty. Throws with a sentence for users. */
+export async function* csvLines(
+  file: string,
+  { board, say }: Part & { readonly board: string },
+): AsyncGenerator<string> {
+  const { line: header, separator, names } = await columnsOf(file);
+  const others = names.filter((name) => !["member", "score", ""].includes(name));
+  if (others.length > 0) say?.(`These columns are left out: ${others.join(", ")}.`);
+  let number = 0;
+  let sum = 0;
+  const totals = createTotals();
+  let warning: string | null = null;
+  let row: string[] = [];
+  const place = () => `${file}, line ${number - row.length + 1}`;
+  const wrong = (what: string) => new Error(`${place()}: ${what}. Nothing was imported.`);
+  for await (const line of linesOf(file)) {
+    number += 1;
+    row.push(line);
+    const cells = number <= header ? [] : cellsOf(row.join("\n"), separator);
+    if (cells === null && row.length < ROW_LINES_MAX) continue;
+    if (cells === null) break;
+    const entry = cells.some((cell) => cell !== "") ? entryOf(cells, names) : null;
+    if (typeof entry === "string") throw wrong(entry);
+    if (entry?.score === sum && /^(grand )?(total|sum)\b/i.test(entry.member)) {
+      throw wrong(`${entry.member} is the sum of the rows above, not a member. Remove the row`);
+    }
+    if (entry !== null) {
+      sum += entry.score;
+      warning = totals.add(entry.score) ? `${place()}: ${sumWarning(entry, board)}` : null;
+    }
+    yield* row.map((_, at) => (at === 0 && entry ? JSON.stringify({ board, ...entry }) : ""));
+    row = [];
+  }
+  if (row.length > 0) throw wrong("a quote is not closed where its cell ends");
+  if (warning !== null) say?.(warning);
+}
+
+const sumWarning = ({ member, score }: { member: string; score: number }, board: string) =>
+  `the last row may be a sum: its score ${score} is the sum of rows above it. ${member} is imported as a member. If it is a total, remove it: DELETE /leaderboard/boards/${board}/members/${encodeURIComponent(member)}`;
+
+function entryOf(cells: readonly string[], names: readonly string[]) {
+  if (cells.slice(names.length).some((cell) => cell !== "")) {
+    return `it has more than ${names.length} cells. Put a member that has the separator in double quotes, and write scores without separators`;
+  }
+  const [member = "", score = ""] = ["member", "score"].map((name) => cells[names.indexOf(name)]);
+  if (member === "" || score === "") return `${member === "" ? "member" : "score"} is missing`;
+  if (/^\d([.,]\d+)?E\+\d\d$/.test(member)) {
+    return `the member ${member} looks like a long number that a spreadsheet has rounded. Format its column as text`;
+  }
+  const parsed = parseScore(score);
+  return typeof parsed === "number" ? { member, score: parsed } : parsed;
+}
+
+async function columnsOf(file: string): Promise<Columns> {
+  let line = 0;
+  let first = "";
+  for await (const text of linesOf(file)) {
+    line += 1;
+    first ||= text.trim();
+    for (const separator of SEPARATORS) {
+      const names = (cellsOf(text, separator) ?? []).map((name) =>
+        name.normalize("NFKC").toLowerCase(),
+      );
+      const isOnce = (name: string) => names.filter((one) => one === name).length === 1;
+      if (isOnce("member") && isOnce("score")) return { line, separator, names };
+    }
+    if (line === HEADER_LINES_MAX) break;
+  }
+  if (/^[[{]/.test(first))
+    throw new Error(`${file} is JSON. --board is only for CSV: leave it out.`);
+  // Without a header, nothing tells a number that is a member from a score.
+  const separator = SEPARATORS.find((one) => {
+    const [member = "", score = "", ...more] = cellsOf(first, one) ?? [];
+    return /\p{L}/u.test(member) && typeof parseScore(score) === "number" && more.length === 0;
+  });
+  if (separator !== undefined) return { line: 0, separator, names: ["member", "score"] };
+  throw new Error(
+    `${file} needs a header with the columns member and score, each once. It begins with ${JSON.stringify(first.slice(0, 80))}. Nothing was imported.`,
+  );
+}
+
+/** Without the spaces around them. Null if a cell in quotes does not end. */
+function cellsOf(row: string, separator: string): string[] | null {
+  const cell = new RegExp(
+    ` *(?:"((?:[^"]|"")*)" *|(?![ "])([^${separator}]*))([${separator}]|$)`,
+    "y",
+  );
+  const cells: string[] = [];
+  for (;;) {
+    const [, quoted, plain = "", end] = cell.exec(row) ?? [];
+    if (end === undefined) return null;
+    cells.push(quoted?.replaceAll('""', '"') ?? plain.trim());
+    if (end === "") return cells;
+  }
+}

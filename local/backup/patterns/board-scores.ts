@@ -1,0 +1,154 @@
+/**
+ * @module
+ * Writes the entries of a copy into a ranking.
+ *
+ * A backup meets scores that were submitted since the loss. The result is the same as if it had come first: the board's mode
+ * combines both. Only adding cannot be repeated, so each batch has a name: its place in its ranking. The service knows
+ * these names for a day. So a backup is added only to a board that was created or reset within that time, and otherwise the
+ * better score counts.
+ */
+import type { Client } from "../../../shared/client/index.ts";
+import {
+  EntryRefused,
+  HOW_TO_REPLACE,
+  type Line,
+  type Part,
+  refusalOf,
+  storedIn,
+  type Told,
+} from "../pattern-adapter.ts";
+import { resetAtOf, type WINDOWS } from "./board-pages.ts";
+
+/** Entries that one call restores. */
+const BATCH_ENTRIES = 100;
+const ADDING_MS = 23 * 3_600_000;
+
+export interface Score {
+  readonly board: string;
+  readonly member: string;
+  readonly score: number;
+  readonly metadata?: unknown;
+  readonly window?: (typeof WINDOWS)[number] | undefined;
+  readonly endsAt?: string | undefined;
+}
+
+/** The board that a backup was made of. */
+export interface Original {
+  readonly createdAt?: number | undefined;
+  /** Absent if it had never been reset. */
+  readonly resetAt?: number | undefined;
+}
+
+interface Ranking {
+  mode: "set" | "keep" | "best" | "add";
+  /** How many entries were sent. */
+  sent: number;
+  readonly isSum: boolean;
+}
+
+/** The writer takes entries of one ranking, in their order. It returns how many have no ranking to go to. */
+export function createScoreWriter(client: Client, part: Part) {
+  const rankings = new Map<string, Ranking>();
+  return async (lines: readonly Line<Score>[], original: Original = {}): Promise<number> => {
+    const [first] = lines;
+    if (first === undefined) return 0;
+    const { board, window = "all", endsAt } = first.entry;
+    const name = `${window}-${endsAt ? Date.parse(endsAt) : 0}`;
+    const ranking =
+      rankings.get(`${board} ${name}`) ?? (await begin(client, board, { ...part, original }));
+    rankings.set(`${board} ${name}`, ranking);
+    for (let at = 0; at < lines.length; at += BATCH_ENTRIES) {
+      const batch = lines.slice(at, at + BATCH_ENTRIES);
+      const { mode, sent, isSum } = ranking;
+      const requestId = `${name}-${sent}`;
+      let { error, isReplay } = await send(
+        client,
+        batch,
+        mode === "set" ? {} : { mode, ...(mode === "add" && { requestId }) },
+      );
+      if (error?.code === "idempotency_mismatch") {
+        part.say?.(
+          `The board ${board} has another copy already. Of two scores the better one counts.`,
+        );
+        ranking.mode = "best";
+        ({ error } = await send(client, batch, { mode: "best" }));
+      }
+      if (isReplay) {
+        // An earlier import has added this batch, but members may have been removed since.
+        part.say?.(
+          `The board ${board} has this backup's scores already. Only missing members are restored.`,
+        );
+        ({ error } = await send(client, batch, { mode: "keep" }));
+      }
+      if (error?.code === "no_such_period") return lines.length;
+      if (error?.code === "no_such_window" && part.isBackup) return lines.length;
+      const why = refusalOf(error);
+      if (why !== null) throw new EntryRefused(batch[placeOf(error)] ?? first, why);
+      // Takes the name of the first batch, so that no backup is added to this copy.
+      if (mode === "set" && isSum && sent === 0)
+        await send(client, [first, first], { mode: "keep", requestId });
+      ranking.sent += batch.length;
+    }
+    return 0;
+  };
+}
+
+async function begin(
+  client: Client,
+  board: string,
+  part: Part & { readonly original: Original },
+): Promise<Ranking> {
+  const { isBackup, original, legacyBackupAtMs, say } = part;
+  const stored = storedIn(
+    await client.request("GET /leaderboard/boards/{board}", { path: { board } }),
+    part,
+  );
+  const ranking = { sent: 0, isSum: stored?.mode === "increment" };
+  if (!isBackup || stored === null) return { ...ranking, mode: "set" };
+  if (stored.mode === "best") return { ...ranking, mode: "best" };
+  const resetAt = resetAtOf(stored);
+  const emptiedAt = resetAt ?? stored.createdAt;
+  const { createdAt = stored.createdAt } = original;
+  const wasEmptied =
+    stored.createdAt !== createdAt || (resetAt ?? 0) > (original.resetAt ?? legacyBackupAtMs ?? 0);
+  if (stored.mode === "set" || !wasEmptied) {
+    say?.(`Members that are already on a board keep their current scores. ${HOW_TO_REPLACE}`);
+    return { ...ranking, mode: "keep" };
+  }
+  const how = resetAt === undefined ? "created again" : "reset";
+  if (Date.now() >= emptiedAt + ADDING_MS) {
+    say?.(
+      `The board ${board} was ${how} more than 23 hours ago. Of two scores the better one counts, not their sum.`,
+    );
+    return { ...ranking, mode: "best" };
+  }
+  if (how === "reset")
+    say?.(
+      `The board ${board} was reset after the backup. The backup's scores are added to it, once.`,
+    );
+  return { ...ranking, mode: "add" };
+}
+
+async function send(
+  client: Client,
+  batch: readonly Line<Score>[],
+  how: { readonly mode?: Ranking["mode"]; readonly requestId?: string },
+): Promise<Told & { readonly isReplay: boolean }> {
+  const { board = "", window, endsAt } = batch[0]?.entry ?? {};
+  const period = window && endsAt ? { window, endsAt: Date.parse(endsAt) } : {};
+  const scores = batch.map(({ entry: { member, score, metadata } }) => ({
+    member,
+    score,
+    ...(metadata === undefined ? {} : { metadata }),
+  }));
+  const { error, response } = await client.request("POST /leaderboard/boards/{board}/restore", {
+    path: { board },
+    body: { scores, ...period, ...how },
+  });
+  return { error, isReplay: response?.headers.get("Idempotency-Replayed") === "true" };
+}
+
+/** Which of the scores is refused, counted from 0. */
+function placeOf(error: { readonly errors?: readonly { readonly at: string }[] } | undefined) {
+  return Number(/^body\.scores\.(\d+)/.exec(error?.errors?.[0]?.at ?? "")?.[1] ?? 0);
+}

@@ -1,0 +1,217 @@
+/**
+ * @module
+ * The boards of the leaderboard. Each is followed by its entries, best first, and by those of its windows that can still be
+ * read.
+ *
+ *     {"board":"arena","order":"desc","mode":"best","tie":"earliest","windows":["daily"],"rankMode":"ordinal"}
+ *     {"board":"arena","member":"ann","score":1200,"metadata":{"car":"red"}}
+ *     {"board":"arena","window":"daily","endsAt":"2027-02-01T00:00:00.000Z","member":"ann","score":900}
+ */
+import * as z from "zod";
+import type { Client, Operations } from "../../../shared/client/index.ts";
+import { parseExactly } from "../../../shared/kernel/json/lossless-numbers.ts";
+import { LIMITS } from "../../../shared/limits.ts";
+import {
+  type Copied,
+  differenceOf,
+  EntryRefused,
+  type Line,
+  type Part,
+  refusalOf,
+  storedIn,
+  validate,
+} from "../pattern-adapter.ts";
+import { createBoardReader, WINDOWS } from "./board-pages.ts";
+import { createScoreWriter, type Original } from "./board-scores.ts";
+import { anyText, faultOf, name, shapeOf, sizeFault, time, timestamp } from "./line-schema.ts";
+
+/** The `tie` of boards where the last one to reach a score is ahead. */
+const LATEST = "latest";
+
+type Definition = Operations["PUT /leaderboard/boards/{board}"]["input"]["body"];
+
+/** The service checks the definition. */
+const boardShape = z.looseObject(
+  { board: name("board"), createdAt: timestamp("createdAt"), resetAt: timestamp("resetAt") },
+  "it must be an object in braces",
+);
+
+const entryShape = shapeOf({
+  board: name("board"),
+  member: anyText("member", LIMITS.foreignIdBytes).regex(
+    /^\P{Cc}*$/u,
+    "member must not have control characters",
+  ),
+  score: z.int({
+    error: ({ code }) =>
+      code === "invalid_type"
+        ? "score must be a whole number"
+        : `score must be between ${Number.MIN_SAFE_INTEGER} and ${Number.MAX_SAFE_INTEGER}`,
+  }),
+  metadata: z.unknown().optional(),
+  window: z.enum(WINDOWS, `window must be one of ${WINDOWS.join(", ")}`).optional(),
+  endsAt: time("endsAt").optional(),
+}).refine(
+  ({ window, endsAt }) => (window === undefined) === (endsAt === undefined),
+  "window and endsAt belong together",
+);
+
+type BoardLine = z.infer<typeof boardShape> & { readonly member?: undefined };
+type EntryLine = z.infer<typeof entryShape>;
+type Entry = BoardLine | EntryLine;
+
+export function boardsAt(client: Client, part: Part): Copied<Entry> {
+  const checked = createChecks(client, part);
+  const writeScores = createScoreWriter(client, part);
+  return {
+    ...createBoardReader(client, part),
+    parse: parseEntry,
+    identify(entry) {
+      if (entry.member === undefined) return [entry.board, ""];
+      const isOver = Date.parse(entry.endsAt ?? "") < Date.now();
+      return isOver ? null : [`${rankingOf(entry)} ${entry.member}`, `${entry.score}`];
+    },
+    check: checked.check,
+    // With `latest`, the last of several equal scores is written first.
+    mayPart: (entry, next) =>
+      checked.boards.get(entry.board)?.tie !== LATEST ||
+      !isSameRanking(entry, next) ||
+      entry["score"] !== next["score"],
+    async write(lines) {
+      let leftOut = 0;
+      for (const stretch of stretchesOf(
+        lines.filter(({ number }) => !checked.replaced.has(number)),
+      )) {
+        const [first] = stretch;
+        if (first === undefined) continue;
+        if (!isEntryLine(first)) {
+          await createBoard(client, first, part);
+          continue;
+        }
+        const board = checked.boards.get(first.entry.board);
+        const entries = stretch as Line<EntryLine>[];
+        const ordered = board?.tie === LATEST ? reachedOrder(entries) : entries;
+        leftOut += await writeScores(ordered, board?.original);
+      }
+      return leftOut;
+    },
+  };
+}
+
+/** As the board will be when its entries are written. */
+interface KnownBoard extends Definition {
+  readonly original?: Original;
+}
+
+const FIELDS = ["order", "mode", "tie", "windows", "rankMode", "dense", "timeZone"];
+
+/** Checks each line against the boards of the service and of the lines before, and remembers what the writes need. */
+function createChecks(client: Client, part: Part) {
+  const { isBackup, say } = part;
+  const boards = new Map<string, KnownBoard | null>();
+  /** Lines of a backup whose member has a later one. They must not be added up. */
+  const replaced = new Set<number>();
+  let members = { of: "", lines: new Map<string, number>() };
+  const check = async (line: Line<Entry>) => {
+    const { board } = line.entry;
+    if (!boards.has(board)) {
+      boards.set(
+        board,
+        storedIn(
+          await client.request("GET /leaderboard/boards/{board}", { path: { board } }),
+          part,
+        ),
+      );
+    }
+    const stored = boards.get(board) ?? null;
+    if (!isEntryLine(line)) {
+      const body = definitionOf(line.entry);
+      await validate(client, line, { operation: "leaderboard.put-board", body });
+      const windows = WINDOWS.filter((window) => body.windows?.includes(window));
+      const wanted = { rankMode: "ordinal" as const, ...body, windows };
+      const inUtc = (one: object) => ({ timeZone: "UTC", ...one });
+      const both = stored && { stored: inUtc(stored), wanted: inUtc(wanted) };
+      const conflict = both && differenceOf(`The board ${board}`, FIELDS, both);
+      if (conflict && !isBackup) throw new EntryRefused(line, `${conflict} Delete it first.`);
+      if (conflict) say?.(`${conflict} It gets the entries all the same.`);
+      const { createdAt, resetAt } = line.entry as BoardLine;
+      boards.set(board, { ...(stored ?? wanted), original: { createdAt, resetAt } });
+      return;
+    }
+    const { window, member } = line.entry;
+    if (stored === null) {
+      throw new EntryRefused(
+        line,
+        `Create the board first: PUT /leaderboard/boards/${board} with {"order":"desc","mode":"best","tie":"earliest"}, for example.`,
+      );
+    }
+    if (!isBackup) {
+      if (window === undefined || stored.windows?.includes(window)) return;
+      throw new EntryRefused(line, `The board ${board} has no window ${window}.`);
+    }
+    const ranking = rankingOf(line.entry);
+    if (members.of !== ranking) members = { of: ranking, lines: new Map() };
+    replaced.add(members.lines.get(member) ?? 0);
+    members.lines.set(member, line.number);
+  };
+  return { boards, replaced, check };
+}
+
+function definitionOf(line: Record<string, unknown>): Definition {
+  const { board: _board, createdAt: _createdAt, resetAt: _resetAt, ...definition } = line;
+  return definition as unknown as Definition;
+}
+
+function parseEntry(json: unknown, line: string): Entry | string {
+  const isEntry = ["member", "score"].some((field) => Object.hasOwn(Object(json), field));
+  const parsed = (isEntry ? entryShape : boardShape).safeParse(json);
+  if (!parsed.success) return faultOf(parsed.error);
+  const entry = parsed.data as Entry;
+  if (!isEntry || entry["metadata"] === undefined) return entry;
+  const { metadata } = parseExactly(line) as EntryLine;
+  const limits = { bytesMax: LIMITS.metadataBytes, depth: 1 };
+  return sizeFault("metadata", metadata, limits) ?? { ...entry, metadata };
+}
+
+const isEntryLine = (line: Line<Entry>): line is Line<EntryLine> => line.entry.member !== undefined;
+
+const rankingOf = ({ board, window, endsAt }: Record<string, unknown>): string =>
+  [board, window, Date.parse(`${endsAt}`)].join(" ");
+
+const isSameRanking = (one: Entry, other: Entry): boolean =>
+  one.member !== undefined && other.member !== undefined && rankingOf(one) === rankingOf(other);
+
+/** Lines that follow each other and belong to one ranking. A line with a board is alone. */
+function stretchesOf(lines: readonly Line<Entry>[]): Line<Entry>[][] {
+  const stretches: Line<Entry>[][] = [];
+  for (const line of lines) {
+    const last = stretches.at(-1);
+    const before = last?.at(-1);
+    if (last && before && isSameRanking(before.entry, line.entry)) last.push(line);
+    else stretches.push([line]);
+  }
+  return stretches;
+}
+
+async function createBoard(client: Client, line: Line<Entry>, { isBackup }: Part): Promise<void> {
+  const { error } = await client.request("PUT /leaderboard/boards/{board}", {
+    path: { board: line.entry.board },
+    body: definitionOf(line.entry),
+  });
+  const refusal = isBackup && error?.code === "board_differs" ? null : refusalOf(error);
+  if (refusal !== null) throw new EntryRefused(line, refusal);
+}
+
+/**
+ * Equal scores in the order in which they were reached, where the latest is ahead. All others stay where they are: a member
+ * whose score changed during the export has a second line, and that one counts.
+ */
+function reachedOrder(lines: readonly Line<EntryLine>[]): readonly Line<EntryLine>[] {
+  const runs: Line<EntryLine>[][] = [];
+  for (const line of lines) {
+    const run = runs.at(-1);
+    if (run?.[0]?.entry.score === line.entry.score) run.push(line);
+    else runs.push([line]);
+  }
+  return runs.flatMap((run) => run.toReversed());
+}

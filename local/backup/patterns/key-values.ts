@@ -1,0 +1,218 @@
+/**
+ * @module
+ * The keys of a running service, in the same way for all patterns that store values under keys.
+ */
+import { hash } from "node:crypto";
+import type { Client } from "../../../shared/client/index.ts";
+import { LIMITS } from "../../../shared/limits.ts";
+import {
+  type Copied,
+  isTooOld,
+  type Part,
+  refusalOf,
+  refusalUnlessPresent,
+  ServiceFailed,
+  type Told,
+  writeEach,
+} from "../pattern-adapter.ts";
+import { type KeyRecord, parseRecord, recordLine } from "./key-record.ts";
+
+/** Each page is one call, which must answer within the deadline. */
+const PAGE_RECORDS = 500;
+
+/** A service takes a call with so many bytes of values. */
+const BATCH_BYTES_MAX = 500_000;
+
+/** The patterns, and the service's calls that they consist of. */
+const KEY_VALUE_PATTERNS = {
+  "coordinator-ring": (client) => ({
+    list: (query) => client.request("GET /coordinator-ring/keys", { query }),
+    put: (key, write) =>
+      client.request("PUT /coordinator-ring/keys/{key}", { path: { key }, ...write }),
+  }),
+  "quorum-consistency": (client) => ({
+    list: (query) => client.request("GET /quorum-consistency/keys", { query }),
+    put: (key, write) =>
+      client.request("PUT /quorum-consistency/keys/{key}", { path: { key }, ...write }),
+  }),
+  "sharding-replica": (client) => ({
+    list: (query) => client.request("GET /sharding-replica/keys", { query }),
+    put: (key, write) =>
+      client.request("PUT /sharding-replica/keys/{key}", { path: { key }, ...write }),
+  }),
+  "bloom-sstable": (client, store) => ({
+    list: (query) =>
+      client.request("GET /bloom-sstable/stores/{store}/keys", { path: { store }, query }),
+    put: (key, write) =>
+      client.request("PUT /bloom-sstable/stores/{store}/keys/{key}", {
+        path: { store, key },
+        ...write,
+      }),
+    batch: (operations) =>
+      client.request("POST /bloom-sstable/stores/{store}/batch", {
+        path: { store },
+        body: { operations },
+      }),
+  }),
+} as const satisfies Readonly<Record<string, (client: Client, store: string) => Calls>>;
+
+export type KeyValuePattern = keyof typeof KEY_VALUE_PATTERNS;
+
+export const KEY_VALUE_NAMES = Object.keys(KEY_VALUE_PATTERNS) as readonly KeyValuePattern[];
+
+interface ListQuery {
+  readonly prefix: string;
+  readonly cursor: string;
+  readonly limit: number;
+}
+
+interface Put {
+  readonly query: { readonly ttlMs?: number };
+  readonly headers: {
+    readonly "Content-Type": string;
+    readonly "Kv-Content-Type"?: string;
+    readonly "If-None-Match"?: "*";
+  };
+  readonly body: Uint8Array<ArrayBuffer>;
+}
+
+interface Listed extends Told {
+  readonly data?:
+    | {
+        readonly items: readonly {
+          readonly key: string;
+          readonly contentType: string;
+          readonly valueBase64?: string;
+          readonly expiresInMs?: number;
+        }[];
+        readonly cursor: string | null;
+      }
+    | undefined;
+}
+
+interface Calls {
+  list(query: ListQuery): Promise<Listed>;
+  put(key: string, write: Put): Promise<Told>;
+  /** Writes all or none. */
+  batch?(operations: readonly { readonly put: BatchPut }[]): Promise<Told>;
+}
+
+interface BatchPut {
+  readonly key: string;
+  readonly contentType: string;
+  readonly valueBase64: string;
+  readonly ttlMs?: number;
+}
+
+export interface KeyPlace extends Part {
+  readonly pattern: KeyValuePattern;
+  /** Of bloom-sstable; else empty. */
+  readonly store: string;
+}
+
+export function keyValuesAt(client: Client, place: KeyPlace): Copied<KeyRecord> {
+  const { pattern, store, prefix, isBackup } = place;
+  const calls: Calls = KEY_VALUE_PATTERNS[pattern](client, store);
+  return {
+    async read(cursor) {
+      const { data, error } = await calls.list({ prefix, cursor, limit: PAGE_RECORDS });
+      if (data === undefined) throw new ServiceFailed(error);
+      const records = data.items.map(({ key, contentType, valueBase64 = "", expiresInMs }) => ({
+        key,
+        contentType,
+        value: new Uint8Array(Buffer.from(valueBase64, "base64")),
+        expiresAtMs: expiresInMs === undefined ? null : Date.now() + expiresInMs,
+      }));
+      return { lines: records.map(recordLine), next: data.cursor };
+    },
+    parse: parseRecord,
+    identify: ({ key, contentType, value, expiresAtMs }) =>
+      (expiresAtMs ?? Infinity) > Date.now()
+        ? [key, `${contentType} ${expiresAtMs === null} ${hash("sha256", value)}`]
+        : null,
+    async write(lines) {
+      const nowMs = Date.now();
+      const alive = lines.filter(({ entry }) => (entry.expiresAtMs ?? Infinity) > nowMs);
+      const records = new Map(alive.map(({ entry }) => [entry.key, entry]));
+      // If one record is refused, single writes find out which. A batch has no conditions.
+      if (isBackup || !(await isBatchTaken(calls, [...records.values()]))) {
+        await writeEach(
+          alive,
+          ({ key }) => key,
+          async ({ key, contentType, value, expiresAtMs }) => {
+            const query = lifeOf(expiresAtMs);
+            const headers = {
+              ...typeHeaders(contentType),
+              ...(isBackup && { "If-None-Match": "*" as const }),
+            };
+            const { error } = await calls.put(key, { query, headers, body: value });
+            return refusalUnlessPresent(error, `keys of ${pattern}`, place);
+          },
+        );
+      }
+      return lines.length - alive.length;
+    },
+  };
+}
+
+/** An older service ignores `Kv-Content-Type`, and stores the closest type that `fetch` can send. */
+function typeHeaders(type: string): Put["headers"] {
+  if (/^[ -~]+$/.test(type) && type === type.trim()) return { "Content-Type": type };
+  return {
+    // `fetch` sends each character as one byte, and the service reads UTF-8.
+    "Content-Type": Buffer.from(type.replace(/\p{Cc}/gu, " ")).toString("latin1"),
+    "Kv-Content-Type": encodeURIComponent(type),
+  };
+}
+
+async function isBatchTaken({ batch }: Calls, records: readonly KeyRecord[]): Promise<boolean> {
+  const bytes = records.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
+  if (batch === undefined || bytes > BATCH_BYTES_MAX) return false;
+  const { error } = await batch(records.map(inBatch));
+  return refusalOf(error) === null;
+}
+
+function inBatch({ key, contentType, value, expiresAtMs }: KeyRecord) {
+  const valueBase64 = Buffer.from(value).toString("base64");
+  return { put: { key, contentType, valueBase64, ...lifeOf(expiresAtMs) } };
+}
+
+const lifeOf = (expiresAtMs: number | null): { readonly ttlMs?: number } =>
+  expiresAtMs === null
+    ? {}
+    : { ttlMs: Math.min(LIMITS.ttlMs, Math.max(1, expiresAtMs - Date.now())) };
+
+/** The names of the stores of bloom-sstable. @throws ServiceFailed */
+export async function storesAt(client: Client): Promise<string[]> {
+  const stores: string[] = [];
+  for (let cursor: string | null = ""; cursor !== null; ) {
+    const query: { cursor: string; limit: number } = { cursor, limit: PAGE_RECORDS };
+    const { data, error } = await client.request("GET /bloom-sstable/stores", { query });
+    if (data === undefined) throw new ServiceFailed(error);
+    stores.push(...data.stores.map(({ store }) => store));
+    cursor = data.cursor;
+  }
+  return stores;
+}
+
+const STORES_SHOWN = 20;
+
+/** Throws with a sentence for users if nothing was ever written to this store. */
+export async function expectStore(client: Client, store: string): Promise<void> {
+  // A store of an earlier version is not in the list before this call.
+  const first = await KEY_VALUE_PATTERNS["bloom-sstable"](client, store).list({
+    prefix: "",
+    cursor: "",
+    limit: 1,
+  });
+  if (first.data === undefined) throw new ServiceFailed(first.error);
+  if (first.data.items.length > 0 || first.data.cursor !== null) return;
+  const stores = await storesAt(client).catch((error: unknown) => {
+    if (error instanceof ServiceFailed && isTooOld(error)) return [] as string[];
+    throw error;
+  });
+  if (stores.includes(store)) return;
+  const shown = [...stores.slice(0, STORES_SHOWN), ...(stores.length > STORES_SHOWN ? ["…"] : [])];
+  const others = stores.length > 0 ? `It has ${shown.join(", ")}.` : "Is it the right API key?";
+  throw new Error(`This tenant has no store ${store}. ${others}`);
+}

@@ -1,0 +1,70 @@
+/**
+ * @module
+ * The shapes of lines. Their faults are sentences without a full stop.
+ */
+import * as z from "zod";
+import { isKeptNumber } from "../../../shared/kernel/json/lossless-numbers.ts";
+import { NAME, PLAIN_NAME_RULE } from "../../../shared/kernel/name-rule.ts";
+import { LIMITS } from "../../../shared/limits.ts";
+
+export const text = (field: string) =>
+  z.string({
+    error: ({ input }) =>
+      `${field} ${input === undefined ? "is missing" : "must be text in double quotes"}`,
+  });
+
+const isPathPart = (value: string) => !/^\.{0,2}$/.test(value) && !/\p{Cs}/u.test(value);
+
+export const name = (field: string) =>
+  text(field).refine((value) => NAME.test(value), `${field} ${PLAIN_NAME_RULE}`);
+
+export const anyText = (field: string, bytesMax: number) =>
+  text(field).refine(
+    (value) => isPathPart(value) && Buffer.byteLength(value) <= bytesMax,
+    `${field} must be 1 to ${bytesMax} bytes of UTF-8, and not "." or ".."`,
+  );
+
+/** What is wrong with the size of a JSON value; null if nothing is. @param depth of the body around it */
+export function sizeFault(
+  field: string,
+  value: unknown,
+  { bytesMax, depth = 0 }: { readonly bytesMax: number; readonly depth?: number },
+): string | null {
+  let level = [value];
+  for (let deep = depth; level.length > 0; deep += 1) {
+    const nested = level.filter(
+      (one) => typeof one === "object" && one !== null && !isKeptNumber(one),
+    );
+    if (nested.length > 0 && deep >= LIMITS.jsonDepth) return `${field} is nested too deep`;
+    level = nested.flatMap((one) => Object.values(Object(one)));
+  }
+  const isSmall = Buffer.byteLength(JSON.stringify(value)) <= bytesMax;
+  return isSmall ? null : `${field} must be at most ${bytesMax} bytes`;
+}
+
+export const time = (field: string) =>
+  z.iso.datetime({
+    offset: true,
+    error: `${field} must be a time such as 2027-01-31T12:00:00Z`,
+  });
+
+/** An object that has no other fields. */
+export const shapeOf = <Shape extends z.ZodRawShape>(shape: Shape) =>
+  z.strictObject(shape, {
+    error: (issue) =>
+      issue.code === "unrecognized_keys"
+        ? `it has the unknown field ${JSON.stringify(issue.keys[0])}. The fields are ${Object.keys(shape).join(", ")}`
+        : "it must be an object in braces",
+  });
+
+/** An unknown field comes first: it is often the missing one, misspelled. */
+export const faultOf = ({ issues }: z.ZodError): string =>
+  (issues.find(({ code }) => code === "unrecognized_keys") ?? issues[0])?.message ??
+  "it is no such record";
+
+const REVISION = "definitionRevision must be an integer from 1 on";
+
+export const definitionRevision = z.int(REVISION).min(1, REVISION).optional();
+
+export const timestamp = (field: string) =>
+  z.int(`${field} must be milliseconds since 1970`).min(1).optional();

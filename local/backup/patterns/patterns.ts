@@ -1,0 +1,73 @@
+/**
+ * @module
+ * Which patterns can be copied, and how.
+ */
+import type { Client } from "../../../shared/client/index.ts";
+import { type Copy, type Exported, exportFile } from "../export-file.ts";
+import { type Imported, importFile } from "../import-file.ts";
+import type { Copied, Part } from "../pattern-adapter.ts";
+import { csvLines } from "./board-csv.ts";
+import { boardsAt } from "./boards.ts";
+import { itemsAt } from "./items.ts";
+import { expectStore, KEY_VALUE_NAMES, type KeyValuePattern, keyValuesAt } from "./key-values.ts";
+import { policiesAt } from "./policies.ts";
+import { topicsAt } from "./topic-definitions.ts";
+
+export interface CopiedFile {
+  exportTo(copy: Copy): Promise<Exported>;
+  importFrom(copy: Copy): Promise<Imported>;
+}
+
+const OTHERS: Readonly<Record<OtherPattern, (client: Client, place: Place) => CopiedFile>> = {
+  "cache-aside": (client, place) => inFile(() => itemsAt(client, place)),
+  leaderboard: (client, place) =>
+    inFile(() => {
+      const { board } = place;
+      return {
+        ...boardsAt(client, place),
+        ...(board && { linesOf: (file: string) => csvLines(file, { ...place, board }) }),
+      };
+    }),
+  "line-streams": (client, place) => inFile(() => topicsAt(client, place)),
+  "rate-limiting": (client, place) => inFile(() => policiesAt(client, place)),
+};
+
+type OtherPattern = "cache-aside" | "leaderboard" | "line-streams" | "rate-limiting";
+
+export type CopiedPattern = KeyValuePattern | OtherPattern;
+
+export const COPIED_NAMES = [
+  ...KEY_VALUE_NAMES,
+  ...Object.keys(OTHERS),
+] as readonly CopiedPattern[];
+
+/** Of the other patterns: a sentence for users. */
+export const WHY_NOT_COPIED: Readonly<Record<string, string>> = {
+  "distributed-lock": "Locks end within a day, and their holders would not know of the copy.",
+  "session-store":
+    "Sessions end by themselves, and the service knows no id that it could write: users sign in again.",
+};
+
+export interface Place extends Part {
+  readonly pattern: CopiedPattern;
+  /** Of bloom-sstable; else empty. */
+  readonly store: string;
+  /** The file is a table of the scores of this board. */
+  readonly board?: string;
+}
+
+export function copiedAt(client: Client, place: Place): CopiedFile {
+  const { pattern, store } = place;
+  if (pattern in OTHERS) return OTHERS[pattern as OtherPattern](client, place);
+  const keys = inFile(() => keyValuesAt(client, { ...place, pattern: pattern as KeyValuePattern }));
+  if (store === "" || place.isBackup) return keys;
+  return {
+    ...keys,
+    exportTo: (copy) => expectStore(client, store).then(() => keys.exportTo(copy)),
+  };
+}
+
+const inFile = <Entry>(copied: () => Copied<Entry>): CopiedFile => ({
+  exportTo: (copy) => exportFile(copy, copied),
+  importFrom: (copy) => importFile(copy, copied()),
+});

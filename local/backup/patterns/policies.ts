@@ -1,0 +1,105 @@
+/**
+ * @module
+ * The policies of rate-limiting: `{"policy":"api","algorithm":"gcra","limit":100,"windowMs":60000,"onError":"closed"}`. The
+ * service checks what stands beside the name. What callers have used is not copied.
+ */
+import * as z from "zod";
+import type { Client, Operations } from "../../../shared/client/index.ts";
+import {
+  type Copied,
+  differenceOf,
+  EntryRefused,
+  isRaised,
+  type Part,
+  putDefinition,
+  ServiceFailed,
+  storedIn,
+  validate,
+  writeEach,
+} from "../pattern-adapter.ts";
+import { definitionRevision, faultOf, name } from "./line-schema.ts";
+
+type Body = Operations["PUT /rate-limiting/policies/{policy}"]["input"]["body"];
+type Stored = Operations["GET /rate-limiting/policies"]["data"]["policies"][number];
+
+const shape = z.looseObject(
+  { policy: name("policy"), definitionRevision },
+  "it must be an object in braces",
+);
+
+type Policy = z.infer<typeof shape>;
+
+/** What the service computes does not belong into a request. */
+function definitionOf({ revision: _, windowMs, burst, ...rest }: Stored) {
+  if (rest.algorithm === "quota") return rest;
+  const hasBurst = rest.algorithm === "gcra" || rest.algorithm === "token-bucket";
+  return { ...rest, windowMs, ...(hasBurst ? { burst } : {}) };
+}
+
+/** Why the stored policy cannot become this one; null if it can. */
+function conflictOf(stored: Stored, line: Policy): string | null {
+  const FIXED: Readonly<Record<string, readonly string[]>> = {
+    gcra: [],
+    quota: ["period", "timeZone"],
+    "token-bucket": ["windowMs", "burst"],
+  };
+  const fields = ["algorithm", ...(FIXED[stored.algorithm] ?? ["windowMs"])];
+  const wanted = { burst: line["limit"], timeZone: "UTC", ...line };
+  return differenceOf(`The policy ${line.policy}`, fields, { stored, wanted });
+}
+
+export function policiesAt(client: Client, part: Part): Copied<Policy> {
+  const { prefix, isBackup, say } = part;
+  const storedAs = async ({ policy }: Policy) =>
+    storedIn(
+      await client.request("GET /rate-limiting/policies/{policy}", { path: { policy } }),
+      part,
+    );
+  /** A program has defined it anew since the backup. */
+  const isOutdated = async (line: Policy) => {
+    const stored = await storedAs(line);
+    if (stored === null) return false;
+    const conflict = conflictOf(stored, line);
+    if (conflict !== null) say?.(`${conflict} It stays as it is.`);
+    const isNewer = isRaised(stored, line);
+    if (isNewer)
+      say?.(
+        `The policy ${line.policy} has a higher revision than in the backup, and keeps its settings.`,
+      );
+    return conflict !== null || isNewer;
+  };
+  return {
+    async read() {
+      const { data, error } = await client.request("GET /rate-limiting/policies");
+      if (data === undefined) throw new ServiceFailed(error);
+      const policies = data.policies.filter(({ policy }) => policy.startsWith(prefix));
+      return { lines: policies.map((policy) => JSON.stringify(definitionOf(policy))), next: null };
+    },
+    parse(json) {
+      const parsed = shape.safeParse(json);
+      return parsed.success ? parsed.data : faultOf(parsed.error);
+    },
+    async check(line) {
+      const { policy: _, definitionRevision: __, ...body } = line.entry;
+      await validate(client, line, { operation: "rate-limiting.put-policy", body });
+      const stored = isBackup ? null : await storedAs(line.entry);
+      const conflict = stored && conflictOf(stored, line.entry);
+      if (conflict) throw new EntryRefused(line, `${conflict} Delete it first.`);
+    },
+    async write(lines) {
+      await writeEach(
+        lines,
+        ({ policy }) => policy,
+        async (line) => {
+          if (isBackup && (await isOutdated(line))) return null;
+          const { policy, definitionRevision: revision, ...definition } = line;
+          const put = { path: { policy }, body: definition as unknown as Body };
+          return await putDefinition(revision, (query) =>
+            client.request("PUT /rate-limiting/policies/{policy}", { ...put, query }),
+          );
+        },
+      );
+      return 0;
+    },
+  };
+}

@@ -1,0 +1,186 @@
+/**
+ * @module
+ * The topics of line-streams, each followed by its groups. Messages are not copied: let the consumers finish them.
+ *
+ *     {"topic":"orders","partitions":4}
+ *     {"topic":"orders","group":"mails","from":"earliest","visibilityMs":60000,"maxDeliveries":5}
+ *
+ * A group from `latest` also has its `createdAt`, because it is owed every message since then.
+ */
+import * as z from "zod";
+import type { Client, Operations } from "../../../shared/client/index.ts";
+import {
+  type Copied,
+  differenceOf,
+  EntryRefused,
+  isRaised,
+  type Part,
+  putDefinition,
+  refusalOf,
+  ServiceFailed,
+  storedIn,
+  validate,
+} from "../pattern-adapter.ts";
+import { definitionRevision, faultOf, name, timestamp } from "./line-schema.ts";
+
+const PAGE_TOPICS = 20;
+
+type TopicBody = Operations["PUT /line-streams/topics/{topic}"]["input"]["body"];
+type GroupBody = Operations["PUT /line-streams/topics/{topic}/groups/{group}"]["input"]["body"];
+type Stats = Operations["GET /line-streams/topics/{topic}/stats"]["data"];
+
+/** The service checks the rest. */
+const shape = z.looseObject(
+  {
+    topic: name("topic"),
+    group: name("group").optional(),
+    definitionRevision,
+    createdAt: timestamp("createdAt"),
+  },
+  "it must be an object in braces",
+);
+
+type Entry = z.infer<typeof shape>;
+
+export const topicsAt = (client: Client, part: Part): Copied<Entry> => ({
+  async read(cursor) {
+    const query = { prefix: part.prefix, cursor, limit: PAGE_TOPICS };
+    const { data, error } = await client.request("GET /line-streams/topics", { query });
+    if (data === undefined) throw new ServiceFailed(error);
+    const lines: string[] = [];
+    for (const { topic } of data.topics) lines.push(...(await linesOf(client, topic, part)));
+    return { lines, next: data.cursor };
+  },
+  parse(json) {
+    const parsed = shape.safeParse(json);
+    return parsed.success ? parsed.data : faultOf(parsed.error);
+  },
+  async check(line) {
+    const { topic, group, definitionRevision, createdAt, ...rest } = line.entry;
+    const body = group === undefined ? { ...rest, definitionRevision, createdAt } : rest;
+    const operation = group === undefined ? "line-streams.put-topic" : "line-streams.put-group";
+    await validate(client, line, { operation, body });
+    if (group === undefined || part.isBackup) return;
+    const conflict = conflictOf(await storedGroup(client, line.entry, part), line.entry);
+    if (conflict) throw new EntryRefused(line, `${conflict} Delete it first.`);
+  },
+  async write(lines) {
+    // One after the other, because a group needs its topic.
+    for (const line of lines) {
+      const refusal = await (line.entry.group === undefined ? putTopic : putGroup)(
+        client,
+        line.entry,
+        part,
+      );
+      if (refusal !== null) throw new EntryRefused(line, refusal);
+    }
+    return 0;
+  },
+});
+
+/** None if the topic was deleted meanwhile. */
+async function linesOf(client: Client, topic: string, { say }: Part): Promise<string[]> {
+  const path = { topic };
+  const stored = await client.request("GET /line-streams/topics/{topic}", { path });
+  const stats = await client.request("GET /line-streams/topics/{topic}/stats", { path });
+  if (refusalOf(stored.error ?? stats.error) !== null) return [];
+  const unfinished = stats.data && unfinishedIn(stats.data);
+  if (unfinished) say?.(`The messages of the topic ${topic} are not copied: ${unfinished}.`);
+  const { partitions, maxLength, retentionMs } = stored.data ?? {};
+  const limits = { maxLength: maxLength ?? undefined, retentionMs: retentionMs ?? undefined };
+  const lines = [JSON.stringify({ topic, partitions, ...limits })];
+  for (const { group } of stats.data?.groups ?? []) {
+    const route = "GET /line-streams/topics/{topic}/groups/{group}";
+    const { data, error } = await client.request(route, { path: { topic, group } });
+    if (refusalOf(error) !== null || data === undefined) continue;
+    const createdAt = data.from === "latest" ? data.createdAt : undefined;
+    lines.push(JSON.stringify({ ...data, createdAt }));
+  }
+  return lines;
+}
+
+/** Such as `2 waiting, 1 delayed`; empty if the groups have finished all messages. */
+function unfinishedIn({ length, delayed, groups }: Stats): string {
+  const backlogs = groups.map(({ lag, pending }) => lag + pending);
+  const counts = {
+    waiting: groups.length === 0 ? length : Math.max(...backlogs),
+    delayed,
+    "dead-lettered": groups.reduce((sum, { dead }) => sum + dead, 0),
+  };
+  return Object.entries(counts)
+    .filter(([, count]) => count > 0)
+    .map(([state, count]) => `${count.toLocaleString("en-US")} ${state}`)
+    .join(", ");
+}
+
+async function putTopic(client: Client, { topic, ...settings }: Entry, part: Part) {
+  const { say } = part;
+  const path = { topic };
+  const body = settings as unknown as TopicBody;
+  const put = (partitions: number) =>
+    client.request("PUT /line-streams/topics/{topic}", { path, body: { ...body, partitions } });
+  const { error } = await put(body.partitions);
+  if (error?.code !== "topic_differs") return refusalOf(error);
+  // A message has created it. Other partitions would change the order of its messages.
+  const stored = storedIn(await client.request("GET /line-streams/topics/{topic}", { path }), part);
+  const { partitions } = stored ?? body;
+  say?.(
+    `The topic ${topic} exists with ${partitions} partitions instead of ${body.partitions}, and keeps them.`,
+  );
+  return refusalOf((await put(partitions)).error);
+}
+
+const storedGroup = async (client: Client, { topic, group = "" }: Entry, part: Part) =>
+  storedIn(
+    await client.request("GET /line-streams/topics/{topic}/groups/{group}", {
+      path: { topic, group },
+    }),
+    part,
+  );
+
+const conflictOf = (stored: object | null, wanted: Entry): string | null =>
+  stored && differenceOf(`The group ${wanted.topic}/${wanted.group}`, ["from"], { stored, wanted });
+
+async function putGroup(client: Client, line: Entry, part: Part) {
+  const { isBackup, say } = part;
+  const stored = await storedGroup(client, line, part);
+  const conflict = conflictOf(stored, line);
+  if (conflict !== null) say?.(conflict);
+  const isNewer = isBackup && isRaised(stored, line);
+  if (isNewer)
+    say?.(
+      `The group ${line.topic}/${line.group} has a higher revision than in the backup, and keeps its settings.`,
+    );
+  const {
+    topic,
+    group = "",
+    definitionRevision,
+    createdAt: _,
+    ...settings
+  } = (isNewer && stored) || line;
+  const body = { ...settings, ...(stored && { from: stored.from }) } as unknown as GroupBody;
+  // A line has no time if an earlier version wrote it, or if the original was not from `latest`. Then a group that is not the
+  // original gets all that its topic has.
+  const mayBeOriginal = stored !== null && conflict === null;
+  const createdAt = body.from === "latest" ? (line.createdAt ?? (mayBeOriginal ? null : 1)) : null;
+  const put = (query: object) =>
+    client.request("PUT /line-streams/topics/{topic}/groups/{group}", {
+      path: { topic, group },
+      body,
+      query,
+    });
+  const refusal = await putDefinition(definitionRevision, async (query) => {
+    const told = await put({ ...query, ...(createdAt !== null && { createdAt }) });
+    if (createdAt === null || told.error?.code !== "bad_query") return told;
+    say?.(
+      `This version of the service cannot give ${topic}/${group} the messages from before now.`,
+    );
+    return await put(query);
+  });
+  if (stored !== null && createdAt !== null && stored.createdAt > createdAt) {
+    say?.(
+      `The group ${topic}/${group} was created again. It gets the messages that it has skipped, and the later ones a second time.`,
+    );
+  }
+  return refusal;
+}

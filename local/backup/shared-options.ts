@@ -1,0 +1,223 @@
+/**
+ * @module
+ * What the commands `export` and `import` share: their options, the service that they call, and how they end.
+ */
+import { resolve } from "node:path";
+import { type Client, createClient } from "../../shared/client/index.ts";
+import { readableTwice } from "../../shared/kernel/json/lossless-response.ts";
+import { PLAIN_NAME, PLAIN_NAME_RULE } from "../../shared/kernel/name-rule.ts";
+import type { Parsed } from "../command/command-line.ts";
+import { commandText, DATA_DIR } from "../command/install-location.ts";
+import { progressLine } from "../command/progress-line.ts";
+import { onStopSignal } from "../command/stop-signals.ts";
+import { readStack } from "../stack-file.ts";
+import type { Copy } from "./export-file.ts";
+import type { Backup, Ended } from "./full-backup.ts";
+import { isTooOld, ServiceFailed } from "./pattern-adapter.ts";
+import {
+  COPIED_NAMES,
+  type CopiedFile,
+  type CopiedPattern,
+  copiedAt,
+  WHY_NOT_COPIED,
+} from "./patterns/patterns.ts";
+import { copyName } from "./progress-file.ts";
+
+/** The API key, for those who do not want it in the list of processes. */
+const KEY_VARIABLE = "KV_KEY";
+const NAMES: readonly string[] = COPIED_NAMES;
+const WITH_STORES = "bloom-sstable";
+const EXIT_USAGE = 2;
+
+const isPattern = (name: string): name is CopiedPattern => NAMES.includes(name);
+
+export const COPY_OPTIONS = {
+  all: {
+    kind: "flag",
+    help: "a backup of all tenants, in a folder, without messages, sessions or locks. Needs the scope operator",
+  },
+  pattern: {
+    kind: "text",
+    value: "NAME",
+    help: `${NAMES.join(", ")}. With --all: only these, with commas`,
+  },
+  store: { kind: "text", value: "NAME", help: `the store, for ${WITH_STORES}` },
+  tenant: {
+    kind: "text",
+    value: "NAME",
+    help: "another tenant than that of the key. With --all: only these, with commas",
+  },
+  target: { kind: "text", value: "URL", help: "the service; without it, the running local stack" },
+  key: {
+    kind: "text",
+    value: "KEY",
+    help: `its API key; without it, the environment variable ${KEY_VARIABLE}`,
+  },
+  anew: { kind: "flag", help: "after an interruption: begin again at the first line" },
+  unchecked: {
+    kind: "flag",
+    help: "after an interruption: go on without comparing the lines before with the service",
+  },
+  data: { kind: "text", value: "DIR", help: `as for ${commandText("start")}` },
+} as const;
+
+export const COPY_FILE = {
+  name: "FILE",
+  help: "one record a line, as JSON (default: the name of the pattern with .jsonl). With --all: a folder (default: backup)",
+} as const;
+
+type Options = Parsed<typeof COPY_OPTIONS>["options"] & {
+  readonly prefix?: string | null;
+  readonly board?: string | null;
+};
+
+export interface CopyArguments {
+  readonly options: Options;
+  readonly operands: readonly string[];
+}
+
+/** What a command does. */
+export interface CopyWork {
+  one(copied: CopiedFile, copy: Copy, scope: Pick<Backup, "tenants" | "keyTenant">): Promise<Ended>;
+  all(backup: Backup): Promise<Ended>;
+}
+
+/** The options do not fit together, or there is no such service. The message says what to change. */
+class CopyArgumentError extends Error {
+  override readonly name = "CopyArgumentError";
+}
+
+/** Runs `work`, shows its progress, and prints how it ended. Ctrl-C ends it after the current step. */
+export async function runCopy(wish: CopyArguments, work: CopyWork): Promise<void> {
+  const stopping = new AbortController();
+  onStopSignal(() => stopping.abort());
+  const progress = progressLine(wish.options.pattern ?? "backup");
+  const said = new Set<string>();
+  const say = (line: string) => {
+    if (said.has(line)) return;
+    said.add(line);
+    progress.end();
+    process.stderr.write(`${line}\n`);
+  };
+  try {
+    const onProgress = (records: number) =>
+      progress.show(`${records.toLocaleString("en-US")} records`);
+    const { isComplete, text } = await start(wish, work, {
+      say,
+      onProgress,
+      signal: stopping.signal,
+    });
+    say(isComplete ? text : `${text} Stopped. Repeat the command to go on.`);
+    if (!isComplete) process.exitCode = 1;
+  } catch (error) {
+    if (!(error instanceof Error)) throw error;
+    const isPassing = error instanceof ServiceFailed && error.isPassing;
+    say(isPassing ? `${error.message} Repeat the command to go on.` : error.message);
+    process.exitCode = error instanceof CopyArgumentError ? EXIT_USAGE : 1;
+  }
+}
+
+async function start(
+  { options, operands }: CopyArguments,
+  work: CopyWork,
+  shown: Pick<Backup, "say" | "onProgress" | "signal">,
+): Promise<Ended> {
+  const patterns = options.pattern?.split(",").map(patternOf) ?? null;
+  const tenants = options.tenant?.split(",") ?? null;
+  const misfit = misfitOf(options);
+  if (misfit !== undefined) throw new CopyArgumentError(misfit);
+  if (operands.length > 1) throw new CopyArgumentError(`Name one file, not ${operands.length}.`);
+  const { url, key } = serviceOf(options);
+  const needsOperator = options.all || tenants !== null;
+  const keyTenant = needsOperator ? await expectOperator(clientOf({ url, key })) : undefined;
+  const repeat = options.anew ? "anew" : options.unchecked ? "unchecked" : undefined;
+  const [pattern] = patterns ?? [];
+  if (options.all || pattern === undefined) {
+    const folder = { file: resolve(operands[0] ?? "backup"), copy: copyName(key, url) };
+    const inTenant = (tenant?: string) => clientOf({ url, key }, tenant);
+    return await work.all({
+      ...shown,
+      ...folder,
+      repeat,
+      patterns,
+      tenants,
+      keyTenant,
+      clientOf: inTenant,
+    });
+  }
+  const { store, prefix, board } = options;
+  const place = { pattern, store: store ?? "", prefix: prefix ?? "" };
+  const copied = copiedAt(clientOf({ url, key }, tenants?.[0]), {
+    ...place,
+    board: board ?? "",
+    say: shown.say,
+  });
+  const file = resolve(operands[0] ?? (board ? `${board}.csv` : `${store ?? pattern}.jsonl`));
+  const copy = copyName(key, url, ...Object.values(place), ...(tenants ?? []));
+  return await work.one(copied, { ...shown, file, copy, repeat }, { tenants, keyTenant });
+}
+
+function patternOf(name: string): CopiedPattern {
+  if (isPattern(name)) return name;
+  throw new CopyArgumentError(`--pattern cannot be ${name}. ${WHY_NOT_COPIED[name] ?? CHOOSE}`);
+}
+
+const CHOOSE = `Choose one of ${NAMES.join(", ")}.`;
+
+function misfitOf({ all, pattern, store, tenant, prefix, board, anew, unchecked }: Options) {
+  const rules: readonly (readonly [isBroken: unknown, sentence: string])[] = [
+    [anew && unchecked, "--anew and --unchecked exclude each other."],
+    [all && (store ?? prefix ?? board), "--store, --prefix and --board are not for --all."],
+    [!all && pattern === null, `--pattern is missing. ${CHOOSE} Or take everything with --all.`],
+    [!all && `${pattern}${tenant}`.includes(","), "Several patterns or tenants need --all."],
+    [!all && pattern === WITH_STORES && store === null, `${WITH_STORES} needs --store NAME.`],
+    [store !== null && pattern !== WITH_STORES, `--store is only for ${WITH_STORES}.`],
+    [board && pattern !== "leaderboard", "--board is only for leaderboard."],
+    [tenant?.split(",").some((one) => !PLAIN_NAME.test(one)), `--tenant ${PLAIN_NAME_RULE}`],
+  ];
+  return rules.find(([isBroken]) => isBroken)?.[1];
+}
+
+/** Returns the tenant of the API key. An earlier version ignores `Kv-Tenant`, and so would mix all tenants up. */
+async function expectOperator(client: Client): Promise<string | undefined> {
+  const { data, error } = await client.request("GET /tenants");
+  if (isTooOld(error)) {
+    throw new Error(
+      "--all and --tenant need the whole service, in a version that has GET /tenants.",
+    );
+  }
+  if (data === undefined) throw new ServiceFailed(error);
+  return data.callerTenant;
+}
+
+function serviceOf({ target, key, data }: Options) {
+  const given = key ?? process.env[KEY_VARIABLE];
+  const running = readStack(resolve(data ?? DATA_DIR));
+  if (target !== null) {
+    const known = running?.url === target ? running.key : undefined;
+    return { url: target, key: given ?? known ?? "" };
+  }
+  if (running !== null) return running;
+  throw new CopyArgumentError(
+    `No local stack is running. Start one with ${commandText("start")}, or name a service with --target.`,
+  );
+}
+
+function clientOf({ url, key }: { readonly url: string; readonly key: string }, tenant?: string) {
+  const inTenant = tenant === undefined ? {} : { "Kv-Tenant": tenant };
+  try {
+    return createClient({
+      url,
+      key,
+      deadlineMs: CALL_MS,
+      fetch: async (url, init) =>
+        readableTwice(await fetch(url, { ...init, headers: { ...init.headers, ...inTenant } })),
+    });
+  } catch (error) {
+    const { message } = error as Error;
+    throw new CopyArgumentError(message.replace(/^url/, "--target").replace(/^key/, "--key"));
+  }
+}
+
+/** A service that is restarted or overloaded may be back by then. */
+const CALL_MS = 50_000;

@@ -1,0 +1,19 @@
+import { describe, it } from "vitest";
+import { typedAgain } from "./suggest-command.ts";
+
+describe("a command with another port", () => {
+  it.for([
+    [[], "npm start -- --port 8887"],
+    [["--port", "8787", "--isolates", "2"], "npm start -- --isolates 2 --port 8887"],
+    [["--data=my data", "--port=1"], "npm start -- '--data=my data' --port 8887"],
+    [["--data", "it's"], "npm start -- --data 'it'\\''s' --port 8887"],
+    [["--", "--port", "1"], "npm start -- --port 8887 -- --port 1"],
+  ] as const)("keeps the rest of %j", ([argv, typed], { expect }) => {
+    expect(typedAgain({ usage: "npm start", argv }, { port: 8887 })).toBe(typed);
+  });
+
+  it("has no dashes before the options where npm does not need them", ({ expect }) => {
+    const typed = typedAgain({ usage: "npx edge-kv-patterns start", argv: [] }, { port: 8887 });
+    expect(typed).toBe("npx edge-kv-patterns start --port 8887");
+  });
+});

@@ -1,0 +1,58 @@
+/** @module The values of bindings that are known on this machine, and where each of them is from. */
+import { CONTINUED_LISTS, partNames } from "../../shared/config/split-variables.ts";
+
+export type Source = "secrets file" | "wrangler.toml" | "shell";
+
+export interface KnownValue {
+  readonly value: string;
+  readonly source: Source;
+}
+
+export type KnownValues = Readonly<Record<string, KnownValue>>;
+
+/** Bindings that make sense only together: nothing is checked that is half from the shell. */
+const GROUPS: readonly (readonly string[])[] = [
+  ["UPSTASH_REDIS_REST_URL", "UPSTASH_REDIS_REST_TOKEN"],
+  ["DATABASE_URL"],
+  ["SESSION_SECRETS"],
+  ...CONTINUED_LISTS.map(partNames),
+];
+
+/** The secrets file counts more than `[vars]`. Values of the shell are checked where nothing else is known. */
+export function knownValues({
+  file,
+  vars,
+  shell,
+}: {
+  readonly file: Readonly<Record<string, string>>;
+  readonly vars: Readonly<Record<string, string>>;
+  readonly shell: NodeJS.ProcessEnv;
+}): KnownValues {
+  const ofShell = GROUPS.filter((group) => !group.some((name) => name in file || name in vars))
+    .flat()
+    .flatMap((name) => {
+      const value = shell[name] ?? "";
+      return value === "" ? [] : [[name, { value, source: "shell" }] as const];
+    });
+  return Object.fromEntries<KnownValue>([
+    ...ofShell,
+    ...from("wrangler.toml", vars),
+    ...from("secrets file", file),
+  ]);
+}
+
+/** `API_KEYS` of `API_KEYS_2`; any other name is its own list. */
+export function listOf(name: string): string {
+  return CONTINUED_LISTS.find((list) => partNames(list).includes(name)) ?? name;
+}
+
+export function textsOf(known: KnownValues): Readonly<Record<string, string>> {
+  return Object.fromEntries(Object.entries(known).map(([name, { value }]) => [name, value]));
+}
+
+function from(
+  source: Source,
+  values: Readonly<Record<string, string>>,
+): readonly (readonly [string, KnownValue])[] {
+  return Object.entries(values).map(([name, value]) => [name, { value, source }]);
+}

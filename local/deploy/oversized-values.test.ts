@@ -1,0 +1,52 @@
+import { describe, it } from "vitest";
+import { VARIABLE_MAX_BYTES } from "../../shared/config/split-variables.ts";
+import type { KnownValue } from "./binding-values.ts";
+import { forgottenParts, longValues } from "./oversized-values.ts";
+
+const ofFile = (value: string): KnownValue => ({ value, source: "secrets file" });
+const LONG = ofFile("x".repeat(VARIABLE_MAX_BYTES + 1));
+
+describe("a value that is longer than Cloudflare takes", () => {
+  it("is refused with its size, in bytes", ({ expect }) => {
+    expect(longValues({ known: { API_KEYS: ofFile("x".repeat(VARIABLE_MAX_BYTES)) } })).toEqual([]);
+    const [problem] = longValues({ known: { OTHER: ofFile("é".repeat(2_561)) } });
+    expect(problem?.what).toBe(
+      "OTHER has 5122 bytes, but Cloudflare takes at most 5120 in one variable",
+    );
+    expect(problem?.fix).toBe("make it shorter");
+  });
+
+  it.for(["API_KEYS", "REDIS_NODES", "REDIS_SHARDS", "CORS_ORIGINS", "SESSION_ORIGINS"])(
+    "continues in the next variable that is free: %s",
+    (list, { expect }) => {
+      const [first] = longValues({ known: { [list]: LONG } });
+      expect(first?.fix).toContain(`to ${list}_2`);
+      const [second] = longValues({ known: { [list]: ofFile("[]"), [`${list}_2`]: LONG } });
+      expect(second?.fix).toContain(`to ${list}_3`);
+    },
+  );
+});
+
+describe("a further variable of a list", () => {
+  const forgotten = (secrets: readonly string[], names: readonly string[]) =>
+    forgottenParts({
+      env: "staging",
+      secrets,
+      known: Object.fromEntries(names.map((name) => [name, ofFile("[]")])),
+    });
+
+  it("is not forgotten at Cloudflare when the file replaces the list", ({ expect }) => {
+    expect(forgotten(["API_KEYS", "API_KEYS_2"], ["API_KEYS"])).toEqual([
+      {
+        what: "API_KEYS_2 is still set at Cloudflare, and the Worker reads it together with API_KEYS of the secrets file",
+        fix: "add API_KEYS_2 to the file, or delete it: npx wrangler secret delete API_KEYS_2 --env staging",
+      },
+    ]);
+  });
+
+  it("can be in the file alone, which adds to a list that nobody can read back", ({ expect }) => {
+    expect(forgotten(["API_KEYS"], ["API_KEYS_2"])).toEqual([]);
+    expect(forgotten(["API_KEYS", "API_KEYS_2"], ["API_KEYS", "API_KEYS_2"])).toEqual([]);
+    expect(forgotten(["API_KEYS_2"], ["DATABASE_URL"])).toEqual([]);
+  });
+});

@@ -1,0 +1,46 @@
+/**
+ * @module
+ * Values that are longer than Cloudflare takes. A long list continues in further variables (`shared/config/split-variables.ts`), of
+ * which none may be forgotten: an API key that was taken out of the file would stay valid in the old one.
+ */
+import {
+  CONTINUED_LISTS,
+  partNames,
+  VARIABLE_MAX_BYTES,
+} from "../../shared/config/split-variables.ts";
+import { listOf } from "./binding-values.ts";
+import { type Deployment, type Problem, secretCommand } from "./preflight.ts";
+
+export function longValues({ known }: Pick<Deployment, "known">): readonly Problem[] {
+  return Object.entries(known).flatMap(([name, { value }]) => {
+    const sizeBytes = Buffer.byteLength(value);
+    if (sizeBytes <= VARIABLE_MAX_BYTES) return [];
+    const list = listOf(name);
+    const next = partNames(list).find((part) => (known[part]?.value ?? "") === "");
+    const fix =
+      CONTINUED_LISTS.includes(list) && next !== undefined
+        ? `move some of its entries to ${next}, in the same form. The Worker reads ${list} and ${list}_2, ${list}_3, … together`
+        : "make it shorter";
+    const what = `${name} has ${sizeBytes} bytes, but Cloudflare takes at most ${VARIABLE_MAX_BYTES} in one variable`;
+    return [{ what, fix }];
+  });
+}
+
+/** Parts of a list that stay at Cloudflare while the secrets file replaces an earlier part. */
+export function forgottenParts(
+  deployment: Pick<Deployment, "env" | "name" | "secrets" | "known">,
+): readonly Problem[] {
+  const { secrets, known } = deployment;
+  return CONTINUED_LISTS.flatMap((list) => {
+    const names = partNames(list);
+    const first = names.findIndex((name) => known[name]?.source === "secrets file");
+    if (first === -1) return [];
+    const forgotten = names
+      .slice(first)
+      .filter((name) => secrets?.includes(name) && known[name] === undefined);
+    return forgotten.map((name) => ({
+      what: `${name} is still set at Cloudflare, and the Worker reads it together with ${names[first]} of the secrets file`,
+      fix: `add ${name} to the file, or delete it: ${secretCommand(deployment, "delete", name)}`,
+    }));
+  });
+}

@@ -1,0 +1,257 @@
+/**
+ * @module
+ * Checks a deployment before anything is uploaded, and names for each problem the command that fixes it.
+ *
+ * Cloudflare does not show the values of secrets. A secret that is set there counts as present; its value is checked
+ * only if it is also known here.
+ */
+import * as z from "zod";
+import { given, jsonListSetting, type SettingFault } from "../../shared/config/read-binding.ts";
+import { readStores } from "../../shared/config/redis-stores.ts";
+import { partNames } from "../../shared/config/split-variables.ts";
+import { PATTERNS, type PatternId } from "../../shared/patterns.ts";
+import { commandText } from "../command/install-location.ts";
+import { type KnownValues, textsOf } from "./binding-values.ts";
+
+export interface Deployment {
+  /** `[env.<name>]` of the configuration, or `null` for the top level. */
+  readonly env: string | null;
+  /** The name of the Worker, if it is not that in `wrangler.toml`. */
+  readonly name?: string | null;
+  /** Names of the secrets that are set at Cloudflare; `null` if unknown, so that none counts as missing. */
+  readonly secrets: readonly string[] | null;
+  /** It goes to a temporary account, which gets its secrets from the secrets file. */
+  readonly isTemporary?: boolean;
+  /** What this deploy uploads, and what else is known here. */
+  readonly known: KnownValues;
+  /** Names of the bindings at the top level, and in this environment, which does not inherit them. */
+  readonly bindings: { readonly topLevel: readonly string[]; readonly own: readonly string[] };
+}
+
+export interface Problem {
+  readonly what: string;
+  /** The command or the edit that fixes it. */
+  readonly fix: string;
+}
+
+const VOTERS = 3;
+
+/** Host names and addresses that work only on this machine or in its network. */
+const LOCAL_HOSTS: readonly RegExp[] = [
+  /^(.+\.)?localhost$/,
+  /\.(local|localtest\.me|internal)$/,
+  /^(127|10|0)\.\d+\.\d+\.\d+$/,
+  /^192\.168\.\d+\.\d+$/,
+  /^172\.(1[6-9]|2\d|3[01])\.\d+\.\d+$/,
+  /^169\.254\.\d+\.\d+$/,
+  /^\[(::1?|f[cd][0-9a-f]{2}:.*|fe80:.*)\]$/,
+];
+
+/** `judge` is the Worker's own check of its bindings, so that the texts are those that callers would see. */
+export function deploymentProblems(
+  deployment: Deployment,
+  judge: (values: Readonly<Record<string, string>>) => readonly SettingFault[],
+): readonly Problem[] {
+  return [
+    ...missingSecrets(deployment),
+    ...missingBindings(deployment),
+    ...malformedValues(deployment, judge),
+    ...localValues(deployment),
+    ...voterProblems(deployment),
+  ];
+}
+
+/** What the deployment does not promise. No reason not to deploy. */
+export function deploymentNotes(deployment: Deployment): readonly string[] {
+  return [
+    ...omittedStoreNotes(deployment),
+    ...singleDatabaseNotes(deployment),
+    ...operatorNotes(deployment),
+  ];
+}
+
+/** Secrets that could not be looked at, because Cloudflare was not queried. */
+export function uncheckedSecrets({ secrets, known }: Deployment): readonly string[] {
+  if (secrets !== null) return [];
+  return MAIN_SECRETS.filter((name) => partNames(name).every((part) => known[part] === undefined));
+}
+
+/** The patterns that work with the stores of this deployment; `null` if all do, as far as is known. */
+export function usablePatterns(deployment: Deployment): readonly PatternId[] | null {
+  if (deployment.secrets === null) return null;
+  if (!hasRedis(deployment)) return ["distributed-lock", "rate-limiting", "bloom-sstable"];
+  if (isSet(deployment, "DATABASE_URL")) return null;
+  return PATTERNS.map(({ id }) => id).filter((id) => id !== "cache-aside");
+}
+
+const Keys = z.array(z.object({ tenant: z.string(), scopes: z.array(z.string()) }));
+
+function operatorNotes({ known }: Deployment): readonly string[] {
+  const keys = given(jsonListSetting(textsOf(known), "API_KEYS", Keys)) ?? [];
+  const tenants = new Set(keys.map(({ tenant }) => tenant));
+  if (tenants.size < 2 || keys.some(({ scopes }) => scopes.includes("operator"))) return [];
+  return [
+    `API_KEYS has ${tenants.size} tenants, and no key with the scope operator: nobody can change nodes and shards, and /metrics needs a key with operator:read.`,
+  ];
+}
+
+function omittedStoreNotes(deployment: Deployment): readonly string[] {
+  if (deployment.secrets === null) return [];
+  const withoutRedis =
+    "UPSTASH_REDIS_REST_URL and UPSTASH_REDIS_REST_TOKEN are not set: only distributed-lock, rate-limiting and bloom-sstable work without Redis. The other patterns return 503 not_configured.";
+  const withoutPostgres =
+    "DATABASE_URL is not set: without Postgres, the items of cache-aside return 503 not_configured.";
+  return [
+    ...(hasRedis(deployment) ? [] : [withoutRedis]),
+    ...(isSet(deployment, "DATABASE_URL") ? [] : [withoutPostgres]),
+  ];
+}
+
+function singleDatabaseNotes(deployment: Deployment): readonly string[] {
+  if (deployment.secrets === null || !hasRedis(deployment)) return [];
+  const unset = ["REDIS_NODES", "REDIS_SHARDS"].filter((name) => !isSet(deployment, name));
+  if (unset.length === 0) return [];
+  return [
+    `${unset.join(" and ")} not set: all patterns share one Redis database, and their data is lost if it is lost (Kv-Durability: single-database).`,
+  ];
+}
+
+function hasRedis(deployment: Deployment): boolean {
+  return [...MAIN_REDIS, "REDIS_NODES", "REDIS_SHARDS"].some((name) => isSet(deployment, name));
+}
+
+/** At Cloudflare after this deploy; a list in any of its parts. */
+function isSet({ secrets, known }: Deployment, name: string): boolean {
+  return partNames(name).some((part) => {
+    const { value = "", source = "shell" } = known[part] ?? {};
+    return source === "shell" ? secrets?.includes(part) === true : value.trim() !== "";
+  });
+}
+
+/** `npx wrangler secret …` for the Worker of this deployment; `put` asks for the value. */
+export function secretCommand(
+  { env, name: worker = null }: Pick<Deployment, "env" | "name">,
+  action: "put" | "delete",
+  name: string,
+): string {
+  const target = `${env === null ? "" : ` --env ${env}`}${worker === null ? "" : ` --name ${worker}`}`;
+  return `npx wrangler secret ${action} ${name}${target}`;
+}
+
+/** Where to correct a value that is known. No command that makes a new one: it would replace all keys or secrets there are. */
+export function correction(deployment: Deployment, name: string): string {
+  const source = deployment.known[name]?.source ?? "shell";
+  if (source === "secrets file") return "correct it in the secrets file";
+  if (source === "wrangler.toml") return "correct it in wrangler.toml";
+  return `this is ${name} of this shell. If it is meant for the Worker, correct it, and set all of it: ${secretCommand(deployment, "put", name)}. Otherwise: unset ${name}`;
+}
+
+/** How to set a missing secret, with the command that makes its value if there is one. */
+function firstValueFix(deployment: Deployment, name: string): string {
+  const isMade = name === "API_KEYS" || name === "SESSION_SECRETS";
+  const make = `${commandText("make-secret")} ${name}`;
+  if (deployment.isTemporary)
+    return `add it to the secrets file${isMade ? `. This makes a value: ${make}` : ""}`;
+  const put = secretCommand(deployment, "put", name);
+  return isMade ? `${make} | ${put}` : put;
+}
+
+const MAIN_REDIS = ["UPSTASH_REDIS_REST_URL", "UPSTASH_REDIS_REST_TOKEN"];
+
+/** What a deployment needs for all ten patterns. */
+export const MAIN_SECRETS: readonly string[] = [
+  ...MAIN_REDIS,
+  "DATABASE_URL",
+  "API_KEYS",
+  "SESSION_SECRETS",
+];
+
+/** A deployment may leave out Postgres, and Redis as a whole. Sessions and tickets need Redis, and so does their secret. */
+function isRequired(deployment: Deployment, name: string): boolean {
+  return name === "API_KEYS" || (name !== "DATABASE_URL" && hasRedis(deployment));
+}
+
+function missingSecrets(deployment: Deployment): readonly Problem[] {
+  const { secrets, known } = deployment;
+  return MAIN_SECRETS.filter((name) => !isSet(deployment, name)).flatMap((name) => {
+    const isEmpty = known[name]?.value.trim() === "";
+    const empty = { what: `${name} is empty`, fix: correction(deployment, name) };
+    if (isRequired(deployment, name)) {
+      if (isEmpty) return [empty];
+      const unset = { what: `${name} is not set`, fix: firstValueFix(deployment, name) };
+      return secrets === null ? [] : [unset];
+    }
+    if (!isEmpty || !secrets?.includes(name)) return [];
+    // A blank line of a template must not disconnect a store that is in use.
+    const remove = secretCommand(deployment, "delete", name);
+    return [{ ...empty, fix: `${empty.fix}. To deploy without it, first run: ${remove}` }];
+  });
+}
+
+function missingBindings({ env, bindings }: Deployment): readonly Problem[] {
+  if (env === null) return [];
+  return bindings.topLevel
+    .filter((name) => !bindings.own.includes(name))
+    .map((name) => ({
+      what: `[env.${env}] in wrangler.toml has no binding ${name}`,
+      fix: `add the binding to [env.${env}], too: an environment does not inherit the bindings of the top level`,
+    }));
+}
+
+function malformedValues(
+  deployment: Deployment,
+  judge: (values: Readonly<Record<string, string>>) => readonly SettingFault[],
+): readonly Problem[] {
+  const { known } = deployment;
+  return judge(textsOf(known)).flatMap((fault) => {
+    // The fault of a whole list has the name of its first part.
+    const name = partNames(fault.name).find((one) => (known[one]?.value ?? "") !== "");
+    if (name === undefined) return [];
+    return [{ what: fault.sentence, fix: correction(deployment, name) }];
+  });
+}
+
+function localValues(deployment: Deployment): readonly Problem[] {
+  const addresses = ["UPSTASH_REDIS_REST_URL", "DATABASE_URL", "REDIS_NODES", "REDIS_SHARDS"];
+  return addresses.flatMap(partNames).flatMap((name) => {
+    const host = urlsIn(deployment.known[name]?.value ?? "").find(isLocal);
+    if (host === undefined) return [];
+    return [
+      {
+        what: `${name} points to this machine or its network (${host}), which Cloudflare cannot reach`,
+        fix: correction(deployment, name),
+      },
+    ];
+  });
+}
+
+function voterProblems(deployment: Deployment): readonly Problem[] {
+  // Null if there is none, or if it is malformed, which the Worker's own check reports.
+  const { redisNodes: nodes } = readStores(textsOf(deployment.known));
+  if (nodes === null) return [];
+  const fix = correction(deployment, "REDIS_NODES");
+  const problems: Problem[] = [];
+  const voters = nodes.filter(({ role }) => role === "voter");
+  if (voters.length !== VOTERS) {
+    problems.push({
+      what: `REDIS_NODES must have ${VOTERS} nodes with the role "voter", not ${voters.length}`,
+      fix,
+    });
+  }
+  const hosts = nodes.map(({ url }) => (URL.canParse(url) ? new URL(url).host : url));
+  const twice = hosts.find((host, index) => hosts.indexOf(host) !== index);
+  if (twice !== undefined) {
+    problems.push({ what: `REDIS_NODES names the same database twice (${twice})`, fix });
+  }
+  return problems;
+}
+
+/** The hosts of all URLs in a value: a URL, or JSON that contains some. */
+function urlsIn(value: string): readonly string[] {
+  const urls = value.match(/[a-z]+:\/\/[^\s"']+/gi) ?? [];
+  return urls.flatMap((url) => (URL.canParse(url) ? [new URL(url).hostname] : []));
+}
+
+function isLocal(host: string): boolean {
+  return LOCAL_HOSTS.some((pattern) => pattern.test(host));
+}

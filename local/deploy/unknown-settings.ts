@@ -1,0 +1,72 @@
+/**
+ * @module
+ * Names that the Worker does not read: secrets of the file, and fields of `WEBHOOKS`. It ignores them, so that a rollback
+ * works with newer secrets. So only a deploy can tell that one is misspelt.
+ */
+import * as z from "zod";
+import { given, jsonSetting } from "../../shared/config/read-binding.ts";
+import { CONTINUED_LISTS, partNames } from "../../shared/config/split-variables.ts";
+import { WEBHOOK_FIELDS } from "../../shared/config/webhooks.ts";
+import { editDistance, nearest } from "../command/command-line.ts";
+import { textsOf } from "./binding-values.ts";
+import { correction, type Deployment, MAIN_SECRETS, type Problem } from "./preflight.ts";
+
+const SETTINGS = [
+  ...MAIN_SECRETS,
+  ...CONTINUED_LISTS.flatMap(partNames),
+  "INSTANCE",
+  "RATE_LIMIT_STORE",
+  "LOCK_STORE",
+  "LOCATION_HINT",
+];
+
+/** A name that differs more may be there on purpose. */
+const TYPO_EDITS_MAX = 2;
+
+export interface UnknownName extends Problem {
+  /** It stops the deploy. Any other name gets a note. */
+  readonly isTypo: boolean;
+}
+
+export function unknownNames(deployment: Deployment): readonly UnknownName[] {
+  return [...unknownSecrets(deployment), ...unknownWebhookFields(deployment)];
+}
+
+function unknownSecrets({ known, secrets }: Deployment): readonly UnknownName[] {
+  const names = Object.keys(known).filter((name) => known[name]?.source === "secrets file");
+  return strangers(names, SETTINGS).map(({ name, hint, isTypo }) => ({
+    what: `The Worker reads no secret ${name}.${hint}`,
+    fix: "correct it in the secrets file, or take it out",
+    // One that Cloudflare has already was deployed with this file before.
+    isTypo: isTypo && !secrets?.includes(name),
+  }));
+}
+
+const Entries = z.array(z.record(z.string(), z.unknown()));
+
+function unknownWebhookFields(deployment: Deployment): readonly UnknownName[] {
+  return partNames("WEBHOOKS").flatMap((part) => {
+    const entries = given(jsonSetting(textsOf(deployment.known), part, Entries)) ?? [];
+    return entries.flatMap((entry, index) =>
+      strangers(Object.keys(entry), WEBHOOK_FIELDS).map(({ name, hint, isTypo }) => ({
+        what: `${part}.${index} has the field ${name}, which the Worker does not read.${hint}`,
+        fix: correction(deployment, part),
+        isTypo,
+      })),
+    );
+  });
+}
+
+/** The names that are not right, each with the nearest right one that is not among them. */
+function strangers(names: readonly string[], right: readonly string[]) {
+  const absent = right.filter((name) => !names.includes(name));
+  const lower = absent.map((name) => name.toLowerCase());
+  return names
+    .filter((name) => !right.includes(name))
+    .map((name) => {
+      const near = nearest(name.toLowerCase(), lower);
+      if (near === null) return { name, hint: "", isTypo: false };
+      const isTypo = editDistance(name.toLowerCase(), near) <= TYPO_EDITS_MAX;
+      return { name, hint: ` Did you mean ${absent[lower.indexOf(near)]}?`, isTypo };
+    });
+}

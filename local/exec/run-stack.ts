@@ -1,0 +1,161 @@
+/**
+ * @module
+ * What one run of `exec` works with: a new stack, or the stores of a running one. Either way it has a Worker, an `INSTANCE`
+ * and a Postgres database that nobody else has, so nothing is wiped.
+ */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { parseEnv } from "node:util";
+import { LOCALHOST } from "../../shared/config/origins.ts";
+import { IS_PACKAGE, makeDataDir, ROOT } from "../command/install-location.ts";
+import { ensureRedisServer } from "../doctor/redis-server.ts";
+import type { StackFile } from "../stack-file.ts";
+import { workerPlan } from "../supervisor/node-processes.ts";
+import { lockFolder } from "../supervisor/processes/folder-lock.ts";
+import { TITLE_PREFIX } from "../supervisor/processes/orphans.ts";
+import { reserveStackPorts } from "../supervisor/reserved-ports.ts";
+import { applyLocalSchema, sendSql } from "../supervisor/schema.ts";
+import { serveStack } from "../supervisor/stack.ts";
+import { hostWorker } from "../supervisor/worker/hosted-worker.ts";
+import { devVarsOf } from "../supervisor/worker/worker-bindings.ts";
+import { bundleWorker } from "../supervisor/worker/worker-bundle.ts";
+
+const BUNDLE_TIMEOUT_MS = 120_000;
+
+export interface Run {
+  readonly name: string;
+  /** Its own, and empty. */
+  readonly dir: string;
+  /** The data folder of the project. */
+  readonly projectDir: string;
+  /** Ends a start. What has started stays until `stop`: the command may need it to clean up. */
+  readonly stopped: AbortSignal;
+  readonly say: (line: string) => void;
+}
+
+export interface StackOfRun {
+  /** For the command. */
+  readonly variables: Readonly<Record<string, string>> & { readonly INSTANCE: string };
+  stop(): Promise<void>;
+}
+
+/** On free ports. Rejects with a text for users, and with nothing left running. */
+export async function startOwnStack(
+  run: Run,
+  shape: { readonly host: string | null; readonly isSingleDatabase: boolean },
+): Promise<StackOfRun> {
+  const { dir: dataDir, stopped, say } = run;
+  if (!(await ensureRedisServer(say))) throw new Error("The command was not run.");
+  const { bases } = await reserveStackPorts();
+  stopped.throwIfAborted();
+  say("Starting Redis, Postgres and the Worker for this run …");
+  const end = new AbortController();
+  const abort = () => end.abort();
+  stopped.addEventListener("abort", abort);
+  let serving = Promise.resolve();
+  const { url, key, faults } = await new Promise<StackFile>((onReady, reject) => {
+    serving = serveStack({
+      ...shape,
+      root: ROOT,
+      dataDir,
+      bases,
+      origins: [LOCALHOST],
+      worker: async ({ around }, ended) => {
+        const settings = { around, dataDir, instance: instanceOfService(run) };
+        const plan = workerPlan(settings, await bundleOf({ ...run, stopped: ended }));
+        return {
+          ...plan,
+          launch: async (gone) => ({ ...(await plan.launch(gone)), isQuiet: true }),
+        };
+      },
+      stopped: end.signal,
+      say,
+      onReady,
+    });
+    serving.catch(reject);
+  });
+  stopped.removeEventListener("abort", abort);
+  return {
+    variables: {
+      ...bindingsIn(dataDir),
+      INSTANCE: run.name,
+      URL: url,
+      KEY: key,
+      CONTROL: faults.url,
+    },
+    stop: () => {
+      abort();
+      return serving;
+    },
+  };
+}
+
+/** The command gets no `CONTROL`: a fault would hit the others, too. Rejects like `startOwnStack`. */
+export async function useRunningStack(run: Run, running: StackFile): Promise<StackOfRun> {
+  run.say(`Using Redis and Postgres of the running stack (pid ${running.pid}).`);
+  const ofStack = bindingsIn(run.projectDir);
+  const database = await createDatabase(running, run.name);
+  try {
+    const bindings = { ...ofStack, DATABASE_URL: database.url };
+    await applyLocalSchema(ROOT, { ...running.postgres, url: database.url });
+    const worker = await hostWorker({
+      bundleDir: await bundleOf(run),
+      persistDir: run.dir,
+      bindings: { ...bindings, INSTANCE: instanceOfService(run) },
+    });
+    return {
+      variables: {
+        ...bindings,
+        INSTANCE: run.name,
+        URL: worker.url,
+        KEY: running.key,
+        CONTROL: "",
+      },
+      stop: () => worker.stop().then(database.drop),
+    };
+  } catch (error) {
+    await database.drop();
+    throw error;
+  }
+}
+
+/** Not that of the user's Worker: two Workers with Durable Objects of their own must not share keys. */
+function instanceOfService({ name }: Run): string {
+  return `${name}_service`;
+}
+
+function bindingsIn(dataDir: string): Readonly<Record<string, string>> {
+  const variables = Object.entries(parseEnv(readFileSync(devVarsOf(dataDir), "utf8")));
+  // Empty is the same as unset, and replaces what the user's shell may have for a deployment.
+  const spread = { REDIS_NODES: "", REDIS_SHARDS: "" };
+  return { ...spread, ...Object.fromEntries(variables.map(([name, value = ""]) => [name, value])) };
+}
+
+/** With `LOCAL_POSTGRES_URL` the stack serves one database only. Runs then share it, and `INSTANCE` keeps their items apart. */
+async function createDatabase(
+  { postgres }: StackFile,
+  name: string,
+): Promise<{ readonly url: string; readonly drop: () => Promise<void> }> {
+  const server = await sendSql(postgres, "SHOW cluster_name");
+  if (!server.text.includes(TITLE_PREFIX)) return { url: postgres.url, drop: async () => {} };
+  const { status, text } = await sendSql(postgres, `CREATE DATABASE ${name}`);
+  if (status !== 200) throw new Error(`Postgres made no database for this run: ${text}`);
+  const drop = async () => {
+    // The stack may have been stopped meanwhile.
+    await sendSql(postgres, `DROP DATABASE ${name} WITH (FORCE)`).catch(() => undefined);
+  };
+  return { url: Object.assign(new URL(postgres.url), { pathname: name }).href, drop };
+}
+
+/** A checkout bundles its present sources, once for all runs. */
+async function bundleOf({ projectDir, stopped }: Run): Promise<string> {
+  if (IS_PACKAGE) return join(ROOT, "worker");
+  makeDataDir(projectDir);
+  const folder = join(projectDir, "exec");
+  const lock = await lockFolder(folder, BUNDLE_TIMEOUT_MS);
+  try {
+    return (await bundleWorker(ROOT, folder, { stopped })).dir;
+  } finally {
+    await lock.release();
+  }
+}

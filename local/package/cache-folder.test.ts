@@ -1,0 +1,42 @@
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, utimesSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { describe, it, onTestFinished } from "vitest";
+import { cacheDir, deleteOldVersions, markUsed } from "./cache-folder.ts";
+
+describe("the cache folder", () => {
+  it.for([
+    [{ EDGE_KV_PATTERNS_CACHE: "/chosen", XDG_CACHE_HOME: "/xdg" }, "linux", "/chosen"],
+    [{ XDG_CACHE_HOME: "/xdg" }, "darwin", "/xdg/edge-kv-patterns"],
+    [{ XDG_CACHE_HOME: "relative" }, "linux", /\/\.cache\/edge-kv-patterns$/],
+    [{}, "darwin", /\/Library\/Caches\/edge-kv-patterns$/],
+  ] as const)("with %j on %s is %s", ([environment, platform, folder], { expect }) => {
+    const found = cacheDir(environment, platform);
+    if (typeof folder === "string") expect(found).toBe(folder);
+    else expect(found).toMatch(folder);
+  });
+
+  it("can be one that this user cannot change", ({ expect }) => {
+    expect(() => markUsed(join(tmpdir(), crypto.randomUUID()))).not.toThrow();
+    expect(() => deleteOldVersions(join(tmpdir(), crypto.randomUUID()))).not.toThrow();
+  });
+
+  it("keeps the two versions that were used last, and what is no version", ({ expect }) => {
+    const folder = mkdtempSync(join(tmpdir(), "package-cache-"));
+    onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+    const versions = ["a", "b", "c"].map((letter) => letter.repeat(16));
+    for (const [index, name] of ["bin", ...versions].entries()) {
+      mkdirSync(join(folder, name));
+      writeFileSync(join(folder, name, "package.json"), "");
+      utimesSync(join(folder, name), index, index);
+    }
+    markUsed(join(folder, "a".repeat(16)));
+    deleteOldVersions(folder);
+    expect(readdirSync(folder).sort()).toEqual(["a".repeat(16), "bin", "c".repeat(16)]);
+    // One that a command may still run from stays, and so does a folder of the user.
+    mkdirSync(join(folder, "d".repeat(16)));
+    utimesSync(join(folder, "d".repeat(16)), 0, 0);
+    deleteOldVersions(folder, 0);
+    expect(readdirSync(folder).sort()).toEqual(["a".repeat(16), "bin", "d".repeat(16)]);
+  });
+});

@@ -1,0 +1,58 @@
+/**
+ * @module
+ * Copies the code of the commands into the cache, with links to the packages of all parts. Node looks for a package in the
+ * folders above a module, and the project's own folders are not ours to change.
+ */
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
+import { dirname, join, relative } from "node:path";
+import { cacheDir, deleteOldVersions, markUsed } from "./cache-folder.ts";
+import { partFolder } from "./install-dependencies.ts";
+import { PARTS, type PartName, readBuild } from "./on-demand-dependencies.ts";
+
+/** Returns the folder of the copy. */
+export function placeCode(root: string): string {
+  const folder = join(cacheDir(), "code", readBuild(root).code);
+  markUsed(folder);
+  deleteOldVersions(dirname(folder));
+  deleteOldVersions(cacheDir(), 0);
+  if (existsSync(folder)) return folder;
+  const draft = `${folder}.${process.pid}`;
+  try {
+    copyFolder(root, draft);
+    for (const name of Object.keys(PARTS) as PartName[]) linkPart(root, name, draft);
+    renameSync(draft, folder);
+  } catch (error) {
+    rmSync(draft, { recursive: true, force: true });
+    // Another command may have been faster.
+    if (!existsSync(folder)) throw error;
+  }
+  return folder;
+}
+
+/** `cpSync` cannot read the zip files in which Yarn keeps packages. */
+function copyFolder(from: string, to: string): void {
+  mkdirSync(to, { recursive: true });
+  for (const entry of readdirSync(from, { withFileTypes: true })) {
+    const [source, target] = [join(from, entry.name), join(to, entry.name)];
+    if (entry.isDirectory()) copyFolder(source, target);
+    else writeFileSync(target, readFileSync(source));
+  }
+}
+
+/** Until the part is installed, its links lead nowhere. They are relative, so that the cache can be moved. */
+function linkPart(root: string, part: PartName, code: string): void {
+  for (const name of PARTS[part].packages) {
+    const link = join(code, "node_modules", name);
+    mkdirSync(dirname(link), { recursive: true });
+    symlinkSync(relative(dirname(link), join(partFolder(root, part), "node_modules", name)), link);
+  }
+}

@@ -1,0 +1,165 @@
+/**
+ * @module
+ * Installs parts with npm and the lock files of the package, into the folder that all projects share.
+ *
+ * 1. A folder is complete when it has the file `installed`. An interrupted installation begins anew.
+ * 2. Two commands never install into one folder at the same time: the second one waits.
+ * 3. No install script runs.
+ */
+import { spawn } from "node:child_process";
+import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { progressLine } from "../command/progress-line.ts";
+import { endWithThisProcess } from "../supervisor/processes/exit-with-parent.ts";
+import { type FolderLock, tryLockFolder } from "../supervisor/processes/folder-lock.ts";
+import { cacheDir, deleteOldVersions, markUsed } from "./cache-folder.ts";
+import { nodePackage, PARTS, type PartName, readBuild } from "./on-demand-dependencies.ts";
+
+const LOCK_POLL_MS = 200;
+const PROGRESS_EVERY_MS = process.stderr.isTTY ? 1_000 : 10_000;
+const SAID_MAX_CHARS = 4_000;
+const OFFLINE =
+  /\b(ENOTFOUND|EAI_AGAIN|ECONNREFUSED|ECONNRESET|ETIMEDOUT|ENETUNREACH|ENOTCACHED)\b/;
+/** The last ones overrule what a project may have set for itself. */
+const NPM_OPTIONS = [
+  ...["--prefer-offline", "--no-audit", "--no-fund", "--loglevel=error", "--ignore-scripts"],
+  ...["--include=optional", "--no-engine-strict", "--package-lock", "--no-global"],
+  "--install-strategy=hoisted",
+];
+
+/** @param root the folder of the code. Throws a sentence for users. */
+export async function installParts(
+  root: string,
+  names: readonly PartName[],
+  stop: AbortSignal,
+): Promise<void> {
+  const folderOf = (name: PartName) => partFolder(root, name);
+  const missing = names.filter((name) => !isInstalled(folderOf(name)));
+  for (const name of names) {
+    markUsed(folderOf(name));
+    deleteOldVersions(dirname(folderOf(name)));
+  }
+  if (missing.length === 0) return;
+  const listed = missing.map((name) => `${PARTS[name].title} (${PARTS[name].sizeMb} MB)`);
+  say(`Installing into ${cacheDir()}, once: ${new Intl.ListFormat("en-GB").format(listed)}.`);
+  if (missing.includes("miniflare"))
+    say(
+      "A project with the newest wrangler needs no Miniflare of ours, and one with Node 24 no Node.",
+    );
+  const startedAtMs = performance.now();
+  const seconds = () => Math.round((performance.now() - startedAtMs) / 1000);
+  const progress = progressLine("installing");
+  const timer = setInterval(() => progress.show(`${seconds()} s`), PROGRESS_EVERY_MS);
+  const ends = await Promise.allSettled(missing.map((name) => install(root, name, stop)));
+  clearInterval(timer);
+  progress.end();
+  if (stop.aborted) throw new Error("Stopped. The next start installs the rest.");
+  for (const end of ends) if (end.status === "rejected") throw end.reason;
+  say(`Installed in ${seconds()} s.`);
+}
+
+export function partFolder(root: string, name: PartName): string {
+  return join(cacheDir(), name, readBuild(root).parts[name]);
+}
+
+/** The program of the part `node`. */
+export function installedNode(root: string): string {
+  return join(partFolder(root, "node"), "node_modules", nodePackage(), "bin", "node");
+}
+
+async function install(root: string, name: PartName, stop: AbortSignal): Promise<void> {
+  const folder = partFolder(root, name);
+  makeFolder(folder);
+  const lock = await lockPatiently(folder, stop);
+  try {
+    if (isInstalled(folder)) return;
+    if (name === "node") await installNode(folder, readBuild(root).tested.node, stop);
+    else {
+      for (const file of ["package.json", "package-lock.json"])
+        writeFileSync(join(folder, file), readFileSync(join(root, "parts", name, file)));
+      await runNpm(["ci"], folder, stop);
+    }
+    writeFileSync(join(folder, "installed"), "");
+  } finally {
+    await lock.release();
+  }
+}
+
+async function installNode(folder: string, version: string, stop: AbortSignal): Promise<void> {
+  rmSync(join(folder, "node_modules"), { recursive: true, force: true });
+  writeFileSync(join(folder, "package.json"), "{}");
+  await runNpm(["install", `${nodePackage()}@${version}`], folder, stop);
+  // Headers, for compiling add-ons.
+  rmSync(join(folder, "node_modules", nodePackage(), "include"), { recursive: true, force: true });
+}
+
+function makeFolder(folder: string): void {
+  try {
+    mkdirSync(folder, { recursive: true });
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    throw new Error(
+      `${folder} cannot be created (${code}). Choose another folder with EDGE_KV_PATTERNS_CACHE.`,
+      { cause: error },
+    );
+  }
+}
+
+const isInstalled = (folder: string) => existsSync(join(folder, "installed"));
+
+/** On stderr: the output of a command stays what it is. */
+function say(line: string): void {
+  process.stderr.write(`${line}\n`);
+}
+
+async function lockPatiently(folder: string, signal: AbortSignal): Promise<FolderLock> {
+  for (let hasSaid = false; ; hasSaid = true) {
+    const lock = await tryLockFolder(folder);
+    if (lock !== null) return lock;
+    if (!hasSaid) say(`Another command is installing into ${folder}. Waiting for it …`);
+    await sleep(LOCK_POLL_MS, undefined, { signal });
+  }
+}
+
+/** npm gets the project's registry and token through a link to its `.npmrc`, so that the cache never holds a copy. */
+async function runNpm(args: readonly string[], folder: string, stop: AbortSignal): Promise<void> {
+  stop.throwIfAborted();
+  const [link, npmrc] = [join(folder, ".npmrc"), projectNpmrc(process.cwd())];
+  rmSync(link, { force: true });
+  if (npmrc !== null) symlinkSync(npmrc, link);
+  const child = spawn("npm", [...args, ...NPM_OPTIONS], {
+    cwd: folder,
+    stdio: ["ignore", "ignore", "pipe"],
+  });
+  let said = "";
+  child.stderr.setEncoding("utf8").on("data", (text: string) => {
+    said = (said + text).slice(-SAID_MAX_CHARS);
+  });
+  endWithThisProcess(child);
+  stop.addEventListener("abort", () => child.kill("SIGTERM"));
+  const code = await new Promise<number | string>((resolve) => {
+    child.once("error", ({ message }) => resolve(message));
+    child.once("close", (exitCode) => resolve(exitCode ?? 1));
+  });
+  rmSync(link, { force: true });
+  if (code !== 0) throw new Error(failureText(code, said.trim()));
+}
+
+/** The nearest one beside a package.json: in a monorepo that is the root's. */
+function projectNpmrc(folder: string): string | null {
+  const npmrc = join(folder, ".npmrc");
+  if (existsSync(npmrc) && existsSync(join(folder, "package.json"))) return npmrc;
+  return dirname(folder) === folder ? null : projectNpmrc(dirname(folder));
+}
+
+function failureText(code: number | string, said: string): string {
+  if (typeof code === "string")
+    return `npm is needed for the first start, but does not run: ${code}`;
+  const settings =
+    "npm takes registry and token from the .npmrc of the project or of your home folder, not from the files of Yarn or Bun.";
+  if (OFFLINE.test(said))
+    return `The npm registry cannot be reached. Only the first start needs the network. ${settings} npm says:\n${said}`;
+  if (/\bE40[13]\b/.test(said)) return `The npm registry refuses. ${settings} npm says:\n${said}`;
+  return `npm could not install what the command needs:\n${said}`;
+}

@@ -1,0 +1,34 @@
+import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, it, onTestFinished } from "vitest";
+import { isNewNode, projectMiniflare } from "./on-demand-dependencies.ts";
+
+it.for([
+  [{ node: "20.20.2" }, false],
+  [{ node: "22.18.0" }, false],
+  [{ node: "22.19.0" }, true],
+  [{ node: "24.0.0" }, true],
+  [{ node: "24.0.0", bun: "1.5.0" }, false],
+] as const)("with %j no other Node is installed: %s", ([versions, isNew]) => {
+  expect(isNewNode(versions)).toBe(isNew);
+});
+
+it.for([
+  ["5.20261208.1", "app", true],
+  ["5.20270101.0", "app", true],
+  ["5.20261201.9", "app", false],
+  ["6.20270101.0", "app", false],
+  ["5.20261208.1", "cache.zip", false],
+] as const)("the Miniflare %s of a wrangler in %s is used: %s", ([version, name, isUsed]) => {
+  const parent = realpathSync(mkdtempSync(join(tmpdir(), "package-parts-")));
+  onTestFinished(() => rmSync(parent, { recursive: true, force: true }));
+  expect(projectMiniflare("5.20261208.1", parent)).toBe(null);
+  const wrangler = join(parent, name, "node_modules", "wrangler");
+  const miniflare = join(wrangler, "node_modules", "miniflare");
+  mkdirSync(miniflare, { recursive: true });
+  for (const folder of [wrangler, miniflare]) writeFileSync(join(folder, "index.js"), "");
+  writeFileSync(join(miniflare, "package.json"), JSON.stringify({ version }));
+  const found = projectMiniflare("5.20261208.1", join(parent, name));
+  expect(found).toEqual(isUsed ? { entry: join(miniflare, "index.js"), version } : null);
+});

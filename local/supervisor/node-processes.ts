@@ -1,0 +1,144 @@
+/**
+ * @module
+ * How the Node processes of the stack are started: the gateway (redis-http of every Redis, and the replication
+ * relays), neon-http, and the host of the Worker.
+ */
+import { rm } from "node:fs/promises";
+import { join } from "node:path";
+import { type Program, programPath } from "../command/install-location.ts";
+import { builtInServer } from "../neon-http/built-in/server.ts";
+import type { NeonHttpConfig } from "../neon-http/main.ts";
+import { sqlPort } from "./ports.ts";
+import type { ProcessPlan } from "./processes/managed-process.ts";
+import type { Launch } from "./processes/running-process.ts";
+import type { GatewayConfig } from "./redis-gateway.ts";
+import { allRedis } from "./topology.ts";
+import { type Surroundings, workerBindings } from "./worker/worker-bindings.ts";
+import type { WorkerHostConfig } from "./worker/worker-host.ts";
+
+/** A small young generation saves memory; these processes are idle most of the time. */
+const NODE_FLAGS = ["--max-semi-space-size=2", "--disable-warning=ExperimentalWarning"];
+
+/**
+ * Makes glibc return freed memory to the system, because these processes need much more memory to start than to run.
+ * Saves 70 MiB; has no effect on other systems. Not for the gateway, which allocates large values all the time.
+ */
+const LEAN_MALLOC = {
+  MALLOC_ARENA_MAX: "1",
+  MALLOC_MMAP_THRESHOLD_: "65536",
+  MALLOC_TRIM_THRESHOLD_: "65536",
+};
+
+/**
+ * Full garbage collections free part of what past requests leave, and all requests wait meanwhile. With V8's own limits one
+ * takes 0.1 s. With these it takes 0.04 to 0.06 s, and comes after 2,000 to 6,000 requests; if it came much more often, more than
+ * 1 % of the requests would meet one. Deployed Workers have the platform's settings.
+ */
+const SHORT_PAUSES =
+  "--sqrt-allocation-limits-factor=30 --initial-old-space-size=1 --min-semi-space-size=4 --max-semi-space-size=4";
+
+export interface NodePlanSettings {
+  readonly around: Surroundings;
+  readonly dataDir: string;
+  /** Of the Worker; default: `local`. */
+  readonly instance?: string;
+}
+
+export function gatewayPlan(settings: NodePlanSettings): ProcessPlan {
+  const { topology, secrets } = settings.around;
+  const config: GatewayConfig = {
+    nodes: allRedis(topology).map((node) => ({
+      id: node.id,
+      redis: { host: "127.0.0.1", port: node.respPort, password: secrets.tokens[node.id] ?? "" },
+      port: node.httpPort,
+      token: secrets.tokens[node.id] ?? "",
+      readOnlyToken: secrets.readOnlyTokens[node.id] ?? "",
+      isReplica: node.role === "replica",
+    })),
+    relays: allRedis(topology).flatMap(({ id, replication }) =>
+      replication === null
+        ? []
+        : [{ id, port: replication.relayPort, primaryPort: replication.primaryPort }],
+    ),
+  };
+  return {
+    id: "gateway",
+    kind: "gateway",
+    launch: () =>
+      nodeChild(settings, "local/supervisor/redis-gateway", { GATEWAY: JSON.stringify(config) }),
+  };
+}
+
+/** The built-in server, unless `LOCAL_POSTGRES_URL` names another one, and neon-http. */
+export function postgresPlans(settings: NodePlanSettings): {
+  readonly server: ProcessPlan | null;
+  readonly neonHttp: ProcessPlan;
+} {
+  const { bases, secrets } = settings.around;
+  const { LOCAL_POSTGRES_URL = "" } = process.env;
+  const main = { user: "local", database: "local" };
+  const folder = join(settings.dataDir, "postgres");
+  const server = LOCAL_POSTGRES_URL === "" ? builtInServer({ folder, main }) : null;
+  const config: NeonHttpConfig = {
+    port: sqlPort(bases.redisPort),
+    password: secrets.postgresPassword,
+    server: server === null ? LOCAL_POSTGRES_URL : { socketFolder: server.socketFolder, main },
+  };
+  const env = { ...LEAN_MALLOC, NEON_HTTP: JSON.stringify(config) };
+  return {
+    server: server && { ...server.plan, partOf: "postgres" },
+    neonHttp: {
+      id: "postgres",
+      kind: "postgres",
+      launch: () => nodeChild(settings, "local/neon-http/main", env),
+    },
+  };
+}
+
+/** `consoleDir`: default: no console. */
+export function workerPlan(
+  settings: NodePlanSettings,
+  bundleDir: string,
+  consoleDir?: string,
+): ProcessPlan {
+  const { around, instance = "local" } = settings;
+  const persistDir = join(settings.dataDir, "worker");
+  return {
+    id: "worker",
+    kind: "worker",
+    launch: () => {
+      const config: WorkerHostConfig = {
+        bundleDir,
+        persistDir,
+        port: around.bases.port,
+        bindings: workerBindings(around, instance),
+        ...(consoleDir === undefined ? {} : { consoleDir }),
+        isolates: around.isolates.map((isolate, index) => ({
+          ...isolate,
+          bindings: workerBindings(around, instance, `isolate-${index + 2}`),
+        })),
+      };
+      const { MINIFLARE_WORKERD_V8_FLAGS = SHORT_PAUSES } = process.env;
+      return nodeChild(settings, "local/supervisor/worker/worker-host", {
+        ...LEAN_MALLOC,
+        MINIFLARE_WORKERD_V8_FLAGS,
+        WORKER_HOST: JSON.stringify(config),
+      });
+    },
+    wipe: () => rm(persistDir, { recursive: true, force: true }),
+  };
+}
+
+function nodeChild(
+  { dataDir }: NodePlanSettings,
+  program: Program,
+  env: Readonly<Record<string, string>>,
+): Launch {
+  const { NODE_COMPILE_CACHE = join(dataDir, "compile-cache") } = process.env;
+  return {
+    command: process.execPath,
+    args: [...NODE_FLAGS, programPath(program)],
+    // Keeps the compiled code, so that the next start is faster and need not strip types.
+    env: { ...process.env, NODE_COMPILE_CACHE, ...env },
+  };
+}

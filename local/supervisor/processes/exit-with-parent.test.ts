@@ -1,0 +1,66 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { describe, it, onTestFinished } from "vitest";
+import { identify, signal } from "./process-identity.ts";
+
+const MODULE = new URL("./exit-with-parent.ts", import.meta.url).href;
+const WATCH = `
+  const { whenLauncherGone } = await import(${JSON.stringify(MODULE)});
+  whenLauncherGone(() => process.exit());
+  setInterval(() => {}, 1e9);
+  console.log(process.pid);`;
+
+/**
+ * As npm starts a script: a process, a shell below it, and the script below that. Resolves with the pids of the
+ * first and the last.
+ */
+async function launched(env: NodeJS.ProcessEnv): Promise<{ npm: number; script: number }> {
+  const npm = spawn(
+    process.execPath,
+    [
+      "-e",
+      `require("child_process").spawn("sh",["-c",'"$0" --input-type=module -e "$WATCH"; true',process.execPath],{stdio:"inherit"});`,
+    ],
+    { env: { ...process.env, ...env, WATCH }, stdio: ["ignore", "pipe", "inherit"] },
+  );
+  const script = Number(await new Promise<Buffer>((resolve) => npm.stdout?.once("data", resolve)));
+  onTestFinished(() => {
+    for (const pid of [npm.pid ?? 0, script])
+      if (identify(pid) !== null) process.kill(pid, "SIGKILL");
+  });
+  return { npm: npm.pid ?? 0, script };
+}
+
+/** Starts a process that says "saved" when it is asked to stop, pauses it, and prints the pid of a child that it has. */
+const PARENT = `
+  const { endWithThisProcess } = await import(${JSON.stringify(MODULE)});
+  const { spawn } = await import("node:child_process");
+  const script = 'trap "echo saved >&2; exit" INT; sleep 60 & echo $!; wait';
+  const child = spawn("sh", ["-c", script], { detached: true, stdio: ["ignore", "pipe", "inherit"] });
+  endWithThisProcess(child);
+  child.stdout.once("data", (pid) => {
+    child.kill("SIGSTOP");
+    process.stdout.write(pid);
+  });`;
+
+describe("a process whose parent is killed with its whole group", () => {
+  it("may save its data, also when it was paused, and leaves no child", async ({ expect }) => {
+    const parent = spawn(process.execPath, ["--input-type=module", "-e", PARENT], {
+      detached: true,
+    });
+    const grandchild = Number((await once(parent.stdout, "data"))[0]);
+    const said = once(parent.stderr, "data");
+    signal(-Number(parent.pid), "SIGKILL");
+    expect(String((await said)[0])).toBe("saved\n");
+    await expect.poll(() => identify(grandchild), { timeout: 10_000 }).toBeNull();
+  });
+});
+
+describe("a script that npm started", () => {
+  it("notices that npm was killed", async ({ expect }) => {
+    const { npm, script } = await launched({ npm_lifecycle_event: "start" });
+    expect(identify(script)).not.toBeNull();
+    process.kill(npm, "SIGKILL");
+    await expect.poll(() => identify(script), { timeout: 5000 }).toBeNull();
+  });
+});

@@ -1,0 +1,82 @@
+/**
+ * @module
+ * The messages between the supervisor and its Node child processes (gateway, neon-http, worker-host), and the supervisor's
+ * end of their IPC channel. `ipc-child.ts` is the other end.
+ *
+ * 1. A child sends `ready` when it serves, or `failed` with a text for users, and then exits.
+ * 2. Every request is sent with an `id`. It gets one answer, with the same `type` and `id`.
+ * 3. `faults` carries the whole list. A fault that the child already has keeps its hits; a fault that is not on the
+ *    list is removed. So the message can be sent again at any time, for instance after a restart of the child.
+ */
+import type { ChildProcess } from "node:child_process";
+import type { Fault } from "../../faults/fault.ts";
+
+/** Requests served per target since the start of the process or the last reset. Units are in the names. */
+export type TargetCounters = Readonly<Record<string, number>>;
+
+export type SupervisorRequest =
+  | { readonly type: "faults"; readonly faults: readonly Fault[] }
+  | { readonly type: "list-faults" | "counters" | "reset-counters" };
+
+export type ChildAnswer =
+  | { readonly type: "faults" }
+  | {
+      readonly type: "list-faults";
+      readonly faults: readonly Fault[];
+      /** Ids of faults whose `count` ran out here. */
+      readonly exhausted: readonly string[];
+    }
+  | { readonly type: "counters"; readonly counters: Readonly<Record<string, TargetCounters>> }
+  | { readonly type: "reset-counters" };
+
+export type AnswerTo<Request extends SupervisorRequest> = Extract<
+  ChildAnswer,
+  { readonly type: Request["type"] }
+>;
+
+export type ChildMessage =
+  | (ChildAnswer & { readonly id: number })
+  /** `workerPid`: the process that does the work, where it is not the child itself (workerd). Sent again for a new one. */
+  | { readonly type: "ready"; readonly workerPid?: number }
+  | { readonly type: "failed"; readonly message: string };
+
+const ANSWER_TIMEOUT_MS = 2000;
+/** More than the control endpoint could ever have under way. */
+const WAITING_MAX = 1000;
+
+export class Channel {
+  readonly #child: ChildProcess;
+  readonly #waiting = new Map<number, (outcome: ChildAnswer | Error) => void>();
+  #lastId = 0;
+
+  constructor(child: ChildProcess) {
+    this.#child = child;
+    child.on("message", (message: ChildMessage) => {
+      if ("id" in message) this.#waiting.get(message.id)?.(message);
+    });
+    child.once("exit", () => {
+      for (const settle of this.#waiting.values()) settle(new Error("the process died"));
+    });
+  }
+
+  /** Rejects after a timeout, or when the child dies. */
+  ask<Request extends SupervisorRequest>(request: Request): Promise<AnswerTo<Request>> {
+    if (this.#waiting.size >= WAITING_MAX)
+      return Promise.reject(new Error(`more than ${WAITING_MAX} requests wait for an answer`));
+    const id = ++this.#lastId;
+    return new Promise((resolve, reject) => {
+      const settle = (outcome: ChildAnswer | Error) => {
+        this.#waiting.delete(id);
+        clearTimeout(timer);
+        if (outcome instanceof Error) reject(outcome);
+        else resolve(outcome as AnswerTo<Request>);
+      };
+      const timer = setTimeout(
+        () => settle(new Error(`no answer within ${ANSWER_TIMEOUT_MS} ms`)),
+        ANSWER_TIMEOUT_MS,
+      );
+      this.#waiting.set(id, settle);
+      this.#child.send({ ...request, id }, (error) => error !== null && settle(error));
+    });
+  }
+}

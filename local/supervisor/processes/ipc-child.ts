@@ -1,0 +1,74 @@
+/**
+ * @module
+ * The child's end of the IPC channel (`ipc-channel.ts`): answers the supervisor's requests, and ends the process within 1 s
+ * after a signal.
+ */
+import { onStopSignal } from "../../command/stop-signals.ts";
+import { FaultMirror, type FaultStore } from "../control/fault-sync.ts";
+import type {
+  ChildAnswer,
+  ChildMessage,
+  SupervisorRequest,
+  TargetCounters,
+} from "./ipc-channel.ts";
+
+/** After this time the process exits even if its store is not closed. */
+const CLOSE_TIMEOUT_MS = 800;
+
+export interface ChildService {
+  /** Absent if the child injects no faults. */
+  readonly faults?: FaultStore;
+  counters(): Readonly<Record<string, TargetCounters>>;
+  resetCounters(): void;
+  close(): Promise<void>;
+}
+
+export function tellSupervisor(message: ChildMessage): void {
+  if (process.connected) process.send?.(message);
+}
+
+/** Reports why the start failed, then ends the process. */
+export function failStart(error: unknown): void {
+  const message = error instanceof Error ? error.message : String(error);
+  const failed: ChildMessage = { type: "failed", message };
+  if (process.send === undefined) throw error;
+  process.send(failed, () => process.exit(1));
+}
+
+/** Answers requests, and closes the service when a signal arrives. Call it once, early. */
+export function attachToSupervisor(service: ChildService): void {
+  const mirror = service.faults ? new FaultMirror(service.faults) : null;
+  process.on("message", (request: SupervisorRequest & { readonly id: number }) => {
+    tellSupervisor({ ...answer(request, service, mirror), id: request.id });
+  });
+  onStopSignal(() => {
+    setTimeout(() => process.exit(1), CLOSE_TIMEOUT_MS).unref();
+    service.close().then(
+      () => process.exit(0),
+      () => process.exit(1),
+    );
+  });
+}
+
+function answer(
+  request: SupervisorRequest,
+  service: ChildService,
+  mirror: FaultMirror | null,
+): ChildAnswer {
+  switch (request.type) {
+    case "faults":
+      mirror?.sync(request.faults);
+      return { type: "faults" };
+    case "list-faults":
+      return {
+        type: "list-faults",
+        faults: mirror?.list() ?? [],
+        exhausted: mirror?.exhausted() ?? [],
+      };
+    case "counters":
+      return { type: "counters", counters: service.counters() };
+    case "reset-counters":
+      service.resetCounters();
+      return { type: "reset-counters" };
+  }
+}

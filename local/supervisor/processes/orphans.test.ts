@@ -1,0 +1,102 @@
+import { spawn } from "node:child_process";
+import { mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { describe, it, onTestFinished } from "vitest";
+import { endLeftovers, titleOf, writeRecord } from "./orphans.ts";
+import { childrenOf, identify, isRunning } from "./process-identity.ts";
+
+function folder(): string {
+  const dir = mkdtempSync(join(tmpdir(), "process-record-"));
+  onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
+  return dir;
+}
+
+/** A process that goes on until it is killed; `script` may make it deaf to signals. */
+async function running(script = "", { argv0 = "node", title = "" } = {}): Promise<number> {
+  const child = spawn(
+    process.execPath,
+    ["-e", `${script};setInterval(()=>{},1e9);console.log(1)`, title],
+    { argv0, detached: true },
+  );
+  onTestFinished(() => void child.kill("SIGKILL"));
+  await new Promise((resolve) => child.stdout.once("data", resolve));
+  return child.pid ?? 0;
+}
+
+describe("a process's identity", () => {
+  it("is the same while it runs, and null afterwards", async ({ expect }) => {
+    const pid = await running();
+    const identity = identify(pid);
+    expect(identify(pid)).toEqual(identity);
+    expect(childrenOf(process.pid)).toContain(pid);
+    process.kill(pid, "SIGKILL");
+    await expect.poll(() => identify(pid)).toBeNull();
+  });
+
+  it("is null for a process that has exited but whose parent has not noticed", async ({
+    expect,
+  }) => {
+    const parent = spawn("sh", ["-c", "sleep 60 & echo $!; wait"]);
+    onTestFinished(() => void parent.kill("SIGKILL"));
+    const pid = Number(await new Promise<Buffer>((resolve) => parent.stdout.once("data", resolve)));
+    parent.kill("SIGSTOP"); // a paused parent reaps nobody
+    process.kill(pid, "SIGKILL");
+    await expect.poll(() => identify(pid)).toBeNull();
+    expect(childrenOf(parent.pid ?? 0)).toContain(pid);
+  });
+
+  it("differs from that of any other process", async ({ expect }) => {
+    const pid = await running();
+    const identity = identify(process.pid);
+    expect(isRunning({ pid, startedAt: identity?.startedAt ?? "" })).toBe(false);
+  });
+});
+
+const recorded = (pids: Readonly<Record<string, number>>) =>
+  Object.entries(pids).map(([id, pid]) => ({ id, pid, startedAt: identify(pid)?.startedAt ?? "" }));
+
+describe("endLeftovers", () => {
+  it("ends recorded processes, also one that does not want to stop and one that is paused", async ({
+    expect,
+  }) => {
+    const dir = folder();
+    const polite = await running();
+    const deaf = await running('process.on("SIGINT",()=>{})');
+    const paused = await running();
+    process.kill(paused, "SIGSTOP");
+    writeRecord(dir, recorded({ polite, deaf, paused }));
+    expect(await endLeftovers(dir)).toEqual(["polite", "deaf", "paused"]);
+    expect([polite, deaf, paused].map(identify)).toEqual([null, null, null]);
+    expect(readdirSync(dir)).toEqual([]);
+  });
+
+  it("does not end another process that has got the pid of a recorded one", async ({ expect }) => {
+    const dir = folder();
+    const pid = await running();
+    writeRecord(dir, [{ id: "main", pid, startedAt: "earlier" }]);
+    expect(await endLeftovers(dir)).toEqual([]);
+    expect(identify(pid)).not.toBeNull();
+  });
+
+  it("ends a Postgres with the folder's title, also from a path with spaces, and no other process", async ({
+    expect,
+  }) => {
+    const dir = folder();
+    const argv0 = "/home/ada/My Projects/native/bin/postgres";
+    const asked = `process.on("SIGINT",()=>fs.writeFileSync(${JSON.stringify(join(dir, "asked"))},""))`;
+    const pids = await Promise.all([
+      running(asked, { argv0, title: titleOf(dir) }),
+      running("", { argv0, title: titleOf(folder()) }),
+      running("", { argv0: "grep", title: titleOf(dir) }),
+    ]);
+    await endLeftovers(dir);
+    expect(pids.map((pid) => identify(pid) !== null)).toEqual([false, true, true]);
+    // It may be a part of Postgres, to which SIGINT means something else.
+    expect(readdirSync(dir)).toEqual([]);
+  });
+
+  it("has nothing to do where nothing was recorded", async ({ expect }) => {
+    expect(await endLeftovers(folder())).toEqual([]);
+  });
+});

@@ -1,0 +1,107 @@
+/**
+ * @module
+ * Ends what a dead run has left on a folder: processes that are still stopping, or whose guard (`exit-with-parent.ts`) was
+ * killed, too.
+ *
+ * 1. `<folder>/processes.json` lists every process of a stack from the moment it was spawned. Only a process with the
+ *    recorded start time gets a signal, because pids are reused.
+ * 2. The sessions of Postgres can be on no list: they come and go, and each leaves the process group of its server. One that
+ *    computes does not notice that its server is dead, and keeps the next server out. They have the folder's title in their
+ *    command line.
+ */
+import { createHash } from "node:crypto";
+import { readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { STOP_SIGNAL } from "./exit-with-parent.ts";
+import {
+  commandLines,
+  identify,
+  isRunning,
+  type ProcessIdentity,
+  signal,
+} from "./process-identity.ts";
+
+export interface RecordedProcess extends ProcessIdentity {
+  readonly id: string;
+}
+
+export const TITLE_PREFIX = "local-postgres-";
+
+/** How long such a process may take to save its data before it is killed. */
+const GRACE_MS = 1500;
+const GIVE_UP_MS = GRACE_MS + 5000;
+const POLL_MS = 20;
+/** The path of the server may have spaces; a session has no path. */
+const POSTGRES = /^(.*\/bin\/)?postgres\b/;
+
+/** The caller must have the folder's lock. Returns the ids of those that still ran. Rejects with a text for users. */
+export async function endLeftovers(folder: string): Promise<readonly string[]> {
+  const startMs = performance.now();
+  const found = leftoversOf(folder);
+  // Only those that lead a process group are asked. workerd is stopped by its host, which would otherwise replace it.
+  for (const { pid } of recordedIn(folder)) if (signal(-pid, "SIGCONT")) signal(pid, STOP_SIGNAL);
+  for (let left = found; left.length > 0; left = leftoversOf(folder)) {
+    if (recordedIn(folder).length === 0) killPostgres(folder);
+    const pids = left.map(({ pid }) => pid);
+    const waitedMs = performance.now() - startMs;
+    if (waitedMs > GIVE_UP_MS) {
+      throw new Error(
+        `Processes of an earlier run still use ${folder} and cannot be ended. Run: kill -9 ${pids.join(" ")}`,
+      );
+    }
+    if (waitedMs > GRACE_MS)
+      for (const pid of pids) if (!signal(-pid, "SIGKILL")) signal(pid, "SIGKILL");
+    await sleep(POLL_MS);
+  }
+  removeRecord(folder);
+  return found.map(({ id }) => id);
+}
+
+/** The `cluster_name` of a Postgres on this folder, which must be a real path. Released versions have the same. */
+export function titleOf(folder: string): string {
+  return `${TITLE_PREFIX}${createHash("sha256").update(folder).digest("hex").slice(0, 16)}`;
+}
+
+export function writeRecord(folder: string, processes: readonly RecordedProcess[]): void {
+  const draft = `${recordPath(folder)}.draft`;
+  writeFileSync(draft, `${JSON.stringify(processes, null, 2)}\n`, { mode: 0o600 });
+  renameSync(draft, recordPath(folder));
+}
+
+export function removeRecord(folder: string): void {
+  rmSync(recordPath(folder), { force: true });
+}
+
+/** Only SIGKILL is safe for a part of Postgres: on SIGINT one of them marks the data as shut down, while others still write. */
+export function killPostgres(folder: string): void {
+  for (const { pid } of titledWith(folder)) signal(pid, "SIGKILL");
+}
+
+function leftoversOf(folder: string): readonly RecordedProcess[] {
+  return [...recordedIn(folder), ...titledWith(folder)];
+}
+
+function recordedIn(folder: string): readonly RecordedProcess[] {
+  return readRecord(folder).filter(isRunning);
+}
+
+function titledWith(folder: string): readonly RecordedProcess[] {
+  const title = titleOf(folder);
+  return commandLines()
+    .filter(({ line }) => POSTGRES.test(line) && line.includes(title))
+    .flatMap(({ pid }) => identify(pid) ?? [])
+    .map((identity) => ({ id: "postgres", ...identity }));
+}
+
+function readRecord(folder: string): readonly RecordedProcess[] {
+  try {
+    return JSON.parse(readFileSync(recordPath(folder), "utf8")) as readonly RecordedProcess[];
+  } catch {
+    return [];
+  }
+}
+
+function recordPath(folder: string): string {
+  return join(folder, "processes.json");
+}

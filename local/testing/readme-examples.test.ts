@@ -1,0 +1,48 @@
+import { execFileSync } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import { afterAll, beforeAll, describe, it } from "vitest";
+import { prepareDataDir } from "./prepared-data.ts";
+import { curlsIn, expectLinesWork, linesOf } from "./readme-examples.ts";
+import { freeBases, type StartedStack, startStack } from "./started-stack.ts";
+
+const ROOT = resolve(import.meta.dirname, "../..");
+/** The lines of the examples need their apps, which another test starts. */
+const PAGES = execFileSync("git", ["grep", "-l", "curl ", "--", "*.md", ":!examples"], {
+  cwd: ROOT,
+  encoding: "utf8",
+})
+  .trim()
+  .split("\n");
+
+const dataDir = mkdtempSync(join(tmpdir(), "pages-"));
+let running: StartedStack;
+
+beforeAll(async () => {
+  await prepareDataDir(dataDir);
+  running = await startStack({ bases: await freeBases(), dataDir });
+});
+
+afterAll(async () => {
+  running.process.kill("SIGINT");
+  if (running.process.exitCode === null) await once(running.process, "exit");
+  rmSync(dataDir, { recursive: true, force: true });
+});
+
+// At the same time, because each page has names of its own and some of them wait.
+describe.concurrent("the curl lines of the pages", () => {
+  it("are all lines that can be run", async ({ expect }) => {
+    for (const page of PAGES) {
+      expect([page, (await linesOf(page)).length]).toEqual([page, await curlsIn(page)]);
+    }
+  });
+
+  for (const page of PAGES) {
+    it(`${page}: work twice in a row, on any port and data folder`, async ({ expect }) => {
+      const { url, key, faults } = running.stack;
+      await expectLinesWork(expect, page, { url, key, control: faults.url, times: 2 });
+    });
+  }
+});

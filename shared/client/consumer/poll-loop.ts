@@ -1,0 +1,192 @@
+/**
+ * @module
+ * The loop of a consumer: it polls while it has room, and works on what it gets.
+ */
+
+import { exponentialDelayMs } from "../../kernel/backoff.ts";
+import { backoffMs, onAbort, pause } from "../abortable.ts";
+import type { Operations } from "../api.ts";
+import { POLL_WAIT_MS, RETRY_MS_MAX, SERVED_MS } from "../limits.ts";
+import { type Problem, Refused } from "../problem.ts";
+import { type Acknowledge, acknowledger } from "./acknowledge.ts";
+import { type ConsumerGroup, HeldMessages } from "./held-messages.ts";
+
+type Polled = Operations["POST /line-streams/topics/{topic}/groups/{group}/poll"]["data"];
+export type Message = Polled["messages"][number];
+export type Work = (message: Message, signal: AbortSignal) => Promise<unknown>;
+
+export interface ConsumerOptions {
+  readonly consumer: string;
+  readonly parallel: number;
+  readonly retryMs: number;
+  readonly isOrdered: boolean;
+  readonly work: Work;
+  /** Whether it is removed from the group at the end. */
+  readonly leaves: boolean;
+  readonly onError: (error: unknown, message?: Message) => void;
+  /** Reports and returns a message whose `work` has thrown. Default: `onError`, and a `nack` with exponential backoff. */
+  readonly retry?: (message: Message, error: unknown) => Promise<void>;
+}
+
+/** The delay after a failed delivery: it doubles each time, up to an hour. */
+export function retryDelayMs(retryMs: number, deliveries: number): number {
+  return Math.round(exponentialDelayMs(deliveries - 1, { firstMs: retryMs, maxMs: RETRY_MS_MAX }));
+}
+
+/** Asks a service that is away again and again. Null if `signal` is aborted before there is an answer, which may end `ask`. */
+export async function untilAnswered<Data>(
+  ask: () => Promise<{ readonly data?: Data | undefined; readonly error?: Problem | undefined }>,
+  onError: ConsumerOptions["onError"],
+  signal: AbortSignal | undefined,
+): Promise<Data | null> {
+  for (let failures = 0; !signal?.aborted; failures += 1) {
+    const { data, error } = await ask().catch(
+      (reason: unknown): Awaited<ReturnType<typeof ask>> => {
+        if (signal?.aborted) return {};
+        throw reason;
+      },
+    );
+    if (!error) return data ?? null;
+    if (!error.retryable) throw new Refused(error);
+    onError(new Refused(error));
+    await pause(backoffMs(failures), signal);
+  }
+  return null;
+}
+
+export class Consumer {
+  /** False when the service may not know what became of a message. */
+  #hasSettled = true;
+  readonly #held: HeldMessages;
+  /** Messages that are worked on one after the other. */
+  readonly #lanes = new Set<Promise<void>>();
+  /** What `onError` has thrown. */
+  readonly #thrown: unknown[] = [];
+  /** Aborted when there shall be no further poll. */
+  readonly #stop = new AbortController();
+  /** Aborted when the poll that is on its way shall not wait any longer. */
+  readonly #hangUp = new AbortController();
+  readonly #acknowledge: Acknowledge;
+  readonly #group: ConsumerGroup;
+  readonly #options: ConsumerOptions;
+
+  constructor(group: ConsumerGroup, options: ConsumerOptions) {
+    this.#held = new HeldMessages(group);
+    this.#acknowledge = acknowledger(group);
+    this.#group = group;
+    this.#options = options;
+  }
+
+  /** Resolves when `signal` is aborted and the last message is finished. */
+  async run(signal: AbortSignal | undefined): Promise<void> {
+    const over = new AbortController();
+    const unlisten = onAbort(signal, () => {
+      this.#stop.abort();
+      void pause(SERVED_MS, over.signal).then(() => this.#hangUp.abort());
+    });
+    const keeping = this.#held.keep(over.signal).catch((error) => this.#fail(error));
+    try {
+      while (!this.#stop.signal.aborted) {
+        const room = this.#options.parallel - this.#held.size;
+        if (room > 0) await this.#poll(room);
+        else await Promise.race(this.#lanes);
+      }
+    } catch (error) {
+      if (error !== this.#hangUp.signal.reason) throw error;
+    } finally {
+      await Promise.all(this.#lanes);
+      over.abort();
+      await keeping;
+      unlisten();
+      if (this.#options.leaves) await this.#leave();
+    }
+    if (this.#thrown.length > 0) throw this.#thrown[0];
+  }
+
+  /** @throws Refused, what `onError` throws, and the reason of `#hangUp` */
+  async #poll(max: number): Promise<void> {
+    const { request, path, clock } = this.#group;
+    const { consumer, isOrdered, onError } = this.#options;
+    const signal = this.#hangUp.signal;
+    const sentAtMs = clock();
+    const ask = () =>
+      request("POST /line-streams/topics/{topic}/groups/{group}/poll", {
+        path,
+        body: { consumer, max, waitMs: POLL_WAIT_MS },
+        signal,
+      });
+    const polled = await untilAnswered(ask, onError, this.#stop.signal);
+    if (!polled) return;
+    this.#held.add(polled.messages.map(({ receipt }) => receipt));
+    // Then somebody else may have them already.
+    if (this.#held.blockedAtMs >= sentAtMs) await this.#held.extend(signal);
+    const lanes = new Map<unknown, Message[]>();
+    for (const message of polled.messages) {
+      const lane = isOrdered ? message.partition : message.id;
+      lanes.set(lane, [...(lanes.get(lane) ?? []), message]);
+    }
+    for (const messages of lanes.values()) {
+      const lane = this.#workOn(messages)
+        .catch((error: unknown) => this.#fail(error))
+        .finally(() => this.#lanes.delete(lane));
+      this.#lanes.add(lane);
+    }
+  }
+
+  /** Ends the consumer with this error, as soon as its other messages are finished. */
+  #fail(error: unknown): void {
+    this.#thrown.push(error);
+    this.#hasSettled = false;
+    this.#stop.abort();
+    this.#hangUp.abort();
+  }
+
+  async #workOn(messages: readonly Message[]): Promise<void> {
+    let isInOrder = true;
+    for (const message of messages) {
+      // The service takes back what is behind a returned message, so that it cannot overtake it.
+      if (isInOrder) isInOrder = await this.#finish(message);
+      this.#held.delete(message.receipt);
+    }
+  }
+
+  /** False if the message will be delivered again. */
+  async #finish(message: Message): Promise<boolean> {
+    const { work, onError, retry } = this.#options;
+    const signal = this.#held.get(message.receipt)?.lost.signal;
+    if (!signal || signal.aborted) return false;
+    try {
+      await work(message, signal);
+    } catch (error) {
+      await (retry ? retry(message, error) : this.#return(message, error));
+      return false;
+    }
+    const failure = await this.#acknowledge(message.receipt);
+    if (!failure) return true;
+    this.#hasSettled = false;
+    onError(failure, message);
+    return false;
+  }
+
+  /** Has the message delivered again after a pause. */
+  async #return(message: Message, failure: unknown): Promise<void> {
+    const { request, path } = this.#group;
+    const { retryMs, onError } = this.#options;
+    onError(failure, message);
+    const { error } = await request("POST /line-streams/topics/{topic}/groups/{group}/nack", {
+      path,
+      body: { receipts: [message.receipt], delayMs: retryDelayMs(retryMs, message.deliveries) },
+    });
+    if (!error) return;
+    this.#hasSettled = false;
+    onError(new Refused(error), message);
+  }
+
+  async #leave(): Promise<void> {
+    const { request, path } = this.#group;
+    await request("DELETE /line-streams/topics/{topic}/groups/{group}/consumers/{consumer}", {
+      path: { ...path, consumer: this.#options.consumer },
+      query: { settled: `${this.#hasSettled}` },
+    });
+  }
+}

@@ -1,0 +1,112 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { createServer, type Server } from "node:http";
+import type { AddressInfo } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { afterAll, beforeAll, beforeEach, describe, it } from "vitest";
+
+const STAND_IN = new URL("../heartbeat-thread.ts", import.meta.url).href;
+
+let server: Server;
+let origin: string;
+let seen: string[] = [];
+let onSeen = () => {};
+
+beforeAll(async () => {
+  server = createServer((request, response) => {
+    seen.push(`${request.method} ${request.url}`);
+    onSeen();
+    response.writeHead(307, { Location: "/elsewhere" }).end();
+  });
+  // What the thread sends through a proxy arrives here, too.
+  server.on("connect", (request, socket) => {
+    seen.push(`CONNECT ${request.url}`);
+    onSeen();
+    // The program may end before it has read the answer.
+    socket.on("error", () => {});
+    socket.end("HTTP/1.1 403 Forbidden\r\n\r\n");
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+});
+afterAll(() => void server.close());
+beforeEach(() => {
+  seen = [];
+});
+
+interface Program {
+  readonly options?: readonly string[];
+  readonly env?: Readonly<Record<string, string>>;
+  /** What it does before it holds something. */
+  readonly before?: string;
+  /** What it does then. Default: it is blocked until a request has arrived here. */
+  readonly after?: string;
+}
+
+const BLOCKED = 'process.getBuiltinModule("node:fs").readFileSync(0);';
+
+/** Holds something, and says whether there was a thread. */
+async function run({ options = [], env = {}, before = "", after = BLOCKED }: Program) {
+  const program = `
+    ${before}
+    import(${JSON.stringify(STAND_IN)}).then(async ({ newStandIn }) => {
+      const standIn = newStandIn({ url: ${JSON.stringify(origin)}, key: "key" });
+      const input = { path: { space: "s", name: "n" }, body: { lease: "l" } };
+      const isThere = standIn("a", 1_000, "POST /distributed-lock/{space}/locks/{name}/heartbeat", input);
+      ${after}
+      console.log(isThere);
+    });
+  `;
+  const child = spawn(process.execPath, [...options, "--eval", program], {
+    env: { ...process.env, NODE_OPTIONS: "", ...env },
+    timeout: 30_000,
+  });
+  onSeen = () => void child.stdin.end();
+  const [printed, errors, [code]] = await Promise.all([
+    text(child.stdout),
+    text(child.stderr),
+    once(child, "close"),
+  ]);
+  return { printed: printed.trim(), errors, code };
+}
+
+const HEARTBEAT = "POST /distributed-lock/s/locks/n/heartbeat";
+
+describe("the thread that extends what a blocked program holds", () => {
+  it("sends to the service alone, and lets the process end", async ({ expect }) => {
+    expect(await run({})).toEqual({ printed: "true", errors: "", code: 0 });
+    expect(new Set(seen)).toEqual(new Set([HEARTBEAT]));
+  });
+
+  it("also runs as an ES module", async ({ expect }) => {
+    const env = { NODE_OPTIONS: "--input-type=module" };
+    expect(await run({ env })).toEqual({ printed: "true", errors: "", code: 0 });
+    expect(seen).toContain(HEARTBEAT);
+  });
+
+  it("uses the proxy that the program uses", async ({ expect }) => {
+    const env = { HTTP_PROXY: origin };
+    expect(await run({ options: ["--use-env-proxy"], env })).toMatchObject({ code: 0 });
+    expect(new Set(seen)).toEqual(new Set([`CONNECT ${new URL(origin).host}`]));
+  });
+
+  it("does not end the process when it fails", async ({ expect }) => {
+    const folder = await mkdtemp(join(tmpdir(), "stand-in-"));
+    const file = join(folder, "preloaded.cjs");
+    const fails = `if (!require("node:worker_threads").isMainThread) throw new Error("only once");`;
+    await writeFile(file, fails);
+    const env = { NODE_OPTIONS: `--require=${file}` };
+    const after = `await new Promise((ended) => process.on("worker", (thread) => thread.on("exit", ended).ref()));`;
+    expect(await run({ env, after })).toEqual({ printed: "true", errors: "", code: 0 });
+    await rm(folder, { recursive: true });
+  });
+
+  it("is missing in an older Node, which is no error", async ({ expect }) => {
+    const before = "delete process.getBuiltinModule;";
+    expect(await run({ before, after: "" })).toEqual({ printed: "false", errors: "", code: 0 });
+    expect(seen).toEqual([]);
+  });
+});

@@ -1,0 +1,32 @@
+/**
+ * @module
+ * Where rate-limiting counts. `RATE_LIMIT_STORE` says it. Without that it is Redis as soon as any Redis is named, also by half:
+ * a forgotten token must not move the counts. Like `read-binding.ts` this does not import zod.
+ */
+import { type Bindings, type MalformedSetting, textRule, textSetting } from "./read-binding.ts";
+
+const STORE = textRule({
+  form: /^(?:redis|durable-objects)$/,
+  message: "it must be redis or durable-objects",
+});
+
+const OF_REDIS = [
+  "UPSTASH_REDIS_REST_URL",
+  "UPSTASH_REDIS_REST_TOKEN",
+  "REDIS_NODES",
+  "REDIS_SHARDS",
+];
+
+export type LimitStoreChoice =
+  /** `isSaid` is false where the choice only follows from whether there is a Redis. */
+  { readonly kind: "redis" | "objects"; readonly isSaid: boolean } | MalformedSetting;
+
+export function readLimitStore(env: Bindings): LimitStoreChoice {
+  const said = textSetting(env, "RATE_LIMIT_STORE", STORE);
+  if (said.kind === "malformed") return said;
+  if (said.kind === "set") {
+    return { kind: said.value === "redis" ? "redis" : "objects", isSaid: true };
+  }
+  const hasRedis = OF_REDIS.some((name) => textSetting(env, name, STORE).kind !== "unset");
+  return { kind: hasRedis ? "redis" : "objects", isSaid: false };
+}

@@ -1,0 +1,204 @@
+/**
+ * @module
+ * Reads and checks one binding of a deployment. The message for a malformed one names the place and the rule, never the
+ * value: bindings are secrets.
+ *
+ * Small Workers read their settings with this file too, so it does not import zod.
+ */
+import { parseJson } from "../kernel/json/parse-json.ts";
+import { partNames } from "./split-variables.ts";
+
+/** The `env` of any Worker: its bindings, secrets and variables, by the names of wrangler.toml. */
+export type WorkerEnv = object;
+
+export type Bindings = Readonly<Record<string, unknown>>;
+
+/** The part of a zod schema that checks a value. */
+export interface Rule<Value> {
+  safeParse(
+    value: unknown,
+  ):
+    | { readonly success: true; readonly data: Value }
+    | { readonly success: false; readonly error: { readonly issues: readonly Issue[] } };
+}
+
+interface Issue {
+  readonly path: readonly PropertyKey[];
+  readonly message: string;
+}
+
+/** @param read returns the data, or what is wrong with the value */
+export function ruleOf<Value>(
+  read: (value: unknown) => { readonly data: Value } | Partial<Issue>,
+): Rule<Value> {
+  return {
+    safeParse(value) {
+      const found = read(value);
+      if ("data" in found) return { success: true, data: found.data };
+      const { path = [], message = "" } = found;
+      return { success: false, error: { issues: [{ path, message }] } };
+    },
+  };
+}
+
+export interface TextForm {
+  readonly form: RegExp;
+  /** What it must be, as the end of a sentence. */
+  readonly message: string;
+}
+
+export function textRule({ form, message }: TextForm): Rule<string> {
+  return ruleOf((value) =>
+    typeof value === "string" && form.test(value) ? { data: value } : { message },
+  );
+}
+
+export type Setting<Value> =
+  | { readonly kind: "set"; readonly value: Value }
+  | { readonly kind: "unset"; readonly name: string }
+  | MalformedSetting;
+
+/** Why a setting cannot be used. Code branches on `kind` and `name`, never on `sentence`. */
+export interface SettingFault {
+  readonly kind: "unset" | "malformed";
+  /** The variable that is at fault, such as `API_KEYS_2`. */
+  readonly name: string;
+  /** For people. It never contains the value. */
+  readonly sentence: string;
+}
+
+export interface MalformedSetting extends SettingFault {
+  readonly kind: "malformed";
+}
+
+/** Do not reword the sentence: released versions of `export --all` look for it at the start of a problem's `detail`. */
+export function unsetFault(name: string): SettingFault {
+  return { kind: "unset", name, sentence: `${name} is not set.` };
+}
+
+export function given<Value>(setting: Setting<Value>): Value | null {
+  return setting.kind === "set" ? setting.value : null;
+}
+
+/** Why an optional setting cannot be used; null when it can, or is not set. */
+export function optional(setting: Setting<unknown>): SettingFault | null {
+  return setting.kind === "malformed" ? setting : null;
+}
+
+/** Why a required setting cannot be used. */
+export function required(setting: Setting<unknown>): SettingFault | null {
+  return setting.kind === "unset" ? unsetFault(setting.name) : optional(setting);
+}
+
+export function textSetting<Value>(
+  env: Bindings,
+  name: string,
+  schema: Rule<Value>,
+): Setting<Value> {
+  const value = trimmed(env[name]);
+  if (value === "") return { kind: "unset", name };
+  return pastedAround(name, value) ?? checked(value, schema, placeIn(name));
+}
+
+/** A JSON binding is a text (a secret), or an object (a `[vars]` table). */
+export function jsonSetting<Value>(
+  env: Bindings,
+  name: string,
+  schema: Rule<Value>,
+): Setting<Value> {
+  const value = trimmed(env[name]);
+  if (value === "") return { kind: "unset", name };
+  if (typeof value !== "string") return checked(value, schema, placeIn(name));
+  const pasted = pastedAround(name, value);
+  if (pasted !== null) return pasted;
+  const parsed = parseJson(value);
+  if (parsed.kind === "malformed") {
+    return { kind: "malformed", name, sentence: `${name} ${parsed.fault}.` };
+  }
+  return checked(parsed.value, schema, placeIn(name));
+}
+
+const AnyList = ruleOf<readonly unknown[]>((value) =>
+  Array.isArray(value) ? { data: value } : { message: "it must be a list" },
+);
+
+/**
+ * A JSON list that may continue in other variables (`partNames`). An entry that is the same in two of them counts once,
+ * so that it can be moved while the Worker runs.
+ */
+export function jsonListSetting<Value>(
+  env: Bindings,
+  list: string,
+  schema: Rule<Value>,
+): Setting<Value> {
+  const entries: { readonly at: readonly string[]; readonly entry: unknown }[] = [];
+  const known = new Set<string>();
+  let isSet = false;
+  for (const name of partNames(list)) {
+    const part = jsonSetting(env, name, AnyList);
+    if (part.kind === "malformed") return part;
+    if (part.kind === "unset") continue;
+    isSet = true;
+    const texts = part.value.map((entry) => JSON.stringify(entry));
+    for (const [index, entry] of part.value.entries()) {
+      if (!known.has(texts[index] ?? "")) entries.push({ at: [name, String(index)], entry });
+    }
+    for (const text of texts) known.add(text);
+  }
+  if (!isSet) return { kind: "unset", name: list };
+  return checked(
+    entries.map(({ entry }) => entry),
+    schema,
+    ([index, ...path]) => [...(entries[Number(index)]?.at ?? [list]), ...path],
+  );
+}
+
+/** A list separated by spaces that may continue in other variables (`partNames`). */
+export function textListSetting<Value>(
+  env: Bindings,
+  list: string,
+  schema: Rule<Value>,
+): Setting<Value> {
+  const values = partNames(list).flatMap((name) => {
+    const value = trimmed(env[name]);
+    return value === "" ? [] : [value];
+  });
+  return textSetting({ [list]: values.length > 1 ? values.join(" ") : values[0] }, list, schema);
+}
+
+function trimmed(value: unknown): unknown {
+  return typeof value === "string" ? value.trim() : (value ?? "");
+}
+
+type Path = readonly string[];
+
+const placeIn =
+  (name: string) =>
+  (path: Path): Path => [name, ...path];
+
+function checked<Value>(
+  value: unknown,
+  schema: Rule<Value>,
+  place: (path: Path) => Path,
+): Setting<Value> {
+  const result = schema.safeParse(value);
+  if (result.success) return { kind: "set", value: result.data };
+  const [issue] = result.error.issues;
+  const at = place((issue?.path ?? []).map(String));
+  const [name = ""] = at;
+  return { kind: "malformed", name, sentence: `${at.join(".")} is malformed: ${issue?.message}.` };
+}
+
+const QUOTES = ['""', "''", "``", "“”", "„“", "‘’"];
+
+/** What people copy together with a value, from a shell or from a page that shows lines for a `.env` file. */
+function pastedAround(name: string, value: unknown): MalformedSetting | null {
+  if (typeof value !== "string") return null;
+  const said = (rule: string) =>
+    ({ kind: "malformed", name, sentence: `${name} is malformed: ${rule}.` }) as const;
+  if (value.startsWith("export ") || value.startsWith(`${name}=`)) {
+    return said(`it must be the value alone, without "export" and "${name}=" in front`);
+  }
+  const ends = `${value.slice(0, 1)}${value.slice(-1)}`;
+  return value.length > 1 && QUOTES.includes(ends) ? said("leave out the quotes around it") : null;
+}

@@ -1,0 +1,108 @@
+/**
+ * @module
+ * The Redis databases that a deployment's bindings name. The Worker and its Durable Objects read the same bindings.
+ */
+import * as z from "zod";
+import { type LockStoreChoice, readLockStore } from "./lock-store.ts";
+import { NAME_FORM, plainUrl, readMainRedis, TOKEN_FORM, URL_FORM } from "./main-redis.ts";
+import {
+  type Bindings,
+  given,
+  jsonListSetting,
+  optional,
+  type Setting,
+  type SettingFault,
+  type TextForm,
+} from "./read-binding.ts";
+
+const text = ({ form, message }: TextForm): z.ZodString =>
+  z.string("it must be text").regex(form, message);
+
+export const Instance: z.ZodString = text(NAME_FORM);
+
+/** One Redis database behind Upstash's REST dialect. */
+const Database = z.object({
+  url: text(URL_FORM).transform(plainUrl),
+  token: text(TOKEN_FORM),
+});
+
+const NamedDatabase = Database.extend({ id: Instance });
+
+const RedisNodes = z
+  .array(
+    NamedDatabase.extend({ role: z.enum(["voter", "spare"], "it must be voter or spare") }),
+    "it must be a list",
+  )
+  .min(1, "it must list at least one node")
+  .refine(isUniqueBy("id"), "two nodes have the same id");
+
+const RedisShards = z
+  .array(
+    z.object({ id: Instance, primary: Database, replicas: z.array(NamedDatabase) }),
+    "it must be a list",
+  )
+  .min(1, "it must list at least one shard")
+  .refine(isUniqueBy("id"), "two shards have the same id");
+
+export interface StoresConfig {
+  /** Prefix of every store key. */
+  readonly instance: string;
+  readonly redis: RedisAddress | null;
+  readonly redisNodes: readonly (NamedAddress & { readonly role: "voter" | "spare" })[] | null;
+  readonly redisShards:
+    | readonly {
+        readonly id: string;
+        readonly primary: RedisAddress;
+        readonly replicas: readonly NamedAddress[];
+      }[]
+    | null;
+}
+
+export interface RedisAddress {
+  readonly url: string;
+  readonly token: string;
+}
+
+interface NamedAddress extends RedisAddress {
+  readonly id: string;
+}
+
+/** For each part, why it cannot be used, or null. */
+export type StoresFaults = Readonly<Record<keyof StoresConfig, SettingFault | null>>;
+
+export interface ReadStores extends StoresConfig {
+  readonly faults: StoresFaults;
+  /** Both REDIS_NODES and REDIS_SHARDS are set, well-formed or not. */
+  readonly isSpread: boolean;
+  /** No setting of Redis is there at all. One that is malformed, or half of a pair, is there. */
+  readonly isWithoutRedis: boolean;
+  /** `LOCK_STORE`, if it is set. */
+  readonly lockStore: LockStoreChoice | undefined;
+}
+
+export function readStores(env: Bindings): ReadStores {
+  const { instance, redis, isNamed, faults } = readMainRedis(env);
+  const redisNodes = jsonListSetting(env, "REDIS_NODES", RedisNodes);
+  const redisShards = jsonListSetting(env, "REDIS_SHARDS", RedisShards);
+  const isSet = (setting: Setting<unknown>) => setting.kind !== "unset";
+  return {
+    instance,
+    redis,
+    redisNodes: given(redisNodes),
+    redisShards: given(redisShards),
+    faults: {
+      ...faults,
+      redisNodes: optional(redisNodes),
+      redisShards: optional(redisShards),
+    },
+    isSpread: isSet(redisNodes) && isSet(redisShards),
+    isWithoutRedis: !isNamed && !isSet(redisNodes) && !isSet(redisShards),
+    lockStore: readLockStore(env),
+  };
+}
+
+export function isUniqueBy<Key extends string>(
+  key: Key,
+): (entries: readonly Readonly<Record<Key, string>>[]) => boolean {
+  return (entries) => new Set(entries.map((entry) => entry[key])).size === entries.length;
+}

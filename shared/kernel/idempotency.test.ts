@@ -1,0 +1,47 @@
+import { describe, it } from "vitest";
+import { callerOperationId, MINUTE_KEY, operationOf, workerOperationId } from "./idempotency.ts";
+
+describe("operations", () => {
+  it("are the same for the same key in the same scope, and for no other", ({ expect }) => {
+    const id = callerOperationId("scores", "k");
+    expect(callerOperationId("scores", "k")).toBe(id);
+    expect(callerOperationId("scores/batch", "k")).not.toBe(id);
+    expect(callerOperationId("scores/batch", "k")).not.toBe(
+      callerOperationId("scores", "/batch-k"),
+    );
+    expect(callerOperationId("scores", "K")).not.toBe(id);
+  });
+
+  it("of callers and of Workers never have the same id", ({ expect }) => {
+    expect(workerOperationId("x")).toBe("worker-x");
+  });
+
+  it("with an idempotency key are kept for a day, with a fingerprint of the request", ({
+    expect,
+  }) => {
+    const caller = { idempotencyKey: "k", scope: "scores" };
+    expect(operationOf("n", caller, () => "print")).toEqual({
+      id: "caller-scores-k",
+      fingerprint: "print",
+      nonce: "n",
+      answerMs: 86_400_000,
+    });
+  });
+
+  it("are kept for a minute if their key says so", ({ expect }) => {
+    const caller = { idempotencyKey: `${MINUTE_KEY}k`, scope: "scores" };
+    expect(operationOf("n", caller, () => "print")).toMatchObject({ answerMs: 60_000 });
+  });
+
+  it("without an idempotency key are kept for a moment, without a fingerprint", ({ expect }) => {
+    const never = () => {
+      throw new Error("a fingerprint was taken");
+    };
+    expect(operationOf("n", null, never)).toEqual({
+      id: "worker-n",
+      fingerprint: "-",
+      nonce: "n",
+      answerMs: 1_000,
+    });
+  });
+});

@@ -1,0 +1,83 @@
+import { describe, it } from "vitest";
+import { useTestStores } from "../../local/testing/use-test-stores.ts";
+import { type Attempts, attemptWrite } from "../kernel/attempts.ts";
+import { deadlineAfter } from "../kernel/deadline.ts";
+import { storeTraffic } from "../kernel/store-call-counter.ts";
+import { sleep } from "../kernel/time.ts";
+import { neonDatabase } from "./neon.ts";
+
+const DEADLINE_MS = 600;
+
+const { postgres: stores } = useTestStores("postgres");
+
+/** Sends a write that Neon's proxy answers like this. Returns how it fails, and how many requests that took. */
+async function writeTo(status: number, message: string) {
+  const database = neonDatabase(stores.databaseUrl, Date.now);
+  const deadline = deadlineAfter(Date.now, DEADLINE_MS);
+  const attempts: Attempts = { deadline, clock: Date.now, random: Math.random, sleep };
+  const port = database.port({ traffic: storeTraffic(Date.now), deadline });
+  stores.faults.add({ target: "postgres", kind: "error", status, message });
+  const before = stores.http.counters().requests;
+  const { fault, outcome, storeCode } = await attemptWrite("postgres", attempts, async () => {
+    await port.query("SELECT 1", []);
+    return { kind: "done" };
+  }).catch((error) => error);
+  const requests = stores.http.counters().requests - before;
+  return { said: [fault, outcome, storeCode], requests, breaker: database.breaker.state(0) };
+}
+
+describe("what Neon refuses before it sends the statement", () => {
+  const compute =
+    "Your account or project has exceeded the compute time quota. Upgrade your plan to increase limits.";
+  const final = [
+    [400, compute, "QUOTA"],
+    [402, compute, "QUOTA"],
+    [500, "Your project has exceeded the data transfer quota. Upgrade your plan.", "QUOTA"],
+    [402, "Payment required", "QUOTA"],
+    [400, "The endpoint has been disabled. Enable it using Neon API and retry.", "DISABLED"],
+    [500, "Control plane request failed: endpoint is disabled", "DISABLED"],
+    [400, "Control plane request failed: endpoint cannot be found", "NO_ENDPOINT"],
+    [400, "password authentication failed for user 'owner'", "28P01"],
+    [500, "08P01 SASL authentication failed", "28P01"],
+    [400, "This IP address 192.0.2.1 is not allowed to connect to this endpoint.", "NOT_ALLOWED"],
+    [413, "request is too large (max is 10485760 bytes)", "REQUEST_SIZE"],
+    [400, "53100 could not extend file because project size limit (512 MB) has", "53100"],
+  ] as const;
+  for (const [status, message, storeCode] of final) {
+    it(`is final, and nothing was applied: ${status} ${message}`, async ({ expect }) => {
+      expect(await writeTo(status, message)).toEqual({
+        said: ["refused", "not_applied", storeCode],
+        requests: 1,
+        breaker: "closed",
+      });
+    });
+  }
+
+  const passing = [
+    [500, "Too many connections to this endpoint. Please try again later.", "refused", "53300"],
+    [500, "57P03 the database system is starting up", "refused", "57P03"],
+    [500, "Control plane request failed", "unreachable", null],
+    [500, "Couldn't connect to compute node", "unreachable", null],
+  ] as const;
+  for (const [status, message, fault, storeCode] of passing) {
+    it(`is asked again, and nothing was applied: ${status} ${message}`, async ({ expect }) => {
+      const { said, requests } = await writeTo(status, message);
+      expect(said).toEqual([fault, "not_applied", storeCode]);
+      expect(requests).toBeGreaterThan(1);
+    });
+  }
+});
+
+describe("what Neon says after it has sent the statement", () => {
+  const unknown = [
+    [400, "error communicating with the server: connection closed", "unreachable", null],
+    [400, "08P01 Query cancelled, connection was terminated", "refused", "08P01"],
+    [507, "response is too large (max is 67108864 bytes)", "refused", "RESPONSE_SIZE"],
+    [502, "Bad gateway", "unreachable", null],
+  ] as const;
+  for (const [status, message, fault, storeCode] of unknown) {
+    it(`leaves open whether it was applied: ${status} ${message}`, async ({ expect }) => {
+      expect((await writeTo(status, message)).said).toEqual([fault, "unknown", storeCode]);
+    });
+  }
+});

@@ -1,0 +1,87 @@
+/**
+ * @module
+ * One attempt to read a record. While nobody writes the key, it takes one round trip: it asks the leader for the record and
+ * another node for its ballot at the same time. If the leader does not answer, the other nodes do, as long as they agree.
+ */
+import { WRITE_EXPIRY_MARGIN_MS } from "../../kernel/deadline.ts";
+import { type Configuration, nodesOf } from "./configuration.ts";
+import type { InRing, Read, Refusal, RingRecord } from "./node-interface.ts";
+import { collect, companionsOf, type RingClient } from "./protocol-context.ts";
+import { type Agreement, agreementOf, type ReadReplies } from "./read-quorum.ts";
+import { settleKey } from "./recover-key.ts";
+import { replicate } from "./replicate.ts";
+
+export interface ReadOptions {
+  /** Return only a record that the leader has, not one on which the others agree. */
+  readonly isOfLeader: boolean;
+}
+
+/** Reads with one configuration. Copies the record to a quorum first if too few nodes have it. */
+export async function readOnce(
+  client: RingClient,
+  configuration: Configuration,
+  at: InRing,
+  options: ReadOptions,
+): Promise<Agreement & { readonly kind: "agreed" | "stale" | "too_few" }> {
+  const first = await agree(client, configuration, at, options);
+  if (first.kind === "behind") return await spread(client, configuration, at, first.record);
+  if (first.kind !== "unsettled") return first;
+  const settled = await settleKey(client, configuration, at);
+  if (settled.kind !== "settled") return settled;
+  const second = await agree(client, configuration, at, options);
+  if (!("record" in second) || second.record.value === null) client.map.reportDeleted(at.partition);
+  if (second.kind === "behind") return await spread(client, configuration, at, second.record);
+  return second.kind === "unsettled" ? { kind: "too_few" } : second;
+}
+
+async function spread(
+  client: RingClient,
+  configuration: Configuration,
+  { partition, key }: InRing,
+  record: RingRecord,
+): Promise<Agreement & { readonly kind: "agreed" | "stale" | "too_few" }> {
+  const { deadline } = client.attempts;
+  const expiresAtMs = deadline.expiresAtMs - WRITE_EXPIRY_MARGIN_MS;
+  const ask = { partition, epoch: configuration.epoch, expiresAtMs, records: [{ key, record }] };
+  const outcome = await replicate(client, configuration, ask);
+  return outcome.kind === "held" ? { kind: "agreed", record, node: configuration.leader } : outcome;
+}
+
+/**
+ * Asks as few nodes as possible, and the others only if one of these does not answer. A leader that has failed recently is
+ * asked only if the others do not agree.
+ */
+async function agree(
+  client: RingClient,
+  configuration: Configuration,
+  { partition, key }: InRing,
+  { isOfLeader }: ReadOptions,
+): Promise<Agreement> {
+  const { leader, epoch } = configuration;
+  const found = new Map<string, Read | Refusal>();
+  const ask = async (nodes: readonly string[], isWhole: boolean) => {
+    const agreement = (replies: ReadReplies): Agreement => {
+      const all = found.size === 0 ? replies : new Map([...found, ...replies]);
+      // Only the leader's answer has a value, so there is nothing to return without it.
+      return isWhole || all.has(leader) ? agreementOf(configuration, all) : { kind: "too_few" };
+    };
+    const replies = await collect(
+      client,
+      { partition, nodes, failure: "silent" },
+      (node) => {
+        const isWanted = isWhole || node === leader;
+        return client.nodes.read(node, { partition, epoch, keys: [key], isWhole: isWanted });
+      },
+      (replies) => agreement(replies).kind !== "too_few",
+    );
+    for (const [node, reply] of replies) if (isWhole || node === leader) found.set(node, reply);
+    return agreement(replies);
+  };
+  const others = nodesOf(configuration).slice(1);
+  if (!isOfLeader && client.map.isDoubtful(leader)) {
+    const agreement = await ask(others, true);
+    return agreement.kind === "too_few" ? await ask([leader], true) : agreement;
+  }
+  const agreement = await ask([leader, ...companionsOf(configuration, client)], false);
+  return agreement.kind === "too_few" ? await ask(others, true) : agreement;
+}

@@ -1,0 +1,91 @@
+/**
+ * @module
+ * Whether the answers of some nodes are enough to return a record. It must be the newest acknowledged one, or one that
+ * every later read will also find.
+ *
+ * 1. The leader ordered the record in this epoch: it can be returned when a quorum has it, or a newer one.
+ * 2. The record is older than this epoch: it can be returned when a quorum has the same one. Then nothing newer was
+ *    acknowledged when the nodes were asked.
+ * 3. The leader already knows all writes from before its epoch: its older records can be returned, also "not found", when
+ *    a quorum confirms that there is no higher epoch.
+ */
+import { type Ballot, compareBallots } from "./ballot.ts";
+import { type Configuration, hasQuorum } from "./configuration.ts";
+import type { Read, Refusal, RingRecord } from "./node-interface.ts";
+
+export type ReadReplies = ReadonlyMap<string, Read | Refusal>;
+
+export type Agreement =
+  | { readonly kind: "agreed"; readonly record: RingRecord; readonly node: string }
+  /** The leader's record, which too few other nodes have. */
+  | { readonly kind: "behind"; readonly record: RingRecord }
+  /** The leader must first learn what was acknowledged before its epoch. */
+  | { readonly kind: "unsettled" }
+  | { readonly kind: "stale"; readonly epoch: number }
+  | { readonly kind: "too_few" };
+
+export function agreementOf(configuration: Configuration, replies: ReadReplies): Agreement {
+  const epoch = newestEpoch(replies);
+  if (epoch > configuration.epoch) return { kind: "stale", epoch };
+  const { leader } = configuration;
+  const lead = recordOf(replies, leader);
+  if (lead === null) return agreementWithoutLeader(configuration, replies);
+  const { record, isComplete } = lead;
+  const isOurs = record.ballot.epoch === configuration.epoch;
+  const isThere = (node: string) => recordOf(replies, node) !== null;
+  const counts = (node: string) => {
+    const other = recordOf(replies, node);
+    if (other === null) return false;
+    const order = compareBallots(other.record.ballot, record.ballot);
+    return isOurs ? order >= 0 : isComplete || order === 0;
+  };
+  if (hasQuorum(configuration, counts)) return { kind: "agreed", record, node: leader };
+  if (!hasQuorum(configuration, isThere)) return { kind: "too_few" };
+  return isOurs ? { kind: "behind", record } : { kind: "unsettled" };
+}
+
+/** Requires records with values of all nodes except the leader. */
+function agreementWithoutLeader(configuration: Configuration, replies: ReadReplies): Agreement {
+  for (const node of replies.keys()) {
+    const record = recordOf(replies, node)?.record;
+    if (record === undefined) continue;
+    const isSame = (other: string) => {
+      const ballot = recordOf(replies, other)?.record.ballot;
+      return ballot !== undefined && compareBallots(ballot, record.ballot) === 0;
+    };
+    if (hasQuorum(configuration, isSame)) return { kind: "agreed", record, node };
+  }
+  return { kind: "too_few" };
+}
+
+export function newestEpoch(replies: ReadonlyMap<string, { readonly kind: string }>): number {
+  let newest = 0;
+  for (const reply of replies.values()) if (isStale(reply)) newest = Math.max(newest, reply.epoch);
+  return newest;
+}
+
+export function newestRecord(replies: ReadReplies): RingRecord | null {
+  let newest: RingRecord | null = null;
+  for (const node of replies.keys()) {
+    const record = recordOf(replies, node)?.record;
+    if (record !== undefined && (newest === null || isNewer(record.ballot, newest.ballot))) {
+      newest = record;
+    }
+  }
+  return newest;
+}
+
+function isNewer(a: Ballot, b: Ballot): boolean {
+  return compareBallots(a, b) > 0;
+}
+
+function isStale(reply: { readonly kind: string }): reply is Refusal & { readonly kind: "stale" } {
+  return reply.kind === "stale";
+}
+
+function recordOf(replies: ReadReplies, node: string) {
+  const reply = replies.get(node);
+  const record = reply?.kind === "read" ? reply.records[0] : undefined;
+  if (reply?.kind !== "read" || record === undefined) return null;
+  return { record, isComplete: reply.isComplete };
+}

@@ -1,0 +1,58 @@
+import { WRITE_EXPIRY_MARGIN_MS } from "../../kernel/deadline.ts";
+import { type Configuration, hasQuorum, nodesOf } from "./configuration.ts";
+import type { InRing, Read, Refusal } from "./node-interface.ts";
+import { collect, onNodeClock, type RingClient } from "./protocol-context.ts";
+import { newestEpoch, newestRecord, type ReadReplies } from "./read-quorum.ts";
+
+export type Settled =
+  | { readonly kind: "settled" }
+  | { readonly kind: "stale"; readonly epoch: number }
+  | { readonly kind: "too_few" };
+
+/**
+ * Tells a new leader what was acknowledged under a key before its epoch. That is the newest record on a quorum of nodes that
+ * have promised to refuse older epochs. On the leader it gets a ballot of this epoch, so all older records are outdated.
+ * Only the leader gives this ballot, so two Workers that do this at the same time get the same result. If the key does not
+ * exist, the leader keeps a record that says so.
+ */
+export async function settleKey(
+  client: RingClient,
+  configuration: Configuration,
+  { partition, key }: InRing,
+): Promise<Settled> {
+  const { nodes, attempts } = client;
+  const { epoch } = configuration;
+  const [leader = "", ...others] = nodesOf(configuration);
+  const read = (node: string) => nodes.read(node, { partition, epoch, keys: [key], isWhole: true });
+  const readPromised = async (node: string): Promise<Read | Refusal> => {
+    const reply = await read(node);
+    if (reply.kind !== "read" || reply.promised >= epoch) return reply;
+    const [promised] = await nodes.promise(node, { partitions: [{ partition, configuration }] });
+    return promised === undefined || promised.kind === "promised" ? await read(node) : promised;
+  };
+  const isKnown = (replies: ReadReplies) =>
+    hasQuorum(configuration, (node) => node === leader || replies.get(node)?.kind === "read");
+  const replies = await collect(
+    client,
+    { partition, nodes: others, failure: "silent" },
+    readPromised,
+    isKnown,
+  );
+  const newerEpoch = newestEpoch(replies);
+  if (newerEpoch > 0) return { kind: "stale", epoch: newerEpoch };
+  const record = newestRecord(replies);
+  if (!isKnown(replies) || record === null) return { kind: "too_few" };
+  const expiresAtMs = attempts.deadline.expiresAtMs - WRITE_EXPIRY_MARGIN_MS;
+  // If the leader fails here, nothing was applied yet, so the result is `too_few`.
+  const settled = await collect(
+    client,
+    { partition, nodes: [leader], failure: "silent" },
+    () =>
+      onNodeClock(attempts, expiresAtMs, (expiresAtMs) =>
+        nodes.settle(leader, { partition, epoch, expiresAtMs, records: [{ key, record }] }),
+      ),
+    () => true,
+  );
+  const reply = settled.get(leader);
+  return reply === undefined || reply.kind === "absent" ? { kind: "too_few" } : reply;
+}

@@ -1,0 +1,159 @@
+/**
+ * @module
+ * The calls to nodes in Redis that only the coordinator makes.
+ */
+import { membersOf } from "../../../redis/members.ts";
+import type { RedisArgument, RedisCallOptions } from "../../../redis/port.ts";
+import { integer, list, MalformedReply, nullable, text } from "../../../redis/reply.ts";
+import { defineScript, joinedSource } from "../../../redis/script.ts";
+import type { Admission, Identity, InPartition, RingUpkeep } from "../node-interface.ts";
+import { indexMember, keyOfMember } from "../partition.ts";
+import admitSource from "./admit-node.lua";
+import identifySource from "./assign-identity.lua";
+import collectSource from "./collect-tombstones.lua";
+import forgetSource from "./drop-partition.lua";
+import expirySource from "./expiry.lua";
+import completeSource from "./mark-recovered.lua";
+import { recordKeys } from "./node-keys.ts";
+import { partitionScript } from "./partition-script.ts";
+import toldSource from "./partition-status.lua";
+import probeSource from "./probe.lua";
+import { configurationArgs, NODE_TIMEOUT_MS, type RedisNodes, redisNodes } from "./redis-nodes.ts";
+import { plain, timely, toldOf } from "./replies.ts";
+
+/** Keys that one call of `forget` removes. */
+const FORGET_MAX = 100;
+
+/** Calls with many keys or records get a timeout that is longer by this factor. */
+const BATCH_TIMEOUT_FACTOR = 2;
+
+type Args = readonly RedisArgument[];
+type Reply<Method extends keyof RingUpkeep> = Awaited<ReturnType<RingUpkeep[Method]>>;
+
+const runTold = defineScript<string[], Args, Reply<"told">>(toldSource, toldOf);
+const runProbe = defineScript<[string], Args, Reply<"identity">>(probeSource, (reply) =>
+  nullable(reply, (found) => identityOf(text(found))),
+);
+const runIdentify = defineScript<[string], [string], Reply<"identify">>(identifySource, (reply) => {
+  const [identity, nowMs] = list(reply);
+  return { identity: identityOf(text(identity)), nowMs: integer(nowMs) };
+});
+const runAdmit = defineScript<string[], Args, Reply<"admit">>(
+  partitionScript(admitSource),
+  oneOf("admitted", "refused"),
+);
+const runComplete = defineScript<string[], Args, Reply<"complete">>(
+  partitionScript(completeSource),
+  (reply) => list(reply).map(plain("completed")),
+);
+const runCollect = defineScript<string[], Args, Reply<"collect">>(
+  partitionScript(joinedSource(expirySource, collectSource)),
+  timely("collected"),
+);
+const runForget = defineScript<string[], Args, Reply<"forget">>(
+  forgetSource,
+  oneOf("more", "forgotten", "refused"),
+);
+
+export function redisUpkeep(parts: RedisNodes): RingUpkeep {
+  const { keysOf, redisOf } = parts;
+  const options = () => batchOptions(parts);
+  const nodes = redisNodes(parts);
+  return {
+    ...nodes,
+    told: (node, partitions) =>
+      runTold(redisOf(node), partitions.map(keysOf(node).partition), [], options()),
+    ...admission(parts),
+    async list(node, ask) {
+      const { partition, epoch } = ask;
+      const members = await membersOf(redisOf(node), keysOf(node).index(partition), ask, options());
+      const keys = members.map(keyOfMember);
+      const reply = await nodes.read(node, { partition, epoch, keys, isWhole: false });
+      if (reply.kind !== "read") return reply;
+      const entries = keys.flatMap((key, at) => {
+        const record = reply.records[at];
+        if (record === undefined) return [];
+        const { ballot, value, atMs, endsAtMs } = record;
+        return [{ key, ballot, isDeleted: value === null, atMs, endsAtMs }];
+      });
+      return { kind: "listed", entries };
+    },
+    complete: (node, asks) =>
+      runComplete(
+        redisOf(node),
+        asks.map(({ partition }) => keysOf(node).partition(partition)),
+        asks.map(({ epoch }) => epoch),
+        options(),
+      ),
+    collect(node, { partition, epoch, expiresAtMs, records }) {
+      return runCollect(
+        redisOf(node),
+        recordKeys(keysOf(node), partition, records),
+        [
+          expiresAtMs,
+          epoch,
+          ...records.flatMap(({ key, record: { ballot } }) => [
+            indexMember(key),
+            ballot.epoch,
+            ballot.counter,
+          ]),
+        ],
+        options(),
+      );
+    },
+    async forget(node, { partition, epoch }: InPartition) {
+      const keys = keysOf(node);
+      const members = await membersOf(
+        redisOf(node),
+        keys.index(partition),
+        { after: "", limit: FORGET_MAX },
+        options(),
+      );
+      const all = recordKeys(
+        keys,
+        partition,
+        members.map((member) => ({ key: keyOfMember(member) })),
+      );
+      return await runForget(redisOf(node), all, [epoch, ...members], options());
+    },
+  };
+}
+
+function batchOptions({ timeoutMs }: RedisNodes): RedisCallOptions {
+  return { timeoutMs: BATCH_TIMEOUT_FACTOR * (timeoutMs?.() ?? NODE_TIMEOUT_MS) };
+}
+
+function admission(parts: RedisNodes) {
+  const { keysOf, redisOf, timeoutMs } = parts;
+  const options = () => batchOptions(parts);
+  return {
+    identity: (node: string) =>
+      runProbe(redisOf(node), [keysOf(node).identity], [], {
+        timeoutMs: timeoutMs?.() ?? NODE_TIMEOUT_MS,
+      }),
+    identify: (node: string, nonce: string) =>
+      runIdentify(redisOf(node), [keysOf(node).identity], [nonce], options()),
+    admit: (node: string, { partitions, identity, expiresAtMs }: Admission) =>
+      runAdmit(
+        redisOf(node),
+        [keysOf(node).identity, ...partitions.map((one) => keysOf(node).partition(one.partition))],
+        [expiresAtMs, identityText(identity), ...partitions.flatMap(configurationArgs)],
+        options(),
+      ),
+  } satisfies Pick<RingUpkeep, "identity" | "identify" | "admit">;
+}
+
+function oneOf<Kind extends string>(...kinds: readonly Kind[]) {
+  return (reply: unknown): Kind => {
+    const found = kinds.find((kind) => kind === reply);
+    if (found === undefined) throw new MalformedReply();
+    return found;
+  };
+}
+
+const identityText = ({ nonce, createdAt }: Identity) => `${nonce} ${createdAt}`;
+
+function identityOf(found: string): Identity {
+  const [nonce = "", createdAt] = found.split(" ");
+  return { nonce, createdAt: Number(createdAt) };
+}

@@ -1,0 +1,187 @@
+/**
+ * @module
+ * Asks voters the same question until enough have answered. At first it asks only as many as are needed. It asks
+ * another one when one of them fails or is late, or when their answers do not settle the question.
+ */
+import { assert } from "../../kernel/assert.ts";
+import type { Attempts } from "../../kernel/attempts.ts";
+import { UpstreamError } from "../../kernel/errors.ts";
+import type { After, Timer } from "../../kernel/time.ts";
+import type { Voter } from "./voter.ts";
+import type { Peers } from "./voter-health.ts";
+
+export interface Quorum {
+  readonly voters: readonly Voter[];
+  readonly attempts: Attempts;
+  readonly after: After;
+  readonly peers: Peers;
+  /** Called with the id of a voter that has lost its data. */
+  readonly foundEmpty: (voter: string) => void;
+  /** Called with the id of a voter that answers again after a long time. */
+  readonly foundBack: (voter: string) => void;
+  /** Called with work that goes on after the verdict: voters that have not answered yet. */
+  readonly outlast: (work: Promise<unknown>) => void;
+}
+
+/** Of three voters. Any two majorities have a voter in common. */
+export const MAJORITY = 2;
+
+export interface Reply<Answer> {
+  readonly voter: Voter;
+  /** Null when the call failed. */
+  readonly answer: Answer | null;
+  readonly error: UpstreamError | null;
+}
+
+/** `leaning`: this verdict can be used, but one more answer may give a better one. */
+export interface Opinion<Verdict> {
+  readonly kind: "final" | "leaning";
+  readonly verdict: Verdict;
+}
+
+export interface Question<Answer, Verdict> {
+  /** How many voters are asked at first. */
+  readonly first: number;
+  readonly ask: (voter: Voter) => Promise<Answer>;
+  /** Called after each reply. Must return an opinion once all voters have replied. */
+  readonly judge: (replies: readonly Reply<Answer>[]) => Opinion<Verdict> | null;
+}
+
+export interface Polled<Answer, Verdict> {
+  readonly verdict: Verdict;
+  /** Resolves when every voter that was asked has answered or failed. */
+  readonly all: Promise<readonly Reply<Answer>[]>;
+}
+
+export function poll<Answer extends { readonly kind: string }, Verdict>(
+  quorum: Quorum,
+  question: Question<Answer, Verdict>,
+): Promise<Polled<Answer, Verdict>> {
+  return new Promise((resolve, reject) => new Poll(quorum, question, resolve, reject).begin());
+}
+
+class Poll<Answer extends { readonly kind: string }, Verdict> {
+  readonly #quorum: Quorum;
+  readonly #question: Question<Answer, Verdict>;
+  readonly #resolve: (polled: Polled<Answer, Verdict>) => void;
+  readonly #reject: (error: unknown) => void;
+  readonly #order: readonly Voter[];
+  readonly #calls: Promise<void>[] = [];
+  readonly #replies: Reply<Answer>[] = [];
+  #opinion: Opinion<Verdict> | null = null;
+  #timer: Timer | null = null;
+  #isOver = false;
+
+  constructor(
+    quorum: Quorum,
+    question: Question<Answer, Verdict>,
+    resolve: (polled: Polled<Answer, Verdict>) => void,
+    reject: (error: unknown) => void,
+  ) {
+    this.#quorum = quorum;
+    this.#question = question;
+    this.#resolve = resolve;
+    this.#reject = reject;
+    const { voters, peers, attempts } = quorum;
+    const { clock, random } = attempts;
+    this.#order = question.first < voters.length ? peers.inOrder(voters, clock(), random) : voters;
+  }
+
+  begin(): void {
+    for (const voter of this.#order.slice(0, this.#question.first)) this.#ask(voter);
+    if (this.#next !== undefined) this.#wait();
+  }
+
+  get #next(): Voter | undefined {
+    return this.#order[this.#calls.length];
+  }
+
+  #ask(voter: Voter): void {
+    const { clock } = this.#quorum.attempts;
+    const askedAtMs = clock();
+    const call = replyOf(voter, this.#question.ask).then((reply) =>
+      this.#take(reply, clock() - askedAtMs),
+    );
+    call.catch(this.#reject);
+    this.#calls.push(call);
+  }
+
+  #take(reply: Reply<Answer>, tookMs: number): void {
+    this.#replies.push(reply);
+    const hasVoted = this.#remember(reply, tookMs);
+    if (this.#isOver) return;
+    this.#opinion = this.#question.judge(this.#replies);
+    const isLast = this.#replies.length === this.#calls.length;
+    const next = this.#next;
+    if (this.#opinion?.kind === "final") this.#finish();
+    else if (next !== undefined && (isLast || !hasVoted) && !this.#isSpared(next)) {
+      this.#ask(next);
+      this.#wait();
+    } else if (isLast) this.#finish();
+    else if (this.#opinion !== null && this.#timer === null) this.#wait();
+  }
+
+  /** With an opinion already, it is not worth while to ask a voter that is probably away. */
+  #isSpared({ id }: Voter): boolean {
+    return this.#opinion !== null && this.#quorum.peers.isLate(id);
+  }
+
+  #remember({ voter: { id }, answer }: Reply<Answer>, tookMs: number): boolean {
+    const { peers, attempts, foundEmpty, foundBack } = this.#quorum;
+    const nowMs = attempts.clock();
+    const hasVoted = answer !== null && hasVote(answer);
+    if (hasVoted && peers.isAway(id, nowMs)) foundBack(id);
+    if (hasVoted) peers.answered(id, tookMs, nowMs);
+    else peers.failed(id, nowMs);
+    if (answer?.kind === "empty") foundEmpty(id);
+    return hasVoted;
+  }
+
+  /** Waits for the open calls as long as they usually take, and then goes on without them. */
+  #wait(): void {
+    this.#timer?.cancel();
+    const { peers, after, attempts } = this.#quorum;
+    this.#timer = after(peers.patienceMs, () => {
+      this.#timer = null;
+      for (const { id } of this.#order.slice(0, this.#calls.length)) {
+        if (!this.#replies.some(({ voter }) => voter.id === id)) peers.failed(id, attempts.clock());
+      }
+      const next = this.#next;
+      if (next !== undefined) {
+        this.#ask(next);
+        this.#wait();
+      } else if (this.#opinion !== null) this.#finish();
+    });
+  }
+
+  #finish(): void {
+    assert(this.#opinion !== null, "there is an opinion when all voters have replied");
+    this.#isOver = true;
+    this.#timer?.cancel();
+    const replies = this.#replies;
+    const isLast = replies.length === this.#calls.length;
+    const all = isLast ? Promise.resolve(replies) : Promise.all(this.#calls).then(() => replies);
+    if (!isLast) {
+      all.catch(this.#reject);
+      this.#quorum.outlast(all);
+    }
+    this.#resolve({ verdict: this.#opinion.verdict, all });
+  }
+}
+
+/** Whether an answer comes from a voter that has its data. */
+export function hasVote({ kind }: { readonly kind: string }): boolean {
+  return kind !== "empty" && kind !== "foreign";
+}
+
+async function replyOf<Answer>(
+  voter: Voter,
+  ask: (voter: Voter) => Promise<Answer>,
+): Promise<Reply<Answer>> {
+  try {
+    return { voter, answer: await ask(voter), error: null };
+  } catch (error) {
+    if (!(error instanceof UpstreamError)) throw error;
+    return { voter, answer: null, error };
+  }
+}

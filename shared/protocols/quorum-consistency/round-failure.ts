@@ -1,0 +1,92 @@
+/**
+ * @module
+ * Why a majority did not agree in a round, and what the next round should know.
+ */
+import { isFinal } from "../../kernel/attempts.ts";
+import type { Outcome } from "../../kernel/errors.ts";
+import { later, NO_BALLOT } from "./ballot.ts";
+import { MAJORITY, type Reply } from "./query-voters.ts";
+import type { NoVote, Preempted } from "./voter.ts";
+
+/**
+ * - `contended`: concurrent writers preempted every round until the deadline.
+ * - `deadline`: there was too little time for a round, or voters did not answer in time. They may be slow only because of
+ *   the load.
+ * - `too_few_nodes`: two voters are unreachable or have lost their data.
+ * - `other_members`: the nodes hold the data of other voters than the configured ones.
+ */
+export type NoAgreementReason = "contended" | "deadline" | "too_few_nodes" | "other_members";
+
+export class NoAgreement extends Error {
+  override readonly name = "NoAgreement";
+  readonly reason: NoAgreementReason;
+  readonly outcome: Outcome;
+
+  constructor(reason: NoAgreementReason, outcome: Outcome) {
+    super(`${reason}: ${outcome}`);
+    this.reason = reason;
+    this.outcome = outcome;
+  }
+}
+
+export interface Setback {
+  readonly kind: "setback";
+  readonly reason: NoAgreementReason;
+  /** The highest ballot and epoch that any voter told. */
+  readonly ballot: string;
+  readonly epoch: string;
+  /** Too few voters answered at all. */
+  readonly isSilent: boolean;
+  /** Another round at once would end the same. */
+  readonly isFinal: boolean;
+}
+
+type AnyAnswer =
+  | {
+      readonly kind: "holds" | "lists" | "promised" | "absent" | "accepted" | "epoch_over";
+      readonly epoch?: string;
+    }
+  | { readonly kind: "expired" }
+  | Preempted
+  | NoVote;
+
+export function setbackOf(replies: readonly Reply<AnyAnswer>[]): Setback {
+  let [ballot, epoch] = [NO_BALLOT, NO_BALLOT];
+  let [silent, slow, refused, foreign, expired] = [0, 0, 0, 0, 0];
+  for (const { answer, error } of replies) {
+    if (error !== null && isFinal(error)) refused += 1;
+    if (error?.fault === "timeout") slow += 1;
+    if (answer === null || answer.kind === "empty") silent += 1;
+    else if (answer.kind === "foreign") foreign += 1;
+    else if (answer.kind === "expired") expired += 1;
+    else if (answer.kind === "preempted") ballot = later(ballot, answer.ballot);
+    else if ("epoch" in answer && answer.epoch !== undefined) epoch = later(epoch, answer.epoch);
+  }
+  const isForeign = foreign >= MAJORITY;
+  const isSilent = silent + foreign >= MAJORITY;
+  const isTooFew = silent - slow + foreign >= MAJORITY;
+  const reason = isForeign
+    ? "other_members"
+    : isTooFew
+      ? "too_few_nodes"
+      : isSilent || expired > 0
+        ? "deadline"
+        : "contended";
+  return {
+    kind: "setback",
+    reason,
+    ballot,
+    epoch,
+    isSilent,
+    isFinal: isForeign || refused >= MAJORITY,
+  };
+}
+
+/** The reason to tell after one more round. One that the end of the time has cut short says less than the one before it. */
+export function reasonAfter(
+  before: NoAgreementReason,
+  { reason }: Setback,
+  isTimeOver: boolean,
+): NoAgreementReason {
+  return isTimeOver && reason === "deadline" && before === "too_few_nodes" ? before : reason;
+}

@@ -1,0 +1,201 @@
+/**
+ * @module
+ * Implementations that are wrong, each in one way. A simulation that does not find these faults would prove nothing.
+ */
+import type { RecordWritten } from "../../records/write-types.ts";
+import { later, NO_BALLOT, newBallot } from "../ballot.ts";
+import { hasExpired } from "../expiry.ts";
+import { MAJORITY, poll, type Quorum, type Reply } from "../query-voters.ts";
+import { present } from "../read.ts";
+import { type VotedRecord, versionOf } from "../record.ts";
+import { accept } from "../round.ts";
+import { NoAgreement } from "../round-failure.ts";
+import type {
+  Accept,
+  AcceptAnswer,
+  Held,
+  Prepare,
+  PrepareAnswer,
+  ReadAnswer,
+  Voter,
+} from "../voter.ts";
+import { changed, write } from "../write.ts";
+import type { Subject } from "./chaos-run.ts";
+import { FIRST_EPOCH } from "./cluster.ts";
+import { ModelNode } from "./model-node.ts";
+import { type Register, register } from "./workload.ts";
+
+/** Returns the newest of the first two answers, and repairs nothing. */
+async function newest(quorum: Quorum, name: string): Promise<Held<VotedRecord>> {
+  const { verdict } = await poll(quorum, {
+    first: MAJORITY,
+    ask: (voter) => voter.read(name),
+    judge: (replies: readonly Reply<ReadAnswer>[]) => {
+      const held = replies.flatMap(({ answer }) => (answer?.kind === "holds" ? [answer] : []));
+      const isEnough = held.length >= MAJORITY;
+      if (!isEnough && replies.length < quorum.voters.length) return null;
+      const [found = null] = held.toSorted((a, b) => (a.ballot < b.ballot ? 1 : -1));
+      return { kind: "final", verdict: isEnough ? found : null };
+    },
+  });
+  if (verdict === null) throw new NoAgreement("too_few_nodes", "not_applied");
+  return verdict;
+}
+
+const readNewest: Register["read"] = async (quorum, name) => (await newest(quorum, name)).record;
+
+/** Takes a value that has expired for deleted, and deletes nothing. */
+const readByClocks: Register["read"] = (quorum, name) => {
+  const voters = quorum.voters.map((voter) => ({
+    ...voter,
+    read: async (key: string) => {
+      const answer = await voter.read(key);
+      return answer.kind === "holds" ? { ...answer, ...present(answer) } : answer;
+    },
+  }));
+  return register.read({ ...quorum, voters }, name);
+};
+
+/** Writes without a promise of the nodes. */
+const writeUnpromised =
+  (isAboveFound: boolean): Register["write"] =>
+  async (quorum, name, asked) => {
+    const { clock, random, deadline } = quorum.attempts;
+    const found = await newest(quorum, name);
+    const ballot = newBallot(clock, random, isAboveFound ? found.ballot : NO_BALLOT);
+    const write = { ...asked, expiresAtMs: deadline.expiresAtMs };
+    const { record, answer } = changed(found.record, ballot, write, clock());
+    if (record === null) return answer;
+    const proposed = { ballot, epoch: found.epoch, record, expiresAtMs: write.expiresAtMs };
+    const accepted = await accept(quorum, name, proposed);
+    if (accepted.kind === "accepted") return answer;
+    throw new NoAgreement("contended", "unknown");
+  };
+
+/** The same quorum, but `change` is applied to every promise. */
+function withPromises(quorum: Quorum, change: (answer: PrepareAnswer) => PrepareAnswer): Quorum {
+  const voters = quorum.voters.map(
+    (voter): Voter => ({
+      ...voter,
+      prepare: async (name, asked) => change(await voter.prepare(name, asked)),
+    }),
+  );
+  return { ...quorum, voters };
+}
+
+/** Removes from a record the list of the writes that led to it. */
+function withoutHistory(answer: PrepareAnswer): PrepareAnswer {
+  if (answer.kind !== "promised") return answer;
+  const { record } = answer;
+  return { ...answer, record: { ...record, history: [NO_BALLOT, ...record.history.slice(-1)] } };
+}
+
+class Refusal extends Error {
+  readonly written: RecordWritten;
+  constructor(written: RecordWritten) {
+    super();
+    this.written = written;
+  }
+}
+
+/** A refusal leaves as soon as the newest record is seen. */
+const refuseEarly: Register["write"] = async (quorum, name, asked) => {
+  const { deadline, clock } = quorum.attempts;
+  const look = (answer: PrepareAnswer) => {
+    if (answer.kind !== "promised") return answer;
+    const version = versionOf(answer.record);
+    const write = { ...asked, expiresAtMs: deadline.expiresAtMs };
+    const { answer: written } = changed(answer.record, "", write, clock());
+    if (written.kind === "refused" && version !== null) throw new Refusal(written);
+    return answer;
+  };
+  try {
+    return (await write(withPromises(quorum, look), name, asked)).answer;
+  } catch (error) {
+    if (error instanceof Refusal) return error.written;
+    throw error;
+  }
+};
+
+/** Does not wait for a late voter: takes it for one that has promised the ballot and holds nothing. */
+const hurry: Register["write"] = async (quorum, name, asked) => {
+  const { attempts, peers } = quorum;
+  const voters = quorum.voters.map((voter) => ({
+    ...voter,
+    prepare: (key: string, wanted: Prepare) => {
+      const record = { content: null, history: [NO_BALLOT], ops: [] };
+      const held = { epoch: later(wanted.epoch, FIRST_EPOCH), ballot: NO_BALLOT, record };
+      const assumed = { kind: "promised", nowMs: null, ...held } as const;
+      const late = attempts.sleep(peers.patienceMs).then(() => assumed);
+      return Promise.race([voter.prepare(key, wanted), late]);
+    },
+  }));
+  return (await write({ ...quorum, voters }, name, asked)).answer;
+};
+
+class Amnesiac extends ModelNode {
+  override lose(): void {
+    const { members } = this;
+    super.lose();
+    this.vote(members ?? "", "0");
+  }
+}
+
+/** Forgets a value when it expires, as if its record had a TTL. */
+class Forgetful extends ModelNode {
+  override read(members: string, name: string, nowMs: number): ReadAnswer {
+    this.#forget(name, nowMs);
+    return super.read(members, name, nowMs);
+  }
+
+  override prepare(members: string, name: string, asked: Prepare, nowMs: number): PrepareAnswer {
+    this.#forget(name, nowMs);
+    return super.prepare(members, name, asked, nowMs);
+  }
+
+  #forget(name: string, nowMs: number): void {
+    const record = this.registers.get(name)?.record ?? null;
+    if (record !== null && hasExpired(versionOf(record), nowMs)) this.registers.delete(name);
+  }
+}
+
+/** Ignores epochs. Only one run in a thousand finds this, so `lost-promise.test.ts` tests it directly. */
+export class Timeless extends ModelNode {
+  override accept(members: string, name: string, asked: Accept, nowMs: number): AcceptAnswer {
+    const held = this.read(members, name, nowMs);
+    const epoch = held.kind === "holds" ? held.epoch : asked.epoch;
+    return super.accept(members, name, { ...asked, epoch }, nowMs);
+  }
+}
+
+export const WRONG = {
+  "a quorum without consensus: R + W > N, and the highest version wins": {
+    register: { read: readNewest, write: writeUnpromised(true) },
+  },
+  "a last write that wins by the Workers' clocks": {
+    register: { read: register.read, write: writeUnpromised(false) },
+  },
+  "reads that repair nothing": { register: { ...register, read: readNewest } },
+  "a write that is proposed again although it was applied": {
+    register: {
+      ...register,
+      write: async (quorum, name, asked) =>
+        (await write(withPromises(quorum, withoutHistory), name, asked)).answer,
+    },
+  },
+  "a refusal because of a record that no majority holds": {
+    register: { ...register, write: refuseEarly },
+  },
+  "a write that does not wait for the promise of a late voter": {
+    register: { ...register, write: hurry },
+  },
+  "reads that judge by themselves whether a value has expired": {
+    register: { ...register, read: readByClocks },
+    mayExpire: true,
+  },
+  "nodes that forget a value when it expires": {
+    makeNode: (id: string) => new Forgetful(id),
+    mayExpire: true,
+  },
+  "a node that votes after it has lost its data": { makeNode: (id: string) => new Amnesiac(id) },
+} as const satisfies Readonly<Record<string, Subject>>;

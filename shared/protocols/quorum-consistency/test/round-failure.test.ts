@@ -1,0 +1,59 @@
+import { describe, it } from "vitest";
+import { UpstreamError, type UpstreamFault } from "../../../kernel/errors.ts";
+import { Simulation } from "../../../testing/simulation/simulation.ts";
+import type { Reply } from "../query-voters.ts";
+import { readMany } from "../read-many.ts";
+import { setbackOf } from "../round-failure.ts";
+import type { ReadAnswer, Voter } from "../voter.ts";
+import { write } from "../write.ts";
+import { Cluster } from "./cluster.ts";
+
+const voter = {} as Voter;
+
+function failed(fault: UpstreamFault): Reply<ReadAnswer> {
+  const error = new UpstreamError({ dependency: "redis", fault, outcome: "not_applied" });
+  return { voter, answer: null, error };
+}
+
+const empty: Reply<ReadAnswer> = { voter, answer: { kind: "empty" }, error: null };
+
+describe("a round without a majority", () => {
+  it("blames the deadline, not the nodes, when they may only be slow", ({ expect }) => {
+    const reasonOf = (...replies: readonly Reply<ReadAnswer>[]) => setbackOf(replies).reason;
+    const [slow, down] = [failed("timeout"), failed("unreachable")];
+    expect(reasonOf(slow, slow, slow)).toBe("deadline");
+    expect(reasonOf(slow, down)).toBe("deadline");
+    expect(reasonOf(down, slow, down)).toBe("too_few_nodes");
+    expect(reasonOf(down, empty)).toBe("too_few_nodes");
+    expect(reasonOf(failed("circuit_open"), down)).toBe("too_few_nodes");
+  });
+});
+
+describe("a call whose last round the deadline cuts short", () => {
+  /** For `downMs` the voters are unreachable. Later calls of them end only with the deadline. */
+  function reasons(downMs: number) {
+    const world = new Simulation(1, setImmediate);
+    const cluster = new Cluster(world);
+    const quorum = () => {
+      const { voters, ...rest } = cluster.quorum(cluster.process("p"), 1_000);
+      const { deadline, sleep } = rest.attempts;
+      const fail = async (): Promise<never> => {
+        const isDown = deadline.remainingMs() > 1_000 - downMs;
+        if (!isDown) await sleep(deadline.remainingMs());
+        throw failed(isDown ? "unreachable" : "timeout").error;
+      };
+      return { ...rest, voters: voters.map((one) => ({ ...one, prepare: fail, readMany: fail })) };
+    };
+    const op = { id: "1", body: "", nonce: "" };
+    const calls = [
+      write(quorum(), "k", { content: null, op, condition: { kind: "none" } }),
+      readMany(quorum(), { names: ["k"], valueBytes: 1_000 }),
+    ];
+    return world.run(Promise.all(calls.map((call) => call.catch(({ reason }) => reason))));
+  }
+
+  it("says that nodes were away, if the round before has found that", async ({ expect }) => {
+    expect(await reasons(500)).toEqual(["too_few_nodes", "too_few_nodes"]);
+    expect(await reasons(0)).toEqual(["deadline", "deadline"]);
+  });
+});

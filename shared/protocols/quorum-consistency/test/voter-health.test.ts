@@ -1,0 +1,98 @@
+import { describe, it } from "vitest";
+import { dice } from "../../../kernel/seeded-random.ts";
+import { Peers } from "../voter-health.ts";
+
+const VOTERS = [{ id: "a" }, { id: "b" }, { id: "c" }];
+const USUAL_MS = 4;
+const START_MS = 1_000_000;
+
+/** A process that has asked every voter often. */
+function acquainted() {
+  const peers = new Peers();
+  const random = dice(1);
+  for (let at = 0; at < 90; at += 1) peers.answered(VOTERS[at % 3]?.id ?? "", USUAL_MS, START_MS);
+  const orderAt = (nowMs: number) =>
+    peers
+      .inOrder(VOTERS, nowMs, random)
+      .map(({ id }) => id)
+      .join("");
+  return { peers, orderAt };
+}
+
+describe("the order in which voters are asked", () => {
+  it("spares each one equally often while all are quick", ({ expect }) => {
+    const { orderAt } = acquainted();
+    const spared = { a: 0, b: 0, c: 0 };
+    for (let call = 0; call < 3_000; call += 1)
+      spared[orderAt(START_MS)[2] as "a" | "b" | "c"] += 1;
+    for (const count of Object.values(spared)) expect(count).toBeGreaterThan(900);
+  });
+
+  it("ends with a late one, which one call a second tries again", ({ expect }) => {
+    const { peers, orderAt } = acquainted();
+    peers.answered("b", 200, START_MS);
+    const orders = (nowMs: number) => Array.from({ length: 9 }, () => orderAt(nowMs).indexOf("b"));
+    expect(orders(START_MS + 999)).toEqual(Array(9).fill(2));
+    expect(orders(START_MS + 1_000)).toEqual([0, ...Array(8).fill(2)]);
+    expect(orders(START_MS + 1_999)).toEqual(Array(9).fill(2));
+    peers.answered("b", USUAL_MS, START_MS + 2_000);
+    expect(orders(START_MS + 2_000)).not.toEqual(Array(9).fill(2));
+  });
+});
+
+describe("the time after which a voter is late", () => {
+  it("follows what voters usually need, within its bounds", ({ expect }) => {
+    const { peers } = acquainted();
+    expect(peers.patienceMs).toBeCloseTo(3 * USUAL_MS, 0);
+    for (let at = 0; at < 90; at += 1) peers.answered("a", 60, START_MS);
+    expect(peers.patienceMs).toBeCloseTo(180, -1);
+    for (let at = 0; at < 90; at += 1) peers.answered("a", 10_000, START_MS);
+    expect(peers.patienceMs).toBe(300);
+    for (let at = 0; at < 900; at += 1) peers.answered("a", 0, START_MS);
+    expect(peers.patienceMs).toBe(10);
+  });
+
+  it("hardly changes when one of three needs 200 ms", ({ expect }) => {
+    const { peers } = acquainted();
+    for (let at = 0; at < 900; at += 1) {
+      for (const { id } of VOTERS) peers.answered(id, id === "b" ? 200 : USUAL_MS, START_MS);
+    }
+    expect(peers.patienceMs).toBeLessThan(30);
+  });
+});
+
+describe("a voter that is away", () => {
+  it("has not answered for ten seconds, however often it was asked", ({ expect }) => {
+    const { peers } = acquainted();
+    const isAwayAfter = (ms: number) => peers.isAway("b", START_MS + ms);
+    peers.failed("b", START_MS);
+    peers.failed("b", START_MS + 9_000);
+    expect([isAwayAfter(9_999), isAwayAfter(10_000)]).toEqual([false, true]);
+    peers.answered("b", 200, START_MS + 10_000);
+    expect(isAwayAfter(60_000)).toBe(false);
+  });
+});
+
+describe("the clock of a voter", () => {
+  it("is known from the quickest answer, for ten seconds, until one of the clocks changes", ({
+    expect,
+  }) => {
+    const peers = new Peers();
+    const aheadMs = 5_000;
+    const answer = (askedAtMs: number, tookMs: number, ahead = aheadMs) =>
+      peers.toldTime("a", {
+        nowMs: askedAtMs + tookMs / 2 + ahead,
+        askedAtMs,
+        answeredAtMs: askedAtMs + tookMs,
+      });
+    expect(peers.aheadMs("a", START_MS)).toBeNull();
+    answer(START_MS, 400);
+    expect(peers.aheadMs("a", START_MS + 400)).toBe(aheadMs - 200);
+    answer(START_MS + 500, 2);
+    answer(START_MS + 600, 400);
+    expect(peers.aheadMs("a", START_MS + 1_000)).toBe(aheadMs - 1);
+    expect(peers.aheadMs("a", START_MS + 11_000)).toBeNull();
+    answer(START_MS + 2_000, 2, -aheadMs);
+    expect(peers.aheadMs("a", START_MS + 2_002)).toBe(-aheadMs - 1);
+  });
+});

@@ -1,0 +1,58 @@
+/**
+ * @module
+ * For Lua scripts that use `write-conditions.lua`: puts it before their text, makes the arguments that it needs, and reads
+ * its replies.
+ */
+import type { Expired } from "../../kernel/attempts.ts";
+import type { RedisReply } from "../../redis/port.ts";
+import { expired, integer, list, MalformedReply, text } from "../../redis/reply.ts";
+import judgeSource from "./write-conditions.lua";
+import { type JudgedWrite, keptMsOf } from "./write-conditions.ts";
+import type { RecordWritten } from "./write-types.ts";
+
+/** Returns the script with `write-conditions.lua` before it, for `defineScript`. */
+export function judgedScript(source: string): string {
+  return judgeSource + source.slice(source.indexOf("\n") + 1);
+}
+
+/** The first seven arguments of a judged script. Its own arguments follow. */
+export function judgeArgs({ op, condition, expiresAtMs }: JudgedWrite) {
+  const version = condition.kind === "version" ? condition.version : "";
+  const keptUntilMs = expiresAtMs + keptMsOf(op);
+  const { kind, fence } = condition;
+  const wanted = fence === undefined ? kind : `${kind} ${fence.lock} ${fence.number}`;
+  return [expiresAtMs, keptUntilMs, op.id, op.body, op.nonce, wanted, version] as const;
+}
+
+/** Reads a reply of the judge. Returns null when the reply is one of the script itself. */
+export function judgeReply(reply: RedisReply): RecordWritten | Expired | null {
+  const [kind, ...facts] = list(reply);
+  switch (kind) {
+    case "expired":
+      return expired(reply);
+    case "mismatch":
+    case "too_many_ops":
+    case "too_many_fences":
+      return { kind };
+    case "stale_fence":
+      return { kind, highest: integer(facts[0]) };
+    case "refused":
+      return { kind, version: versionOf(facts[0]), isReplayed: false };
+    case "answer":
+      return answer(text(facts[0]), versionOf(facts[1]), integer(facts[2]) === 1);
+    default:
+      return null;
+  }
+}
+
+function answer(effect: string, version: string | null, isReplayed: boolean): RecordWritten {
+  if (effect === "refused") return { kind: "refused", version, isReplayed };
+  if (effect === "deleted") return { kind: "deleted", isReplayed };
+  if (version === null) throw new MalformedReply();
+  return { kind: "written", version, isCreated: effect === "created", isReplayed };
+}
+
+function versionOf(reply: RedisReply | undefined): string | null {
+  const version = text(reply);
+  return version === "" ? null : version;
+}

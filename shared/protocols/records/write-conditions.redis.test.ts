@@ -1,0 +1,217 @@
+import { describe, it } from "vitest";
+import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
+import { dice } from "../../kernel/seeded-random.ts";
+import { defineScript } from "../../redis/script.ts";
+import { judgeArgs, judgedScript, judgeReply } from "./conditional-script.ts";
+import {
+  type JudgedWrite,
+  judge,
+  type KnownOp,
+  knownOp,
+  OPS_MAX,
+  opsText,
+  parseOps,
+  REPEATS_MAX,
+} from "./write-conditions.ts";
+import type { Precondition } from "./write-types.ts";
+
+/** The simplest use of the judge: a record with a version and no value. */
+const WRITE = `#!lua flags=allow-key-locking
+local stored = redis.call('HMGET', KEYS[1], 'version', 'ops')
+local reply, ops = judge(stored[1], stored[2])
+if ops then redis.call('HSET', KEYS[1], 'ops', reply and ops or known(ops, ARGV[8], ARGV[9])) end
+if reply then return reply end
+if ARGV[9] == '' then redis.call('HDEL', KEYS[1], 'version')
+else redis.call('HSET', KEYS[1], 'version', ARGV[9]) end
+return { 'done' }
+`;
+
+const write = defineScript<[string], (string | number)[], ReturnType<typeof judgeReply>>(
+  judgedScript(WRITE),
+  judgeReply,
+);
+
+const redis = useDirectRedis();
+
+interface Model {
+  version: string | null;
+  ops: readonly KnownOp[];
+}
+
+/** Does the same as the script, with `judge` from TypeScript. */
+function modelled(model: Model, asked: JudgedWrite, next: string | null, nowMs: number) {
+  const verdict = judge(model, asked, nowMs);
+  if (verdict.kind === "answered") return verdict.written;
+  if (verdict.kind === "expired") return { kind: "expired" };
+  model.ops = verdict.ops;
+  if (verdict.kind === "refused") {
+    return { kind: "refused", version: verdict.version, isReplayed: false };
+  }
+  const effect = next === null ? "deleted" : model.version === null ? "created" : "updated";
+  model.ops = [...verdict.ops, knownOp(asked, effect, next)];
+  model.version = next;
+  return null;
+}
+
+describe("the judge in Redis", () => {
+  it("decides 5,000 random writes as the judge in TypeScript does", async ({ expect }) => {
+    const random = dice(5);
+    const pick = <Item>(...items: readonly Item[]) =>
+      items[Math.floor(random() * items.length)] as Item;
+    const seen = new Map<string, number>();
+    for (let record = 0; record < 50; record += 1) {
+      const key = `judge:${record}:${Date.now()}`;
+      const startedMs = Date.now();
+      const model: Model = {
+        version: null,
+        ops: Array.from({ length: pick(0, 0, 50, 80, 400, 800) }, (_, at) => ({
+          id: `earlier-${at}`,
+          body: pick("", "b1", "b1"),
+          nonce: "n1",
+          untilMs: startedMs + pick(-5_000, 20_000, 57_000, 62_000),
+          effect: pick("deleted", "deleted", "refused" as const),
+          version: null,
+        })),
+      };
+      await redis.command(["HSET", key, "ops", opsText(model.ops)]);
+      for (let turn = 0; turn < 100; turn += 1) {
+        const wanted = pick<Precondition>(
+          { kind: "none" },
+          { kind: "none" },
+          { kind: "exists" },
+          { kind: "absent" },
+          { kind: "version", version: model.version ?? "v0" },
+          { kind: "version", version: "v1" },
+        );
+        const fence = { lock: `s/${pick("a", "a", "b", "c", "d", "e")}`, number: pick(8, 9, 10) };
+        const condition = random() < 0.3 ? { ...wanted, fence } : wanted;
+        const isFresh = random() < 0.7;
+        const id = isFresh ? `${record}-${turn}` : `${record}-${Math.floor(random() * turn)}`;
+        const op = {
+          id,
+          body: pick("", "", "b1", "b1", "b2"),
+          nonce: pick("n1", "n2", "n2.a", "n3.b"),
+        };
+        const expiresAtMs = Date.now() + pick(60_000, 60_000, 60_000, -120_000);
+        const next = pick(`v${turn}`, `v${turn}`, null);
+        const asked = { op, condition, expiresAtMs };
+        const effect = next === null ? "deleted" : model.version === null ? "created" : "updated";
+        const expected = modelled(model, asked, next, Date.now());
+        const reply = await write(redis, [key], [...judgeArgs(asked), effect, next ?? ""]);
+        expect(reply).toEqual(
+          expected?.kind === "expired" ? expect.objectContaining(expected) : expected,
+        );
+        const kind = expected?.kind ?? "done";
+        seen.set(kind, (seen.get(kind) ?? 0) + 1);
+      }
+      const [version, ops] = (await redis.command(["HMGET", key, "version", "ops"])) as string[];
+      expect([version ?? null, ops ?? ""]).toEqual([model.version, opsText(model.ops)]);
+      expect(parseOps(ops ?? "")).toEqual(model.ops);
+      await redis.command(["DEL", key]);
+    }
+    const refusals = ["expired", "mismatch", "refused", "stale_fence", "too_many_fences"];
+    const kinds = ["deleted", "done", ...refusals, "too_many_ops", "written"];
+    expect([...seen.keys()].sort()).toEqual(kinds);
+  });
+
+  it("forgets writes that only their callers could repeat before it rejects a new write", ({
+    expect,
+  }) => {
+    const nowMs = 1_000_000;
+    const known = (count: number, body: string, untilMs: number): KnownOp[] =>
+      Array.from({ length: count }, (_, at) => {
+        const id = `${body}${untilMs}-${at}`;
+        return { id, body, nonce: "n", untilMs, effect: "updated", version: "v" };
+      });
+    const kept = (ops: readonly KnownOp[]) => {
+      const op = { id: "new", body: "b", nonce: "n" };
+      const asked = { op, condition: { kind: "none" }, expiresAtMs: nowMs + 2_000 } as const;
+      const verdict = judge({ version: "v", ops }, asked, nowMs);
+      return verdict.kind === "accepted" ? verdict.ops : verdict;
+    };
+    const [over, underWay] = [nowMs + 58_999, nowMs + 59_000];
+    expect(kept(known(REPEATS_MAX - 1, "b", over))).toHaveLength(REPEATS_MAX - 1);
+    const full = known(REPEATS_MAX + 9, "b", over);
+    expect(kept(full)).toEqual(full.slice(10));
+    expect(kept(known(OPS_MAX - 1, "b", underWay))).toHaveLength(OPS_MAX - 1);
+    expect(kept(known(OPS_MAX, "b", underWay))).toMatchObject({
+      written: { kind: "too_many_ops" },
+    });
+    expect(kept(known(OPS_MAX, "", nowMs))).toMatchObject({ written: { kind: "too_many_ops" } });
+    const mixed = [...known(OPS_MAX - 1, "", nowMs), ...known(5, "b", over)];
+    expect(kept(mixed)).toEqual(mixed.slice(0, OPS_MAX - 1));
+  });
+
+  it("takes writes while as many refusals as possible are remembered, and the other way round", ({
+    expect,
+  }) => {
+    const nowMs = 1_000_000;
+    const full = (effect: "refused" | "updated") =>
+      Array.from({ length: OPS_MAX }, (_, at) => {
+        return { id: `${at}`, body: "", nonce: "", untilMs: nowMs, effect, version: "v" };
+      });
+    const kindOf = (effect: "refused" | "updated", kind: "exists" | "absent") => {
+      const op = { id: "new", body: "", nonce: "" };
+      const asked = { op, condition: { kind }, expiresAtMs: nowMs + 2_000 };
+      const verdict = judge({ version: "v", ops: full(effect) }, asked, nowMs);
+      return verdict.kind === "answered" ? verdict.written.kind : verdict.kind;
+    };
+    expect([kindOf("refused", "exists"), kindOf("refused", "absent")]).toEqual([
+      "accepted",
+      "too_many_ops",
+    ]);
+    expect([kindOf("updated", "exists"), kindOf("updated", "absent")]).toEqual([
+      "too_many_ops",
+      "refused",
+    ]);
+  });
+
+  it("remembers the fencing tokens of a record through many writes without one", ({ expect }) => {
+    const none = { kind: "none" } as const;
+    let ops: readonly KnownOp[] = [];
+    const ask = (at: number, number?: number) => {
+      const op = { id: `${at}`, body: "b", nonce: "n" };
+      const fence = number === undefined ? {} : { fence: { lock: "s/a", number } };
+      const asked = { op, condition: { ...none, ...fence }, expiresAtMs: at * 1_000_000 };
+      const verdict = judge({ version: "v", ops }, asked, at * 1_000_000);
+      if (verdict.kind !== "accepted") return verdict;
+      ops = [...verdict.ops, knownOp(asked, "updated", "v")];
+      return "accepted";
+    };
+    expect(ask(0, 10)).toBe("accepted");
+    for (let at = 1; at < 2 * REPEATS_MAX; at += 1) expect(ask(at)).toBe("accepted");
+    const stale = { kind: "answered", written: { kind: "stale_fence", highest: 10 } };
+    expect(ask(1_000, 9)).toEqual(stale);
+    expect(ask(1_001, 10)).toBe("accepted");
+    expect(ask(1_002, 12)).toBe("accepted");
+    expect(ask(1_003, 11)).toMatchObject({ written: { highest: 12 } });
+  });
+
+  it("forgets writes that can no longer arrive, and then accepts new ones", async ({ expect }) => {
+    const key = `judge:full:${Date.now()}`;
+    const ask = (id: string, expiresAtMs: number) =>
+      write(
+        redis,
+        [key],
+        [
+          ...judgeArgs({
+            op: { id, body: "", nonce: "" },
+            condition: { kind: "none" },
+            expiresAtMs,
+          }),
+          "updated",
+          id,
+        ],
+      );
+    const expiresAtMs = Date.now() + 60_000;
+    for (let i = 0; i < OPS_MAX; i += 1) await ask(`v${i}`, expiresAtMs);
+    expect(await ask("more", expiresAtMs)).toEqual({ kind: "too_many_ops" });
+    const [ops] = (await redis.command(["HMGET", key, "ops"])) as string[];
+    const past = parseOps(ops ?? "").map((op) => ({ ...op, untilMs: 1 }));
+    await redis.command(["HSET", key, "ops", opsText(past)]);
+    expect(await ask("more", Date.now() + 10_000)).toBeNull();
+    const [left] = (await redis.command(["HMGET", key, "ops"])) as string[];
+    expect(parseOps(left ?? "")).toHaveLength(1);
+    await redis.command(["DEL", key]);
+  });
+});

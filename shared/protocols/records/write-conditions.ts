@@ -1,0 +1,218 @@
+/**
+ * @module
+ * Decides whether a write may change a record: checks repeats, expiry, preconditions and fencing tokens.
+ *
+ * `write-conditions.lua` makes the same decision inside Redis. A test compares the two.
+ *
+ * Each record remembers its recent writes with their results (`KnownOp`).
+ *
+ * Invariants:
+ *
+ * 1. A repeat of a remembered write changes nothing and gets the first reply again. A write is remembered for as long as a
+ *    copy of it can arrive.
+ * 2. A caller whose write was refused may send it again with another condition under the same Idempotency-Key. That is
+ *    another question, so it is judged.
+ * 3. A write that arrives after its expiry changes nothing. The clock of the database or object that judges it counts.
+ * 4. A record remembers at most `OPS_MAX` applied and as many refused writes of which a copy can still arrive. Further
+ *    ones are rejected. So refusals never use up the capacity for writes.
+ * 5. A write that only its caller could send again is remembered for a minute, unless newer writes need the space.
+ * 6. A record remembers the highest fencing token of each lock under which it was written, also after it was deleted. A
+ *    write with a lower token of that lock changes nothing. The tokens are stored among the remembered writes, so they
+ *    are copied wherever the record is copied.
+ */
+import type { Expired } from "../../kernel/attempts.ts";
+import { ANSWER_MARGIN_MS } from "../../kernel/idempotency.ts";
+import type { Fence, Op, Precondition, RecordWritten } from "./write-types.ts";
+
+export const OPS_MAX = 256;
+
+/** With this many remembered writes, a record forgets the oldest ones that only their callers could send again. */
+export const REPEATS_MAX = 64;
+
+/**
+ * How long a write with an Idempotency-Key is remembered after its expiry: its caller may repeat it after
+ * `Retry-After`.
+ */
+export const REPEATS_KEPT_MS = 60_000;
+
+/** How many locks can guard one record. */
+export const FENCES_MAX = 4;
+
+/** How long a deleted record remembers its fencing tokens. No holder of a lock returns later than that. */
+export const FENCES_KEPT_MS: number = 24 * 60 * 60 * 1_000;
+
+/** The result of a remembered write. `fenced` marks an entry that is not a write but a fencing token (`fenceMark`). */
+export type Effect = "created" | "updated" | "deleted" | "refused" | "fenced";
+
+export interface KnownOp extends Op {
+  readonly untilMs: number;
+  readonly effect: Effect;
+  /** The version of the record after the write; null when the record did not exist then. */
+  readonly version: string | null;
+}
+
+export interface JudgedRecord {
+  /** Null when the record does not exist. */
+  readonly version: string | null;
+  readonly ops: readonly KnownOp[];
+}
+
+export interface JudgedWrite {
+  readonly op: Op;
+  readonly condition: Precondition;
+  readonly expiresAtMs: number;
+}
+
+export type Verdict =
+  | { readonly kind: "answered"; readonly written: RecordWritten }
+  | Expired
+  /** The precondition does not hold. Save `ops` with the record, and change nothing else. */
+  | { readonly kind: "refused"; readonly version: string | null; readonly ops: readonly KnownOp[] }
+  /** Apply the write. Save `ops` and the write itself (`knownOp`) with the record. */
+  | { readonly kind: "accepted"; readonly ops: readonly KnownOp[] };
+
+export function judge({ version, ops }: JudgedRecord, write: JudgedWrite, nowMs: number): Verdict {
+  const known = ops.find((op) => op.untilMs >= nowMs && isAnswered(op, write.op));
+  if (known !== undefined) return { kind: "answered", written: answerOf(known, write.op) };
+  if (nowMs > write.expiresAtMs) return { kind: "expired", storeNowMs: nowMs };
+  const live = withoutSpareRepeats(
+    ops.filter(({ untilMs }) => untilMs >= nowMs),
+    nowMs,
+  );
+  const isAccepted = isMet(write.condition, version);
+  const refusals = live.filter(({ effect }) => effect === "refused").length;
+  const used = isAccepted ? live.length - refusals : refusals;
+  if (used >= OPS_MAX) return { kind: "answered", written: { kind: "too_many_ops" } };
+  const { fence } = write.condition;
+  const objection = fence === undefined ? null : objectionTo(fence, live);
+  if (objection !== null) return { kind: "answered", written: objection };
+  if (isAccepted) {
+    return { kind: "accepted", ops: fence === undefined ? live : withFence(live, fence) };
+  }
+  return { kind: "refused", version, ops: [...live, knownOp(write, "refused", version)] };
+}
+
+/** Whether the result of a remembered write is the answer to this one. */
+export function isAnswered(known: KnownOp, { id, body, nonce }: Op): boolean {
+  if (known.id !== id) return false;
+  if (known.effect !== "refused" || known.body !== body) return true;
+  return conditionIn(known.nonce) === conditionIn(nonce);
+}
+
+/** The part of a nonce that differs for each condition (`Op.nonce`). */
+export function conditionIn(nonce: string): string {
+  const dot = nonce.indexOf(".");
+  return dot === -1 ? "" : nonce.slice(dot);
+}
+
+/**
+ * Forgets the oldest writes that only their callers could send again, so that fewer than `REPEATS_MAX` writes are left.
+ */
+function withoutSpareRepeats(live: readonly KnownOp[], nowMs: number): readonly KnownOp[] {
+  const excess = Math.max(0, live.length - REPEATS_MAX + 1);
+  const spare = new Set(live.filter((op) => isOver(op, nowMs)).slice(0, excess));
+  return spare.size === 0 ? live : live.filter((op) => !spare.has(op));
+}
+
+/** Whether only the caller of the write could still send it again. */
+export function isOver({ body, untilMs }: KnownOp, nowMs: number): boolean {
+  return body !== "" && untilMs - REPEATS_KEPT_MS + ANSWER_MARGIN_MS < nowMs;
+}
+
+export function knownOp(
+  { op, expiresAtMs }: JudgedWrite,
+  effect: Effect,
+  version: string | null,
+): KnownOp {
+  return { ...op, untilMs: expiresAtMs + keptMsOf(op), effect, version };
+}
+
+/** How long a write is remembered after its expiry. */
+export function keptMsOf({ body }: Op): number {
+  return body === "" ? ANSWER_MARGIN_MS : REPEATS_KEPT_MS;
+}
+
+function objectionTo(fence: Fence, live: readonly KnownOp[]): RecordWritten | null {
+  const marks = fencesIn(live);
+  const own = marks.find(({ id }) => id === fence.lock);
+  if (own === undefined) return marks.length < FENCES_MAX ? null : { kind: "too_many_fences" };
+  const highest = Number(own.version);
+  return highest > fence.number ? { kind: "stale_fence", highest } : null;
+}
+
+/** The fencing tokens among the remembered writes of a record. */
+export function fencesIn(ops: readonly KnownOp[]): readonly KnownOp[] {
+  return ops.filter(({ effect }) => effect === "fenced");
+}
+
+/** How much longer than others a deleted record must be remembered. */
+export function keptLongerMs(ops: readonly KnownOp[]): number {
+  return fencesIn(ops).length > 0 ? FENCES_KEPT_MS : 0;
+}
+
+function withFence(live: readonly KnownOp[], fence: Fence): readonly KnownOp[] {
+  return [...live.filter(({ id }) => id !== fence.lock), fenceMark(fence)];
+}
+
+/** The form in which a record stores a fencing token. It never expires. */
+function fenceMark({ lock, number }: Fence): KnownOp {
+  const untilMs = Number.MAX_SAFE_INTEGER;
+  return { id: lock, body: "", nonce: "", untilMs, effect: "fenced", version: String(number) };
+}
+
+function isMet(condition: Precondition, version: string | null): boolean {
+  switch (condition.kind) {
+    case "none":
+      return true;
+    case "exists":
+      return version !== null;
+    case "absent":
+      return version === null;
+    case "version":
+      return version === condition.version;
+  }
+}
+
+function answerOf({ body, nonce, effect, version }: KnownOp, op: Op): RecordWritten {
+  if (body !== op.body) return { kind: "mismatch" };
+  const isReplayed = nonce !== op.nonce;
+  if (effect === "refused") return { kind: "refused", version, isReplayed };
+  if (version === null) return { kind: "deleted", isReplayed };
+  return { kind: "written", version, isCreated: effect === "created", isReplayed };
+}
+
+const SEPARATOR = ",";
+
+/**
+ * The stored form of remembered writes, one after another:
+ *
+ *     id,body,nonce,untilMs,effect,version;
+ *
+ * No part contains a comma or a semicolon. `version` is empty when it is null.
+ */
+export function opsText(ops: readonly KnownOp[]): string {
+  return ops
+    .map(({ id, body, nonce, untilMs, effect, version }) =>
+      [id, body, nonce, untilMs, effect, version ?? ""].join(SEPARATOR),
+    )
+    .map((text) => `${text};`)
+    .join("");
+}
+
+export function parseOps(text: string): readonly KnownOp[] {
+  return text
+    .split(";")
+    .slice(0, -1)
+    .map((entry) => {
+      const [id = "", body = "", nonce = "", untilMs, effect, version = ""] =
+        entry.split(SEPARATOR);
+      return {
+        id,
+        body,
+        nonce,
+        untilMs: Number(untilMs),
+        effect: effect as Effect,
+        version: version === "" ? null : version,
+      };
+    });
+}
