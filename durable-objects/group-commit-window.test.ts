@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { GatherTime } from "./group-commit-window.ts";
+import { GroupCommitWindow } from "./group-commit-window.ts";
 
 /** A disk that takes as long as the test says. */
 function disk() {
@@ -10,7 +10,7 @@ function disk() {
     syncs += 1;
     nowMs += takesMs;
   };
-  const time = new GatherTime(sync, () => nowMs);
+  const time = new GroupCommitWindow(sync, () => nowMs);
   const store = async (ms: number) => {
     takesMs = ms;
     time.stored();
@@ -21,7 +21,7 @@ function disk() {
 
 describe("the time that a write waits for others", () => {
   it("is 1 ms for each other write, and 6 ms at most", ({ expect }) => {
-    const time = new GatherTime();
+    const time = new GroupCommitWindow();
     time.stored();
     expect([0, 1, 4, 30].map((others) => time.msFor(others))).toEqual([0, 1, 4, 6]);
   });

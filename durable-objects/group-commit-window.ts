@@ -11,7 +11,7 @@ const GATHER_MS_MIN = 1;
 /** How much the estimate grows with each slower write. It falls at once, because a busy process adds to most measurements. */
 const GROWTH_MS = 0.1;
 
-export class GatherTime {
+export class GroupCommitWindow {
   readonly #sync: (() => Promise<void>) | null;
   readonly #clock: Clock;
   #diskMs = GATHER_MS_MAX;

@@ -3,7 +3,7 @@ import { bloomSstableRoutes } from "./bloom-sstable/http/routes.ts";
 import { cacheAsideRoutes } from "./cache-aside/http/routes.ts";
 import { coordinatorRingRoutes } from "./coordinator-ring/http/routes.ts";
 import { distributedLockRoutes } from "./distributed-lock/http/routes.ts";
-import { framedApp } from "./http/base-app.ts";
+import { baseApp } from "./http/base-app.ts";
 import { honoOf } from "./http/hono-routes.ts";
 import { openApiRoutes } from "./http/openapi/routes.ts";
 import { leaderboardRoutes } from "./leaderboard/http/routes.ts";
@@ -17,7 +17,7 @@ import { shardingReplicaRoutes } from "./sharding-replica/http/routes.ts";
 
 /** The whole HTTP API. Its dependencies are an argument, so that tests can build it without a Worker. */
 export function createApp(depsFor: DepsFor) {
-  const app = framedApp(depsFor);
+  const app = baseApp(depsFor);
   return app
     .route("/", honoOf(openApiRoutes(() => app.routes)))
     .route("/", honoOf(monitoringRoutes({ needsApiKeys: true })))

@@ -17,7 +17,7 @@ import { RUN_FILE, readRun } from "./run-file/store.ts";
 import { startCountingServer } from "./test/counting-server.ts";
 
 const HERE = import.meta.dirname;
-const STAND_IN = fileURLToPath(new URL("./test/fake-k6.ts", import.meta.url));
+const FAKE_K6 = fileURLToPath(new URL("./test/fake-k6.ts", import.meta.url));
 /** The target of every run. The lab asks whether it answers; the stand-in for k6 sends no request. */
 const server = await startCountingServer();
 const TARGET = ["--target", server.url, "--key", "k"];
@@ -27,7 +27,7 @@ const folder = mkdtempSync(join(tmpdir(), "kv-lab-test-"));
 const pidFile = join(folder, "pid");
 beforeAll(() => {
   const k6 = join(folder, "k6");
-  writeFileSync(k6, `#!/bin/sh\nexec "${process.execPath}" "${STAND_IN}" "$@"\n`);
+  writeFileSync(k6, `#!/bin/sh\nexec "${process.execPath}" "${FAKE_K6}" "$@"\n`);
   chmodSync(k6, 0o755);
   // Before each session the lab calls `sync`, which would wait for all that other tests have written.
   writeFileSync(join(folder, "sync"), "#!/bin/sh\n", { mode: 0o755 });
@@ -37,11 +37,11 @@ afterAll(() => {
   rmSync(folder, { recursive: true });
 });
 
-const environment = (standIn: string) => ({
+const environment = (fakeK6: string) => ({
   ...process.env,
   PATH: `${folder}${delimiter}${process.env["PATH"]}`,
-  STAND_IN: standIn,
-  STAND_IN_PID: pidFile,
+  FAKE_K6: fakeK6,
+  FAKE_K6_PID: pidFile,
 });
 
 interface Ended {
@@ -50,9 +50,9 @@ interface Ended {
   readonly complained: string;
 }
 
-function start(program: "lab.ts" | "bench.ts", args: readonly string[], standIn = "") {
+function start(program: "lab.ts" | "bench.ts", args: readonly string[], fakeK6 = "") {
   const child = spawn(process.execPath, [join(HERE, program), ...args], {
-    env: environment(standIn),
+    env: environment(fakeK6),
     stdio: ["ignore", "pipe", "pipe"],
   });
   return { child, ended: outcome(child) };

@@ -19,8 +19,8 @@ const META: JourneyMeta = {
 };
 
 const folder = mkdtempSync(join(tmpdir(), "kv-run-lab-"));
-const standIn = fileURLToPath(new URL("./test/fake-k6.ts", import.meta.url));
-writeFileSync(join(folder, "k6"), `#!/bin/sh\nexec "${process.execPath}" "${standIn}" "$@"\n`);
+const fakeK6 = fileURLToPath(new URL("./test/fake-k6.ts", import.meta.url));
+writeFileSync(join(folder, "k6"), `#!/bin/sh\nexec "${process.execPath}" "${fakeK6}" "$@"\n`);
 chmodSync(join(folder, "k6"), 0o755);
 const server = await startCountingServer();
 afterAll(() => {
@@ -40,7 +40,7 @@ describe("a run whose registers are not linearizable", () => {
     expect,
   }) => {
     vi.stubEnv("PATH", `${folder}${delimiter}${process.env["PATH"]}`);
-    vi.stubEnv("STAND_IN", "goes-back");
+    vi.stubEnv("FAKE_K6", "goes-back");
     const said: string[] = [];
     const result = await runLab(
       options,

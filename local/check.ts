@@ -4,7 +4,7 @@
  */
 import { join } from "node:path";
 import { readCommandLine } from "./command/command-line.ts";
-import { type Part, runParts } from "./command/run-steps.ts";
+import { type Part, runSteps } from "./command/run-steps.ts";
 
 const ROOT = join(import.meta.dirname, "..");
 const BIN = join(ROOT, "node_modules", ".bin");
@@ -41,4 +41,4 @@ const { options } = readCommandLine({
   options: { "no-tests": { kind: "flag", help: "do not run the tests" } },
 });
 
-process.exitCode = await runParts(options["no-tests"] ? PARTS : [...PARTS, TESTS]);
+process.exitCode = await runSteps(options["no-tests"] ? PARTS : [...PARTS, TESTS]);

@@ -6,7 +6,7 @@
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { readCommandLine } from "./command/command-line.ts";
-import { type Part, runParts } from "./command/run-steps.ts";
+import { type Part, runSteps } from "./command/run-steps.ts";
 
 const ROOT = join(import.meta.dirname, "..");
 const VITEST = join(ROOT, "node_modules", "vitest", "vitest.mjs");
@@ -75,7 +75,7 @@ const torture = (pattern: string): Part => ({
   ],
 });
 
-process.exitCode = await runParts([
+process.exitCode = await runSteps([
   tests("checkers", [CHECKERS], { SEEDS: String(HISTORIES) }),
   tests("simulations", simulations, { SEEDS: String(options.seeds) }),
   tests("long runs", longRuns, LONG_RUNS),

@@ -9,7 +9,7 @@
  * 3. A write that the store has no capacity for is rejected before any part of it was applied.
  */
 import type { Sleep } from "../../shared/kernel/time.ts";
-import type { GatherTime } from "../group-commit-window.ts";
+import type { GroupCommitWindow } from "../group-commit-window.ts";
 import { Compactor } from "./compaction/compactor.ts";
 import { Corrupt } from "./corruption.ts";
 import { Expiry } from "./expiry.ts";
@@ -28,9 +28,9 @@ import { VERIFY_BYTES, type Verified, type VerifiedParts, verify } from "./verif
 import { Backpressure } from "./write/backpressure.ts";
 import { type Committed, Committer, type Wanted } from "./write/committer.ts";
 import { flush } from "./write/flush.ts";
-import { RecentWrites } from "./write/idempotency-cache.ts";
+import { IdempotencyCache } from "./write/idempotency-cache.ts";
 import type { Account } from "./write/isolate-memory.ts";
-import { Group } from "./write/write-group.ts";
+import { WriteGroup } from "./write/write-group.ts";
 import type { BatchOperation, StoreBatch, StoreWrite, StoreWritten } from "./write-types.ts";
 
 /** The shortest time between two calls of `onWork` by writes that were slowed down. */
@@ -43,7 +43,7 @@ export interface LsmParts {
   readonly shape: Shape;
   readonly clock: () => number;
   readonly sleep: Sleep;
-  readonly gatherTime: GatherTime;
+  readonly gatherTime: GroupCommitWindow;
   readonly newId: () => string;
   /** New writes get higher sequences than this one. Default: 0. */
   readonly firstSequence?: number;
@@ -58,7 +58,7 @@ export class LsmStore {
   readonly #expiry: Expiry;
   readonly #committer: Committer;
   readonly #compactor: Compactor;
-  readonly #group: Group<Wanted, Committed>;
+  readonly #group: WriteGroup<Wanted, Committed>;
   readonly #backpressure: Backpressure;
   #background: Promise<unknown> = Promise.resolve();
   #isFlushing = false;
@@ -73,7 +73,7 @@ export class LsmStore {
     const reader = new TableReader(storage, account);
     this.#state = new StoreState(this.#rows, reader, account);
     const [state, rows] = [this.#state, this.#rows];
-    const recent = new RecentWrites(account);
+    const recent = new IdempotencyCache(account);
     for (const ops of rows.known(clock())) {
       for (const op of ops) recent.add(op);
       recent.release(clock());
@@ -82,7 +82,11 @@ export class LsmStore {
     this.#expiry = expiry;
     this.#committer = new Committer({ ...parts, state, rows, recent, expiry, firstSequence });
     this.#compactor = new Compactor({ state, rows, expiry, storage, shape, sleep, newId });
-    this.#group = new Group((wanted) => this.#committer.commit(wanted), sleep, parts.gatherTime);
+    this.#group = new WriteGroup(
+      (wanted) => this.#committer.commit(wanted),
+      sleep,
+      parts.gatherTime,
+    );
     const onBehind = () => this.#callBackground();
     const onFull = () => {
       if (this.hasWork) onBehind();

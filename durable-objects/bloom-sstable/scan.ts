@@ -1,5 +1,5 @@
 import { merge, runOf } from "./compaction/merge.ts";
-import { runOfTables } from "./compaction/table-iterator.ts";
+import { tableIterator } from "./compaction/table-iterator.ts";
 import { Corrupt, lostInLog } from "./corruption.ts";
 import type { Expiry } from "./expiry.ts";
 import type { KeyRange } from "./key-range.ts";
@@ -56,7 +56,10 @@ export async function scan(state: StoreState, range: Range, parts: ScanParts): P
     const [flushed = [], ...deeper] = levels;
     const runs = [...flushed.map((table) => [table]), ...deeper];
     const recent = state.recent(range, { liveMax: range.entriesMax + 1, nowMs });
-    const all = [...recent.map(runOf), ...runs.map((tables) => runOfTables(reader, tables, range))];
+    const all = [
+      ...recent.map(runOf),
+      ...runs.map((tables) => tableIterator(reader, tables, range)),
+    ];
     await merge(all, (entry) => page.take(entry), range);
   };
   try {

@@ -13,7 +13,7 @@ import { sleep } from "../../shared/kernel/time.ts";
 import { storeKey } from "../../shared/redis/keys.ts";
 import { upstashDatabase } from "../../shared/redis/upstash.ts";
 import { needsNoBinding } from "../binding-fallback.ts";
-import { GatherTime } from "../group-commit-window.ts";
+import { GroupCommitWindow } from "../group-commit-window.ts";
 import { workForOneAlarm } from "./compaction/alarm-budget.ts";
 import { Corrupt, type CorruptPlace } from "./corruption.ts";
 import { LsmStore } from "./lsm-store.ts";
@@ -25,16 +25,16 @@ import { cachedTables, type PartCounts } from "./storage/cached-tables.ts";
 import { movedTables, r2Tables } from "./storage/r2-tables.ts";
 import { sqliteTables } from "./storage/sqlite-tables.ts";
 import type { TableStorage } from "./storage/table-storage.ts";
-import { Listing } from "./store-registry.ts";
+import { StoreRegistry } from "./store-registry.ts";
 import { type ReadValue, readValue, type StoredValue, storedValue } from "./stored-value.ts";
 import { byteKey, endOfPrefix, textOfKey } from "./table/byte-key.ts";
 import { ownEntry } from "./table/entry.ts";
 import type { Verified } from "./verify.ts";
-import { Ledger } from "./write/isolate-memory.ts";
+import { IsolateMemory } from "./write/isolate-memory.ts";
 import type { StoreBatch, StoreWrite, StoreWritten } from "./write-types.ts";
 
 /** Shared by all stores in this isolate, because they share its memory. */
-const LEDGER = new Ledger();
+const LEDGER = new IsolateMemory();
 
 /** Of the values in a reply. Base64 in JSON adds a third, and a reply can have 4 MiB. */
 const PAGE_BYTES_MAX = 3 * 1_024 * 1_024;
@@ -95,12 +95,12 @@ export class SstableStore extends DurableObject<WorkerEnv> {
   #store: LsmStore | CorruptPlace;
   readonly #partsInRedis: PartCounts = { hits: 0, misses: 0 };
   #isAtWork = false;
-  readonly #listing: Listing;
+  readonly #listing: StoreRegistry;
 
   constructor(ctx: DurableObjectState, env: WorkerEnv) {
     super(ctx, env);
     this.#store = this.#opened();
-    this.#listing = new Listing(ctx, () => this.#stores());
+    this.#listing = new StoreRegistry(ctx, () => this.#stores());
   }
 
   get(key: string): Promise<OrDamaged<StoredValue | null>> {
@@ -232,7 +232,7 @@ export class SstableStore extends DurableObject<WorkerEnv> {
         shape: bucket ? SHAPE_IN_R2 : SHAPE,
         clock,
         sleep,
-        gatherTime: new GatherTime(() => this.ctx.storage.sync()),
+        gatherTime: new GroupCommitWindow(() => this.ctx.storage.sync()),
         newId: () => crypto.randomUUID(),
         firstSequence: firstSequence(),
         onWork: () => this.#wake(),

@@ -17,7 +17,7 @@ interface Stores {
   };
 }
 
-export class Listing {
+export class StoreRegistry {
   /** Also true for the list itself. */
   isDone: boolean;
   #adding: Promise<void> | null = null;

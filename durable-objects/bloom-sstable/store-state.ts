@@ -6,7 +6,7 @@
  * 2. A memtable that is being flushed (`frozen`) still answers reads, after the new memtable and before all tables.
  */
 import { type Levels, sizeOfLevel, tablesFor } from "./compaction/levels.ts";
-import { Pins } from "./compaction/pinned-tables.ts";
+import { PinnedTables } from "./compaction/pinned-tables.ts";
 import { Corrupt, lostInLog } from "./corruption.ts";
 import type { KeyRange } from "./key-range.ts";
 import type { StoreRows } from "./rows/store-rows.ts";
@@ -33,7 +33,7 @@ export interface Looked {
 
 export class StoreState {
   readonly reader: TableReader;
-  readonly pins: Pins = new Pins();
+  readonly pins: PinnedTables = new PinnedTables();
   readonly #account: Account;
   #memtable = new Memtable();
   /** The size of the log's rows for this memtable, including writes that were replaced since then. */

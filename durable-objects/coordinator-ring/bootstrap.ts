@@ -15,7 +15,7 @@ import type { Told } from "../../shared/protocols/coordinator-ring/node-interfac
 import type { PartitionRow } from "./round-context.ts";
 
 /** For each node that answered: what it knows of some partitions, in their order. */
-export type Survey = ReadonlyMap<string, readonly (Told | null)[]>;
+export type NodeStatuses = ReadonlyMap<string, readonly (Told | null)[]>;
 
 export type Beginning =
   /** No node knows a ring. */
@@ -25,26 +25,26 @@ export type Beginning =
   | { readonly kind: "waiting"; readonly silent: readonly string[] };
 
 export function beginningOf(
-  survey: Survey,
+  statuses: NodeStatuses,
   {
     nodes,
     partitions,
   }: { readonly nodes: readonly string[]; readonly partitions: readonly number[] },
 ): Beginning {
-  const silent = nodes.filter((node) => !survey.has(node));
-  const told = [...survey.values()].flat().filter((one) => one !== null);
+  const silent = nodes.filter((node) => !statuses.has(node));
+  const told = [...statuses.values()].flat().filter((one) => one !== null);
   if (told.length === 0)
     return silent.length === 0 ? { kind: "create" } : { kind: "waiting", silent };
   const rows: PartitionRow[] = [];
   for (const [at, partition] of partitions.entries()) {
-    const newest = newestOf(survey, at);
+    const newest = newestOf(statuses, at);
     if (newest === null) return { kind: "waiting", silent };
-    const knows = (node: string) => (survey.get(node)?.[at] ?? null) !== null;
-    const emptied = [...survey.keys()].filter((node) => !knows(node));
+    const knows = (node: string) => (statuses.get(node)?.[at] ?? null) !== null;
+    const emptied = [...statuses.keys()].filter((node) => !knows(node));
     if (silent.length > 0 && !hasQuorum(newest, knows)) {
       return { kind: "waiting", silent };
     }
-    const hasPromised = (node: string) => survey.get(node)?.[at]?.promised === newest.epoch;
+    const hasPromised = (node: string) => statuses.get(node)?.[at]?.promised === newest.epoch;
     // If two nodes and the leader have promised it, it may have been published, and can be used.
     const isFenced =
       !hasPromised(newest.leader) || newest.holders.filter(hasPromised).length < QUORUM;
@@ -55,9 +55,9 @@ export function beginningOf(
 }
 
 /** The newest configuration of a partition that any node knows; null if none does. */
-export function newestOf(survey: Survey, at: number): Configuration | null {
+export function newestOf(statuses: NodeStatuses, at: number): Configuration | null {
   let newest: Configuration | null = null;
-  for (const told of survey.values()) {
+  for (const told of statuses.values()) {
     const known = told[at] ?? null;
     if (known === null) continue;
     const configuration = parseConfiguration(known.text);

@@ -32,9 +32,9 @@ import {
   refuseLeave,
   refuseRecovery,
 } from "./membership-changes.ts";
-import { restMs } from "./next-wakeup.ts";
+import { nextWakeupMs } from "./next-wakeup.ts";
 import { faultOf } from "./node-calls.ts";
-import { NodeWatch } from "./node-health.ts";
+import { NodeHealthMonitor } from "./node-health.ts";
 import { type Recovered, recover, type Silent } from "./recovery.ts";
 import { syncedOf } from "./ring-state.ts";
 import type { PartitionRow, RoundParts, Sweep } from "./round-context.ts";
@@ -57,7 +57,7 @@ const SWEEP_TIMES = { collectAfterMs: COLLECT_AFTER_MS, deletedReportMs: DELETED
 
 export class Coordinator {
   readonly #parts: CoordinatorParts;
-  readonly #watch: NodeWatch;
+  readonly #watch: NodeHealthMonitor;
   readonly #sweeps = new Map<number, Sweep>();
   /** When the last attempt to begin a ring began. */
   #triedAtMs = 0;
@@ -70,7 +70,7 @@ export class Coordinator {
 
   constructor(parts: CoordinatorParts) {
     this.#parts = parts;
-    this.#watch = new NodeWatch(parts);
+    this.#watch = new NodeHealthMonitor(parts);
   }
 
   /** Milliseconds until the next round; null when none is needed. */
@@ -84,7 +84,7 @@ export class Coordinator {
       if (await begin(this.#parts)) return 0;
       // Workers that need the ring ask for it again.
       const stuckSinceMs = rows.noteStuck(rows.operations.last()?.state === "running", clock());
-      return restMs({ ...NOTHING_LEFT, stuckSinceMs }, clock());
+      return nextWakeupMs({ ...NOTHING_LEFT, stuckSinceMs }, clock());
     }
     const isInDoubt = await this.#watch.probe();
     // The nodes are promising an epoch that ends the ring or opens closed partitions. A higher one would undo that.
@@ -96,7 +96,7 @@ export class Coordinator {
     if (this.#soonMs !== null) return this.#soonMs;
     const { isStuck, ...left } = this.#left();
     const stuckSinceMs = rows.noteStuck(isStuck, clock());
-    return restMs({ ...left, stuckSinceMs, isUsed: false }, clock());
+    return nextWakeupMs({ ...left, stuckSinceMs, isUsed: false }, clock());
   }
 
   /**
@@ -111,7 +111,7 @@ export class Coordinator {
     this.#plannedRevision = rows.revision;
     const { isStuck, ...left } = this.#left();
     const stuckSinceMs = isStuck ? (rows.facts.stuckSinceMs ?? clock()) : null;
-    return restMs({ ...left, stuckSinceMs, isUsed: true }, clock());
+    return nextWakeupMs({ ...left, stuckSinceMs, isUsed: true }, clock());
   }
 
   /** What is left to do after a round. */
@@ -294,7 +294,7 @@ export class Coordinator {
       syncedOf: (row) => syncedOf(rows, row),
       isAlive: (node) => (states.get(node) ?? rows.node(node)).state !== "down",
       hasTime: () => clock() - startedAtMs < roundMs,
-      wishFor: ({ partition, current }) => {
+      targetFor: ({ partition, current }) => {
         const members = rows.facts.assignment[partition] ?? current.members;
         const [first = current.leader] = members;
         const watched = states.get(first) ?? rows.node(first);

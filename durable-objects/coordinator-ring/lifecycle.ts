@@ -6,16 +6,19 @@
  */
 import type { Clock } from "../../shared/kernel/time.ts";
 import { assign, evenlyLed, REPLICAS } from "../../shared/protocols/coordinator-ring/assignment.ts";
-import type { RingUpkeep, Told } from "../../shared/protocols/coordinator-ring/node-interface.ts";
+import type {
+  RingMaintenance,
+  Told,
+} from "../../shared/protocols/coordinator-ring/node-interface.ts";
 import { PARTITIONS } from "../../shared/protocols/coordinator-ring/partition.ts";
-import { type Beginning, beginningOf, newestOf, newRow, type Survey } from "./bootstrap.ts";
+import { type Beginning, beginningOf, type NodeStatuses, newestOf, newRow } from "./bootstrap.ts";
 import { answerOf } from "./node-calls.ts";
-import { establish } from "./prepare-configuration.ts";
+import { prepareConfiguration } from "./prepare-configuration.ts";
 import type { RingRows } from "./ring-rows.ts";
 
 export interface CoordinatorParts {
   readonly rows: RingRows;
-  readonly nodes: RingUpkeep;
+  readonly nodes: RingMaintenance;
   /** All nodes in `REDIS_NODES`. A new ring consists of its voters. */
   readonly configured: readonly { readonly id: string; readonly role: "voter" | "spare" }[];
   readonly clock: Clock;
@@ -27,27 +30,27 @@ const ALL = Array.from({ length: PARTITIONS }, (_, partition) => partition);
 /** True once the ring can serve. */
 export async function begin(parts: CoordinatorParts): Promise<boolean> {
   const { rows } = parts;
-  const survey = await surveyOf(parts);
-  if (rows.facts.phase === "clearing") await clear(parts, survey);
+  const statuses = await readStatuses(parts);
+  if (rows.facts.phase === "clearing") await clear(parts, statuses);
   else if (rows.facts.phase === "founding") await createRing(parts);
-  else await recoverOrCreate(parts, survey);
+  else await recoverOrCreate(parts, statuses);
   return rows.facts.phase === "ready";
 }
 
-async function surveyOf({ nodes, configured }: CoordinatorParts): Promise<Survey> {
-  const survey = new Map<string, readonly (Told | null)[]>();
+async function readStatuses({ nodes, configured }: CoordinatorParts): Promise<NodeStatuses> {
+  const statuses = new Map<string, readonly (Told | null)[]>();
   const look = async ({ id }: { readonly id: string }) => {
     const told = await answerOf(() => nodes.told(id, ALL));
-    if (told !== null) survey.set(id, told);
+    if (told !== null) statuses.set(id, told);
   };
   await Promise.all(configured.map(look));
-  return survey;
+  return statuses;
 }
 
-async function recoverOrCreate(parts: CoordinatorParts, survey: Survey): Promise<void> {
+async function recoverOrCreate(parts: CoordinatorParts, statuses: NodeStatuses): Promise<void> {
   const { rows, configured, clock } = parts;
   const nodes = configured.map(({ id }) => id);
-  const beginning = beginningOf(survey, { nodes, partitions: ALL });
+  const beginning = beginningOf(statuses, { nodes, partitions: ALL });
   switch (beginning.kind) {
     case "waiting":
       return log(parts, "waiting", waitingFor(beginning.silent));
@@ -97,9 +100,9 @@ async function createRing(parts: CoordinatorParts): Promise<void> {
     const next = { epoch, leader: members[0] ?? "", holders: members, members };
     return { partition, next, newcomers: members };
   });
-  await establish({ nodes, newId, isFounding: true }, changes);
+  await prepareConfiguration({ nodes, newId, isFounding: true }, changes);
   const promised = changes.map((change) => ({ ...change, newcomers: [] }));
-  const { ready, emptied, newestEpoch } = await establish({ nodes, newId }, promised);
+  const { ready, emptied, newestEpoch } = await prepareConfiguration({ nodes, newId }, promised);
   if (newestEpoch > epoch) return rows.setFacts({ phase: "new" });
   if (ready.length < PARTITIONS || emptied.length > 0) return;
   for (const { partition, next } of changes) rows.savePartition(newRow(partition, next));
@@ -119,23 +122,23 @@ export async function end(parts: CoordinatorParts, down: readonly string[]): Pro
   const { phase } = rows.facts;
   const away = configured.map(({ id }) => id).filter((node) => down.includes(node));
   if (away.length > 0) return waitFor(parts, away);
-  const survey = await surveyOf(parts);
-  const silent = silentIn(parts, survey);
+  const statuses = await readStatuses(parts);
+  const silent = silentIn(parts, statuses);
   if (silent.length > 0) return waitFor(parts, silent);
-  const promised = [...survey.values()].flat().map((told) => told?.promised ?? 0);
+  const promised = [...statuses.values()].flat().map((told) => told?.promised ?? 0);
   const epoch = Math.max(rows.facts.epoch, ...promised) + 1;
   rows.setFacts({ epoch });
   // If a node does not promise, the ring continues with a higher epoch.
   for (const row of rows.partitions) rows.savePartition({ ...row, isFenced: true });
   const promise = async ([node, told]: [string, readonly (Told | null)[]]) => {
     const partitions = told.flatMap((known, partition) => {
-      const newest = known === null ? null : newestOf(survey, partition);
+      const newest = known === null ? null : newestOf(statuses, partition);
       return newest === null ? [] : [{ partition, configuration: { ...newest, epoch } }];
     });
     const replies = partitions.length === 0 ? [] : await nodes.promise(node, { partitions });
     return replies.every(({ kind }) => kind === "promised");
   };
-  const replies = await Promise.all([...survey].map((one) => answerOf(() => promise(one))));
+  const replies = await Promise.all([...statuses].map((one) => answerOf(() => promise(one))));
   // Meanwhile a round may have changed the ring, with a higher epoch.
   const isSame = rows.facts.phase === phase && rows.facts.epoch === epoch;
   if (isSame && replies.every((hasPromisedAll) => hasPromisedAll === true)) {
@@ -143,8 +146,8 @@ export async function end(parts: CoordinatorParts, down: readonly string[]): Pro
   }
 }
 
-const silentIn = ({ configured }: CoordinatorParts, survey: Survey) =>
-  configured.map(({ id }) => id).filter((node) => !survey.has(node));
+const silentIn = ({ configured }: CoordinatorParts, statuses: NodeStatuses) =>
+  configured.map(({ id }) => id).filter((node) => !statuses.has(node));
 
 function waitFor({ rows }: CoordinatorParts, silent: readonly string[]): void {
   const operation = rows.operations.last();
@@ -154,10 +157,10 @@ function waitFor({ rows }: CoordinatorParts, silent: readonly string[]): void {
 }
 
 /** Deletes the data of a ring that has ended. The next ring begins when all nodes are empty. */
-async function clear(parts: CoordinatorParts, survey: Survey): Promise<void> {
+async function clear(parts: CoordinatorParts, statuses: NodeStatuses): Promise<void> {
   const { rows, nodes } = parts;
   if (rows.partitions.length > 0) rows.clearPartitions();
-  const silent = silentIn(parts, survey);
+  const silent = silentIn(parts, statuses);
   if (silent.length > 0) waitFor(parts, silent);
   const isEmpty = async ([node, told]: [string, readonly (Told | null)[]]) => {
     let isClear = true;
@@ -169,7 +172,7 @@ async function clear(parts: CoordinatorParts, survey: Survey): Promise<void> {
     }
     return isClear;
   };
-  const emptied = await Promise.all([...survey].map(isEmpty));
+  const emptied = await Promise.all([...statuses].map(isEmpty));
   const isClear = silent.length === 0 && emptied.every((is) => is);
   if (isClear) rows.setFacts({ phase: "new" });
 }

@@ -69,7 +69,7 @@ class RingLeftByD {
       syncedOf: (row) => row.synced,
       isAlive: (node) => node !== "d" || this.isDAlive,
       hasTime: () => looks-- > 0,
-      wishFor: () => ({ leader: "a", members: ["a", "b", "d"] }),
+      targetFor: () => ({ leader: "a", members: ["a", "b", "d"] }),
     };
     await runRound(parts);
     return questions;
@@ -115,8 +115,8 @@ describe("a node that has lost its data and is down", () => {
       isAlive: (node: string) => node !== "c",
       isEmptied: (node: string) => node === "c",
     };
-    const wish = { leader: "a", members: NODES };
-    const step = nextStep({ ...newRow(0, current), isFenced: true }, wish, health);
+    const target = { leader: "a", members: NODES };
+    const step = nextStep({ ...newRow(0, current), isFenced: true }, target, health);
     expect(step).toMatchObject({ next: { holders: ["a", "b"], members: NODES } });
   });
 });

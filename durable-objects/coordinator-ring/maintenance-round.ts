@@ -8,7 +8,7 @@
 import { nodesOf } from "../../shared/protocols/coordinator-ring/configuration.ts";
 import { answerOf } from "./node-calls.ts";
 import { type Health, nextStep, type Reason, type Step, URGENT } from "./partition-plan.ts";
-import { type Change, establish } from "./prepare-configuration.ts";
+import { type Change, prepareConfiguration } from "./prepare-configuration.ts";
 import type { PartitionRow, Published, RoundParts } from "./round-context.ts";
 import { copyRound } from "./sync-partitions.ts";
 import { sweepAtMs, sweepRound } from "./tombstone-sweep.ts";
@@ -51,9 +51,9 @@ export function leftAfter(parts: RoundParts): {
   };
 }
 
-function stepOf({ wishFor, isAlive, syncedOf }: RoundParts, row: PartitionRow) {
+function stepOf({ targetFor, isAlive, syncedOf }: RoundParts, row: PartitionRow) {
   const health: Health = { isAlive, isEmptied: (node) => row.emptied.includes(node) };
-  return nextStep({ ...row, synced: syncedOf(row) }, wishFor(row), health);
+  return nextStep({ ...row, synced: syncedOf(row) }, targetFor(row), health);
 }
 
 /**
@@ -86,7 +86,7 @@ async function configure(parts: RoundParts): Promise<boolean> {
     const newcomers = step.why === "lost" ? [] : nodesOf(next).filter(isNew);
     return { partition: row.partition, next, newcomers, why: step.why };
   });
-  const { ready, emptied, newestEpoch } = await establish(parts, changes);
+  const { ready, emptied, newestEpoch } = await prepareConfiguration(parts, changes);
   if (ledger.isForeign(newestEpoch)) return true;
   for (const { partition, node } of emptied) {
     const row = ledger.row(partition);

@@ -20,7 +20,7 @@ const PAUSE_MS_MIN = 1_000;
 const PAUSE_MS_MAX = 10 * 60_000;
 
 /** Milliseconds until the next round; null when none is needed. */
-export function restMs(unsettled: Unsettled, nowMs: number): number | null {
+export function nextWakeupMs(unsettled: Unsettled, nowMs: number): number | null {
   const { nodes, sweepsAtMs, stuckSinceMs, isUsed } = unsettled;
   const sinceMs = nodes.flatMap((node) => (node.state === "down" ? [node.sinceMs] : []));
   if (stuckSinceMs !== null) sinceMs.push(stuckSinceMs);

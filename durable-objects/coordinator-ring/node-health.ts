@@ -12,7 +12,7 @@ import { ledgerOf } from "./save-round.ts";
 /** Each round asks the nodes, if they were not asked for so long. */
 export const PROBE_EVERY_MS = 1_000;
 
-export class NodeWatch {
+export class NodeHealthMonitor {
   readonly #parts: Pick<CoordinatorParts, "rows" | "nodes" | "clock">;
   #probedAtMs = 0;
   #probing: Promise<boolean> | null = null;

@@ -25,7 +25,7 @@ export interface PartitionState {
   readonly isFenced: boolean;
 }
 
-export interface Wish {
+export interface Target {
   readonly leader: string;
   readonly members: readonly string[];
 }
@@ -57,23 +57,23 @@ export type Reason = "election" | "repair" | "move" | "moved" | "balance" | "los
 /** Done first. `moved` is urgent because until then the partition needs a quorum of the old and the new nodes. */
 export const URGENT: ReadonlySet<Reason> = new Set(["election", "repair", "moved", "lost"]);
 
-export function nextStep(state: PartitionState, wish: Wish, health: Health): Step {
-  const step = nextWorking(state, wish, health);
+export function nextStep(state: PartitionState, target: Target, health: Health): Step {
+  const step = nextWorking(state, target, health);
   if (step.kind !== "configure" || step.why === "lost") return step;
   // A node without its data may answer all the same, when it was admitted and the configuration was not published.
   const holders = step.next.holders.filter((node) => !health.isEmptied(node));
   return { ...step, next: { ...step.next, holders } };
 }
 
-function nextWorking(state: PartitionState, wish: Wish, health: Health): Step {
-  const step = nextChange(state, wish, health);
+function nextWorking(state: PartitionState, target: Target, health: Health): Step {
+  const step = nextChange(state, target, health);
   if (!state.isFenced || step.kind === "waiting" || step.kind === "lost") return step;
   if (step.kind === "configure" && URGENT.has(step.why)) return step;
   // The partition does not work without a new epoch. Improvements come later, because they may take long.
   return { kind: "configure", next: state.current, why: "election" };
 }
 
-function nextChange(state: PartitionState, wish: Wish, health: Health): Step {
+function nextChange(state: PartitionState, target: Target, health: Health): Step {
   const { current, synced, hasMoved } = state;
   const { leader, members } = current;
   const holders = hasMoved ? members : current.holders;
@@ -82,7 +82,9 @@ function nextChange(state: PartitionState, wish: Wish, health: Health): Step {
   const isUsable = (node: string) => health.isAlive(node) && keepers.includes(node);
   if (keepers.filter(isUsable).length < QUORUM) return { kind: "waiting" };
   const leaderOf = (nodes: readonly string[]) =>
-    [wish.leader, ...wish.members, ...nodes].find((node) => nodes.includes(node) && isUsable(node));
+    [target.leader, ...target.members, ...nodes].find(
+      (node) => nodes.includes(node) && isUsable(node),
+    );
 
   const returned = nodesOf(current).filter(
     (node) => health.isEmptied(node) && health.isAlive(node),
@@ -100,8 +102,8 @@ function nextChange(state: PartitionState, wish: Wish, health: Health): Step {
   const others = nodesOf(current).filter((node) => node !== leader && health.isAlive(node));
   const isSynced = others.every((node) => synced.includes(node)) && synced.includes(leader);
   if (!isSynced) return { kind: "copy", others };
-  if (!isStable(current) && sameNodes(members, wish.members)) return { kind: "waiting" };
-  return wished(current, wish, isUsable);
+  if (!isStable(current) && sameNodes(members, target.members)) return { kind: "waiting" };
+  return stepToTarget(current, target, isUsable);
 }
 
 /**
@@ -116,16 +118,20 @@ function closing(current: Configuration, keepers: readonly string[]): Step {
 }
 
 /** The next step towards the wanted nodes and leader, when all data is in place. */
-function wished(current: Configuration, wish: Wish, isUsable: (node: string) => boolean): Step {
+function stepToTarget(
+  current: Configuration,
+  target: Target,
+  isUsable: (node: string) => boolean,
+): Step {
   const { leader, holders, members } = current;
-  const isMoving = !sameNodes(members, wish.members);
+  const isMoving = !sameNodes(members, target.members);
   const stays = (node: string) =>
-    holders.includes(node) && members.includes(node) && wish.members.includes(node);
-  const heir = [wish.leader, ...wish.members].find((node) => stays(node) && isUsable(node));
-  if (isMoving && wish.members.includes(leader)) {
-    return { kind: "configure", next: { leader, holders, members: wish.members }, why: "move" };
+    holders.includes(node) && members.includes(node) && target.members.includes(node);
+  const heir = [target.leader, ...target.members].find((node) => stays(node) && isUsable(node));
+  if (isMoving && target.members.includes(leader)) {
+    return { kind: "configure", next: { leader, holders, members: target.members }, why: "move" };
   }
-  if (heir === undefined || heir === leader || (!isMoving && heir !== wish.leader)) {
+  if (heir === undefined || heir === leader || (!isMoving && heir !== target.leader)) {
     return { kind: "settled" };
   }
   return { kind: "configure", next: { leader: heir, holders, members }, why: "balance" };

@@ -14,7 +14,7 @@ import {
 import type {
   Configured,
   PartitionReply,
-  RingUpkeep,
+  RingMaintenance,
 } from "../../shared/protocols/coordinator-ring/node-interface.ts";
 
 export interface Change {
@@ -34,7 +34,7 @@ export interface Established {
 }
 
 export interface EstablishParts {
-  readonly nodes: RingUpkeep;
+  readonly nodes: RingMaintenance;
   /** Nodes that already know a partition keep its data: another coordinator may have created the ring just now. */
   readonly isFounding?: boolean;
   readonly newId: () => string;
@@ -45,7 +45,7 @@ const ADMISSION_MS = 2_000;
 /** Calls that empty one partition of a node. The next attempt continues. */
 const FORGET_CALLS_MAX = 100;
 
-export async function establish(
+export async function prepareConfiguration(
   parts: EstablishParts,
   changes: readonly Change[],
 ): Promise<Established> {
@@ -121,7 +121,7 @@ async function admit(
 }
 
 async function isForgotten(
-  nodes: RingUpkeep,
+  nodes: RingMaintenance,
   node: string,
   { partition, next }: Change,
 ): Promise<boolean> {

@@ -12,7 +12,7 @@ import { EMPTY_DIGEST } from "../../shared/protocols/coordinator-ring/digest.ts"
 import type { Told } from "../../shared/protocols/coordinator-ring/node-interface.ts";
 import { newRow } from "./bootstrap.ts";
 import { answerOf } from "./node-calls.ts";
-import { type Change, establish } from "./prepare-configuration.ts";
+import { type Change, prepareConfiguration } from "./prepare-configuration.ts";
 import { isLost } from "./ring-state.ts";
 import type { PartitionRow, RoundParts } from "./round-context.ts";
 
@@ -30,9 +30,9 @@ export interface Silent {
   readonly nodes: readonly string[];
 }
 
-type Parts = Pick<RoundParts, "ledger" | "nodes" | "newId" | "wishFor">;
+type Parts = Pick<RoundParts, "ledger" | "nodes" | "newId" | "targetFor">;
 /** What each node knows of the lost partitions. */
-type Survey = ReadonlyMap<string, ReadonlyMap<number, Told>>;
+type NodeStatuses = ReadonlyMap<string, ReadonlyMap<number, Told>>;
 
 /** @param configured the nodes in `REDIS_NODES`. Data on others is given up. */
 export async function recover(
@@ -44,30 +44,30 @@ export async function recover(
   if (lost.length === 0) return { kind: "recovered", recovered: 0, lost: 0 };
   const asked = new Set(lost.flatMap(({ current }) => nodesOf(current)));
   const names = configured.filter((node) => asked.has(node));
-  const survey = await surveyOf(parts, names, lost);
-  const silent = names.filter((node) => !survey.has(node));
+  const statuses = await readStatuses(parts, names, lost);
+  const silent = names.filter((node) => !statuses.has(node));
   if (silent.length > 0) return { kind: "silent", nodes: silent };
   const epoch = ledger.nextEpoch();
-  const changes = lost.flatMap((row) => changeOf(parts, row, { survey, epoch }));
+  const changes = lost.flatMap((row) => changeOf(parts, row, { statuses, epoch }));
   for (const { partition } of changes) {
     ledger.save({ ...ledger.row(partition), isFenced: true });
   }
   // An empty node is admitted first, and then promises like the other one.
-  await establish(parts, changes);
+  await prepareConfiguration(parts, changes);
   const promised = changes.map((change) => ({ ...change, newcomers: [] }));
-  const { ready, newestEpoch } = await establish(parts, promised);
+  const { ready, newestEpoch } = await prepareConfiguration(parts, promised);
   if (!ledger.isForeign(newestEpoch)) publish(parts, changes, ready);
   const left = ledger.rows().filter(isLost).length;
   return { kind: "recovered", recovered: lost.length - left, lost: left };
 }
 
-async function surveyOf(
+async function readStatuses(
   { nodes }: Parts,
   names: readonly string[],
   lost: readonly PartitionRow[],
-): Promise<Survey> {
+): Promise<NodeStatuses> {
   const partitions = lost.map(({ partition }) => partition);
-  const survey = new Map<string, ReadonlyMap<number, Told>>();
+  const statuses = new Map<string, ReadonlyMap<number, Told>>();
   const ask = async (node: string) => {
     const told = await answerOf(() => nodes.told(node, partitions));
     if (told === null) return;
@@ -75,21 +75,21 @@ async function surveyOf(
       const one = told[at] ?? null;
       return one === null ? [] : [[partition, one] as const];
     });
-    survey.set(node, new Map(known));
+    statuses.set(node, new Map(known));
   };
   await Promise.all(names.map(ask));
-  return survey;
+  return statuses;
 }
 
 /** Nothing if no node has data of the partition. */
 function changeOf(
-  { wishFor }: Parts,
+  { targetFor }: Parts,
   row: PartitionRow,
-  { survey, epoch }: { readonly survey: Survey; readonly epoch: number },
+  { statuses, epoch }: { readonly statuses: NodeStatuses; readonly epoch: number },
 ): readonly Change[] {
   const { partition, current, emptied } = row;
-  const toldBy = (node: string) => survey.get(node)?.get(partition);
-  const nodes = nodesOf(current).filter((node) => survey.has(node));
+  const toldBy = (node: string) => statuses.get(node)?.get(partition);
+  const nodes = nodesOf(current).filter((node) => statuses.has(node));
   // The node that has kept its data comes first, then the backup with the most recent epoch.
   const rank = (node: string) => {
     const told = toldBy(node);
@@ -100,7 +100,7 @@ function changeOf(
   const ranked = nodes.toSorted((a, b) => rank(b) - rank(a));
   const [leader = ""] = ranked;
   if (toldBy(leader) === undefined) return [];
-  const members = [...new Set([...ranked, ...wishFor(row).members])].slice(0, REPLICAS);
+  const members = [...new Set([...ranked, ...targetFor(row).members])].slice(0, REPLICAS);
   const holders = members.slice(0, QUORUM);
   const newcomers = holders.filter((node) => toldBy(node) === undefined);
   return [{ partition, next: { epoch, leader, holders, members }, newcomers }];

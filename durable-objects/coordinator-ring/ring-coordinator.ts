@@ -10,7 +10,7 @@ import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { sleep } from "../../shared/kernel/time.ts";
 import type { RingNews } from "../../shared/protocols/coordinator-ring/protocol-context.ts";
 import { nodeKeys } from "../../shared/protocols/coordinator-ring/redis/node-keys.ts";
-import { redisUpkeep } from "../../shared/protocols/coordinator-ring/redis/redis-maintenance.ts";
+import { redisMaintenance } from "../../shared/protocols/coordinator-ring/redis/redis-maintenance.ts";
 import { nodeGone } from "../../shared/protocols/coordinator-ring/redis/redis-nodes.ts";
 import { needsNoBinding } from "../binding-fallback.ts";
 import { objectStores } from "../redis-stores.ts";
@@ -73,7 +73,7 @@ export class RingCoordinator extends DurableObject<WorkerEnv> {
     };
     this.#coordinator = new Coordinator({
       rows: this.#rows,
-      nodes: redisUpkeep({
+      nodes: redisMaintenance({
         keysOf: nodeKeys(stores.config.instance),
         redisOf,
         timeoutMs: () => this.#coordinator.nodeTimeoutMs(),

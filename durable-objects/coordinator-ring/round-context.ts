@@ -3,8 +3,8 @@
  * What a round of the coordinator works with: the row of each partition, the ledger that stores the rows, and the nodes.
  */
 import type { Configuration } from "../../shared/protocols/coordinator-ring/configuration.ts";
-import type { RingUpkeep } from "../../shared/protocols/coordinator-ring/node-interface.ts";
-import type { PartitionState, Reason, Wish } from "./partition-plan.ts";
+import type { RingMaintenance } from "../../shared/protocols/coordinator-ring/node-interface.ts";
+import type { PartitionState, Reason, Target } from "./partition-plan.ts";
 import type { CopyParts } from "./sync-page.ts";
 
 export interface PartitionRow extends PartitionState {
@@ -57,10 +57,10 @@ export interface Published {
 }
 
 export interface RoundParts extends CopyParts {
-  readonly nodes: RingUpkeep;
+  readonly nodes: RingMaintenance;
   readonly ledger: Ledger;
   readonly newId: () => string;
-  readonly wishFor: (row: PartitionRow) => Wish;
+  readonly targetFor: (row: PartitionRow) => Target;
   readonly isAlive: (node: string) => boolean;
   /** The nodes of `synced` that have not been down since. */
   readonly syncedOf: (row: PartitionRow) => readonly string[];

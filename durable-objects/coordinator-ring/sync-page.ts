@@ -27,13 +27,13 @@ import type {
   RecordsAsk,
   Refusal,
   RingKey,
-  RingUpkeep,
+  RingMaintenance,
 } from "../../shared/protocols/coordinator-ring/node-interface.ts";
 import { indexMember } from "../../shared/protocols/coordinator-ring/partition.ts";
 import { onNodeClock } from "../../shared/protocols/coordinator-ring/protocol-context.ts";
 
 export interface CopyParts {
-  readonly nodes: RingUpkeep;
+  readonly nodes: RingMaintenance;
   readonly clock: () => number;
   /** Deleted records that are older are removed when all nodes know that they are deleted. */
   readonly collectAfterMs: number;
@@ -99,7 +99,7 @@ export async function copyPage(given: CopyParts, page: Page): Promise<Copied> {
 }
 
 /** Repeats a call when a node refuses it as expired because its clock is ahead. */
-function onTheirClocks({ nodes, clock }: CopyParts): RingUpkeep {
+function onTheirClocks({ nodes, clock }: CopyParts): RingMaintenance {
   const timely =
     <Reply extends { readonly kind: string }>(
       send: (node: string, ask: RecordsAsk) => Promise<Reply | Expired>,
@@ -255,7 +255,7 @@ async function send(
 }
 
 async function whole(
-  nodes: RingUpkeep,
+  nodes: RingMaintenance,
   { partition, configuration }: Page,
   node: string,
   keys: readonly RingKey[],

@@ -24,7 +24,7 @@ export interface Forced {
   readonly byKey: string;
 }
 
-export class ForceLog {
+export class ForcedReleaseLog {
   readonly #sql: Sql;
 
   constructor(sql: Sql) {

@@ -15,8 +15,8 @@ import { closedForMs, type Lease, leftMs, locksOf, validityMs } from "./lease.ts
 import { type LockNode, NODE_MS, type Step } from "./lock-node.ts";
 import type { LockRows } from "./lock-rows.ts";
 import {
-  type Survey,
-  survey,
+  type NodeResults,
+  queryAll,
   type TooFewNodes,
   type Verdict,
   type Vote,
@@ -52,7 +52,7 @@ export type Kept = { readonly trips: number } & ({ readonly kind: "kept" | "lost
 
 const NO_NODES: Verdict = { kind: "too_few_nodes" };
 
-export class LeaseKeeper {
+export class LeaseStore {
   readonly #parts: LeaseKeeperParts;
   /** By lock: requests to nodes that are still open and may set the lock. */
   readonly #setting = new Map<string, Promise<unknown>>();
@@ -205,10 +205,10 @@ export class LeaseKeeper {
   }
 
   /** Asks the nodes who holds a lock. */
-  look(lock: string): Promise<Survey | TooFewNodes> {
+  look(lock: string): Promise<NodeResults | TooFewNodes> {
     const { nodes, clock } = this.#parts;
     const step: Step = { verb: "look", lock, fence: 0, value: "", ttlMs: 0 };
-    return survey(nodes, step, clock() + NODE_MS);
+    return queryAll(nodes, step, clock() + NODE_MS);
   }
 
   /** Changes a lease in the rows of all its locks. */

@@ -18,17 +18,17 @@ import {
   spaceKeys,
 } from "../../shared/protocols/distributed-lock/redis-keys.ts";
 import { needsNoBinding } from "../binding-fallback.ts";
-import { GatherTime } from "../group-commit-window.ts";
+import { GroupCommitWindow } from "../group-commit-window.ts";
 import { objectStores } from "../redis-stores.ts";
-import { SendGate } from "./batches/batch-scheduler.ts";
-import { SharedTurn } from "./batches/group-commit.ts";
+import { BatchScheduler } from "./batches/batch-scheduler.ts";
+import { GroupCommit } from "./batches/group-commit.ts";
 import type { Checked } from "./fencing-token-rows.ts";
-import { type Forced, ForceLog } from "./forced-release-log.ts";
+import { type Forced, ForcedReleaseLog } from "./forced-release-log.ts";
 import { type LockNode, type SendSteps, WITHOUT_REDIS } from "./lock-node.ts";
 import { type LockPage, LockRows } from "./lock-rows.ts";
 import { type Forcing, type Kept, LockSpace, type Released } from "./lock-space.ts";
 import type { HeldLocks, LockState } from "./lock-state.ts";
-import { StepQueue } from "./node-batcher.ts";
+import { NodeBatcher } from "./node-batcher.ts";
 import type { Acquired, AcquireRequest, CallRef, Effort } from "./queue/lock-queue.ts";
 import type { WaitEdge } from "./queue/lock-queues.ts";
 import { askRedis } from "./redis-node.ts";
@@ -46,16 +46,16 @@ needsNoBinding("LockServer");
 
 export class LockServer extends DurableObject<WorkerEnv> {
   readonly #rows: LockRows;
-  readonly #forceLog: ForceLog;
-  readonly #gatherTime = new GatherTime(() => this.ctx.storage.sync());
-  readonly #turn = new SharedTurn(after, this.#gatherTime);
+  readonly #forceLog: ForcedReleaseLog;
+  readonly #gatherTime = new GroupCommitWindow(() => this.ctx.storage.sync());
+  readonly #turn = new GroupCommit(after, this.#gatherTime);
   #space: LockSpace | null = null;
   #isListed = false;
 
   constructor(ctx: DurableObjectState, env: WorkerEnv) {
     super(ctx, env);
     this.#rows = new LockRows(ctx.storage.sql, newId);
-    this.#forceLog = new ForceLog(ctx.storage.sql);
+    this.#forceLog = new ForcedReleaseLog(ctx.storage.sql);
   }
 
   /** Answers when the lock is granted or the wait is over. Safe to repeat (`AcquireRequest`). */
@@ -173,12 +173,12 @@ function nodesOf(env: WorkerEnv, of: SpaceRef, object: string): readonly LockNod
   const { config, redisNamed } = objectStores(env, clock);
   if (lockStoreOf(config).kind === "objects") return WITHOUT_REDIS;
   const keys = spaceKeys(of);
-  const gate = new SendGate(after);
+  const gate = new BatchScheduler(after);
   return lockVoters(storeNodes(config) ?? []).map(({ id, database }) => {
     const send: SendSteps = (steps, timeoutMs) => {
       const redis = redisNamed(database, deadlineAfter(clock, 2 * timeoutMs));
       return askRedis(redis, { keys, object }, steps, timeoutMs);
     };
-    return new StepQueue(id, clock, send, gate);
+    return new NodeBatcher(id, clock, send, gate);
   });
 }

@@ -4,22 +4,22 @@
  */
 import { type BoundedCache, boundedCache } from "../../shared/kernel/bounded-cache.ts";
 import { WAITERS_MAX } from "../../shared/protocols/distributed-lock/limits.ts";
-import type { ForceLog } from "./forced-release-log.ts";
+import type { ForcedReleaseLog } from "./forced-release-log.ts";
 import { leftMs, locksOf } from "./lease.ts";
-import { LeaseKeeper } from "./lease-store.ts";
+import { LeaseStore } from "./lease-store.ts";
 import type { LockPage } from "./lock-rows.ts";
 import { type HeldLocks, type LockState, stateOf } from "./lock-state.ts";
 import type { TooFewNodes } from "./majority-vote.ts";
 import type { Acquired, AcquireRequest, CallRef, Effort } from "./queue/lock-queue.ts";
 import type { WaitEdge } from "./queue/lock-queues.ts";
-import { WaitingLine, type WaitingLineParts } from "./queue/lock-scheduler.ts";
-import { SeveralLocks } from "./queue/multi-lock.ts";
+import { LockScheduler, type WaitingLineParts } from "./queue/lock-scheduler.ts";
+import { MultiLock } from "./queue/multi-lock.ts";
 import { lockOf } from "./semaphore-slots.ts";
 
 const LEFT_MS = 30_000;
 
 export interface LockSpaceParts extends WaitingLineParts {
-  readonly forceLog: ForceLog;
+  readonly forceLog: ForcedReleaseLog;
 }
 
 export type Kept =
@@ -37,17 +37,17 @@ export type Released = "released" | "not_held";
 
 export class LockSpace {
   readonly #parts: LockSpaceParts;
-  readonly #leases: LeaseKeeper;
-  readonly #line: WaitingLine;
-  readonly #several: SeveralLocks;
+  readonly #leases: LeaseStore;
+  readonly #line: LockScheduler;
+  readonly #several: MultiLock;
   /** Calls whose callers have just disconnected. `acquire` may arrive after `leave`. */
   readonly #left: BoundedCache<true> = boundedCache({ entriesMax: WAITERS_MAX, ttlMs: LEFT_MS });
 
   constructor(parts: LockSpaceParts) {
     this.#parts = parts;
-    this.#leases = new LeaseKeeper(parts);
-    this.#line = new WaitingLine(parts, this.#leases);
-    this.#several = new SeveralLocks(parts, this.#leases, this.#line);
+    this.#leases = new LeaseStore(parts);
+    this.#line = new LockScheduler(parts, this.#leases);
+    this.#several = new MultiLock(parts, this.#leases, this.#line);
   }
 
   async acquire(asked: AcquireRequest): Promise<Acquired & Effort> {

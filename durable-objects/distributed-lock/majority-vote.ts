@@ -54,7 +54,7 @@ export function vote(nodes: readonly LockNode[], step: Step, endsAtMs: number): 
   return { verdict, settled: Promise.allSettled(answers).then(() => undefined) };
 }
 
-export interface Survey {
+export interface NodeResults {
   /** The highest fencing token that any of them knows. */
   readonly highest: number;
   /** How long another Redlock client still holds the lock on a majority; null when none does. */
@@ -62,11 +62,11 @@ export interface Survey {
 }
 
 /** Asks all nodes, and waits for every answer. */
-export async function survey(
+export async function queryAll(
   nodes: readonly LockNode[],
   step: Step,
   endsAtMs: number,
-): Promise<Survey | TooFewNodes> {
+): Promise<NodeResults | TooFewNodes> {
   const majority = majorityOf(nodes);
   const all = await Promise.all(nodes.map((node) => answerOf(node, step, endsAtMs)));
   const errors = all.filter((answer) => answer instanceof UpstreamError);

@@ -5,7 +5,7 @@
  */
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import type { Clock } from "../../shared/kernel/time.ts";
-import type { SendGate } from "./batches/batch-scheduler.ts";
+import type { BatchScheduler } from "./batches/batch-scheduler.ts";
 import {
   type LockNode,
   NODE_MS_MAX,
@@ -27,18 +27,18 @@ interface Waiting {
   readonly reject: (error: unknown) => void;
 }
 
-export class StepQueue implements LockNode {
+export class NodeBatcher implements LockNode {
   readonly id: string;
   readonly #clock: Clock;
   readonly #send: SendSteps;
-  readonly #gate: SendGate | null;
+  readonly #gate: BatchScheduler | null;
   #waiting: Waiting[] = [];
   #requests = 0;
   /** Whether steps should have been sent, and too many requests were open. */
   #isBehind = false;
 
   /** @param gate shared by all nodes of a space; without it, steps are sent at once */
-  constructor(id: string, clock: Clock, send: SendSteps, gate: SendGate | null = null) {
+  constructor(id: string, clock: Clock, send: SendSteps, gate: BatchScheduler | null = null) {
     this.id = id;
     this.#clock = clock;
     this.#send = send;

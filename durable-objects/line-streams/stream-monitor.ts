@@ -11,7 +11,7 @@ import type { WorkerEnv } from "../../shared/config/read-binding.ts";
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { after, sleep } from "../../shared/kernel/time.ts";
-import { UPKEEP_MS_MIN } from "../../shared/protocols/line-streams/limits.ts";
+import { MAINTENANCE_MS_MIN } from "../../shared/protocols/line-streams/limits.ts";
 import {
   EXPIRED,
   type MonitorObject,
@@ -23,8 +23,8 @@ import {
 import { needsNoBinding } from "../binding-fallback.ts";
 import { type ObjectStores, objectStores } from "../redis-stores.ts";
 import { wakeBy } from "../set-alarm.ts";
-import { type Upkeep, upkeep, type WatchedTopic } from "./topic-maintenance.ts";
-import { LOOK_MS_MAX, WaitRoom } from "./waiting-polls.ts";
+import { type MaintenanceResult, maintainTopic, type WatchedTopic } from "./topic-maintenance.ts";
+import { LOOK_MS_MAX, WaitingPolls } from "./waiting-polls.ts";
 
 /** Deadline of one round of upkeep. */
 const ROUND_MS = 20_000;
@@ -52,7 +52,7 @@ const clock = () => Date.now();
 needsNoBinding("StreamMonitor");
 
 export class StreamMonitor extends DurableObject<WorkerEnv> implements MonitorObject {
-  readonly #room = new WaitRoom({ clock, after });
+  readonly #room = new WaitingPolls({ clock, after });
   readonly #stores: ObjectStores;
 
   constructor(ctx: DurableObjectState, env: WorkerEnv) {
@@ -145,7 +145,7 @@ export class StreamMonitor extends DurableObject<WorkerEnv> implements MonitorOb
   /** There may be something to do for this topic in `inMs`. Safe to repeat. */
   async watch(
     { instance, tenant, topic }: WatchedTopic,
-    inMs: number = UPKEEP_MS_MIN,
+    inMs: number = MAINTENANCE_MS_MIN,
   ): Promise<void> {
     if (this.#watched() === undefined) {
       this.ctx.storage.sql.exec(
@@ -153,7 +153,7 @@ export class StreamMonitor extends DurableObject<WorkerEnv> implements MonitorOb
         instance,
         tenant,
         topic,
-        UPKEEP_MS_MIN,
+        MAINTENANCE_MS_MIN,
       );
     }
     await this.#wakeIn(inMs);
@@ -173,7 +173,7 @@ export class StreamMonitor extends DurableObject<WorkerEnv> implements MonitorOb
     }
     const isFailed = done === "failed";
     // Doubled without end, so that old messages are deleted at last, and a store that stays away is hardly ever asked.
-    const everyMs = isFailed ? 2 * watched.everyMs : UPKEEP_MS_MIN;
+    const everyMs = isFailed ? 2 * watched.everyMs : MAINTENANCE_MS_MIN;
     if (everyMs !== watched.everyMs) sql.exec("UPDATE watched SET everyMs = ?", everyMs);
     const nextInMs = isFailed ? everyMs : done.nextInMs;
     if (nextInMs !== null) await this.#wakeIn(nextInMs);
@@ -195,16 +195,19 @@ export class StreamMonitor extends DurableObject<WorkerEnv> implements MonitorOb
   }
 
   async #wakeIn(inMs: number): Promise<void> {
-    await wakeBy(this.ctx.storage, clock() + Math.max(UPKEEP_MS_MIN, inMs));
+    await wakeBy(this.ctx.storage, clock() + Math.max(MAINTENANCE_MS_MIN, inMs));
   }
 
   /** Null when the topic does not exist any more. */
-  async #round(watched: WatchedTopic): Promise<Upkeep | "failed" | null> {
+  async #round(watched: WatchedTopic): Promise<MaintenanceResult | "failed" | null> {
     const deadline = deadlineAfter(clock, ROUND_MS);
     const attempts = { deadline, clock, random: Math.random, sleep };
     try {
       const redis = this.#stores.redisNamed("redis", deadline);
-      const done = await upkeep({ redis, attempts, newId: () => crypto.randomUUID() }, watched);
+      const done = await maintainTopic(
+        { redis, attempts, newId: () => crypto.randomUUID() },
+        watched,
+      );
       for (const group of done?.dueGroups ?? []) this.#room.wakeOne(group);
       return done;
     } catch (error) {

@@ -43,13 +43,13 @@ export interface WatchedTopic {
   readonly topic: string;
 }
 
-export interface UpkeepParts {
+export interface MaintenanceParts {
   readonly redis: RedisPort;
   readonly attempts: Attempts;
   readonly newId: () => string;
 }
 
-export interface Upkeep {
+export interface MaintenanceResult {
   /** Groups that have got messages to deliver. */
   readonly dueGroups: readonly string[];
   /** When the next round will have something to do; null for never. */
@@ -57,7 +57,10 @@ export interface Upkeep {
 }
 
 /** Runs one round; null when the topic does not exist any more. */
-export async function upkeep(parts: UpkeepParts, watched: WatchedTopic): Promise<Upkeep | null> {
+export async function maintainTopic(
+  parts: MaintenanceParts,
+  watched: WatchedTopic,
+): Promise<MaintenanceResult | null> {
   const keys = topicKeys(watched, watched.topic);
   const fields = await hashOf(parts, keys.topic);
   const config = fields.get("config");
@@ -83,7 +86,7 @@ export async function upkeep(parts: UpkeepParts, watched: WatchedTopic): Promise
 }
 
 /** Moves the messages of dead consumers to live ones, and removes the dead. */
-async function replaceDead(parts: UpkeepParts, keys: TopicKeys, name: string) {
+async function replaceDead(parts: MaintenanceParts, keys: TopicKeys, name: string) {
   const groupKeys = keys.group(name);
   const fields = await hashOf(parts, groupKeys.group);
   const config = fields.get("config");
@@ -133,7 +136,7 @@ async function replaceDead(parts: UpkeepParts, keys: TopicKeys, name: string) {
 
 /** Returns when there will be more to trim. */
 async function trimOld(
-  { redis }: UpkeepParts,
+  { redis }: MaintenanceParts,
   keys: TopicKeys,
   { config, partitions, maxLength, retentionMs }: KnownTopic & { readonly config: string },
 ): Promise<number> {
@@ -152,7 +155,10 @@ async function trimOld(
   return Math.max(tooOldInMs ?? 0, retentionMs / ROUNDS_A_RETENTION);
 }
 
-async function hashOf({ redis, attempts }: UpkeepParts, key: string): Promise<Map<string, string>> {
+async function hashOf(
+  { redis, attempts }: MaintenanceParts,
+  key: string,
+): Promise<Map<string, string>> {
   const reply = await attemptRead(attempts, (timeoutMs) =>
     redis.command(["HGETALL", key], { timeoutMs, mayBeBehind: true }),
   );
@@ -162,7 +168,7 @@ async function hashOf({ redis, attempts }: UpkeepParts, key: string): Promise<Ma
   return fields;
 }
 
-async function storeNowMs({ redis, attempts }: UpkeepParts): Promise<number> {
+async function storeNowMs({ redis, attempts }: MaintenanceParts): Promise<number> {
   const reply = await attemptRead(attempts, (timeoutMs) => redis.command(["TIME"], { timeoutMs }));
   const [seconds] = list(reply);
   return integer(seconds) * 1_000;

@@ -1,39 +1,39 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { beforeEach, describe, inject, it } from "vitest";
 import { ACK, type Calls, createCalls, GROUP } from "../../functions/line-streams/test/calls.ts";
-import { createStand, type Stand } from "../../functions/line-streams/test/fixture.ts";
+import { createFixture, type Fixture } from "../../functions/line-streams/test/fixture.ts";
 import { storedKeys } from "../../functions/line-streams/test/stored-keys.ts";
 import { invocation } from "../../functions/line-streams/test/waiting/invocation.ts";
 import { putTopic } from "../../functions/line-streams/topics.ts";
-import { upkeep } from "./topic-maintenance.ts";
+import { maintainTopic } from "./topic-maintenance.ts";
 
-let stand: Stand;
+let fixture: Fixture;
 let calls: Calls;
 
 beforeEach(() => {
-  stand = createStand(inject("redis"));
-  calls = createCalls(stand);
+  fixture = createFixture(inject("redis"));
+  calls = createCalls(fixture);
 });
 
 const numbered = (count: number) => Array.from({ length: count }, (_, i) => `${i}`);
 
 async function lengthOf(topic: string): Promise<number> {
-  return Number(await stand.request().redis.command(["XLEN", stand.keys(topic).stream(0)]));
+  return Number(await fixture.request().redis.command(["XLEN", fixture.keys(topic).stream(0)]));
 }
 
 function round(topic: string) {
-  const { redis, attempts, newId, space } = stand.request();
-  return upkeep({ redis, attempts, newId }, { ...space, topic });
+  const { redis, attempts, newId, space } = fixture.request();
+  return maintainTopic({ redis, attempts, newId }, { ...space, topic });
 }
 
 describe("a round of upkeep", () => {
   it("trims a topic whose maxLength was lowered, and sets no TTL", async ({ expect }) => {
     const topic = await calls.newTopic();
     await calls.produce(topic, numbered(50));
-    await putTopic(stand.request(), topic, { partitions: 1, maxLength: 10, retentionMs: null });
+    await putTopic(fixture.request(), topic, { partitions: 1, maxLength: 10, retentionMs: null });
     await round(topic);
     expect(await lengthOf(topic)).toBe(10);
-    for (const [key, ttlMs] of await storedKeys(stand)) {
+    for (const [key, ttlMs] of await storedKeys(fixture)) {
       if (!key.includes(":operation:")) expect(ttlMs, key).toBe(-1);
     }
   });
@@ -63,14 +63,14 @@ describe("a round of upkeep", () => {
     const dead = numbered(70).map((name) => `dead-${name}`);
     const take = (consumer: string) => calls.take(topic, { consumer, max: 1, deadlineMs: 15_000 });
     const ids = (await Promise.all(dead.map(take))).flat().map(({ streamId }) => streamId);
-    const { redis, attempts, newId, space } = stand.request({ deadlineMs: 60_000 });
-    const { group, due } = stand.keys(topic).group(GROUP);
+    const { redis, attempts, newId, space } = fixture.request({ deadlineMs: 60_000 });
+    const { group, due } = fixture.keys(topic).group(GROUP);
     await redis.command(["HSET", group, ...dead.flatMap((consumer) => [`s ${consumer}`, 1])]);
     await redis.command(["ZADD", due(0), ...ids.flatMap((id) => [0, id])]);
     const nextInMs: (number | null | undefined)[] = [];
     for (let rounds = 0; rounds < 2; rounds += 1) {
       const parts = { redis: invocation().wrap(redis), attempts, newId };
-      nextInMs.push((await upkeep(parts, { ...space, topic }))?.nextInMs);
+      nextInMs.push((await maintainTopic(parts, { ...space, topic }))?.nextInMs);
     }
     expect(nextInMs).toEqual([0, null]);
     expect(await redis.command(["HGET", group, "consumers"])).toBe("0");

@@ -1,13 +1,13 @@
 import { describe, it } from "vitest";
 import { WAITERS_MAX, type Wake } from "../../shared/protocols/waiting/monitor.ts";
-import { LOOK_MS_MAX, WaitRoom } from "./waiting-polls.ts";
+import { LOOK_MS_MAX, WaitingPolls } from "./waiting-polls.ts";
 import { LOOKS_AT_ONCE_MAX } from "./wakeup-throttle.ts";
 
 /** A room whose time passes when the test says so. */
 function stage() {
   let nowMs = 0;
   const timers = new Set<{ readonly atMs: number; readonly work: () => void }>();
-  const room = new WaitRoom({
+  const room = new WaitingPolls({
     clock: () => nowMs,
     after(ms, work) {
       const timer = { atMs: nowMs + ms, work };

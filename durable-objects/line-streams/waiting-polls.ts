@@ -23,7 +23,7 @@ import {
   WAITERS_MAX,
   type Wake,
 } from "../../shared/protocols/waiting/monitor.ts";
-import { LOOKS_AT_ONCE_MAX, LookQueue } from "./wakeup-throttle.ts";
+import { LOOKS_AT_ONCE_MAX, WakeupThrottle } from "./wakeup-throttle.ts";
 
 /** How long a waiter that is looking may take to come back. */
 export const LOOK_MS_MAX = 5_000;
@@ -55,12 +55,12 @@ interface Room {
   due: Due | null;
 }
 
-export class WaitRoom {
+export class WaitingPolls {
   readonly #after: After;
   readonly #clock: () => number;
   /** By group. */
   readonly #rooms = new Map<string, Room>();
-  readonly #looks = new LookQueue<Waiter>();
+  readonly #looks = new WakeupThrottle<Waiter>();
   #size = 0;
 
   constructor(parts: { readonly after: After; readonly clock: () => number }) {

@@ -9,7 +9,7 @@
 /** Concurrent reads beyond which waiters queue. */
 export const LOOKS_AT_ONCE_MAX = 32;
 
-export class LookQueue<Waiter extends { readonly group: string }> {
+export class WakeupThrottle<Waiter extends { readonly group: string }> {
   readonly #looking = new Set<Waiter>();
   /** By group, in the order of their turns. No set is empty. */
   readonly #queued = new Map<string, Set<Waiter>>();

@@ -16,7 +16,7 @@ import {
   SUBJECTS_MAX,
   type Totals,
 } from "../../shared/protocols/metrics/totals.ts";
-import { type StoredWatch, Watch } from "./health-state.ts";
+import { HealthState, type StoredWatch } from "./health-state.ts";
 
 /** The one object of the class that a deployment uses. */
 export const METRICS_HUB_NAME = "metrics";
@@ -47,7 +47,7 @@ interface Stored {
 
 export class Ledger {
   /** Gets each batch once, and is stored with the totals. */
-  readonly watch: Watch;
+  readonly watch: HealthState;
   readonly #totals = new Map<string, Counters>();
   /** The one that delivered last is the last. */
   readonly #sources = new Map<string, Source>();
@@ -55,7 +55,7 @@ export class Ledger {
   /** @param text what `store` has written, or null for an empty ledger */
   constructor(text: string | null) {
     const { totals = {}, sources = [], watch } = JSON.parse(text ?? "{}") as Partial<Stored>;
-    this.watch = new Watch(watch);
+    this.watch = new HealthState(watch);
     for (const [subject, counters] of Object.entries(totals)) this.#totals.set(subject, counters);
     for (const [source, added, seenAtMs] of sources) {
       this.#sources.set(source, { added, stored: added, seenAtMs });

@@ -1,15 +1,15 @@
 import { describe, it } from "vitest";
 import type { Sign } from "../../shared/protocols/metrics/health-signals.ts";
 import type { Counters } from "../../shared/protocols/metrics/totals.ts";
-import { Watch } from "./health-state.ts";
+import { HealthState } from "./health-state.ts";
 
 const START_MS = 1_000_000_000;
 
 /** A hub that is restarted between any two calls. Times are in seconds. */
 function hub() {
   let text = "{}";
-  const at = <Reply>(seconds: number, call: (watch: Watch, nowMs: number) => Reply) => {
-    const watch = new Watch(JSON.parse(text));
+  const at = <Reply>(seconds: number, call: (watch: HealthState, nowMs: number) => Reply) => {
+    const watch = new HealthState(JSON.parse(text));
     const reply = call(watch, START_MS + seconds * 1_000);
     text = JSON.stringify(watch.stored);
     return reply;
@@ -125,8 +125,8 @@ describe("a group", () => {
       isBusy: true,
       hasMore: true,
     });
-    const surveyed = [1, 59, 60, 61].map((seconds) => ask(seconds).survey?.topics.length);
-    expect([surveyed, stopped(61)]).toEqual([[1, undefined, 1, undefined], []]);
+    const collectStoreStats = [1, 59, 60, 61].map((seconds) => ask(seconds).survey?.topics.length);
+    expect([collectStoreStats, stopped(61)]).toEqual([[1, undefined, 1, undefined], []]);
     const signs: Sign[] = [{ kind: "sent", of, group: "mails", atMs: 2 }];
     at(62, (watch, nowMs) => watch.report({ signs }, nowMs));
     expect(stopped(62)).toEqual(["mails"]);
@@ -165,7 +165,7 @@ describe("looks at the stores", () => {
     const { note, ask } = hub();
     const topics = Array.from({ length: 12 }, (_, which) => `main/${which}`);
     note(0, ...topics.map((of): Sign => ({ kind: "sent", of, atMs: 1 })));
-    const surveyed = [0, 300].map((at) => ask(at).survey?.topics.map(({ of }) => of));
-    expect(surveyed).toEqual([topics.slice(0, 10), topics.slice(10)]);
+    const collectStoreStats = [0, 300].map((at) => ask(at).survey?.topics.map(({ of }) => of));
+    expect(collectStoreStats).toEqual([topics.slice(0, 10), topics.slice(10)]);
   });
 });

@@ -4,7 +4,7 @@
  *
  * Invariants:
  *
- * 1. Each look at the stores is given to one caller: a survey at most every `SURVEY_MS`, the marker every `MARKER_MS`.
+ * 1. Each look at the stores is given to one caller: a survey at most every `STATS_EVERY_MS`, the marker every `MARKER_MS`.
  *    Beside these, a group that is in doubt (`stalled-groups.ts`) gets one look at its topic.
  * 2. Only what was used since its last look is looked at. So watching a deployment that nobody uses sends no command.
  * 3. The main Redis is emptied if a marker that it has had is missing. The marker never expires.
@@ -15,18 +15,18 @@ import type {
   Place,
   Question,
   Report,
-  Survey,
+  StatsRequest,
   Watched,
 } from "../../shared/protocols/metrics/health-signals.ts";
 import type { Counted } from "../../shared/protocols/metrics/totals.ts";
 import { addFailures, failingOf, type Streaks } from "./failing-operations.ts";
 import { addSign, type Groups, stoppedOf, takeDoubted } from "./stalled-groups.ts";
 
-const SURVEY_MS = 5 * 60_000;
+const STATS_EVERY_MS = 5 * 60_000;
 /** Below a minute, so that a check each minute always reads it. */
 const MARKER_MS = 50_000;
 /** Topics of one survey, and stores. The others wait for the next one: the Free plan allows a request 50 subrequests. */
-const SURVEYED_MAX = 10;
+const STATS_TARGETS_MAX = 10;
 /** Topics and stores that wait for a survey, and those whose gauges are kept. */
 const PLACES_MAX = 200;
 
@@ -53,7 +53,7 @@ type InJson<Value> = Value extends Iterable<infer Entry> & object ? readonly Ent
 
 export type StoredWatch = { readonly [Name in keyof State]?: InJson<State[Name]> };
 
-export class Watch {
+export class HealthState {
   readonly #state: State;
 
   constructor(stored: StoredWatch = {}) {
@@ -106,7 +106,7 @@ export class Watch {
       isEmptied,
       gauges: showsGauges ? [...state.gauges.values()].flat() : [],
       marker: marker === null ? null : this.#markerWork(marker, isEmptied, nowMs),
-      survey: due ?? this.#surveyOfDoubted(nowMs),
+      survey: due ?? this.#statsRequestForDoubted(nowMs),
     };
   }
 
@@ -131,12 +131,12 @@ export class Watch {
   }
 
   /** @param suspects topics with a stopped group: a lost sign of life must not keep an alarm up */
-  #survey(suspects: readonly Place[], nowMs: number): Survey | null {
+  #survey(suspects: readonly Place[], nowMs: number): StatsRequest | null {
     const state = this.#state;
-    if (nowMs - state.surveyAtMs < SURVEY_MS) return null;
+    if (nowMs - state.surveyAtMs < STATS_EVERY_MS) return null;
     const patterns = [...state.patterns];
-    const topics = [...new Set([...suspects, ...state.topics])].slice(0, SURVEYED_MAX);
-    const stores = [...state.stores].slice(0, SURVEYED_MAX);
+    const topics = [...new Set([...suspects, ...state.topics])].slice(0, STATS_TARGETS_MAX);
+    const stores = [...state.stores].slice(0, STATS_TARGETS_MAX);
     if (patterns.length + topics.length + stores.length === 0) return null;
     state.surveyAtMs = nowMs;
     state.patterns.clear();
@@ -145,12 +145,12 @@ export class Watch {
     return { patterns, topics: this.#withGroups(topics), stores };
   }
 
-  #surveyOfDoubted(nowMs: number): Survey | null {
-    const topics = this.#withGroups(takeDoubted(this.#state.groups, SURVEYED_MAX, nowMs));
+  #statsRequestForDoubted(nowMs: number): StatsRequest | null {
+    const topics = this.#withGroups(takeDoubted(this.#state.groups, STATS_TARGETS_MAX, nowMs));
     return topics.length === 0 ? null : { patterns: [], topics, stores: [] };
   }
 
-  #withGroups(topics: readonly Place[]): Survey["topics"] {
+  #withGroups(topics: readonly Place[]): StatsRequest["topics"] {
     const known = [...this.#state.groups.values()];
     const groupsOf = (topic: Place) =>
       known.flatMap(({ of, group }) => (of === topic ? [group] : []));

@@ -58,7 +58,7 @@ const NOTHING_YET: Facts = {
   blockedSinceMs: null,
 };
 
-export class KeeperRows {
+export class MaintenanceRows {
   readonly operations: OperationTable<Operation>;
   readonly #sql: Sql;
   #facts: Facts;

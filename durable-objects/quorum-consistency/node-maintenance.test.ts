@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
 import { memorySql } from "../../local/testing/memory-sql.ts";
-import { KeeperRows } from "./maintenance-rows.ts";
-import { Keeper } from "./node-maintenance.ts";
+import { MaintenanceRows } from "./maintenance-rows.ts";
+import { NodeMaintenance } from "./node-maintenance.ts";
 
 const START_MS = 1_000_000;
 const HOUR_MS = 3_600_000;
@@ -9,11 +9,11 @@ const BLOCKED = { inMs: 500, isBlocked: true };
 
 /** A keeper that is asked only when its next round is due. */
 function keeperOn(sql: ReturnType<typeof memorySql>) {
-  const rows = new KeeperRows(sql);
+  const rows = new MaintenanceRows(sql);
   const quorum = () => {
     throw new Error("this test runs no round");
   };
-  return { rows, keeper: new Keeper({ rows, quorum, newId: () => "id" }) };
+  return { rows, keeper: new NodeMaintenance({ rows, quorum, newId: () => "id" }) };
 }
 
 describe("the pause after a round", () => {

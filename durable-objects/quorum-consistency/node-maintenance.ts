@@ -30,14 +30,14 @@ import type { RedisNode } from "../../shared/protocols/quorum-consistency/redis/
 import { repairStripe, replayHints } from "../../shared/protocols/quorum-consistency/repair.ts";
 import { STRIPES } from "../../shared/protocols/quorum-consistency/stripe.ts";
 import { VOTERS } from "../../shared/protocols/quorum-consistency/voters.ts";
-import type { KeeperRows, Operation } from "./maintenance-rows.ts";
+import type { MaintenanceRows, Operation } from "./maintenance-rows.ts";
 
 interface KeeperQuorum extends KeepingQuorum {
   readonly voters: readonly RedisNode[];
 }
 
 export interface KeeperParts {
-  readonly rows: KeeperRows;
+  readonly rows: MaintenanceRows;
   /** Makes the voters for one round, with its deadline. */
   readonly quorum: () => KeeperQuorum;
   readonly newId: () => string;
@@ -65,7 +65,7 @@ const STRIPES_AT_ONCE = 4;
  */
 const STEPS_MS = 500;
 
-export class Keeper {
+export class NodeMaintenance {
   readonly #parts: KeeperParts;
   /** How often `deleted` was called. */
   #deletions = 0;

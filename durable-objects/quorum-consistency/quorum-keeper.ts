@@ -10,13 +10,13 @@ import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { after, sleep } from "../../shared/kernel/time.ts";
 import { NoAgreement } from "../../shared/protocols/quorum-consistency/round-failure.ts";
-import { Peers } from "../../shared/protocols/quorum-consistency/voter-health.ts";
+import { VoterHealth } from "../../shared/protocols/quorum-consistency/voter-health.ts";
 import { votersOf } from "../../shared/protocols/quorum-consistency/voters.ts";
 import { needsNoBinding } from "../binding-fallback.ts";
 import { objectStores } from "../redis-stores.ts";
 import { wakeBy } from "../set-alarm.ts";
-import { KeeperRows, type Operation } from "./maintenance-rows.ts";
-import { Keeper, type News, type Next } from "./node-maintenance.ts";
+import { MaintenanceRows, type Operation } from "./maintenance-rows.ts";
+import { type News, type Next, NodeMaintenance } from "./node-maintenance.ts";
 
 const ROUND_MS = 20_000;
 /** How long a node may take to answer. No caller waits for it. */
@@ -30,17 +30,17 @@ const clock = () => Date.now();
 needsNoBinding("QuorumKeeper");
 
 export class QuorumKeeper extends DurableObject<WorkerEnv> {
-  readonly #rows: KeeperRows;
-  readonly #keeper: Keeper;
+  readonly #rows: MaintenanceRows;
+  readonly #keeper: NodeMaintenance;
   /** While a round runs: when somebody wants the next one. Null while none runs. */
   #askedForMs: number | null = null;
 
   constructor(ctx: DurableObjectState, env: WorkerEnv) {
     super(ctx, env);
-    this.#rows = new KeeperRows(ctx.storage.sql);
+    this.#rows = new MaintenanceRows(ctx.storage.sql);
     const { config, redisNamed } = objectStores(env, clock);
     const makeVoters = votersOf(config.instance, storeNodes(config) ?? []);
-    const peers = new Peers();
+    const peers = new VoterHealth();
     const quorum = () => {
       const deadline = deadlineAfter(clock, ROUND_MS);
       return {
@@ -53,7 +53,11 @@ export class QuorumKeeper extends DurableObject<WorkerEnv> {
         outlast: () => {},
       };
     };
-    this.#keeper = new Keeper({ rows: this.#rows, quorum, newId: () => crypto.randomUUID() });
+    this.#keeper = new NodeMaintenance({
+      rows: this.#rows,
+      quorum,
+      newId: () => crypto.randomUUID(),
+    });
   }
 
   /** A record was deleted, or expires. What is left of it is removed in `inMs`, or earlier together with others. */

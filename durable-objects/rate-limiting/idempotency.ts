@@ -18,7 +18,7 @@ export interface Work {
 }
 
 /** Does a write, unless it was done before or comes too late. A repeat gets the first answer. */
-export function once<Reply>(work: Work, call: Once, write: () => Reply): Reply | Expired {
+export function idempotent<Reply>(work: Work, call: Once, write: () => Reply): Reply | Expired {
   const row = work.rows.named(call.operation);
   const known = row.get<Reply>("answer");
   if (known !== undefined) return known;
@@ -35,7 +35,7 @@ export function settleOnce<Facts>(
   settle: () => { readonly units: number; readonly facts: Facts },
 ): Answered<Facts> | Expired {
   const { fingerprint, nonce } = call;
-  const first = once(work, { ...call, operation: `${call.operation} ${call.key}` }, () => {
+  const first = idempotent(work, { ...call, operation: `${call.operation} ${call.key}` }, () => {
     return { kind: "settled", ...settle(), fingerprint, nonce } as const;
   });
   if (first.kind === "expired") return first;

@@ -4,7 +4,7 @@ import type {
   StepName,
 } from "../../shared/protocols/rate-limiting/store-operations.ts";
 import { judgeLevels, keysOfLevels, settleLevel } from "./gcra-and-quota.ts";
-import { once, type Work } from "./idempotency.ts";
+import { idempotent, type Work } from "./idempotency.ts";
 import { deletePolicy, policyTexts, putPolicy, readPolicies } from "./policies.ts";
 import { countWindow, settleBucket, settleCounter, takeTokens } from "./windows.ts";
 
@@ -21,7 +21,7 @@ export const STEPS: {
   settleBucket,
   keysOfLevels,
   reset: (work, call) =>
-    once(work, call, () => {
+    idempotent(work, call, () => {
       for (const name of call.counts) work.rows.ofKey(call.key).delete(name);
       return { kind: "reset" };
     }),

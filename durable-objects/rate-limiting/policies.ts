@@ -8,7 +8,7 @@ import type {
   PolicyRow,
   ReplyOf,
 } from "../../shared/protocols/rate-limiting/store-operations.ts";
-import { once, type Work } from "./idempotency.ts";
+import { idempotent, type Work } from "./idempotency.ts";
 
 type Wanted = CallOf<"putPolicy">;
 
@@ -21,7 +21,7 @@ interface Stored
 const POLICIES = "policies";
 
 export function putPolicy(work: Work, wanted: Wanted): ReplyOf<"putPolicy"> {
-  return once(work, wanted, () => {
+  return idempotent(work, wanted, () => {
     const { name, definition, continuity, timeZone } = wanted;
     const policies = work.rows.named(POLICIES);
     const stored = policies.get<Stored>(name);
@@ -60,7 +60,7 @@ function nextRevision({ rows }: Work): number {
 }
 
 export function deletePolicy(work: Work, call: CallOf<"deletePolicy">): ReplyOf<"deletePolicy"> {
-  return once(work, call, () => {
+  return idempotent(work, call, () => {
     work.rows.named(POLICIES).delete(call.name);
     return { kind: "deleted" };
   });

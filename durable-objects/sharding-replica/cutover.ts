@@ -27,7 +27,7 @@ import { mark } from "./redis/migration-scripts.ts";
 import type { Move } from "./rows.ts";
 
 /** Moves the ownership of slots. This is the only step in which no shard takes their writes. */
-export async function switchOver(movers: Movers, lot: Lot): Promise<void> {
+export async function cutOver(movers: Movers, lot: Lot): Promise<void> {
   const { rows, clock, storeOf } = movers;
   const { slots, source } = lot;
   const steps = new Set(movesOf(rows, slots).map(({ step }) => step));

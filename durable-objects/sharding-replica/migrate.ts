@@ -10,7 +10,7 @@ import {
   MAP_TTL_MS,
   WRITE_ATTEMPT_MS_MAX,
 } from "../../shared/protocols/sharding-replica/shard-map.ts";
-import { giveBack, switchOver } from "./cutover.ts";
+import { cutOver, giveBack } from "./cutover.ts";
 import { copy, empty, emptyCopy, type Lot, type Movers, prepare, verify } from "./move-slots.ts";
 import { canBeUndone, type MigrationPhase, type Move, type MoveStep } from "./rows.ts";
 
@@ -117,9 +117,9 @@ const COPIED: Steps = { ...PREPARED, copying: copyOnce };
 const VERIFIED: Steps = { ...COPIED, copied: verify };
 const SWITCHED: Steps = {
   ...VERIFIED,
-  verified: switchOver,
-  switching: switchOver,
-  handing_over: switchOver,
+  verified: cutOver,
+  switching: cutOver,
+  handing_over: cutOver,
 };
 /**
  * For slots that must finish their move: those moving back, and those started anew while others are already cleaned up.

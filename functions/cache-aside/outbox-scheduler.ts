@@ -31,7 +31,7 @@ export interface Settler {
   plan(host: Host, instance: string, confirmed?: Pending): void;
 }
 
-export function createSettler(): Settler {
+export function createOutboxScheduler(): Settler {
   let waiting: Pending[] = [];
   let plannedUntilMs = 0;
 

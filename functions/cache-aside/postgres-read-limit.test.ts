@@ -1,10 +1,10 @@
 import fc from "fast-check";
 import { describe, it } from "vitest";
-import { createGate } from "./postgres-read-limit.ts";
+import { createReadLimit } from "./postgres-read-limit.ts";
 
 describe("gate", () => {
   it("admits as many requests as there are places, and one more when one leaves", ({ expect }) => {
-    const gate = createGate(2);
+    const gate = createReadLimit(2);
     const first = gate.enter(0, 100);
     expect([first, gate.enter(0, 100), gate.enter(0, 100)]).toEqual([1, 2, null]);
     gate.leave(1);
@@ -12,7 +12,7 @@ describe("gate", () => {
   });
 
   it("frees the place of a cancelled request when its ticket expires", ({ expect }) => {
-    const gate = createGate(1);
+    const gate = createReadLimit(1);
     gate.enter(0, 100);
     expect(gate.enter(99, 200)).toBeNull();
     expect(gate.enter(100, 200)).not.toBeNull();
@@ -22,7 +22,7 @@ describe("gate", () => {
     const moves = fc.array(fc.oneof(fc.constant("enter"), fc.nat(20)), { maxLength: 60 });
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 5 }), moves, (places, steps) => {
-        const gate = createGate(places);
+        const gate = createReadLimit(places);
         const inside = new Set<number>();
         for (const step of steps) {
           if (step === "enter") {

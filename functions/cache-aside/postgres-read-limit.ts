@@ -13,7 +13,7 @@ export interface Gate {
   leave(ticket: number): void;
 }
 
-export function createGate(placesMax: number): Gate {
+export function createReadLimit(placesMax: number): Gate {
   const untilMsByTicket = new Map<number, number>();
   let lastTicket = 0;
   return {

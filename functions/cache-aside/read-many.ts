@@ -142,11 +142,11 @@ async function loadOrWait(
 }
 
 async function leaseAll(reading: Reading, missing: readonly Missing[], token: string) {
-  const wishes = missing.map(({ item, stale }) => {
+  const requests = missing.map(({ item, stale }) => {
     return { item, mode: stale === null ? ("absent" as const) : ("refresh" as const) };
   });
   const leases = await attemptRead(reading.attempts, () =>
-    leaseItems(reading.redis, wishes, { token, timeoutMs: halfOfTimeLeft(reading) }),
+    leaseItems(reading.redis, requests, { token, timeoutMs: halfOfTimeLeft(reading) }),
   );
   return missing.map((one, i) => ({ ...one, lease: leases[i] ?? ({ kind: "held" } as const) }));
 }
@@ -199,8 +199,8 @@ function renewLater(reading: Reading, items: readonly ItemRef[]): void {
   const token = reading.newId();
   reading.afterReply(async (stores) => {
     const timeoutMs = stores.attempts.deadline.remainingMs();
-    const wishes = items.map((item) => ({ item, mode: "refresh" as const }));
-    const leases = await leaseItems(stores.redis, wishes, { token, timeoutMs });
+    const requests = items.map((item) => ({ item, mode: "refresh" as const }));
+    const leases = await leaseItems(stores.redis, requests, { token, timeoutMs });
     const grants = items.flatMap((item, i) => {
       const lease = leases[i];
       return lease?.kind === "granted" ? [{ item, token, grant: lease.grant }] : [];

@@ -14,7 +14,7 @@
 import { attemptRead, attemptWrite } from "../../shared/kernel/attempts.ts";
 import { OPEN_MS } from "../../shared/kernel/circuit-breaker.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
-import { createSettler, type Settler } from "./outbox-scheduler.ts";
+import { createOutboxScheduler, type Settler } from "./outbox-scheduler.ts";
 import { type ItemWrite, type ItemWritten, writeItem } from "./postgres/items.ts";
 import { invalidateItems } from "./redis/cache.ts";
 import type { ItemRef } from "./redis/keys.ts";
@@ -51,7 +51,7 @@ export async function write(
   change: ItemWrite,
   invalidation: Invalidation,
 ): Promise<WriteOutcome> {
-  const { afterReply, settler = createSettler() } = writing;
+  const { afterReply, settler = createOutboxScheduler() } = writing;
   const written = await applyWrite(writing, change);
   if (written.kind === "mismatch") return written;
   const { item } = change;

@@ -7,7 +7,7 @@ import { linkTo, place } from "./app/hash-route.ts";
 import { Home } from "./app/home.tsx";
 import { PanelPage } from "./app/panel-page.tsx";
 import { SignIn } from "./app/sign-in.tsx";
-import { StoreLine } from "./app/store-status-bar.tsx";
+import { StoreStatusBar } from "./app/store-status-bar.tsx";
 import { pacedClient } from "./demo-runtime/demo-context.ts";
 import { LabReport } from "./stack/lab-report-page.tsx";
 
@@ -27,7 +27,7 @@ function Frame({ apiKey }: { readonly apiKey: string }) {
         <a class="brand" href={linkTo()} aria-current={first === undefined ? "page" : undefined}>
           edge-kv-patterns
         </a>
-        <StoreLine apiKey={apiKey} />
+        <StoreStatusBar apiKey={apiKey} />
         <nav aria-label="Console">
           {LOCAL_STACK && <a href={linkTo(REPORT)}>Lab report</a>}
           <a href="/docs">API</a>

@@ -61,7 +61,7 @@ export interface LockAccess {
   readonly afterReply: (work: (access: Pick<LockAccess, "ask">) => Promise<unknown>) => void;
 }
 
-export interface AcquireWish
+export interface AcquireOptions
   extends Pick<AcquireRequest, "owner" | "ttlMs" | "waitMs" | "maxHoldMs" | "holders"> {
   /** All of them or none. Names may be repeated, and their order does not matter. */
   readonly locks: readonly string[];
@@ -87,7 +87,7 @@ const pauseMs = (calls: number, random: Random): number =>
   random() * exponentialDelayMs(calls - 1, { firstMs: PAUSE_MS_FIRST, maxMs: PAUSE_MS_MAX });
 
 /** One request, and how to withdraw it. */
-function requestFor(access: LockAccess, { requestId, locks: wanted, ...wish }: AcquireWish) {
+function requestFor(access: LockAccess, { requestId, locks: wanted, ...params }: AcquireOptions) {
   const { space } = access;
   const locks = [...new Set(wanted)].sort();
   const [lock = ""] = locks;
@@ -95,8 +95,8 @@ function requestFor(access: LockAccess, { requestId, locks: wanted, ...wish }: A
   const isSeveral = locks.length > 1;
   // The id counts for these locks only, as that of a single lock does. No name of a lock contains a comma.
   const request = isSeveral ? [...locks, id].join() : id;
-  const asked = { ...wish, lock, request, call, isRemembered: requestId !== null };
-  const ref: CallRef = { lock, owner: wish.owner, request, call };
+  const asked = { ...params, lock, request, call, isRemembered: requestId !== null };
+  const ref: CallRef = { lock, owner: params.owner, request, call };
   return {
     send: (waitedMs: number) =>
       access.ask((stub) =>
@@ -115,12 +115,12 @@ function requestFor(access: LockAccess, { requestId, locks: wanted, ...wish }: A
  */
 export async function acquire(
   access: LockAccess,
-  wish: AcquireWish,
+  params: AcquireOptions,
   signal: AbortSignal,
 ): Promise<Answered> {
   if (signal.aborted) return { kind: "left" };
   const { clock, sleep, random, deadline } = access.attempts;
-  const { send, leave } = requestFor(access, wish);
+  const { send, leave } = requestFor(access, params);
   const startedMs = clock();
   for (let calls = 1; ; calls += 1) {
     const calledMs = clock();
@@ -133,7 +133,7 @@ export async function acquire(
       access.countTrips(answer.trips);
       // Busy nodes may answer before the deadline. A request that has waited has used its time.
       const hasTime = calls < CALLS_MAX && deadline.remainingMs() > RETRY_TIME_MIN_MS;
-      const mayAskAgain = hasTime && wish.waitMs === 0;
+      const mayAskAgain = hasTime && params.waitMs === 0;
       if (answer.kind === "granted") {
         return { ...onArrival(answer, clock() - calledMs), giveBack: leave };
       }

@@ -4,6 +4,6 @@ export {
   LockLost,
   LockRefused,
   type LockService,
-  type LockWish,
+  type WithLockOptions,
   withLock,
 } from "../../shared/client/with-lock.ts";

@@ -3,9 +3,9 @@ import { getPath } from "hono/utils/url";
 import type { DepsFor } from "../runtime/deps.ts";
 import type { AppEnv } from "./app-env.ts";
 import { unmatched } from "./not-found.ts";
-import { servedPath } from "./paths/normalize-path.ts";
+import { normalizePath } from "./paths/normalize-path.ts";
 import { problemOf } from "./problems/common-problems.ts";
-import { requestFrame } from "./request-middleware.ts";
+import { requestMiddleware } from "./request-middleware.ts";
 import { refused, respond } from "./respond.ts";
 
 /**
@@ -13,15 +13,15 @@ import { refused, respond } from "./respond.ts";
  *
  * @param pathOf the path that decides, if it is not the one of the URL
  */
-export function framedApp(
+export function baseApp(
   depsFor: DepsFor,
   pathOf: (request: Request) => string | undefined = () => undefined,
 ): Hono<AppEnv> {
   const app: Hono<AppEnv> = new Hono<AppEnv>({
-    getPath: (request) => servedPath(request, app.router, pathOf(request) ?? getPath(request)),
+    getPath: (request) => normalizePath(request, app.router, pathOf(request) ?? getPath(request)),
   });
   return app
-    .use(requestFrame(depsFor))
+    .use(requestMiddleware(depsFor))
     .onError((error, c) => respond(c, refused(c, problemOf(error, c.get("deps")))))
     .notFound((c) => unmatched(c, app.router, app.routes));
 }

@@ -33,7 +33,7 @@ import { jsonTypeFault } from "./request/media-type.ts";
 import { isDecodable, parseQuery } from "./request/query.ts";
 import { refused, respond } from "./respond.ts";
 
-/** The endpoints as routes of Hono, for an app that `framedApp` has made. */
+/** The endpoints as routes of Hono, for an app that `baseApp` has made. */
 export function honoOf(endpoints: readonly Endpoint[]): Hono<AppEnv> {
   const app = new Hono<AppEnv>();
   for (const endpoint of endpoints) {

@@ -7,7 +7,7 @@ import { Hono, type HonoRequest } from "hono";
 import { basePath } from "hono/route";
 import { depsFor } from "../runtime/deps.ts";
 import type { AppEnv } from "./app-env.ts";
-import { framedApp } from "./base-app.ts";
+import { baseApp } from "./base-app.ts";
 import type { Endpoint } from "./endpoint.ts";
 import { checkCallbacks } from "./hono/check-callbacks.ts";
 import { executionContextOf } from "./hono/execution-context.ts";
@@ -38,7 +38,7 @@ export function mounted(routes: Hono<AppEnv>, options: MountOptions = {}, paths 
   const { caller } = options;
   checkCallbacks(options, ["caller"]);
   const arrivals = new WeakMap<Request, Arrival>();
-  const app = framedApp(depsFor, (request) => arrivals.get(request)?.path)
+  const app = baseApp(depsFor, (request) => arrivals.get(request)?.path)
     .use(async (c, next) => {
       const said = arrivals.get(c.req.raw)?.caller;
       if (said !== undefined) c.set("caller", said);

@@ -8,7 +8,7 @@ import type { AppEnv } from "./app-env.ts";
 import type { EndpointSpec } from "./endpoint.ts";
 import { endpointOf } from "./hono-routes.ts";
 import { type MethodTable, routeFor } from "./paths/allowed-methods.ts";
-import { pathAdvice } from "./paths/path-hints.ts";
+import { pathHints } from "./paths/path-hints.ts";
 import { methodNotAllowed, notFound } from "./problems/common-problems.ts";
 import { refused, respond } from "./respond.ts";
 
@@ -22,7 +22,7 @@ export function unmatched(
 ): Response {
   const specs = METHODS.map((method) => specFor(router, method, c.req.path));
   const taken = METHODS.filter((_, place) => specs[place] !== null);
-  if (taken.length === 0) return respond(c, refused(c, notFound(pathAdvice(c.req.path, routes))));
+  if (taken.length === 0) return respond(c, refused(c, notFound(pathHints(c.req.path, routes))));
   if (takesCookie(c, specs)) c.set("isCookiePreflight", true);
   const allowed = [...taken, ...(taken.includes("GET") ? ["HEAD"] : []), "OPTIONS"];
   if (c.req.method !== "OPTIONS") return respond(c, refused(c, methodNotAllowed(allowed)));

@@ -35,7 +35,7 @@ import { isTooDeep, JSON_DEPTH_MAX } from "./request/json-depth.ts";
 import { RequestMemory } from "./request/memory-limit.ts";
 import { isBadName } from "./request/names.ts";
 import { Overloaded } from "./request/overloaded.ts";
-import { plainMessage } from "./request/validation-message.ts";
+import { validationMessage } from "./request/validation-message.ts";
 
 /** How a call has ended, for metrics and the log. */
 export interface Ending {
@@ -194,7 +194,7 @@ function refuseCaller(call: CheckedCall, arrival: Arrival): Refusal | null {
   return null;
 }
 
-export const PLAIN = { error: plainMessage };
+export const PLAIN = { error: validationMessage };
 
 function refuseParams(call: CheckedCall, { params }: Arrival): Refusal | null {
   const checked = call.spec.params?.safeParse(params, PLAIN);

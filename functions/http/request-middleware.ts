@@ -21,8 +21,8 @@ import { refused, respond } from "./respond.ts";
 /** Half of the platform's limit (Workers limits, "URL size"), so that this service answers and not the platform. */
 const URL_CHARACTERS_MAX = 8_192;
 
-export function requestFrame(depsFor: DepsFor): MiddlewareHandler<AppEnv> {
-  return async function requestFrame(c, next) {
+export function requestMiddleware(depsFor: DepsFor): MiddlewareHandler<AppEnv> {
+  return async function requestMiddleware(c, next) {
     const startedAtMs = performance.now();
     const wanted = c.req.header(DEADLINE.name);
     const isDeadlineValid = wanted === undefined || DEADLINE.pattern.test(wanted);

@@ -11,7 +11,7 @@
  */
 import { attemptRead } from "../../shared/kernel/attempts.ts";
 import { SCAN_START, scanKeys } from "../../shared/redis/scan.ts";
-import { type Look, untilFound } from "../http/key-value/skip-empty-pages.ts";
+import { type Look, skipEmptyPages } from "../http/key-value/skip-empty-pages.ts";
 import type { LeaderboardAccess } from "./context.ts";
 import { boardNames } from "./redis/keys.ts";
 
@@ -41,7 +41,7 @@ export function listBoards(
   access: LeaderboardAccess,
   { place, ...query }: BoardsQuery,
 ): Promise<Look<string, Place>> {
-  return untilFound(access.attempts.deadline, (from: Place | null) =>
+  return skipEmptyPages(access.attempts.deadline, (from: Place | null) =>
     lookForBoards(access, { ...query, place: from ?? place }),
   );
 }

@@ -16,7 +16,7 @@ import { isBeyondPlan, UpstreamError } from "../../shared/kernel/errors.ts";
 import type { Waiter, Wake } from "../../shared/protocols/waiting/monitor.ts";
 import { settle } from "./acknowledge.ts";
 import type { GroupName, StreamsAccess } from "./context.ts";
-import { type Delivery, type Look, type Looked, lookForMessages, lookUnlessCalm } from "./poll.ts";
+import { type Delivery, type Look, type Looked, lookForMessages, lookUnlessIdle } from "./poll.ts";
 import { withPlace } from "./reassignments.ts";
 
 /** Deadline of a look after a wake-up. */
@@ -128,13 +128,13 @@ async function lookUntil(
   let isLast = false;
   let nothing: Looked | null = null;
   for (let looks = 1; ; looks += 1) {
-    const wish: Look = {
+    const options: Look = {
       ...look,
       waitMs: leftMs() + 1,
       mayRest: isLast && look.waitMs >= IDLE_MS_MIN,
     };
-    const how = looks === 1 ? lookUnlessCalm : lookForMessages;
-    const found: Looked = await lookFor(access, wish, attempts, how).catch((error: unknown) => {
+    const how = looks === 1 ? lookUnlessIdle : lookForMessages;
+    const found: Looked = await lookFor(access, options, attempts, how).catch((error: unknown) => {
       // Others took the messages for which it was woken, too often for one request. Its caller polls again.
       if (nothing !== null && isBeyondPlan(error)) return nothing;
       throw error;

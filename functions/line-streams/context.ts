@@ -13,7 +13,7 @@ import {
   type TopicKeys,
   topicKeys,
 } from "../../shared/protocols/line-streams/keys.ts";
-import { UPKEEP_MS_MIN } from "../../shared/protocols/line-streams/limits.ts";
+import { MAINTENANCE_MS_MIN } from "../../shared/protocols/line-streams/limits.ts";
 import type { TopicSign } from "../../shared/protocols/metrics/health-signals.ts";
 import type { Monitor } from "../../shared/protocols/waiting/monitor.ts";
 import { type CachedConfig, type Stale, withConfig } from "../../shared/redis/cached-config.ts";
@@ -34,7 +34,7 @@ export interface StreamsAccess {
   readonly topics: BoundedCache<Topic>;
   readonly groups: BoundedCache<Group>;
   /** The groups in which consumers rest (`idle-poll.ts`), by key. */
-  readonly calm: BoundedCache<Calm>;
+  readonly idle: BoundedCache<IdleState>;
   readonly random: Random;
   /** Wakes waiting polls. */
   readonly monitor: Monitor;
@@ -55,10 +55,10 @@ export const KNOWN_TOPICS: BoundedCacheOptions = { entriesMax: 1_000, ttlMs: KNO
 export const KNOWN_GROUPS: BoundedCacheOptions = { entriesMax: 1_000, ttlMs: KNOWN_MS };
 
 /** Longer than a rest, so that one look can begin the next. */
-export const KNOWN_CALM: BoundedCacheOptions = { entriesMax: 1_000, ttlMs: 2 * KNOWN_MS };
+export const KNOWN_IDLE: BoundedCacheOptions = { entriesMax: 1_000, ttlMs: 2 * KNOWN_MS };
 
 /** A look has found the group calm. */
-export interface Calm {
+export interface IdleState {
   readonly group: Group;
   /** When, by the store's clock. */
   readonly sinceMs: number;
@@ -155,14 +155,14 @@ const toldUntilMs = new WeakMap<Topic | Group, number>();
  * There may be something to do in `inMs`. Tells the monitor after the reply, but only once in half of that time: until then
  * its alarm is still set.
  */
-export function needsUpkeep(
+export function scheduleMaintenance(
   access: StreamsAccess,
   topic: string,
   { of, inMs }: { readonly of: Topic | Group; readonly inMs: number },
 ): void {
   const nowMs = access.attempts.clock();
   if (nowMs < (toldUntilMs.get(of) ?? 0)) return;
-  toldUntilMs.set(of, nowMs + Math.max(UPKEEP_MS_MIN, inMs) / 2);
+  toldUntilMs.set(of, nowMs + Math.max(MAINTENANCE_MS_MIN, inMs) / 2);
   access.afterReply(async ({ monitor }) => {
     try {
       await monitor.watch(topic, inMs);

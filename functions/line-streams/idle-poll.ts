@@ -13,9 +13,9 @@
 import { type Attempts, attemptRead } from "../../shared/kernel/attempts.ts";
 import { integer } from "../../shared/redis/reply.ts";
 import { defineScript } from "../../shared/redis/script.ts";
-import { type Calm, type GroupName, keysOf, type StreamsAccess } from "./context.ts";
+import { type GroupName, type IdleState, keysOf, type StreamsAccess } from "./context.ts";
 import { storedConsumer } from "./identifiers/consumer-name.ts";
-import calmSource from "./redis/is-idle.lua";
+import isIdleSource from "./redis/is-idle.lua";
 import { partitionsOf } from "./topic-config.ts";
 
 export const REST_MS = 10 * 60_000;
@@ -28,16 +28,16 @@ interface Check extends GroupName {
 }
 
 /** Whether the consumer has nothing to receive, and nothing becomes due during its wait. One round trip, three commands. */
-export async function isStillCalm(
+export async function isStillIdle(
   access: StreamsAccess,
   { topic, group: name, consumer, waitMs }: Check,
-  { group, sinceMs, storeAheadMs }: Calm,
+  { group, sinceMs, storeAheadMs }: IdleState,
   attempts: Attempts,
 ): Promise<boolean> {
   const keys = keysOf(access, topic);
   const untilMs = Math.ceil(attempts.clock() + storeAheadMs + waitMs + MARGIN_MS);
   return await attemptRead(attempts, (timeoutMs) =>
-    runCalm(
+    runIsIdle(
       access.redis,
       [keys.group(name).group, ...partitionsOf(group).map(keys.stream)],
       [group.text, storedConsumer(consumer), untilMs, sinceMs - MARGIN_MS],
@@ -46,8 +46,8 @@ export async function isStillCalm(
   );
 }
 
-const runCalm = defineScript<
+const runIsIdle = defineScript<
   [group: string, ...streams: string[]],
   [group: string, consumer: string, untilMs: number, sinceMs: number],
   boolean
->(calmSource, (reply) => integer(reply) === 1);
+>(isIdleSource, (reply) => integer(reply) === 1);

@@ -26,10 +26,16 @@ import {
   PENDING_MAX,
 } from "../../shared/protocols/line-streams/limits.ts";
 import type { Stale } from "../../shared/redis/cached-config.ts";
-import { keysOf, type NoSuchGroup, needsUpkeep, type StreamsAccess, withGroup } from "./context.ts";
+import {
+  keysOf,
+  type NoSuchGroup,
+  type StreamsAccess,
+  scheduleMaintenance,
+  withGroup,
+} from "./context.ts";
 import type { Group } from "./group-config.ts";
 import { storedConsumer } from "./identifiers/consumer-name.ts";
-import { isStillCalm, REST_MS } from "./idle-poll.ts";
+import { isStillIdle, REST_MS } from "./idle-poll.ts";
 import { type DeliveredMessage, type Found, runPoll } from "./redis/poll-script.ts";
 import { PARTITIONS_MAX, partitionsOf } from "./topic-config.ts";
 
@@ -79,21 +85,21 @@ export type Looked =
   | NoSuchGroup;
 
 /** The first look of a poll that waits. For a consumer that rests, a check takes its place. */
-export async function lookUnlessCalm(
+export async function lookUnlessIdle(
   access: StreamsAccess,
   look: Look,
   attempts: Attempts,
 ): Promise<Looked> {
   const key = keysOf(access, look.topic).group(look.group).group;
-  const calm = access.calm.get(key, attempts.clock());
-  if (calm === undefined || (look.revision ?? calm.group.revision) !== calm.group.revision) {
+  const idle = access.idle.get(key, attempts.clock());
+  if (idle === undefined || (look.revision ?? idle.group.revision) !== idle.group.revision) {
     return await lookForMessages(access, look, attempts);
   }
-  if (!(await isStillCalm(access, look, calm, attempts))) {
+  if (!(await isStillIdle(access, look, idle, attempts))) {
     return await lookForMessages(access, { ...look, mayRest: true }, attempts);
   }
-  const { visibilityMs } = calm.group;
-  const nothing = { messages: [], dueInMs: null, visibilityMs, claimedAtMs: calm.sinceMs };
+  const { visibilityMs } = idle.group;
+  const nothing = { messages: [], dueInMs: null, visibilityMs, claimedAtMs: idle.sinceMs };
   return { kind: "messages", ...nothing, isAwaited: true, hasMore: false, rest: "goes_on" };
 }
 
@@ -123,13 +129,13 @@ export async function lookForMessages(
           return { kind: "no_such_group" };
         }
         isOrdered = group.ordered;
-        needsUpkeep(access, topic, { of: group, inMs: deadAfterMs(group.visibilityMs) });
+        scheduleMaintenance(access, topic, { of: group, inMs: deadAfterMs(group.visibilityMs) });
         let dueInMs: number | null = null;
         let isAwaited = false;
         let claimedAtMs = 0;
         let refused: Looked | null = null;
         let sinceMs: number | null = null;
-        let isCalm = true;
+        let isIdle = true;
         const chunks = chunksOf(rotated(partitionsOf(group), first));
         for (const [which, partitions] of chunks.entries()) {
           const nonce = nonces.get(which) ?? access.newId();
@@ -139,8 +145,8 @@ export async function lookForMessages(
             { ...look, group, groupName, partitions, nonce },
             attempt,
           );
-          isCalm &&= found.kind === "messages" && isCalmBy(found);
-          if (!isCalm) access.calm.delete(key);
+          isIdle &&= found.kind === "messages" && isIdleBy(found);
+          if (!isIdle) access.idle.delete(key);
           if (found.kind === "too_many_pending") {
             refused = found;
             continue;
@@ -157,10 +163,10 @@ export async function lookForMessages(
         if (refused !== null) return refused;
         const { visibilityMs } = group;
         const nothing = { messages: [], dueInMs, isAwaited, visibilityMs, claimedAtMs };
-        if (!mayRest || !isCalm || sinceMs === null) {
+        if (!mayRest || !isIdle || sinceMs === null) {
           return { kind: "messages", ...nothing, hasMore: false };
         }
-        access.calm.set(key, { group, sinceMs, storeAheadMs: sinceMs - startedAtMs }, startedAtMs);
+        access.idle.set(key, { group, sinceMs, storeAheadMs: sinceMs - startedAtMs }, startedAtMs);
         return { kind: "messages", ...nothing, hasMore: false, rest: "begins" };
       },
     ),
@@ -174,7 +180,7 @@ export async function lookForMessages(
 }
 
 /** With `hasMore`, it is the answer of an earlier copy of the call. */
-function isCalmBy({ messages, dueInMs, hasMore }: Found): boolean {
+function isIdleBy({ messages, dueInMs, hasMore }: Found): boolean {
   return messages.length === 0 && dueInMs === null && !hasMore;
 }
 

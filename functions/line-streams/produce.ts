@@ -27,7 +27,7 @@ import {
 } from "../../shared/kernel/idempotency.ts";
 import { shortHash } from "../../shared/kernel/short-hash.ts";
 import type { Again, Stale } from "../../shared/redis/cached-config.ts";
-import { keysOf, needsUpkeep, type StreamsAccess, tell } from "./context.ts";
+import { keysOf, type StreamsAccess, scheduleMaintenance, tell } from "./context.ts";
 import { type MessagePlace, producedAtOf } from "./message-id.ts";
 import { type Cancelled, runCancel, runDelay } from "./redis/delayed/delay-script.ts";
 import { type Appended, runProduce } from "./redis/produce-script.ts";
@@ -52,7 +52,7 @@ const SCOPE = "messages";
  * Until when partitions of a cached topic have nothing to trim. The script has found that out, so the next calls need not
  * look.
  */
-const calmUntilMs = new WeakMap<Topic, Map<number, number>>();
+const idleUntilMs = new WeakMap<Topic, Map<number, number>>();
 
 /** The groups of a cached topic, as the script for delayed messages has named them. */
 const groupNames = new WeakMap<Topic, string>();
@@ -158,11 +158,11 @@ async function append(
   const keys = keysOf(access, name);
   const { partitions, touched } = partitionsFor(messages, topic, keyless);
   const { retentionMs } = topic;
-  if (retentionMs !== null) needsUpkeep(access, name, { of: topic, inMs: retentionMs });
-  const calm = calmUntilMs.get(topic) ?? new Map<number, number>();
-  calmUntilMs.set(topic, calm);
+  if (retentionMs !== null) scheduleMaintenance(access, name, { of: topic, inMs: retentionMs });
+  const idle = idleUntilMs.get(topic) ?? new Map<number, number>();
+  idleUntilMs.set(topic, idle);
   const nowMs = access.attempts.clock();
-  const isCalm = touched.every((partition) => nowMs < (calm.get(partition) ?? 0));
+  const isIdle = touched.every((partition) => nowMs < (idle.get(partition) ?? 0));
   const reply = await runProduce(
     access.redis,
     [
@@ -176,7 +176,7 @@ async function append(
       expiresAtMs + ANSWER_MARGIN_MS,
       operation.fingerprint,
       operation.nonce,
-      isCalm ? 0 : (topic.maxLength ?? LENGTH_MAX),
+      isIdle ? 0 : (topic.maxLength ?? LENGTH_MAX),
       topic.retentionMs ?? 0,
       TRIM_MAX,
       ...messages.flatMap(({ key, payload }, which) => {
@@ -187,8 +187,8 @@ async function append(
     { timeoutMs },
   );
   if (reply.kind === "stale" || reply.kind === "expired") return reply;
-  const { calmMs, ...answer } = reply;
-  if (calmMs !== null) for (const partition of touched) calm.set(partition, nowMs + calmMs);
+  const { idleMs, ...answer } = reply;
+  if (idleMs !== null) for (const partition of touched) idle.set(partition, nowMs + idleMs);
   return answer;
 }
 
@@ -202,7 +202,7 @@ async function delay(
   const { maxLength, retentionMs } = topic;
   // Whoever appends the messages does not trim.
   if (maxLength !== null || retentionMs !== null) {
-    needsUpkeep(access, name, { of: topic, inMs: retentionMs ?? 0 });
+    scheduleMaintenance(access, name, { of: topic, inMs: retentionMs ?? 0 });
   }
   const groups = groupNames.get(topic) ?? "";
   // A key of the user's own can cancel the messages, so its answer is kept for as much longer as they wait.

@@ -4,7 +4,12 @@
  * not answer keeps its earlier gauges.
  */
 import { UpstreamError } from "../../shared/kernel/errors.ts";
-import type { Gauge, Report, Sign, Survey } from "../../shared/protocols/metrics/health-signals.ts";
+import type {
+  Gauge,
+  Report,
+  Sign,
+  StatsRequest,
+} from "../../shared/protocols/metrics/health-signals.ts";
 import { askStore, CorruptStore } from "../bloom-sstable/store-calls.ts";
 import type { GaugeName } from "../http/metrics/prometheus.ts";
 import { NotConfigured } from "../http/problems/not-configured.ts";
@@ -30,7 +35,11 @@ const gauge = (name: GaugeName, labels: Gauge[1], value: number | boolean): Gaug
   Number(value),
 ];
 
-export async function surveyed(deps: Deps, stores: AllStores, survey: Survey): Promise<Report> {
+export async function collectStoreStats(
+  deps: Deps,
+  stores: AllStores,
+  survey: StatsRequest,
+): Promise<Report> {
   const gauges: Record<string, readonly Gauge[]> = {};
   const signs: Sign[] = [];
   const ask = async (about: string, find: () => Promise<readonly Gauge[]>) => {
@@ -99,7 +108,7 @@ async function damage({ config, isolate }: Deps, stores: AllStores, of: string):
 /** Also corrects what the hub has concluded from requests: an isolate may have died with a sign that it had not delivered. */
 async function groups(
   deps: Deps,
-  { of, groups: known }: Survey["topics"][number],
+  { of, groups: known }: StatsRequest["topics"][number],
   signs: Sign[],
 ): Promise<Gauge[]> {
   const [tenant = "", topic = ""] = of.split("/");

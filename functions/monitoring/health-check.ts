@@ -11,7 +11,7 @@ import { NotConfigured } from "../http/problems/not-configured.ts";
 import type { Deps, Stores } from "../runtime/deps.ts";
 import { callObject } from "../runtime/durable-object-call.ts";
 import { markerOf } from "./alerts.ts";
-import { surveyed } from "./collect-store-stats.ts";
+import { collectStoreStats } from "./collect-store-stats.ts";
 import { PROBE_MS } from "./probe.ts";
 
 export interface Checked extends Watched {
@@ -27,7 +27,9 @@ export async function askHub(deps: Deps, stores: Stores, showsGauges: boolean): 
   const checked = await callHub<Checked>(deps, stores, (hub) => hub.check({ marker, showsGauges }));
   const { survey } = checked;
   if (survey !== null) {
-    deps.afterReply(async (later) => report(deps, later, await surveyed(deps, later, survey)));
+    deps.afterReply(async (later) =>
+      report(deps, later, await collectStoreStats(deps, later, survey)),
+    );
   }
   return checked;
 }

@@ -1,13 +1,13 @@
 import { describe, it } from "vitest";
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { Simulation } from "../../shared/testing/simulation/simulation.ts";
-import { Turns } from "./key-mutex.ts";
+import { KeyMutex } from "./key-mutex.ts";
 
 describe("writers of one key", () => {
   const begin = () => {
     const world = new Simulation(1, setImmediate);
     const { clock, sleep } = world;
-    const turns = new Turns();
+    const turns = new KeyMutex();
     const order: string[] = [];
     const write = (name: string, key: string, ms: number) =>
       turns.take(key, { clock, sleep, deadline: deadlineAfter(clock, 2_000) }, async () => {

@@ -19,7 +19,7 @@ interface Turn {
   seenAtMs: number;
 }
 
-export class Turns {
+export class KeyMutex {
   readonly #queues = new Map<string, Turn[]>();
 
   /** Runs `work` when it is the caller's turn. */

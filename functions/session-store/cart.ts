@@ -5,7 +5,7 @@ import type { Change } from "./changes.ts";
 import { invalidError, refusalError } from "./http/middleware-problems.ts";
 import { QUANTITY_MAX } from "./lifetime-policy.ts";
 import { articleName, type Session } from "./record.ts";
-import type { Updated, UpdateWish } from "./update.ts";
+import type { Updated, UpdateOptions } from "./update.ts";
 
 /** The quantity of each article, by its SKU. */
 type Items = Readonly<Record<string, number>>;
@@ -42,10 +42,10 @@ export interface Cart {
 type Stored = Pick<Session, "cart" | "version">;
 
 export class SessionCart implements Cart {
-  readonly #update: (wish: UpdateWish) => Promise<Updated>;
+  readonly #update: (params: UpdateOptions) => Promise<Updated>;
   #known: Stored;
 
-  constructor(known: Stored, update: (wish: UpdateWish) => Promise<Updated>) {
+  constructor(known: Stored, update: (params: UpdateOptions) => Promise<Updated>) {
     this.#known = known;
     this.#update = update;
   }

@@ -32,7 +32,7 @@ const DEPLOYMENT_MS = 10 * 60_000;
 /** For so long a session that has been adopted leads to the one that has adopted it. */
 const ADOPTED_AGAIN_MS = 10 * 60_000;
 
-export interface SessionWish extends ChosenLife {
+export interface CreateSessionOptions extends ChosenLife {
   readonly tenant: string;
   readonly userId: string;
   readonly data: Fields;
@@ -70,20 +70,20 @@ export type Created =
  */
 export async function createSession(
   access: SessionAccess,
-  wish: SessionWish,
+  options: CreateSessionOptions,
   legacyOwner?: LegacyOwner,
 ): Promise<Created> {
-  const { userId, data, adopts = null } = wish;
-  const tenant = storedTenantOf(wish.tenant);
+  const { userId, data, adopts = null } = options;
+  const tenant = storedTenantOf(options.tenant);
   if (sizeBytes(data) > SESSION_BYTES_MAX) return { kind: "too_large" };
   if (data.length > FIELDS_MAX) return { kind: "too_many_fields" };
   const [newest] = access.secrets;
-  const visible = visibleTenants(wish.tenant, legacyOwner);
+  const visible = visibleTenants(options.tenant, legacyOwner);
   const adopted = adopts !== null && visible.includes(adopts.tenant) ? adopts : null;
-  const caller = callerOf(wish, adopted);
+  const caller = callerOf(options, adopted);
   const operation =
     adopted === null
-      ? operationOf(access.newId(), caller, () => fingerprint(wish))
+      ? operationOf(access.newId(), caller, () => fingerprint(options))
       : { ...operationOf(access.newId(), caller, () => "-"), answerMs: ADOPTED_AGAIN_MS };
   const publicId = access.newId();
   const randomToken = newToken(access);
@@ -92,7 +92,7 @@ export async function createSession(
   const token = tokenOf(newest.secret, operation.nonce);
   const { reply } = await attemptWrite("redis", access.attempts, (attempt) =>
     sendCreation(access, {
-      ...wish,
+      ...options,
       tenant,
       adopts: adopted,
       publicId,
@@ -104,7 +104,7 @@ export async function createSession(
   );
   if (reply.kind === "session_ended" && adopted !== null) {
     // The session that has adopted this one has ended too: nothing is left to adopt.
-    return await createSession(access, { ...wish, adopts: null });
+    return await createSession(access, { ...options, adopts: null });
   }
   if (reply.kind !== "created") return reply;
   removeAfterReply(access, tenant, reply.ended);
@@ -126,7 +126,7 @@ export async function createSession(
 
 /** By which a repeat is recognised. */
 function callerOf(
-  { userId, idempotencyKey }: SessionWish,
+  { userId, idempotencyKey }: CreateSessionOptions,
   adopted: SessionCookie | null,
 ): CallerOperation | null {
   if (adopted !== null) {
@@ -136,8 +136,8 @@ function callerOf(
 }
 
 /** Tells one request from another with the same idempotency key. Without a choice it is as it always was. */
-function fingerprint({ userId, device, data, ...wish }: SessionWish): string {
-  const { idleMs, absoluteMs, isGuest, adopts } = wish;
+function fingerprint({ userId, device, data, ...options }: CreateSessionOptions): string {
+  const { idleMs, absoluteMs, isGuest, adopts } = options;
   const choices = [idleMs ?? 0, absoluteMs ?? 0, isGuest ? 1 : 0, adopts === undefined ? 0 : 1];
   const chosen = choices.some((choice) => choice > 0) ? choices : [];
   return shortHash(JSON.stringify([userId, device, roundedFields(data), ...chosen]));

@@ -13,7 +13,7 @@ import { answeringFailures, logReturned, refusalError } from "./http/middleware-
 import { lifeMsOf, type Session } from "./record.ts";
 import { type Ended, endSession } from "./revoke.ts";
 import { ROTATION_REASONS, type Rotated, type RotationReason, rotateSession } from "./rotate.ts";
-import { type Updated, type UpdateWish, updateSession } from "./update.ts";
+import { type Updated, type UpdateOptions, updateSession } from "./update.ts";
 
 /** Why changes of fields are not stored. */
 export type Unsaved = "no_session" | "too_large" | "too_many_fields";
@@ -50,8 +50,8 @@ export class CurrentSession {
     this.#access = access;
     this.#cookie = cookie;
     this.#fields = new Map(found.session.data);
-    this.#cart = new SessionCart(found.session, (wish) =>
-      answeringFailures(() => this.#update(wish), "unknown"),
+    this.#cart = new SessionCart(found.session, (options) =>
+      answeringFailures(() => this.#update(options), "unknown"),
     );
     this.publicId = found.session.publicId;
     this.userId = found.session.userId;
@@ -190,9 +190,9 @@ export class CurrentSession {
     }
   }
 
-  async #update(wish: UpdateWish): Promise<Updated> {
+  async #update(options: UpdateOptions): Promise<Updated> {
     const cookie = this.#cookie;
-    const updated = await updateSession(this.#access(), cookie, wish);
+    const updated = await updateSession(this.#access(), cookie, options);
     if (updated.kind === "no_session" && !this.#isEnded) this.#lost = cookie;
     return updated;
   }

@@ -19,7 +19,7 @@ import { type NoSession, type SessionAccess, type Successor, successorCookie } f
 import type { SessionCookie } from "./cookie.ts";
 import { sendUpdate, type UpdateAnswer } from "./redis/update-script.ts";
 
-export interface UpdateWish {
+export interface UpdateOptions {
   readonly changes: readonly Change[];
   /** Changes the session only if this is its version; null for any. */
   readonly version?: string | null;
@@ -37,7 +37,7 @@ export type Updated =
 export async function updateSession(
   access: SessionAccess,
   cookie: SessionCookie,
-  { changes, version = null, needsCart = false, caller = null }: UpdateWish,
+  { changes, version = null, needsCart = false, caller = null }: UpdateOptions,
 ): Promise<Updated> {
   const operation = operationOf(access.newId(), caller, () =>
     shortHash(JSON.stringify(changes.map(asEverStored))),

@@ -11,7 +11,7 @@
 import { SLOTS } from "../../shared/protocols/sharding-replica/slots.ts";
 import type { Session } from "./consistency-token.ts";
 import type { ShardingAccess } from "./context.ts";
-import { askShards, type ReadFrom, type Unanswered } from "./query-shards.ts";
+import { queryShards, type ReadFrom, type Unanswered } from "./query-shards.ts";
 import { findNames, type NameQuestion, type NamesReply } from "./redis/list-keys.ts";
 import type { Member } from "./redis/records.ts";
 
@@ -62,12 +62,16 @@ export async function findPage(
   });
   let [width, isReset] = [SLOTS_AT_FIRST, false];
   for (let round = 1; ; round += 1) {
-    const { answers, isReset: isLost } = await askShards<SlotSearch, NamesReply>(access, session, {
-      questions: slots.slice(0, width).filter(({ isDone }) => !isDone),
-      from,
-      ask: (redis, keys, questions, timeoutMs) =>
-        findNames(redis, keys, { questions, prefix, limit, looksMax: LOOKS_MAX, timeoutMs }),
-    });
+    const { answers, isReset: isLost } = await queryShards<SlotSearch, NamesReply>(
+      access,
+      session,
+      {
+        questions: slots.slice(0, width).filter(({ isDone }) => !isDone),
+        from,
+        ask: (redis, keys, questions, timeoutMs) =>
+          findNames(redis, keys, { questions, prefix, limit, looksMax: LOOKS_MAX, timeoutMs }),
+      },
+    );
     isReset ||= isLost;
     for (const [slot, answer] of answers) {
       if (answer.kind !== "read") return answer;

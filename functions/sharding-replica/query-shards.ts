@@ -83,7 +83,7 @@ export interface Answers<Asked, Told> {
 }
 
 /** Takes one round trip, and a second one for what a replica could not answer. */
-export async function askShards<Asked extends Question, Told extends Reply>(
+export async function queryShards<Asked extends Question, Told extends Reply>(
   access: ShardingAccess,
   session: Session,
   { questions, from, ask }: Questions<Asked, Told>,

@@ -6,7 +6,7 @@
 import { timeOfStripe } from "../../shared/protocols/sharding-replica/sequence.ts";
 import type { Session } from "./consistency-token.ts";
 import type { ShardingAccess } from "./context.ts";
-import { type Answer, askShards, type ReadFrom, type Unanswered } from "./query-shards.ts";
+import { type Answer, queryShards, type ReadFrom, type Unanswered } from "./query-shards.ts";
 import { type Member, readRecords, type ShardRead } from "./redis/records.ts";
 
 /** How many bytes of base64 values one reply of a database may have. */
@@ -40,7 +40,7 @@ export async function readAll(
   from: ReadFrom,
   bytesMax: number = REPLY_BYTES_MAX,
 ): Promise<Reading> {
-  const { answers, isReset } = await askShards<Member, ShardRead>(access, session, {
+  const { answers, isReset } = await queryShards<Member, ShardRead>(access, session, {
     questions: members,
     from,
     ask: (redis, keys, asked, timeoutMs) =>

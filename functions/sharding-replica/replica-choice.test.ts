@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
 import { boundedCache } from "../../shared/kernel/bounded-cache.ts";
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
-import { dice } from "../../shared/kernel/seeded-random.ts";
+import { seededRandom } from "../../shared/kernel/seeded-random.ts";
 import type { MappedShard } from "../../shared/protocols/sharding-replica/shard-map.ts";
 import { KNOWN_LOADS } from "./context.ts";
 import { chooseReplica, measured } from "./replica-choice.ts";
@@ -17,7 +17,7 @@ function isolate() {
   let nowMs = 0;
   const clock = () => nowMs;
   const sleep = async () => {};
-  const attempts = { deadline: deadlineAfter(clock, 1_000), clock, random: dice(1), sleep };
+  const attempts = { deadline: deadlineAfter(clock, 1_000), clock, random: seededRandom(1), sleep };
   const measures = { attempts, loads: boundedCache<number>(KNOWN_LOADS) };
   const took = (shard: MappedShard, replica: string | null, ms: number) => {
     const measure = measured(measures, shard, replica);

@@ -3,7 +3,7 @@ import { memorySql } from "../../local/testing/memory-sql.ts";
 import { SEQUENCES_PER_MS } from "../../shared/protocols/sharding-replica/sequence.ts";
 import { NotConfigured } from "../http/problems/not-configured.ts";
 import { lagOf, shardStates } from "./shard-states.ts";
-import { createStand } from "./test/fixture.ts";
+import { createFixture } from "./test/fixture.ts";
 
 const NOW_MS = 1_000_000;
 const at = (agoMs: number) => (NOW_MS - agoMs) * SEQUENCES_PER_MS;
@@ -24,7 +24,7 @@ describe("a shard that was removed and is no longer configured", () => {
     const redisNamed = () => {
       throw new NotConfigured("no such database");
     };
-    const access = createStand({ sql: memorySql(), shards: [], redisNamed }).isolate().request();
+    const access = createFixture({ sql: memorySql(), shards: [], redisNamed }).isolate().request();
     const gone = { id: "gone", incarnation: 1, primary: "", replicas: [] };
     const map = { epoch: 1, shards: [gone], owners: [], since: [] };
     expect(await shardStates(access, map)).toEqual([

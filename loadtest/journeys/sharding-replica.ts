@@ -14,7 +14,7 @@ import type { Client, Reply } from "./lib/client.ts";
 import { finding, isObject, listIn, range, require, wrongStatus } from "./lib/expect.ts";
 import { defineJourney, type Run } from "./lib/journey.ts";
 import { keyName } from "./lib/register-journey.ts";
-import { Sights } from "./models/session-guarantees.ts";
+import { SessionGuarantees } from "./models/session-guarantees.ts";
 import { isValue, valueFor } from "./models/values.ts";
 
 export const meta = {
@@ -47,7 +47,7 @@ const SALT = { operation: 1, key: 2 } as const;
 const keyRank = zipf(KEYS);
 
 /** What this virtual user has seen, and its session. */
-const sights = new Sights();
+const sights = new SessionGuarantees();
 let session = "";
 
 export const { options, setup, run, teardown } = defineJourney({

@@ -106,7 +106,7 @@ export function requestsAtMost({ hasWarmup, isLong, tiers, vus }: PlannedSession
 /** Requests at a constant rate may begin so much later than the last one was planned. The rest is not sent. */
 const LATE_MAX_MS = 5_000;
 /** A load without a time ends early if its answers take longer than this, so that a service that only times out blocks no run. */
-const PATIENCE = { withinMs: 150_000, moreMsEach: 150 };
+const TIME_LIMIT = { withinMs: 150_000, moreMsEach: 150 };
 /** Time for the callers to open their connections. */
 const LEAD_MS = { local: 20, remote: 1_000, each: 2 } as const;
 
@@ -119,7 +119,7 @@ export function scheduleOf(
   const lateMs = perSecond === undefined ? 0 : LATE_MAX_MS;
   return {
     ...{ first, requests, callers, perSecond: perSecond ?? null },
-    ...(forMs === undefined ? PATIENCE : { withinMs: forMs + lateMs, moreMsEach: 0 }),
+    ...(forMs === undefined ? TIME_LIMIT : { withinMs: forMs + lateMs, moreMsEach: 0 }),
     leadMs: callers === 1 ? 0 : LEAD_MS[target] + callers * LEAD_MS.each,
   };
 }

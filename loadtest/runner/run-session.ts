@@ -50,8 +50,8 @@ export async function runSession(options: SessionOptions): Promise<FinishedSessi
   const cleanUp = async () => {
     if (!isLeft || setUp === null) return;
     const task = { kind: "clean-up", obtained: setUp.obtained } as const;
-    const patience = AbortSignal.timeout(CLEAN_UP_MS[target.kind]);
-    isLeft = (await runK6(options, task, { signal: patience }).catch(failed)) === null;
+    const timeout = AbortSignal.timeout(CLEAN_UP_MS[target.kind]);
+    isLeft = (await runK6(options, task, { signal: timeout }).catch(failed)) === null;
   };
   try {
     // An interrupted setup would leave data that nobody knows of.

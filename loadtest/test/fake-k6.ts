@@ -1,14 +1,14 @@
 /**
  * @module
  * A replacement for k6 in tests of the lab. It sends no request: it reads its task, and writes the lines of a
- * journey with right answers. `STAND_IN` selects what goes wrong.
+ * journey with right answers. `FAKE_K6` selects what goes wrong.
  *
- * | `STAND_IN` | |
+ * | `FAKE_K6` | |
  * |---|---|
  * | `wrong` | one answer of each load is wrong |
  * | `goes-back` | a read returns an older version than an earlier read, while the write is still in progress |
  * | `fails` | ends at once, without a request |
- * | `hangs` | from the second session on, no load ends; its pid is in `STAND_IN_PID`, and a file beside it shows the clean-up |
+ * | `hangs` | from the second session on, no load ends; its pid is in `FAKE_K6_PID`, and a file beside it shows the clean-up |
  */
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -19,7 +19,7 @@ const VERSION = "k6 v1.8.1 (stand-in)";
 /** Every load takes as long. */
 const LOAD_MS = 100;
 
-const { STAND_IN, STAND_IN_PID = "", KV_LAB_TASK = "", KV_LAB_RUN = "" } = process.env;
+const { FAKE_K6, FAKE_K6_PID = "", KV_LAB_TASK = "", KV_LAB_RUN = "" } = process.env;
 
 const [command, ...args] = process.argv.slice(2);
 if (command === "version") process.stdout.write(`${VERSION}\n`);
@@ -29,21 +29,21 @@ else {
 }
 
 async function carryOut(task: Task): Promise<string[]> {
-  if (STAND_IN === "fails") {
+  if (FAKE_K6 === "fails") {
     process.stderr.write("could not open /a/private/path\n");
     process.exit(1);
   }
-  const hangs = STAND_IN === "hangs" && !KV_LAB_RUN.endsWith("-0");
+  const hangs = FAKE_K6 === "hangs" && !KV_LAB_RUN.endsWith("-0");
   switch (task.kind) {
     case "setup":
-      return [asideLine(Date.now(), STAND_IN === "goes-back" ? [observation("write", 1)] : [])];
+      return [asideLine(Date.now(), FAKE_K6 === "goes-back" ? [observation("write", 1)] : [])];
     case "verify":
       return [findingLine({ name: "everything is there", checked: 1, violations: [] })];
     case "clean-up":
-      if (hangs) writeFileSync(`${STAND_IN_PID}.cleaned`, "");
+      if (hangs) writeFileSync(`${FAKE_K6_PID}.cleaned`, "");
       return [];
     case "load":
-      if (hangs && !existsSync(STAND_IN_PID)) writeFileSync(STAND_IN_PID, String(process.pid));
+      if (hangs && !existsSync(FAKE_K6_PID)) writeFileSync(FAKE_K6_PID, String(process.pid));
       await sleep(hangs ? 1e9 : LOAD_MS);
       return linesOf(task.load, Date.now() - LOAD_MS);
   }
@@ -61,7 +61,7 @@ function linesOf({ first, requests }: Schedule, startMs: number): string[] {
       durationUs: Math.round((LOAD_MS * 1_000) / requests),
       operation: 0,
       status: 200,
-      error: STAND_IN === "wrong" && place === 7 ? "wrong_score" : null,
+      error: FAKE_K6 === "wrong" && place === 7 ? "wrong_score" : null,
       trips: 1,
       storeRequests: 1,
       history: seen(index),
@@ -71,7 +71,7 @@ function linesOf({ first, requests }: Schedule, startMs: number): string[] {
 
 /** Version 2 is read, then 1, and only then 2 is acknowledged: no read is older than an acknowledged write. */
 function seen(index: number): Observation[] {
-  if (STAND_IN !== "goes-back") return [];
+  if (FAKE_K6 !== "goes-back") return [];
   if (index === 0) return [observation("read", 2)];
   if (index === 500) return [observation("read", 1)];
   return index === 999 ? [observation("write", 2)] : [];

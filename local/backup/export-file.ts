@@ -37,11 +37,11 @@ export interface Exported {
 
 /** @throws ServiceFailed; Error with a sentence for users */
 export async function exportFile<Entry>(
-  wish: Copy,
+  options: Copy,
   reader: () => Copied<Entry>,
 ): Promise<Exported> {
-  const { file, onProgress, signal } = wish;
-  const copy = wish.copy ?? "";
+  const { file, onProgress, signal } = options;
+  const copy = options.copy ?? "";
   const partial = `${file}.partial`;
   if (existsSync(file)) {
     throw new Error(`${file} exists already. Delete it, or name another file.`);
@@ -50,7 +50,7 @@ export async function exportFile<Entry>(
   const progress = isUsable(partial, before) ? before : null;
   if (progress !== null) truncateSync(partial, progress.bytes);
   const isSame = () => isStillFirst(linesOf(partial), reader(), signal);
-  const goesOn = progress !== null && (await mayGoOn(wish, progress.records + 1, isSame));
+  const goesOn = progress !== null && (await mayGoOn(options, progress.records + 1, isSame));
   if (signal.aborted) return { records: progress?.records ?? 0, isComplete: false };
   if (!goesOn) deleteProgress(file);
   const copied = reader();
@@ -67,7 +67,7 @@ export async function exportFile<Entry>(
       // Other programs can write rows into Postgres that the API would not accept.
       const fault = copied.parse(JSON.parse(line), line);
       if (typeof fault !== "string") continue;
-      wish.say?.(
+      options.say?.(
         `${file}, line ${written.records + at + 1}: ${fault}. The file cannot be imported. Fix that record in the service, and export again.`,
       );
     }

@@ -27,12 +27,13 @@ interface HashedLine<Entry> extends Line<Entry> {
 }
 
 /** @throws ServiceFailed; Error with a sentence for users */
-export async function importFile<Entry>(wish: Copy, copied: Copied<Entry>): Promise<Imported> {
-  const { file, copy, onProgress, signal } = wish;
+export async function importFile<Entry>(options: Copy, copied: Copied<Entry>): Promise<Imported> {
+  const { file, copy, onProgress, signal } = options;
   const before = await checkFile(file, copied, copy === null ? null : readProgress(file, copy));
   const lastLine = Number(before?.next);
   const isSame = () => isStillThere(entriesOf(file, copied), { copied, lastLine, signal });
-  const progress = before !== null && (await mayGoOn(wish, lastLine + 1, isSame)) ? before : null;
+  const progress =
+    before !== null && (await mayGoOn(options, lastLine + 1, isSame)) ? before : null;
   const doneLines = Number(progress?.next ?? 0);
   let records = progress?.records ?? 0;
   let expired = 0;

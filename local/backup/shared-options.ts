@@ -88,10 +88,10 @@ class CopyArgumentError extends Error {
 }
 
 /** Runs `work`, shows its progress, and prints how it ended. Ctrl-C ends it after the current step. */
-export async function runCopy(wish: CopyArguments, work: CopyWork): Promise<void> {
+export async function runCopy(params: CopyArguments, work: CopyWork): Promise<void> {
   const stopping = new AbortController();
   onStopSignal(() => stopping.abort());
-  const progress = progressLine(wish.options.pattern ?? "backup");
+  const progress = progressLine(params.options.pattern ?? "backup");
   const said = new Set<string>();
   const say = (line: string) => {
     if (said.has(line)) return;
@@ -102,7 +102,7 @@ export async function runCopy(wish: CopyArguments, work: CopyWork): Promise<void
   try {
     const onProgress = (records: number) =>
       progress.show(`${records.toLocaleString("en-US")} records`);
-    const { isComplete, text } = await start(wish, work, {
+    const { isComplete, text } = await start(params, work, {
       say,
       onProgress,
       signal: stopping.signal,

@@ -15,7 +15,7 @@ export interface Part {
 }
 
 /** Prints at the end which parts failed. Resolves with the exit code. */
-export async function runParts(parts: readonly Part[]): Promise<0 | 1> {
+export async function runSteps(parts: readonly Part[]): Promise<0 | 1> {
   const failed: string[] = [];
   for (const part of parts) {
     process.stdout.write(`\n── ${part.name}\n`);

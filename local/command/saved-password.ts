@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { makeDataDir } from "./install-location.ts";
 
 /** The same at each start, so that an address or a token that somebody pasted keeps working. */
-export function keptPassword(dataDir: string): string {
+export function savedPassword(dataDir: string): string {
   const path = join(dataDir, "password");
   if (!existsSync(path)) {
     makeDataDir(dataDir);

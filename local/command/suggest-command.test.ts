@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { typedAgain } from "./suggest-command.ts";
+import { suggestCommand } from "./suggest-command.ts";
 
 describe("a command with another port", () => {
   it.for([
@@ -9,11 +9,11 @@ describe("a command with another port", () => {
     [["--data", "it's"], "npm start -- --data 'it'\\''s' --port 8887"],
     [["--", "--port", "1"], "npm start -- --port 8887 -- --port 1"],
   ] as const)("keeps the rest of %j", ([argv, typed], { expect }) => {
-    expect(typedAgain({ usage: "npm start", argv }, { port: 8887 })).toBe(typed);
+    expect(suggestCommand({ usage: "npm start", argv }, { port: 8887 })).toBe(typed);
   });
 
   it("has no dashes before the options where npm does not need them", ({ expect }) => {
-    const typed = typedAgain({ usage: "npx edge-kv-patterns start", argv: [] }, { port: 8887 });
+    const typed = suggestCommand({ usage: "npx edge-kv-patterns start", argv: [] }, { port: 8887 });
     expect(typed).toBe("npx edge-kv-patterns start --port 8887");
   });
 });

@@ -13,7 +13,7 @@ export function withArguments(usage: string, args: string): string {
 }
 
 /** Keeps all other arguments. `changes`: option without dashes -> value. */
-export function typedAgain(
+export function suggestCommand(
   { usage, argv }: TypedCommand,
   changes: Readonly<Record<string, string | number>>,
 ): string {

@@ -5,7 +5,7 @@ import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { ROOT } from "../command/install-location.ts";
-import { endWithThisProcess, STOP_SIGNAL } from "../supervisor/processes/exit-with-parent.ts";
+import { exitWithThisProcess, STOP_SIGNAL } from "../supervisor/processes/exit-with-parent.ts";
 
 const SHIPPED = join(ROOT, "docs", "monitoring");
 const START_MS = 60_000;
@@ -52,7 +52,7 @@ export async function startPrometheus(dir: string, port: number, key: string): P
       "The program prometheus is not on the PATH. Install it: https://prometheus.io/download",
     );
   });
-  endWithThisProcess(child);
+  exitWithThisProcess(child);
   const exited = once(child, "exit");
   const query = async (expression: string) => {
     const reply = await fetch(

@@ -10,7 +10,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { constants } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
-import { endWithThisProcess } from "../supervisor/processes/exit-with-parent.ts";
+import { exitWithThisProcess } from "../supervisor/processes/exit-with-parent.ts";
 import { groupOf, signal, startedWith } from "../supervisor/processes/process-identity.ts";
 
 const GRACE_MS = 5000;
@@ -32,7 +32,7 @@ export interface Command {
 /** Resolves with its exit code, when it and its children have ended. */
 export async function runCommand({ program, args, env, stopped, say }: Command): Promise<number> {
   const child = spawn(program, args, { env, stdio: "inherit", detached: true });
-  endWithThisProcess(child);
+  exitWithThisProcess(child);
   const { pid } = child;
   if (pid === undefined) {
     const [{ code }] = (await once(child, "error")) as [NodeJS.ErrnoException];

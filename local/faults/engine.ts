@@ -11,7 +11,7 @@
  * 3. A fault with a `count` leaves the list with its last hit.
  * 4. `lag` never hits a request: the relay that carries the replication stream reads `lagMs`.
  */
-import { dice } from "../../shared/kernel/seeded-random.ts";
+import { seededRandom } from "../../shared/kernel/seeded-random.ts";
 import { FAULTS_MAX, type Fault, type FaultKind, type FaultSpec } from "./fault.ts";
 import { DELAY_DEFAULT_MS, FaultSpecError, parseFaultSpec } from "./fault-spec.ts";
 
@@ -79,7 +79,7 @@ export class FaultEngine {
     const held = {
       spec,
       id: `fault-${this.#lastId}`,
-      roll: dice(spec.seed ?? 1),
+      roll: seededRandom(spec.seed ?? 1),
       seen: 0,
       hits: 0,
     };

@@ -6,7 +6,7 @@
 import { join, relative, resolve } from "node:path";
 import { readCommandLine } from "../command/command-line.ts";
 import { commandText, DATA_DIR } from "../command/install-location.ts";
-import { keptPassword } from "../command/saved-password.ts";
+import { savedPassword } from "../command/saved-password.ts";
 import { onStopSignal } from "../command/stop-signals.ts";
 import { withArguments } from "../command/suggest-command.ts";
 import { HOST_OPTION, type OpenHost, openHost } from "../supervisor/host-forwarding.ts";
@@ -70,7 +70,7 @@ export async function runNeonHttpOnly(
 }
 
 async function serve(settings: Settings): Promise<void> {
-  const password = settings.password ?? keptPassword(resolve(settings.data));
+  const password = settings.password ?? savedPassword(resolve(settings.data));
   const postgres = await open(settings);
   let http: NeonHttp | undefined;
   let host: OpenHost | undefined;

@@ -15,7 +15,7 @@ import { type HttpReply, refuseConnection, replyWithFaults, send } from "../faul
 import type { FaultEngine } from "../faults/engine.ts";
 import type { SqlDatabase } from "./database.ts";
 import { ownError } from "./postgres/error.ts";
-import { ElementTypes } from "./wire/array-types.ts";
+import { ArrayTypes } from "./wire/array-types.ts";
 import { namesIn, refusalOf } from "./wire/connection-string.ts";
 import { ArrayTextError } from "./wire/json-values.ts";
 import { labelOf, type Payload, PayloadError, readPayload } from "./wire/payload.ts";
@@ -65,7 +65,7 @@ const BATCH_HEADERS = [
 
 export class SqlEndpoint {
   readonly #options: EndpointOptions;
-  readonly #elementTypes = new WeakMap<SqlDatabase, ElementTypes>();
+  readonly #elementTypes = new WeakMap<SqlDatabase, ArrayTypes>();
   readonly #closing = new AbortController();
   counters: EndpointCounters = { requests: 0, statements: 0 };
 
@@ -170,8 +170,8 @@ export class SqlEndpoint {
     return database.named?.(namesIn(String(headers["neon-connection-string"]))) ?? database;
   }
 
-  #elementTypesOf(database: SqlDatabase): ElementTypes {
-    const known = this.#elementTypes.get(database) ?? new ElementTypes(database);
+  #elementTypesOf(database: SqlDatabase): ArrayTypes {
+    const known = this.#elementTypes.get(database) ?? new ArrayTypes(database);
     this.#elementTypes.set(database, known);
     return known;
   }

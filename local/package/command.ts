@@ -14,7 +14,7 @@ import { STOP_SIGNALS, stopSignal } from "../command/stop-signals.ts";
 import { whenLauncherGone } from "../supervisor/processes/exit-with-parent.ts";
 import { cacheDir } from "./cache-folder.ts";
 import { COMMANDS, type PackageCommand } from "./commands.ts";
-import { placeCode } from "./copy-to-cache.ts";
+import { copyToCache } from "./copy-to-cache.ts";
 import { installedNode, installParts } from "./install-dependencies.ts";
 import { isNewNode, type PartName, readBuild, usedMiniflare } from "./on-demand-dependencies.ts";
 
@@ -79,7 +79,7 @@ async function run(command: PackageCommand): Promise<number> {
   let code: string;
   try {
     await installParts(ROOT, parts, stopSignal());
-    code = placeCode(ROOT);
+    code = copyToCache(ROOT);
   } catch (error) {
     process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);
     return 1;

@@ -19,7 +19,7 @@ import { partFolder } from "./install-dependencies.ts";
 import { PARTS, type PartName, readBuild } from "./on-demand-dependencies.ts";
 
 /** Returns the folder of the copy. */
-export function placeCode(root: string): string {
+export function copyToCache(root: string): string {
   const folder = join(cacheDir(), "code", readBuild(root).code);
   markUsed(folder);
   deleteOldVersions(dirname(folder));

@@ -11,7 +11,7 @@ import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { progressLine } from "../command/progress-line.ts";
-import { endWithThisProcess } from "../supervisor/processes/exit-with-parent.ts";
+import { exitWithThisProcess } from "../supervisor/processes/exit-with-parent.ts";
 import { type FolderLock, tryLockFolder } from "../supervisor/processes/folder-lock.ts";
 import { cacheDir, deleteOldVersions, markUsed } from "./cache-folder.ts";
 import { nodePackage, PARTS, type PartName, readBuild } from "./on-demand-dependencies.ts";
@@ -136,7 +136,7 @@ async function runNpm(args: readonly string[], folder: string, stop: AbortSignal
   child.stderr.setEncoding("utf8").on("data", (text: string) => {
     said = (said + text).slice(-SAID_MAX_CHARS);
   });
-  endWithThisProcess(child);
+  exitWithThisProcess(child);
   stop.addEventListener("abort", () => child.kill("SIGTERM"));
   const code = await new Promise<number | string>((resolve) => {
     child.once("error", ({ message }) => resolve(message));

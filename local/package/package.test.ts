@@ -92,8 +92,8 @@ describe("the installed package", () => {
     await run(command, ["init", "worker"], { cwd: app, env });
     const written = JSON.parse(readFileSync(join(app, "worker", "package.json"), "utf8"));
     expect(written.dependencies["edge-kv-patterns"]).toMatch(/^file:edge-kv-patterns-.*\.tgz$/);
-    const wish = ["--customers", "1", "--requests", "1", "--patterns", "leaderboard"];
-    const bill = await run(command, ["costs", ...wish], { cwd: app, env });
+    const options = ["--customers", "1", "--requests", "1", "--patterns", "leaderboard"];
+    const bill = await run(command, ["costs", ...options], { cwd: app, env });
     expect(bill.stdout).toContain("A MONTH COSTS $0.00");
     expect(existsSync(join(app, "cache"))).toBe(false);
 

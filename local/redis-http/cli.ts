@@ -12,7 +12,7 @@ import { ensureRedisServer } from "../doctor/redis-server.ts";
 import { HOST_OPTION, openHost } from "../supervisor/host-forwarding.ts";
 import { whenLauncherGone } from "../supervisor/processes/exit-with-parent.ts";
 import { type RedisHttp, startRedisHttp } from "./server.ts";
-import { type OwnRedis, startOwnRedis } from "./standalone-redis.ts";
+import { type OwnRedis, startStandaloneRedis } from "./standalone-redis.ts";
 
 const NODE = "redis";
 
@@ -101,7 +101,7 @@ export async function runRedisHttpOnly(argv: readonly string[], form: Form = ONL
 
 async function ownRedis(folder: string): Promise<OwnRedis> {
   if (!(await ensureRedisServer((line) => process.stderr.write(`${line}\n`)))) process.exit(1);
-  return startOwnRedis(folder).catch((error: Error) => fail(error.message));
+  return startStandaloneRedis(folder).catch((error: Error) => fail(error.message));
 }
 
 interface Start {

@@ -40,7 +40,7 @@ interface Call {
   readonly reject: (error: StoreError) => void;
 }
 
-export class Channel {
+export class CommandPipeline {
   readonly #socket: Socket;
   /** Oldest first. One that has timed out stays until its replies have come, so that no other gets them. */
   readonly #calls: Call[] = [];

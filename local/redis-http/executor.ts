@@ -7,7 +7,7 @@
  */
 import { type Command, runsScript } from "./command.ts";
 import { type Access, promotes, refusal } from "./command-filter.ts";
-import type { Store } from "./redis-connection.ts";
+import type { RedisConnection } from "./redis-connection.ts";
 import { ScriptTranslator } from "./scripts/script-translator.ts";
 import type { Translated } from "./scripts/translated-command.ts";
 import { type ErrorReply, isErrorReply, type Reply } from "./wire/reply-json.ts";
@@ -37,11 +37,11 @@ type Prepared =
   | { readonly kind: "refused"; readonly error: ErrorReply };
 
 export class Executor {
-  readonly #store: Store;
+  readonly #store: RedisConnection;
   readonly #counters: Counters;
   readonly #scripts = new ScriptTranslator();
 
-  constructor(store: Store, counters: Counters) {
+  constructor(store: RedisConnection, counters: Counters) {
     this.#store = store;
     this.#counters = counters;
   }

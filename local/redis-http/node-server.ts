@@ -13,7 +13,7 @@ import { type HttpReply, refuseConnection, replyWithFaults, send } from "../faul
 import type { FaultEngine } from "../faults/engine.ts";
 import type { Access } from "./command-filter.ts";
 import { type Counters, Executor } from "./executor.ts";
-import type { Store } from "./redis-connection.ts";
+import type { RedisConnection } from "./redis-connection.ts";
 import { BODY_MAX_BYTES, readBody } from "./wire/body.ts";
 import { serveEventStream } from "./wire/event-stream.ts";
 import { answer, refuse, storeFailure } from "./wire/http-response.ts";
@@ -39,7 +39,7 @@ const NOT_HTTP = [
 
 export interface NodeServerOptions {
   readonly id: string;
-  readonly store: Store;
+  readonly store: RedisConnection;
   readonly token: string;
   readonly readOnlyToken?: string;
   readonly isReplica?: boolean;

@@ -11,7 +11,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { Redis, type RedisOptions } from "ioredis";
 import type { Command } from "./command.ts";
-import { Channel, StoreError } from "./command-pipeline.ts";
+import { CommandPipeline, StoreError } from "./command-pipeline.ts";
 import { type CommandTable, readCommandTable } from "./command-table.ts";
 import { decodeReply } from "./wire/resp.ts";
 
@@ -26,11 +26,11 @@ export type RedisAddress =
   /** `redis://` or `rediss://`, with user, password and database as far as needed. */
   | { readonly url: string };
 
-export class Store {
+export class RedisConnection {
   readonly #address: RedisAddress;
   readonly #replyWithinMs: number;
   readonly #redis: Redis;
-  #channel: Channel | null = null;
+  #channel: CommandPipeline | null = null;
   #table: CommandTable | null = null;
   #trouble = "not connected yet";
 
@@ -40,7 +40,7 @@ export class Store {
     this.#replyWithinMs = options.replyWithinMs ?? REPLY_WITHIN_MS;
     this.#redis = this.#connection({ retryStrategy: () => RECONNECT_EVERY_MS });
     this.#redis.on("ready", () => {
-      this.#channel = new Channel(this.#redis.stream, this.#replyWithinMs);
+      this.#channel = new CommandPipeline(this.#redis.stream, this.#replyWithinMs);
       void this.#readTable(this.#channel);
     });
   }
@@ -73,7 +73,7 @@ export class Store {
   async sendAlone(commands: readonly Command[]): Promise<readonly Buffer[]> {
     const redis = await this.dedicated();
     try {
-      return await new Channel(redis.stream, this.#replyWithinMs).send(commands);
+      return await new CommandPipeline(redis.stream, this.#replyWithinMs).send(commands);
     } finally {
       redis.disconnect();
     }
@@ -122,7 +122,7 @@ export class Store {
     return redis;
   }
 
-  async #readTable(channel: Channel): Promise<void> {
+  async #readTable(channel: CommandPipeline): Promise<void> {
     try {
       const replies = await channel.send([{ name: "COMMAND", args: [] }]);
       this.#table = readCommandTable(replies.map(decodeReply)[0] ?? null);

@@ -5,7 +5,7 @@
 import type { FaultEngine } from "../faults/engine.ts";
 import type { Counters } from "./executor.ts";
 import { NodeServer } from "./node-server.ts";
-import { type RedisAddress, Store } from "./redis-connection.ts";
+import { type RedisAddress, RedisConnection } from "./redis-connection.ts";
 
 const HOST = "127.0.0.1";
 /** A node whose Redis is not up by then starts all the same, and answers 503 until it is. */
@@ -42,7 +42,7 @@ export interface RedisHttp {
 export async function startRedisHttp(options: RedisHttpOptions): Promise<RedisHttp> {
   const { nodes, faults } = options;
   const running = nodes.map(({ redis, port, ...node }) => {
-    const store = new Store(redis);
+    const store = new RedisConnection(redis);
     return { id: node.id, port, store, server: new NodeServer({ ...node, store, faults }) };
   });
   const close = async () => {

@@ -1,7 +1,7 @@
 /** @module A redis-server without a stack: this process is its supervisor. */
 
 import { makeDataDir } from "../command/install-location.ts";
-import { keptPassword } from "../command/saved-password.ts";
+import { savedPassword } from "../command/saved-password.ts";
 import { lockFolder } from "../supervisor/processes/folder-lock.ts";
 import { ManagedProcess } from "../supervisor/processes/managed-process.ts";
 import { redisPlan } from "../supervisor/redis-process.ts";
@@ -14,10 +14,10 @@ export interface OwnRedis {
 }
 
 /** Rejects with a text for users when the folder is in use, or Redis does not start. */
-export async function startOwnRedis(folder: string): Promise<OwnRedis> {
+export async function startStandaloneRedis(folder: string): Promise<OwnRedis> {
   makeDataDir(folder);
   const lock = await lockFolder(folder);
-  const password = keptPassword(folder);
+  const password = savedPassword(folder);
   const respPort = await reservePort();
   const plan = redisPlan({
     node: { id: "main", role: "main", respPort, httpPort: 0, replication: null, fsync: "everysec" },

@@ -7,7 +7,7 @@ import type { Probe } from "./probes.ts";
 /** The first round creates objects and wakes databases, so its times say little. */
 export const ROUNDS = 3;
 
-export interface SmokeWish {
+export interface SmokeOptions {
   readonly service: ClientOptions;
   readonly probes: readonly Probe[];
   readonly name: string;
@@ -47,7 +47,7 @@ type CleanUp = () => Promise<unknown> | undefined;
 const STOPPED: Failure = { step: "run", code: "stopped", detail: "The command was stopped." };
 
 /** @throws Error if the address or the key cannot be right */
-export async function runProbes(options: SmokeWish): Promise<Outcome[]> {
+export async function runProbes(options: SmokeOptions): Promise<Outcome[]> {
   const { probes, name } = options;
   const names = { name, key: `${name}-${randomUUID().slice(0, 8)}` };
   const runs = probes.map((probe) => runOf(probe, names, options));
@@ -59,7 +59,7 @@ export async function runProbes(options: SmokeWish): Promise<Outcome[]> {
   return runs.map(({ outcome }) => outcome);
 }
 
-function runOf(probe: Probe, names: Names, { service: target, missing, signal }: SmokeWish) {
+function runOf(probe: Probe, names: Names, { service: target, missing, signal }: SmokeOptions) {
   const lackOf = (needs: readonly Database[]) => needs.find((one) => missing.includes(one)) ?? null;
   const times = { write: Infinity, read: Infinity };
   const failures: Failure[] = [];

@@ -212,14 +212,14 @@ describe("npm run smoke", () => {
       },
     };
     const { signal } = new AbortController();
-    const wish = {
+    const options = {
       service: running.stack,
       probes: [forgetful],
       name: "stale",
       missing: [],
       signal,
     };
-    expect((await runProbes(wish))[0]?.failures).toMatchObject([{ code: "wrong_answer" }]);
+    expect((await runProbes(options))[0]?.failures).toMatchObject([{ code: "wrong_answer" }]);
     const { request } = createClient(running.stack);
     const { data } = await request("GET /bloom-sstable/stores/{store}/keys", {
       path: { store: "stale" },

@@ -13,7 +13,7 @@
  * | + 28 … 31 | replication relays, one a replica |
  */
 import { createServer } from "node:net";
-import { type TypedCommand, typedAgain } from "../command/suggest-command.ts";
+import { suggestCommand, type TypedCommand } from "../command/suggest-command.ts";
 
 export const REDIS_PORTS = 32;
 export const WORKER_PORTS = 4;
@@ -97,7 +97,7 @@ export async function takenPortsAdvice(
     if (free === null) return { lines, example: null };
     changes["redis-port"] = free;
   }
-  return { lines, example: typedAgain(typed, changes) };
+  return { lines, example: suggestCommand(typed, changes) };
 }
 
 /** The same advice as one text. */

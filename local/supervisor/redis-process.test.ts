@@ -10,7 +10,7 @@ import { isLinked, redisConfig, redisPlan } from "./redis-process.ts";
 import { reservePort } from "./reserved-ports.ts";
 import type { RedisNode } from "./topology.ts";
 
-const PATIENCE = new AbortController().signal;
+const TIME_LIMIT = new AbortController().signal;
 
 function folder(): string {
   const dir = mkdtempSync(join(tmpdir(), "redis process "));
@@ -119,10 +119,10 @@ describe("a redis-server of the stack", () => {
     const dir = folder();
     const { primary, replica } = await pair();
     await started(primary, dir);
-    expect(await isLinked(primary.respPort, "secret", PATIENCE)).toBe(false);
+    expect(await isLinked(primary.respPort, "secret", TIME_LIMIT)).toBe(false);
     const process = await started(replica, dir);
     await expect
-      .poll(() => isLinked(replica.respPort, "secret", PATIENCE), { timeout: 5000 })
+      .poll(() => isLinked(replica.respPort, "secret", TIME_LIMIT), { timeout: 5000 })
       .toBe(true);
     await client(primary).set("k", "v");
     const copy = client(replica);
@@ -137,7 +137,7 @@ describe("a redis-server of the stack", () => {
     await process.kill({ isHeld: true });
     await process.start();
     expect(await copy.get("k")).toBe("own");
-    expect(await isLinked(replica.respPort, "secret", PATIENCE)).toBe(false);
+    expect(await isLinked(replica.respPort, "secret", TIME_LIMIT)).toBe(false);
     await process.wipe();
     await expect.poll(() => copy.get("k"), { timeout: 5000 }).toBe("v");
   });

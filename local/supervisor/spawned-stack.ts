@@ -5,7 +5,7 @@ import { programPath } from "../command/install-location.ts";
 import { throwIfStopped } from "../command/stop-signals.ts";
 import { readStack, type StackFile } from "../stack-file.ts";
 import type { PortBases } from "./ports.ts";
-import { endWithThisProcess, STOP_SIGNAL } from "./processes/exit-with-parent.ts";
+import { exitWithThisProcess, STOP_SIGNAL } from "./processes/exit-with-parent.ts";
 
 const READY_TIMEOUT_MS = 120_000;
 const READY_POLL_MS = 25;
@@ -48,7 +48,7 @@ export function spawnStack(given: StartArguments): SpawnedStack {
     detached: true,
     env: { ...process.env, ...env },
   });
-  endWithThisProcess(child);
+  exitWithThisProcess(child);
   let printed = "";
   for (const stream of [child.stdout, child.stderr]) {
     stream.setEncoding("utf8").on("data", (text: string) => {

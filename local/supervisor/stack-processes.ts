@@ -3,7 +3,7 @@
  * All processes of one stack: the order in which they start and stop, and what is done whenever one of them is replaced.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import { FaultBoard } from "./control/active-faults.ts";
+import { ActiveFaults } from "./control/active-faults.ts";
 import {
   ManagedProcess,
   type ProcessEvent,
@@ -27,7 +27,7 @@ interface Watcher {
 }
 
 export class StackProcesses {
-  readonly faults: FaultBoard;
+  readonly faults: ActiveFaults;
   readonly #dataDir: string;
   readonly #byId = new Map<string, ManagedProcess>();
   /** By id. Each start time is read only once, because outside of Linux each look runs `ps`. */
@@ -39,7 +39,7 @@ export class StackProcesses {
   constructor({ around, gateway, postgres, redis }: StackPlan, dataDir: string) {
     this.#dataDir = dataDir;
     const server = postgres.server && this.#add(postgres.server);
-    this.faults = new FaultBoard(
+    this.faults = new ActiveFaults(
       allRedis(around.topology).map(({ id, replication }) => ({
         id,
         canLag: replication !== null,

@@ -11,7 +11,7 @@ import { setImmediate as turn } from "node:timers/promises";
 import type { Attempts } from "../../shared/kernel/attempts.ts";
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { type Dependency, UpstreamError, type UpstreamFault } from "../../shared/kernel/errors.ts";
-import { dice } from "../../shared/kernel/seeded-random.ts";
+import { seededRandom } from "../../shared/kernel/seeded-random.ts";
 import { type After, after, type Clock, type Sleep } from "../../shared/kernel/time.ts";
 import type { PostgresPort } from "../../shared/postgres/port.ts";
 import type { RedisPort } from "../../shared/redis/port.ts";
@@ -47,7 +47,7 @@ export class FaultyLink {
   readonly #late: Timer[] = [];
 
   readonly clock: Clock = () => this.#nowMs ?? Date.now();
-  readonly random = dice(1);
+  readonly random = seededRandom(1);
   readonly sleep: Sleep = (ms) => new Promise((resolve) => this.after(ms, resolve));
   readonly after: After = (ms, work) => {
     if (this.#nowMs === null) return after(ms, work);

@@ -8,7 +8,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { CLOUD_MACHINE } from "../command/shell-environment.ts";
-import { endWithThisProcess } from "../supervisor/processes/exit-with-parent.ts";
+import { exitWithThisProcess } from "../supervisor/processes/exit-with-parent.ts";
 import { reservePort } from "../supervisor/reserved-ports.ts";
 
 export interface RedisServer {
@@ -36,7 +36,7 @@ export async function startRedisServer(options: RedisServerOptions = {}): Promis
     stdio: ["ignore", "pipe", "inherit"],
     env: { ...process.env, ...CLOUD_MACHINE },
   });
-  endWithThisProcess(child);
+  exitWithThisProcess(child);
   const end = async (signal: NodeJS.Signals) => {
     if (child.exitCode !== null || child.signalCode !== null) return;
     const exit = once(child, "exit");

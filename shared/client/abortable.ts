@@ -29,7 +29,7 @@ export const backoffMs = (failures: number): number =>
 
 export type Fetch = (url: string, init: RequestInit) => Promise<Response>;
 
-export interface Patience {
+export interface Timeout {
   readonly timeoutMs: number;
   readonly signal?: AbortSignal | undefined;
 }
@@ -45,7 +45,7 @@ export async function exchange<Told>(
   url: string,
   init: RequestInit,
   read: (response: Response) => Promise<Told>,
-  { timeoutMs, signal }: Patience,
+  { timeoutMs, signal }: Timeout,
   isStream?: boolean,
 ): Promise<Told> {
   const request = new AbortController();

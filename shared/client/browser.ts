@@ -9,6 +9,6 @@ export type { AnswerOf, TypedCall } from "./call-types.ts";
 export type { Client, ClientOptions } from "./client.ts";
 export * from "./objects/public-exports.ts";
 export type { Route } from "./routes.ts";
-export type { ClientLockWish } from "./with-lock.ts";
+export type { ClientLockOptions, ClientLockWish } from "./with-lock.ts";
 
 export const createClient: (options: ClientOptions) => Client = clientOf;

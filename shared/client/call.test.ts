@@ -172,9 +172,9 @@ describe("a call", () => {
     [{ timeoutMs: 0.2 }, "1"],
     [{ timeoutMs: 1_000.5 }, "751"],
     [{ timeoutMs: 1e30 }, "10000"],
-  ] as const)("always sends a valid deadline: %o", async ([patience, sent], { expect }) => {
+  ] as const)("always sends a valid deadline: %o", async ([timeout, sent], { expect }) => {
     const { service, header } = answering(done);
-    await send(service, requestOf(service, TOP, INPUT) ?? expect.unreachable(), patience);
+    await send(service, requestOf(service, TOP, INPUT) ?? expect.unreachable(), timeout);
     expect(header("Kv-Deadline-Ms")).toEqual([sent]);
   });
 

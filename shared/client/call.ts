@@ -9,7 +9,7 @@
  * 3. Once a copy may have taken effect, a later refusal does not mean `not_applied`.
  */
 
-import { backoffMs, exchange, type Fetch, type Patience, pause } from "./abortable.ts";
+import { backoffMs, exchange, type Fetch, pause, type Timeout } from "./abortable.ts";
 import { badHeader, headerProblem } from "./header-check.ts";
 import {
   ATTEMPT_MS_FIRST,
@@ -93,21 +93,21 @@ function withoutTime({ route, input }: ApiRequest, deadlineMs: number): Problem 
   };
 }
 
-/** Sends it once. @throws the reason of `patience.signal`, and the errors of Next.js */
+/** Sends it once. @throws the reason of `timeout.signal`, and the errors of Next.js */
 export async function send(
   service: Pick<Service, "fetch" | "perform">,
   request: ApiRequest,
-  patience: Patience,
+  timeout: Timeout,
 ): Promise<Answer> {
   const { url, method, body = null, headers, waitMs } = request;
   const invalid = headerProblem(headers);
   if (invalid) return { error: invalid };
   // A heartbeat may be sent after its lease has ended. The service rejects a deadline below 1.
-  const timeMs = Math.max(1, patience.timeoutMs - waitMs);
+  const timeMs = Math.max(1, timeout.timeoutMs - waitMs);
   const serviceMs = Math.ceil(
     Math.min(SERVICE_MS_MAX, Math.max(timeMs - TRAVEL_MS, timeMs * 0.75)),
   );
-  if (service.perform) return service.perform(request, serviceMs, patience.signal);
+  if (service.perform) return service.perform(request, serviceMs, timeout.signal);
   const init = {
     method,
     body,
@@ -116,9 +116,9 @@ export async function send(
   } as const;
   const read = (response: Response) => readAnswer(request, response);
   try {
-    return await exchange(service.fetch, url, init, read, patience, isStream(request.route));
+    return await exchange(service.fetch, url, init, read, timeout, isStream(request.route));
   } catch (error) {
-    patience.signal?.throwIfAborted();
+    timeout.signal?.throwIfAborted();
     // Not about the request: by such an error Next.js learns that a page cannot be built beforehand.
     if (Object(error).digest) throw error;
     return noAnswer(request, error);

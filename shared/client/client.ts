@@ -6,13 +6,13 @@
 import type { Fetch } from "./abortable.ts";
 import { call } from "./call.ts";
 import type { TypedCall } from "./call-types.ts";
-import { type ConsumeWish, consume } from "./consumer/consume.ts";
+import { type ConsumeOptions, consume } from "./consumer/consume.ts";
 import type { Work } from "./consumer/poll-loop.ts";
-import type { newStandIn } from "./heartbeat-thread.ts";
+import type { newHeartbeatThread } from "./heartbeat-thread.ts";
 import { DEADLINE_MS } from "./limits.ts";
 import { type Kv, kvOf } from "./objects/create-kv.ts";
 import { clock, fetch as globalFetch, random } from "./platform.ts";
-import { type ClientLockWish, type HeldLock, withLock } from "./with-lock.ts";
+import { type ClientLockOptions, type HeldLock, withLock } from "./with-lock.ts";
 
 export interface ClientOptions {
   /** Address of the service, such as `https://kv.example.com`. */
@@ -30,29 +30,32 @@ export interface Client extends Kv {
   readonly request: TypedCall;
   /** Runs `work` while holding a lock. See `withLock`. */
   withLock<Result>(
-    wish: ClientLockWish,
+    params: ClientLockOptions,
     work: (held: HeldLock) => Promise<Result>,
   ): Promise<Result>;
-  /** Works on the messages of a consumer group until `wish.signal` is aborted. */
-  consume(wish: ConsumeWish, work: Work): Promise<void>;
+  /** Works on the messages of a consumer group until `params.signal` is aborted. */
+  consume(params: ConsumeOptions, work: Work): Promise<void>;
 }
 
 /** @throws Error when the address or the key cannot be right */
-export function clientOf(options: ClientOptions, standInOf?: typeof newStandIn): Client {
+export function clientOf(
+  options: ClientOptions,
+  heartbeatThreadOf?: typeof newHeartbeatThread,
+): Client {
   const { key, deadlineMs = DEADLINE_MS, fetch = globalFetch } = options;
   const url = addressOf(options.url);
   if (key !== undefined && /^$|[^!-~]/.test(key)) {
     throw new Error("key must be an API key of the service, without spaces and line breaks.");
   }
   // Another thread cannot call the caller's own `fetch`.
-  const standIn = options.fetch ? undefined : standInOf?.({ url, key });
-  const service = { url, key, deadlineMs, fetch, clock, random, standIn };
+  const heartbeatThread = options.fetch ? undefined : heartbeatThreadOf?.({ url, key });
+  const service = { url, key, deadlineMs, fetch, clock, random, heartbeatThread };
   const request = ((route, input = {}) => call(service, route, input)) as TypedCall;
   return {
     ...kvOf(service),
     request,
-    withLock: (wish, work) => withLock(service, wish, work),
-    consume: (wish, work) => consume({ ...service, request }, wish, work),
+    withLock: (params, work) => withLock(service, params, work),
+    consume: (params, work) => consume({ ...service, request }, params, work),
   };
 }
 

@@ -13,7 +13,7 @@ import type { Route } from "./routes.ts";
  *
  * @param id that nothing else in this process has
  */
-export type StandIn = (id: string, heldMs: number, route: Route, input: Input) => boolean;
+export type HeartbeatThread = (id: string, heldMs: number, route: Route, input: Input) => boolean;
 
 /**
  * Node runs it as CommonJS, Deno and some options of Node as an ES module. It is a text because what bundlers and coverage
@@ -54,7 +54,7 @@ interface NodeGlobals {
 /** One for all clients. Null if there can be none. */
 let thread: Thread | null | undefined;
 
-export function newStandIn(service: Parameters<typeof requestOf>[0]): StandIn {
+export function newHeartbeatThread(service: Parameters<typeof requestOf>[0]): HeartbeatThread {
   return (id, heldMs, route, input) => {
     const request = requestOf(service, route, input);
     if (thread === undefined) thread = startThread();

@@ -3,7 +3,7 @@
  * The typed client of a running service.
  */
 import { type Client, type ClientOptions, clientOf } from "./client.ts";
-import { newStandIn } from "./heartbeat-thread.ts";
+import { newHeartbeatThread } from "./heartbeat-thread.ts";
 
 export * from "./browser.ts";
 
@@ -17,5 +17,5 @@ export * from "./browser.ts";
  * const { entries } = await kv.leaderboard("arena").top();
  */
 export function createClient(options: ClientOptions): Client {
-  return clientOf(options, newStandIn);
+  return clientOf(options, newHeartbeatThread);
 }

@@ -25,7 +25,7 @@ export const LEASE_MS = 10_000;
 /** The longest wait that the service allows. After it, the same request keeps its place in line. */
 export const LOCK_WAIT_MS = 30_000;
 /** How long to wait for an answer, beyond the wait in line. */
-export const PATIENCE_MS = 10_000;
+export const REQUEST_TIMEOUT_MS = 10_000;
 /** Of requests in a row, in a wait that has a limit. */
 export const FAILURES_MAX = 6;
 /** A heartbeat is sent after a third of the remaining lease, so two may be lost. */

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, it, vi } from "vitest";
 import { type HeldLock, LockLost, LockRefused, type LockService, withLock } from "./with-lock.ts";
 
-const WISH = { space: "garden", name: "hose", owner: "ann", ttlMs: 100 };
+const OPTIONS = { space: "garden", name: "hose", owner: "ann", ttlMs: 100 };
 const GRANT = { lease: "l", fence: 7, redisKeys: ["k"], waitedMs: 0, expiresInMs: 100 };
 
 type Answer = () => unknown;
@@ -64,19 +64,21 @@ describe("a wait with a limit", () => {
 
   it("asks for no more than is left of it", async ({ expect }) => {
     const { service, asked } = serviceWith({ acquire: [held(30_000), held(15_000)] });
-    await expect(withLock(service, WISH, () => {}, 45_000)).rejects.toMatchObject({ code: "held" });
+    await expect(withLock(service, OPTIONS, () => {}, 45_000)).rejects.toMatchObject({
+      code: "held",
+    });
     expect(asked.map(({ body }) => body["waitMs"])).toEqual([30_000, 15_000]);
   });
 
   it("of 0 still learns of a lock whose answer was lost", async ({ expect }) => {
     const { service, asked } = serviceWith({ acquire: [lost, () => json(GRANT)] });
-    expect(await withLock(service, WISH, ({ proof }) => proof, 0)).toBe("garden/hose/7");
+    expect(await withLock(service, OPTIONS, ({ proof }) => proof, 0)).toBe("garden/hose/7");
     expect(asked[1]?.body).toEqual(asked[0]?.body);
   });
 
   it("ends when the service stays away, however long it is", async ({ expect }) => {
     const { service, asked } = serviceWith({ acquire: [lost] });
-    await expect(withLock(service, WISH, () => {}, Infinity)).rejects.toMatchObject({
+    await expect(withLock(service, OPTIONS, () => {}, Infinity)).rejects.toMatchObject({
       code: "no_answer",
     });
     expect(asked).toHaveLength(6);
@@ -90,7 +92,7 @@ describe("`held.lock`", () => {
 
   it("inherits the owner and the space, at any depth", async ({ expect }) => {
     const { service, asked } = serviceWith({ acquire: [long] });
-    const proofs = await withLock(service, WISH, (outer) =>
+    const proofs = await withLock(service, OPTIONS, (outer) =>
       outer.lock("pump", (inner) =>
         inner.lock("saw", ({ proof }) => [inner.proof, proof], { space: "shed" }),
       ),
@@ -101,24 +103,24 @@ describe("`held.lock`", () => {
 
   it("stops waiting when the outer lock is lost", async ({ expect }) => {
     const { service } = serviceWith({ acquire: [short, () => new Promise(() => {})], heartbeat });
-    const nested = withLock(service, WISH, ({ lock }) => lock("pump", () => "worked"));
+    const nested = withLock(service, OPTIONS, ({ lock }) => lock("pump", () => "worked"));
     await expect(nested).rejects.toBeInstanceOf(LockLost);
   });
 
   it("aborts the inner signal when the outer lock is lost", async ({ expect }) => {
     const { service } = serviceWith({ acquire: [short, long], heartbeat });
     const startedMs = Date.now();
-    const reason = await withLock(service, WISH, ({ lock }) =>
+    const reason = await withLock(service, OPTIONS, ({ lock }) =>
       lock("pump", ({ signal }) => untilAborted(signal)),
     );
     expect(reason).toBeInstanceOf(LockLost);
-    expect(Date.now() - startedMs).toBeLessThan(WISH.ttlMs);
+    expect(Date.now() - startedMs).toBeLessThan(OPTIONS.ttlMs);
   });
 
   it("lets its own signal end the wait, but not the work", async ({ expect }) => {
     const { service } = serviceWith({ acquire: [long] });
     const wait = new AbortController();
-    await withLock(service, WISH, async ({ lock }) => {
+    await withLock(service, OPTIONS, async ({ lock }) => {
       const work = ({ signal }: HeldLock) => {
         wait.abort("enough");
         return signal.aborted;
@@ -132,7 +134,7 @@ describe("`held.lock`", () => {
 describe("`withLock`", () => {
   it("does not retry with an API key that cannot be sent, or reveal it", async ({ expect }) => {
     const { service, asked } = serviceWith({ acquire: [() => json(GRANT)] });
-    await expect(withLock({ ...service, key: "se\ncret" }, WISH, () => {})).rejects.toThrow(
+    await expect(withLock({ ...service, key: "se\ncret" }, OPTIONS, () => {})).rejects.toThrow(
       /^bad_header: header.Authorization must not contain line breaks or other control characters.$/,
     );
     expect(asked).toEqual([]);
@@ -142,7 +144,7 @@ describe("`withLock`", () => {
     it(`tells the work that the lease is lost when \`fetch\` ${name}`, async ({ expect }) => {
       const acquire = [() => json(GRANT)];
       const { service } = serviceWith({ acquire, heartbeat: [fails], release: [fails] });
-      const reason = await withLock(service, WISH, ({ signal }) => untilAborted(signal));
+      const reason = await withLock(service, OPTIONS, ({ signal }) => untilAborted(signal));
       expect(reason).toBeInstanceOf(LockLost);
     });
   }
@@ -152,14 +154,14 @@ describe("`withLock`", () => {
       ([, fails]) => fails,
     );
     const { service, asked } = serviceWith({ acquire: [...answers, () => json(GRANT)] });
-    expect(await withLock(service, WISH, async ({ fence }) => fence)).toBe(GRANT.fence);
+    expect(await withLock(service, OPTIONS, async ({ fence }) => fence)).toBe(GRANT.fence);
     expect(asked).toHaveLength(answers.length + 2);
   });
 
   it("sends the same request again after a wait in vain", async ({ expect }) => {
     const held = () => json({ code: "held", retryable: true, retryAfterMs: 1 }, 423);
     const { service, asked } = serviceWith({ acquire: [held, held, () => json(GRANT)] });
-    await withLock(service, WISH, async () => {});
+    await withLock(service, OPTIONS, async () => {});
     const requests = asked.filter(({ url }) => url.endsWith("/acquire"));
     expect(requests).toHaveLength(3);
     expect(new Set(requests.map(({ body }) => body["requestId"])).size).toBe(1);
@@ -167,7 +169,7 @@ describe("`withLock`", () => {
 
   it("puts any space and name into one segment of the path", async ({ expect }) => {
     const { service, asked } = serviceWith({ acquire: [() => json(GRANT)] });
-    await withLock(service, { ...WISH, space: "a/b", name: "c?d#e" }, async () => {});
+    await withLock(service, { ...OPTIONS, space: "a/b", name: "c?d#e" }, async () => {});
     const root = "http://x/distributed-lock/a%2Fb";
     const urls = [`${root}/acquire`, `${root}/locks/c%3Fd%23e/release`];
     expect(asked.map(({ url }) => url)).toEqual(urls);
@@ -176,7 +178,7 @@ describe("`withLock`", () => {
   it("asks for several locks together, and names the first one afterwards", async ({ expect }) => {
     const acquire = [() => json({ ...GRANT, redisKeys: ["k", "other"] })];
     const { service, asked } = serviceWith({ acquire });
-    const held = await withLock(service, { ...WISH, name: ["b", "a"] }, async (told) => told);
+    const held = await withLock(service, { ...OPTIONS, name: ["b", "a"] }, async (told) => told);
     expect(held).toMatchObject({ fence: GRANT.fence, redisKey: "k" });
     const root = "http://x/distributed-lock/garden";
     expect(asked.map(({ url }) => url)).toEqual([`${root}/acquire`, `${root}/locks/b/release`]);
@@ -190,9 +192,11 @@ describe("`withLock`", () => {
       retryable: false,
     };
     const { service } = serviceWith({ acquire: [() => json(refused, 400)] });
-    await expect(withLock(service, WISH, async () => {})).rejects.toThrow(/bad_body.*at least 100/);
+    await expect(withLock(service, OPTIONS, async () => {})).rejects.toThrow(
+      /bad_body.*at least 100/,
+    );
     const page = () => new Response("<h1>Not found</h1>", { status: 404 });
-    const other = withLock(serviceWith({ acquire: [page] }).service, WISH, async () => {});
+    const other = withLock(serviceWith({ acquire: [page] }).service, OPTIONS, async () => {});
     await expect(other).rejects.toBeInstanceOf(LockRefused);
     await expect(other).rejects.toThrow(/status 404.*"<h1>Not found/);
   });
@@ -204,14 +208,14 @@ describe("`withLock`", () => {
       acquire: [() => new Promise(() => {})],
     });
     const waiting = new AbortController();
-    const gone = withLock(service, { ...WISH, signal: waiting.signal }, async () => {});
+    const gone = withLock(service, { ...OPTIONS, signal: waiting.signal }, async () => {});
     waiting.abort("enough");
     await expect(gone).rejects.toBe("enough");
     const working = new AbortController();
     const lasting = serviceWith({
       acquire: [() => json({ ...GRANT, expiresInMs: 60_000 })],
     }).service;
-    const told = withLock(lasting, { ...WISH, signal: working.signal }, ({ signal }) => {
+    const told = withLock(lasting, { ...OPTIONS, signal: working.signal }, ({ signal }) => {
       const reason = untilAborted(signal);
       working.abort("enough");
       return reason;
@@ -224,7 +228,7 @@ describe("`withLock`", () => {
     const added = vi.spyOn(signal, "addEventListener");
     const removed = vi.spyOn(signal, "removeEventListener");
     const { service } = serviceWith({ acquire: [() => json({}), () => json(GRANT)] });
-    await withLock(service, { ...WISH, signal }, async () => {});
+    await withLock(service, { ...OPTIONS, signal }, async () => {});
     const listeners = ({ mock }: typeof added | typeof removed) =>
       mock.calls.map(([, call]) => call);
     expect(listeners(added)).not.toEqual([]);
@@ -241,26 +245,30 @@ describe("`withLock`", () => {
       return new Promise(() => {});
     };
     const { service } = serviceWith({ acquire: [() => json(GRANT)], heartbeat: [heartbeat] });
-    const standIn = vi.fn(() => true);
-    await withLock({ ...service, standIn }, WISH, () => beating);
-    const heldMs = standIn.mock.calls.map((call: unknown[]) => call[1]);
-    expect(heldMs).toEqual([WISH.ttlMs, 0]);
+    const heartbeatThread = vi.fn(() => true);
+    await withLock({ ...service, heartbeatThread }, OPTIONS, () => beating);
+    const heldMs = heartbeatThread.mock.calls.map((call: unknown[]) => call[1]);
+    expect(heldMs).toEqual([OPTIONS.ttlMs, 0]);
   });
 
   it("tells a work that has blocked for longer than the lease, unless another thread has extended it", async ({
     expect,
   }) => {
     vi.spyOn(console, "warn").mockReturnValue(undefined);
-    for (const standIn of [() => true, () => false, undefined]) {
+    for (const heartbeatThread of [() => true, () => false, undefined]) {
       const extended = () => new Promise((resolve) => setTimeout(resolve, 50, json(GRANT)));
       const { service } = serviceWith({ acquire: [() => json(GRANT)], heartbeat: [extended] });
-      const isLost = await withLock({ ...service, standIn }, WISH, async ({ signal }) => {
-        // Time passes, and no timer ends. Then the first heartbeat is due.
-        vi.setSystemTime(Date.now() + 2 * WISH.ttlMs);
-        await new Promise((resolve) => setTimeout(resolve, WISH.ttlMs / 2));
-        return signal.aborted;
-      });
-      expect(isLost).toBe(standIn?.() !== true);
+      const isLost = await withLock(
+        { ...service, heartbeatThread },
+        OPTIONS,
+        async ({ signal }) => {
+          // Time passes, and no timer ends. Then the first heartbeat is due.
+          vi.setSystemTime(Date.now() + 2 * OPTIONS.ttlMs);
+          await new Promise((resolve) => setTimeout(resolve, OPTIONS.ttlMs / 2));
+          return signal.aborted;
+        },
+      );
+      expect(isLost).toBe(heartbeatThread?.() !== true);
     }
     vi.restoreAllMocks();
   });

@@ -3,11 +3,11 @@
  * Work under a lock, for callers of the lock service.
  */
 
-import { backoffMs, type Fetch, onAbort, type Patience, pause } from "./abortable.ts";
+import { backoffMs, type Fetch, onAbort, pause, type Timeout } from "./abortable.ts";
 import type { Operations } from "./api.ts";
 import { badPath, call, type Service, send } from "./call.ts";
 import { pauseHolding } from "./event-loop-lag.ts";
-import type { StandIn } from "./heartbeat-thread.ts";
+import type { HeartbeatThread } from "./heartbeat-thread.ts";
 import {
   ANSWER_MS_MIN,
   BEAT_MS_MIN,
@@ -15,7 +15,7 @@ import {
   FAILURES_MAX,
   LEASE_MS,
   LOCK_WAIT_MS,
-  PATIENCE_MS,
+  REQUEST_TIMEOUT_MS,
 } from "./limits.ts";
 import { newId } from "./new-id.ts";
 import { KvError, type Problem } from "./problem.ts";
@@ -34,8 +34,8 @@ import type { Route } from "./routes.ts";
  *   resource refuse a lower one: a holder that was paused may not notice that its lease is over.
  * - `lock` takes a further lock as the same owner, so that a deadlock is detected.
  *
- * @param limitMs of the whole wait. With it, `wish.signal` ends only the wait, and a service that is away is an error
- * @throws LockRefused, the reason of `wish.signal`, and whatever `work` throws
+ * @param limitMs of the whole wait. With it, `params.signal` ends only the wait, and a service that is away is an error
+ * @throws LockRefused, the reason of `params.signal`, and whatever `work` throws
  *
  * @example
  * const service = { url, key, fetch, clock: () => performance.now(), random: Math.random };
@@ -46,12 +46,12 @@ import type { Route } from "./routes.ts";
  */
 export function withLock<Result>(
   service: LockService,
-  wish: ClientLockWish,
+  params: ClientLockOptions,
   work: (held: HeldLock) => Result | Promise<Result>,
   limitMs?: number,
 ): Promise<Result> {
-  const workSignal = limitMs === undefined ? wish.signal : undefined;
-  return hold(service, wish, work, { limitMs, workSignal });
+  const workSignal = limitMs === undefined ? params.signal : undefined;
+  return hold(service, params, work, { limitMs, workSignal });
 }
 
 interface Holding {
@@ -63,14 +63,14 @@ interface Holding {
 
 async function hold<Result>(
   service: LockService,
-  wish: ClientLockWish,
+  params: ClientLockOptions,
   work: (held: HeldLock) => Result | Promise<Result>,
   { limitMs, workSignal }: Holding,
 ): Promise<Result> {
-  const { owner = newId(), ttlMs = LEASE_MS } = wish;
-  const granted = await take(service, { ...wish, owner, ttlMs }, limitMs);
+  const { owner = newId(), ttlMs = LEASE_MS } = params;
+  const granted = await take(service, { ...params, owner, ttlMs }, limitMs);
   const { lease, fence, redisKeys } = granted.data;
-  const path = { space: wish.space, name: [wish.name].flat()[0] };
+  const path = { space: params.space, name: [params.name].flat()[0] };
   const over = new AbortController();
   /** Its signal is that of the work. */
   const stop = new AbortController();
@@ -82,7 +82,7 @@ async function hold<Result>(
   try {
     const proof = `${path.space}/${path.name}/${fence}`;
     const { signal } = stop;
-    const lock = nestedLock(service, { space: wish.space, owner, signal });
+    const lock = nestedLock(service, { space: params.space, owner, signal });
     return await work({ fence, proof, redisKey: `${redisKeys[0]}`, signal, lock });
   } finally {
     over.abort();
@@ -105,9 +105,9 @@ function nestedLock(
   ) => {
     const waiting = new AbortController();
     const listeners = [outer.signal, signal].map((one) => forwardAbort(one, waiting));
-    const wish = { ...options, space, name, owner: outer.owner, signal: waiting.signal };
+    const params = { ...options, space, name, owner: outer.owner, signal: waiting.signal };
     try {
-      return await hold(service, wish, work, { limitMs: waitMs, workSignal: outer.signal });
+      return await hold(service, params, work, { limitMs: waitMs, workSignal: outer.signal });
     } finally {
       for (const unlisten of listeners) unlisten();
     }
@@ -129,10 +129,10 @@ export interface LockService extends Pick<Service, "perform"> {
   /** Uniform in [0, 1). */
   readonly random: () => number;
   /** Sends the heartbeats while `work` blocks this thread. */
-  readonly standIn?: StandIn | undefined;
+  readonly heartbeatThread?: HeartbeatThread | undefined;
 }
 
-export interface LockWish {
+export interface WithLockOptions {
   readonly space: string;
   /** A lock, or up to 8 that are held together. */
   readonly name: string | readonly string[];
@@ -150,15 +150,21 @@ export interface LockWish {
   readonly signal?: AbortSignal | undefined;
 }
 
-export interface ClientLockWish extends Omit<LockWish, "owner" | "ttlMs"> {
+/** @deprecated Use `WithLockOptions`. */
+export type LockWish = WithLockOptions;
+
+export interface ClientLockOptions extends Omit<WithLockOptions, "owner" | "ttlMs"> {
   /** Name of this task, and of no other. Default: a new one. */
   readonly owner?: string | undefined;
   /** How long the lock stays held if this process dies. Default: 10 s. */
   readonly ttlMs?: number | undefined;
 }
 
+/** @deprecated Use `ClientLockOptions`. */
+export type ClientLockWish = ClientLockOptions;
+
 export interface LockOptions
-  extends Pick<ClientLockWish, "owner" | "ttlMs" | "maxHoldMs" | "holders"> {
+  extends Pick<ClientLockOptions, "owner" | "ttlMs" | "maxHoldMs" | "holders"> {
   /** How long to wait for the lock in all. Then it throws `held`. 0 skips what already runs. Default: until it is free. */
   readonly waitMs?: number | undefined;
   /** Abort it to stop waiting. Work that has begun goes on: it has a signal of its own. */
@@ -204,8 +210,12 @@ export class LockRefused extends KvError {
 /** Stands for all locks of a lease, with the name of the first one. */
 const LOCK = "/distributed-lock/{space}/locks/{name}";
 
-async function take(service: LockService, wish: LockWish, limitMs?: number): Promise<Told> {
-  const { space, name, owner, ttlMs, maxHoldMs, holders, signal } = wish;
+async function take(
+  service: LockService,
+  params: WithLockOptions,
+  limitMs?: number,
+): Promise<Told> {
+  const { space, name, owner, ttlMs, maxHoldMs, holders, signal } = params;
   const endsAtMs = service.clock() + (limitMs ?? Infinity);
   const leftMs = () => endsAtMs - service.clock();
   const locks = [name].flat();
@@ -213,16 +223,16 @@ async function take(service: LockService, wish: LockWish, limitMs?: number): Pro
   let requestId = newId();
   for (let failures = 0; ; ) {
     signal?.throwIfAborted();
-    const waitMs = wish.waitMs ?? Math.ceil(Math.max(0, Math.min(LOCK_WAIT_MS, leftMs())));
+    const waitMs = params.waitMs ?? Math.ceil(Math.max(0, Math.min(LOCK_WAIT_MS, leftMs())));
     const body = { locks, owner, ttlMs, waitMs, maxHoldMs, holders, requestId };
     const acquire: Asking = ["POST /distributed-lock/{space}/acquire", { path: { space }, body }];
-    const told = await ask(service, acquire, { timeoutMs: PATIENCE_MS, signal });
+    const told = await ask(service, acquire, { timeoutMs: REQUEST_TIMEOUT_MS, signal });
     // An answer may arrive after the end of its lease.
     if (told.endsAtMs > service.clock()) return told;
     const { code = "no_answer", detail, retryable = true, retryAfterMs = 0 } = told.error ?? {};
     failures = code === "held" ? 0 : failures + 1;
     // A lost answer may have granted the lock. So a failure is repeated also after the wait.
-    const mayMs = leftMs() + (failures && PATIENCE_MS);
+    const mayMs = leftMs() + (failures && REQUEST_TIMEOUT_MS);
     const isOver = mayMs <= 0 || (limitMs !== undefined && failures >= FAILURES_MAX);
     const isFinished = code === "request_finished";
     if (isOver || !(retryable || isFinished)) throw new LockRefused(code, detail, told.error);
@@ -248,7 +258,7 @@ async function beat(
   input: Heartbeat,
   lose: (why: string) => void,
 ): Promise<number> {
-  const { clock, standIn } = service;
+  const { clock, heartbeatThread } = service;
   const { lease, ttlMs } = input.body;
   const over = input.signal;
   const heartbeat: Asking = [`POST ${LOCK}/heartbeat`, input];
@@ -258,11 +268,11 @@ async function beat(
     while (!over.aborted) {
       // Nothing here takes longer than the lease, and a heartbeat that hangs does not delay the next one.
       const beatMs = Math.min(leftMs(), Math.max(BEAT_MS_MIN, leftMs() / BEATS_A_LEASE));
-      const hasStandIn = standIn?.(lease, ttlMs, ...heartbeat) ?? false;
+      const hasHeartbeatThread = heartbeatThread?.(lease, ttlMs, ...heartbeat) ?? false;
       const lateMs = await pauseHolding(beatMs, { clock, signal: over }, ttlMs);
       if (over.aborted) break;
       // The stand-in may have extended the lease while this thread was blocked. Then only the service knows when it ends.
-      const isUncertain = hasStandIn && lateMs > beatMs;
+      const isUncertain = hasHeartbeatThread && lateMs > beatMs;
       const timeoutMs = isUncertain ? ANSWER_MS_MIN : Math.min(leftMs(), beatMs);
       const told = await ask(service, heartbeat, { timeoutMs, signal: over });
       if (!told.error) data = told.data;
@@ -279,7 +289,7 @@ async function beat(
     // Usually the work has ended during a heartbeat.
     if (!over.aborted) lose("its heartbeat failed");
   } finally {
-    standIn?.(lease, 0, ...heartbeat);
+    heartbeatThread?.(lease, 0, ...heartbeat);
   }
   return endsAtMs;
 }
@@ -300,7 +310,7 @@ interface Told {
 async function ask(
   service: LockService,
   [route, input]: Asking,
-  { timeoutMs, signal }: Patience,
+  { timeoutMs, signal }: Timeout,
 ): Promise<Told> {
   const sentAtMs = service.clock();
   const request = requestOf(service, route, input);

@@ -2,7 +2,7 @@
  * Seeded dice (mulberry32): the same seed gives the same throws, 0 <= throw < 1, so a run with
  * random faults can be repeated. Not for secrets.
  */
-export function dice(seed: number): () => number {
+export function seededRandom(seed: number): () => number {
   let state = seed >>> 0;
   return () => {
     state = (state + 0x6d2b79f5) >>> 0;

@@ -26,7 +26,7 @@ import {
   withCompacted,
 } from "./levels.ts";
 import { merge, type Run } from "./merge.ts";
-import { runOfTables } from "./table-iterator.ts";
+import { tableIterator } from "./table-iterator.ts";
 
 /** With how many tables of the next level one table may overlap: its next compaction must rewrite all of them. */
 const BELOW_MAX = 10;
@@ -168,7 +168,7 @@ export class Compactor {
     const options = { skipsDamage: this.#dropsDamage };
     let blocks = 0;
     return runsOf(state.levels, inputs).map((tables) => {
-      const run = runOfTables(state.reader, tables, range, options);
+      const run = tableIterator(state.reader, tables, range, options);
       return {
         async next() {
           blocks += 1;

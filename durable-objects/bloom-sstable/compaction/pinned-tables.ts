@@ -10,7 +10,7 @@ interface Retired {
   readonly tables: readonly TableMeta[];
 }
 
-export class Pins {
+export class PinnedTables {
   #age = 0;
   /** How many reads are running, by the age in which they started. */
   readonly #readers = new Map<number, number>();

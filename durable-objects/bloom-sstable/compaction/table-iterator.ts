@@ -25,7 +25,7 @@ const AHEAD_BYTES_MAX = 256 * 1_024;
  * @param options `skipsDamage` returns the previous value of a lost entry, and leaves out damaged blocks. Without it a
  * damaged block throws `Corrupt`.
  */
-export function runOfTables(
+export function tableIterator(
   reader: TableReader,
   tables: readonly TableMeta[],
   range: KeyRange,

@@ -11,7 +11,7 @@ import { crc32c } from "../table/crc32c.ts";
 const ENCODER = new TextEncoder();
 const CHECKSUM_SIZE = 8;
 
-export function sealedText(value: object | string): string {
+export function checksummedText(value: object | string): string {
   return sealedOnce(value).repeat(2);
 }
 

@@ -11,7 +11,7 @@ import {
 } from "../../../shared/protocols/records/write-conditions.ts";
 import { Corrupt } from "../corruption.ts";
 import type { KeyedEntry } from "../table/entry.ts";
-import { TWIN_COLUMNS, TwinRows } from "./mirrored-rows.ts";
+import { MirroredRows, TWIN_COLUMNS } from "./mirrored-rows.ts";
 import type { Sql } from "./sql.ts";
 
 /** `until_ms` is 0 while the key exists and its value does not expire. */
@@ -23,8 +23,8 @@ const SCHEMA = `
 const LOST =
   "the fencing tokens of this key are damaged: it takes writes without Kv-Fence, and takes others again a day after it was deleted";
 
-export class FenceRows {
-  readonly rows: TwinRows;
+export class FencingTokenRows {
+  readonly rows: MirroredRows;
   readonly #sql: Sql;
   #areAny: boolean;
   /**
@@ -35,7 +35,7 @@ export class FenceRows {
 
   constructor(sql: Sql) {
     this.#sql = sql;
-    this.rows = new TwinRows(sql, { table: "fences", schema: SCHEMA, lost: LOST });
+    this.rows = new MirroredRows(sql, { table: "fences", schema: SCHEMA, lost: LOST });
     this.#areAny = sql.all("SELECT 1 FROM fences LIMIT 1").length > 0;
     this.#mayEnd = this.#doEnd();
   }

@@ -12,8 +12,8 @@ import {
   parseOps,
 } from "../../../shared/protocols/records/write-conditions.ts";
 import { Corrupt, type CorruptPlace } from "../corruption.ts";
-import { isIntact, sealedText, unsealedText } from "./checksummed-text.ts";
-import { TWIN_COLUMNS, TwinRows } from "./mirrored-rows.ts";
+import { checksummedText, isIntact, unsealedText } from "./checksummed-text.ts";
+import { MirroredRows, TWIN_COLUMNS } from "./mirrored-rows.ts";
 import { pagedRows } from "./paged-rows.ts";
 import type { Sql } from "./sql.ts";
 
@@ -36,7 +36,7 @@ const isEarlier = (known: string) => known.endsWith(";");
 
 /** Remembers writes in the log; empty for none. */
 export function knownText(ops: readonly KnownOp[]): string {
-  return ops.length === 0 ? "" : sealedText(opsText(ops));
+  return ops.length === 0 ? "" : checksummedText(opsText(ops));
 }
 
 /** The writes in a text of `knownText`; none if both of its copies are damaged. */
@@ -51,13 +51,13 @@ export interface Copied {
 
 export class OpRows {
   /** Batches by their Idempotency-Key. */
-  readonly batches: TwinRows;
+  readonly batches: MirroredRows;
   readonly #sql: Sql;
 
   constructor(sql: Sql) {
     this.#sql = sql;
     sql.run(SCHEMA);
-    this.batches = new TwinRows(sql, {
+    this.batches = new MirroredRows(sql, {
       table: "batches",
       schema: `CREATE TABLE IF NOT EXISTS batches (${TWIN_COLUMNS});`,
       lost: "a batch with this Idempotency-Key was applied, but its stored reply is damaged; with another key it counts as a new batch",

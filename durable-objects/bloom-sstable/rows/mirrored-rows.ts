@@ -26,7 +26,7 @@ interface TwinTable {
   readonly lost: string;
 }
 
-export class TwinRows {
+export class MirroredRows {
   readonly table: string;
   readonly #sql: Sql;
   readonly #lost: string;

@@ -8,10 +8,10 @@ import type { Levels, Whole } from "../compaction/levels.ts";
 import { Corrupt, type CorruptPlace } from "../corruption.ts";
 import type { KeyedEntry } from "../table/entry.ts";
 import type { TableMeta } from "../table/table.ts";
-import { isIntact, sealedText, unsealedText } from "./checksummed-text.ts";
-import { FenceRows } from "./fencing-token-rows.ts";
+import { checksummedText, isIntact, unsealedText } from "./checksummed-text.ts";
+import { FencingTokenRows } from "./fencing-token-rows.ts";
 import { type Copied, knownText, OpRows, opsIn } from "./idempotency-rows.ts";
-import type { TwinRows } from "./mirrored-rows.ts";
+import type { MirroredRows } from "./mirrored-rows.ts";
 import { pagedRows } from "./paged-rows.ts";
 import type { Sql } from "./sql.ts";
 import { type LogRow, readLogRow, sizeOfLogRow } from "./wal-row.ts";
@@ -81,7 +81,7 @@ export interface Group {
 }
 
 export class StoreRows {
-  readonly fences: FenceRows;
+  readonly fences: FencingTokenRows;
   readonly ops: OpRows;
   readonly #sql: Sql;
   #facts: Facts;
@@ -90,7 +90,7 @@ export class StoreRows {
   constructor(sql: Sql) {
     this.#sql = sql;
     sql.run(SCHEMA);
-    this.fences = new FenceRows(sql);
+    this.fences = new FencingTokenRows(sql);
     this.ops = new OpRows(sql);
     // Logs that earlier versions created do not have these columns.
     const columns = sql.all<{ name: string }>("PRAGMA table_info(wal)");
@@ -218,11 +218,11 @@ export class StoreRows {
 
   note(changed: Partial<Facts>): void {
     const facts = { ...this.#facts, ...changed };
-    this.#sql.run("INSERT OR REPLACE INTO facts VALUES (1, ?)", sealedText(facts));
+    this.#sql.run("INSERT OR REPLACE INTO facts VALUES (1, ?)", checksummedText(facts));
     this.#facts = facts;
   }
 
-  get twins(): readonly [TwinRows, TwinRows] {
+  get twins(): readonly [MirroredRows, MirroredRows] {
     return [this.fences.rows, this.ops.batches];
   }
 
@@ -271,7 +271,7 @@ export class StoreRows {
   }
 
   #insert(table: TableMeta, level: number): void {
-    const meta = sealedText({ ...table, level });
+    const meta = checksummedText({ ...table, level });
     this.#sql.run("INSERT INTO manifest VALUES (?, ?, ?)", table.id, level, meta);
   }
 

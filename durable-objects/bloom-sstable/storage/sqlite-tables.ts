@@ -1,4 +1,4 @@
-import { joinedBytes } from "../../../shared/kernel/concat-bytes.ts";
+import { concatBytes } from "../../../shared/kernel/concat-bytes.ts";
 import type { Sql } from "../rows/sql.ts";
 import type { TableStorage } from "./table-storage.ts";
 
@@ -46,7 +46,7 @@ export function sqliteTables(sql: Sql): TableStorage {
       const from = at - first * PART_BYTES;
       const [only] = chunks;
       if (only !== undefined && chunks.length === 1) return only.subarray(from, from + sizeBytes);
-      return joinedBytes(chunks).subarray(from, from + sizeBytes);
+      return concatBytes(chunks).subarray(from, from + sizeBytes);
     },
     async remove(tables) {
       for (const table of tables) sql.run("DELETE FROM table_parts WHERE table_id = ?", table);

@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import { nodeSql } from "../../../local/testing/node-sql.ts";
-import { dice } from "../../../shared/kernel/seeded-random.ts";
+import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import { Corrupt } from "../corruption.ts";
 import type { Sql } from "../rows/sql.ts";
 import { SHAPE, type Shape } from "../size-settings.ts";
@@ -42,7 +42,7 @@ const SMALL: Shape = {
  * crashed.
  */
 async function live(store: TestStore, seed: number) {
-  const random = dice(seed);
+  const random = seededRandom(seed);
   const acknowledged = new Map<string, string | null>();
   let [asked, value]: [string, string | null] = ["", null];
   try {

@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import { nodeSql } from "../../../local/testing/node-sql.ts";
-import { dice } from "../../../shared/kernel/seeded-random.ts";
+import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import { SHAPE, type Shape } from "../size-settings.ts";
 import { TestStore } from "./store.ts";
 
@@ -100,7 +100,7 @@ describe("a value that expires", () => {
   it("stays gone for whoever has heard it, although the clock goes back at a restart", async ({
     expect,
   }) => {
-    const random = dice(3);
+    const random = seededRandom(3);
     const upTo = (most: number) => Math.floor(random() * most);
     const small = { ...SHAPE, memtableBytes: 2_000, tableBytes: 1_000, flushedMax: 2 };
     const { time, store: first } = stopped(small);

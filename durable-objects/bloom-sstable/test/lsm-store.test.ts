@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import { nodeSql } from "../../../local/testing/node-sql.ts";
-import { dice } from "../../../shared/kernel/seeded-random.ts";
+import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import type { Shape } from "../size-settings.ts";
 import { sqliteTables } from "../storage/sqlite-tables.ts";
 import type { TableStorage } from "../storage/table-storage.ts";
@@ -66,7 +66,7 @@ describe("a store and a Map", () => {
   it(`give the same replies in ${STEPS} random steps with random sizes`, {
     timeout: 3_600_000,
   }, async ({ expect }) => {
-    const random = dice(7);
+    const random = seededRandom(7);
     const upTo = (most: number) => Math.floor(random() * most);
     const anyKey = () => KEYS[upTo(KEYS.length)] ?? "";
     let nowMs = 1_000_000;

@@ -1,12 +1,12 @@
 import type { Precondition } from "../../../shared/protocols/records/write-types.ts";
-import { GatherTime } from "../../group-commit-window.ts";
+import { GroupCommitWindow } from "../../group-commit-window.ts";
 import { LsmStore } from "../lsm-store.ts";
 import type { Sql } from "../rows/sql.ts";
 import { SHAPE, type Shape } from "../size-settings.ts";
 import { sqliteTables } from "../storage/sqlite-tables.ts";
 import type { TableStorage } from "../storage/table-storage.ts";
 import { byteKey, textOfKey } from "../table/byte-key.ts";
-import { Ledger } from "../write/isolate-memory.ts";
+import { IsolateMemory } from "../write/isolate-memory.ts";
 import type { StoreWritten } from "../write-types.ts";
 
 const DEADLINE_MS = 2_000;
@@ -17,11 +17,11 @@ export interface TestStoreOptions {
   readonly sql: Sql;
   readonly storage?: TableStorage;
   /** Default: one of its own. */
-  readonly ledger?: Ledger;
+  readonly ledger?: IsolateMemory;
   readonly shape?: Shape;
   readonly clock?: () => number;
   readonly onWork?: () => void;
-  readonly gatherTime?: GatherTime;
+  readonly gatherTime?: GroupCommitWindow;
 }
 
 interface Asked {
@@ -42,13 +42,13 @@ export class TestStore {
 
   constructor(options: TestStoreOptions) {
     const { sql, shape = SHAPE, clock = Date.now, onWork = () => {} } = options;
-    const { ledger = new Ledger() } = options;
+    const { ledger = new IsolateMemory() } = options;
     this.#options = options;
     this.sql = sql;
     this.storage = options.storage ?? sqliteTables(sql);
     this.#clock = clock;
     this.lsm = new LsmStore({
-      gatherTime: options.gatherTime ?? new GatherTime(),
+      gatherTime: options.gatherTime ?? new GroupCommitWindow(),
       sql: this.#mortal(sql),
       storage: this.storage,
       account: ledger.open(() => this.lsm.flush()),

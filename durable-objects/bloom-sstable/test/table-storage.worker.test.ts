@@ -1,7 +1,7 @@
 import { runInDurableObject } from "cloudflare:test";
 import { env } from "cloudflare:workers";
 import { describe, it } from "vitest";
-import { dice } from "../../../shared/kernel/seeded-random.ts";
+import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import { objectSql } from "../rows/object-sql.ts";
 import { movedTables, r2Tables } from "../storage/r2-tables.ts";
 import { sqliteTables } from "../storage/sqlite-tables.ts";
@@ -9,7 +9,7 @@ import type { TableStorage } from "../storage/table-storage.ts";
 import { TestStore } from "./store.ts";
 
 const { TEST_TABLES } = env as unknown as { readonly TEST_TABLES: R2Bucket };
-const random = dice(7);
+const random = seededRandom(7);
 const upTo = (max: number) => Math.floor(random() * (max + 1));
 const bytesOf = (size: number) => Uint8Array.from({ length: size }, () => upTo(255));
 

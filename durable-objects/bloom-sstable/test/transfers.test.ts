@@ -9,7 +9,7 @@ import { nodeSql } from "../../../local/testing/node-sql.ts";
 import { History } from "../../../shared/histories/history.ts";
 import { checkLinearizable } from "../../../shared/histories/linearizability.ts";
 import type { Model } from "../../../shared/histories/model.ts";
-import { dice } from "../../../shared/kernel/seeded-random.ts";
+import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import type { LsmStore } from "../lsm-store.ts";
 import type { Sql } from "../rows/sql.ts";
 import { sqliteTables } from "../storage/sqlite-tables.ts";
@@ -65,7 +65,7 @@ async function story(
   seed: number,
   { write = (store, batch) => store.writeBatch(batch), atKill }: Planted = {},
 ) {
-  const random = dice(seed);
+  const random = seededRandom(seed);
   const below = (count: number) => Math.floor(random() * count);
   const pause = async (turnsMax: number) => {
     for (let left = below(turnsMax); left > 0; left -= 1) await new Promise(setImmediate);

@@ -1,11 +1,11 @@
 import { describe, it } from "vitest";
 import { nodeSql } from "../../../local/testing/node-sql.ts";
 import type { KnownOp } from "../../../shared/protocols/records/write-conditions.ts";
-import { GatherTime } from "../../group-commit-window.ts";
+import { GroupCommitWindow } from "../../group-commit-window.ts";
 import { Corrupt } from "../corruption.ts";
 import { sqliteTables } from "../storage/sqlite-tables.ts";
-import { RecentWrites } from "../write/idempotency-cache.ts";
-import { Ledger } from "../write/isolate-memory.ts";
+import { IdempotencyCache } from "../write/idempotency-cache.ts";
+import { IsolateMemory } from "../write/isolate-memory.ts";
 import type { StoreWrite } from "../write-types.ts";
 import { TestStore } from "./store.ts";
 
@@ -26,7 +26,7 @@ function write(id: string, text: string, changed: Partial<StoreWrite> = {}): Sto
 describe("the time that the disk takes", () => {
   it("is measured only if a write was stored", async ({ expect }) => {
     let syncs = 0;
-    const gatherTime = new GatherTime(async () => {
+    const gatherTime = new GroupCommitWindow(async () => {
       syncs += 1;
     });
     const { lsm } = new TestStore({ sql: nodeSql(), clock: () => START_MS, gatherTime });
@@ -85,7 +85,7 @@ describe("a write that arrives again", () => {
   it("is forgotten in time, also after a write from a Worker whose clock is ahead", ({
     expect,
   }) => {
-    const recent = new RecentWrites(new Ledger().open(async () => {}));
+    const recent = new IdempotencyCache(new IsolateMemory().open(async () => {}));
     const add = (id: string, untilMs: number) =>
       recent.add({ id, body: "", nonce: "", untilMs, effect: "updated", version: "7" });
     add("ahead", START_MS + 3_600_000);

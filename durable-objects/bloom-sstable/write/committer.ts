@@ -12,7 +12,7 @@ import {
   knownOp,
 } from "../../../shared/protocols/records/write-conditions.ts";
 import type { Op, RecordWritten } from "../../../shared/protocols/records/write-types.ts";
-import type { GatherTime } from "../../group-commit-window.ts";
+import type { GroupCommitWindow } from "../../group-commit-window.ts";
 import { Corrupt } from "../corruption.ts";
 import type { Expiry } from "../expiry.ts";
 import type { StoreRows } from "../rows/store-rows.ts";
@@ -20,7 +20,7 @@ import { type LogRow, logRow } from "../rows/wal-row.ts";
 import type { Looked, StoreState } from "../store-state.ts";
 import { type Entry, type EntryContent, isLive, type KeyedEntry } from "../table/entry.ts";
 import type { NewContent, StoreBatch, StoreWrite, StoreWritten } from "../write-types.ts";
-import type { RecentWrites } from "./idempotency-cache.ts";
+import type { IdempotencyCache } from "./idempotency-cache.ts";
 import { sizeOfEntry } from "./memtable.ts";
 
 /** A new row of the log begins after so many bytes. A row of a Durable Object can have 2 MB, and one batch 1.5 MB. */
@@ -71,11 +71,11 @@ class Staged {
 export class Committer {
   readonly #state: StoreState;
   readonly #rows: StoreRows;
-  readonly #recent: RecentWrites;
+  readonly #recent: IdempotencyCache;
   readonly #expiry: Expiry;
   readonly #clock: () => number;
   readonly #firstSequence: number;
-  readonly #gatherTime: GatherTime;
+  readonly #gatherTime: GroupCommitWindow;
   #userBytes = 0;
   #loggedBytes = 0;
   #tidyAtMs = 0;
@@ -83,10 +83,10 @@ export class Committer {
   constructor(parts: {
     readonly state: StoreState;
     readonly rows: StoreRows;
-    readonly recent: RecentWrites;
+    readonly recent: IdempotencyCache;
     readonly expiry: Expiry;
     readonly clock: () => number;
-    readonly gatherTime: GatherTime;
+    readonly gatherTime: GroupCommitWindow;
     /** New writes get higher sequences than this one. */
     readonly firstSequence: number;
   }) {

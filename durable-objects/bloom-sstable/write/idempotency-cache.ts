@@ -17,7 +17,7 @@ export const OPS_MAX = 60_000;
 const REPEATS_MAX = 20_000;
 const OP_BYTES = 320;
 
-export class RecentWrites implements Holder {
+export class IdempotencyCache implements Holder {
   readonly #account: Account;
   /**
    * Writes with an id of the Worker, and those with an Idempotency-Key, which are remembered for longer. The oldest

@@ -4,7 +4,7 @@ import { describe, it } from "vitest";
 import { nodeSql } from "../../../local/testing/node-sql.ts";
 import { ByteCache } from "../storage/byte-cache.ts";
 import { TestStore } from "../test/store.ts";
-import { LEDGER_BYTES_MAX, Ledger } from "./isolate-memory.ts";
+import { IsolateMemory, LEDGER_BYTES_MAX } from "./isolate-memory.ts";
 
 setFlagsFromString("--expose-gc");
 const collect: () => void = runInNewContext("gc");
@@ -13,7 +13,7 @@ const turn = () => new Promise((resolve) => setImmediate(resolve));
 
 describe("a ledger that is nearly full", () => {
   it("frees the caches of idle stores, so that a busy store can write", async ({ expect }) => {
-    const ledger = new Ledger();
+    const ledger = new IsolateMemory();
     const cache = new ByteCache<string>(ledger.open(noFlush), LEDGER_BYTES_MAX);
     cache.set("block", "", 0.65 * LEDGER_BYTES_MAX);
     const other = ledger.open(noFlush);
@@ -26,7 +26,7 @@ describe("a ledger that is nearly full", () => {
   });
 
   it("does not count evicted stores after their garbage collection", async ({ expect }) => {
-    const ledger = new Ledger();
+    const ledger = new IsolateMemory();
     const store = new TestStore({ sql: nodeSql(), ledger });
     ledger.open(noFlush).add(LEDGER_BYTES_MAX);
     expect((await store.put("a", "1")).kind).toBe("stalled");
@@ -37,7 +37,7 @@ describe("a ledger that is nearly full", () => {
 
   it("frees the expired writes that idle stores remember", async ({ expect }) => {
     let nowMs = 1_000_000;
-    const ledger = new Ledger();
+    const ledger = new IsolateMemory();
     const open = () => new TestStore({ sql: nodeSql(), ledger, clock: () => nowMs });
     const [idle, busy] = [open(), open()];
     await idle.put("a", "1");
@@ -49,7 +49,7 @@ describe("a ledger that is nearly full", () => {
   });
 
   it("flushes idle stores, although their memtables are not full", async ({ expect }) => {
-    const ledger = new Ledger();
+    const ledger = new IsolateMemory();
     const [idle, busy] = [0, 1].map(() => new TestStore({ sql: nodeSql(), ledger }));
     const others = Array.from({ length: 50 }, () => ledger.open(noFlush));
     for (const key of ["a", "b"]) await idle?.put(key, "x".repeat(250_000));
@@ -60,7 +60,7 @@ describe("a ledger that is nearly full", () => {
   });
 
   it("flushes the large stores one after another", async ({ expect }) => {
-    const ledger = new Ledger();
+    const ledger = new IsolateMemory();
     const asked: string[] = [];
     let end = () => {};
     const accounts = ["a", "b", "small"].map((name) => {
@@ -82,7 +82,7 @@ describe("a ledger that is nearly full", () => {
   });
 
   it("flushes the next store when a flush fails or does not end", async ({ expect }) => {
-    const ledger = new Ledger();
+    const ledger = new IsolateMemory();
     const asked: string[] = [];
     const accounts = [
       ledger.open(() => {

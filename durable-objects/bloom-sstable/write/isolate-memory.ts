@@ -15,7 +15,7 @@ const UNSORTED = 0.25;
 /** How long to wait for a flush before another store is flushed. */
 const FLUSH_MS = 1_000;
 
-export class Ledger {
+export class IsolateMemory {
   readonly #accounts = new Set<WeakRef<Account>>();
   /** Includes accounts that were garbage-collected since the last call of `#open`. */
   #bytes = 0;
@@ -83,12 +83,12 @@ export interface Holder {
 /** Counts the memory of one store. */
 export class Account {
   readonly flush: () => Promise<unknown>;
-  readonly #ledger: Ledger;
+  readonly #ledger: IsolateMemory;
   readonly #holders: Holder[] = [];
   #bytes = 0;
   #unsortedBytes = 0;
 
-  constructor(ledger: Ledger, flush: () => Promise<unknown>) {
+  constructor(ledger: IsolateMemory, flush: () => Promise<unknown>) {
     this.#ledger = ledger;
     this.flush = flush;
   }

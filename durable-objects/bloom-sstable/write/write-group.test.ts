@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
-import { GatherTime } from "../../group-commit-window.ts";
-import { Group } from "./write-group.ts";
+import { GroupCommitWindow } from "../../group-commit-window.ts";
+import { WriteGroup } from "./write-group.ts";
 
 /** Records how long the first writer of each group wants to wait, and makes it wait until `wake` is called. */
 function newGroup() {
@@ -16,7 +16,7 @@ function newGroup() {
     return new Promise<void>((resolve) => sleepers.push(resolve));
   };
   const wake = () => sleepers.shift()?.();
-  return { group: new Group(commit, sleep, new GatherTime()), waitsMs, commits, wake };
+  return { group: new WriteGroup(commit, sleep, new GroupCommitWindow()), waitsMs, commits, wake };
 }
 
 const numbers = (count: number) => Array.from({ length: count }, (_, at) => at);

@@ -1,6 +1,6 @@
 /** @module Writes that arrive within a few milliseconds are logged together, so that they wait for the disk only once. */
 import type { Sleep } from "../../../shared/kernel/time.ts";
-import type { GatherTime } from "../../group-commit-window.ts";
+import type { GroupCommitWindow } from "../../group-commit-window.ts";
 
 /** How many writes are committed together at most. A larger group would save little and wait longer. */
 const GROUP_MAX = 32;
@@ -11,10 +11,10 @@ interface Waiting<Item, Answer> {
   readonly reject: (error: unknown) => void;
 }
 
-export class Group<Item, Answer> {
+export class WriteGroup<Item, Answer> {
   readonly #commit: (items: readonly Item[]) => readonly Answer[];
   readonly #sleep: Sleep;
-  readonly #gatherTime: GatherTime;
+  readonly #gatherTime: GroupCommitWindow;
   #waiting: Waiting<Item, Answer>[] = [];
   /** How many other writes the last group had. */
   #others = 0;
@@ -23,7 +23,7 @@ export class Group<Item, Answer> {
   constructor(
     commit: (items: readonly Item[]) => readonly Answer[],
     sleep: Sleep,
-    gatherTime: GatherTime,
+    gatherTime: GroupCommitWindow,
   ) {
     this.#commit = commit;
     this.#sleep = sleep;

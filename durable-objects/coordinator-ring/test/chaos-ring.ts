@@ -9,7 +9,7 @@ import type { Condition, KeyValueCall } from "../../../shared/histories/register
 import type { Attempts } from "../../../shared/kernel/attempts.ts";
 import { deadlineAfter } from "../../../shared/kernel/deadline.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
-import type { RingUpkeep } from "../../../shared/protocols/coordinator-ring/node-interface.ts";
+import type { RingMaintenance } from "../../../shared/protocols/coordinator-ring/node-interface.ts";
 import type { RingClient } from "../../../shared/protocols/coordinator-ring/protocol-context.ts";
 import { readRecord } from "../../../shared/protocols/coordinator-ring/read.ts";
 import { modelPort } from "../../../shared/protocols/coordinator-ring/test/model-port.ts";
@@ -128,7 +128,7 @@ class ChaosRing {
     };
   }
 
-  #portOf(from: string): RingUpkeep {
+  #portOf(from: string): RingMaintenance {
     return modelPort((to, happen) => {
       const model = this.#models.get(to) as NodeModel;
       const timeoutMs = NODE_TIMEOUT_MS;
@@ -248,8 +248,8 @@ class ChaosRing {
         () => this.#clockOffsets.set(node, world.between(-clockStepMs, clockStepMs)),
         () => this.#coordinator.restart(),
         () => this.#coordinator.forget(),
-        () => this.#coordinator.wish(),
-        () => this.#coordinator.wish(),
+        () => this.#coordinator.target(),
+        () => this.#coordinator.target(),
       ])();
     }
   }

@@ -6,7 +6,7 @@ import type {
   InPartition,
   RecordsAsk,
   Refusal,
-  RingUpkeep,
+  RingMaintenance,
 } from "../../../shared/protocols/coordinator-ring/node-interface.ts";
 import {
   NodeModel,
@@ -18,11 +18,11 @@ export interface Planted {
   /** A node that behaves differently. */
   readonly node?: (clock: () => number) => NodeModel;
   /** Changes the calls to nodes of a Worker that reads. */
-  readonly reader?: (nodes: RingUpkeep) => RingUpkeep;
+  readonly reader?: (nodes: RingMaintenance) => RingMaintenance;
   /** Changes the calls to nodes of a Worker that writes. */
-  readonly writer?: (nodes: RingUpkeep) => RingUpkeep;
+  readonly writer?: (nodes: RingMaintenance) => RingMaintenance;
   /** Changes the calls to nodes of the coordinator. */
-  readonly coordinator?: (nodes: RingUpkeep) => RingUpkeep;
+  readonly coordinator?: (nodes: RingMaintenance) => RingMaintenance;
   /** How old a deleted record is when it is removed. */
   readonly collectAfterMs?: number;
   /** How far a node's clock may differ from the others. */

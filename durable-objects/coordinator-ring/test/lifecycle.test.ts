@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
-import { dice } from "../../../shared/kernel/seeded-random.ts";
+import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import { PARTITIONS } from "../../../shared/protocols/coordinator-ring/partition.ts";
 import { modelPort } from "../../../shared/protocols/coordinator-ring/test/model-port.ts";
 import { NodeModel } from "../../../shared/protocols/coordinator-ring/test/node-model.ts";
@@ -77,7 +77,7 @@ describe("deleting all keys of a ring", () => {
   it("never leaves the old ring working, whatever round runs at the same time", async ({
     expect,
   }) => {
-    const random = dice(33);
+    const random = seededRandom(33);
     const travel = async () => {
       for (let left = 4 * random(); left > 1; left -= 1) await new Promise(setImmediate);
     };

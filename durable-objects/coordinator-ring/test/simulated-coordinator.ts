@@ -11,7 +11,7 @@ import {
   nodesOf,
 } from "../../../shared/protocols/coordinator-ring/configuration.ts";
 import type {
-  RingUpkeep,
+  RingMaintenance,
   Told,
 } from "../../../shared/protocols/coordinator-ring/node-interface.ts";
 import type { RingNews } from "../../../shared/protocols/coordinator-ring/protocol-context.ts";
@@ -20,15 +20,15 @@ import type { Simulation } from "../../../shared/testing/simulation/simulation.t
 import { beginningOf, newRow } from "../bootstrap.ts";
 import { inspect, leftAfter, runRound } from "../maintenance-round.ts";
 import { PROBE_EVERY_MS } from "../node-health.ts";
-import { nextStep, type Wish } from "../partition-plan.ts";
-import { establish } from "../prepare-configuration.ts";
+import { nextStep, type Target } from "../partition-plan.ts";
+import { prepareConfiguration } from "../prepare-configuration.ts";
 import type { Ledger, PartitionRow, RoundParts } from "../round-context.ts";
 import { withMissed } from "../sync-partitions.ts";
 import { withDeleted } from "../tombstone-sweep.ts";
 
 interface Parts {
   readonly world: Simulation;
-  readonly port: (from: string) => RingUpkeep;
+  readonly port: (from: string) => RingMaintenance;
   readonly nodes: readonly string[];
   readonly partition: number;
   readonly collectAfterMs: number;
@@ -45,7 +45,7 @@ export class SimulatedCoordinator {
   #row: PartitionRow | null = null;
   #epoch = 0;
   #life = 0;
-  #wish: Wish;
+  #target: Target;
   readonly #down = new Set<string>();
   /** When each node went down or returned. */
   readonly #sinceMs = new Map<string, number>();
@@ -59,18 +59,18 @@ export class SimulatedCoordinator {
   constructor(parts: Parts) {
     this.#parts = parts;
     const [a = "", b = "", c = ""] = parts.nodes;
-    this.#wish = { leader: a, members: [a, b, c] };
+    this.#target = { leader: a, members: [a, b, c] };
   }
 
   async bootstrap(): Promise<void> {
     const { port, partition } = this.#parts;
-    const { leader, members } = this.#wish;
+    const { leader, members } = this.#target;
     this.#epoch = 1;
     const next = { epoch: 1, leader, holders: members, members };
     const nodes = port("coordinator");
     const newId = () => "first";
     const changes = [{ partition, next, newcomers: members }];
-    await establish({ nodes, newId }, changes);
+    await prepareConfiguration({ nodes, newId }, changes);
     this.#row = newRow(partition, next);
     this.#live();
   }
@@ -87,7 +87,7 @@ export class SimulatedCoordinator {
     const row = this.#row;
     if (row === null) return false;
     const health = { isAlive: () => true, isEmptied: (node: string) => row.emptied.includes(node) };
-    return nextStep(row, this.#wish, health).kind === "settled";
+    return nextStep(row, this.#target, health).kind === "settled";
   }
 
   stop(): void {
@@ -119,11 +119,11 @@ export class SimulatedCoordinator {
     this.restart();
   }
 
-  wish(): void {
+  target(): void {
     const { world, nodes } = this.#parts;
     const left = world.pick(nodes);
     const members = nodes.filter((node) => node !== left);
-    this.#wish = { leader: world.pick(members), members };
+    this.#target = { leader: world.pick(members), members };
     this.#wake();
   }
 
@@ -177,15 +177,15 @@ export class SimulatedCoordinator {
     const ledger = this.#ledgerOf(life);
     this.#ledger = ledger;
     this.#isAsked = true;
-    const upkeep = port("coordinator");
+    const maintenance = port("coordinator");
     let ids = 0;
     const parts: RoundParts = {
-      nodes: upkeep,
+      nodes: maintenance,
       ledger,
       clock: world.clock,
       collectAfterMs,
       newId: () => `${life}-${++ids}`,
-      wishFor: () => this.#wish,
+      targetFor: () => this.#target,
       isAlive: (node) => !this.#down.has(node),
       syncedOf: ({ synced, syncedAtMs }) =>
         synced.filter((node) => (this.#sinceMs.get(node) ?? 0) < syncedAtMs),
@@ -234,17 +234,17 @@ export class SimulatedCoordinator {
   async #recover(life: number): Promise<void> {
     const { world, port, nodes, partition } = this.#parts;
     while (this.#row === null) {
-      const survey = new Map<string, readonly (Told | null)[]>();
+      const statuses = new Map<string, readonly (Told | null)[]>();
       const ask = async (node: string) => {
         try {
-          survey.set(node, await port("coordinator").told(node, [partition]));
+          statuses.set(node, await port("coordinator").told(node, [partition]));
         } catch (error) {
           if (!(error instanceof UpstreamError)) throw error;
         }
       };
       await Promise.all(nodes.map(ask));
       if (life !== this.#life) throw new Died();
-      const beginning = beginningOf(survey, { nodes, partitions: [partition] });
+      const beginning = beginningOf(statuses, { nodes, partitions: [partition] });
       if (beginning.kind === "recover") {
         this.#row = beginning.rows[0] ?? null;
         this.#epoch = beginning.epoch;

@@ -5,7 +5,7 @@ import { modelPort } from "../../../shared/protocols/coordinator-ring/test/model
 import { NodeModel } from "../../../shared/protocols/coordinator-ring/test/node-model.ts";
 import { newRow } from "../bootstrap.ts";
 import { runRound } from "../maintenance-round.ts";
-import { restMs } from "../next-wakeup.ts";
+import { nextWakeupMs } from "../next-wakeup.ts";
 import type { Ledger, PartitionRow, RoundParts } from "../round-context.ts";
 import { withDeleted } from "../tombstone-sweep.ts";
 import { ledgerOf } from "./memory-rows.ts";
@@ -82,7 +82,7 @@ async function runRounds(ledger: Ledger, rounds: number): Promise<void> {
       syncedOf: (row) => row.synced,
       isAlive: () => true,
       hasTime: () => looks-- > 0,
-      wishFor: ({ current }) => current,
+      targetFor: ({ current }) => current,
     };
     await runRound(parts);
     nowMs += 1_000;
@@ -133,7 +133,7 @@ describe("deleted keys", () => {
   it("do not keep the coordinator awake while it cannot copy data", ({ expect }) => {
     const stuckSinceMs = nowMs - 80_000;
     const stuck = { nodes: [], sweepsAtMs: [nowMs - 1], stuckSinceMs, isUsed: false };
-    expect(restMs(stuck, nowMs)).toBe(8_000);
+    expect(nextWakeupMs(stuck, nowMs)).toBe(8_000);
   });
 
   it("are not looked for when no Worker has reported any, or all are removed", async ({

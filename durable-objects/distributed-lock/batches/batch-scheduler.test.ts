@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
 import type { Step, Stepped } from "../lock-node.ts";
-import { StepQueue } from "../node-batcher.ts";
-import { SendGate } from "./batch-scheduler.ts";
+import { NodeBatcher } from "../node-batcher.ts";
+import { BatchScheduler } from "./batch-scheduler.ts";
 
 const DONE: Stepped = { isDone: true, leftMs: null, highest: 0 };
 const NODES = ["n1", "n2", "n3"];
@@ -11,7 +11,7 @@ function threeNodes() {
   const sent: string[] = [];
   const answers: (() => void)[] = [];
   const timers = new Set<() => void>();
-  const gate = new SendGate((_, work) => {
+  const gate = new BatchScheduler((_, work) => {
     timers.add(work);
     return { cancel: () => timers.delete(work) };
   });
@@ -21,7 +21,7 @@ function threeNodes() {
         sent.push(`${id}: ${steps.map(({ lock }) => lock).join(" ")}`);
         answers.push(() => resolve(steps.map(() => DONE)));
       });
-    return new StepQueue(id, () => 0, send, gate);
+    return new NodeBatcher(id, () => 0, send, gate);
   });
   const ask = (lock: string, verb: Step["verb"] = "take") => {
     const step: Step = { verb, lock, fence: 1, value: "", ttlMs: 1 };

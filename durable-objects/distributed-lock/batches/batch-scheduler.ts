@@ -10,7 +10,7 @@ import type { After } from "../../../shared/kernel/time.ts";
 /** How long a step waits for others at most. */
 const GATHER_MS_MAX = 10;
 
-export class SendGate {
+export class BatchScheduler {
   readonly #after: After;
   readonly #senders: (() => void)[] = [];
   #open = 0;

@@ -3,16 +3,16 @@
  * Calls that store a lease within a few milliseconds do it in the same moment, so that they wait for the disk only once.
  */
 import type { After } from "../../../shared/kernel/time.ts";
-import type { GatherTime } from "../../group-commit-window.ts";
+import type { GroupCommitWindow } from "../../group-commit-window.ts";
 
-export class SharedTurn {
+export class GroupCommit {
   readonly #after: After;
-  readonly #gatherTime: GatherTime;
+  readonly #gatherTime: GroupCommitWindow;
   #waiting: (() => void)[] = [];
   /** How many others the last call had with it. */
   #others = 0;
 
-  constructor(after: After, gatherTime: GatherTime) {
+  constructor(after: After, gatherTime: GroupCommitWindow) {
     this.#after = after;
     this.#gatherTime = gatherTime;
   }

@@ -18,7 +18,7 @@ import { exponentialDelayMs } from "../../../shared/kernel/backoff.ts";
 import type { After, Random } from "../../../shared/kernel/time.ts";
 import { WAITERS_MAX } from "../../../shared/protocols/distributed-lock/limits.ts";
 import { closedForMs, type Lease, leftMs, locksOf } from "../lease.ts";
-import type { LeaseKeeper, LeaseKeeperParts } from "../lease-store.ts";
+import type { LeaseKeeperParts, LeaseStore } from "../lease-store.ts";
 import { NODE_MS, NODE_MS_MAX } from "../lock-node.ts";
 import type { Verdict } from "../majority-vote.ts";
 import { lockOf, mayShare } from "../semaphore-slots.ts";
@@ -33,8 +33,8 @@ import {
   Waiter,
 } from "./lock-queue.ts";
 import { LockQueues, type WaitEdge } from "./lock-queues.ts";
-import { EXPECTED_MS, ExpectedCallers } from "./reserved-positions.ts";
-import { RetryAdvice } from "./retry-after.ts";
+import { EXPECTED_MS, ReservedPositions } from "./reserved-positions.ts";
+import { RetryAfter } from "./retry-after.ts";
 
 /** Callers ask again within this time after a restart. */
 const GATHER_MS = 250;
@@ -47,19 +47,19 @@ export interface WaitingLineParts extends LeaseKeeperParts {
   readonly after: After;
 }
 
-export class WaitingLine {
+export class LockScheduler {
   readonly #parts: WaitingLineParts;
-  readonly #leases: LeaseKeeper;
-  readonly #advice: RetryAdvice;
+  readonly #leases: LeaseStore;
+  readonly #advice: RetryAfter;
   readonly #queues: LockQueues;
-  readonly #expected = new ExpectedCallers();
+  readonly #expected = new ReservedPositions();
   /** Shortly after a restart: callers that waited before may not have asked again yet. */
   #mayBeMissing: boolean;
 
-  constructor(parts: WaitingLineParts, leases: LeaseKeeper) {
+  constructor(parts: WaitingLineParts, leases: LeaseStore) {
     this.#parts = parts;
     this.#leases = leases;
-    this.#advice = new RetryAdvice(parts.random);
+    this.#advice = new RetryAfter(parts.random);
     this.#queues = new LockQueues(
       parts.after,
       (lock) => this.#holdersOf(lock),

@@ -12,7 +12,7 @@
  *    gives its own reservations back and begins again. If it has none, all others are given back.
  */
 
-import type { LeaseKeeper } from "../lease-store.ts";
+import type { LeaseStore } from "../lease-store.ts";
 import { NODE_MS, NODE_MS_MAX } from "../lock-node.ts";
 import {
   type Acquired,
@@ -22,14 +22,14 @@ import {
   nameOf,
   Waiter,
 } from "./lock-queue.ts";
-import type { WaitingLine, WaitingLineParts } from "./lock-scheduler.ts";
+import type { LockScheduler, WaitingLineParts } from "./lock-scheduler.ts";
 
 /** How often a request may get a single lock. In 30 s it needs less than a tenth, also while it polls the nodes. */
 const TURNS_MAX = 10_000;
 
 const LEFT = { kind: "left" } as const;
 
-interface Wish {
+interface PendingRequest {
   readonly asked: AcquireRequest;
   readonly startedAtMs: number;
   /** Whoever waits for the answer. It is in no line itself. */
@@ -42,13 +42,13 @@ interface Wish {
   nodeMs: number;
 }
 
-export class SeveralLocks {
+export class MultiLock {
   readonly #parts: WaitingLineParts;
-  readonly #leases: LeaseKeeper;
-  readonly #line: WaitingLine;
-  readonly #wishes = new Map<string, Wish>();
+  readonly #leases: LeaseStore;
+  readonly #line: LockScheduler;
+  readonly #pending = new Map<string, PendingRequest>();
 
-  constructor(parts: WaitingLineParts, leases: LeaseKeeper, line: WaitingLine) {
+  constructor(parts: WaitingLineParts, leases: LeaseStore, line: LockScheduler) {
     this.#parts = parts;
     this.#leases = leases;
     this.#line = line;
@@ -56,34 +56,34 @@ export class SeveralLocks {
 
   /** Answers when all locks are granted, or the wait is over. */
   join(asked: AcquireRequest): Promise<CountedAnswer> {
-    const present = this.#wishes.get(nameOf(asked));
+    const present = this.#pending.get(nameOf(asked));
     if (present !== undefined) return present.callers.answerTo(asked.call);
     const startedAtMs = this.#parts.clock() - asked.waitedMs;
     const callers = new Waiter(asked, startedAtMs);
-    const wish = { asked, startedAtMs, callers, waitsFor: null, nodeMs: NODE_MS };
+    const pending = { asked, startedAtMs, callers, waitsFor: null, nodeMs: NODE_MS };
     const answer = callers.answerTo(asked.call);
-    void this.#fulfil({ ...wish, reserved: new Map(), seen: new Set() });
+    void this.#fulfil({ ...pending, reserved: new Map(), seen: new Set() });
     return answer;
   }
 
   /** The caller has disconnected. */
   leave(ref: Pick<AcquireRequest, "owner" | "request" | "call">): void {
-    const wish = this.#wishes.get(nameOf(ref));
-    wish?.callers.leave(ref.call);
-    if (!wish?.callers.isAbandoned || wish.waitsFor === null) return;
+    const pending = this.#pending.get(nameOf(ref));
+    pending?.callers.leave(ref.call);
+    if (!pending?.callers.isAbandoned || pending.waitsFor === null) return;
     const { owner, request } = ref;
-    this.#line.leave({ lock: wish.waitsFor, owner, request, call: request });
+    this.#line.leave({ lock: pending.waitsFor, owner, request, call: request });
   }
 
-  async #fulfil(wish: Wish): Promise<void> {
-    const { asked, callers } = wish;
-    this.#wishes.set(nameOf(asked), wish);
+  async #fulfil(pending: PendingRequest): Promise<void> {
+    const { asked, callers } = pending;
+    this.#pending.set(nameOf(asked), pending);
     const end = () => {
-      this.#wishes.delete(nameOf(asked));
-      this.#giveBack(wish);
+      this.#pending.delete(nameOf(asked));
+      this.#giveBack(pending);
     };
     try {
-      const answer = await this.#obtain(wish);
+      const answer = await this.#obtain(pending);
       end();
       callers.answer(answer);
     } catch (error) {
@@ -92,9 +92,9 @@ export class SeveralLocks {
     }
   }
 
-  async #obtain(wish: Wish): Promise<Acquired> {
-    const { callers, seen, reserved } = wish;
-    const { locks = [], isRemembered } = wish.asked;
+  async #obtain(pending: PendingRequest): Promise<Acquired> {
+    const { callers, seen, reserved } = pending;
+    const { locks = [], isRemembered } = pending.asked;
     const { rows, clock } = this.#parts;
     for (const lock of locks) {
       const lack = rows.lackFor({ lock, isRemembered }, clock());
@@ -102,20 +102,20 @@ export class SeveralLocks {
     }
     for (let turns = 0; turns < TURNS_MAX; turns += 1) {
       if (callers.isAbandoned) return LEFT;
-      let missing = locks.filter((lock) => !this.#reserve(wish, lock));
+      let missing = locks.filter((lock) => !this.#reserve(pending, lock));
       if (missing.length === 0) {
-        const taken = await this.#take(wish);
+        const taken = await this.#take(pending);
         if (typeof taken !== "string") return taken;
         missing = [taken];
       }
       const unseen = missing.find((lock) => !seen.has(lock));
-      if (unseen !== undefined) this.#giveBack(wish);
-      const answer = await this.#wait(wish, unseen ?? missing[0] ?? "");
+      if (unseen !== undefined) this.#giveBack(pending);
+      const answer = await this.#wait(pending, unseen ?? missing[0] ?? "");
       if (answer?.kind === "deadlock" && reserved.size > 0) {
-        this.#giveBack(wish);
+        this.#giveBack(pending);
         seen.clear();
       } else if (answer !== null) {
-        if (answer.kind === "held" || answer.kind === "left") this.#keepPlaces(wish);
+        if (answer.kind === "held" || answer.kind === "left") this.#keepPlaces(pending);
         return answer;
       }
     }
@@ -123,15 +123,15 @@ export class SeveralLocks {
   }
 
   /** Whether the lock is reserved for the request: still, or from now on. */
-  #reserve(wish: Wish, lock: string): boolean {
-    const present = wish.reserved.get(lock);
+  #reserve(pending: PendingRequest, lock: string): boolean {
+    const present = pending.reserved.get(lock);
     if (present !== undefined && this.#line.hasReserved(present)) return true;
-    const waiter = this.#line.reserve(this.#askedFor(wish, lock));
-    this.#note(wish, lock, waiter);
+    const waiter = this.#line.reserve(this.#askedFor(pending, lock));
+    this.#note(pending, lock, waiter);
     return waiter !== null;
   }
 
-  #note({ reserved, seen }: Wish, lock: string, waiter: Waiter | null): void {
+  #note({ reserved, seen }: PendingRequest, lock: string, waiter: Waiter | null): void {
     if (waiter === null) reserved.delete(lock);
     else {
       reserved.set(lock, waiter);
@@ -140,23 +140,23 @@ export class SeveralLocks {
   }
 
   /** Waits in the line of one lock. Null when that is reserved. */
-  async #wait(wish: Wish, lock: string): Promise<Acquired | null> {
-    wish.waitsFor = lock;
-    wish.callers.hasWaited = true;
+  async #wait(pending: PendingRequest, lock: string): Promise<Acquired | null> {
+    pending.waitsFor = lock;
+    pending.callers.hasWaited = true;
     const answer = await new Promise<CountedAnswer | null>((resolve, reject) => {
       const onTurn = (waiter: Waiter) => {
-        this.#note(wish, lock, waiter);
+        this.#note(pending, lock, waiter);
         resolve(null);
       };
-      Promise.resolve(this.#line.join(this.#askedFor(wish, lock), onTurn)).then(resolve, reject);
+      Promise.resolve(this.#line.join(this.#askedFor(pending, lock), onTurn)).then(resolve, reject);
     });
-    wish.waitsFor = null;
+    pending.waitsFor = null;
     return answer?.kind === "held" ? { ...answer, lock } : answer;
   }
 
   /** Takes all locks, which are reserved. Returns the one that the nodes did not give. */
-  async #take(wish: Wish): Promise<Acquired | string> {
-    const { asked, callers, reserved, nodeMs, seen } = wish;
+  async #take(pending: PendingRequest): Promise<Acquired | string> {
+    const { asked, callers, reserved, nodeMs, seen } = pending;
     for (const waiter of reserved.values()) waiter.isReserved = false;
     const taken = await this.#leases.take(asked, nodeMs, () => callers.onlyCall);
     const { verdict, lease, lock } = taken;
@@ -166,7 +166,7 @@ export class SeveralLocks {
       if (isTooFew && verdict.refusal !== undefined) return verdict;
       const missed = reserved.get(lock);
       if (missed !== undefined) this.#line.giveBack(missed, verdict);
-      if (isTooFew) wish.nodeMs = NODE_MS_MAX;
+      if (isTooFew) pending.nodeMs = NODE_MS_MAX;
       seen.delete(lock);
       return lock;
     }
@@ -176,13 +176,13 @@ export class SeveralLocks {
     return LEFT;
   }
 
-  #giveBack({ reserved }: Wish): void {
+  #giveBack({ reserved }: PendingRequest): void {
     for (const waiter of reserved.values()) this.#line.giveBack(waiter);
     reserved.clear();
   }
 
   /** A repeat of the request has its place in the line of every lock, not only in the one where it waited last. */
-  #keepPlaces({ asked, startedAtMs }: Wish): void {
+  #keepPlaces({ asked, startedAtMs }: PendingRequest): void {
     const { rows, clock } = this.#parts;
     const { locks = [], owner, request } = asked;
     if (!asked.isRemembered || asked.waitMs === 0) return;
@@ -194,7 +194,7 @@ export class SeveralLocks {
   }
 
   /** The request for one of the locks. */
-  #askedFor({ asked, startedAtMs }: Wish, lock: string): AcquireRequest {
+  #askedFor({ asked, startedAtMs }: PendingRequest, lock: string): AcquireRequest {
     const { locks: _, ...rest } = asked;
     const waitedMs = Math.max(0, this.#parts.clock() - startedAtMs);
     return { ...rest, lock, call: asked.request, waitedMs };

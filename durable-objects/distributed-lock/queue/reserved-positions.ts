@@ -22,7 +22,7 @@ type LockRequest = RequestName & { readonly lock: string };
 
 const keyOf = (asked: LockRequest) => `${asked.lock} ${nameOf(asked)}`;
 
-export class ExpectedCallers {
+export class ReservedPositions {
   /** In the order in which the waits ended. */
   readonly #ended = new Map<string, Ended>();
 

@@ -18,7 +18,7 @@ const REFUSED_MAX = 10_000;
 
 type Refused = Pick<AcquireRequest, "owner" | "lock" | "waitMs">;
 
-export class RetryAdvice {
+export class RetryAfter {
   readonly #random: Random;
   /** How often in a row each owner was refused each lock. */
   readonly #refusals: BoundedCache<number>;

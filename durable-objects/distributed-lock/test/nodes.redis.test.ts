@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
-import { dice } from "../../../shared/kernel/seeded-random.ts";
+import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import { spaceKeys } from "../../../shared/protocols/distributed-lock/redis-keys.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import type { Step } from "../lock-node.ts";
@@ -40,7 +40,7 @@ function fullFor(fullKey: string): RedisPort {
 
 describe("locks on a node", () => {
   it("answer 6,000 random steps as the model does", async ({ expect }) => {
-    const random = dice(5);
+    const random = seededRandom(5);
     const pick = <Item>(items: readonly Item[]) =>
       items[Math.floor(random() * items.length)] as Item;
     const seen = new Set<string>();

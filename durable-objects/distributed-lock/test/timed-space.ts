@@ -1,11 +1,11 @@
 import type { After } from "../../../shared/kernel/time.ts";
 import type { Sql } from "../../sql.ts";
-import { SendGate } from "../batches/batch-scheduler.ts";
-import { ForceLog } from "../forced-release-log.ts";
+import { BatchScheduler } from "../batches/batch-scheduler.ts";
+import { ForcedReleaseLog } from "../forced-release-log.ts";
 import type { SendSteps } from "../lock-node.ts";
 import { LockRows } from "../lock-rows.ts";
 import { LockSpace } from "../lock-space.ts";
-import { StepQueue } from "../node-batcher.ts";
+import { NodeBatcher } from "../node-batcher.ts";
 import type { AcquireRequest } from "../queue/lock-queue.ts";
 
 interface Planned {
@@ -39,11 +39,11 @@ export class TimedSpace {
         },
       };
     };
-    const gate = new SendGate(after);
+    const gate = new BatchScheduler(after);
     const nodes = sendTo.map((send, at) => {
-      return new StepQueue(`n${at}`, clock, this.#counted(send(rows.object)), gate);
+      return new NodeBatcher(`n${at}`, clock, this.#counted(send(rows.object)), gate);
     });
-    const forceLog = new ForceLog(sql);
+    const forceLog = new ForcedReleaseLog(sql);
     const parts = { rows, forceLog, nodes, clock, random: () => 0.5, newId, after };
     this.space = new LockSpace({ ...parts, turn: aMoment });
   }

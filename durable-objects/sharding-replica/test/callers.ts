@@ -5,9 +5,9 @@
  * has seen.
  */
 import {
+  type Fixture,
   type Isolate,
   newSession,
-  type Stand,
 } from "../../../functions/sharding-replica/test/fixture.ts";
 import { positionOf, type Value } from "./key-history.ts";
 
@@ -27,7 +27,7 @@ const TTLS_MS = [1, 20, 60_000];
 
 export class Callers {
   readonly #callers: readonly Caller[];
-  readonly #stand: Stand;
+  readonly #fixture: Fixture;
   readonly #later: Later;
   readonly #sleepers: (() => void)[] = [];
   #random: () => number = () => 0;
@@ -39,11 +39,11 @@ export class Callers {
   #wrong: string | null = null;
   #written = 0;
 
-  constructor(stand: Stand, later: Later) {
-    this.#stand = stand;
+  constructor(fixture: Fixture, later: Later) {
+    this.#fixture = fixture;
     this.#later = later;
     this.#callers = Array.from({ length: KEYS }, () => ({
-      isolate: stand.isolate(),
+      isolate: fixture.isolate(),
       isBusy: false,
     }));
   }
@@ -88,7 +88,7 @@ export class Callers {
   /** Finishes all requests, then reads every key with a new map. Returns the first error. */
   async end(): Promise<string | null> {
     while (this.#callers.some(({ isBusy }) => isBusy)) await this.turn(0);
-    const isolate = this.#stand.isolate();
+    const isolate = this.#fixture.isolate();
     for (const [index, key] of this.#keys.entries()) {
       const values = this.#values[index] ?? [];
       const startedAtMs = Date.now();
@@ -102,11 +102,12 @@ export class Callers {
   }
 
   async #ask(caller: Caller, index: number): Promise<void> {
-    const dice = this.#random();
-    if (dice >= 0.6) await this.#read(caller, Math.floor(this.#random() * KEYS));
-    else if (dice < 0.2) await this.#write(caller, index, null);
+    const seededRandom = this.#random();
+    if (seededRandom >= 0.6) await this.#read(caller, Math.floor(this.#random() * KEYS));
+    else if (seededRandom < 0.2) await this.#write(caller, index, null);
     else {
-      const ttlMs = dice < 0.4 ? null : (TTLS_MS[Math.floor(dice * 1_000) % 3] ?? null);
+      const ttlMs =
+        seededRandom < 0.4 ? null : (TTLS_MS[Math.floor(seededRandom * 1_000) % 3] ?? null);
       await this.#write(caller, index, `v${++this.#written}`, ttlMs);
     }
   }

@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
-import { dice } from "../../../shared/kernel/seeded-random.ts";
+import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import { SLOTS } from "../../../shared/protocols/sharding-replica/slots.ts";
 import type { Script } from "../../../shared/redis/port.ts";
 import { MovingSlots, type Plant } from "./moving-slots.ts";
@@ -19,7 +19,7 @@ async function firstFault(
   const slots = new MovingSlots({ redis, sql: memorySql(), later: setImmediate, plant });
   for (let seed = 1; seed <= seeds; seed += 1) {
     const wrong = await slots.run({
-      random: dice(seed),
+      random: seededRandom(seed),
       slots: [(seed * 7) % SLOTS, (seed * 7 + 1) % SLOTS],
     });
     if (wrong !== null) return `seed ${seed}: ${wrong}`;

@@ -5,7 +5,7 @@
  * before or after a call, a lost call, a lost reply, or a rollback.
  */
 import { memberNamed } from "../../../functions/sharding-replica/stored-key.ts";
-import { createStand, type Stand } from "../../../functions/sharding-replica/test/fixture.ts";
+import { createFixture, type Fixture } from "../../../functions/sharding-replica/test/fixture.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { placeOf } from "../../../shared/protocols/sharding-replica/shard-map.ts";
 import type { RedisPort, Script } from "../../../shared/redis/port.ts";
@@ -44,7 +44,7 @@ export interface MovingSlotsParts {
 }
 
 export class MovingSlots {
-  readonly #stand: Stand;
+  readonly #fixture: Fixture;
   readonly #rows: DirectoryRows;
   readonly #keys = new Map<number, string[]>();
   readonly #callers: Callers;
@@ -54,7 +54,7 @@ export class MovingSlots {
 
   constructor({ redis, sql, later, plant = (script) => script }: MovingSlotsParts) {
     const planted = plantedIn(redis, plant);
-    this.#stand = createStand({
+    this.#fixture = createFixture({
       sql,
       shards: SHARDS,
       redisNamed: () => planted,
@@ -63,12 +63,12 @@ export class MovingSlots {
       sleep: (ms) => this.#callers.sleep(ms),
     });
     this.#rows = new DirectoryRows(sql, () => ({ primary: "main", replicas: [] }));
-    this.#callers = new Callers(this.#stand, later);
+    this.#callers = new Callers(this.#fixture, later);
   }
 
   /** Moves each slot to the other shard, or back. Returns the first error; null when there was none. */
   async run({ random, slots }: Course): Promise<string | null> {
-    const reply = await this.#stand.directory.map();
+    const reply = await this.#fixture.directory.map();
     if (reply.kind !== "map") return reply.kind;
     const { map } = reply;
     const moves = slots.map((slot) => {
@@ -90,7 +90,7 @@ export class MovingSlots {
     this.#between = async (repeat) => {
       calls += 1;
       if (calls > CALLS_MAX) throw new Error("the slots do not get there");
-      if (random() < 0.02) this.#stand.directory.rollBack(id);
+      if (random() < 0.02) this.#fixture.directory.rollBack(id);
       await this.#callers.turn(Math.floor(random() * 4));
       if (random() < LATE_SHARE) late.push(repeat);
       if (random() < LATE_SHARE) await late.splice(Math.floor(random() * late.length), 1)[0]?.();
@@ -100,13 +100,13 @@ export class MovingSlots {
     };
     for (;;) {
       try {
-        const waitMs = await this.#stand.directory.work();
+        const waitMs = await this.#fixture.directory.work();
         if (waitMs === null) return null;
         this.#nowMs += random() < 0.5 ? ROLLBACK_MS : waitMs / 2;
-        if (random() < 0.2) this.#stand.directory.rollBack(id);
+        if (random() < 0.2) this.#fixture.directory.rollBack(id);
         await this.#callers.turn(2);
       } catch (error) {
-        if (error instanceof Died) this.#stand.replaceDirectory();
+        if (error instanceof Died) this.#fixture.replaceDirectory();
         else if (!(error instanceof UpstreamError)) return String(error);
       }
     }

@@ -1,7 +1,7 @@
 import type * as z from "zod";
 import type { Listed, ListQuery } from "../../../durable-objects/bloom-sstable/sstable-store.ts";
 import { attemptRead } from "../../../shared/kernel/attempts.ts";
-import { untilFound } from "../../http/key-value/skip-empty-pages.ts";
+import { skipEmptyPages } from "../../http/key-value/skip-empty-pages.ts";
 import { json } from "../../http/reply.ts";
 import { type ReplySize, withReplyMemory } from "../../http/request/reply-memory.ts";
 import { ask, type StoreCall, storeOf } from "./call-store.ts";
@@ -21,7 +21,7 @@ export async function listKeys(call: StoreCall, asked: z.output<typeof LIST.quer
   const last = cursor === "" ? null : decodeCursor(list, cursor);
   if (last !== null && !last.key.startsWith(prefix)) return refuse("bad_cursor");
   const { attempts } = call.deps;
-  const page = await untilFound(attempts.deadline, async (from: string | null) => {
+  const page = await skipEmptyPages(attempts.deadline, async (from: string | null) => {
     const behind = from === null ? last : { key: from, isEarlier: false };
     const query: ListQuery = {
       prefix,

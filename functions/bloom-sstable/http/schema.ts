@@ -22,7 +22,7 @@ import {
   Version,
 } from "../../http/key-value/schema.ts";
 import { PAGE_END } from "../../http/key-value/skip-empty-pages.ts";
-import { alwaysHeld } from "../../http/openapi/implicit-constraint.ts";
+import { implicitConstraint } from "../../http/openapi/implicit-constraint.ts";
 import { IDEMPOTENCY_KEY, KV_FENCE } from "../../http/request/headers.ts";
 import { Name, NextNames, namesPage } from "../../http/request/names.ts";
 
@@ -101,7 +101,7 @@ const PutOrDelete = z
     ({ put, delete: target = put }) => target?.ifVersion === undefined || !target.ifAbsent,
     "cannot have both ifVersion and ifAbsent",
   )
-  .meta(alwaysHeld({ minProperties: 1, maxProperties: 1 }));
+  .meta(implicitConstraint({ minProperties: 1, maxProperties: 1 }));
 
 /** The first form includes it. It is in released documents, and tools that compare documents would miss it. */
 const PlainDelete = z.strictObject({ delete: z.strictObject({ key: PlainKey }) });
@@ -120,7 +120,7 @@ export const BATCH = {
       .array(z.union([PutOrDelete, PlainDelete], OPERATION_RULE))
       .min(1)
       .max(BATCH_MAX)
-      .meta(alwaysHeld({ items: { properties: { put: WITH_KEY, delete: WITH_KEY } } })),
+      .meta(implicitConstraint({ items: { properties: { put: WITH_KEY, delete: WITH_KEY } } })),
   }),
   bodyBytesMax: BATCH_BYTES_MAX,
   example: {

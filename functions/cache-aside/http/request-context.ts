@@ -2,9 +2,9 @@ import type { Config } from "../../../shared/config/config.ts";
 import type { PostgresPort } from "../../../shared/postgres/port.ts";
 import type { Deps, Stores } from "../../runtime/deps.ts";
 import { postgresPort } from "../../runtime/postgres.ts";
-import { createSettler } from "../outbox-scheduler.ts";
+import { createOutboxScheduler } from "../outbox-scheduler.ts";
 import { installed, installState } from "../postgres/auto-migrate.ts";
-import { createGate } from "../postgres-read-limit.ts";
+import { createReadLimit } from "../postgres-read-limit.ts";
 import { DIRECT_READS_MAX, type Reading } from "../read.ts";
 import { SUBJECT } from "../stats.ts";
 import type { AfterReply, CacheStores } from "../stores.ts";
@@ -14,9 +14,9 @@ type Shared = ReturnType<typeof createShared>;
 
 function createShared() {
   return {
-    gate: createGate(DIRECT_READS_MAX),
+    gate: createReadLimit(DIRECT_READS_MAX),
     schema: installState(),
-    settler: createSettler(),
+    settler: createOutboxScheduler(),
   };
 }
 

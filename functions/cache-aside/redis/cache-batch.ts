@@ -69,20 +69,20 @@ const runLeases = defineScript<string[], (string | number)[], readonly Leased[]>
   (reply) => list(reply).map(leasedOf),
 );
 
-export interface LeaseWish extends Pick<LeaseRequest, "mode"> {
+export interface ItemLeaseRequest extends Pick<LeaseRequest, "mode"> {
   readonly item: ItemRef;
 }
 
 /** Asks for the right to load the items. Safe to send twice. */
 export function leaseItems(
   redis: RedisPort,
-  wishes: readonly LeaseWish[],
+  requests: readonly ItemLeaseRequest[],
   { token, timeoutMs }: Pick<LeaseRequest, "token" | "timeoutMs">,
 ): Promise<readonly Leased[]> {
   return runLeases(
     redis,
-    wishes.flatMap(({ item }) => [dataKey(item), leaseKey(item)]),
-    wishes.flatMap(({ mode }) => [token, LEASE_MS, LEASE_KEPT_MS, mode]),
+    requests.flatMap(({ item }) => [dataKey(item), leaseKey(item)]),
+    requests.flatMap(({ mode }) => [token, LEASE_MS, LEASE_KEPT_MS, mode]),
     { timeoutMs },
   );
 }

@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
-import { createGate } from "../postgres-read-limit.ts";
+import { createReadLimit } from "../postgres-read-limit.ts";
 import { createFixture, seen } from "./fixture.ts";
 
 const stores = useTestStores("redis", "postgres");
@@ -39,7 +39,7 @@ describe("without Redis", () => {
     expect,
   }) => {
     const { item } = await cached("overloaded");
-    const service = isolate({ gate: createGate(3) });
+    const service = isolate({ gate: createReadLimit(3) });
     stores.redis.faults.add({ target: "main", kind: "refuse" });
     stores.postgres.faults.add({ target: "postgres", kind: "delay", delayMs: 1_500 });
     stores.postgres.http.resetCounters();

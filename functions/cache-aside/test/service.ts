@@ -11,9 +11,9 @@ import type { Precondition } from "../../../shared/protocols/records/write-types
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { upstashDatabase } from "../../../shared/redis/upstash.ts";
 import { opOf } from "../../http/request/idempotency-key.ts";
-import { createSettler } from "../outbox-scheduler.ts";
+import { createOutboxScheduler } from "../outbox-scheduler.ts";
 import { installed, installState } from "../postgres/auto-migrate.ts";
-import { createGate, type Gate } from "../postgres-read-limit.ts";
+import { createReadLimit, type Gate } from "../postgres-read-limit.ts";
 import { DIRECT_READS_MAX, type Found, type Reading, readItem } from "../read.ts";
 import { type FoundItems, readItems } from "../read-many.ts";
 import type { ItemRef } from "../redis/keys.ts";
@@ -117,8 +117,8 @@ function createIsolate(addresses: Addresses, options: ServiceOptions) {
     stores,
     redis,
     newId: () => crypto.randomUUID(),
-    gate: options.gate ?? createGate(DIRECT_READS_MAX),
-    settler: createSettler(),
+    gate: options.gate ?? createReadLimit(DIRECT_READS_MAX),
+    settler: createOutboxScheduler(),
     counts: { hits: 0, misses: 0, stale: 0, fills: 0, coalesced: 0, databaseQueries: 0 },
     /** What work after a reply failed with. */
     failures,

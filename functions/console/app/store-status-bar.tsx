@@ -21,7 +21,7 @@ export const downStores: ReadonlySignal<ReadonlySet<string>> = computed(() => {
   return new Set(down?.map(({ name }) => name.replace(/^node\//, "")));
 });
 
-export function StoreLine({ apiKey }: { readonly apiKey: string }) {
+export function StoreStatusBar({ apiKey }: { readonly apiKey: string }) {
   const faults = LOCAL_STACK ? openFaults(apiKey) : null;
   const isAnswered = useRepeated(faults === null ? READY_EVERY_MS : LOCAL_EVERY_MS, async () => {
     if (faults !== null) return await faults.look();

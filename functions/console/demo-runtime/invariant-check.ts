@@ -2,7 +2,7 @@
 import { signal } from "@preact/signals";
 import type { Figure } from "../view/demo-layout.tsx";
 
-export class Claim {
+export class InvariantCheck {
   readonly checked = signal(0);
   /** How many of the checks have failed. */
   readonly wrong = signal(0);

@@ -2,7 +2,7 @@
 import type { Page } from "playwright-core";
 import { expect } from "vitest";
 import type { Client } from "../../../shared/client/index.ts";
-import { must } from "../view/unwrap.ts";
+import { unwrap } from "../view/unwrap.ts";
 
 export const press = (page: Page, name: string) =>
   page.getByRole("button", { name, exact: true }).press("Enter");
@@ -56,7 +56,7 @@ export async function useKeys(page: Page, kv: Client, of: Keys, lives: RegExp): 
   const path = { store: "codes", key: "code/7" };
   const headers = { "Content-Type": "application/ld+json" };
   const put = (body: string) =>
-    must(
+    unwrap(
       kv.request(`PUT ${of}/keys/{key}`, { path, headers, body, query: { ttlMs: 2 * HOUR_MS } }),
     );
   await put('{"pin":1}');
@@ -72,7 +72,7 @@ export async function useKeys(page: Page, kv: Client, of: Keys, lives: RegExp): 
   await page.getByText("code/7 is saved.").waitFor();
   await page.locator("pre", { hasText: "12345678901234567890" }).waitFor();
   const query = of === "/sharding-replica" ? ({ read: "primary" } as const) : {};
-  const stored = await must(kv.request(`GET ${of}/keys/{key}`, { path, query }));
+  const stored = await unwrap(kv.request(`GET ${of}/keys/{key}`, { path, query }));
   expect(await stored.text()).toBe('{"pin":12345678901234567890}');
   expect(stored.headers.get("Content-Type")).toBe(headers["Content-Type"]);
   expect(Number(stored.headers.get("Kv-Expires-In-Ms")) / HOUR_MS).toBeCloseTo(2, 1);

@@ -9,7 +9,7 @@ interface Answer {
 type DataOf<Given extends Answer> = Extract<Given, { readonly error?: undefined }>["data"];
 
 /** The answer's data. Throws what the service says if it refuses. */
-export async function must<Given extends Answer>(answer: Promise<Given>): Promise<DataOf<Given>> {
+export async function unwrap<Given extends Answer>(answer: Promise<Given>): Promise<DataOf<Given>> {
   const { data, error } = await answer;
   if (error !== undefined) throw new Error(error.detail);
   return data as DataOf<Given>;

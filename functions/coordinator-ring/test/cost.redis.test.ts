@@ -3,16 +3,16 @@ import { RingRows } from "../../../durable-objects/coordinator-ring/ring-rows.ts
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { commandsOf } from "../../../local/testing/store-costs.ts";
 import { useDirectRedis, useTestStores } from "../../../local/testing/use-test-stores.ts";
-import { RingStand, type RingWorker } from "./fixture.ts";
+import { RingFixture, type RingWorker } from "./fixture.ts";
 
 const { redis: server, direct: counter } = useTestStores("redis");
 const redis = useDirectRedis(server);
 let worker: RingWorker;
 
 beforeAll(async () => {
-  const stand = new RingStand(redis, () => new RingRows(memorySql()));
-  await stand.settle();
-  worker = stand.worker();
+  const fixture = new RingFixture(redis, () => new RingRows(memorySql()));
+  await fixture.settle();
+  worker = fixture.worker();
   await worker.put("warm", "1");
   await worker.put("warm", null);
   await worker.get("warm");

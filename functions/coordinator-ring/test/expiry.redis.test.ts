@@ -3,16 +3,16 @@ import { RingRows } from "../../../durable-objects/coordinator-ring/ring-rows.ts
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
 import type { Precondition } from "../../../shared/protocols/records/write-types.ts";
-import { placeOf, RingStand, type RingWorker } from "./fixture.ts";
+import { placeOf, RingFixture, type RingWorker } from "./fixture.ts";
 
 const redis = useDirectRedis();
-let stand: RingStand;
+let fixture: RingFixture;
 let worker: RingWorker;
 
 beforeAll(async () => {
-  stand = new RingStand(redis, () => new RingRows(memorySql()));
-  await stand.settle();
-  worker = stand.worker();
+  fixture = new RingFixture(redis, () => new RingRows(memorySql()));
+  await fixture.settle();
+  worker = fixture.worker();
 });
 
 const HOUR_MS = 3_600_000;
@@ -55,7 +55,7 @@ describe("a value that has expired", () => {
     await putFor("rollback", 0);
     // Earlier versions keep the entry of the expiry among the remembered writes.
     for (const node of ["node-1", "node-2", "node-3"]) {
-      const record = stand.keysOf(node).record(placeOf("rollback").key);
+      const record = fixture.keysOf(node).record(placeOf("rollback").key);
       await redis.command(["HSET", record, "version", "0-9-9", "value", "old"]);
     }
     expect(await worker.get("rollback")).toMatchObject({ version: "0-9-9", valueBase64: "old" });
@@ -79,15 +79,15 @@ describe("the end of a value", () => {
         expect(Math.abs(endsMs - (before[at] ?? 0))).toBeLessThan(5_000);
       }
     };
-    stand.down.add("node-1");
-    await stand.settle();
+    fixture.down.add("node-1");
+    await fixture.settle();
     await expectSame();
-    stand.down.delete("node-1");
-    await stand.settle();
-    await stand.coordinator.join("node-4");
-    await stand.settle();
-    await stand.coordinator.leave("node-2");
-    await stand.settle();
+    fixture.down.delete("node-1");
+    await fixture.settle();
+    await fixture.coordinator.join("node-4");
+    await fixture.settle();
+    await fixture.coordinator.leave("node-2");
+    await fixture.settle();
     await expectSame();
   });
 });

@@ -1,12 +1,12 @@
 import { beforeEach, describe, it } from "vitest";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { placeOf } from "./fixture.ts";
-import { NODES, QuietRing } from "./in-memory-ring.ts";
+import { InMemoryRing, NODES } from "./in-memory-ring.ts";
 
 const MINUTE_MS = 60_000;
 const DAY_MS = 24 * 60 * MINUTE_MS;
 
-let ring: QuietRing;
+let ring: InMemoryRing;
 
 /** Names of keys in the partition of `key`. */
 function namesBeside(key: string): () => string {
@@ -20,7 +20,7 @@ function namesBeside(key: string): () => string {
 }
 
 beforeEach(async () => {
-  ring = new QuietRing(memorySql());
+  ring = new InMemoryRing(memorySql());
   await ring.put("stays", "1");
   await ring.pass(MINUTE_MS);
   ring.reset();

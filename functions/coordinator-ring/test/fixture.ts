@@ -16,7 +16,7 @@ import type { RingClient } from "../../../shared/protocols/coordinator-ring/prot
 import { readRecord } from "../../../shared/protocols/coordinator-ring/read.ts";
 import { readRecords } from "../../../shared/protocols/coordinator-ring/read-many.ts";
 import { nodeKeys } from "../../../shared/protocols/coordinator-ring/redis/node-keys.ts";
-import { redisUpkeep } from "../../../shared/protocols/coordinator-ring/redis/redis-maintenance.ts";
+import { redisMaintenance } from "../../../shared/protocols/coordinator-ring/redis/redis-maintenance.ts";
 import { redisNodes } from "../../../shared/protocols/coordinator-ring/redis/redis-nodes.ts";
 import { writeRecord } from "../../../shared/protocols/coordinator-ring/write.ts";
 import type { Precondition, RecordWrite } from "../../../shared/protocols/records/write-types.ts";
@@ -30,7 +30,7 @@ const ROUNDS_MAX = 400;
 
 const clock = () => Date.now();
 
-export class RingStand {
+export class RingFixture {
   readonly keysOf;
   readonly down = new Set<string>();
   /** How far the coordinator's clock is ahead of the nodes'. */
@@ -89,7 +89,7 @@ export class RingStand {
   #newCoordinator(): Coordinator {
     return new Coordinator({
       rows: this.#rows,
-      nodes: redisUpkeep({ keysOf: this.keysOf, redisOf: (node) => this.#portOf(node) }),
+      nodes: redisMaintenance({ keysOf: this.keysOf, redisOf: (node) => this.#portOf(node) }),
       configured: NODES.map((id) => ({ id, role: id === "node-4" ? "spare" : "voter" })),
       clock: () => clock() + this.aheadMs,
       newId: () => crypto.randomUUID(),

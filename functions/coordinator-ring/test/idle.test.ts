@@ -1,13 +1,13 @@
 import { beforeEach, describe, it } from "vitest";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { NODES, QuietRing } from "./in-memory-ring.ts";
+import { InMemoryRing, NODES } from "./in-memory-ring.ts";
 
 const HOUR_MS = 3_600_000;
 
-let ring: QuietRing;
+let ring: InMemoryRing;
 
 beforeEach(async () => {
-  ring = new QuietRing(memorySql());
+  ring = new InMemoryRing(memorySql());
   for (let at = 0; at < 20; at += 1) await ring.put(`key-${at}`, "1");
   await ring.pass(60_000);
   ring.reset();

@@ -18,7 +18,7 @@ const ALARMS_MAX = 1_000;
 const LOST = new UpstreamError({ dependency: "redis", fault: "timeout", outcome: "unknown" });
 
 /** A ring in memory with a clock of its own. It counts what costs money: calls to nodes, written rows, and alarms. */
-export class QuietRing {
+export class InMemoryRing {
   nowMs = 1_700_000_000_000;
   readonly down = new Set<string>();
   /** Whether the next call to a node gets lost. */

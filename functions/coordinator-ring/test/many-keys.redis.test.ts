@@ -3,24 +3,24 @@ import { RingRows } from "../../../durable-objects/coordinator-ring/ring-rows.ts
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
-import { placeOf, RingStand, type RingWorker } from "./fixture.ts";
+import { placeOf, RingFixture, type RingWorker } from "./fixture.ts";
 
 const redis = useDirectRedis();
-let stand: RingStand;
+let fixture: RingFixture;
 let worker: RingWorker;
 
 const KEYS = Array.from({ length: 60 }, (_, at) => `key/${at}`);
 const VALUES = KEYS.map((key) => `value of ${key}`);
 
 beforeAll(async () => {
-  stand = new RingStand(redis, () => new RingRows(memorySql()));
-  await stand.settle();
-  worker = stand.worker();
+  fixture = new RingFixture(redis, () => new RingRows(memorySql()));
+  await fixture.settle();
+  worker = fixture.worker();
   for (const [at, key] of KEYS.entries()) await worker.put(key, VALUES[at] ?? "");
 });
 
 const leaderOf = (key: string) =>
-  stand.rows.partitions[placeOf(key).partition]?.current.leader ?? "";
+  fixture.rows.partitions[placeOf(key).partition]?.current.leader ?? "";
 
 describe("a read of many keys", () => {
   it("takes one request to each node, and finds what exists", async ({ expect }) => {
@@ -32,7 +32,7 @@ describe("a read of many keys", () => {
   });
 
   it("waits for a ring that is just being created", async ({ expect }) => {
-    const fresh = new RingStand(redis, () => new RingRows(memorySql()));
+    const fresh = new RingFixture(redis, () => new RingRows(memorySql()));
     const found = fresh.worker().getAll(["a"]);
     await fresh.settle();
     expect(await found).toEqual([null]);
@@ -54,7 +54,7 @@ describe("a read of many keys", () => {
     const othersRead = new Promise<void>((resolve) => {
       end = resolve;
     });
-    const slow = stand.worker();
+    const slow = fixture.worker();
     slow.wrap = (nodes) => ({
       ...nodes,
       // So each key is read by itself.
@@ -79,20 +79,20 @@ describe("a read of many keys", () => {
     expect,
   }) => {
     for (const node of ["node-1", "node-2", "node-3"]) {
-      stand.down.add(node);
-      const other = stand.worker();
+      fixture.down.add(node);
+      const other = fixture.worker();
       expect(await other.getAll(KEYS)).toEqual(VALUES);
       // One node is asked in vain, then two others answer.
       expect(other.traffic.spent().trips).toBe(2);
-      await stand.settle();
-      expect(await stand.worker().getAll(KEYS)).toEqual(VALUES);
-      stand.down.delete(node);
-      await stand.settle();
+      await fixture.settle();
+      expect(await fixture.worker().getAll(KEYS)).toEqual(VALUES);
+      fixture.down.delete(node);
+      await fixture.settle();
     }
   });
 
   it("returns no value that could still be lost", async ({ expect }) => {
-    const alone = stand.worker();
+    const alone = fixture.worker();
     alone.wrap = (nodes) => ({
       ...nodes,
       async accept() {
@@ -103,11 +103,11 @@ describe("a read of many keys", () => {
     await alone.send(writeOf(key, "new"), 600).catch(() => {});
     expect(await worker.getAll([key])).toEqual(["new"]);
     const leader = leaderOf(key);
-    stand.down.add(leader);
-    await stand.settle();
-    expect(await stand.worker().getAll([key])).toEqual(["new"]);
-    stand.down.delete(leader);
-    await stand.settle();
+    fixture.down.add(leader);
+    await fixture.settle();
+    expect(await fixture.worker().getAll([key])).toEqual(["new"]);
+    fixture.down.delete(leader);
+    await fixture.settle();
     await worker.put(key, VALUES[0] ?? "");
   });
 
@@ -123,16 +123,16 @@ describe("a list of keys", () => {
     expect,
   }) => {
     const trouble = [
-      () => stand.down.add("node-2"),
-      () => stand.settle(),
-      () => stand.down.delete("node-2"),
-      () => stand.settle(),
-      () => stand.coordinator.join("node-4"),
-      () => stand.coordinator.round(),
-      () => stand.settle(),
-      () => stand.coordinator.leave("node-1"),
-      () => stand.coordinator.round(),
-      () => stand.settle(),
+      () => fixture.down.add("node-2"),
+      () => fixture.settle(),
+      () => fixture.down.delete("node-2"),
+      () => fixture.settle(),
+      () => fixture.coordinator.join("node-4"),
+      () => fixture.coordinator.round(),
+      () => fixture.settle(),
+      () => fixture.coordinator.leave("node-1"),
+      () => fixture.coordinator.round(),
+      () => fixture.settle(),
     ];
     const listed: string[] = [];
     let after: string | null = null;
@@ -149,7 +149,7 @@ describe("a list of keys", () => {
   });
 });
 
-const recordOf = (key: string) => stand.keysOf(leaderOf(key)).record(placeOf(key).key);
+const recordOf = (key: string) => fixture.keysOf(leaderOf(key)).record(placeOf(key).key);
 
 function writeOf(key: string, valueBase64: string) {
   const content = { valueBase64, contentType: "" };

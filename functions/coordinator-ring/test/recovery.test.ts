@@ -2,12 +2,12 @@ import { describe, it } from "vitest";
 import { RUNS } from "../../../local/testing/bug-detection-rate.ts";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
-import { dice } from "../../../shared/kernel/seeded-random.ts";
+import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import { compareBallots } from "../../../shared/protocols/coordinator-ring/ballot.ts";
 import { indexMember } from "../../../shared/protocols/coordinator-ring/partition.ts";
 import type { NodeModel } from "../../../shared/protocols/coordinator-ring/test/node-model.ts";
 import { placeOf } from "./fixture.ts";
-import { NODES, QuietRing } from "./in-memory-ring.ts";
+import { InMemoryRing, NODES } from "./in-memory-ring.ts";
 
 const KEYS = Array.from({ length: 6 }, (_, at) => `key-${at}`);
 const MINUTE_MS = 60_000;
@@ -27,14 +27,14 @@ function restore(model: NodeModel, backup: Backup): void {
 }
 
 /** A ring that two of its three nodes leave without data, after writes of which each node has missed some. */
-class BrokenRing extends QuietRing {
+class BrokenRing extends InMemoryRing {
   readonly random: () => number;
   readonly survivor: NodeModel;
   readonly lostNodes: readonly NodeModel[];
 
   constructor(seed: number) {
     super(memorySql());
-    this.random = dice(seed);
+    this.random = seededRandom(seed);
     const order = NODES.toSorted(() => this.random() - 0.5);
     const [first, ...others] = order.map((node) => this.models.get(node) as NodeModel);
     this.survivor = first as NodeModel;

@@ -4,21 +4,21 @@ import { stateOf } from "../../../durable-objects/coordinator-ring/ring-state.ts
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
-import { NODES, placeOf, RingStand, type RingWorker } from "./fixture.ts";
+import { NODES, placeOf, RingFixture, type RingWorker } from "./fixture.ts";
 
 const redis = useDirectRedis();
-let stand: RingStand;
+let fixture: RingFixture;
 let worker: RingWorker;
 
 beforeAll(async () => {
-  stand = new RingStand(redis, () => new RingRows(memorySql()));
-  await stand.settle();
-  worker = stand.worker();
+  fixture = new RingFixture(redis, () => new RingRows(memorySql()));
+  await fixture.settle();
+  worker = fixture.worker();
 });
 
 const KEYS = Array.from({ length: 40 }, (_, i) => `key-${i}`);
 const leaderOf = (key: string) =>
-  stand.rows.partitions[placeOf(key).partition]?.current.leader ?? "";
+  fixture.rows.partitions[placeOf(key).partition]?.current.leader ?? "";
 /** A key that this node leads. */
 const ledBy = (node: string, prefix: string) => {
   for (let i = 0; ; i += 1) if (leaderOf(`${prefix}-${i}`) === node) return `${prefix}-${i}`;
@@ -26,7 +26,7 @@ const ledBy = (node: string, prefix: string) => {
 
 /** Deletes all data of the node. */
 async function emptyNode(node: string): Promise<void> {
-  const { identity } = stand.keysOf(node);
+  const { identity } = fixture.keysOf(node);
   const prefix = identity.slice(0, identity.indexOf(`:${node}:`) + node.length + 2);
   let cursor = "0";
   do {
@@ -50,7 +50,7 @@ describe("a write whose response from the leader is lost", () => {
   it("is confirmed by the next attempt, although that leader is now avoided", async ({
     expect,
   }) => {
-    const unlucky = stand.worker();
+    const unlucky = fixture.worker();
     let isLost = false;
     unlucky.wrap = (nodes) => ({
       ...nodes,
@@ -74,7 +74,7 @@ describe("a delayed write", () => {
     expect,
   }) => {
     const [touched, untouched] = [ledBy("node-1", "touched"), ledBy("node-1", "untouched")];
-    const late = stand.worker();
+    const late = fixture.worker();
     // Its messages reach the old leader after a new one has been elected.
     const held: (() => Promise<unknown>)[] = [];
     late.wrap = (nodes) => ({
@@ -87,12 +87,12 @@ describe("a delayed write", () => {
     await worker.put(touched, "before");
     for (const key of [touched, untouched]) late.put(key, "late").catch(() => {});
     await Promise.resolve();
-    stand.down.add("node-1");
-    await stand.settle();
+    fixture.down.add("node-1");
+    await fixture.settle();
     expect(leaderOf(touched)).not.toBe("node-1");
     await worker.put(touched, "after");
-    stand.down.delete("node-1");
-    await stand.settle();
+    fixture.down.delete("node-1");
+    await fixture.settle();
     expect(held).toHaveLength(2);
     for (const arrive of held) expect(await arrive()).toMatchObject({ kind: "stale" });
     expect((await worker.get(touched))?.valueBase64).toBe("after");
@@ -102,7 +102,7 @@ describe("a delayed write", () => {
   it("changes nothing after its expiry, even if the leader is still the same", async ({
     expect,
   }) => {
-    const late = stand.worker();
+    const late = fixture.worker();
     const held: (() => Promise<unknown>)[] = [];
     late.wrap = (nodes) => ({
       ...nodes,
@@ -126,26 +126,26 @@ describe("the ring", () => {
   }) => {
     await fill("first");
     for (const node of ["node-2", "node-3"]) {
-      stand.down.add(node);
-      await stand.settle();
+      fixture.down.add(node);
+      await fixture.settle();
       expect(await wrongAfter("first")).toEqual([]);
       await fill("first");
       if (node === "node-3") await emptyNode(node);
-      stand.down.delete(node);
-      await stand.settle();
+      fixture.down.delete(node);
+      await fixture.settle();
     }
     // node-3 has its data again, so another node may stop.
     const leaders = new Set(KEYS.map(leaderOf));
     expect(leaders.size).toBeGreaterThan(1);
-    stand.down.add("node-1");
-    await stand.settle();
+    fixture.down.add("node-1");
+    await fixture.settle();
     expect(await wrongAfter("first")).toEqual([]);
-    stand.down.delete("node-1");
-    await stand.settle();
+    fixture.down.delete("node-1");
+    await fixture.settle();
   });
 
   it("repairs a node whose clock is almost 10 s ahead of the coordinator's", async ({ expect }) => {
-    const other = new RingStand(redis, () => new RingRows(memorySql()));
+    const other = new RingFixture(redis, () => new RingRows(memorySql()));
     other.aheadMs = -9_900;
     await other.settle();
     other.down.add("node-2");
@@ -158,17 +158,17 @@ describe("the ring", () => {
 
   it("moves data to a node that joins, and off a node that leaves", async ({ expect }) => {
     await fill("moved");
-    expect(stand.coordinator.leave("node-1")).toMatchObject({ code: "would_lose_quorum" });
-    expect(await stand.coordinator.join("other")).toMatchObject({ code: "unknown_node" });
-    expect(await stand.coordinator.join("node-1")).toMatchObject({ code: "already_member" });
-    expect(await stand.coordinator.join("node-4")).toMatchObject({ kind: "begun" });
-    expect(stand.coordinator.leave("node-1")).toMatchObject({ code: "operation_running" });
-    await stand.settle();
-    expect(stand.rows.operations.last()).toMatchObject({ state: "done", moved: 192, total: 192 });
+    expect(fixture.coordinator.leave("node-1")).toMatchObject({ code: "would_lose_quorum" });
+    expect(await fixture.coordinator.join("other")).toMatchObject({ code: "unknown_node" });
+    expect(await fixture.coordinator.join("node-1")).toMatchObject({ code: "already_member" });
+    expect(await fixture.coordinator.join("node-4")).toMatchObject({ kind: "begun" });
+    expect(fixture.coordinator.leave("node-1")).toMatchObject({ code: "operation_running" });
+    await fixture.settle();
+    expect(fixture.rows.operations.last()).toMatchObject({ state: "done", moved: 192, total: 192 });
     expect(await wrongAfter("moved")).toEqual([]);
-    expect(stand.coordinator.leave("node-1")).toMatchObject({ kind: "begun" });
-    await stand.settle();
-    expect(stand.coordinator.members()).toEqual(["node-2", "node-3", "node-4"]);
+    expect(fixture.coordinator.leave("node-1")).toMatchObject({ kind: "begun" });
+    await fixture.settle();
+    expect(fixture.coordinator.members()).toEqual(["node-2", "node-3", "node-4"]);
     await emptyNode("node-1");
     expect(await wrongAfter("moved")).toEqual([]);
   });
@@ -176,12 +176,13 @@ describe("the ring", () => {
   it("continues after the coordinator has lost its storage", async ({ expect }) => {
     await fill("kept");
     // Leaders may still change, because nodes that were down lead again.
-    const membersOf = () => stand.rows.partitions.map(({ current }) => current.members.toSorted());
+    const membersOf = () =>
+      fixture.rows.partitions.map(({ current }) => current.members.toSorted());
     const before = membersOf();
-    stand.forgetRows();
-    await stand.settle();
+    fixture.forgetRows();
+    await fixture.settle();
     expect(membersOf()).toEqual(before);
-    expect(stand.rows.events(0, 1)).toMatchObject([{ kind: "recovered" }]);
+    expect(fixture.rows.events(0, 1)).toMatchObject([{ kind: "recovered" }]);
     expect(await wrongAfter("kept")).toEqual([]);
     await fill("again");
     expect(await wrongAfter("again")).toEqual([]);
@@ -192,15 +193,15 @@ describe("the ring", () => {
   }) => {
     await emptyNode("node-2");
     await emptyNode("node-3");
-    await stand.settle();
+    await fixture.settle();
     await expect(worker.send(writeOf("x"), 600)).rejects.toMatchObject({ outcome: "not_applied" });
-    await stand.coordinator.discard();
-    await stand.settle();
-    expect(stand.rows.operations.last()).toMatchObject({ state: "done" });
-    const fresh = stand.worker();
+    await fixture.coordinator.discard();
+    await fixture.settle();
+    expect(fixture.rows.operations.last()).toMatchObject({ state: "done" });
+    const fresh = fixture.worker();
     expect(await fresh.get("key-1")).toBeNull();
     expect(await fresh.put("key-1", "new")).toMatchObject({ kind: "written", isCreated: true });
-    expect(stand.coordinator.members()).toEqual(NODES.slice(0, 3));
+    expect(fixture.coordinator.members()).toEqual(NODES.slice(0, 3));
   });
 });
 

@@ -1,19 +1,19 @@
 import { RingRows } from "../../../durable-objects/coordinator-ring/ring-rows.ts";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { describeWrites, firstWrite } from "../../../local/testing/write-contract.ts";
-import { RingStand } from "./fixture.ts";
+import { RingFixture } from "./fixture.ts";
 
 const content = { valueBase64: "", contentType: "" };
 
 describeWrites("a write of a key", {
   cost: { roundTrips: 2, requests: 3 },
   async open(link, redis) {
-    const stand = new RingStand(link.redis(redis), () => new RingRows(memorySql()));
-    await stand.settle();
-    const worker = stand.worker();
+    const fixture = new RingFixture(link.redis(redis), () => new RingRows(memorySql()));
+    await fixture.settle();
+    const worker = fixture.worker();
     worker.attempts = (deadlineMs) => link.attempts(deadlineMs);
     // The writer avoids a leader that has failed it, and would not see a record that only the leader has.
-    const reader = stand.worker();
+    const reader = fixture.worker();
     const next = async () => {
       const key = crypto.randomUUID();
       const op = { id: key.slice(0, 32), body: "", nonce: "" };

@@ -15,7 +15,7 @@ import { STORE_LIMITS } from "../../http/problems/store-limits.ts";
 import { empty, json, unlessGone } from "../../http/reply.ts";
 import { askObject, objectBinding } from "../../runtime/durable-object-call.ts";
 import {
-  type AcquireWish,
+  type AcquireOptions,
   acquire,
   type Held,
   keep,
@@ -55,21 +55,23 @@ function ask<Answer>(
   return attemptRead(access.attempts, (timeoutMs) => access.ask(send, { timeoutMs }));
 }
 
-type Wish = Omit<AcquireWish, "locks" | "requestId"> & { readonly requestId?: string | undefined };
+type AcquireParams = Omit<AcquireOptions, "locks" | "requestId"> & {
+  readonly requestId?: string | undefined;
+};
 
 /** Acquires locks and answers. `placesOf` says where other Redlock clients find them. */
 async function acquireAndReply<Places extends object>(
   call: SpaceCall,
   locks: readonly string[],
-  { requestId, ...wish }: Wish,
+  { requestId, ...options }: AcquireParams,
   placesOf: (redisKeys: readonly string[]) => Places,
 ) {
   const { clock, extendDeadline } = call.deps;
   const startedMs = clock();
-  extendDeadline(wish.waitMs);
+  extendDeadline(options.waitMs);
   const access = accessOf(call);
   const signal = call.signal();
-  const known = { ...wish, locks, requestId: requestId ?? null };
+  const known = { ...options, locks, requestId: requestId ?? null };
   const answer = await outliving(call.deps, acquire(access, known, signal));
   switch (answer.kind) {
     case "granted": {
@@ -78,11 +80,11 @@ async function acquireAndReply<Places extends object>(
       const places = placesOf(locks.map(spaceKeys(access.space).lock));
       const reply = () => {
         const { lease, fence, isReplayed: replayed } = answer;
-        const { expiresInMs, ...times } = timesOf(answer, wish.ttlMs, clock() - answeredMs);
+        const { expiresInMs, ...times } = timesOf(answer, options.ttlMs, clock() - answeredMs);
         return { lease, fence, expiresInMs, waitedMs, ...times, ...places, replayed };
       };
       const { giveBack, hasWaited = false } = answer;
-      const isSure = wish.waitMs === 0 || !mayHaveGone({ hasWaited, tookMs: waitedMs });
+      const isSure = options.waitMs === 0 || !mayHaveGone({ hasWaited, tookMs: waitedMs });
       if (isSure) return json(reply(), 200);
       return unlessGone({ json: () => JSON.stringify(reply()), giveBack });
     }
@@ -198,7 +200,7 @@ export const distributedLockRoutes = [
     return kind === "released" ? json({ released: true }, 200) : refuse(kind);
   }),
   endpoint("POST /{space}/acquire", ACQUIRE_ALL, (call) => {
-    const { locks, ...wish } = call.body;
-    return acquireAndReply(call, locks, wish, (redisKeys) => ({ redisKeys }));
+    const { locks, ...options } = call.body;
+    return acquireAndReply(call, locks, options, (redisKeys) => ({ redisKeys }));
   }),
 ];

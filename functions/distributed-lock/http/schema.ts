@@ -50,7 +50,7 @@ export const redisPlaces = {
   }),
 };
 
-const wishFields = {
+const optionFields = {
   owner: ForeignId.meta({
     description:
       "Who acquires the lock. Use one name for each task: an owner cannot hold a lock twice",
@@ -106,7 +106,7 @@ export const ACQUIRE = {
   scope: "write",
   mutates: true,
   params: LockParams,
-  body: z.strictObject(wishFields),
+  body: z.strictObject(optionFields),
   example: { owner: "docs-example", ttlMs: 60_000 },
   replies: { 200: { description: "The lock is yours", schema: grantWith(redisPlaces) } },
   problems: ACQUIRE_PROBLEMS,
@@ -125,7 +125,7 @@ export const ACQUIRE_ALL = {
         .min(1)
         .max(LOCKS_A_LEASE_MAX)
         .meta({ description: "Their order does not matter" }),
-      ...wishFields,
+      ...optionFields,
     })
     .refine(({ locks, holders = 1 }) => holders === 1 || new Set(locks).size === 1, {
       path: ["holders"],

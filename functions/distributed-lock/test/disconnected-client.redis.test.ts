@@ -81,13 +81,13 @@ describe("a client whose process has died while it waited for a lock", () => {
   }) => {
     const { post, state, send } = newLock();
     const ann = await post("acquire", { owner: "ann", ttlMs: 60_000 });
-    const wish = { owner: "bob", requestId: "r", ...LONG };
-    const socket = await send(wish);
+    const options = { owner: "bob", requestId: "r", ...LONG };
+    const socket = await send(options);
     const waiting = async () => (await state()).waiters.length;
     await expect.poll(waiting, { timeout: 10_000 }).toBe(1);
     await sleep(200);
     socket.destroy();
-    const repeat = post("acquire", wish);
+    const repeat = post("acquire", options);
     await sleep(200);
     await post("release", { lease: ann.body.lease });
     const { lease } = (await repeat).body;

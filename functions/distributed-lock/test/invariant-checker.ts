@@ -50,7 +50,7 @@ const CYCLE_MS_MAX = 100;
  */
 const CYCLE_MS_MAX_WITH_WRONG_CLOCK = 1_000;
 
-export class Witness {
+export class InvariantChecker {
   readonly wrongs: string[] = [];
   readonly #clock: Clock;
   /** With a changed clock, only fencing tokens keep holders apart, and a waiter may lose its place after a restart. */

@@ -7,17 +7,17 @@ import { readLease } from "../../../durable-objects/distributed-lock/lease.ts";
 import { readRows, type Sql } from "../../../durable-objects/sql.ts";
 import type { Clock } from "../../../shared/kernel/time.ts";
 import type { LockServerStub } from "../lock-calls.ts";
-import type { Held, Witness } from "./invariant-checker.ts";
+import type { Held, InvariantChecker } from "./invariant-checker.ts";
 
-export class SeveralWitness {
+export class MultiLockChecker {
   readonly #sql: Sql;
   readonly #clock: Clock;
-  readonly #witness: Witness;
+  readonly #witness: InvariantChecker;
   /** The owners of requests that have no answer yet. */
   readonly #open = new Map<string, string>();
 
   /** @param clock that of the object */
-  constructor(sql: Sql, clock: Clock, witness: Witness) {
+  constructor(sql: Sql, clock: Clock, witness: InvariantChecker) {
     this.#sql = sql;
     this.#clock = clock;
     this.#witness = witness;

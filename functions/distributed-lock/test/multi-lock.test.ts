@@ -68,18 +68,18 @@ describe.for(FORMS)("%s, several locks", (form) => {
 
   it("are repeated by their `requestId`, which counts for these locks only", ({ expect }) =>
     tell(async ({ world, space, take, granted, give }) => {
-      const wish = { ...AB, requestId: "r" };
-      const first = await granted(take("ann", wish));
+      const options = { ...AB, requestId: "r" };
+      const first = await granted(take("ann", options));
       space.restart();
-      const again = await granted(take("ann", { ...wish, locks: ["b", "a"] }));
+      const again = await granted(take("ann", { ...options, locks: ["b", "a"] }));
       expect(again).toMatchObject({ lease: first.lease, isReplayed: true });
       await granted(take("ann", { lock: "c", requestId: "r" }));
       expect((await take("ann", { locks: ["a", "d"], requestId: "r" })).kind).toBe("held");
       await give(first.lease);
-      expect((await take("ann", wish)).kind).toBe("request_finished");
+      expect((await take("ann", options)).kind).toBe("request_finished");
       await granted(take("bob", AB));
       await world.sleep(1_000);
-      expect((await take("ann", wish)).kind).toBe("request_finished");
+      expect((await take("ann", options)).kind).toBe("request_finished");
     }));
 
   it("are free again when their caller has gone, or the lease has expired", () =>
@@ -154,12 +154,12 @@ describe.for(FORMS)("%s, a request that waits for several locks", (form) => {
     tell(async ({ world, take, granted, give }) => {
       const x = await granted(take("x", { lock: "a" }));
       const y = await granted(take("y", { lock: "b" }));
-      const wish = { ...AB, waitMs: 1_000, requestId: "r" };
-      expect((await take("ann", wish)).kind).toBe("held");
+      const options = { ...AB, waitMs: 1_000, requestId: "r" };
+      expect((await take("ann", options)).kind).toBe("held");
       const laterA = take("later-a", WAIT);
       const laterB = take("later-b", { lock: "b", ...WAIT });
       await world.sleep(TRAVEL_MS);
-      const again = take("ann", { ...wish, ...WAIT });
+      const again = take("ann", { ...options, ...WAIT });
       await world.sleep(TRAVEL_MS);
       await give(x.lease);
       // The other lock is still held, so ann lets the next one have it.

@@ -15,8 +15,8 @@ describe("accounts between which money is moved", () => {
       ["cid", 100],
     ]);
     const move = async (from: string, to: string, task: number) => {
-      const wish = { locks: [from, to], owner: `move-${task}`, ttlMs: 5_000, waitMs: 20_000 };
-      const { status, body } = await call("POST", "/acquire", wish);
+      const options = { locks: [from, to], owner: `move-${task}`, ttlMs: 5_000, waitMs: 20_000 };
+      const { status, body } = await call("POST", "/acquire", options);
       expect([status, body.redisKeys?.length]).toEqual([200, 2]);
       const [before = 0, other = 0] = [balances.get(from), balances.get(to)];
       // Somebody else would get the same balances here.
@@ -45,8 +45,8 @@ describe("a request for several locks", () => {
   it("says which one is held, and leaves the others free", async ({ expect }) => {
     const { call, acquire } = newSpace();
     await acquire("bob", {}, "b");
-    const wish = { locks: ["a", "b"], owner: "ann", ttlMs: 5_000 };
-    const refused = await call("POST", "/acquire", wish);
+    const options = { locks: ["a", "b"], owner: "ann", ttlMs: 5_000 };
+    const refused = await call("POST", "/acquire", options);
     expect([refused.status, refused.body]).toMatchObject([
       423,
       { code: "held", lock: "b", holder: "bob", position: 1, outcome: "not_applied" },
@@ -77,9 +77,9 @@ describe("a request for several locks", () => {
     expect,
   }) => {
     const { call } = newSpace();
-    const wish = { locks: ["b", "a"], owner: "ann", ttlMs: 5_000, requestId: "r" };
-    const { lease, fence } = (await call("POST", "/acquire", wish)).body;
-    expect((await call("POST", "/acquire", wish)).body).toMatchObject({ lease, replayed: true });
+    const options = { locks: ["b", "a"], owner: "ann", ttlMs: 5_000, requestId: "r" };
+    const { lease, fence } = (await call("POST", "/acquire", options)).body;
+    expect((await call("POST", "/acquire", options)).body).toMatchObject({ lease, replayed: true });
     expect((await call("DELETE", "/locks/b")).status).toBe(204);
     expect((await call("POST", "/locks/a/heartbeat", { lease })).body.code).toBe("not_held");
     expect((await call("GET", "/locks")).body.locks).toEqual([]);
@@ -87,7 +87,7 @@ describe("a request for several locks", () => {
       { lock: "a", holder: "ann", fence },
       { lock: "b", holder: "ann", fence },
     ]);
-    expect((await call("POST", "/acquire", wish)).body.code).toBe("request_finished");
+    expect((await call("POST", "/acquire", options)).body.code).toBe("request_finished");
   });
 });
 
@@ -132,8 +132,8 @@ describe("a lock with several holders", () => {
   it.for([{ holders: 0 }, { holders: 101 }, { holders: 2, locks: ["a", "b"] }])(
     "refuses %j",
     async (more, { expect }) => {
-      const wish = { locks: ["a"], owner: "ann", ttlMs: 5_000, ...more };
-      const { status, body } = await newSpace().call("POST", "/acquire", wish);
+      const options = { locks: ["a"], owner: "ann", ttlMs: 5_000, ...more };
+      const { status, body } = await newSpace().call("POST", "/acquire", options);
       expect([status, body.errors]).toMatchObject([400, [{ at: "body.holders" }]]);
     },
   );

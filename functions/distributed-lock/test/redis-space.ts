@@ -1,12 +1,12 @@
-import { SendGate } from "../../../durable-objects/distributed-lock/batches/batch-scheduler.ts";
-import { SharedTurn } from "../../../durable-objects/distributed-lock/batches/group-commit.ts";
-import { ForceLog } from "../../../durable-objects/distributed-lock/forced-release-log.ts";
+import { BatchScheduler } from "../../../durable-objects/distributed-lock/batches/batch-scheduler.ts";
+import { GroupCommit } from "../../../durable-objects/distributed-lock/batches/group-commit.ts";
+import { ForcedReleaseLog } from "../../../durable-objects/distributed-lock/forced-release-log.ts";
 import type { SendSteps } from "../../../durable-objects/distributed-lock/lock-node.ts";
 import { LockRows } from "../../../durable-objects/distributed-lock/lock-rows.ts";
 import { LockSpace } from "../../../durable-objects/distributed-lock/lock-space.ts";
-import { StepQueue } from "../../../durable-objects/distributed-lock/node-batcher.ts";
+import { NodeBatcher } from "../../../durable-objects/distributed-lock/node-batcher.ts";
 import { askRedis } from "../../../durable-objects/distributed-lock/redis-node.ts";
-import { GatherTime } from "../../../durable-objects/group-commit-window.ts";
+import { GroupCommitWindow } from "../../../durable-objects/group-commit-window.ts";
 import type { Sql } from "../../../durable-objects/sql.ts";
 import { after } from "../../../shared/kernel/time.ts";
 import type { spaceKeys } from "../../../shared/protocols/distributed-lock/redis-keys.ts";
@@ -21,15 +21,15 @@ export interface RedisNode {
 /** The object of a space in this process, on real Redis nodes and the machine's clock. */
 export function spaceOn(sql: Sql, nodes: readonly RedisNode[]) {
   const rows = new LockRows(sql, () => "us");
-  const gate = new SendGate(after);
-  const turn = new SharedTurn(after, new GatherTime());
+  const gate = new BatchScheduler(after);
+  const turn = new GroupCommit(after, new GroupCommitWindow());
   const space = new LockSpace({
     rows,
-    forceLog: new ForceLog(sql),
+    forceLog: new ForcedReleaseLog(sql),
     nodes: nodes.map(({ port, keys }, at) => {
       const to = { keys, object: rows.object };
       const send: SendSteps = (steps, timeoutMs) => askRedis(port, to, steps, timeoutMs);
-      return new StepQueue(`n${at}`, Date.now, send, gate);
+      return new NodeBatcher(`n${at}`, Date.now, send, gate);
     }),
     clock: Date.now,
     random: Math.random,

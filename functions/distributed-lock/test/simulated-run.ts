@@ -11,7 +11,7 @@ import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { Network } from "../../../shared/testing/simulation/network.ts";
 import { Simulation } from "../../../shared/testing/simulation/simulation.ts";
 import {
-  type AcquireWish,
+  type AcquireOptions,
   type AskSpace,
   acquire,
   keep,
@@ -19,8 +19,8 @@ import {
   type LockServerStub,
   release,
 } from "../lock-calls.ts";
-import { Witness } from "./invariant-checker.ts";
-import { SeveralWitness } from "./multi-lock-checker.ts";
+import { InvariantChecker } from "./invariant-checker.ts";
+import { MultiLockChecker } from "./multi-lock-checker.ts";
 import { type Form, NODES, SimulatedSpace, type SimulatedSpaceOptions } from "./simulated-space.ts";
 
 const OWNERS = ["ann", "bob", "cid", "dan", "eve"] as const;
@@ -43,7 +43,7 @@ export interface StoryOptions extends SimulatedSpaceOptions {
   readonly isShared?: boolean;
 }
 
-export async function lockStory(seed: number, options: StoryOptions): Promise<Told> {
+export async function simulatedRun(seed: number, options: StoryOptions): Promise<Told> {
   const world = new Simulation(seed, setImmediate);
   const story = new LockStory(world, options, {
     areClocksTrue: seed % 3 !== 0,
@@ -59,13 +59,13 @@ interface Promises {
 }
 
 class LockStory {
-  readonly witness: Witness;
+  readonly witness: InvariantChecker;
   readonly answers: string[] = [];
   readonly #world: Simulation;
   readonly #network: Network;
   readonly #space: SimulatedSpace;
   readonly #kept: Promises;
-  readonly #several: SeveralWitness;
+  readonly #several: MultiLockChecker;
   readonly #form: Form;
   readonly #isShared: boolean;
   #isOver = false;
@@ -75,9 +75,9 @@ class LockStory {
     this.#kept = kept;
     this.#form = options.form ?? "with Redis";
     this.#isShared = options.isShared ?? false;
-    this.witness = new Witness(world.clock, kept.areClocksTrue, this.#isShared);
+    this.witness = new InvariantChecker(world.clock, kept.areClocksTrue, this.#isShared);
     const objectClock = () => world.clock() + this.#space.clockStepMs;
-    this.#several = new SeveralWitness(options.sql, objectClock, this.witness);
+    this.#several = new MultiLockChecker(options.sql, objectClock, this.witness);
     this.#network = new Network(world);
     const weather = { lostRequest: 0.02, lostAnswer: 0.03, doubled: 0.03, late: 0.03 };
     this.#network.weather = { ...weather, travelMs: [1, 12], lateMs: 1_500 };
@@ -153,16 +153,16 @@ class LockStory {
     const ttlMs = world.pick([400, 3_000, 5_000]);
     const maxHoldMs = world.pick([600, 60_000]);
     const holders = this.#isShared && !isSeveral ? world.pick(HOLDERS) : 1;
-    const wish = { locks, owner, ttlMs, waitMs, maxHoldMs, holders };
+    const params = { locks, owner, ttlMs, waitMs, maxHoldMs, holders };
     const requestId = world.isLucky(0.5) ? this.#space.newId() : null;
     const waited = waitMs > 0 ? locks : [];
     const waits = waited.map((lock) => this.witness.waits(owner, lock, waitMs, isSeveral, holders));
-    let answer = await this.#acquire({ ...wish, requestId });
+    let answer = await this.#acquire({ ...params, requestId });
     for (let times = 1; times < WAITS_MAX && answer.kind === "held"; times += 1) {
       if (waitMs === 0 || requestId === null) break;
       this.answers.push("held and asked again");
       for (const wait of waits) this.witness.waitsOn(wait, waitMs);
-      answer = await this.#acquire({ ...wish, requestId });
+      answer = await this.#acquire({ ...params, requestId });
     }
     this.answers.push(isSeveral ? `all ${answer.kind}` : answer.kind);
     for (const wait of waits) {
@@ -198,10 +198,10 @@ class LockStory {
   }
 
   /** Some callers disconnect early. Some ask twice, take the first answer and abandon the other request. */
-  async #acquire(wish: AcquireWish) {
+  async #acquire(params: AcquireOptions) {
     const world = this.#world;
     const startedMs = world.clock();
-    const isTwice = wish.requestId !== null && world.isLucky(0.2);
+    const isTwice = params.requestId !== null && world.isLucky(0.2);
     const calls = [new AbortController(), ...(isTwice ? [new AbortController()] : [])];
     const leave = () => {
       for (const call of calls) call.abort();
@@ -209,15 +209,15 @@ class LockStory {
     if (world.isLucky(0.1)) world.after(world.between(1, 1_000), leave);
     const asked = calls.map(async ({ signal }, at) => {
       await world.sleep(at * world.between(1, 300));
-      const access = this.#access(wish.waitMs + 2_000);
-      return { at, answer: await acquire(access, wish, signal).catch(failure) };
+      const access = this.#access(params.waitMs + 2_000);
+      return { at, answer: await acquire(access, params, signal).catch(failure) };
     });
     const first = await Promise.race(asked);
     calls.forEach((call, at) => {
       if (at !== first.at) call.abort();
     });
     const tookMs = world.clock() - startedMs;
-    if (tookMs > wish.waitMs + 2_100) this.witness.wrongs.push("late: told too late");
+    if (tookMs > params.waitMs + 2_100) this.witness.wrongs.push("late: told too late");
     return first.answer;
   }
 

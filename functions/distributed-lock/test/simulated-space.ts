@@ -4,18 +4,18 @@
  * can be restarted at any moment. Then its work stops, open calls fail, and only its rows remain.
  */
 
-import { SendGate } from "../../../durable-objects/distributed-lock/batches/batch-scheduler.ts";
-import { SharedTurn } from "../../../durable-objects/distributed-lock/batches/group-commit.ts";
-import { ForceLog } from "../../../durable-objects/distributed-lock/forced-release-log.ts";
+import { BatchScheduler } from "../../../durable-objects/distributed-lock/batches/batch-scheduler.ts";
+import { GroupCommit } from "../../../durable-objects/distributed-lock/batches/group-commit.ts";
+import { ForcedReleaseLog } from "../../../durable-objects/distributed-lock/forced-release-log.ts";
 import {
   type SendSteps,
   WITHOUT_REDIS,
 } from "../../../durable-objects/distributed-lock/lock-node.ts";
 import { LockRows } from "../../../durable-objects/distributed-lock/lock-rows.ts";
 import { LockSpace } from "../../../durable-objects/distributed-lock/lock-space.ts";
-import { StepQueue } from "../../../durable-objects/distributed-lock/node-batcher.ts";
+import { NodeBatcher } from "../../../durable-objects/distributed-lock/node-batcher.ts";
 import { ModelNode } from "../../../durable-objects/distributed-lock/test/model-node.ts";
-import { GatherTime } from "../../../durable-objects/group-commit-window.ts";
+import { GroupCommitWindow } from "../../../durable-objects/group-commit-window.ts";
 import type { Sql } from "../../../durable-objects/sql.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import type { After } from "../../../shared/kernel/time.ts";
@@ -127,13 +127,13 @@ export class SimulatedSpace {
         },
       };
     };
-    const turn = new SharedTurn(after, new GatherTime());
-    const gate = new SendGate(after);
+    const turn = new GroupCommit(after, new GroupCommitWindow());
+    const gate = new BatchScheduler(after);
     const nodeOf = (id: string) =>
-      new StepQueue(id, clock, this.#sendTo(id, rows.object, isOver), gate);
+      new NodeBatcher(id, clock, this.#sendTo(id, rows.object, isOver), gate);
     const space = new LockSpace({
       rows,
-      forceLog: new ForceLog(sql),
+      forceLog: new ForcedReleaseLog(sql),
       clock,
       random: world.random,
       newId: this.newId,
@@ -167,7 +167,7 @@ type Check = (
   ...asked: Parameters<LockServerStub["check"]>
 ) => Awaited<ReturnType<LockServerStub["check"]>>;
 
-export function stubOf(space: LockSpace, check: Check, turn: SharedTurn): LockServerStub {
+export function stubOf(space: LockSpace, check: Check, turn: GroupCommit): LockServerStub {
   return {
     acquire: (_, asked) => space.acquire(asked),
     acquireAll: (_, asked) => space.acquire(asked),

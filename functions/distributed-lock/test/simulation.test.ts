@@ -3,7 +3,7 @@ import { LockRows } from "../../../durable-objects/distributed-lock/lock-rows.ts
 import { findingSeeds } from "../../../local/testing/bug-detection-rate.ts";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import type { LockServerStub } from "../lock-calls.ts";
-import { lockStory } from "./simulated-run.ts";
+import { simulatedRun } from "./simulated-run.ts";
 import { FORMS, type Form, type SimulatedSpaceOptions } from "./simulated-space.ts";
 
 /** Simulated runs. `SEEDS=1000` for the long test. */
@@ -27,7 +27,7 @@ describe.for(ANSWERS_OF_NODES)("locks in a simulated world, %s,", ([form, ofNode
   }, async ({ expect }) => {
     const seen = new Set<string>();
     for (let seed = 1; seed <= SEEDS; seed += 1) {
-      const { wrongs, answers } = await lockStory(seed, { sql: memorySql(), form });
+      const { wrongs, answers } = await simulatedRun(seed, { sql: memorySql(), form });
       expect(wrongs, `seed ${seed}`).toEqual([]);
       for (const answer of answers) seen.add(answer);
     }
@@ -177,7 +177,7 @@ describe.for(FORMS)("%s, the simulation finds", (form) => {
   for (const [name, says, options] of PLANTED) {
     it(name, { timeout: LONG_MS }, async ({ expect }) => {
       const found = await findingSeeds(`${name}, ${form}`, async (seed) => {
-        const { wrongs } = await lockStory(seed, { sql: memorySql(), form, ...options });
+        const { wrongs } = await simulatedRun(seed, { sql: memorySql(), form, ...options });
         return wrongs.some((wrong) => wrong.startsWith(says));
       });
       expect(found.first).not.toBeNull();
@@ -229,7 +229,11 @@ describe.for(FORMS)("%s, simulated locks with several holders", (form) => {
   }, async ({ expect }) => {
     const seen = new Set<string>();
     for (let seed = 1; seed <= SEEDS / 2; seed += 1) {
-      const { wrongs, answers } = await lockStory(seed, { sql: memorySql(), form, isShared: true });
+      const { wrongs, answers } = await simulatedRun(seed, {
+        sql: memorySql(),
+        form,
+        isShared: true,
+      });
       expect(wrongs, `seed ${seed}`).toEqual([]);
       for (const answer of answers) seen.add(answer);
     }
@@ -239,7 +243,7 @@ describe.for(FORMS)("%s, simulated locks with several holders", (form) => {
   for (const [name, says, options] of PLANTED_IN_SHARED) {
     it(`show ${name}`, { timeout: LONG_MS }, async ({ expect }) => {
       const found = await findingSeeds(`${name}, ${form}`, async (seed) => {
-        const { wrongs } = await lockStory(seed, {
+        const { wrongs } = await simulatedRun(seed, {
           sql: memorySql(),
           form,
           isShared: true,

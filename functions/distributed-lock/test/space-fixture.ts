@@ -2,7 +2,7 @@ import type { Sql } from "../../../durable-objects/sql.ts";
 import { deadlineAfter } from "../../../shared/kernel/deadline.ts";
 import { Network } from "../../../shared/testing/simulation/network.ts";
 import { Simulation } from "../../../shared/testing/simulation/simulation.ts";
-import { type AcquireWish, acquire, keep, type LockAccess, release } from "../lock-calls.ts";
+import { type AcquireOptions, acquire, keep, type LockAccess, release } from "../lock-calls.ts";
 import { type Form, NODES, SimulatedSpace } from "./simulated-space.ts";
 
 export const SPACE = { instance: "i", tenant: "t", space: "s" };
@@ -26,11 +26,11 @@ export function newSpace(newRows: () => Sql, form: Form = "with Redis") {
   });
   const take = (
     owner: string,
-    { lock = "a", ...more }: Partial<AcquireWish> & { readonly lock?: string } = {},
+    { lock = "a", ...more }: Partial<AcquireOptions> & { readonly lock?: string } = {},
     signal = new AbortController().signal,
   ) => {
-    const wish = { locks: [lock], owner, ttlMs: TTL_MS, waitMs: 0, maxHoldMs: 60_000 };
-    return acquire(access(), { ...wish, requestId: null, ...more }, signal);
+    const options = { locks: [lock], owner, ttlMs: TTL_MS, waitMs: 0, maxHoldMs: 60_000 };
+    return acquire(access(), { ...options, requestId: null, ...more }, signal);
   };
   const granted = async (taken: ReturnType<typeof take>) => {
     const answer = await taken;

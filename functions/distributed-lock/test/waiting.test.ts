@@ -81,9 +81,9 @@ describe.for(FORMS)("%s, a lease", (form) => {
     const { world, space, take, granted } = newSpace(memorySql, form);
     const story = async () => {
       const ref = { lock: "a", owner: "ann", request: "r1", call: "c1" };
-      const wish = { ...ref, ttlMs: TTL_MS, waitMs: 0, maxHoldMs: TTL_MS };
+      const options = { ...ref, ttlMs: TTL_MS, waitMs: 0, maxHoldMs: TTL_MS };
       await space.ask((stub) => stub.leave(SPACE, ref));
-      const late = { ...wish, isRemembered: false, waitedMs: 0 };
+      const late = { ...options, isRemembered: false, waitedMs: 0 };
       expect((await space.ask((stub) => stub.acquire(SPACE, late))).kind).toBe("left");
       await granted(take("bob"));
     };

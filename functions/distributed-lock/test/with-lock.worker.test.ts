@@ -10,7 +10,7 @@ const service: LockService = {
   random: Math.random,
 };
 
-const wishOf = (owner: string, space: string) => ({ space, name: "a", owner, ttlMs: 10_000 });
+const optionsOf = (owner: string, space: string) => ({ space, name: "a", owner, ttlMs: 10_000 });
 const newSpace = () => `w-${crypto.randomUUID()}`;
 
 describe("work under a lock", () => {
@@ -19,7 +19,7 @@ describe("work under a lock", () => {
     const fences: number[] = [];
     let inside = 0;
     const workers = Array.from({ length: 8 }, (_, worker) =>
-      withLock(service, wishOf(`w${worker}`, space), async ({ fence }) => {
+      withLock(service, optionsOf(`w${worker}`, space), async ({ fence }) => {
         inside += 1;
         expect(inside).toBe(1);
         await service.fetch("http://x/health/live", {});
@@ -34,8 +34,8 @@ describe("work under a lock", () => {
 
   it("keeps its lock for longer than one lease", async ({ expect }) => {
     const space = newSpace();
-    const wish = { ...wishOf("ann", space), ttlMs: 1_500 };
-    const isLost = await withLock(service, wish, async ({ signal }) => {
+    const options = { ...optionsOf("ann", space), ttlMs: 1_500 };
+    const isLost = await withLock(service, options, async ({ signal }) => {
       await new Promise((resolve) => setTimeout(resolve, 3_000));
       return signal.aborted;
     });
@@ -58,20 +58,20 @@ describe("work under a lock", () => {
         });
       },
     };
-    const wish = { ...wishOf("ann", space), ttlMs: 2_000 };
-    const isLost = await withLock(patient, wish, async ({ signal }) => {
+    const options = { ...optionsOf("ann", space), ttlMs: 2_000 };
+    const isLost = await withLock(patient, options, async ({ signal }) => {
       await new Promise((resolve) => setTimeout(resolve, 2_500));
       return signal.aborted;
     });
     expect([isLost, silent.size]).toEqual([false, 0]);
-    const next = await withLock(service, wishOf("bob", space), async ({ fence }) => fence);
+    const next = await withLock(service, optionsOf("bob", space), async ({ fence }) => fence);
     expect(next).toBeGreaterThan(0);
   });
 
   it("gets an aborted signal when the lease is lost", async ({ expect }) => {
     const space = newSpace();
-    const wish = { ...wishOf("ann", space), ttlMs: 1_500 };
-    const reason = await withLock(service, wish, async ({ signal }) => {
+    const options = { ...optionsOf("ann", space), ttlMs: 1_500 };
+    const reason = await withLock(service, options, async ({ signal }) => {
       const lost = new Promise((resolve) => signal.addEventListener("abort", resolve));
       const headers = { Authorization: `Bearer ${service.key}` };
       const url = `http://x/distributed-lock/${space}/locks/a`;
@@ -87,10 +87,10 @@ describe("work under a lock", () => {
   }) => {
     const space = newSpace();
     const told: unknown[] = [];
-    const wish = { ...wishOf("ann", space), ttlMs: 2_400, maxHoldMs: 3_000 };
+    const options = { ...optionsOf("ann", space), ttlMs: 2_400, maxHoldMs: 3_000 };
     let next = Promise.resolve();
-    await withLock(service, wish, async ({ signal }) => {
-      next = withLock(service, wishOf("bob", space), async () => void told.push("bob begins"));
+    await withLock(service, options, async ({ signal }) => {
+      next = withLock(service, optionsOf("bob", space), async () => void told.push("bob begins"));
       await new Promise((resolve) => signal.addEventListener("abort", resolve));
       told.push(signal.reason.message);
       await next;
@@ -99,7 +99,7 @@ describe("work under a lock", () => {
   });
 
   it("does not begin when the service refuses the request", async ({ expect }) => {
-    const wish = { ...wishOf("ann", newSpace()), ttlMs: 1 };
-    await expect(withLock(service, wish, async () => {})).rejects.toBeInstanceOf(LockRefused);
+    const options = { ...optionsOf("ann", newSpace()), ttlMs: 1 };
+    await expect(withLock(service, options, async () => {})).rejects.toBeInstanceOf(LockRefused);
   });
 });

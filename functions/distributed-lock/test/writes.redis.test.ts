@@ -7,7 +7,7 @@ import { type AskSpace, acquire, type LockAccess } from "../lock-calls.ts";
 import { spaceOn } from "./redis-space.ts";
 import { SPACE } from "./space-fixture.ts";
 
-const WISH = { owner: "ann", ttlMs: 600_000, waitMs: 0, maxHoldMs: 600_000, requestId: null };
+const OPTIONS = { owner: "ann", ttlMs: 600_000, waitMs: 0, maxHoldMs: 600_000, requestId: null };
 
 // Faults hit the calls to the object. The simulations have those between the object and its nodes.
 describeWrites("an acquisition of a lock", {
@@ -37,7 +37,7 @@ describeWrites("an acquisition of a lock", {
           };
           const answer = await acquire(
             access,
-            { ...WISH, locks: [lock] },
+            { ...OPTIONS, locks: [lock] },
             new AbortController().signal,
           );
           if (answer.kind === "too_few_nodes") return "not_applied";
@@ -48,11 +48,11 @@ describeWrites("an acquisition of a lock", {
         async timesApplied() {
           let held = await space.state(lock);
           // The object may still be asking its nodes.
-          while (held?.holder === WISH.owner && held.expiresInMs === null) {
+          while (held?.holder === OPTIONS.owner && held.expiresInMs === null) {
             await turn();
             held = await space.state(lock);
           }
-          if (held?.holder !== WISH.owner) return 0;
+          if (held?.holder !== OPTIONS.owner) return 0;
           return fence === null || fence === held.fence ? 1 : 2;
         },
       };

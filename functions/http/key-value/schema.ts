@@ -5,7 +5,7 @@
 import * as z from "zod";
 import { LIMITS } from "../../../shared/limits.ts";
 import type { EndpointSpec } from "../endpoint.ts";
-import { alwaysHeld } from "../openapi/implicit-constraint.ts";
+import { implicitConstraint } from "../openapi/implicit-constraint.ts";
 import { VALUE_BYTES_MAX } from "../request/body.ts";
 import {
   IDEMPOTENCY_KEY,
@@ -36,7 +36,7 @@ export const PlainKey = z
 /** What the OpenAPI document can say of it. */
 export const KEY_RULE = { pattern: `^(?!\\.{1,2}$)[\\s\\S]{1,${KEY_BYTES_MAX}}$` } as const;
 
-export const Key = PlainKey.meta(alwaysHeld(KEY_RULE));
+export const Key = PlainKey.meta(implicitConstraint(KEY_RULE));
 
 /** A value inside a JSON body. */
 export const ValueBase64 = z

@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import { DEADLINE_MS, slowWorld } from "../../../shared/kernel/test/manual-clock.ts";
-import { keysUntilFound, type NamesAsked, untilFound } from "./skip-empty-pages.ts";
+import { keysUntilFound, type NamesAsked, skipEmptyPages } from "./skip-empty-pages.ts";
 
 /** A list with one entry at `place`, each look at which takes `lookMs`. */
 function listWith({ place = 0, end = 1_000, lookMs = 100 }) {
@@ -18,20 +18,23 @@ function listWith({ place = 0, end = 1_000, lookMs = 100 }) {
 describe("a list", () => {
   it("looks once where it finds something", async ({ expect }) => {
     const { deadline, look, looks } = listWith({ place: 0 });
-    expect(await untilFound(deadline, look)).toEqual({ items: ["entry"], next: 1 });
+    expect(await skipEmptyPages(deadline, look)).toEqual({ items: ["entry"], next: 1 });
     expect(looks).toEqual([0]);
   });
 
   it("goes on behind what it does not show, to the entry or to its end", async ({ expect }) => {
     const found = listWith({ place: 9 });
-    expect(await untilFound(found.deadline, found.look)).toEqual({ items: ["entry"], next: 10 });
+    expect(await skipEmptyPages(found.deadline, found.look)).toEqual({
+      items: ["entry"],
+      next: 10,
+    });
     const none = listWith({ place: -1, end: 5 });
-    expect(await untilFound(none.deadline, none.look)).toEqual({ items: [], next: null });
+    expect(await skipEmptyPages(none.deadline, none.look)).toEqual({ items: [], next: null });
   });
 
   it("says how far it came when a quarter of its time is left", async ({ expect }) => {
     const { deadline, look } = listWith({ place: 500 });
-    expect(await untilFound(deadline, look)).toEqual({ items: [], next: 15 });
+    expect(await skipEmptyPages(deadline, look)).toEqual({ items: [], next: 15 });
     expect(deadline.remainingMs()).toBe(DEADLINE_MS / 4);
   });
 
@@ -43,8 +46,8 @@ describe("a list", () => {
       if (from === 3) throw new Error("the store does not answer");
       return await look(from);
     };
-    expect(await untilFound(deadline, failing)).toEqual({ items: [], next: 3 });
-    const again = untilFound(deadline, (from: number | null) => failing(from ?? 3));
+    expect(await skipEmptyPages(deadline, failing)).toEqual({ items: [], next: 3 });
+    const again = skipEmptyPages(deadline, (from: number | null) => failing(from ?? 3));
     await expect(again).rejects.toThrow("does not answer");
   });
 });

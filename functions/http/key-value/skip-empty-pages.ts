@@ -38,7 +38,7 @@ interface PageBounds {
 }
 
 /** Looks at one part of a list after the other until it has `enough` items. */
-export async function untilFound<Item, Place, Found extends Look<Item, Place>>(
+export async function skipEmptyPages<Item, Place, Found extends Look<Item, Place>>(
   deadline: Deadline,
   look: (from: Place | null) => Promise<Found>,
   { enough, stepsMax }: PageBounds = { enough: 1, stepsMax: Number.POSITIVE_INFINITY },
@@ -67,7 +67,7 @@ export function scanPage<Item, Place>(
   step: (from: Place | null) => Promise<Look<Item, Place>>,
   stepsMax: number,
 ): Promise<Look<Item, Place>> {
-  return untilFound(deadline, step, { enough: SCAN_ITEMS, stepsMax });
+  return skipEmptyPages(deadline, step, { enough: SCAN_ITEMS, stepsMax });
 }
 
 /** How many names a further look takes at once, however few items the caller wants. */
@@ -94,7 +94,7 @@ export async function keysUntilFound<Item extends { readonly key: string }>(
     limit: Math.max(limit, FURTHER_NAMES),
     valueBytes: Math.min(valueBytes, FURTHER_BYTES),
   };
-  const found = await untilFound(deadline, (after: string | null) =>
+  const found = await skipEmptyPages(deadline, (after: string | null) =>
     look(after === null ? asked : { ...further, after }),
   );
   const items = found.items.slice(0, limit);

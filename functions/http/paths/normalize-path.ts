@@ -5,7 +5,7 @@ import { type MethodTable, routeFor } from "./allowed-methods.ts";
  * front (`//leaderboard/…`), and one behind a path that is complete (`/docs/`). Any other may stand for a parameter that
  * is missing, or belong to a key.
  */
-export function servedPath(request: Request, router: MethodTable, path: string): string {
+export function normalizePath(request: Request, router: MethodTable, path: string): string {
   const begun = path.startsWith("//") ? path.replace(/^\/+/, "/") : path;
   if (!begun.endsWith("/") || begun === "/") return begun;
   const method = methodOf(request);

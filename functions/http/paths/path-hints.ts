@@ -9,7 +9,7 @@ import { endpointOf } from "../hono-routes.ts";
 
 const DOCS = "/docs";
 
-export function pathAdvice(path: string, routes: readonly RouterRoute[]): string {
+export function pathHints(path: string, routes: readonly RouterRoute[]): string {
   const given = path.split("/").slice(1);
   const known = routes.filter((route) => endpointOf(route) !== null);
   return (

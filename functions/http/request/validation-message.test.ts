@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import * as z from "zod";
-import { plainMessage } from "./validation-message.ts";
+import { validationMessage } from "./validation-message.ts";
 
 const Body = z.strictObject({
   name: z.string().min(2).max(4),
@@ -11,7 +11,7 @@ const Body = z.strictObject({
 });
 
 function said(body: unknown): string[] {
-  const { error } = Body.safeParse(body, { error: plainMessage });
+  const { error } = Body.safeParse(body, { error: validationMessage });
   return (error?.issues ?? []).map(({ path, message }) => [...path, message].join(" "));
 }
 

@@ -19,7 +19,7 @@ const UNITS: Readonly<Record<string, string>> = { string: "character", array: "i
  * What is wrong with a field, to be read behind its name: `body.score must be an integer`. For schemas that say nothing
  * themselves; null leaves it to zod.
  */
-export const plainMessage: z.core.$ZodErrorMap = (issue) => {
+export const validationMessage: z.core.$ZodErrorMap = (issue) => {
   if (issue.input === undefined && issue.code !== "unrecognized_keys") return "is missing";
   switch (issue.code) {
     case "invalid_type":

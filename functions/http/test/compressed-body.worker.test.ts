@@ -1,6 +1,6 @@
 import { env } from "cloudflare:workers";
 import { describe, inject, it } from "vitest";
-import { joinedBytes } from "../../../shared/kernel/concat-bytes.ts";
+import { concatBytes } from "../../../shared/kernel/concat-bytes.ts";
 import { registerRoutes } from "../key-value/test/register.ts";
 import { decodedRequest } from "../request/content-encoding.ts";
 import { startShell } from "./app-fixture.ts";
@@ -68,7 +68,7 @@ describe("a compressed body", () => {
     const whole = await compressed(text, "gzip");
     const changed = whole.slice();
     changed[whole.length - 8] = 0;
-    const longer = joinedBytes([whole, whole]);
+    const longer = concatBytes([whole, whole]);
     for (const broken of [text, whole.slice(0, -1), whole.slice(0, 5), changed, longer]) {
       const answer = await post(broken, "gzip");
       expect([answer.status, answer.code]).toEqual([400, "bad_encoding"]);

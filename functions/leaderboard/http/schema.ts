@@ -3,7 +3,7 @@
  * The shapes of requests and replies. `endpoints.ts` says which endpoint has which.
  */
 import * as z from "zod";
-import { alwaysHeld } from "../../http/openapi/implicit-constraint.ts";
+import { implicitConstraint } from "../../http/openapi/implicit-constraint.ts";
 import {
   ForeignId,
   Name,
@@ -76,7 +76,7 @@ export const BoardBody = z
       .transform((windows) => WINDOWS.filter((window) => windows.includes(window)))
       .prefault([])
       .meta({
-        ...alwaysHeld({ uniqueItems: true }),
+        ...implicitConstraint({ uniqueItems: true }),
         description: "Further rankings beside the all-time one: by day, by ISO week or by month",
       }),
     rankMode: RankMode.default("ordinal"),

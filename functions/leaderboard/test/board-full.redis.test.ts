@@ -2,16 +2,16 @@ import { describe, it } from "vitest";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { MEMBERS_MAX } from "../submit-scores.ts";
 import { createCalls } from "./calls.ts";
-import { createStand, type Stand } from "./fixture.ts";
+import { createFixture, type Fixture } from "./fixture.ts";
 
 const { redis } = useTestStores("redis");
 
 describe("a full board", () => {
   it("accepts members up to its limit, and no batch that would exceed it", async ({ expect }) => {
-    const stand = createStand(redis);
-    const { newBoard, submit } = createCalls(stand);
+    const fixture = createFixture(redis);
+    const { newBoard, submit } = createCalls(fixture);
     const board = await newBoard({ windows: ["daily"] });
-    await fill(stand, board, MEMBERS_MAX - 2);
+    await fill(fixture, board, MEMBERS_MAX - 2);
     const two: [string, number][] = [
       ["new-1", 1],
       ["new-2", 1],
@@ -24,8 +24,8 @@ describe("a full board", () => {
 });
 
 /** Writes members directly: a million submits would take minutes. */
-async function fill(stand: Stand, board: string, members: number): Promise<void> {
-  const { redis } = stand.request({ deadlineMs: 60_000 });
+async function fill(fixture: Fixture, board: string, members: number): Promise<void> {
+  const { redis } = fixture.request({ deadlineMs: 60_000 });
   const script = `local batch = {}
     for i = 1, ARGV[1] do
       batch[#batch + 1] = i
@@ -35,6 +35,6 @@ async function fill(stand: Stand, board: string, members: number): Promise<void>
         batch = {}
       end
     end`;
-  const key = stand.keys(board).ranking("all");
+  const key = fixture.keys(board).ranking("all");
   await redis.command(["EVAL", script, 1, key, members], { timeoutMs: 60_000 });
 }

@@ -5,23 +5,23 @@ import { SCAN_START } from "../../../shared/redis/scan.ts";
 import { createBoard, removeBoard } from "../board-lifecycle.ts";
 import { KEYS_LOOKED_AT, listBoards, type Place } from "../board-list.ts";
 import { createCalls } from "./calls.ts";
-import { createStand, definitionOf, type Stand } from "./fixture.ts";
+import { createFixture, definitionOf, type Fixture } from "./fixture.ts";
 
 const FIRST: Place = { from: SCAN_START, rest: null };
 
 const { redis } = useTestStores("redis");
 
-async function standWith(names: readonly string[]): Promise<Stand> {
-  const stand = createStand(redis);
-  for (const name of names) await createBoard(stand.request(), name, definitionOf());
-  return stand;
+async function fixtureWith(names: readonly string[]): Promise<Fixture> {
+  const fixture = createFixture(redis);
+  for (const name of names) await createBoard(fixture.request(), name, definitionOf());
+  return fixture;
 }
 
-async function pages(stand: Stand, { prefix = "", limit = 100 } = {}): Promise<string[][]> {
+async function pages(fixture: Fixture, { prefix = "", limit = 100 } = {}): Promise<string[][]> {
   const found: string[][] = [];
   let place: Place | null = FIRST;
   while (place !== null) {
-    const { items: boards, next } = await listBoards(stand.request(), { prefix, limit, place });
+    const { items: boards, next } = await listBoards(fixture.request(), { prefix, limit, place });
     found.push([...boards]);
     place = next;
   }
@@ -30,63 +30,63 @@ async function pages(stand: Stand, { prefix = "", limit = 100 } = {}): Promise<s
 
 describe("the list of boards", () => {
   it("has every board once and sorted while the store has few keys", async ({ expect }) => {
-    const stand = await standWith(["b", "a:1", "c", "a", "level@7"]);
-    await createCalls(stand).submit("a", [["board", 1]]);
-    expect(await pages(stand, { limit: 2 })).toEqual([["a", "a:1"], ["b", "c"], ["level@7"]]);
-    expect(await pages(stand, { limit: 5 })).toEqual([["a", "a:1", "b", "c", "level@7"]]);
-    expect(await pages(stand, { prefix: "a:" })).toEqual([["a:1"]]);
-    expect(await tripsOf(redis, () => pages(stand))).toBe(1);
+    const fixture = await fixtureWith(["b", "a:1", "c", "a", "level@7"]);
+    await createCalls(fixture).submit("a", [["board", 1]]);
+    expect(await pages(fixture, { limit: 2 })).toEqual([["a", "a:1"], ["b", "c"], ["level@7"]]);
+    expect(await pages(fixture, { limit: 5 })).toEqual([["a", "a:1", "b", "c", "level@7"]]);
+    expect(await pages(fixture, { prefix: "a:" })).toEqual([["a:1"]]);
+    expect(await tripsOf(redis, () => pages(fixture))).toBe(1);
   });
 
   it("has no deleted board, and none of another deployment", async ({ expect }) => {
-    await standWith(["other"]);
-    const stand = await standWith(["a", "b"]);
-    await removeBoard(stand.request(), "a");
-    expect(await pages(stand)).toEqual([["b"]]);
+    await fixtureWith(["other"]);
+    const fixture = await fixtureWith(["a", "b"]);
+    await removeBoard(fixture.request(), "a");
+    expect(await pages(fixture)).toEqual([["b"]]);
   });
 
   it("has a board as version 543c6cd stored it", async ({ expect }) => {
-    const stand = await standWith([]);
-    const { board } = stand.keys("old");
-    await stand.request().redis.command(["SET", board, "r-1 1 1 desc set earliest - ordinal"]);
-    expect(await pages(stand)).toEqual([["old"]]);
+    const fixture = await fixtureWith([]);
+    const { board } = fixture.keys("old");
+    await fixture.request().redis.command(["SET", board, "r-1 1 1 desc set earliest - ordinal"]);
+    expect(await pages(fixture)).toEqual([["old"]]);
   });
 
   it("has thousands of boards about once each, in a store that has many keys", async ({
     expect,
   }) => {
-    const stand = await standWith([]);
+    const fixture = await fixtureWith([]);
     const make = `for i = 1, 3000 do
       local base = ARGV[1] .. (10000 + i) .. ':'
       redis.call('SET', base .. 'board', ARGV[2])
       for _, part in ipairs({ 'metadata', 'members', 'sequence', 'ranking:all', 'ranking:2026' }) do redis.call('SET', base .. part, 1) end
     end`;
-    const base = stand.keys("level-").board.replace(":board", "");
+    const base = fixture.keys("level-").board.replace(":board", "");
     const definition = "r-1 1 1 desc set earliest - ordinal";
-    await stand.request().redis.command(["EVAL", make, 0, base, definition]);
-    const listed = await pages(stand);
+    await fixture.request().redis.command(["EVAL", make, 0, base, definition]);
+    const listed = await pages(fixture);
     const names = listed.flat();
     expect(new Set(names).size).toBe(3_000);
     expect(names.length).toBeLessThan(3_000 + 2 * 100);
     expect(listed.length).toBeLessThan(3 * (3_000 / 100));
-    await stand.request().redis.command(["FLUSHALL"]);
+    await fixture.request().redis.command(["FLUSHALL"]);
   });
 
   // The last of the file: it fills the store.
   it("has every board while keys come and go, in a store that has many", async ({ expect }) => {
     const names = Array.from({ length: 60 }, (_, i) => `board-${100 + i}`);
-    const stand = await standWith(names);
+    const fixture = await fixtureWith(names);
     const fill = `for i = 1, ARGV[2] do redis.call('SET', ARGV[1] .. i, 1) end`;
     const add = (name: string, keys: number) =>
-      stand.request().redis.command(["EVAL", fill, 0, name, keys]);
+      fixture.request().redis.command(["EVAL", fill, 0, name, keys]);
     await add("first", 3 * KEYS_LOOKED_AT);
     const none = { prefix: "chess-", limit: 7, place: FIRST };
-    expect(await listBoards(stand.request(), none)).toEqual({ items: [], next: null });
+    expect(await listBoards(fixture.request(), none)).toEqual({ items: [], next: null });
     const listed: string[] = [];
     let place: Place | null = FIRST;
     let looks = 0;
     while (place !== null) {
-      const page = await listBoards(stand.request(), { prefix: "", limit: 7, place });
+      const page = await listBoards(fixture.request(), { prefix: "", limit: 7, place });
       expect(page.items.length).toBeLessThanOrEqual(7);
       expect(page.items.length > 0 || page.next === null).toBe(true);
       listed.push(...page.items);

@@ -5,11 +5,11 @@ import { createBoard, removeBoard } from "../board-lifecycle.ts";
 import { readBoard, withBoard } from "../context.ts";
 import { readAround, readRange, readRank, readRanks } from "../read-ranking.ts";
 import { ALL_TIME, createCalls } from "./calls.ts";
-import { createStand, definitionOf } from "./fixture.ts";
+import { createFixture, definitionOf } from "./fixture.ts";
 
-const tap = createTap(() => createStand(inject("redis")).request().redis);
-const stand = createStand(inject("redis"), { wrap: tap.wrap });
-const { newBoard, submit, standings } = createCalls(stand);
+const tap = createTap(() => createFixture(inject("redis")).request().redis);
+const fixture = createFixture(inject("redis"), { wrap: tap.wrap });
+const { newBoard, submit, standings } = createCalls(fixture);
 
 describe("a cached board", () => {
   it("costs one more round trip when it is outdated, and never gives a wrong answer", async ({
@@ -17,7 +17,7 @@ describe("a cached board", () => {
   }) => {
     const board = await newBoard({ order: "desc", mode: "set", tie: "member" });
     await submit(board, [["ann", 5]]);
-    const other = stand.another();
+    const other = fixture.another();
     await removeBoard(other.request(), board);
     const definition = definitionOf({ order: "asc", mode: "increment", tie: "earliest" });
     await createBoard(other.request(), board, definition);
@@ -36,16 +36,16 @@ describe("a cached board", () => {
   }) => {
     const around = { member: "ann", radius: 0 };
     const reads = {
-      range: (board: string) => readRange(stand.request(), board, ALL_TIME, { from: 1, to: 9 }),
-      around: (board: string) => readAround(stand.request(), board, ALL_TIME, around),
-      rank: (board: string) => readRank(stand.request(), board, ALL_TIME, "ann"),
-      ranks: (board: string) => readRanks(stand.request(), board, ALL_TIME, ["ann"]),
+      range: (board: string) => readRange(fixture.request(), board, ALL_TIME, { from: 1, to: 9 }),
+      around: (board: string) => readAround(fixture.request(), board, ALL_TIME, around),
+      rank: (board: string) => readRank(fixture.request(), board, ALL_TIME, "ann"),
+      ranks: (board: string) => readRanks(fixture.request(), board, ALL_TIME, ["ann"]),
     };
     for (const [name, read] of Object.entries(reads)) {
       for (const tie of ["member", "earliest"] as const) {
         const board = await newBoard({ order: "desc", tie });
         await submit(board, [["ann", 5]]);
-        const other = stand.another();
+        const other = fixture.another();
         await removeBoard(other.request(), board);
         await createBoard(other.request(), board, definitionOf({ order: "asc", tie }));
         await createCalls(other).submit(board, [["ann", 7]]);
@@ -58,7 +58,7 @@ describe("a cached board", () => {
 
   it("does not hide that the board was deleted", async ({ expect }) => {
     const board = await newBoard();
-    await removeBoard(stand.another().request(), board);
+    await removeBoard(fixture.another().request(), board);
     expect(await submit(board, [["ann", 5]])).toEqual({ kind: "no_such_board" });
     expect(await submit("never-made", [["ann", 5]])).toEqual({ kind: "no_such_board" });
   });
@@ -67,9 +67,9 @@ describe("a cached board", () => {
     expect,
   }) => {
     const board = await newBoard();
-    const other = (await readBoard(stand.request(), board, {}))?.text ?? "";
+    const other = (await readBoard(fixture.request(), board, {}))?.text ?? "";
     let asked = 0;
-    const reply = withBoard(stand.request(), board, {}, async (_, day) => {
+    const reply = withBoard(fixture.request(), board, {}, async (_, day) => {
       asked += 1;
       if (asked % 2 === 0) return { kind: "stale", text: other };
       return { kind: "other_day", storeNowMs: (day + 1) * 86_400_000 };
@@ -83,7 +83,7 @@ describe("a cached board", () => {
   }) => {
     const board = await newBoard();
     tap.beforeNext(async () => {
-      tap.beforeNext(() => removeBoard(stand.another().request(), board));
+      tap.beforeNext(() => removeBoard(fixture.another().request(), board));
       throw new UpstreamError({ dependency: "redis", fault: "timeout", outcome: "unknown" });
     });
     expect(await submit(board, [["ann", 5]])).toEqual({ kind: "ambiguous" });

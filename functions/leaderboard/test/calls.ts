@@ -8,7 +8,7 @@ import { createBoard } from "../board-lifecycle.ts";
 import type { RankingChoice } from "../open-rankings.ts";
 import { readRange } from "../read-ranking.ts";
 import { submitScores } from "../submit-scores.ts";
-import type { Stand } from "./fixture.ts";
+import type { Fixture } from "./fixture.ts";
 import { definitionOf } from "./fixture.ts";
 
 export const ALL_TIME: RankingChoice = { window: undefined, period: "current" };
@@ -27,12 +27,12 @@ export interface SubmitOptions {
   readonly metadata?: string;
 }
 
-export function createCalls(stand: Stand) {
+export function createCalls(fixture: Fixture) {
   return {
     /** A board that no other test has. */
     async newBoard(definition: Partial<BoardDefinition> = {}): Promise<string> {
       const name = `board-${crypto.randomUUID()}`;
-      const { kind } = await createBoard(stand.request(), name, definitionOf(definition));
+      const { kind } = await createBoard(fixture.request(), name, definitionOf(definition));
       if (kind !== "created") throw new Error(`the board is ${kind}`);
       return name;
     },
@@ -47,12 +47,12 @@ export function createCalls(stand: Stand) {
         score,
         metadata: metadata ?? null,
       }));
-      return submitScores(stand.request({ deadlineMs }), board, submissions, caller ?? null);
+      return submitScores(fixture.request({ deadlineMs }), board, submissions, caller ?? null);
     },
 
     /** `member score` of the first hundred, best first. */
     async standings(board: string, choice: RankingChoice = ALL_TIME): Promise<string[]> {
-      const page = await readRange(stand.request(), board, choice, { from: 1, to: 100 });
+      const page = await readRange(fixture.request(), board, choice, { from: 1, to: 100 });
       if (page.kind !== "page") throw new Error(`cannot read: ${page.kind}`);
       return page.entries.map(({ member, score }) => `${member} ${score}`);
     },

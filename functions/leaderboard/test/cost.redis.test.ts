@@ -9,21 +9,21 @@ import { readAround, readRange, readRank, readRanks, readTop } from "../read-ran
 import { restoreScores } from "../submission/restore.ts";
 import { dayOf, periodOf, WINDOWS } from "../time-windows.ts";
 import { ALL_TIME, caller, createCalls, windowed } from "./calls.ts";
-import { createStand, definitionOf, type Stand } from "./fixture.ts";
+import { createFixture, definitionOf, type Fixture } from "./fixture.ts";
 import { storedKeys } from "./stored-keys.ts";
 
 const { redis, direct } = useTestStores("redis");
-let stand: Stand;
+let fixture: Fixture;
 
 const CLOCK_TOLERANCE_MS = 5_000;
 const ENTRY = { member: "ann", score: 5, metadata: null };
 const STRANGERS = Array.from({ length: 98 }, (_, i) => `m${i}`);
 
 beforeAll(async () => {
-  stand = createStand(redis);
+  fixture = createFixture(redis);
 });
 
-const calls = () => createCalls(stand);
+const calls = () => createCalls(fixture);
 
 const trips = (work: () => Promise<unknown>) => tripsOf(redis, work);
 const commands = (work: () => Promise<unknown>) => commandsOf(direct, work);
@@ -46,22 +46,22 @@ describe("with a cached board, one round trip is enough for:", () => {
         board,
         Array.from({ length: 100 }, (_, i) => [`m${i}`, i]),
       ),
-    top: (board: string) => readTop(stand.request(), board, ALL_TIME, { limit: 9, cursor: null }),
+    top: (board: string) => readTop(fixture.request(), board, ALL_TIME, { limit: 9, cursor: null }),
     "top of a window": (board: string) =>
-      readTop(stand.request(), board, windowed("daily"), { limit: 9, cursor: null }),
-    around: (board: string) => readAround(stand.request(), board, ALL_TIME, around),
-    rank: (board: string) => readRank(stand.request(), board, ALL_TIME, "ann"),
-    range: (board: string) => readRange(stand.request(), board, ALL_TIME, { from: 1, to: 9 }),
-    ranks: (board: string) => readRanks(stand.request(), board, ALL_TIME, ["ann", "bob"]),
+      readTop(fixture.request(), board, windowed("daily"), { limit: 9, cursor: null }),
+    around: (board: string) => readAround(fixture.request(), board, ALL_TIME, around),
+    rank: (board: string) => readRank(fixture.request(), board, ALL_TIME, "ann"),
+    range: (board: string) => readRange(fixture.request(), board, ALL_TIME, { from: 1, to: 9 }),
+    ranks: (board: string) => readRanks(fixture.request(), board, ALL_TIME, ["ann", "bob"]),
     "ranks among two": (board: string) =>
-      rankAmong(stand.request(), board, ALL_TIME, ["ann", "bob"]),
+      rankAmong(fixture.request(), board, ALL_TIME, ["ann", "bob"]),
     "metadata of a member": (board: string) =>
-      setMetadata(stand.request(), board, { member: "ann", metadata: "1" }),
-    "restored entries": (board: string) => restoreScores(stand.request(), board, [ENTRY], null),
-    "member's removal": (board: string) => removeMember(stand.request(), board, "ann"),
-    reset: (board: string) => resetBoard(stand.request(), board),
-    removal: (board: string) => removeBoard(stand.request(), board),
-    creation: (board: string) => createBoard(stand.request(), `${board}-new`, definitionOf()),
+      setMetadata(fixture.request(), board, { member: "ann", metadata: "1" }),
+    "restored entries": (board: string) => restoreScores(fixture.request(), board, [ENTRY], null),
+    "member's removal": (board: string) => removeMember(fixture.request(), board, "ann"),
+    reset: (board: string) => resetBoard(fixture.request(), board),
+    removal: (board: string) => removeBoard(fixture.request(), board),
+    creation: (board: string) => createBoard(fixture.request(), `${board}-new`, definitionOf()),
   };
   for (const [name, call] of Object.entries(all)) {
     it(name, async ({ expect }) => {
@@ -75,7 +75,7 @@ describe("with a cached board, one round trip is enough for:", () => {
   it("and two are needed when the board is not cached", async ({ expect }) => {
     const board = await calls().newBoard();
     await calls().submit(board, [["ann", 1]]);
-    const cold = createCalls(stand.another());
+    const cold = createCalls(fixture.another());
     expect(await trips(() => cold.submit(board, [["ann", 2]]))).toBe(2);
     expect(await trips(() => cold.submit(board, [["ann", 3]]))).toBe(1);
   });
@@ -111,23 +111,24 @@ describe("the number of commands that Redis runs", () => {
           ["ann", 5],
           ["bob", 6],
         ]),
-      top: (board: string) => readTop(stand.request(), board, ALL_TIME, { limit: 2, cursor: null }),
+      top: (board: string) =>
+        readTop(fixture.request(), board, ALL_TIME, { limit: 2, cursor: null }),
       "last page": (board: string) =>
-        readRange(stand.request(), board, ALL_TIME, { from: 2, to: 9 }),
-      rank: (board: string) => readRank(stand.request(), board, ALL_TIME, "ann"),
+        readRange(fixture.request(), board, ALL_TIME, { from: 2, to: 9 }),
+      rank: (board: string) => readRank(fixture.request(), board, ALL_TIME, "ann"),
       "ranks of two": (board: string) =>
-        readRanks(stand.request(), board, ALL_TIME, ["ann", "bob"]),
+        readRanks(fixture.request(), board, ALL_TIME, ["ann", "bob"]),
       "ranks among a hundred": (board: string) =>
-        rankAmong(stand.request(), board, ALL_TIME, ["ann", "bob", ...STRANGERS]),
+        rankAmong(fixture.request(), board, ALL_TIME, ["ann", "bob", ...STRANGERS]),
       around: (board: string) =>
-        readAround(stand.request(), board, ALL_TIME, { member: "ann", radius: 5 }),
+        readAround(fixture.request(), board, ALL_TIME, { member: "ann", radius: 5 }),
       "metadata of a member": (board: string) =>
-        setMetadata(stand.request(), board, { member: "ann", metadata: "1" }),
-      "restored entry": (board: string) => restoreScores(stand.request(), board, [ENTRY], null),
-      "member's removal": (board: string) => removeMember(stand.request(), board, "ann"),
-      creation: (board: string) => createBoard(stand.request(), `${board}-new`, definitionOf()),
-      reset: (board: string) => resetBoard(stand.request(), board),
-      removal: (board: string) => removeBoard(stand.request(), board),
+        setMetadata(fixture.request(), board, { member: "ann", metadata: "1" }),
+      "restored entry": (board: string) => restoreScores(fixture.request(), board, [ENTRY], null),
+      "member's removal": (board: string) => removeMember(fixture.request(), board, "ann"),
+      creation: (board: string) => createBoard(fixture.request(), `${board}-new`, definitionOf()),
+      reset: (board: string) => resetBoard(fixture.request(), board),
+      removal: (board: string) => removeBoard(fixture.request(), board),
     };
     const spent: Record<string, number[]> = {};
     for (const [name, call] of Object.entries(all)) {
@@ -166,8 +167,8 @@ describe("the number of commands that Redis runs", () => {
       await calls().submit(board, [["ann", 1]]);
       for (const choice of [ALL_TIME, windowed("daily")]) {
         const measured = {
-          top: () => readTop(stand.request(), board, choice, { limit: 10, cursor: null }),
-          around: () => readAround(stand.request(), board, choice, { member: "ann", radius: 5 }),
+          top: () => readTop(fixture.request(), board, choice, { limit: 10, cursor: null }),
+          around: () => readAround(fixture.request(), board, choice, { member: "ann", radius: 5 }),
         };
         for (const [name, call] of Object.entries(measured)) {
           await call();
@@ -184,16 +185,16 @@ describe("what is kept in the store", () => {
     expect,
   }) => {
     for (const tie of TIES) {
-      stand = createStand(redis);
+      fixture = createFixture(redis);
       const board = "board";
       const nowMs = Date.now();
       const deadlineMs = 2_000;
       const definition = definitionOf({ windows: [...WINDOWS], tie });
-      await createBoard(stand.request({ deadlineMs }), board, definition);
+      await createBoard(fixture.request({ deadlineMs }), board, definition);
       await calls().submit(board, [["ann", 1]], { metadata: "1", deadlineMs });
       await calls().submit(board, [["ann", 2]], { ...caller("k"), deadlineMs });
-      await removeMember(stand.request({ deadlineMs }), board, "nobody");
-      const ttls = await storedKeys(stand);
+      await removeMember(fixture.request({ deadlineMs }), board, "nobody");
+      const ttls = await storedKeys(fixture);
       const expected = new Map<string, number>(
         WINDOWS.map((window) => {
           const { id, expiresAtMs } = periodOf(window, dayOf(nowMs));

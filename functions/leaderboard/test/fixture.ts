@@ -14,20 +14,20 @@ import type { Board, BoardDefinition } from "../board-config.ts";
 import { KNOWN_BOARDS, type LeaderboardAccess } from "../context.ts";
 import { type BoardKeys, boardKeys } from "../redis/keys.ts";
 
-export interface Stand extends Isolate<LeaderboardAccess> {
+export interface Fixture extends Isolate<LeaderboardAccess> {
   keys(board: string): BoardKeys;
   /** Another isolate of the same deployment: it has cached nothing yet. */
-  another(): Stand;
+  another(): Fixture;
 }
 
-export function createStand(database: IsolateDatabase, options: IsolateOptions = {}): Stand {
+export function createFixture(database: IsolateDatabase, options: IsolateOptions = {}): Fixture {
   const isolate = createIsolate(database, options);
   const known = boundedCache<Board>(KNOWN_BOARDS);
   return {
     ...isolate,
     request: (timed) => ({ ...isolate.request(timed), known }),
     keys: (board) => boardKeys(isolate.space, board),
-    another: () => createStand(database, { ...options, instance: isolate.instance }),
+    another: () => createFixture(database, { ...options, instance: isolate.instance }),
   };
 }
 

@@ -3,11 +3,11 @@ import { createTap } from "../../../local/testing/redis-interceptor.ts";
 import { createBoard, removeBoard, resetBoard } from "../board-lifecycle.ts";
 import { WINDOWS } from "../time-windows.ts";
 import { caller, createCalls, windowed } from "./calls.ts";
-import { createStand, definitionOf } from "./fixture.ts";
+import { createFixture, definitionOf } from "./fixture.ts";
 
-const tap = createTap(() => createStand(inject("redis")).request().redis);
-const stand = createStand(inject("redis"), { wrap: tap.wrap });
-const { newBoard, submit, standings } = createCalls(stand);
+const tap = createTap(() => createFixture(inject("redis")).request().redis);
+const fixture = createFixture(inject("redis"), { wrap: tap.wrap });
+const { newBoard, submit, standings } = createCalls(fixture);
 
 describe("an idempotency key", () => {
   it("returns the first answer again, and nothing counts twice", async ({ expect }) => {
@@ -42,14 +42,14 @@ describe("an idempotency key", () => {
 describe("an idempotency key of a board that was emptied since", () => {
   const everyWindow = definitionOf({ mode: "increment", tie: "earliest", windows: [...WINDOWS] });
   const ways = {
-    "by a reset": (board: string) => resetBoard(stand.another().request(), board),
+    "by a reset": (board: string) => resetBoard(fixture.another().request(), board),
     "because it was deleted and created again": async (board: string) => {
-      await removeBoard(stand.another().request(), board);
-      await createBoard(stand.another().request(), board, everyWindow);
+      await removeBoard(fixture.another().request(), board);
+      await createBoard(fixture.another().request(), board, everyWindow);
     },
     "because it was created again in the other order": async (board: string) => {
-      await removeBoard(stand.another().request(), board);
-      await createBoard(stand.another().request(), board, { ...everyWindow, order: "asc" });
+      await removeBoard(fixture.another().request(), board);
+      await createBoard(fixture.another().request(), board, { ...everyWindow, order: "asc" });
     },
   };
 
@@ -77,7 +77,7 @@ describe("an idempotency key of a board that was emptied since", () => {
   it("may come with other scores", async ({ expect }) => {
     const board = await newBoard();
     await submit(board, [["ann", 5]], caller("k"));
-    await resetBoard(stand.request(), board);
+    await resetBoard(fixture.request(), board);
     expect((await submit(board, [["bob", 7]], caller("k"))).kind).toBe("done");
     expect((await submit(board, [["ann", 5]], caller("k"))).kind).toBe("idempotency_mismatch");
     expect(await standings(board)).toEqual(["bob 7"]);
@@ -88,7 +88,7 @@ describe("an idempotency key of a board that was emptied since", () => {
   }) => {
     const board = await newBoard({ mode: "increment" });
     await submit(board, [["ann", 5]], caller("k"));
-    await resetBoard(stand.request(), board);
+    await resetBoard(fixture.request(), board);
     expect(await tap.again(1)).toEqual(["answer", "done desc 1 n -5 1 1", 0]);
     await submit(board, [["ann", 5]], caller("k"));
     expect(await tap.again(2)).toEqual(["answer", "done desc 1 n -5 1 1", 1]);
@@ -102,11 +102,11 @@ describe("an answer that version 543c6cd has stored", () => {
 
   /** As that version wrote it, without the revision of the board. */
   const storeAnswer = (board: string, agoMs: number) =>
-    stand
+    fixture
       .request()
       .redis.command([
         "SET",
-        stand.keys(board).operation("caller-scores-k"),
+        fixture.keys(board).operation("caller-scores-k"),
         "ann=5 yUTO1FmfmCuGRnZsylNuvF done desc 1 n -5 3 7",
         "PX",
         DAY_MS + 1_900 - agoMs,
@@ -117,12 +117,12 @@ describe("an answer that version 543c6cd has stored", () => {
   it("is given again, until the board is reset", async ({ expect }) => {
     const board = `old-${crypto.randomUUID()}`;
     const text = `yUTO1FmfmCuGRnZsylNu-7 ${Date.now() - DAY_MS} 1 desc increment member - ordinal`;
-    await stand.request().redis.command(["SET", stand.keys(board).board, text]);
+    await fixture.request().redis.command(["SET", fixture.keys(board).board, text]);
     await storeAnswer(board, HOUR_MS);
     const send = () => submit(board, [["ann", 5]], caller("k"));
     expect(await send()).toMatchObject({ isReplay: true, results: [stored] });
     expect((await submit(board, [["ann", 6]], caller("k"))).kind).toBe("idempotency_mismatch");
-    await resetBoard(stand.request(), board);
+    await resetBoard(fixture.request(), board);
     expect(await send()).toMatchObject({ isReplay: false, results: [fresh] });
   });
 
@@ -130,7 +130,7 @@ describe("an answer that version 543c6cd has stored", () => {
     expect,
   }) => {
     const board = await newBoard({ mode: "increment" });
-    await resetBoard(stand.request(), board);
+    await resetBoard(fixture.request(), board);
     await storeAnswer(board, 0);
     const replay = await submit(board, [["ann", 5]], caller("k"));
     expect(replay).toMatchObject({ isReplay: true, results: [stored] });
@@ -139,8 +139,8 @@ describe("an answer that version 543c6cd has stored", () => {
   it("has the form in which that version reads the answers of this one", async ({ expect }) => {
     const board = await newBoard();
     await submit(board, [["ann", 5]], caller("k"));
-    const key = stand.keys(board).operation("caller-scores-k");
-    const text = String(await stand.request().redis.command(["GET", key]));
+    const key = fixture.keys(board).operation("caller-scores-k");
+    const text = String(await fixture.request().redis.command(["GET", key]));
     const [, mark, , answer] = /^(\S+) (\S+) (.*)$/.exec(text) ?? [];
     expect([mark, answer]).toEqual(["ann=5", "done desc 1 n -5 1 1"]);
   });

@@ -7,7 +7,7 @@ import { readRange } from "../read-ranking.ts";
 import { restoreScores } from "../submission/restore.ts";
 import { WINDOWS } from "../time-windows.ts";
 import { createCalls, windowed } from "./calls.ts";
-import { createStand } from "./fixture.ts";
+import { createFixture } from "./fixture.ts";
 import { storedKeys } from "./stored-keys.ts";
 
 const MINUTE_MS = 60_000;
@@ -16,15 +16,15 @@ const HOUR_MS = 60 * MINUTE_MS;
 /** A board, and the clock of its store. That of the Worker stays where it is: the store corrects it. */
 async function boardIn(timeZone: string, definition: Partial<BoardDefinition> = {}) {
   let aheadMs = 0;
-  const stand = createStand(inject("redis"), {
+  const fixture = createFixture(inject("redis"), {
     wrap: (port) => withStoreClock(port, () => aheadMs),
   });
-  const calls = createCalls(stand);
+  const calls = createCalls(fixture);
   const board = await calls.newBoard({ windows: WINDOWS, timeZone, ...definition });
   const at = (ms: number) => {
     aheadMs = Math.round((ms - Date.now()) / 1_000) * 1_000;
   };
-  return { ...calls, stand, board, at };
+  return { ...calls, fixture, board, at };
 }
 
 describe("a board with a time zone", () => {
@@ -35,12 +35,12 @@ describe("a board with a time zone", () => {
   ])(
     "has a day of $hours hours from midnight in $timeZone",
     async ({ timeZone, midnight, hours }, { expect }) => {
-      const { stand, board, at, submit, standings } = await boardIn(timeZone);
+      const { fixture, board, at, submit, standings } = await boardIn(timeZone);
       const startMs = Date.parse(midnight);
       const endMs = startMs + hours * HOUR_MS;
       const submitAt = async (ms: number, member: string) => {
         // The Worker is on the other side of midnight.
-        stand.setAhead(
+        fixture.setAhead(
           (member === "early" || member === "first" ? 2 * startMs : 2 * endMs) - ms - Date.now(),
         );
         at(ms);
@@ -55,9 +55,14 @@ describe("a board with a time zone", () => {
       expect(await standings(board, windowed("daily"))).toEqual(["late 1"]);
       const period = { window: "daily", endsAtMs: endMs } as const;
       const copied = [{ member: "restored", score: 0, metadata: null }];
-      await restoreScores(stand.request(), board, copied, period);
+      await restoreScores(fixture.request(), board, copied, period);
       const range = { from: 1, to: 9 };
-      const before = await readRange(stand.request(), board, windowed("daily", "previous"), range);
+      const before = await readRange(
+        fixture.request(),
+        board,
+        windowed("daily", "previous"),
+        range,
+      );
       expect(before).toMatchObject({ endsAtMs: endMs, total: 3 });
     },
   );
@@ -70,20 +75,20 @@ describe("a board with a time zone", () => {
   ] as const)(
     "keeps nothing of a removed member or after a reset, on another date than UTC: $timeZone, $tie",
     async ({ timeZone, now, tie }, { expect }) => {
-      const { stand, board, at, submit } = await boardIn(timeZone, { tie, rankMode: "dense" });
+      const { fixture, board, at, submit } = await boardIn(timeZone, { tie, rankMode: "dense" });
       const rankings = async () =>
-        [...(await storedKeys(stand))].filter(([key]) => /:(?:ranking|scores):/.test(key));
+        [...(await storedKeys(fixture))].filter(([key]) => /:(?:ranking|scores):/.test(key));
       for (const clear of [removeMember, resetBoard]) {
         for (const ms of [Date.parse(now) - 24 * HOUR_MS, Date.parse(now)]) {
           at(ms);
-          stand.setAhead(ms - Date.now());
+          fixture.setAhead(ms - Date.now());
           await submit(board, [["ann", 1]]);
         }
-        const set = await setMetadata(stand.request(), board, { member: "ann", metadata: "1" });
+        const set = await setMetadata(fixture.request(), board, { member: "ann", metadata: "1" });
         expect(set.kind).toBe("replaced");
         const lasting = (await rankings()).filter(([, ttlMs]) => ttlMs < 0);
         expect(lasting.map(([key]) => key.slice(-4))).toEqual([":all", ":all"]);
-        await clear(stand.request(), board, "ann");
+        await clear(fixture.request(), board, "ann");
         expect(await rankings()).toEqual([]);
       }
     },

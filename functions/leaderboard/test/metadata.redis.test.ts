@@ -5,17 +5,17 @@ import { removeBoard } from "../board-lifecycle.ts";
 import { removeMember, setMetadata } from "../members.ts";
 import { readAround, readRange } from "../read-ranking.ts";
 import { ALL_TIME, createCalls, windowed } from "./calls.ts";
-import { createStand } from "./fixture.ts";
+import { createFixture } from "./fixture.ts";
 
-const tap = createTap(() => createStand(inject("redis")).request().redis);
-const stand = createStand(inject("redis"), { wrap: tap.wrap });
-const { newBoard, submit } = createCalls(stand);
+const tap = createTap(() => createFixture(inject("redis")).request().redis);
+const fixture = createFixture(inject("redis"), { wrap: tap.wrap });
+const { newBoard, submit } = createCalls(fixture);
 
 const rename = (board: string, member: string, name: string) =>
-  setMetadata(stand.request(), board, { member, metadata: JSON.stringify(name) });
+  setMetadata(fixture.request(), board, { member, metadata: JSON.stringify(name) });
 
 const shown = async (board: string, choice = ALL_TIME) => {
-  const page = await readRange(stand.request(), board, choice, { from: 1, to: 9 });
+  const page = await readRange(fixture.request(), board, choice, { from: 1, to: 9 });
   if (page.kind !== "page") throw new Error(page.kind);
   return page.entries.map(({ rank, member, score, metadata }) =>
     [rank, member, score, metadata].join(" "),
@@ -37,7 +37,7 @@ describe("the metadata of a member", () => {
         expect(await shown(board, choice), tie).toEqual(after);
       }
       const around = { member: "ann", radius: 0 };
-      expect(await readAround(stand.request(), board, ALL_TIME, around)).toMatchObject({
+      expect(await readAround(fixture.request(), board, ALL_TIME, around)).toMatchObject({
         entries: [{ metadata: '"Queen Ann"' }],
       });
     }
@@ -49,9 +49,9 @@ describe("the metadata of a member", () => {
       expect(await rename(board, "ann", "Ann")).toEqual({ kind: "no_such_member" });
       await submit(board, [["ann", 1]]);
       expect(await shown(board)).toEqual(["1 ann 1 "]);
-      await removeMember(stand.request(), board, "ann");
+      await removeMember(fixture.request(), board, "ann");
       expect(await rename(board, "ann", "Ann")).toEqual({ kind: "no_such_member" });
-      await removeBoard(stand.request(), board);
+      await removeBoard(fixture.request(), board);
       expect(await rename(board, "ann", "Ann")).toEqual({ kind: "no_such_board" });
     }
   });
@@ -66,11 +66,11 @@ describe("the metadata of a member", () => {
     await rename(board, "ann", "new");
     expect(await tap.again(1)).toEqual(["replaced"]);
     expect(await shown(board)).toEqual(['1 ann 1 "new"']);
-    stand.setAhead(-60_000);
+    fixture.setAhead(-60_000);
     await tap.holding(() =>
-      setMetadata(stand.request({ deadlineMs: 150 }), board, { member: "ann", metadata: "0" }),
+      setMetadata(fixture.request({ deadlineMs: 150 }), board, { member: "ann", metadata: "0" }),
     );
-    stand.setAhead(0);
+    fixture.setAhead(0);
     expect(await tap.again()).toEqual(["expired", expect.any(Number)]);
   });
 });

@@ -1,7 +1,7 @@
 import { beforeAll, describe, type ExpectStatic, it } from "vitest";
 import { withStoreClock } from "../../../local/testing/store-clock.ts";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
-import { dice } from "../../../shared/kernel/seeded-random.ts";
+import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import { type BoardDefinition, MODES, ORDERS, RANK_MODES, TIES } from "../board-config.ts";
 import { createBoard } from "../board-lifecycle.ts";
 import type { Entry } from "../entries.ts";
@@ -13,9 +13,9 @@ import { readAround, readRange, readRanks, readTop } from "../read-ranking.ts";
 import type { Submission } from "../submission/submission.ts";
 import { submitScores } from "../submit-scores.ts";
 import { dayOf, WINDOWS } from "../time-windows.ts";
-import { createStand, type Stand } from "./fixture.ts";
+import { createFixture, type Fixture } from "./fixture.ts";
 import { createOracle, type Oracle } from "./oracle.ts";
-import { createLateness, randomSubmission } from "./traffic.ts";
+import { createDelayedNetwork, randomSubmission } from "./traffic.ts";
 
 const SEED = 20_261_023;
 /** `STEPS=100000 npx vitest run functions/leaderboard/test/oracle` for the long run. */
@@ -68,42 +68,42 @@ describe(`a board under ${UPDATES} random updates`, () => {
 });
 
 async function runBoard(expect: ExpectStatic, definition: BoardDefinition, seed: number) {
-  const random = dice(seed);
-  const lateness = createLateness({ random, repeated: 0.05, lateMax: 20 });
+  const random = seededRandom(seed);
+  const lateness = createDelayedNetwork({ random, repeated: 0.05, lateMax: 20 });
   let aheadMs = 0;
-  const stand = createStand(redis, {
+  const fixture = createFixture(redis, {
     wrap: (port) => lateness.wrap(withStoreClock(port, () => aheadMs)),
   });
   const oracle = createOracle(definition);
   let [updates, refused] = [0, 0];
   for (let day = 0; day < DAYS; day += 1) {
     aheadMs = Math.round((startMs + day * DAY_MS - Date.now()) / 1_000) * 1_000;
-    stand.setAhead(aheadMs);
-    if (day === 0) await createBoard(stand.request(), "board", definition);
+    fixture.setAhead(aheadMs);
+    if (day === 0) await createBoard(fixture.request(), "board", definition);
     const until = Math.ceil(((day + 1) * UPDATES) / (DAYS * DEFINITIONS.length));
     while (updates < until) {
       const submissions = randomSubmissions(random, until - updates);
       updates += submissions.length;
-      const submitted = await submitScores(stand.request(), "board", submissions, null);
+      const submitted = await submitScores(fixture.request(), "board", submissions, null);
       const expected = judge(definition, oracle, submissions, Date.now() + aheadMs);
       if (expected.kind === "score_range") refused += 1;
       expect(submitted).toEqual({ ...expected, isReplay: false });
       if (random() < 0.02) {
         const member = `m${Math.floor(random() * MEMBERS)}`;
-        await removeMember(stand.request(), "board", member);
+        await removeMember(fixture.request(), "board", member);
         oracle.remove(member);
       }
       if (random() < 0.02) {
         const member = `m${Math.floor(random() * MEMBERS)}`;
         const metadata = JSON.stringify({ updates });
-        const { kind } = await setMetadata(stand.request(), "board", { member, metadata });
+        const { kind } = await setMetadata(fixture.request(), "board", { member, metadata });
         const isKnown = oracle.scoreIn("all", member) !== null;
         if (isKnown) oracle.metadata.set(member, metadata);
         expect(kind).toBe(isKnown ? "replaced" : "no_such_member");
       }
     }
     await lateness.settle();
-    await compare(expect, { definition, stand, oracle, random, nowMs: Date.now() + aheadMs });
+    await compare(expect, { definition, fixture, oracle, random, nowMs: Date.now() + aheadMs });
   }
   return { updates, refused, repeats: lateness.repeats };
 }
@@ -146,7 +146,7 @@ function firstOutOfRange(
 
 interface Comparison {
   readonly definition: BoardDefinition;
-  readonly stand: Stand;
+  readonly fixture: Fixture;
   readonly oracle: Oracle;
   readonly random: () => number;
   readonly nowMs: number;
@@ -154,7 +154,7 @@ interface Comparison {
 
 /** Every way of reading every ranking. */
 async function compare(expect: ExpectStatic, comparison: Comparison): Promise<void> {
-  const { definition, stand, oracle, random, nowMs } = comparison;
+  const { definition, fixture, oracle, random, nowMs } = comparison;
   for (const choice of CHOICES) {
     const id = chosenRankingId(definition, choice, dayOf(nowMs));
     if (id === null) continue;
@@ -163,9 +163,11 @@ async function compare(expect: ExpectStatic, comparison: Comparison): Promise<vo
       metadata: oracle.metadata.get(entry.member) ?? null,
     }));
     const total = entries.length;
-    expect(await wholeRanking(stand, choice, 1 + Math.floor(random() * MEMBERS))).toEqual(entries);
+    expect(await wholeRanking(fixture, choice, 1 + Math.floor(random() * MEMBERS))).toEqual(
+      entries,
+    );
     const from = 1 + Math.floor(random() * total);
-    const range = await readRange(stand.request(), "board", choice, { from, to: from + 4 });
+    const range = await readRange(fixture.request(), "board", choice, { from, to: from + 4 });
     expect(range).toMatchObject({ entries: entries.slice(from - 1, from + 4), total });
     await compareMembers(expect, comparison, { choice, id, entries });
   }
@@ -173,11 +175,11 @@ async function compare(expect: ExpectStatic, comparison: Comparison): Promise<vo
 
 async function compareMembers(
   expect: ExpectStatic,
-  { definition, stand, oracle, random }: Comparison,
+  { definition, fixture, oracle, random }: Comparison,
   { choice, id, entries }: { choice: RankingChoice; id: string; entries: readonly Entry[] },
 ): Promise<void> {
   const names = Array.from({ length: MEMBERS + 1 }, (_, i) => `m${i}`);
-  const ranks = await readRanks(stand.request(), "board", choice, names);
+  const ranks = await readRanks(fixture.request(), "board", choice, names);
   expect(ranks).toEqual({
     kind: "ranks",
     entries: names.map((member) => ({
@@ -188,7 +190,7 @@ async function compareMembers(
     ...(choice.window === undefined ? {} : { endsAtMs: expect.any(Number) }),
   });
   const friends = names.filter((_, which) => which % 4 === entries.length % 4);
-  const among = await rankAmong(stand.request(), "board", choice, friends);
+  const among = await rankAmong(fixture.request(), "board", choice, friends);
   const ranked = entries.filter(({ member }) => friends.includes(member));
   const scores = ranked.map(({ score }) => score);
   const counted = definition.rankMode === "dense" ? [...new Set(scores)] : scores;
@@ -200,7 +202,7 @@ async function compareMembers(
   });
   const radius = Math.floor(random() * 6);
   const member = `m${Math.floor(random() * MEMBERS)}`;
-  const around = await readAround(stand.request(), "board", choice, { member, radius });
+  const around = await readAround(fixture.request(), "board", choice, { member, radius });
   const position = entries.findIndex((entry) => entry.member === member);
   if (position === -1) {
     expect(around).toEqual({ kind: "no_such_member" });
@@ -214,10 +216,14 @@ async function compareMembers(
   });
 }
 
-async function wholeRanking(stand: Stand, choice: RankingChoice, limit: number): Promise<Entry[]> {
+async function wholeRanking(
+  fixture: Fixture,
+  choice: RankingChoice,
+  limit: number,
+): Promise<Entry[]> {
   const entries: Entry[] = [];
   for (let cursor = null, pages = 0; pages <= MEMBERS; pages += 1) {
-    const page = await readTop(stand.request(), "board", choice, { limit, cursor });
+    const page = await readTop(fixture.request(), "board", choice, { limit, cursor });
     if (page.kind !== "page") throw new Error(`cannot read: ${page.kind}`);
     entries.push(...page.entries);
     if (page.cursor === null) return entries;

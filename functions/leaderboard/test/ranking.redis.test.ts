@@ -7,27 +7,27 @@ import { removeMember } from "../members.ts";
 import type { RankingChoice } from "../open-rankings.ts";
 import { PAGE_ENTRIES_MAX, RADIUS_MAX, readAround, readRange, readTop } from "../read-ranking.ts";
 import { ALL_TIME, createCalls, windowed } from "./calls.ts";
-import { createStand, definitionOf } from "./fixture.ts";
+import { createFixture, definitionOf } from "./fixture.ts";
 
 const DAY_MS = 86_400_000;
 
 const clock = { aheadMs: 0 };
-const tap = createTap(() => createStand(inject("redis")).request().redis);
-const stand = createStand(inject("redis"), {
+const tap = createTap(() => createFixture(inject("redis")).request().redis);
+const fixture = createFixture(inject("redis"), {
   wrap: (port) => tap.wrap(withStoreClock(port, () => clock.aheadMs)),
 });
-const { newBoard, submit, standings } = createCalls(stand);
+const { newBoard, submit, standings } = createCalls(fixture);
 
 async function top(board: string, limit: number, cursor: string | null = null, choice = ALL_TIME) {
   const decoded = cursor === null ? null : decodeCursor(cursor);
-  const page = await readTop(stand.request(), board, choice, { limit, cursor: decoded });
+  const page = await readTop(fixture.request(), board, choice, { limit, cursor: decoded });
   if (page.kind !== "page") return { kind: page.kind, entries: [], cursor: null };
   const entries = page.entries.map(({ rank, member }) => `${rank} ${member}`);
   return { kind: page.kind, entries, cursor: page.cursor };
 }
 
 async function around(board: string, member: string, radius: number) {
-  const page = await readAround(stand.request(), board, ALL_TIME, { member, radius });
+  const page = await readAround(fixture.request(), board, ALL_TIME, { member, radius });
   return page.kind === "page" ? page.entries.map((entry) => entry.member).join("") : page.kind;
 }
 
@@ -78,7 +78,7 @@ describe("reading the next page", () => {
       }
       if (tie === "latest") names.reverse();
       const first = await top(board, 500);
-      await removeMember(stand.request(), board, names[499] ?? "");
+      await removeMember(fixture.request(), board, names[499] ?? "");
       await submit(board, [[names[3] ?? "", 1_000]]);
       const second = await top(board, 2, first.cursor);
       expect(second.entries).toEqual([`500 ${names[500]}`, `501 ${names[501]}`]);
@@ -94,7 +94,7 @@ describe("reading the next page", () => {
     );
     for (const [i, member] of members.entries()) {
       const page = await top(board, i + 1);
-      await removeMember(stand.request(), board, member);
+      await removeMember(fixture.request(), board, member);
       if (i === members.length - 1) break;
       const rest = await top(board, 100, page.cursor);
       expect(rest.entries.map((entry) => entry.split(" ")[1])).toEqual(members.slice(i + 1));
@@ -124,7 +124,7 @@ describe("reading the next page", () => {
     const { cursor } = await top(board, 1);
     expect((await top(other, 1, cursor)).kind).toBe("stale_cursor");
     expect((await top(board, 1, cursor, windowed("daily"))).kind).toBe("stale_cursor");
-    await resetBoard(stand.another().request(), board);
+    await resetBoard(fixture.another().request(), board);
     expect((await top(board, 1, cursor)).kind).toBe("stale_cursor");
   });
 
@@ -173,7 +173,7 @@ describe("reading a range", () => {
     const board = await newBoard();
     await submit(board, descending("abcde"));
     const range = async (from: number, to: number) => {
-      const page = await readRange(stand.request(), board, ALL_TIME, { from, to });
+      const page = await readRange(fixture.request(), board, ALL_TIME, { from, to });
       return page.kind === "page" ? page.entries.map(({ rank, member }) => `${rank}${member}`) : [];
     };
     expect(await range(2, 3)).toEqual(["2b", "3c"]);
@@ -207,21 +207,21 @@ describe("windows", () => {
   it("follow the clock of the store, not that of the Worker", async ({ expect }) => {
     const board = await newBoard({ windows: ["daily"] });
     const before = tap.sent;
-    stand.setAhead(DAY_MS);
+    fixture.setAhead(DAY_MS);
     await submit(board, [["ann", 1]]);
     expect(tap.sent - before).toBe(2);
     expect(await standings(board, windowed("daily"))).toEqual(["ann 1"]);
     expect(await standings(board, windowed("daily", "previous"))).toEqual([]);
-    stand.setAhead(0);
+    fixture.setAhead(0);
     expect(await standings(board, windowed("daily"))).toEqual(["ann 1"]);
   });
 
   it("can be read only if the stored board has them, whatever is cached", async ({ expect }) => {
     const kindOf = async (board: string, choice: RankingChoice) =>
-      (await readTop(stand.request(), board, choice, { limit: 1, cursor: null })).kind;
+      (await readTop(fixture.request(), board, choice, { limit: 1, cursor: null })).kind;
     const board = await newBoard();
     expect(await kindOf(board, windowed("daily"))).toBe("no_such_window");
-    const other = stand.another();
+    const other = fixture.another();
     await removeBoard(other.request(), board);
     await createBoard(other.request(), board, definitionOf({ windows: ["daily"] }));
     expect(await kindOf(board, windowed("daily"))).toBe("page");
@@ -232,5 +232,5 @@ describe("windows", () => {
 
 function setAhead(ms: number): void {
   clock.aheadMs = ms;
-  stand.setAhead(ms);
+  fixture.setAhead(ms);
 }

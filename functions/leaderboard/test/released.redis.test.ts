@@ -3,7 +3,7 @@ import { withStoreClock } from "../../../local/testing/store-clock.ts";
 import { readBoard } from "../context.ts";
 import { readRange, readRank } from "../read-ranking.ts";
 import { ALL_TIME, createCalls, windowed } from "./calls.ts";
-import { createStand, type Stand } from "./fixture.ts";
+import { createFixture, type Fixture } from "./fixture.ts";
 
 /** What the submit of version 543c6cd writes for a new member of a board without windows. */
 const RELEASED_SUBMIT = `
@@ -41,9 +41,9 @@ redis.call('ZADD', KEYS[6],
 return redis.call('PEXPIRE', KEYS[6], 152134413)`;
 
 /** A Worker of version 543c6cd, which still runs beside the new one. */
-function releasedWorker(stand: Stand, name: string) {
-  const { redis } = stand.request({ deadlineMs: 60_000 });
-  const { board, sequence, ranking, members, metadata } = stand.keys(name);
+function releasedWorker(fixture: Fixture, name: string) {
+  const { redis } = fixture.request({ deadlineMs: 60_000 });
+  const { board, sequence, ranking, members, metadata } = fixture.keys(name);
   return {
     submit: (member: string, score: number) =>
       redis.command([
@@ -72,9 +72,9 @@ describe("a board of a released version", () => {
   it("opens whole, and keeps equal scores in order while old and new Workers submit", async ({
     expect,
   }) => {
-    const stand = createStand(inject("redis"));
-    const { submit, standings } = createCalls(stand);
-    const old = releasedWorker(stand, "board");
+    const fixture = createFixture(inject("redis"));
+    const { submit, standings } = createCalls(fixture);
+    const old = releasedWorker(fixture, "board");
     await old.create();
     const members = ["h", "g", "f", "e", "d", "c", "b", "a"];
     for (const [i, member] of members.entries()) {
@@ -85,22 +85,22 @@ describe("a board of a released version", () => {
     }
     expect(await standings("board")).toEqual(members.map((member) => `${member} 7`));
     for (const [i, member] of members.entries()) {
-      const rank = await readRank(stand.request(), "board", ALL_TIME, member);
+      const rank = await readRank(fixture.request(), "board", ALL_TIME, member);
       expect(rank).toEqual({ kind: "rank", rank: i + 1, score: 7, total: members.length });
     }
   });
 
   it("keeps its ranks and its day, which ends at midnight UTC", async ({ expect }) => {
     const aheadMs = Math.round((Date.parse("2040-12-26T12:00Z") - Date.now()) / 1_000) * 1_000;
-    const stand = createStand(inject("redis"), {
+    const fixture = createFixture(inject("redis"), {
       wrap: (port) => withStoreClock(port, () => aheadMs),
     });
-    const { board, metadata, members, sequence, ranking } = stand.keys("board");
+    const { board, metadata, members, sequence, ranking } = fixture.keys("board");
     const keys = [board, metadata, members, sequence, ranking("all"), ranking("2040-12-26")];
-    const { redis } = stand.request({ deadlineMs: 60_000 });
+    const { redis } = fixture.request({ deadlineMs: 60_000 });
     await redis.command(["EVAL", BOARD_OF_FORMAT_5, keys.length, ...keys]);
     const read = (choice = ALL_TIME) =>
-      readRange(stand.request(), "board", choice, { from: 1, to: 9 });
+      readRange(fixture.request(), "board", choice, { from: 1, to: 9 });
     const ranked = (...rows: readonly (readonly [number, string, number])[]) =>
       rows.map(([rank, member, score]) => ({ rank, member, score }));
 
@@ -109,7 +109,7 @@ describe("a board of a released version", () => {
     const endsAtMs = Date.parse("2040-12-27T00:00Z");
     expect(await read(windowed("daily"))).toMatchObject({ entries: before, endsAtMs });
 
-    await createCalls(stand).submit("board", [
+    await createCalls(fixture).submit("board", [
       ["ann", 7],
       ["dan", 5],
     ]);
@@ -119,23 +119,23 @@ describe("a board of a released version", () => {
   });
 
   it("shows nothing from before a reset by an old Worker", async ({ expect }) => {
-    const stand = createStand(inject("redis"));
-    const { newBoard, submit, standings } = createCalls(stand);
+    const fixture = createFixture(inject("redis"));
+    const { newBoard, submit, standings } = createCalls(fixture);
     const name = await newBoard({ tie: "earliest" });
     await submit(name, [["ann", 1]], { metadata: "1" });
-    const before = await readBoard(stand.request(), name, {});
-    await releasedWorker(stand, name).reset();
+    const before = await readBoard(fixture.request(), name, {});
+    await releasedWorker(fixture, name).reset();
     expect(await standings(name)).toEqual([]);
     expect(await submit(name, [["bob", 2]])).toMatchObject({ results: [{ rank: 1, total: 1 }] });
-    expect((await readBoard(stand.request(), name, {}))?.revision).not.toBe(before?.revision);
+    expect((await readBoard(fixture.request(), name, {}))?.revision).not.toBe(before?.revision);
   });
 });
 
 describe("equal scores", () => {
   it("stay in the order of their submits beyond a thousand of them", async ({ expect }) => {
     for (const tie of ["earliest", "latest"] as const) {
-      const stand = createStand(inject("redis"));
-      const { newBoard, submit } = createCalls(stand);
+      const fixture = createFixture(inject("redis"));
+      const { newBoard, submit } = createCalls(fixture);
       const name = await newBoard({ tie });
       const members = Array.from({ length: 1_100 }, (_, i) => `m${2_000 - i}`);
       for (let from = 0; from < members.length; from += 100) {
@@ -145,7 +145,7 @@ describe("equal scores", () => {
         );
       }
       if (tie === "latest") members.reverse();
-      const page = await readRange(stand.request(), name, ALL_TIME, { from: 101, to: 1_100 });
+      const page = await readRange(fixture.request(), name, ALL_TIME, { from: 101, to: 1_100 });
       const shown = page.kind === "page" ? page.entries.map(({ member }) => member) : [];
       expect(shown).toEqual(members.slice(100));
     }

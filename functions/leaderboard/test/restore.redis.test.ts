@@ -1,6 +1,6 @@
 import { describe, type ExpectStatic, inject, it } from "vitest";
 import { withStoreClock } from "../../../local/testing/store-clock.ts";
-import { dice } from "../../../shared/kernel/seeded-random.ts";
+import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import { type BoardDefinition, MODES, ORDERS, TIES } from "../board-config.ts";
 import { removeMember } from "../members.ts";
 import { PERIODS, type RankingChoice } from "../open-rankings.ts";
@@ -8,7 +8,7 @@ import { readTop } from "../read-ranking.ts";
 import { restoreScores } from "../submission/restore.ts";
 import { WINDOWS } from "../time-windows.ts";
 import { ALL_TIME, createCalls, windowed } from "./calls.ts";
-import { createStand } from "./fixture.ts";
+import { createFixture } from "./fixture.ts";
 import { storedKeys } from "./stored-keys.ts";
 
 const DAY_MS = 86_400_000;
@@ -16,14 +16,14 @@ const DAY_MS = 86_400_000;
 const WEDNESDAY_MS = Date.UTC(2027, 0, 13, 12);
 
 let aheadMs = 0;
-const stand = createStand(inject("redis"), {
+const fixture = createFixture(inject("redis"), {
   wrap: (port) => withStoreClock(port, () => aheadMs),
 });
-const { newBoard, submit, standings } = createCalls(stand);
+const { newBoard, submit, standings } = createCalls(fixture);
 
 const setTime = (ms: number) => {
   aheadMs = Math.round((ms - Date.now()) / 1_000) * 1_000;
-  stand.setAhead(aheadMs);
+  fixture.setAhead(aheadMs);
 };
 
 const CHOICES = [
@@ -32,7 +32,7 @@ const CHOICES = [
 ];
 
 async function read(board: string, choice: RankingChoice) {
-  const page = await readTop(stand.request(), board, choice, { limit: 100, cursor: null });
+  const page = await readTop(fixture.request(), board, choice, { limit: 100, cursor: null });
   if (page.kind !== "page") throw new Error(page.kind);
   return page;
 }
@@ -45,14 +45,14 @@ async function copy(expect: ExpectStatic, from: string, to: string, tie: string)
     const reached = tie === "latest" ? entries.toReversed() : entries;
     const period =
       choice.window && endsAtMs !== undefined ? { window: choice.window, endsAtMs } : null;
-    const restored = await restoreScores(stand.request(), to, reached, period);
+    const restored = await restoreScores(fixture.request(), to, reached, period);
     expect(restored.kind).toBe("done");
   }
 }
 
 describe("a restored board", () => {
   it("is equal in every window, and stays so with the next scores", async ({ expect }) => {
-    const random = dice(7);
+    const random = seededRandom(7);
     for (const order of ORDERS) {
       for (const mode of MODES) {
         for (const tie of TIES) {
@@ -83,7 +83,7 @@ describe("a restored board", () => {
           };
           await compare();
           await play([board, restored], 15);
-          for (const one of [board, restored]) await removeMember(stand.request(), one, "m3");
+          for (const one of [board, restored]) await removeMember(fixture.request(), one, "m3");
           await compare();
           expect((await read(restored, windowed("daily"))).entries.length).toBeGreaterThan(5);
         }
@@ -95,7 +95,7 @@ describe("a restored board", () => {
     const board = await newBoard({ windows: ["daily"] });
     const entry = [{ member: "ann", score: 1, metadata: null }];
     const restore = async (endsAtMs: number, window: "daily" | "weekly" = "daily") =>
-      (await restoreScores(stand.request(), board, entry, { window, endsAtMs })).kind;
+      (await restoreScores(fixture.request(), board, entry, { window, endsAtMs })).kind;
     setTime(WEDNESDAY_MS);
     const midnight = Date.UTC(2027, 0, 14);
     expect(await restore(midnight + 1)).toBe("no_such_period");
@@ -103,13 +103,13 @@ describe("a restored board", () => {
     expect(await restore(midnight - 2 * DAY_MS)).toBe("no_such_period");
     expect(await restore(midnight, "weekly")).toBe("no_such_window");
     // The Worker believes that it is two days later.
-    stand.setAhead(aheadMs + 2 * DAY_MS);
+    fixture.setAhead(aheadMs + 2 * DAY_MS);
     expect(await restore(midnight)).toBe("done");
     expect(await restore(midnight + 2 * DAY_MS)).toBe("no_such_period");
     setTime(WEDNESDAY_MS);
     expect(await standings(board, windowed("daily"))).toEqual(["ann 1"]);
     expect(await standings(board)).toEqual([]);
-    const [ttlMs] = [...(await storedKeys(stand))].flatMap(([key, ttl]) =>
+    const [ttlMs] = [...(await storedKeys(fixture))].flatMap(([key, ttl]) =>
       key.includes(`${board}:ranking:`) ? [ttl] : [],
     );
     expect(ttlMs).toBeGreaterThan(0);

@@ -1,12 +1,12 @@
 import type { RedisReply } from "../../../shared/redis/port.ts";
-import type { Stand } from "./fixture.ts";
+import type { Fixture } from "./fixture.ts";
 
 const KEYS_MAX = 1_000;
 
 /** All keys of a deployment without their common prefix, with their TTL in milliseconds (-1: none). */
-export async function storedKeys(stand: Stand): Promise<Map<string, number>> {
-  const { redis } = stand.request();
-  const prefix = stand.keys("x").board.replace(/x:board$/, "");
+export async function storedKeys(fixture: Fixture): Promise<Map<string, number>> {
+  const { redis } = fixture.request();
+  const prefix = fixture.keys("x").board.replace(/x:board$/, "");
   const found = new Map<string, number>();
   let cursor = "0";
   for (let pages = 0; pages < KEYS_MAX; pages += 1) {

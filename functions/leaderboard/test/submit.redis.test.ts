@@ -5,11 +5,11 @@ import { createBoard, removeBoard, resetBoard } from "../board-lifecycle.ts";
 import { readAround, readRanks, readTop } from "../read-ranking.ts";
 import { SCORE_MAX } from "../score-encoding.ts";
 import { ALL_TIME, createCalls, windowed } from "./calls.ts";
-import { createStand, definitionOf } from "./fixture.ts";
+import { createFixture, definitionOf } from "./fixture.ts";
 
-const tap = createTap(() => createStand(inject("redis")).request().redis);
-const stand = createStand(inject("redis"), { wrap: tap.wrap });
-const { newBoard, submit, standings } = createCalls(stand);
+const tap = createTap(() => createFixture(inject("redis")).request().redis);
+const fixture = createFixture(inject("redis"), { wrap: tap.wrap });
+const { newBoard, submit, standings } = createCalls(fixture);
 
 describe("a submit", () => {
   it("returns the previous score, the new score and the rank", async ({ expect }) => {
@@ -96,10 +96,10 @@ describe("a submit", () => {
     await submit(board, [["bob", 5]]);
     const impostor = "0000000000000001:bob";
     const choice = { member: impostor, radius: 0 };
-    expect(await readAround(stand.request(), board, ALL_TIME, choice)).toEqual({
+    expect(await readAround(fixture.request(), board, ALL_TIME, choice)).toEqual({
       kind: "no_such_member",
     });
-    expect(await readRanks(stand.request(), board, ALL_TIME, [impostor])).toMatchObject({
+    expect(await readRanks(fixture.request(), board, ALL_TIME, [impostor])).toMatchObject({
       entries: [{ rank: null, score: null }],
     });
     await submit(board, [[impostor, 5]]);
@@ -152,7 +152,7 @@ describe("the range of scores", () => {
 
 describe("metadata", () => {
   const metadataOf = async (board: string, choice = ALL_TIME) => {
-    const page = await readTop(stand.request(), board, choice, { limit: 1, cursor: null });
+    const page = await readTop(fixture.request(), board, choice, { limit: 1, cursor: null });
     return page.kind === "page" ? page.entries[0]?.metadata : undefined;
   };
 
@@ -220,9 +220,9 @@ describe("a submit that arrives late or twice", () => {
 
   it("changes nothing once it has expired by the store's clock", async ({ expect }) => {
     const board = await newBoard();
-    stand.setAhead(-60_000);
+    fixture.setAhead(-60_000);
     await tap.holding(() => submit(board, [["ann", 5]], { deadlineMs: 150 }));
-    stand.setAhead(0);
+    fixture.setAhead(0);
     expect(await tap.again()).toEqual(["expired", expect.any(Number)]);
     expect(await standings(board)).toEqual([]);
   });
@@ -232,9 +232,9 @@ describe("a submit that arrives late or twice", () => {
   }) => {
     const board = await newBoard();
     const before = tap.sent;
-    stand.setAhead(-60_000);
+    fixture.setAhead(-60_000);
     expect((await submit(board, [["ann", 5]])).kind).toBe("done");
-    stand.setAhead(0);
+    fixture.setAhead(0);
     expect(tap.sent - before).toBe(2);
   });
 
@@ -251,7 +251,7 @@ describe("a submit that arrives late or twice", () => {
     const board = await newBoard();
     await tap.holding(() => submit(board, [["ann", 5]], { deadlineMs: 150 }));
     const late = tap.sent;
-    await resetBoard(stand.request(), board);
+    await resetBoard(fixture.request(), board);
     expect(await tap.again(tap.sent - late)).toEqual(["stale", expect.any(String)]);
     expect(await standings(board)).toEqual([]);
   });
@@ -260,9 +260,9 @@ describe("a submit that arrives late or twice", () => {
     const board = await newBoard();
     await tap.holding(() => submit(board, [["ann", 5]], { deadlineMs: 150 }));
     const late = tap.sent;
-    await removeBoard(stand.request(), board);
+    await removeBoard(fixture.request(), board);
     expect(await tap.again(tap.sent - late)).toEqual(["stale", null]);
-    await createBoard(stand.request(), board, definitionOf());
+    await createBoard(fixture.request(), board, definitionOf());
     expect(await tap.again(tap.sent - late)).toEqual(["stale", expect.any(String)]);
     expect(await standings(board)).toEqual([]);
   });

@@ -22,7 +22,7 @@ export interface Lateness {
 }
 
 /** Late copies arrive just before a later call, not by time. So a run with one caller can be repeated exactly. */
-export function createLateness({ random, repeated, lateMax }: LatenessOptions): Lateness {
+export function createDelayedNetwork({ random, repeated, lateMax }: LatenessOptions): Lateness {
   let copies: { readonly due: number; readonly send: () => Promise<unknown> }[] = [];
   let [calls, repeats] = [0, 0];
 

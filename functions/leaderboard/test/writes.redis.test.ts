@@ -2,14 +2,14 @@ import { expect } from "vitest";
 import { describeWrites } from "../../../local/testing/write-contract.ts";
 import { readRanks } from "../read-ranking.ts";
 import { ALL_TIME, caller, createCalls } from "./calls.ts";
-import { createStand } from "./fixture.ts";
+import { createFixture } from "./fixture.ts";
 
 for (const hasKey of [false, true]) {
   describeWrites(`a submit ${hasKey ? "with" : "without"} an idempotency key`, {
     cost: { roundTrips: 1, requests: 1 },
     async open(link, redis) {
-      const stand = createStand(link.redis(redis), link);
-      const { newBoard, submit } = createCalls(stand);
+      const fixture = createFixture(link.redis(redis), link);
+      const { newBoard, submit } = createCalls(fixture);
       const board = await newBoard({ mode: "increment", tie: "earliest", windows: ["daily"] });
       let members = 0;
       const next = async () => {
@@ -28,7 +28,7 @@ for (const hasKey of [false, true]) {
             return "applied" as const;
           },
           async timesApplied() {
-            const ranks = await readRanks(stand.request(), board, ALL_TIME, [member]);
+            const ranks = await readRanks(fixture.request(), board, ALL_TIME, [member]);
             return ranks.kind === "ranks" ? Number(ranks.entries[0]?.score) - previous : Number.NaN;
           },
         };

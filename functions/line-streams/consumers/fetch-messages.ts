@@ -51,7 +51,7 @@ export interface SourceHost {
   nextAlarm(): Promise<void>;
 }
 
-export class Source {
+export class MessageFetcher {
   readonly declared: Declared;
   readonly budget: SubrequestBudget;
   readonly #of: ConsumedGroup;

@@ -10,7 +10,7 @@ import { isBeyondPlan } from "../../../shared/kernel/errors.ts";
 import { after, type Clock, type Random } from "../../../shared/kernel/time.ts";
 import { warnOnce } from "../../../shared/kernel/warn-once.ts";
 import type { Settlement } from "../acknowledge.ts";
-import type { Source } from "./fetch-messages.ts";
+import type { MessageFetcher } from "./fetch-messages.ts";
 import type { ConsumedGroup } from "./schedule-wakeup.ts";
 import { type BudgetedCall, reportsSubrequestLimit } from "./subrequest-budget.ts";
 import { post, WebhookError } from "./webhook.ts";
@@ -28,11 +28,11 @@ export interface HandlerHost {
 
 export class Handler {
   readonly #of: ConsumedGroup;
-  readonly #source: Source;
+  readonly #source: MessageFetcher;
   readonly #host: HandlerHost;
   readonly #calls = new WeakMap<Message, BudgetedCall>();
 
-  constructor(of: ConsumedGroup, source: Source, host: HandlerHost) {
+  constructor(of: ConsumedGroup, source: MessageFetcher, host: HandlerHost) {
     this.#of = of;
     this.#source = source;
     this.#host = host;

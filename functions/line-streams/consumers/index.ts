@@ -6,7 +6,7 @@
  * its topic. Such an object only delivers, so its alarm is its own.
  */
 import { StreamMonitor } from "../../../durable-objects/line-streams/stream-monitor.ts";
-import { Courier } from "./push-consumer.ts";
+import { PushConsumer } from "./push-consumer.ts";
 import { declare, type Handlers } from "./registry.ts";
 import type { ConsumedGroup, ConsumerObject, Expected } from "./schedule-wakeup.ts";
 
@@ -27,17 +27,17 @@ export function consumers<Env = object>(handlers: Handlers<Env>): typeof StreamM
 }
 
 class DeliveringMonitor extends StreamMonitor implements ConsumerObject {
-  readonly #courier = new Courier(this.ctx, this.env);
+  readonly #pushConsumer = new PushConsumer(this.ctx, this.env);
 
   async expect(of: ConsumedGroup, forMs: number): Promise<Expected> {
-    return await this.#courier.expect(of, forMs);
+    return await this.#pushConsumer.expect(of, forMs);
   }
 
   async wake(): Promise<void> {
-    await this.#courier.wake();
+    await this.#pushConsumer.wake();
   }
 
   override async alarm(): Promise<void> {
-    await (this.#courier.hasGroup ? this.#courier.alarm() : super.alarm());
+    await (this.#pushConsumer.hasGroup ? this.#pushConsumer.alarm() : super.alarm());
   }
 }

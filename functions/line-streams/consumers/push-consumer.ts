@@ -25,7 +25,7 @@ import { logFailure } from "../../http/log.ts";
 import { type Deps, depsFor } from "../../runtime/deps.ts";
 import { accessOf } from "../http/request-context.ts";
 import { lineStreams } from "../index.ts";
-import { CONSUMER, Source } from "./fetch-messages.ts";
+import { CONSUMER, MessageFetcher } from "./fetch-messages.ts";
 import { Handler } from "./handler.ts";
 import { consumersOf } from "./registry.ts";
 import type { ConsumedGroup, Expected } from "./schedule-wakeup.ts";
@@ -50,11 +50,11 @@ const OPERATION = "line-streams.deliver";
 
 const serviceIn = serviceOf([lineStreams]);
 
-export class Courier {
+export class PushConsumer {
   readonly #ctx: DurableObjectState;
   readonly #env: WorkerEnv;
   readonly #pause: WebhookPause;
-  #source: Source | undefined;
+  #source: MessageFetcher | undefined;
   /** Null between two runs. */
   #stop: AbortController | null = null;
   /** Something has happened since the last look began. */
@@ -172,7 +172,7 @@ export class Courier {
   }
 
   /** Answers a poll of the `Consumer`. After an empty answer it polls again, with the room that it has by then. */
-  async #poll(source: Source, free: number): Promise<readonly Message[]> {
+  async #poll(source: MessageFetcher, free: number): Promise<readonly Message[]> {
     const { storage } = this.#ctx;
     const { clock } = this.#deps();
     const { budget, declared } = source;
@@ -258,11 +258,11 @@ export class Courier {
   }
 
   /** Undefined when the Worker has no such consumer. */
-  #sourceOf(of: ConsumedGroup): Source | undefined {
+  #sourceOf(of: ConsumedGroup): MessageFetcher | undefined {
     const declared = consumersOf(this.#deps().config, of).find(({ group }) => group === of.group);
     const access = () => accessOf({ deps: this.#deps(), principal: of });
     const nextAlarm = () => this.#nextAlarm();
-    this.#source ??= declared && new Source(of, declared, { access, nextAlarm });
+    this.#source ??= declared && new MessageFetcher(of, declared, { access, nextAlarm });
     return this.#source;
   }
 

@@ -33,7 +33,7 @@ const MARGIN_MS = 5_000;
 const ANNOUNCED = { entriesMax: 1_000, ttlMs: SHARED_MS };
 
 /** Runs the write. For a topic without consumers it does nothing else. Null, and no write, if the tenant has no place for the topic. */
-export async function announced<Reply>(
+export async function withWakeup<Reply>(
   deps: Deps,
   stores: Stores,
   of: TopicName,

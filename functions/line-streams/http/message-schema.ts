@@ -3,7 +3,7 @@
  * The body and the reply of a call that sends messages.
  */
 import * as z from "zod";
-import { alwaysHeld } from "../../http/openapi/implicit-constraint.ts";
+import { implicitConstraint } from "../../http/openapi/implicit-constraint.ts";
 import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
 import { BATCH_MAX, DELAYED_MS_MAX } from "../produce.ts";
 import { PARTITIONS_MAX } from "../topic-config.ts";
@@ -57,7 +57,7 @@ export const MessagesBody = z
     path: ["delayMs"],
   })
   .meta(
-    alwaysHeld({
+    implicitConstraint({
       if: { required: ["messages"] },
       // biome-ignore lint/suspicious/noThenProperty: a keyword of JSON Schema
       then: { properties: { key: false, payload: false, delayMs: false } },

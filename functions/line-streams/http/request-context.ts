@@ -6,11 +6,11 @@ import type { RedisPort } from "../../../shared/redis/port.ts";
 import type { Call } from "../../http/endpoint.ts";
 import type { Deps, Stores } from "../../runtime/deps.ts";
 import { streamMonitor } from "../../runtime/stream-monitors.ts";
-import { announced } from "../consumers/schedule-wakeup.ts";
+import { withWakeup } from "../consumers/schedule-wakeup.ts";
 import {
-  type Calm,
-  KNOWN_CALM,
+  type IdleState,
   KNOWN_GROUPS,
+  KNOWN_IDLE,
   KNOWN_TOPICS,
   type StreamsAccess,
 } from "../context.ts";
@@ -76,8 +76,8 @@ class RequestAccess implements StreamsAccess {
     return this.#deps.caches.named("line-streams.groups", KNOWN_GROUPS);
   }
 
-  get calm(): BoundedCache<Calm> {
-    return this.#deps.caches.named("line-streams.calm", KNOWN_CALM);
+  get idle(): BoundedCache<IdleState> {
+    return this.#deps.caches.named("line-streams.calm", KNOWN_IDLE);
   }
 
   get monitor(): Monitor {
@@ -87,7 +87,7 @@ class RequestAccess implements StreamsAccess {
   }
 
   announced<Reply>(topic: string, write: () => Promise<Reply>): Promise<Reply | null> {
-    return announced(this.#deps, this.#stores, { tenant: this.space.tenant, topic }, write);
+    return withWakeup(this.#deps, this.#stores, { tenant: this.space.tenant, topic }, write);
   }
 
   note(topic: string, sign: TopicSign): void {

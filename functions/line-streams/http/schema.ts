@@ -6,7 +6,7 @@
 import * as z from "zod";
 import { NAME } from "../../../shared/kernel/name-rule.ts";
 import { VISIBILITY_MS_MAX } from "../../../shared/protocols/line-streams/limits.ts";
-import { alwaysHeld } from "../../http/openapi/implicit-constraint.ts";
+import { implicitConstraint } from "../../http/openapi/implicit-constraint.ts";
 import { ForeignId, Name, NextNames, namesPage, queryInteger } from "../../http/request/names.ts";
 import { DELAY_MS_MAX, RECEIPTS_MAX } from "../acknowledge.ts";
 import { LETTERS_PAGE_MAX } from "../dead-letters.ts";
@@ -174,7 +174,7 @@ export const LettersReply = z.strictObject({
 const LetterIds = z
   .array(
     MessageId.refine((id) => placeOf(id) !== null, { error: "must be the id of a message" }).meta(
-      alwaysHeld({ pattern: "^\\d{1,15}-\\d{1,15}-\\d{1,2}$" }),
+      implicitConstraint({ pattern: "^\\d{1,15}-\\d{1,15}-\\d{1,2}$" }),
     ),
   )
   .min(1)
@@ -205,7 +205,7 @@ export const DiscardBody = z
     error: "cannot be combined with ids",
     path: ["all"],
   })
-  .meta(alwaysHeld({ anyOf: [{ required: ["ids"] }, { required: ["all"] }] }));
+  .meta(implicitConstraint({ anyOf: [{ required: ["ids"] }, { required: ["all"] }] }));
 
 export const DiscardedReply = z.strictObject({ discarded: Count });
 

@@ -156,9 +156,9 @@ async function* withHeartbeat(
 }
 
 /** Null if the plan allows this request to ask no more. It has no messages then. */
-async function consumeWithinPlan(...wish: Parameters<typeof consume>): Promise<Consumed | null> {
+async function consumeWithinPlan(...options: Parameters<typeof consume>): Promise<Consumed | null> {
   try {
-    return await consume(...wish);
+    return await consume(...options);
   } catch (error) {
     if (isBeyondPlan(error)) return null;
     throw error;

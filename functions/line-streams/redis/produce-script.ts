@@ -31,9 +31,9 @@ export type Appended =
   | { readonly kind: "already_cancelled" }
   | { readonly kind: "idempotency_mismatch" };
 
-interface Calm {
+interface IdleState {
   /** For how long the partitions have nothing to trim. Null when the script did not look. */
-  readonly calmMs: number | null;
+  readonly idleMs: number | null;
 }
 
 /** Appends all messages of a call, or none. The cost depends on what is appended and trimmed, not on the length of a stream. */
@@ -51,12 +51,12 @@ export const runProduce = defineScript<
     trimMax: number,
     ...messages: (string | number)[],
   ],
-  (Appended & Calm) | Stale | Expired
+  (Appended & IdleState) | Stale | Expired
 >(PRODUCE_SOURCE, (reply) => {
   const produced = producedOf(reply);
   if (produced.kind === "stale" || produced.kind === "expired") return produced;
-  const [, , , , calmMs] = list(reply);
-  return { ...produced, calmMs: produced.kind === "appended" ? nullable(calmMs, integer) : null };
+  const [, , , , idleMs] = list(reply);
+  return { ...produced, idleMs: produced.kind === "appended" ? nullable(idleMs, integer) : null };
 });
 
 /** Reads what `produce.lua` says that its scripts return. */

@@ -12,7 +12,7 @@ import type { Delivery } from "../poll.ts";
 import { type NewMessage, type Produced, produce } from "../produce.ts";
 import type { TopicDefinition } from "../topic-config.ts";
 import { putTopic } from "../topics.ts";
-import type { Stand } from "./fixture.ts";
+import type { Fixture } from "./fixture.ts";
 
 export const GROUP = "group";
 
@@ -28,10 +28,10 @@ export interface PollOptions {
 /** Anything with a payload: `"a"`, or `["key", "a"]`. */
 export type Short = string | readonly [key: string, payload: string];
 
-export function createCalls(stand: Stand) {
+export function createCalls(fixture: Fixture) {
   const poll = (topic: string, options: PollOptions = {}): Promise<Consumed> => {
     const { consumer = "ann", group = GROUP, max = 100, waitMs = 0, deadlineMs = 5_000 } = options;
-    const access = stand.request({ deadlineMs: deadlineMs + waitMs });
+    const access = fixture.request({ deadlineMs: deadlineMs + waitMs });
     const { signal = new AbortController().signal } = options;
     return consume(access, { topic, group, consumer, max, waitMs }, signal);
   };
@@ -42,7 +42,7 @@ export function createCalls(stand: Stand) {
     async newTopic(definition: Partial<TopicDefinition> = {}): Promise<string> {
       const name = `topic-${crypto.randomUUID()}`;
       const wanted = { partitions: 1, maxLength: null, retentionMs: null, ...definition };
-      const { kind } = await putTopic(stand.request(), name, wanted);
+      const { kind } = await putTopic(fixture.request(), name, wanted);
       if (kind !== "created") throw new Error(`the topic is ${kind}`);
       return name;
     },
@@ -53,7 +53,7 @@ export function createCalls(stand: Stand) {
     ): Promise<void> {
       const { name = GROUP, ...rest } = definition;
       const wanted = { from: "earliest", visibilityMs: 1_000, maxDeliveries: 3, ordered: false };
-      const { kind } = await putGroup(stand.request(), topic, name, { ...wanted, ...rest });
+      const { kind } = await putGroup(fixture.request(), topic, name, { ...wanted, ...rest });
       if (kind !== "created") throw new Error(`the group is ${kind}`);
     },
 
@@ -62,7 +62,7 @@ export function createCalls(stand: Stand) {
       messages: readonly Short[],
       { key = null, deadlineMs = 5_000 }: { key?: string | null; deadlineMs?: number } = {},
     ): Promise<Produced> {
-      return produce(stand.request({ deadlineMs }), topic, messages.map(messageOf), key);
+      return produce(fixture.request({ deadlineMs }), topic, messages.map(messageOf), key);
     },
 
     /** Polls; throws when the poll was refused. */
@@ -78,7 +78,7 @@ export function createCalls(stand: Stand) {
       settlement: Settlement,
       group = GROUP,
     ): Promise<readonly ReceiptStatus[]> {
-      const reply = await settle(stand.request(), { topic, group }, messages, settlement);
+      const reply = await settle(fixture.request(), { topic, group }, messages, settlement);
       if (reply.kind !== "settled") throw new Error(`cannot settle: ${reply.kind}`);
       return reply.statuses;
     },

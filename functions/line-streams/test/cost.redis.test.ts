@@ -10,16 +10,16 @@ import { reassign, removeConsumer } from "../reassignments.ts";
 import { readStats } from "../stats.ts";
 import { listTopics } from "../topics.ts";
 import { ACK, type Calls, createCalls, extend, nack } from "./calls.ts";
-import { createStand, type Stand } from "./fixture.ts";
+import { createFixture, type Fixture } from "./fixture.ts";
 import { storedKeys } from "./stored-keys.ts";
 
 const { redis, direct } = useTestStores("redis");
-let stand: Stand;
+let fixture: Fixture;
 let calls: Calls;
 
 beforeEach(() => {
-  stand = createStand(redis);
-  calls = createCalls(stand);
+  fixture = createFixture(redis);
+  calls = createCalls(fixture);
 });
 
 const OF = { group: "group" };
@@ -48,17 +48,17 @@ describe("with a cached configuration, one round trip is enough for", () => {
         Array.from({ length: 100 }, (_, i) => [`k${i}`, "x"] as const),
       ),
     poll: (topic) => calls.take(topic),
-    pending: (topic) => readPending(stand.request(), { ...OF, topic }, page),
+    pending: (topic) => readPending(fixture.request(), { ...OF, topic }, page),
     reassign: (topic) =>
-      reassign(stand.request(), { ...OF, topic }, { from: "ann", to: "bob", minIdleMs: 0 }),
-    "a consumer's removal": (topic) => removeConsumer(stand.request(), { ...OF, topic }, "ann"),
+      reassign(fixture.request(), { ...OF, topic }, { from: "ann", to: "bob", minIdleMs: 0 }),
+    "a consumer's removal": (topic) => removeConsumer(fixture.request(), { ...OF, topic }, "ann"),
     "dead letters": (topic) =>
-      readLetters(stand.request(), { ...OF, topic }, { limit: 10, after: null }),
-    redrive: (topic) => redriveIds(stand.request(), { ...OF, topic }, ["1-1-1"]),
-    discard: (topic) => discardIds(stand.request(), { ...OF, topic }, ["1-1-1"]),
-    "discard all": (topic) => discardAll(stand.request(), { ...OF, topic }),
-    "the list of topics": () => listTopics(stand.request(), { prefix: "", limit: 1, after: "" }),
-    resume: (topic) => resume(stand.request(), { ...OF, topic, consumer: "ann" }, heard),
+      readLetters(fixture.request(), { ...OF, topic }, { limit: 10, after: null }),
+    redrive: (topic) => redriveIds(fixture.request(), { ...OF, topic }, ["1-1-1"]),
+    discard: (topic) => discardIds(fixture.request(), { ...OF, topic }, ["1-1-1"]),
+    "discard all": (topic) => discardAll(fixture.request(), { ...OF, topic }),
+    "the list of topics": () => listTopics(fixture.request(), { prefix: "", limit: 1, after: "" }),
+    resume: (topic) => resume(fixture.request(), { ...OF, topic, consumer: "ann" }, heard),
   };
   for (const [name, call] of Object.entries(all)) {
     it(name, async ({ expect }) => {
@@ -82,7 +82,7 @@ describe("with a cached configuration, one round trip is enough for", () => {
 
   it("a message for later needs a second one to learn the groups, once", async ({ expect }) => {
     const delay = (topic: string, delayMs: number) =>
-      produce(stand.request(), topic, [{ key: null, payload: "1", delayMs }], null);
+      produce(fixture.request(), topic, [{ key: null, payload: "1", delayMs }], null);
     await delay(await topicOf(8), 1_000);
     const topic = await topicOf(8);
     expect(await roundTrips(() => delay(topic, 2_000))).toBe(2);
@@ -93,8 +93,8 @@ describe("with a cached configuration, one round trip is enough for", () => {
 
   it("stats need two: the first finds out which groups there are", async ({ expect }) => {
     const topic = await topicOf(8);
-    await readStats(stand.request(), topic);
-    expect(await roundTrips(() => readStats(stand.request(), topic))).toBe(2);
+    await readStats(fixture.request(), topic);
+    expect(await roundTrips(() => readStats(fixture.request(), topic))).toBe(2);
   });
 
   it("an empty poll needs one for each eight partitions", async ({ expect }) => {
@@ -122,7 +122,7 @@ describe("the commands that Redis runs", () => {
       return spent;
     };
     // As an earlier version has created the group: the first poll finds out that there are no delayed messages.
-    await direct.hdel(stand.keys(topic).group(OF.group).group, "delayed");
+    await direct.hdel(fixture.keys(topic).group(OF.group).group, "delayed");
     await round();
     expect(await round()).toEqual({ produce: 5, poll: 9, ack: 9, "empty poll": 6 });
   });
@@ -133,7 +133,7 @@ describe("the commands that Redis runs", () => {
     const topic = await calls.newTopic({ partitions: 4 });
     await calls.newGroup(topic, { visibilityMs: 60_000 });
     const delay = (delayMs: number) =>
-      produce(stand.request(), topic, [{ key: "k", payload: "1", delayMs }], null);
+      produce(fixture.request(), topic, [{ key: "k", payload: "1", delayMs }], null);
     const spent: Record<string, number> = {};
     // Loads the scripts, and learns the names of the groups.
     await delay(60_000);
@@ -156,12 +156,12 @@ describe("the commands that Redis runs", () => {
 
 describe("a page of topics", () => {
   it("costs the same however many topics there are", async ({ expect }) => {
-    const { topics, topicNames } = stand.keys("x");
-    const page = () => listTopics(stand.request(), { prefix: "", limit: 10, after: "" });
+    const { topics, topicNames } = fixture.keys("x");
+    const page = () => listTopics(fixture.request(), { prefix: "", limit: 10, after: "" });
     await calls.newTopic();
     await page();
     const few = await commands(page);
-    const { redis } = stand.request();
+    const { redis } = fixture.request();
     const names = Array.from({ length: 5_000 }, (_, i) => `other-${i}`);
     await redis.command(["SADD", topics, ...names]);
     await redis.command(["ZADD", topicNames, ...names.flatMap((name) => [0, name])]);
@@ -184,10 +184,10 @@ describe("a stored key", () => {
     await calls.settle(topic, [a], ACK);
     await calls.settle(topic, [b], nack());
     await calls.take(topic, { deadlineMs });
-    await removeConsumer(stand.request({ deadlineMs }), { ...OF, topic }, "ann");
-    await redriveIds(stand.request({ deadlineMs }), { ...OF, topic }, ["1-1-0"]);
-    await discardIds(stand.request({ deadlineMs }), { ...OF, topic }, ["1-1-0"]);
-    for (const [key, ttlMs] of await storedKeys(stand)) {
+    await removeConsumer(fixture.request({ deadlineMs }), { ...OF, topic }, "ann");
+    await redriveIds(fixture.request({ deadlineMs }), { ...OF, topic }, ["1-1-0"]);
+    await discardIds(fixture.request({ deadlineMs }), { ...OF, topic }, ["1-1-0"]);
+    for (const [key, ttlMs] of await storedKeys(fixture)) {
       if (key.includes(":operation:caller-")) expect(ttlMs, key).toBeGreaterThan(86_000_000);
       else if (key.includes(":operation:settle-")) expect(ttlMs, key).toBeGreaterThan(25_000);
       else if (key.includes(":operation:worker-")) expect(ttlMs, key).toBeGreaterThan(0);
@@ -205,14 +205,14 @@ describe("waiting without messages", () => {
 
   beforeEach(() => {
     link = new FaultyLink();
-    stand = createStand(link.redis(port), link);
-    calls = createCalls(stand);
+    fixture = createFixture(link.redis(port), link);
+    calls = createCalls(fixture);
   });
 
   it("takes two round trips, also after the monitor restarted", async ({ expect }) => {
     const topic = await topicOf(4, 0);
     await calls.take(topic);
-    stand.forgetWaiters();
+    fixture.forgetWaiters();
     await link.run(() => calls.take(topic, { waitMs: WAIT_MS }));
     expect(link.spent).toEqual({ roundTrips: 2, requests: 2 });
     expect(link.tookMs).toBe(WAIT_MS);

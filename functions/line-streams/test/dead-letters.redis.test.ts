@@ -5,14 +5,14 @@ import type { RedisPort } from "../../../shared/redis/port.ts";
 import { discardIds, readLetters, redriveAll } from "../dead-letters.ts";
 import { removeTopic } from "../delete.ts";
 import { ACK, type Calls, createCalls, nack, payloadsOf } from "./calls.ts";
-import { createStand, type Stand } from "./fixture.ts";
+import { createFixture, type Fixture } from "./fixture.ts";
 
-let stand: Stand;
+let fixture: Fixture;
 let calls: Calls;
 
 beforeEach(() => {
-  stand = createStand(inject("redis"));
-  calls = createCalls(stand);
+  fixture = createFixture(inject("redis"));
+  calls = createCalls(fixture);
 });
 
 const OF = (topic: string) => ({ topic, group: "group" });
@@ -26,7 +26,7 @@ async function bury(topic: string, messages: readonly string[]): Promise<void> {
 }
 
 /** The same topics over a store that refuses every call behind the first `calls`. */
-function failingBehind(calls: number): Stand {
+function failingBehind(calls: number): Fixture {
   let left = calls;
   const refused = () =>
     new UpstreamError({ dependency: "redis", fault: "refused", outcome: "not_applied" });
@@ -43,7 +43,7 @@ function failingBehind(calls: number): Stand {
       return await port.script(...args);
     },
   });
-  return createStand(inject("redis"), { wrap, instance: stand.instance });
+  return createFixture(inject("redis"), { wrap, instance: fixture.instance });
 }
 
 const outcomeOf = (work: Promise<unknown>) =>
@@ -59,7 +59,7 @@ describe("the messages that one group redrives", () => {
     await bury(topic, ["a", "b", "c"]);
     await calls.newGroup(topic, { name: "other", from: "latest" });
     await calls.newGroup(topic, { name: "line", from: "latest", ordered: true, maxDeliveries: 1 });
-    expect(await redriveAll(stand.request(), OF(topic))).toMatchObject({ redriven: 3 });
+    expect(await redriveAll(fixture.request(), OF(topic))).toMatchObject({ redriven: 3 });
     await calls.produce(topic, ["d", "e"]);
     for (const group of ["other", "line"]) {
       const [first] = await calls.take(topic, { group, max: 1 });
@@ -74,9 +74,9 @@ describe("the messages that one group redrives", () => {
   it("are skipped by another group, a thousand at a time", async ({ expect }) => {
     const topic = await calls.newTopic();
     await calls.newGroup(topic, { name: "other" });
-    const { redis } = stand.request();
+    const { redis } = fixture.request();
     const add = `for i = 1, ARGV[1] do redis.call('XADD', KEYS[1], '*', 'p', '1', 'k', '', 'g', 'group') end`;
-    await redis.command(["EVAL", add, 1, stand.keys(topic).stream(0), 1_500]);
+    await redis.command(["EVAL", add, 1, fixture.keys(topic).stream(0), 1_500]);
     await calls.produce(topic, ["a"]);
     // A poll that sat out its wait would find it too, with its last look.
     const startedAtMs = Date.now();
@@ -87,7 +87,7 @@ describe("the messages that one group redrives", () => {
 });
 
 async function letterIds(topic: string): Promise<string[]> {
-  const page = await readLetters(stand.request(), OF(topic), { limit: 100, after: null });
+  const page = await readLetters(fixture.request(), OF(topic), { limit: 100, after: null });
   return page.kind === "letters" ? page.letters.map(({ id }) => id) : [];
 }
 
@@ -97,17 +97,17 @@ describe("the dead letters that are discarded", () => {
     await calls.newGroup(topic, { maxDeliveries: 1 });
     await bury(topic, ["a", "b", "c"]);
     const [a = "", b = "", c = ""] = await letterIds(topic);
-    const discard = (ids: string[]) => discardIds(stand.request(), OF(topic), ids);
+    const discard = (ids: string[]) => discardIds(fixture.request(), OF(topic), ids);
     expect(await discard([a, c, "1-1-0"])).toEqual({ kind: "discarded", discarded: 2 });
     expect(await letterIds(topic)).toEqual([b]);
     expect(await discard([a, c])).toEqual({ kind: "discarded", discarded: 0 });
-    expect(await redriveAll(stand.request(), OF(topic))).toMatchObject({ redriven: 1 });
+    expect(await redriveAll(fixture.request(), OF(topic))).toMatchObject({ redriven: 1 });
     expect(payloadsOf(await calls.take(topic))).toEqual(["b"]);
   });
 
   it("are counted in the answer to a copy of the call too", async ({ expect }) => {
-    const tap = createTap(() => stand.request().redis);
-    const tapped = createStand(inject("redis"), { wrap: tap.wrap, instance: stand.instance });
+    const tap = createTap(() => fixture.request().redis);
+    const tapped = createFixture(inject("redis"), { wrap: tap.wrap, instance: fixture.instance });
     const topic = await calls.newTopic();
     await calls.newGroup(topic, { maxDeliveries: 1 });
     await bury(topic, ["a", "b"]);
@@ -116,8 +116,8 @@ describe("the dead letters that are discarded", () => {
   });
 
   it("stay when the call comes after its deadline", async ({ expect }) => {
-    const tap = createTap(() => stand.request().redis);
-    const tapped = createStand(inject("redis"), { wrap: tap.wrap, instance: stand.instance });
+    const tap = createTap(() => fixture.request().redis);
+    const tapped = createFixture(inject("redis"), { wrap: tap.wrap, instance: fixture.instance });
     const topic = await calls.newTopic();
     await calls.newGroup(topic, { maxDeliveries: 1 });
     await bury(topic, ["a"]);

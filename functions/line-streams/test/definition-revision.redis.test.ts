@@ -6,23 +6,23 @@ import { removeGroup } from "../delete.ts";
 import type { GroupDefinition } from "../group-config.ts";
 import { putGroup, readGroup } from "../groups.ts";
 import { ACK, createCalls, GROUP, told } from "./calls.ts";
-import { createStand, type Stand } from "./fixture.ts";
+import { createFixture, type Fixture } from "./fixture.ts";
 
 const port = useDirectRedis(inject("redis"));
-let stand: Stand;
+let fixture: Fixture;
 let topic: string;
 
 beforeEach(async () => {
-  stand = createStand(inject("redis"));
-  topic = await createCalls(stand).newTopic();
+  fixture = createFixture(inject("redis"));
+  topic = await createCalls(fixture).newTopic();
 });
 
 const USUAL = { from: "earliest", visibilityMs: 60_000, maxDeliveries: 3, ordered: false };
 
 const put = (definition: Partial<GroupDefinition>, revision?: number, name = GROUP) =>
-  putGroup(stand.request(), topic, name, { ...USUAL, ...definition }, revision);
+  putGroup(fixture.request(), topic, name, { ...USUAL, ...definition }, revision);
 
-const read = (name = GROUP) => readGroup(stand.request(), topic, name);
+const read = (name = GROUP) => readGroup(fixture.request(), topic, name);
 
 /** As texts, 9 would be the highest. */
 const ORDERS = [
@@ -87,8 +87,8 @@ describe("definitions of a group with revisions", () => {
     expect,
   }) => {
     const link = new FaultyLink();
-    stand = createStand(link.redis(port), link);
-    topic = await createCalls(stand).newTopic();
+    fixture = createFixture(link.redis(port), link);
+    topic = await createCalls(fixture).newTopic();
     await put({ maxDeliveries: 1 }, 1);
     for (const [i, fault] of Object.values(FAULTS).entries()) {
       const [old, newer] = [2 * i + 2, 2 * i + 3];
@@ -96,7 +96,7 @@ describe("definitions of a group with revisions", () => {
         kind: "changed",
         group: { maxDeliveries: old, definitionRevision: old },
       });
-      await removeGroup(stand.request(), topic, GROUP);
+      await removeGroup(fixture.request(), topic, GROUP);
       await put({ maxDeliveries: newer }, 1);
       await link.deliverLate();
       expect(await read()).toMatchObject({ maxDeliveries: newer, definitionRevision: 1 });
@@ -106,9 +106,9 @@ describe("definitions of a group with revisions", () => {
 
 describe("a group of an earlier version", () => {
   it("gets a revision, and keeps its text, its place and its receipts", async ({ expect }) => {
-    const [calls, key] = [createCalls(stand), stand.keys(topic).group(GROUP).group];
+    const [calls, key] = [createCalls(fixture), fixture.keys(topic).group(GROUP).group];
     await put({});
-    await stand.request().redis.command(["HDEL", key, "defined"]);
+    await fixture.request().redis.command(["HDEL", key, "defined"]);
     await calls.produce(topic, ["a", "b"]);
     const held = await calls.take(topic, { max: 1 });
     const before = await read();

@@ -2,21 +2,21 @@ import { beforeEach, describe, inject, it } from "vitest";
 import { withStoreClock } from "../../../local/testing/store-clock.ts";
 import { putGroup } from "../groups.ts";
 import { ACK, type Calls, createCalls, extend, GROUP, nack, payloadsOf, told } from "./calls.ts";
-import { createStand, NEVER, type Stand } from "./fixture.ts";
+import { createFixture, type Fixture, NEVER } from "./fixture.ts";
 
-let stand: Stand;
+let fixture: Fixture;
 let calls: Calls;
 /** Of the Worker's clock and the store's: time passes without waiting. */
 let aheadMs = 0;
 
 beforeEach(() => {
   aheadMs = 0;
-  stand = createStand(inject("redis"), {
+  fixture = createFixture(inject("redis"), {
     after: NEVER,
     clock: () => Date.now() + aheadMs,
     wrap: (port) => withStoreClock(port, () => aheadMs),
   });
-  calls = createCalls(stand);
+  calls = createCalls(fixture);
 });
 
 /** Beyond the visibility of a test's group. */
@@ -129,8 +129,8 @@ describe("a message", () => {
       await calls.settle(topic, messages.slice(1), round === 1 ? nack() : ACK);
     }
     expect(await calls.take(topic)).toEqual([]);
-    const keys = stand.keys(topic).group("group");
-    const { redis } = stand.request();
+    const keys = fixture.keys(topic).group("group");
+    const { redis } = fixture.request();
     const letters = await redis.command(["HVALS", keys.letters]);
     expect(JSON.parse(String((letters as string[])[0]))).toMatchObject([
       2,
@@ -151,8 +151,8 @@ describe("a call with several receipts", () => {
     await calls.settle(topic, [a], ACK);
     const stale = { ...b, nonce: "0".repeat(32) };
     expect(await calls.settle(topic, [a, stale, c, c], ACK)).toEqual(["gone", "stale", "ok", "ok"]);
-    const { group } = stand.keys(topic).group("group");
-    expect(await stand.request().redis.command(["HGET", group, "c ann"])).toBe("1");
+    const { group } = fixture.keys(topic).group("group");
+    expect(await fixture.request().redis.command(["HGET", group, "c ann"])).toBe("1");
   });
 });
 
@@ -199,11 +199,11 @@ describe("an ordered group", () => {
 describe("the changed settings of a group", () => {
   const settings = { from: "earliest", visibilityMs: 1_000, maxDeliveries: 3, ordered: false };
   const change = async (topic: string, changed: object) =>
-    (await putGroup(stand.request(), topic, GROUP, { ...settings, ...changed })).kind;
+    (await putGroup(fixture.request(), topic, GROUP, { ...settings, ...changed })).kind;
 
   it("count from the next delivery, for every isolate", async ({ expect }) => {
     const topic = await topicOf(["a", "b"], { visibilityMs: 60_000 });
-    const other = createCalls(stand.another());
+    const other = createCalls(fixture.another());
     const [held] = await other.take(topic, { max: 1 });
     expect([await change(topic, {}), await change(topic, {})]).toEqual(["changed", "unchanged"]);
     expect(told(await other.take(topic))).toEqual(["b 1"]);

@@ -1,9 +1,9 @@
 /**
  * @module
- * The test isolate with the caches of streams. Waiting polls share a `WaitRoom`, as they do in the Durable Object.
+ * The test isolate with the caches of streams. Waiting polls share a `WaitingPolls`, as they do in the Durable Object.
  */
 
-import { WaitRoom } from "../../../durable-objects/line-streams/waiting-polls.ts";
+import { WaitingPolls } from "../../../durable-objects/line-streams/waiting-polls.ts";
 import { boundedCache } from "../../../shared/kernel/bounded-cache.ts";
 import { type After, after as realAfter, sleep } from "../../../shared/kernel/time.ts";
 import { type TopicKeys, topicKeys } from "../../../shared/protocols/line-streams/keys.ts";
@@ -15,26 +15,26 @@ import {
   type IsolateOptions,
 } from "../../runtime/test/isolate.ts";
 import {
-  type Calm,
-  KNOWN_CALM,
+  type IdleState,
   KNOWN_GROUPS,
+  KNOWN_IDLE,
   KNOWN_TOPICS,
   type StreamsAccess,
 } from "../context.ts";
 import type { Group } from "../group-config.ts";
 import type { Topic } from "../topic-config.ts";
 
-export interface Stand extends Isolate<StreamsAccess> {
+export interface Fixture extends Isolate<StreamsAccess> {
   keys(topic: string): TopicKeys;
   /** Another isolate of the same deployment, with empty caches and the same waiting polls. */
-  another(): Stand;
+  another(): Fixture;
   /** Every waiter is forgotten, as when the object is evicted. */
   forgetWaiters(): void;
   /** Waits for all work that runs after replies. */
   settled(): Promise<void>;
 }
 
-export interface StandOptions extends IsolateOptions {
+export interface FixtureOptions extends IsolateOptions {
   /** The timers of waiting polls. */
   readonly after?: After;
   readonly rooms?: Rooms;
@@ -45,20 +45,20 @@ export interface StandOptions extends IsolateOptions {
 /** Timers for waiting polls that never fire: such a poll ends by a wake-up, or not at all. */
 export const NEVER: After = () => ({ cancel: () => {} });
 
-export function createStand(database: IsolateDatabase, options: StandOptions = {}): Stand {
+export function createFixture(database: IsolateDatabase, options: FixtureOptions = {}): Fixture {
   const { rooms = createRooms(options), random = Math.random, registersLate = false } = options;
   const isolate = createIsolate(database, { ...options, random });
   const topics = boundedCache<Topic>(KNOWN_TOPICS);
   const groups = boundedCache<Group>(KNOWN_GROUPS);
-  const calm = boundedCache<Calm>(KNOWN_CALM);
+  const idle = boundedCache<IdleState>(KNOWN_IDLE);
   const monitor = registersLate ? lateMonitor(rooms) : monitorOver(rooms);
   const later: Promise<unknown>[] = [];
-  const request: Stand["request"] = (timed) => ({
+  const request: Fixture["request"] = (timed) => ({
     ...isolate.request(timed),
     random,
     topics,
     groups,
-    calm,
+    idle,
     monitor,
     note: () => {},
     announced: (_, write) => write(),
@@ -69,7 +69,7 @@ export function createStand(database: IsolateDatabase, options: StandOptions = {
     ...isolate,
     request,
     keys: (topic) => topicKeys(isolate.space, topic),
-    another: () => createStand(database, same),
+    another: () => createFixture(database, same),
     forgetWaiters: rooms.forget,
     async settled() {
       while (later.length > 0) await Promise.all(later.splice(0));
@@ -79,15 +79,15 @@ export function createStand(database: IsolateDatabase, options: StandOptions = {
 
 /** The rooms of all topics, as the objects hold them. */
 interface Rooms {
-  of(topic: string): WaitRoom;
+  of(topic: string): WaitingPolls;
   forget(): void;
 }
 
-function createRooms({ clock = Date.now, after = realAfter }: StandOptions): Rooms {
-  const rooms = new Map<string, WaitRoom>();
+function createRooms({ clock = Date.now, after = realAfter }: FixtureOptions): Rooms {
+  const rooms = new Map<string, WaitingPolls>();
   return {
     of(topic) {
-      const room = rooms.get(topic) ?? new WaitRoom({ clock, after });
+      const room = rooms.get(topic) ?? new WaitingPolls({ clock, after });
       rooms.set(topic, room);
       return room;
     },

@@ -3,10 +3,10 @@ import { join } from "node:path";
 import { describe, it } from "vitest";
 import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
-import { dice } from "../../../shared/kernel/seeded-random.ts";
+import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { createCalls } from "./calls.ts";
-import { createStand } from "./fixture.ts";
+import { createFixture } from "./fixture.ts";
 import { type HistoryEvent, violations } from "./history.ts";
 import { type PlantedBug, withBug } from "./injected-bugs.ts";
 import { runWorkload, seenOf, type WorkloadOptions } from "./workload.ts";
@@ -20,7 +20,7 @@ function workload(options: Partial<WorkloadOptions> = {}): WorkloadOptions {
     keys: 8,
     isOrdered: false,
     maxDeliveries: 4,
-    random: dice(1),
+    random: seededRandom(1),
     dies: 0.1,
     putsBack: 0.1,
     ...options,
@@ -32,7 +32,7 @@ const HARD = { maxDeliveries: 3, putsBack: 0.2 };
 
 /** The same store, which applies every write but whose responses to some are lost. */
 function losingAnswers(probability: number): RedisPort {
-  const random = dice(7);
+  const random = seededRandom(7);
   return {
     command: redis.command,
     async script(script, keys, args) {
@@ -49,7 +49,7 @@ describe.concurrent("what producers and consumers see", () => {
     const group = isOrdered ? "an ordered group" : "a group";
     it(`is correct for ${group} when consumers die and responses are lost`, async ({ expect }) => {
       const history = await runWorkload(
-        createStand(losingAnswers(0.1)),
+        createFixture(losingAnswers(0.1)),
         workload({ isOrdered, ...HARD, dies: isOrdered ? 0.12 : 0.3, messages: 150 }),
       );
       expect(violations(history)).toEqual([]);
@@ -63,14 +63,17 @@ describe.concurrent("what producers and consumers see", () => {
   }
 
   it("is correct when the topic holds only a few messages", async ({ expect }) => {
-    const history = await runWorkload(createStand(redis), workload({ maxLength: 30, dies: 0.03 }));
+    const history = await runWorkload(
+      createFixture(redis),
+      workload({ maxLength: 30, dies: 0.03 }),
+    );
     expect(violations(history)).toEqual([]);
     expect(history.isQuiet).toBe(true);
   });
 
   it("is correct when consumers wait", async ({ expect }) => {
     const options = workload({ waitMs: 2_000, dies: 0, putsBack: 0, messages: 100 });
-    const history = await runWorkload(createStand(redis), options);
+    const history = await runWorkload(createFixture(redis), options);
     expect(violations(history)).toEqual([]);
   });
 });
@@ -132,8 +135,8 @@ describe.concurrent("the checker", () => {
     it(`finds a service that ${name}`, async ({ expect }) => {
       const source = await readFile(join(import.meta.dirname, "../redis", planted.script), "utf8");
       const wrap = (port: RedisPort) => withBug(port, { ...planted, source });
-      const stand = createStand(planted.losesAnswers ? losingAnswers(0.4) : redis, { wrap });
-      const history = await runWorkload(stand, workload({ messages: 150, ...planted.options }));
+      const fixture = createFixture(planted.losesAnswers ? losingAnswers(0.4) : redis, { wrap });
+      const history = await runWorkload(fixture, workload({ messages: 150, ...planted.options }));
       expect(violations(history).join("\n")).toMatch(planted.caught);
     });
   }
@@ -162,7 +165,7 @@ async function producedBetween({ registersLate }: { readonly registersLate: bool
       return reply;
     },
   });
-  const calls = createCalls(createStand(redis, { wrap, registersLate }));
+  const calls = createCalls(createFixture(redis, { wrap, registersLate }));
   const topic = await calls.newTopic();
   await calls.newGroup(topic);
   const events: HistoryEvent[] = [];

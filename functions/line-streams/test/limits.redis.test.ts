@@ -13,14 +13,14 @@ import { readStats } from "../stats.ts";
 import { TOPICS_MAX } from "../topic-config.ts";
 import { putTopic } from "../topics.ts";
 import { ACK, type Calls, createCalls, told } from "./calls.ts";
-import { createStand, type Stand } from "./fixture.ts";
+import { createFixture, type Fixture } from "./fixture.ts";
 
-let stand: Stand;
+let fixture: Fixture;
 let calls: Calls;
 
 beforeEach(() => {
-  stand = createStand(inject("redis"));
-  calls = createCalls(stand);
+  fixture = createFixture(inject("redis"));
+  calls = createCalls(fixture);
 });
 
 const TOPIC = { partitions: 1, maxLength: null, retentionMs: null };
@@ -37,19 +37,19 @@ async function produceMany(topic: string, count: number): Promise<void> {
 
 describe("the maximum", () => {
   it("of topics refuses the next topic of the tenant", async ({ expect }) => {
-    const { redis } = stand.request();
-    const { topics } = stand.keys("x");
+    const { redis } = fixture.request();
+    const { topics } = fixture.keys("x");
     await redis.command(["SADD", topics, ...Array.from({ length: TOPICS_MAX - 1 }, (_, i) => i)]);
-    expect((await putTopic(stand.request(), "last", TOPIC)).kind).toBe("created");
-    expect(await putTopic(stand.request(), "more", TOPIC)).toEqual({ kind: "too_many_topics" });
+    expect((await putTopic(fixture.request(), "last", TOPIC)).kind).toBe("created");
+    expect(await putTopic(fixture.request(), "more", TOPIC)).toEqual({ kind: "too_many_topics" });
     expect(await calls.produce("more", ["x"])).toEqual({ kind: "too_many_topics" });
-    expect((await putTopic(stand.request(), "last", TOPIC)).kind).toBe("unchanged");
+    expect((await putTopic(fixture.request(), "last", TOPIC)).kind).toBe("unchanged");
   });
 
   it("of groups refuses the next group of the topic", async ({ expect }) => {
     const topic = await calls.newTopic();
     for (let i = 0; i < GROUPS_MAX; i += 1) await calls.newGroup(topic, { name: `g${i}` });
-    const more = await putGroup(stand.request(), topic, "more", GROUP);
+    const more = await putGroup(fixture.request(), topic, "more", GROUP);
     expect(more).toEqual({ kind: "too_many_groups" });
   });
 
@@ -60,8 +60,8 @@ describe("the maximum", () => {
     await calls.newGroup(topic, { visibilityMs: 60_000 });
     await calls.produce(topic, ["a", "b", "c"]);
     const held = await calls.take(topic, { consumer: "first", max: 1 });
-    const { group } = stand.keys(topic).group("group");
-    await stand.request().redis.command(["HSET", group, "consumers", CONSUMERS_MAX - 1]);
+    const { group } = fixture.keys(topic).group("group");
+    await fixture.request().redis.command(["HSET", group, "consumers", CONSUMERS_MAX - 1]);
     expect((await calls.take(topic, { consumer: "last", max: 1 })).length).toBe(1);
     expect(await calls.poll(topic, { consumer: "more" })).toEqual({ kind: "too_many_consumers" });
     expect((await calls.poll(topic, { consumer: "first", max: 1 })).kind).toBe("messages");
@@ -72,8 +72,8 @@ describe("the maximum", () => {
   it("of consumers gives the places of those that hold nothing to new ones", async ({ expect }) => {
     const topic = await calls.newTopic({ partitions: 3 });
     await calls.newGroup(topic, { visibilityMs: 60_000 });
-    const { redis } = stand.request();
-    const { group } = stand.keys(topic).group("group");
+    const { redis } = fixture.request();
+    const { group } = fixture.keys(topic).group("group");
     await calls.produce(topic, ["held"]);
     await calls.take(topic, { consumer: "busy" });
     for (const consumer of ["old", "young"]) await calls.take(topic, { consumer });
@@ -83,7 +83,7 @@ describe("the maximum", () => {
     const known = await redis.command(["HMGET", group, "s busy", "s old", "s new", "consumers"]);
     const seen = expect.any(String);
     expect(known).toEqual([seen, null, seen, String(CONSUMERS_MAX - 100 + 1)]);
-    const stream = stand.keys(topic).stream(0);
+    const stream = fixture.keys(topic).stream(0);
     const consumers = JSON.stringify(await redis.command(["XINFO", "CONSUMERS", stream, "group"]));
     expect(consumers).not.toContain('"old"');
   });
@@ -114,8 +114,8 @@ describe("the maximum", () => {
     const topic = await calls.newTopic({ partitions: 16 });
     await calls.newGroup(topic);
     await produceMany(topic, 200);
-    const { redis } = stand.request();
-    const { group } = stand.keys(topic).group("group");
+    const { redis } = fixture.request();
+    const { group } = fixture.keys(topic).group("group");
     let held = 0;
     while (held < 200) held += (await calls.take(topic)).length;
     await redis.command(["HINCRBY", group, "c ann", PENDING_MAX - 200]);
@@ -137,8 +137,8 @@ describe("the maximum", () => {
     await calls.produce(topic, ["a", "b", "c", "d"]);
     await calls.take(topic, { consumer: "bob", max: 3 });
     await calls.take(topic);
-    const { group } = stand.keys(topic).group("group");
-    await stand.request().redis.command(["HSET", group, "c ann", PENDING_MAX]);
+    const { group } = fixture.keys(topic).group("group");
+    await fixture.request().redis.command(["HSET", group, "c ann", PENDING_MAX]);
     await new Promise((resolve) => setTimeout(resolve, 1_050));
     expect(told(await calls.take(topic, { max: 2 }))).toEqual(["d 2"]);
     expect(told(await calls.take(topic, { consumer: "bob" }))).toEqual(["a 2", "b 2", "c 2"]);
@@ -149,17 +149,17 @@ describe("the maximum", () => {
     await calls.newGroup(topic, { visibilityMs: 60_000 });
     await calls.produce(topic, ["a"]);
     await calls.take(topic, { consumer: "first" });
-    const { group } = stand.keys(topic).group("group");
-    await stand.request().redis.command(["HSET", group, "consumers", CONSUMERS_MAX - 1]);
+    const { group } = fixture.keys(topic).group("group");
+    await fixture.request().redis.command(["HSET", group, "consumers", CONSUMERS_MAX - 1]);
     const of = { topic, group: "group" };
     const give = (from: string, to: string) =>
-      reassign(stand.request(), of, { from, to, minIdleMs: 0 });
+      reassign(fixture.request(), of, { from, to, minIdleMs: 0 });
     expect(await give("first", "last")).toMatchObject({ kind: "moved", moved: 1 });
-    const { redis } = stand.request();
+    const { redis } = fixture.request();
     expect(await redis.command(["HGET", group, "consumers"])).toBe(String(CONSUMERS_MAX));
     // The first one holds nothing any more, and gives its place.
     expect(await give("last", "more")).toMatchObject({ kind: "moved", moved: 1 });
-    const stats = await readStats(stand.request(), topic);
+    const stats = await readStats(fixture.request(), topic);
     expect(stats?.groups[0]?.consumers).toMatchObject([
       { consumer: "last", pending: 0, alive: true },
       { consumer: "more", pending: 1, alive: true },
@@ -170,8 +170,8 @@ describe("the maximum", () => {
     const topic = await calls.newTopic();
     await calls.newGroup(topic, { maxDeliveries: 1 });
     await calls.produce(topic, ["a", "b"]);
-    const keys = stand.keys(topic).group("group");
-    const { redis } = stand.request();
+    const keys = fixture.keys(topic).group("group");
+    const { redis } = fixture.request();
     const fill = `for i = 1, ARGV[1] do redis.call('HSET', KEYS[1], i, '') end`;
     await redis.command(["EVAL", fill, 1, keys.letters, LETTERS_MAX - 1], { timeoutMs: 10_000 });
     expect(told(await calls.take(topic))).toEqual(["a 1", "b 1"]);
@@ -215,8 +215,8 @@ describe("a consumer's pending entries in one partition", () => {
   }
 
   async function holdersOf(topic: string): Promise<unknown> {
-    const summary = ["XPENDING", stand.keys(topic).stream(0), "group"] as const;
-    return Object.fromEntries(Object(await stand.request().redis.command(summary))[3]);
+    const summary = ["XPENDING", fixture.keys(topic).stream(0), "group"] as const;
+    return Object.fromEntries(Object(await fixture.request().redis.command(summary))[3]);
   }
 
   it("stay below Upstash's limit when it polls", async ({ expect }) => {
@@ -229,7 +229,7 @@ describe("a consumer's pending entries in one partition", () => {
 
   it("stay below it when it is given the messages of another", async ({ expect }) => {
     const of = await topicHeldBy({ ann: 800, bob: 200 });
-    const moved = await reassign(stand.request(), of, { from: "bob", to: "ann", minIdleMs: 0 });
+    const moved = await reassign(fixture.request(), of, { from: "bob", to: "ann", minIdleMs: 0 });
     expect(moved).toMatchObject({ moved: 100, left: 100 });
     expect(await holdersOf(of.topic)).toEqual({ ann: "900", bob: "100" });
   });
@@ -237,11 +237,11 @@ describe("a consumer's pending entries in one partition", () => {
   it("stay below it for the messages of removed consumers", async ({ expect }) => {
     const of = await topicHeldBy({ ann: 600, bob: 600 });
     for (const consumer of ["ann", "bob"]) {
-      expect(await removeConsumer(stand.request(), of, consumer)).toMatchObject({ moved: 600 });
+      expect(await removeConsumer(fixture.request(), of, consumer)).toMatchObject({ moved: 600 });
     }
     expect(await holdersOf(of.topic)).toEqual({ "(nobody)": "600", "(nobody)2": "600" });
     const query = { consumer: null, limit: 1_000, after: null };
-    expect(await readPending(stand.request(), of, query)).toMatchObject({
+    expect(await readPending(fixture.request(), of, query)).toMatchObject({
       pending: Array(1_000).fill({ consumer: null }),
     });
   });
@@ -249,8 +249,8 @@ describe("a consumer's pending entries in one partition", () => {
   it("keep their redelivery time if the store rejects a read all the same", async ({ expect }) => {
     const { topic } = await topicHeldBy({ ann: 900 });
     // With a wrong count the script reads until the local gateway rejects it, as Upstash would.
-    const { redis } = stand.request();
-    const keys = stand.keys(topic).group("group");
+    const { redis } = fixture.request();
+    const keys = fixture.keys(topic).group("group");
     await redis.command(["HSET", keys.group, "c ann", 0]);
     const last = await calls.take(topic);
     await calls.settle(topic, last.slice(0, 1), { kind: "nack", delayMs: 0 });

@@ -9,7 +9,7 @@ import {
   startWorkerProcesses,
   type WorkerProcesses,
 } from "../../../local/testing/worker-processes.ts";
-import { dice } from "../../../shared/kernel/seeded-random.ts";
+import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import { topicKeys } from "../../../shared/protocols/line-streams/keys.ts";
 import { type HistoryEvent, violations } from "./history.ts";
 
@@ -100,7 +100,7 @@ function startConsumers(group: string, random: () => number) {
 }
 
 async function produceAll(): Promise<HistoryEvent[]> {
-  const random = dice(3);
+  const random = seededRandom(3);
   const events: HistoryEvent[] = [];
   for (let from = 0; from < MESSAGES; from += BATCH) {
     const messages = Array.from({ length: BATCH }, (_, at) => ({
@@ -178,7 +178,7 @@ describe("consumer processes that are killed at random, over a network that lose
       }
       const lost = { target: "main", kind: "drop-response" } as const;
       redis.faults.add({ ...lost, command: "EVALSHA", probability: 0.02, seed: 5 });
-      const random = dice(11);
+      const random = seededRandom(11);
       const consumers = Object.keys(groups).map((group) => {
         return { group, ...startConsumers(group, random) };
       });

@@ -3,21 +3,23 @@ import { beforeEach, describe, inject, it } from "vitest";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { putTopic } from "../topics.ts";
 import { ACK, type Calls, createCalls, payloadsOf } from "./calls.ts";
-import { createStand, type Stand } from "./fixture.ts";
+import { createFixture, type Fixture } from "./fixture.ts";
 
-let stand: Stand;
+let fixture: Fixture;
 let calls: Calls;
 
 beforeEach(() => {
-  stand = createStand(inject("redis"));
-  calls = createCalls(stand);
+  fixture = createFixture(inject("redis"));
+  calls = createCalls(fixture);
 });
 
 const numbered = (count: number, from = 0) =>
   Array.from({ length: count }, (_, i) => `${from + i}`);
 
 async function lengthOf(topic: string, partition = 0): Promise<number> {
-  return Number(await stand.request().redis.command(["XLEN", stand.keys(topic).stream(partition)]));
+  return Number(
+    await fixture.request().redis.command(["XLEN", fixture.keys(topic).stream(partition)]),
+  );
 }
 
 describe("a batch", () => {
@@ -96,7 +98,9 @@ describe("an idempotency key", () => {
         return port.script(...args);
       },
     });
-    const copied = createCalls(createStand(inject("redis"), { wrap, instance: stand.instance }));
+    const copied = createCalls(
+      createFixture(inject("redis"), { wrap, instance: fixture.instance }),
+    );
     const topic = await calls.newTopic({ maxLength: 1 });
     await calls.newGroup(topic);
     await calls.produce(topic, ["a"]);
@@ -159,7 +163,7 @@ describe("a topic with maxLength", () => {
     const topic = await calls.newTopic();
     for (let i = 0; i < 5; i += 1) await calls.produce(topic, numbered(100));
     const definition = { partitions: 1, maxLength: 10, retentionMs: null };
-    expect((await putTopic(stand.request(), topic, definition)).kind).toBe("changed");
+    expect((await putTopic(fixture.request(), topic, definition)).kind).toBe("changed");
     const lengths: number[] = [];
     for (let i = 0; i < 4; i += 1) {
       await calls.produce(topic, ["x"]);
@@ -189,7 +193,7 @@ describe("a topic with a retention", () => {
 
 describe("a long topic", () => {
   it("costs no more than a short one", async ({ expect }) => {
-    const { redis } = stand.request();
+    const { redis } = fixture.request();
     const timeOf = async (topic: string) => {
       await calls.produce(topic, numbered(10));
       const before = await usedCpuUs();
@@ -207,7 +211,7 @@ describe("a long topic", () => {
     const [short, long] = [await calls.newTopic(), await calls.newTopic()];
     for (const topic of [short, long]) await calls.newGroup(topic);
     const fill = `for i = 1, ARGV[1] do redis.call('XADD', KEYS[1], '*', 'p', '"x"', 'k', '') end`;
-    await redis.command(["EVAL", fill, 1, stand.keys(long).stream(0), 100_000], {
+    await redis.command(["EVAL", fill, 1, fixture.keys(long).stream(0), 100_000], {
       timeoutMs: 10_000,
     });
     const [first, second] = [await timeOf(short), await timeOf(long)];

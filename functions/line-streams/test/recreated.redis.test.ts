@@ -7,14 +7,14 @@ import { decodeCursor } from "../identifiers/cursor.ts";
 import { encodeReceipt } from "../identifiers/receipt.ts";
 import { readPending } from "../pending.ts";
 import { ACK, type Calls, createCalls, GROUP, payloadsOf, told } from "./calls.ts";
-import { createStand, type Stand } from "./fixture.ts";
+import { createFixture, type Fixture } from "./fixture.ts";
 
-let stand: Stand;
+let fixture: Fixture;
 let calls: Calls;
 
 beforeEach(() => {
-  stand = createStand(inject("redis"));
-  calls = createCalls(stand);
+  fixture = createFixture(inject("redis"));
+  calls = createCalls(fixture);
 });
 
 const OF = { group: GROUP };
@@ -23,9 +23,9 @@ describe("an idempotency key that was used for a deleted topic", () => {
   it("is new for a topic created later with the same name", async ({ expect }) => {
     const topic = await calls.newTopic();
     const first = await calls.produce(topic, ["a"], { key: "k" });
-    const other = createCalls(stand.another());
+    const other = createCalls(fixture.another());
     expect(await other.produce(topic, ["a"], { key: "k" })).toMatchObject({ isReplay: true });
-    await removeTopic(stand.request(), topic);
+    await removeTopic(fixture.request(), topic);
     for (const isReplay of [false, true]) {
       const again = await other.produce(topic, ["a"], { key: "k" });
       expect(again).toMatchObject({ kind: "appended", isReplay });
@@ -33,14 +33,14 @@ describe("an idempotency key that was used for a deleted topic", () => {
     }
     await calls.newGroup(topic);
     expect(payloadsOf(await calls.take(topic))).toEqual(["a"]);
-    await removeTopic(stand.request(), topic);
+    await removeTopic(fixture.request(), topic);
     expect(await calls.produce(topic, ["b"], { key: "k" })).toMatchObject({ isReplay: false });
   });
 
   it("is judged by the age of the answer if the first version stored it", async ({ expect }) => {
     const topic = await calls.newTopic();
-    const { redis } = stand.request();
-    const key = stand.keys(topic).operation("caller-messages-k");
+    const { redis } = fixture.request();
+    const key = fixture.keys(topic).operation("caller-messages-k");
     const first = await calls.produce(topic, ["a"], { key: "k" });
     const answer = String(await redis.command(["GET", key]));
     // `<fingerprint> <nonce> <partition> <stream id>`
@@ -49,7 +49,7 @@ describe("an idempotency key that was used for a deleted topic", () => {
     await redis.command(["SET", key, old]);
     const replayed = await calls.produce(topic, ["a"], { key: "k" });
     expect(replayed).toEqual({ ...first, isReplay: true, isAwaited: true });
-    await removeTopic(stand.request(), topic);
+    await removeTopic(fixture.request(), topic);
     await sleep(2);
     expect(await calls.produce(topic, ["a"], { key: "k" })).toMatchObject({ isReplay: false });
   });
@@ -68,8 +68,8 @@ describe("a group that is created again under the name of a deleted one", () => 
 
   it("does not receive what was redriven for the old one", async ({ expect }) => {
     const topic = await withLetters(["a", "b"]);
-    await redriveAll(stand.request(), { ...OF, topic });
-    await removeGroup(stand.request(), topic, GROUP);
+    await redriveAll(fixture.request(), { ...OF, topic });
+    await removeGroup(fixture.request(), topic, GROUP);
     await calls.newGroup(topic);
     expect(told(await calls.take(topic))).toEqual(["a 1", "b 1"]);
   });
@@ -83,7 +83,7 @@ describe("a group that is created again under the name of a deleted one", () => 
     if (!a || !b) throw new Error("two messages");
     for (const some of [[a], [a, b]]) {
       await calls.settle(topic, some, ACK);
-      await removeGroup(stand.request(), topic, GROUP);
+      await removeGroup(fixture.request(), topic, GROUP);
       await calls.newGroup(topic);
       expect(new Set(await calls.settle(topic, some, ACK))).toEqual(new Set(["gone"]));
     }
@@ -96,11 +96,11 @@ describe("a group that is created again under the name of a deleted one", () => 
     await calls.produce(topic, ["a"]);
     const held = await calls.take(topic);
     await calls.settle(topic, held, ACK);
-    const { redis } = stand.request();
+    const { redis } = fixture.request();
     const { revision } = await groupOf(topic);
     const receipt = held.map(encodeReceipt).join();
     const nameFor = (group: string) =>
-      stand.keys(topic).operation(`settle-${group} ack 0 ${receipt}`);
+      fixture.keys(topic).operation(`settle-${group} ack 0 ${receipt}`);
     await redis.command(["RENAME", nameFor(revision), nameFor(GROUP)]);
     expect(await calls.settle(topic, held, ACK)).toEqual(["ok"]);
   });
@@ -108,9 +108,9 @@ describe("a group that is created again under the name of a deleted one", () => 
   it("receives what the first version has redriven for it", async ({ expect }) => {
     const topic = await calls.newTopic();
     await calls.newGroup(topic);
-    const { redis } = stand.request();
+    const { redis } = fixture.request();
     const entry = ["p", '"a"', "k", "", "g", GROUP];
-    await redis.command(["XADD", stand.keys(topic).stream(0), "*", ...entry]);
+    await redis.command(["XADD", fixture.keys(topic).stream(0), "*", ...entry]);
     expect(told(await calls.take(topic))).toEqual(["a 1"]);
   });
 
@@ -119,12 +119,12 @@ describe("a group that is created again under the name of a deleted one", () => 
   }) => {
     const topic = await withLetters(["a", "b"]);
     const of = { ...OF, topic };
-    await redriveAll(stand.request(), of);
+    await redriveAll(fixture.request(), of);
     await calls.produce(topic, ["c"]);
     await calls.take(topic);
     const pendingAfter = (cursor: string | null) => {
       const after = cursor === null ? null : decodeCursor(cursor);
-      return readPending(stand.request(), of, { consumer: null, limit: 1, after });
+      return readPending(fixture.request(), of, { consumer: null, limit: 1, after });
     };
     const page = await pendingAfter(null);
     const cursor = page.kind === "pending" ? (page.cursor ?? "") : "";
@@ -132,13 +132,13 @@ describe("a group that is created again under the name of a deleted one", () => 
     expect(await pendingAfter(cursor)).toMatchObject({ kind: "pending", pending: [{}] });
     const old = `${partition}.${streamId}`;
     expect(await pendingAfter(old)).toMatchObject({ kind: "pending", pending: [{}] });
-    await removeGroup(stand.request(), topic, GROUP);
+    await removeGroup(fixture.request(), topic, GROUP);
     await calls.newGroup(topic);
     expect(await pendingAfter(cursor)).toEqual({ kind: "bad_cursor" });
     const letters = { limit: 1, after: decodeCursor(cursor) };
-    expect(await readLetters(stand.request(), of, letters)).toEqual({ kind: "bad_cursor" });
+    expect(await readLetters(fixture.request(), of, letters)).toEqual({ kind: "bad_cursor" });
     const first = { limit: 1, after: decodeCursor(`${streamId}-${partition}`) };
-    expect(await readLetters(stand.request(), of, first)).toMatchObject({ kind: "letters" });
+    expect(await readLetters(fixture.request(), of, first)).toMatchObject({ kind: "letters" });
   });
 
   it("gives nothing to a subscription to the old one", async ({ expect }) => {
@@ -148,13 +148,13 @@ describe("a group that is created again under the name of a deleted one", () => 
     const subscription = { ...OF, topic, consumer: "ann", revision };
     const events = eventsOf(
       subscription,
-      (deadlineMs) => stand.request({ deadlineMs }),
+      (deadlineMs) => fixture.request({ deadlineMs }),
       new AbortController().signal,
     );
     expect((await events.next()).value).toBe("retry: 1000\n\n");
     const next = events.next();
     await sleep(300);
-    await removeGroup(stand.request(), topic, GROUP);
+    await removeGroup(fixture.request(), topic, GROUP);
     await calls.newGroup(topic);
     await calls.produce(topic, ["a"]);
     expect((await next).done).toBe(true);
@@ -162,8 +162,8 @@ describe("a group that is created again under the name of a deleted one", () => 
   });
 
   async function groupOf(topic: string) {
-    const { group } = stand.keys(topic).group(GROUP);
-    const config = await stand.request().redis.command(["HGET", group, "config"]);
+    const { group } = fixture.keys(topic).group(GROUP);
+    const config = await fixture.request().redis.command(["HGET", group, "config"]);
     return { revision: String(config).split(" ")[1] ?? "" };
   }
 });

@@ -1,12 +1,12 @@
 import type { RedisReply } from "../../../shared/redis/port.ts";
-import type { Stand } from "./fixture.ts";
+import type { Fixture } from "./fixture.ts";
 
 const KEYS_MAX = 1_000;
 
 /** Every key of a stand's deployment without its common beginning, with its TTL in ms (-1: none). */
-export async function storedKeys(stand: Stand): Promise<Map<string, number>> {
-  const { redis } = stand.request();
-  const prefix = `${stand.keys("x").topics}:`;
+export async function storedKeys(fixture: Fixture): Promise<Map<string, number>> {
+  const { redis } = fixture.request();
+  const prefix = `${fixture.keys("x").topics}:`;
   const found = new Map<string, number>();
   let cursor = "0";
   for (let pages = 0; pages < KEYS_MAX; pages += 1) {

@@ -8,7 +8,7 @@ import { encodeReceipt, type ReceiptStatus } from "../identifiers/receipt.ts";
 import { messageId } from "../message-id.ts";
 import type { Delivery } from "../poll.ts";
 import { ACK, type Calls, createCalls, GROUP, nack } from "./calls.ts";
-import type { Stand } from "./fixture.ts";
+import type { Fixture } from "./fixture.ts";
 import type { History, HistoryEvent, SettledEvent } from "./history.ts";
 
 export interface WorkloadOptions {
@@ -35,9 +35,9 @@ const RUN_MS_MAX = 45_000;
 /** Of a consumer that found nothing. */
 const IDLE_MS = 40;
 
-export async function runWorkload(stand: Stand, options: WorkloadOptions): Promise<History> {
+export async function runWorkload(fixture: Fixture, options: WorkloadOptions): Promise<History> {
   const { isOrdered, maxDeliveries, maxLength = null } = options;
-  const calls = createCalls(stand);
+  const calls = createCalls(fixture);
   const topic = await calls.newTopic({ partitions: 2, maxLength });
   await calls.newGroup(topic, { ordered: isOrdered, maxDeliveries, visibilityMs: VISIBILITY_MS });
   const events: HistoryEvent[] = [];
@@ -57,8 +57,8 @@ export async function runWorkload(stand: Stand, options: WorkloadOptions): Promi
   run.isProduced = true;
   run.busyAtMs = now();
   const isQuiet = (await consuming).every(Boolean);
-  await stand.settled();
-  const { stored, letters } = await remains(stand, topic);
+  await fixture.settled();
+  const { stored, letters } = await remains(fixture, topic);
   return {
     events,
     isOrdered,
@@ -189,9 +189,9 @@ async function answerOf<Reply>(call: Promise<Reply>): Promise<Reply | null> {
   }
 }
 
-async function remains(stand: Stand, topic: string) {
-  const { redis } = stand.request();
-  const keys = stand.keys(topic);
+async function remains(fixture: Fixture, topic: string) {
+  const { redis } = fixture.request();
+  const keys = fixture.keys(topic);
   const stored: string[] = [];
   for (const partition of [0, 1]) {
     const entries = await redis.command(["XRANGE", keys.stream(partition), "-", "+"]);

@@ -3,12 +3,14 @@ import { FaultyLink } from "../../../local/testing/faulty-link.ts";
 import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
 import { describeWrites, FAULTS, withFault } from "../../../local/testing/write-contract.ts";
 import { ACK, createCalls, nack, told } from "./calls.ts";
-import { createStand } from "./fixture.ts";
+import { createFixture } from "./fixture.ts";
 
 describeWrites("an append to a topic", {
   cost: { roundTrips: 1, requests: 1 },
   async open(link, redis) {
-    const { newTopic, newGroup, produce, take } = createCalls(createStand(link.redis(redis), link));
+    const { newTopic, newGroup, produce, take } = createCalls(
+      createFixture(link.redis(redis), link),
+    );
     const topic = await newTopic();
     await newGroup(topic, { visibilityMs: 600_000 });
     const received: string[] = [];
@@ -36,7 +38,7 @@ describe("a consumer", () => {
   const redis = useDirectRedis();
   const open = async (...messages: readonly string[]) => {
     const link = new FaultyLink();
-    const calls = createCalls(createStand(link.redis(redis), link));
+    const calls = createCalls(createFixture(link.redis(redis), link));
     const topic = await calls.newTopic();
     await calls.newGroup(topic, { visibilityMs: 10_000 });
     await calls.take(topic);

@@ -13,7 +13,7 @@ import type { KeepingQuorum } from "../../../shared/protocols/quorum-consistency
 import { NODE_TIMEOUT_MS } from "../../../shared/protocols/quorum-consistency/redis/redis-node.ts";
 import { handOff } from "../../../shared/protocols/quorum-consistency/repair.ts";
 import type { Voter } from "../../../shared/protocols/quorum-consistency/voter.ts";
-import { Peers } from "../../../shared/protocols/quorum-consistency/voter-health.ts";
+import { VoterHealth } from "../../../shared/protocols/quorum-consistency/voter-health.ts";
 import {
   type MakeVoters,
   VOTERS,
@@ -24,7 +24,7 @@ import { firstTimeoutMs } from "../../http/key-value/timeout.ts";
 import { NotConfigured } from "../../http/problems/not-configured.ts";
 import type { AllStores, Deps } from "../../runtime/deps.ts";
 import { askObject, objectBinding } from "../../runtime/durable-object-call.ts";
-import { Turns } from "../key-mutex.ts";
+import { KeyMutex } from "../key-mutex.ts";
 
 type KeeperStub = Pick<
   DurableObjectStub<QuorumKeeper>,
@@ -37,8 +37,8 @@ const QUORUM_KEEPER = objectBinding<KeeperStub>("QUORUM_KEEPER");
 /** What an isolate keeps for a configuration. */
 interface Kept {
   readonly makeVoters: MakeVoters;
-  readonly peers: Peers;
-  readonly turns: Turns;
+  readonly peers: VoterHealth;
+  readonly turns: KeyMutex;
 }
 
 const kept = new WeakMap<Config, Kept>();
@@ -54,7 +54,7 @@ function keptFor(config: Config): Kept {
     );
   }
   const makeVoters = votersOf(config.instance, nodes);
-  const made = { makeVoters, peers: new Peers(), turns: new Turns() };
+  const made = { makeVoters, peers: new VoterHealth(), turns: new KeyMutex() };
   kept.set(config, made);
   return made;
 }

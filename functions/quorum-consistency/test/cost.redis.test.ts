@@ -6,32 +6,32 @@ import { sleep } from "../../../shared/kernel/time.ts";
 import { COLLECT_AFTER_MS } from "../../../shared/protocols/quorum-consistency/collect-tombstones.ts";
 import { readMany } from "../../../shared/protocols/quorum-consistency/read-many.ts";
 import { listKeys } from "../list.ts";
-import { NODES, Stand } from "./fixture.ts";
+import { Fixture, NODES } from "./fixture.ts";
 
 const nodes = useTestNodes(NODES);
-let stand: Stand;
+let fixture: Fixture;
 
 beforeAll(async () => {
-  stand = new Stand(nodes.databases, memorySql());
+  fixture = new Fixture(nodes.databases, memorySql());
   // On a busy machine no node counts as late.
-  stand.after = () => ({ cancel() {} });
-  await stand.settle();
+  fixture.after = () => ({ cancel() {} });
+  await fixture.settle();
 });
 
 /** Round trips and requests of a call, and the commands that the nodes ran, those inside scripts included. */
 async function costOf(call: (traffic: ReturnType<typeof storeTraffic>) => Promise<unknown>) {
   const traffic = storeTraffic(() => performance.now());
-  const before = await stand.commands();
+  const before = await fixture.commands();
   await call(traffic);
   const { trips, requests } = traffic.spent();
-  return { trips, requests, commands: (await stand.commands()) - before };
+  return { trips, requests, commands: (await fixture.commands()) - before };
 }
 
 /** The cost of a write soon after another one: the clocks of the nodes are known. */
 async function write(key: string, value: string | null, options = {}) {
-  await stand.put("warm", "1");
+  await fixture.put("warm", "1");
   return await costOf(async (traffic) => {
-    const { missed } = await stand.write(key, value, options, traffic);
+    const { missed } = await fixture.write(key, value, options, traffic);
     await missed;
   });
 }
@@ -39,15 +39,15 @@ async function write(key: string, value: string | null, options = {}) {
 describe("a call costs what the README says:", () => {
   beforeAll(async () => {
     // The nodes know the scripts then.
-    await stand.put("warm", "1");
-    await stand.held("warm");
-    for (const node of NODES) await stand.promiseOnly(node, "warm");
+    await fixture.put("warm", "1");
+    await fixture.held("warm");
+    for (const node of NODES) await fixture.promiseOnly(node, "warm");
   });
 
   it("a read, also of a missing key", async ({ expect }) => {
     const cost = { trips: 1, requests: 2, commands: 6 };
-    expect(await costOf((traffic) => stand.get("warm", traffic))).toEqual(cost);
-    expect(await costOf((traffic) => stand.get("never", traffic))).toEqual(cost);
+    expect(await costOf((traffic) => fixture.get("warm", traffic))).toEqual(cost);
+    expect(await costOf((traffic) => fixture.get("never", traffic))).toEqual(cost);
   });
 
   it("a write", async ({ expect }) => {
@@ -56,7 +56,7 @@ describe("a call costs what the README says:", () => {
   });
 
   it("a write with a condition", async ({ expect }) => {
-    await stand.put("conditional", "1");
+    await fixture.put("conditional", "1");
     const condition = { kind: "exists" } as const;
     const cost = { trips: 2, requests: 5, commands: 23 };
     expect(await write("conditional", "2", { condition })).toEqual(cost);
@@ -65,7 +65,7 @@ describe("a call costs what the README says:", () => {
   });
 
   it("a delete", async ({ expect }) => {
-    await stand.put("deleted", "1");
+    await fixture.put("deleted", "1");
     expect(await write("deleted", null)).toEqual({ trips: 2, requests: 5, commands: 29 });
   });
 });
@@ -73,22 +73,22 @@ describe("a call costs what the README says:", () => {
 describe("a value that expires costs what the README says:", () => {
   beforeAll(async () => {
     // The nodes know the scripts then.
-    await stand.put("warm", "1", { ttlMs: 1 });
+    await fixture.put("warm", "1", { ttlMs: 1 });
     await sleep(5);
-    await stand.get("warm");
+    await fixture.get("warm");
   });
 
   it("a write, a read, and the first read after its expiry", async ({ expect }) => {
-    await stand.put("expiring", "1");
+    await fixture.put("expiring", "1");
     const written = await write("expiring", "2", { ttlMs: 60_000 });
     expect(written).toEqual({ trips: 2, requests: 5, commands: 28 });
-    const read = await costOf((traffic) => stand.get("expiring", traffic));
+    const read = await costOf((traffic) => fixture.get("expiring", traffic));
     expect(read).toEqual({ trips: 1, requests: 2, commands: 8 });
     await write("expiring", "3", { ttlMs: 1 });
     await sleep(5);
-    const first = await costOf((traffic) => stand.get("expiring", traffic));
+    const first = await costOf((traffic) => fixture.get("expiring", traffic));
     expect(first).toEqual({ trips: 2, requests: 5, commands: 32 });
-    const next = await costOf((traffic) => stand.get("expiring", traffic));
+    const next = await costOf((traffic) => fixture.get("expiring", traffic));
     expect(next).toEqual({ trips: 1, requests: 2, commands: 6 });
   });
 });
@@ -96,8 +96,8 @@ describe("a value that expires costs what the README says:", () => {
 describe("many keys cost what the README says:", () => {
   it("one request to each of two nodes, and two more for a page of a list", async ({ expect }) => {
     const names = Array.from({ length: 10 }, (_, at) => `t:${at}`);
-    for (const name of names) await stand.put(name, "1");
-    const quorum = (traffic: ReturnType<typeof storeTraffic>) => stand.quorum({ traffic });
+    for (const name of names) await fixture.put(name, "1");
+    const quorum = (traffic: ReturnType<typeof storeTraffic>) => fixture.quorum({ traffic });
     const asked = { names, valueBytes: 1_000 };
     const read = () => costOf((traffic) => readMany(quorum(traffic), asked));
     const all = { tenant: "t", prefix: "", after: null, limit: 100, valueBytes: 1_000 };
@@ -110,10 +110,10 @@ describe("many keys cost what the README says:", () => {
 
   it("one more request to each node when some of the values have expired", async ({ expect }) => {
     const readExpired = async (names: readonly string[]) => {
-      for (const name of names) await stand.put(name, "1", { ttlMs: 1 });
+      for (const name of names) await fixture.put(name, "1", { ttlMs: 1 });
       await sleep(5);
       const read = (traffic: ReturnType<typeof storeTraffic>) =>
-        readMany(stand.quorum({ traffic }), { names, valueBytes: 1_000 });
+        readMany(fixture.quorum({ traffic }), { names, valueBytes: 1_000 });
       return [await costOf(read), await costOf(read)];
     };
     // The nodes know the scripts then.
@@ -129,31 +129,31 @@ describe("many keys cost what the README says:", () => {
 describe("the keeper", () => {
   /** Removes what is left of all deleted records, and counts the commands. */
   const clean = async () => {
-    stand.keeper.deleted(0, Date.now());
-    stand.laterMs = COLLECT_AFTER_MS;
-    const { commands } = await costOf(() => stand.settle());
-    stand.laterMs = 0;
+    fixture.keeper.deleted(0, Date.now());
+    fixture.laterMs = COLLECT_AFTER_MS;
+    const { commands } = await costOf(() => fixture.settle());
+    fixture.laterMs = 0;
     return commands;
   };
 
   it("has nothing to do after a write", async ({ expect }) => {
     await clean();
-    await stand.put("kept", "1");
-    expect(await stand.keeper.round()).toEqual({ inMs: null, isBlocked: false });
+    await fixture.put("kept", "1");
+    expect(await fixture.keeper.round()).toEqual({ inMs: null, isBlocked: false });
   });
 
   it("removes a deletion ten minutes later, with few commands, and then rests", async ({
     expect,
   }) => {
     await clean();
-    await stand.put("gone", "1");
-    await stand.put("gone", null);
-    stand.keeper.deleted(COLLECT_AFTER_MS, Date.now());
+    await fixture.put("gone", "1");
+    await fixture.put("gone", null);
+    fixture.keeper.deleted(COLLECT_AFTER_MS, Date.now());
     const early = await costOf(async () => {
-      expect((await stand.keeper.round()).inMs).toBeGreaterThan(COLLECT_AFTER_MS / 2);
+      expect((await fixture.keeper.round()).inMs).toBeGreaterThan(COLLECT_AFTER_MS / 2);
     });
     expect(early.commands).toBe(21);
     expect(await clean()).toBeLessThanOrEqual(81);
-    expect(await stand.keeper.round()).toEqual({ inMs: null, isBlocked: false });
+    expect(await fixture.keeper.round()).toEqual({ inMs: null, isBlocked: false });
   });
 });

@@ -3,8 +3,11 @@
  * Three Redis databases as voters, their keeper in this process, and a Worker's requests to them.
  */
 
-import { KeeperRows } from "../../../durable-objects/quorum-consistency/maintenance-rows.ts";
-import { Keeper, type Next } from "../../../durable-objects/quorum-consistency/node-maintenance.ts";
+import { MaintenanceRows } from "../../../durable-objects/quorum-consistency/maintenance-rows.ts";
+import {
+  type Next,
+  NodeMaintenance,
+} from "../../../durable-objects/quorum-consistency/node-maintenance.ts";
 import type { Sql } from "../../../durable-objects/sql.ts";
 import { deadlineAfter } from "../../../shared/kernel/deadline.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
@@ -16,7 +19,7 @@ import { read } from "../../../shared/protocols/quorum-consistency/read.ts";
 import type { KeepingQuorum } from "../../../shared/protocols/quorum-consistency/recover-node.ts";
 import { handOff } from "../../../shared/protocols/quorum-consistency/repair.ts";
 import { NoAgreement } from "../../../shared/protocols/quorum-consistency/round-failure.ts";
-import { Peers } from "../../../shared/protocols/quorum-consistency/voter-health.ts";
+import { VoterHealth } from "../../../shared/protocols/quorum-consistency/voter-health.ts";
 import { votersOf } from "../../../shared/protocols/quorum-consistency/voters.ts";
 import { write } from "../../../shared/protocols/quorum-consistency/write.ts";
 import type { Precondition, RecordWritten } from "../../../shared/protocols/records/write-types.ts";
@@ -39,15 +42,15 @@ export interface PutOptions {
   readonly ttlMs?: number;
 }
 
-export class Stand {
-  readonly rows: KeeperRows;
-  readonly keeper: Keeper;
+export class Fixture {
+  readonly rows: MaintenanceRows;
+  readonly keeper: NodeMaintenance;
   /** How much the clock of this process is ahead. */
   laterMs = 0;
   after: After = after;
   random: Random = Math.random;
   #stoppedAtMs: number | null = null;
-  readonly #peers = new Peers();
+  readonly #peers = new VoterHealth();
   readonly #databases: ReadonlyMap<string, Pick<RedisDatabase, "port">>;
   readonly #makeVoters = votersOf(
     "test",
@@ -61,8 +64,8 @@ export class Stand {
         "url" in database ? upstashDatabase(database, clock) : { port: () => database },
       ]),
     );
-    this.rows = new KeeperRows(sql);
-    this.keeper = new Keeper({
+    this.rows = new MaintenanceRows(sql);
+    this.keeper = new NodeMaintenance({
       rows: this.rows,
       quorum: () => this.quorum({ deadlineMs: 20_000, nodeMs: NODE_MS }),
       newId: () => crypto.randomUUID(),

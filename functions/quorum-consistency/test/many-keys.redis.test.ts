@@ -5,17 +5,17 @@ import { sleep } from "../../../shared/kernel/time.ts";
 import { readMany, readManyAny } from "../../../shared/protocols/quorum-consistency/read-many.ts";
 import { tenantKey } from "../../../shared/redis/keys.ts";
 import { type ListKeys, listKeys } from "../list.ts";
-import { NODES, Stand } from "./fixture.ts";
+import { Fixture, NODES } from "./fixture.ts";
 
 const BYTES_MAX = 1_000_000;
 const LIMIT = 7;
 
 const nodes = useTestNodes(NODES);
-let stand: Stand;
+let fixture: Fixture;
 
 beforeAll(async () => {
-  stand = new Stand(nodes.databases, memorySql());
-  await stand.settle();
+  fixture = new Fixture(nodes.databases, memorySql());
+  await fixture.settle();
 });
 afterEach(() => mend());
 
@@ -23,13 +23,13 @@ const refuse = (target: string) => nodes.faults.add({ target, kind: "refuse" });
 
 async function mend(): Promise<void> {
   nodes.faults.clear();
-  await stand.reached();
+  await fixture.reached();
 }
 
 /** Writes a key that one node misses. Nobody notes a hint for it. */
 async function putWithout(node: string, key: string, value: string): Promise<void> {
   refuse(node);
-  await (await stand.write(key, value)).missed;
+  await (await fixture.write(key, value)).missed;
   await mend();
 }
 
@@ -39,15 +39,15 @@ describe("several keys", () => {
   }) => {
     for (const away of NODES) {
       const [one = "", other = ""] = NODES.filter((node) => node !== away);
-      for (const key of ["a", "b", "c", "gone"]) await stand.put(key, "old");
-      await stand.put("expired", "old", { ttlMs: 1 });
+      for (const key of ["a", "b", "c", "gone"]) await fixture.put(key, "old");
+      await fixture.put("expired", "old", { ttlMs: 1 });
       await putWithout(one, "a", "new");
       await putWithout(other, "b", "new");
-      await stand.put("gone", null);
+      await fixture.put("gone", null);
       await sleep(5);
       refuse(away);
       const names = ["a", "never", "b", "gone", "c", "expired"];
-      const { values } = await readMany(stand.quorum(), { names, valueBytes: BYTES_MAX });
+      const { values } = await readMany(fixture.quorum(), { names, valueBytes: BYTES_MAX });
       const found = names.map((name) => atob(values.get(name)?.valueBase64 ?? ""));
       expect(found, `without ${away}`).toEqual(["new", "", "new", "", "old", ""]);
       await mend();
@@ -58,10 +58,10 @@ describe("several keys", () => {
     expect,
   }) => {
     const names = ["large-1", "large-2", "large-3"];
-    for (const name of names) await stand.put(name, "x".repeat(600));
+    for (const name of names) await fixture.put(name, "x".repeat(600));
     const asked = { names, valueBytes: 1_000 };
-    const { values } = await readMany(stand.quorum(), asked);
-    for (const read of [values, await readManyAny(stand.quorum(), asked)]) {
+    const { values } = await readMany(fixture.quorum(), asked);
+    for (const read of [values, await readManyAny(fixture.quorum(), asked)]) {
       const found = names.map((name) => read.get(name));
       expect(found.map((value) => value?.valueBase64?.length)).toEqual([800, 800, undefined]);
       expect(found.map((value) => value?.version)).not.toContain(undefined);
@@ -75,7 +75,7 @@ describe("a list of keys", () => {
     const pages: (readonly string[])[] = [];
     for (let after: string | null = null; pages.length === 0 || after !== null; ) {
       const all = { tenant: "t", prefix: "", limit: LIMIT, valueBytes: BYTES_MAX };
-      const page = await listKeys(stand.quorum(), { ...all, ...asked, after });
+      const page = await listKeys(fixture.quorum(), { ...all, ...asked, after });
       pages.push(page.items.map(({ key }) => key));
       after = page.next;
       await between();
@@ -89,7 +89,7 @@ describe("a list of keys", () => {
     const keys = Array.from({ length: 50 }, (_, at) => `list/${at}`);
     for (const [at, key] of keys.entries()) {
       const missing = NODES[at % 10];
-      if (missing === undefined) await stand.put(tenantKey("t", key), key);
+      if (missing === undefined) await fixture.put(tenantKey("t", key), key);
       else await putWithout(missing, tenantKey("t", key), key);
     }
     let turn = 0;
@@ -104,10 +104,10 @@ describe("a list of keys", () => {
 
   it("has only keys of the tenant that exist and begin with the prefix", async ({ expect }) => {
     const keys = ["ü/1", "ü/2 b", "ü/gone", "ü/expired", "u/1"];
-    for (const key of keys) await stand.put(tenantKey("one", key), "1");
-    for (const tenant of ["on", "one:", "one2"]) await stand.put(tenantKey(tenant, "ü/3"), "1");
-    await stand.put(tenantKey("one", "ü/gone"), null);
-    await stand.put(tenantKey("one", "ü/expired"), "1", { ttlMs: 1 });
+    for (const key of keys) await fixture.put(tenantKey("one", key), "1");
+    for (const tenant of ["on", "one:", "one2"]) await fixture.put(tenantKey(tenant, "ü/3"), "1");
+    await fixture.put(tenantKey("one", "ü/gone"), null);
+    await fixture.put(tenantKey("one", "ü/expired"), "1", { ttlMs: 1 });
     await sleep(5);
     const pages = await pagesOf({ tenant: "one", prefix: "ü/", limit: 1 });
     expect(pages.flat().toSorted()).toEqual(["ü/1", "ü/2 b"]);
@@ -117,7 +117,7 @@ describe("a list of keys", () => {
 
   it("ends a page before the values are too much, and goes on behind it", async ({ expect }) => {
     const keys = Array.from({ length: 5 }, (_, at) => `large/${at}`);
-    for (const key of keys) await stand.put(tenantKey("large", key), "x".repeat(600));
+    for (const key of keys) await fixture.put(tenantKey("large", key), "x".repeat(600));
     const pages = await pagesOf({ tenant: "large", valueBytes: 1_000 });
     expect(pages.map((page) => page.length)).toEqual([2, 2, 1]);
     expect(pages.flat().toSorted()).toEqual(keys);
@@ -127,7 +127,7 @@ describe("a list of keys", () => {
     expect,
   }) => {
     const keys = Array.from({ length: 4 }, (_, at) => `differing/${at}`);
-    for (const key of keys) await stand.put(tenantKey("differing", key), "x".repeat(600));
+    for (const key of keys) await fixture.put(tenantKey("differing", key), "x".repeat(600));
     const [[first = ""] = []] = await pagesOf({ tenant: "differing", limit: 1 });
     await putWithout("node-1", tenantKey("differing", first), "small");
     refuse("node-3");
@@ -137,7 +137,7 @@ describe("a list of keys", () => {
 
   it("ends a page before a key on which the nodes do not agree in time", async ({ expect }) => {
     const all = { tenant: "late", prefix: "", after: null, limit: LIMIT, valueBytes: BYTES_MAX };
-    for (const key of ["a", "b", "c"]) await stand.put(tenantKey("late", key), "1");
+    for (const key of ["a", "b", "c"]) await fixture.put(tenantKey("late", key), "1");
     const [keys = []] = await pagesOf({ tenant: "late" });
     await putWithout("node-1", tenantKey("late", keys[1] ?? ""), "2");
     const page = async () => {
@@ -145,7 +145,7 @@ describe("a list of keys", () => {
       // They answer what they hold, and nothing after that.
       for (const target of ["node-1", "node-2"])
         nodes.faults.add({ target, kind: "refuse", skip: 2 });
-      return await listKeys(stand.quorum({ deadlineMs: 1_000 }), all);
+      return await listKeys(fixture.quorum({ deadlineMs: 1_000 }), all);
     };
     const { items, next } = await page();
     expect([items.map(({ key }) => key), next]).toEqual([keys.slice(0, 1), keys[0]]);

@@ -12,18 +12,18 @@ import { read } from "../../../shared/protocols/quorum-consistency/read.ts";
 import { nodeKeys } from "../../../shared/protocols/quorum-consistency/redis/node-keys.ts";
 import { replayHints } from "../../../shared/protocols/quorum-consistency/repair.ts";
 import { STRIPES, stripeOf } from "../../../shared/protocols/quorum-consistency/stripe.ts";
-import { NODES, Stand } from "./fixture.ts";
+import { Fixture, NODES } from "./fixture.ts";
 
 const nodes = useTestNodes(NODES);
-let stand: Stand;
+let fixture: Fixture;
 
 beforeAll(async () => {
-  stand = new Stand(nodes.databases, memorySql());
-  await stand.settle();
+  fixture = new Fixture(nodes.databases, memorySql());
+  await fixture.settle();
 });
 afterEach(async () => {
   nodes.faults.clear();
-  await stand.reached();
+  await fixture.reached();
 });
 
 const refuse = (...targets: readonly string[]) => {
@@ -34,243 +34,243 @@ describe("while nodes fail", () => {
   it("a node that is away delays nobody, and gets what it missed when it is back", async ({
     expect,
   }) => {
-    await stand.put("hinted", "1");
+    await fixture.put("hinted", "1");
     refuse("node-3");
-    await stand.put("hinted", "2");
-    await stand.put("created", "1");
-    expect(await stand.get("hinted")).toBe("2");
+    await fixture.put("hinted", "2");
+    await fixture.put("created", "1");
+    expect(await fixture.get("hinted")).toBe("2");
     nodes.faults.clear();
-    await stand.reached();
-    expect(await stand.held("hinted")).toEqual(["2", "2", "1"]);
-    await stand.settle();
-    expect(await stand.held("hinted")).toEqual(["2", "2", "2"]);
-    expect(await stand.held("created")).toEqual(["1", "1", "1"]);
+    await fixture.reached();
+    expect(await fixture.held("hinted")).toEqual(["2", "2", "1"]);
+    await fixture.settle();
+    expect(await fixture.held("hinted")).toEqual(["2", "2", "2"]);
+    expect(await fixture.held("created")).toEqual(["1", "1", "1"]);
   });
 
   it("a replay of hints that fails keeps the remaining hints", async ({ expect }) => {
     const keys = Array.from({ length: 6 }, (_, at) => `rest-${at}`);
     refuse("node-3");
-    for (const key of keys) await stand.put(key, "1");
+    for (const key of keys) await fixture.put(key, "1");
     nodes.faults.clear();
-    await stand.reached();
+    await fixture.reached();
     nodes.faults.add({ target: "node-1", kind: "refuse", skip: 6 });
-    await replayHints(stand.quorum({ deadlineMs: 1_000 }), "node-3").catch(() => {});
+    await replayHints(fixture.quorum({ deadlineMs: 1_000 }), "node-3").catch(() => {});
     nodes.faults.clear();
-    await stand.reached();
-    await stand.settle();
-    for (const key of keys) expect(await stand.held(key)).toEqual(["1", "1", "1"]);
+    await fixture.reached();
+    await fixture.settle();
+    for (const key of keys) expect(await fixture.held(key)).toEqual(["1", "1", "1"]);
   });
 
   it("a replay of hints that runs out of time keeps the remaining hints", async ({ expect }) => {
     const keys = ["late-1", "late-2", "late-3"];
     refuse("node-3");
-    for (const key of keys) await stand.put(key, "1");
+    for (const key of keys) await fixture.put(key, "1");
     nodes.faults.clear();
-    await stand.reached();
-    const replayed = await replayHints(stand.quorum(), "node-3", 0);
+    await fixture.reached();
+    const replayed = await replayHints(fixture.quorum(), "node-3", 0);
     expect(replayed).toMatchObject({ moved: 1, isDone: false });
-    await stand.settle();
-    for (const key of keys) expect(await stand.held(key)).toEqual(["1", "1", "1"]);
+    await fixture.settle();
+    for (const key of keys) expect(await fixture.held(key)).toEqual(["1", "1", "1"]);
   });
 
   it("a read that has to ask again reports no repair if there was none", async ({ expect }) => {
-    await stand.put("again", "1");
-    await stand.settle();
+    await fixture.put("again", "1");
+    await fixture.settle();
     for (const target of ["node-2", "node-3"]) {
       nodes.faults.add({ target, kind: "refuse", count: 1 });
     }
-    expect(await read(stand.quorum(), "again")).toMatchObject({ acks: 2, repaired: 0 });
+    expect(await read(fixture.quorum(), "again")).toMatchObject({ acks: 2, repaired: 0 });
   });
 
   it("calls fail within the deadline while two nodes are away, and succeed again without an operator", async ({
     expect,
   }) => {
-    await stand.put("few", "1");
+    await fixture.put("few", "1");
     refuse("node-2", "node-3");
-    const put = inTime(1_250, stand.put("few", "2", { deadlineMs: 1_000 }));
+    const put = inTime(1_250, fixture.put("few", "2", { deadlineMs: 1_000 }));
     await expect(put).rejects.toMatchObject({ reason: "too_few_nodes", outcome: "not_applied" });
-    await expect(inTime(2_250, stand.get("few"))).rejects.toMatchObject({
+    await expect(inTime(2_250, fixture.get("few"))).rejects.toMatchObject({
       reason: "too_few_nodes",
     });
     nodes.faults.clear();
-    await stand.reached();
-    expect(await stand.get("few")).toBe("1");
-    expect((await stand.put("few", "3")).kind).toBe("written");
+    await fixture.reached();
+    expect(await fixture.get("few")).toBe("1");
+    expect((await fixture.put("few", "3")).kind).toBe("written");
   });
 
   it("a node that has lost its data gets its vote and its records back while writes go on", async ({
     expect,
   }) => {
     for (const lost of NODES) {
-      await stand.put("kept", `before ${lost}`);
-      await stand.emptyNode(lost);
-      expect(await stand.get("kept")).toBe(`before ${lost}`);
-      const writes = Promise.all([1, 2, 3].map((at) => stand.put(`during-${at}`, lost)));
-      await stand.settle();
+      await fixture.put("kept", `before ${lost}`);
+      await fixture.emptyNode(lost);
+      expect(await fixture.get("kept")).toBe(`before ${lost}`);
+      const writes = Promise.all([1, 2, 3].map((at) => fixture.put(`during-${at}`, lost)));
+      await fixture.settle();
       await writes;
-      await stand.settle();
-      expect(await stand.held("kept")).toEqual(NODES.map(() => `before ${lost}`));
+      await fixture.settle();
+      expect(await fixture.held("kept")).toEqual(NODES.map(() => `before ${lost}`));
     }
   });
 
   it("an abandoned promise blocks neither the repair of a record nor the removal of a deletion", async ({
     expect,
   }) => {
-    await stand.put("abandoned", "1");
-    await stand.put("gone", "1");
+    await fixture.put("abandoned", "1");
+    await fixture.put("gone", "1");
     refuse("node-3");
-    await stand.put("abandoned", "2");
+    await fixture.put("abandoned", "2");
     nodes.faults.clear();
-    await stand.reached();
-    await stand.put("gone", null);
-    for (const key of ["abandoned", "gone"]) await stand.promiseOnly("node-3", key);
-    await stand.settle();
-    expect(await stand.held("abandoned")).toEqual(["2", "2", "2"]);
-    await collect(stand.quorum(), -1_000);
-    await collect(stand.quorum(), -1_000);
-    const [node] = stand.quorum().voters;
+    await fixture.reached();
+    await fixture.put("gone", null);
+    for (const key of ["abandoned", "gone"]) await fixture.promiseOnly("node-3", key);
+    await fixture.settle();
+    expect(await fixture.held("abandoned")).toEqual(["2", "2", "2"]);
+    await collect(fixture.quorum(), -1_000);
+    await collect(fixture.quorum(), -1_000);
+    const [node] = fixture.quorum().voters;
     expect(await node?.ballots(["gone"])).toEqual([""]);
   });
 
   it("a write that is delayed beyond its expiry changes nothing", async ({ expect }) => {
-    await stand.put("late", "1");
+    await fixture.put("late", "1");
     // Only the promises of the first two nodes arrive in time.
-    stand.random = () => 0;
+    fixture.random = () => 0;
     for (const target of NODES) {
       nodes.faults.add({ target, kind: "delay", delayMs: 900, skip: target === "node-3" ? 0 : 1 });
     }
-    const put = stand.put("late", "2", { deadlineMs: 500 });
+    const put = fixture.put("late", "2", { deadlineMs: 500 });
     await expect(put).rejects.toMatchObject({ outcome: "unknown" });
-    stand.random = Math.random;
+    fixture.random = Math.random;
     nodes.faults.clear();
     await sleep(1_500);
-    expect(await stand.held("late")).toEqual(["1", "1", "1"]);
+    expect(await fixture.held("late")).toEqual(["1", "1", "1"]);
   });
 });
 
 describe("the keeper", () => {
   it("plans another round for a deletion that is too recent to be removed", async ({ expect }) => {
-    await stand.put("young", "1");
-    await stand.put("young", null);
-    stand.keeper.deleted(0, Date.now());
-    await stand.settle();
-    const { inMs, isBlocked } = await stand.keeper.round();
+    await fixture.put("young", "1");
+    await fixture.put("young", null);
+    fixture.keeper.deleted(0, Date.now());
+    await fixture.settle();
+    const { inMs, isBlocked } = await fixture.keeper.round();
     expect(isBlocked).toBe(false);
     expect(inMs).toBeGreaterThan(1_000);
     expect(inMs).toBeLessThanOrEqual(COLLECT_AFTER_MS);
-    expect((await collect(stand.quorum())).nextInMs).toBeGreaterThan(1_000);
+    expect((await collect(fixture.quorum())).nextInMs).toBeGreaterThan(1_000);
   });
 
   it("forgets on every node what an earlier version has left in the lists", async ({ expect }) => {
-    await stand.put("replaced", "1");
+    await fixture.put("replaced", "1");
     for (const id of NODES) {
       const { deleted, expiring } = nodeKeys("test", id);
       for (const of of [deleted, expiring]) {
-        await stand.run(id, ["ZADD", of(stripeOf("replaced")), 1, "replaced"]);
+        await fixture.run(id, ["ZADD", of(stripeOf("replaced")), 1, "replaced"]);
       }
     }
-    await collect(stand.quorum());
-    for (const node of stand.quorum().voters) {
+    await collect(fixture.quorum());
+    for (const node of fixture.quorum().voters) {
       const { names, expired } = await node.deleted(2, 10);
       expect([...names, ...expired]).toEqual([]);
     }
-    expect(await stand.held("replaced")).toEqual(["1", "1", "1"]);
+    expect(await fixture.held("replaced")).toEqual(["1", "1", "1"]);
   });
 
   it("comes back for a deletion that it is told of while it removes others", async ({ expect }) => {
-    await stand.settle();
-    stand.keeper.deleted(0, Date.now());
+    await fixture.settle();
+    fixture.keeper.deleted(0, Date.now());
     for (const target of NODES) nodes.faults.add({ target, kind: "delay", delayMs: 50 });
-    const telling = setInterval(() => stand.keeper.deleted(COLLECT_AFTER_MS, Date.now()), 5);
-    stand.laterMs = 2 * COLLECT_AFTER_MS;
-    await stand.keeper.round();
+    const telling = setInterval(() => fixture.keeper.deleted(COLLECT_AFTER_MS, Date.now()), 5);
+    fixture.laterMs = 2 * COLLECT_AFTER_MS;
+    await fixture.keeper.round();
     clearInterval(telling);
-    stand.laterMs = 0;
-    expect(stand.rows.facts.collectAtMs).not.toBeNull();
+    fixture.laterMs = 0;
+    expect(fixture.rows.facts.collectAtMs).not.toBeNull();
   });
 
   it("pauses while a node answers but takes no records", async ({ expect }) => {
-    await stand.put("full", "1");
-    await stand.settle();
+    await fixture.put("full", "1");
+    await fixture.settle();
     refuse("node-3");
-    await stand.put("full", "2");
+    await fixture.put("full", "2");
     nodes.faults.clear();
-    await stand.reached();
+    await fixture.reached();
     nodes.faults.add({ target: "node-3", kind: "refuse", skip: 4 });
-    expect(await stand.unhurriedRound()).toMatchObject({ isBlocked: true });
-    expect(stand.rows.facts.awaited).toEqual([]);
+    expect(await fixture.unhurriedRound()).toMatchObject({ isBlocked: true });
+    expect(fixture.rows.facts.awaited).toEqual([]);
     nodes.faults.clear();
-    await stand.reached();
-    await stand.settle();
-    expect(await stand.held("full")).toEqual(["2", "2", "2"]);
+    await fixture.reached();
+    await fixture.settle();
+    expect(await fixture.held("full")).toEqual(["2", "2", "2"]);
   });
 
   it("does not delete all keys while a node is away", async ({ expect }) => {
-    await stand.put("kept", "1");
-    await stand.settle();
+    await fixture.put("kept", "1");
+    await fixture.settle();
     refuse("node-3");
-    const operation = stand.keeper.begin("bootstrap", "");
-    await stand.keeper.round().catch(() => {});
-    expect(await stand.get("kept")).toBe("1");
-    expect(stand.keeper.operation(operation)?.detail).toContain("node-3");
+    const operation = fixture.keeper.begin("bootstrap", "");
+    await fixture.keeper.round().catch(() => {});
+    expect(await fixture.get("kept")).toBe("1");
+    expect(fixture.keeper.operation(operation)?.detail).toContain("node-3");
     nodes.faults.clear();
-    await stand.reached();
-    await stand.settle();
-    expect(await stand.get("kept")).toBeNull();
+    await fixture.reached();
+    await fixture.settle();
+    expect(await fixture.get("kept")).toBeNull();
   });
 
   it("stops all writes before it deletes all keys", async ({ expect }) => {
-    await stand.settle();
-    stand.keeper.begin("bootstrap", "");
+    await fixture.settle();
+    fixture.keeper.begin("bootstrap", "");
     nodes.faults.add({ target: "node-1", kind: "refuse", skip: 20 });
-    await expect(stand.unhurriedRound()).rejects.toThrow();
-    const writing = stand.write("late", "1", { deadlineMs: 1_000 });
+    await expect(fixture.unhurriedRound()).rejects.toThrow();
+    const writing = fixture.write("late", "1", { deadlineMs: 1_000 });
     await expect(writing).rejects.toThrow("too_few_nodes: not_applied");
     nodes.faults.clear();
-    await stand.reached();
-    await stand.settle();
-    expect(await stand.put("new", "1")).toMatchObject({ kind: "written" });
+    await fixture.reached();
+    await fixture.settle();
+    expect(await fixture.put("new", "1")).toMatchObject({ kind: "written" });
   });
 
   it("deletes all keys although no round is long enough for that", async ({ expect }) => {
-    await stand.put("far", "1");
-    await stand.settle();
-    const operation = stand.keeper.begin("bootstrap", "");
+    await fixture.put("far", "1");
+    await fixture.settle();
+    const operation = fixture.keeper.begin("bootstrap", "");
     for (let round = 0; round < 4; round += 1) {
       nodes.faults.add({ target: "node-1", kind: "refuse", skip: 50 });
-      await stand.unhurriedRound().catch(() => {});
+      await fixture.unhurriedRound().catch(() => {});
       nodes.faults.clear();
-      await stand.reached();
+      await fixture.reached();
     }
-    expect(stand.keeper.operation(operation)).toMatchObject({ state: "done", moved: STRIPES });
-    await stand.settle();
-    expect(await stand.get("far")).toBeNull();
+    expect(fixture.keeper.operation(operation)).toMatchObject({ state: "done", moved: STRIPES });
+    await fixture.settle();
+    expect(await fixture.get("far")).toBeNull();
   });
 
   it("deletes from the first key when a node still votes", async ({ expect }) => {
-    await stand.put("restored", "1");
-    await stand.settle();
-    const operation = stand.keeper.operation(stand.keeper.begin("bootstrap", ""));
-    if (operation !== null) stand.rows.operations.save({ ...operation, moved: STRIPES });
-    await stand.settle();
-    expect(await stand.get("restored")).toBeNull();
+    await fixture.put("restored", "1");
+    await fixture.settle();
+    const operation = fixture.keeper.operation(fixture.keeper.begin("bootstrap", ""));
+    if (operation !== null) fixture.rows.operations.save({ ...operation, moved: STRIPES });
+    await fixture.settle();
+    expect(await fixture.get("restored")).toBeNull();
   });
 
   it("continues a recovery that a former round began", async ({ expect }) => {
-    await stand.put("kept", "1");
-    await stand.settle();
-    await stand.emptyNode("node-2");
+    await fixture.put("kept", "1");
+    await fixture.settle();
+    await fixture.emptyNode("node-2");
     nodes.faults.add({ target: "node-3", kind: "refuse", skip: 20 });
-    await expect(stand.unhurriedRound()).rejects.toThrow();
-    const { recovery } = stand.rows.facts;
+    await expect(fixture.unhurriedRound()).rejects.toThrow();
+    const { recovery } = fixture.rows.facts;
     expect(recovery).toMatchObject({ lost: "node-2", settled: expect.any(Number) });
     expect(recovery?.settled).toBeGreaterThan(0);
     nodes.faults.clear();
-    await stand.reached();
-    await stand.settle();
-    const standings = await Promise.all(stand.quorum().voters.map((node) => node.standing()));
+    await fixture.reached();
+    await fixture.settle();
+    const standings = await Promise.all(fixture.quorum().voters.map((node) => node.standing()));
     expect(standings).toEqual(NODES.map(() => ({ kind: "voting", epoch: recovery?.epoch })));
-    expect(await stand.held("kept")).toEqual(["1", "1", "1"]);
+    expect(await fixture.held("kept")).toEqual(["1", "1", "1"]);
   });
 });
 
@@ -278,11 +278,11 @@ describe("a Worker with an old configuration", () => {
   it("gets no vote from a database that was replaced under the same id", async ({ expect }) => {
     const sql = memorySql();
     const four = await startTestNodes([...NODES, "new"]);
-    const before = new Stand(four.databases, sql);
+    const before = new Fixture(four.databases, sql);
     await before.settle();
     await before.put("k", "1");
     const moved = four.databases.get("new") ?? { url: "", token: "" };
-    const after = new Stand(new Map([...four.databases, ["node-3", moved]]), sql);
+    const after = new Fixture(new Map([...four.databases, ["node-3", moved]]), sql);
     await after.settle();
     expect(await after.held("k")).toEqual(["1", "1", "1"]);
     await before.put("k", "2");
@@ -301,7 +301,7 @@ describe("a Worker with an old configuration", () => {
 describe("a key with many concurrent writers", () => {
   it("applies each of 32 concurrent writes once", async ({ expect }) => {
     const callers = Array.from({ length: 32 }, (_, at) => at);
-    const written = await Promise.all(callers.map((at) => stand.write("hot", String(at))));
+    const written = await Promise.all(callers.map((at) => fixture.write("hot", String(at))));
     const versions = written.map(({ answer }) => (answer.kind === "written" ? answer.version : ""));
     expect(new Set(versions).size).toBe(callers.length);
     const created = written.filter(({ answer }) => answer.kind === "written" && answer.isCreated);

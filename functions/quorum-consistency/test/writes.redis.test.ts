@@ -3,7 +3,7 @@ import { describeWrites, firstWrite } from "../../../local/testing/write-contrac
 import { read } from "../../../shared/protocols/quorum-consistency/read.ts";
 import { versionOf } from "../../../shared/protocols/quorum-consistency/record.ts";
 import { write } from "../../../shared/protocols/quorum-consistency/write.ts";
-import { NODES, Stand } from "./fixture.ts";
+import { Fixture, NODES } from "./fixture.ts";
 
 const content = { valueBase64: "", contentType: "" };
 
@@ -13,18 +13,21 @@ describeWrites("a write of a key", {
   async open(link, redis) {
     // The voters have keys of their own, so that one Redis can be all three.
     await redis.command(["FLUSHALL"]);
-    const stand = new Stand(new Map(NODES.map((id) => [id, link.redis(redis)])), memorySql());
-    await stand.settle();
-    stand.after = link.after;
+    const fixture = new Fixture(new Map(NODES.map((id) => [id, link.redis(redis)])), memorySql());
+    await fixture.settle();
+    fixture.after = link.after;
     const next = async () => {
       const key = crypto.randomUUID();
       const op = { id: key.slice(0, 32), body: "", nonce: "" };
       return firstWrite({
         async put(deadlineMs) {
-          const quorum = { ...stand.quorum({ nodeMs: 250 }), attempts: link.attempts(deadlineMs) };
+          const quorum = {
+            ...fixture.quorum({ nodeMs: 250 }),
+            attempts: link.attempts(deadlineMs),
+          };
           return (await write(quorum, key, { content, op, condition: { kind: "none" } })).answer;
         },
-        version: async () => versionOf((await read(stand.quorum(), key)).record),
+        version: async () => versionOf((await read(fixture.quorum(), key)).record),
       });
     };
     return { next };

@@ -6,7 +6,7 @@ import * as z from "zod";
 import type { Place } from "../../../shared/protocols/rate-limiting/store-operations.ts";
 import { isScanCursor } from "../../../shared/redis/scan.ts";
 import { DefinitionRevision } from "../../http/definition-revision.ts";
-import { alwaysHeld } from "../../http/openapi/implicit-constraint.ts";
+import { implicitConstraint } from "../../http/openapi/implicit-constraint.ts";
 import { EXAMPLE, Name, NextNames, pageCursor, TimeZone } from "../../http/request/names.ts";
 import { isUtf8Within } from "../../http/request/utf8-text.ts";
 import { CHECKS_MAX } from "../check.ts";
@@ -131,7 +131,7 @@ export const PolicyBody = z
     }
   })
   .meta(
-    alwaysHeld({
+    implicitConstraint({
       allOf: [
         {
           if: { properties: { algorithm: { enum: ALGORITHMS.filter(hasBurst) } } },
@@ -178,7 +178,7 @@ export const ChecksBody = z.strictObject({
         new Set(checks.map(({ policy, key }) => `${policy} ${key}`)).size === checks.length,
       { error: "must not contain the same policy and key twice" },
     )
-    .meta(alwaysHeld({ uniqueItems: true })),
+    .meta(implicitConstraint({ uniqueItems: true })),
 });
 
 const RESERVATION_MS = 300_000;
@@ -209,7 +209,9 @@ export const SettleBody = z
     error: "must be at least 0 with a reservation: all that the work took",
   })
   .meta(
-    alwaysHeld({ dependentSchemas: { reservation: { properties: { units: { minimum: 0 } } } } }),
+    implicitConstraint({
+      dependentSchemas: { reservation: { properties: { units: { minimum: 0 } } } },
+    }),
   );
 
 const Ms = z.int().min(0);

@@ -4,14 +4,14 @@ import { checkNamed } from "../check.ts";
 import { readPolicy } from "../policies.ts";
 import { resetUsage } from "../usage.ts";
 import { createCalls } from "./calls.ts";
-import { createStand } from "./fixture.ts";
+import { createFixture } from "./fixture.ts";
 
 const HOUR_MS = 3_600_000;
 
 /** An isolate with two policies, and how often it has asked the store. */
 async function isolate() {
   let asked = 0;
-  const stand = createStand(inject("redis"), {
+  const fixture = createFixture(inject("redis"), {
     wrap: (port) => ({
       ...port,
       script: (...call) => {
@@ -20,17 +20,17 @@ async function isolate() {
       },
     }),
   });
-  const calls = createCalls(stand);
+  const calls = createCalls(fixture);
   const narrow = await calls.newPolicy({ limit: 10, windowMs: HOUR_MS });
   const wide = await calls.newPolicy({ limit: 100, windowMs: HOUR_MS });
   /** For how many units of the narrow policy a check must wait; 0 when it passes. */
   const units = async (policies: readonly string[], cost: number) => {
     const named = policies.map((policy) => ({ policy, key: "ann", cost }));
-    const decision = await checkNamed(stand.request(), named);
+    const decision = await checkNamed(fixture.request(), named);
     const [first] = decision.kind === "judged" ? decision.judged : [];
     return Math.round((first?.verdict.retryAfterMs ?? Number.NaN) / (HOUR_MS / 10));
   };
-  return { stand, calls, narrow, wide, units, asked: () => asked };
+  return { fixture, calls, narrow, wide, units, asked: () => asked };
 }
 
 describe("a refusal from memory", () => {
@@ -54,12 +54,12 @@ describe("a refusal from memory", () => {
   });
 
   it("ends when one of its policies was reset", async ({ expect }) => {
-    const { stand, narrow, wide, units } = await isolate();
+    const { fixture, narrow, wide, units } = await isolate();
     await units([narrow], 10);
     expect(await units([narrow, wide], 1)).toBe(1);
-    const found = await readPolicy(stand.request(), narrow);
+    const found = await readPolicy(fixture.request(), narrow);
     if (found === null) throw new Error("no policy");
-    await resetUsage(stand.request(), found, "ann");
+    await resetUsage(fixture.request(), found, "ann");
     expect(await units([narrow, wide], 1)).toBe(0);
   });
 });

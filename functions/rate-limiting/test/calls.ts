@@ -7,7 +7,7 @@ import type { Verdict } from "../decision.ts";
 import { knownPolicy, putPolicy } from "../policies.ts";
 import type { PolicyDefinition } from "../policy.ts";
 import { type Settled, settleUsage } from "../settle-usage.ts";
-import { definitionOf, type Stand } from "./fixture.ts";
+import { definitionOf, type Fixture } from "./fixture.ts";
 
 interface SettleOptions {
   readonly key?: string;
@@ -15,23 +15,23 @@ interface SettleOptions {
   readonly deadlineMs?: number;
 }
 
-export function createCalls(stand: Stand) {
+export function createCalls(fixture: Fixture) {
   return {
     /** A policy that no other test has. */
     async newPolicy(definition: Partial<PolicyDefinition> = {}): Promise<string> {
       const name = `policy-${crypto.randomUUID()}`;
-      const { kind } = await putPolicy(stand.request(), name, definitionOf(definition));
+      const { kind } = await putPolicy(fixture.request(), name, definitionOf(definition));
       if (kind !== "created") throw new Error(`the policy is ${kind}`);
       return name;
     },
 
     async change(policy: string, definition: Partial<PolicyDefinition>): Promise<void> {
-      const { kind } = await putPolicy(stand.request(), policy, definitionOf(definition));
+      const { kind } = await putPolicy(fixture.request(), policy, definitionOf(definition));
       if (kind !== "changed") throw new Error(`the policy is ${kind}`);
     },
 
     async check(policy: string, key = "ann", cost = 1): Promise<Verdict> {
-      const decision = await checkNamed(stand.request(), [{ policy, key, cost }]);
+      const decision = await checkNamed(fixture.request(), [{ policy, key, cost }]);
       const [first] = decision.kind === "judged" ? decision.judged : [];
       if (first === undefined) throw new Error(`the decision is ${decision.kind}`);
       return first.verdict;
@@ -42,9 +42,9 @@ export function createCalls(stand: Stand) {
       units: number,
       { key = "ann", idempotencyKey = null, deadlineMs = 10_000 }: SettleOptions = {},
     ): Promise<Settled> {
-      const known = await knownPolicy(stand.request(), policy);
+      const known = await knownPolicy(fixture.request(), policy);
       if (known === null) throw new Error("no policy");
-      const access = stand.request({ deadlineMs });
+      const access = fixture.request({ deadlineMs });
       return await settleUsage(access, { policy: known, key, units }, idempotencyKey);
     },
 

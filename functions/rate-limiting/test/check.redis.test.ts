@@ -8,32 +8,32 @@ import { readPolicy } from "../policies.ts";
 import type { Algorithm } from "../policy.ts";
 import { lookAtUsage, resetUsage } from "../usage.ts";
 import { createCalls } from "./calls.ts";
-import { createStand, type Stand } from "./fixture.ts";
+import { createFixture, type Fixture } from "./fixture.ts";
 import { itOnBoth, roundTrips } from "./stores/both-stores.ts";
 
 const HOUR_MS = 3_600_000;
 
 const { redis } = useTestStores("redis");
-let stand: Stand;
+let fixture: Fixture;
 let calls: ReturnType<typeof createCalls>;
 
 beforeEach(() => {
-  stand = createStand(redis);
-  calls = createCalls(stand);
+  fixture = createFixture(redis);
+  calls = createCalls(fixture);
 });
 
 const trips = (work: () => Promise<unknown>) => roundTrips(redis, work);
 
 const ask = (policies: readonly string[], key = "ann", cost = 1) =>
   checkNamed(
-    stand.request(),
+    fixture.request(),
     policies.map((policy) => ({ policy, key, cost })),
   );
 
 async function usage(policy: string, key = "ann") {
-  const found = await readPolicy(stand.request(), policy);
+  const found = await readPolicy(fixture.request(), policy);
   if (found === null) throw new Error("no policy");
-  return await lookAtUsage(stand.request(), found, key);
+  return await lookAtUsage(fixture.request(), found, key);
 }
 
 describe("a decision", () => {
@@ -42,7 +42,7 @@ describe("a decision", () => {
     await ask([a, b]);
     expect(await trips(() => ask([a]))).toBe(1);
     expect(await trips(() => ask([a, b]))).toBe(1);
-    stand = stand.another();
+    fixture = fixture.another();
     expect(await trips(() => ask([a, b]))).toBe(2);
   });
 
@@ -70,7 +70,7 @@ describe("a check that cannot pass yet", () => {
     expect(first.allowed).toBe(false);
     expect(first.retryAfterMs).toBeGreaterThan(HOUR_MS / 2 - 5_000);
     expect(first.retryAfterMs).toBeLessThanOrEqual(HOUR_MS / 2);
-    stand.setAhead(400);
+    fixture.setAhead(400);
     let again = first;
     expect(
       await trips(async () => {
@@ -80,7 +80,7 @@ describe("a check that cannot pass yet", () => {
     expect(again).toMatchObject({ allowed: false, limit: 2, remaining: 0 });
     expect(first.retryAfterMs - again.retryAfterMs).toBeGreaterThanOrEqual(400);
     expect(first.resetMs - again.resetMs).toBe(first.retryAfterMs - again.retryAfterMs);
-    stand.setAhead(1_100);
+    fixture.setAhead(1_100);
     expect(await trips(() => calls.check(policy))).toBe(1);
   });
 
@@ -96,7 +96,7 @@ describe("a check that cannot pass yet", () => {
       }),
     ).toBe(1);
     expect(cheaper.allowed).toBe(true);
-    stand.setAhead(700);
+    fixture.setAhead(700);
     expect(await trips(() => calls.check(policy, "ann", 3))).toBe(1);
   });
 
@@ -140,7 +140,7 @@ describe("a check that cannot pass yet", () => {
 
   itOnBoth("passes at once in this isolate when the limit was raised", async ({ expect }) => {
     const policy = await calls.newPolicy({ limit: 1, windowMs: HOUR_MS });
-    const other = createCalls(stand.another());
+    const other = createCalls(fixture.another());
     expect(await calls.passes(policy, 2)).toBe(1);
     expect(await other.passes(policy, 2)).toBe(0);
     await calls.change(policy, { limit: 2, windowMs: HOUR_MS });
@@ -153,10 +153,10 @@ describe("a check that cannot pass yet", () => {
     for (const algorithm of ["gcra", "fixed-window", "sliding-window", "token-bucket"] as const) {
       const policy = await calls.newPolicy({ algorithm, limit: 2, windowMs: HOUR_MS });
       expect(await calls.passes(policy, 3)).toBe(2);
-      const found = await readPolicy(stand.request(), policy);
+      const found = await readPolicy(fixture.request(), policy);
       if (found === null) throw new Error("no policy");
       await calls.check(policy, "bob", 2);
-      await resetUsage(stand.request(), found, "ann");
+      await resetUsage(fixture.request(), found, "ann");
       expect(await usage(policy), algorithm).toMatchObject({ allowed: true, remaining: 2 });
       expect(await calls.passes(policy, 3), algorithm).toBe(2);
       expect(await usage(policy, "bob"), algorithm).toMatchObject({ remaining: 0 });
@@ -167,10 +167,10 @@ describe("a check that cannot pass yet", () => {
 describe("a reset", () => {
   it("that arrives late does not forget newer usage", async ({ expect }) => {
     const policy = await calls.newPolicy({ limit: 2, windowMs: HOUR_MS });
-    const found = await readPolicy(stand.request(), policy);
+    const found = await readPolicy(fixture.request(), policy);
     if (found === null) throw new Error("no policy");
     redis.faults.add({ target: "main", command: "EVALSHA", kind: "delay", delayMs: 900, count: 1 });
-    await resetUsage(stand.request(), found, "ann");
+    await resetUsage(fixture.request(), found, "ann");
     await calls.check(policy, "ann", 2);
     await pause(1_000);
     expect(await usage(policy)).toMatchObject({ allowed: false });
@@ -180,11 +180,11 @@ describe("a reset", () => {
 describe("a reset that arrives after its deadline", () => {
   it("changes nothing", async ({ expect }) => {
     const policy = await calls.newPolicy({ limit: 2, windowMs: HOUR_MS });
-    const found = await readPolicy(stand.request(), policy);
+    const found = await readPolicy(fixture.request(), policy);
     if (found === null) throw new Error("no policy");
     await calls.check(policy, "ann", 2);
     redis.faults.add({ target: "main", command: "EVALSHA", kind: "delay", delayMs: 800 });
-    const reset = resetUsage(stand.request({ deadlineMs: 400 }), found, "ann");
+    const reset = resetUsage(fixture.request({ deadlineMs: 400 }), found, "ann");
     await expect(reset).rejects.toMatchObject({ outcome: "unknown" });
     redis.faults.clear();
     await pause(1_000);
@@ -225,7 +225,7 @@ describe("a store that does not answer", () => {
     const decide = async (policies: readonly string[]) => {
       const named = policies.map((policy) => ({ policy, key: "ann", cost: 1 }));
       const startedAtMs = Date.now();
-      const kind = await checkNamed(stand.request({ deadlineMs }), named).then(
+      const kind = await checkNamed(fixture.request({ deadlineMs }), named).then(
         (decision) => decision.kind,
         (error: unknown) => (error instanceof UpstreamError ? error.fault : error),
       );
@@ -242,12 +242,12 @@ describe("a store that does not answer", () => {
   it("is replaced by the last known policies for ten minutes", async ({ expect }) => {
     const open = await calls.newPolicy({ onError: "open" });
     const closed = await calls.newPolicy();
-    stand.setAhead(60_000);
+    fixture.setAhead(60_000);
     redis.faults.add({ target: "main", kind: "refuse" });
     expect(await ask([open])).toMatchObject({ kind: "let_pass" });
     await expect(ask([closed])).rejects.toMatchObject({ outcome: "not_applied" });
     await expect(ask([open, "never-seen"])).rejects.toThrow();
-    stand.setAhead(601_000);
+    fixture.setAhead(601_000);
     await expect(ask([open])).rejects.toThrow();
   });
 });

@@ -2,7 +2,7 @@ import { it } from "vitest";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { POLICY, RULE } from "../../console/panels/rate-limiting/burst.ts";
 import { judgeGcra } from "../gcra.ts";
-import { createStand } from "./fixture.ts";
+import { createFixture } from "./fixture.ts";
 
 const { redis } = useTestStores("redis");
 
@@ -10,12 +10,12 @@ it("the policy of the console's demonstration does what its sentence says", asyn
   const said = /may send (\d+) requests at once, and then one more every (\d+) seconds/.exec(RULE);
   const [atOnce, everyMs] = [Number(said?.[1]), Number(said?.[2]) * 1000];
   let sinceMs = 0;
-  const stand = createStand(redis, { storeClock: () => 1_800_000_000_000 + sinceMs });
+  const fixture = createFixture(redis, { storeClock: () => 1_800_000_000_000 + sinceMs });
   const rate = { ...POLICY, revision: 1, burst: POLICY.limit };
-  const level = { key: "ben", level: stand.keys.level("p", "ben"), rate };
+  const level = { key: "ben", level: fixture.keys.level("p", "ben"), rate };
   const pass = async (cost: number, atMs: number) => {
     sinceMs = atMs;
-    const { store } = stand.request();
+    const { store } = fixture.request();
     return (await judgeGcra(store, [{ ...level, cost }], { charges: true })).allowed;
   };
   expect([await pass(atOnce, 0), await pass(1, 0)]).toEqual([true, false]);

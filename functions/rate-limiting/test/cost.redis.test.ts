@@ -6,28 +6,28 @@ import { deletePolicy, knownPolicy, listPolicies, putPolicy, readPolicy } from "
 import { ALGORITHMS } from "../policy.ts";
 import { lookAtUsage, resetUsage } from "../usage.ts";
 import { createCalls } from "./calls.ts";
-import { createStand, definitionOf, type Stand } from "./fixture.ts";
+import { createFixture, definitionOf, type Fixture } from "./fixture.ts";
 
 const { redis, direct } = useTestStores("redis");
-let stand: Stand;
+let fixture: Fixture;
 
 beforeAll(async () => {
-  stand = createStand(redis);
+  fixture = createFixture(redis);
   // The first call of a script sends its source.
   for (const algorithm of ALGORITHMS) await judged(algorithm);
   for (const algorithm of ALGORITHMS) await settled(algorithm);
   await managed();
-  await knownPolicy(stand.request(), "none");
+  await knownPolicy(fixture.request(), "none");
 });
 
 /** Commands for the first check of a key, another one, one that does not pass, and a look at what is used. */
 async function judged(algorithm: (typeof ALGORITHMS)[number]): Promise<readonly number[]> {
-  const { newPolicy, check } = createCalls(stand);
+  const { newPolicy, check } = createCalls(fixture);
   const name = await newPolicy({ algorithm, limit: 2, windowMs: 86_400_000 });
-  const policy = await readPolicy(stand.request(), name);
+  const policy = await readPolicy(fixture.request(), name);
   if (policy === null) throw new Error("there is a policy");
   const spent: number[] = [];
-  for (const call of [check, check, check, () => lookAtUsage(stand.request(), policy, "ann")]) {
+  for (const call of [check, check, check, () => lookAtUsage(fixture.request(), policy, "ann")]) {
     spent.push(await commandsOf(direct, () => call(name)));
   }
   return spent;
@@ -35,7 +35,7 @@ async function judged(algorithm: (typeof ALGORITHMS)[number]): Promise<readonly 
 
 /** Commands for giving back a part of what a check has charged. */
 async function settled(algorithm: (typeof ALGORITHMS)[number]): Promise<number> {
-  const { newPolicy, check, settle } = createCalls(stand);
+  const { newPolicy, check, settle } = createCalls(fixture);
   const name = await newPolicy({ algorithm, limit: 10, windowMs: 86_400_000 });
   await check(name, "ann", 5);
   return await commandsOf(direct, () => settle(name, -2));
@@ -47,18 +47,19 @@ async function managed(): Promise<Record<string, number>> {
   const [small, large] = [definitionOf({ limit: 10 }), definitionOf({ limit: 20 })];
   const pair = ["ann", "bob"].map((key) => ({ policy: name, key, cost: 1 }));
   const calls = {
-    creation: () => putPolicy(stand.request(), name, small),
-    change: () => putPolicy(stand.request(), name, large),
-    "no change": () => putPolicy(stand.request(), name, large),
-    read: () => readPolicy(stand.request(), name),
-    list: () => listPolicies(stand.request()),
-    "read by an isolate that has not cached it": () => knownPolicy(stand.another().request(), name),
-    "two checks as one decision": () => checkNamed(stand.request(), pair),
+    creation: () => putPolicy(fixture.request(), name, small),
+    change: () => putPolicy(fixture.request(), name, large),
+    "no change": () => putPolicy(fixture.request(), name, large),
+    read: () => readPolicy(fixture.request(), name),
+    list: () => listPolicies(fixture.request()),
+    "read by an isolate that has not cached it": () =>
+      knownPolicy(fixture.another().request(), name),
+    "two checks as one decision": () => checkNamed(fixture.request(), pair),
     reset: async () => {
-      const policy = await knownPolicy(stand.request(), name);
-      if (policy !== null) await resetUsage(stand.request(), policy, "ann");
+      const policy = await knownPolicy(fixture.request(), name);
+      if (policy !== null) await resetUsage(fixture.request(), policy, "ann");
     },
-    deletion: () => deletePolicy(stand.request(), name),
+    deletion: () => deletePolicy(fixture.request(), name),
   };
   const spent: Record<string, number> = {};
   for (const [call, work] of Object.entries(calls)) spent[call] = await commandsOf(direct, work);
@@ -107,11 +108,11 @@ describe("a check", () => {
   it("takes one round trip, one more for a new isolate, and two more when there is no such policy", async ({
     expect,
   }) => {
-    const name = await createCalls(stand).newPolicy();
-    const check = (of: Stand, policy: string) => () =>
+    const name = await createCalls(fixture).newPolicy();
+    const check = (of: Fixture, policy: string) => () =>
       checkNamed(of.request(), [{ policy, key: "ann", cost: 1 }]);
-    expect(await tripsOf(redis, check(stand, name))).toBe(1);
-    expect(await tripsOf(redis, check(stand.another(), name))).toBe(2);
-    expect(await tripsOf(redis, check(stand, "none"))).toBe(2);
+    expect(await tripsOf(redis, check(fixture, name))).toBe(1);
+    expect(await tripsOf(redis, check(fixture.another(), name))).toBe(2);
+    expect(await tripsOf(redis, check(fixture, "none"))).toBe(2);
   });
 });

@@ -5,21 +5,21 @@ import { FAULTS, withFault } from "../../../local/testing/write-contract.ts";
 import { deletePolicy, listPolicies, putPolicy, readPolicy } from "../policies.ts";
 import { type PolicyDefinition, quotaOf, WINDOW_MS_MAX } from "../policy.ts";
 import { createCalls } from "./calls.ts";
-import { createStand, definitionOf, type Stand } from "./fixture.ts";
+import { createFixture, definitionOf, type Fixture } from "./fixture.ts";
 import { itOnBoth } from "./stores/both-stores.ts";
 
 const { redis, direct } = useTestStores("redis");
 const port = useDirectRedis(redis);
-let stand: Stand;
+let fixture: Fixture;
 
 beforeEach(() => {
-  stand = createStand(redis);
+  fixture = createFixture(redis);
 });
 
 const put = (definition: Partial<PolicyDefinition>, revision?: number, name = "api") =>
-  putPolicy(stand.request(), name, definitionOf(definition), revision);
+  putPolicy(fixture.request(), name, definitionOf(definition), revision);
 
-const read = (name = "api") => readPolicy(stand.request(), name);
+const read = (name = "api") => readPolicy(fixture.request(), name);
 
 /** As texts, 9 would be the highest. */
 const ORDERS = [
@@ -51,7 +51,7 @@ describe("definitions of a policy with revisions", () => {
     const puts = await Promise.all(ORDERS.flat().map((n) => put({ limit: n }, n)));
     expect(puts.filter(({ kind }) => kind === "created")).toHaveLength(1);
     expect(puts.filter(({ kind }) => kind === "same_revision")).toEqual([]);
-    expect(await listPolicies(stand.request())).toMatchObject([
+    expect(await listPolicies(fixture.request())).toMatchObject([
       { limit: 10, definitionRevision: 10 },
     ]);
   });
@@ -83,7 +83,7 @@ describe("definitions of a policy with revisions", () => {
 
   itOnBoth("keep what callers have used", async ({ expect }) => {
     const definition = { limit: 10, windowMs: WINDOW_MS_MAX };
-    const { check } = createCalls(stand);
+    const { check } = createCalls(fixture);
     await put(definition, 1);
     await check("api", "ann", 3);
     await put(definition, 2);
@@ -93,8 +93,8 @@ describe("definitions of a policy with revisions", () => {
 
   itOnBoth("begin anew after the policy was deleted", async ({ expect }) => {
     await put({}, 5);
-    await deletePolicy(stand.request(), "api");
-    expect(await direct.exists(stand.keys.defined)).toBe(0);
+    await deletePolicy(fixture.request(), "api");
+    expect(await direct.exists(fixture.keys.defined)).toBe(0);
     expect(await put({}, 1)).toMatchObject({ kind: "created", policy: { definitionRevision: 1 } });
   });
 
@@ -102,7 +102,7 @@ describe("definitions of a policy with revisions", () => {
     "get the first answer when they are repeated, and undo nothing when they are late",
     async ({ expect }) => {
       const link = new FaultyLink();
-      stand = createStand(link.redis(port), link);
+      fixture = createFixture(link.redis(port), link);
       await put({ limit: 1 }, 1);
       for (const [i, fault] of Object.values(FAULTS).entries()) {
         const [old, newer] = [2 * i + 2, 2 * i + 3];
@@ -110,7 +110,7 @@ describe("definitions of a policy with revisions", () => {
           kind: "changed",
           policy: { limit: old, definitionRevision: old },
         });
-        await deletePolicy(stand.request(), "api");
+        await deletePolicy(fixture.request(), "api");
         await put({ limit: newer }, 1);
         await link.deliverLate();
         expect(await read()).toMatchObject({ limit: newer, definitionRevision: 1 });
@@ -127,20 +127,20 @@ describe("a policy of an earlier version", () => {
       api: "1 1 gcra 10 60000 10 closed",
       daily: "2 1 fixed-window 10 86400000 10 open 2 UTC",
     };
-    await direct.hset(stand.keys.policies, texts);
+    await direct.hset(fixture.keys.policies, texts);
     expect(await read()).not.toHaveProperty("definitionRevision");
     await put({}, 1);
     await put(quota, 7, "daily");
-    expect(await listPolicies(stand.request())).toMatchObject([
+    expect(await listPolicies(fixture.request())).toMatchObject([
       { name: "api", definitionRevision: 1 },
       { name: "daily", definitionRevision: 7 },
     ]);
-    expect(await direct.hgetall(stand.keys.policies)).toEqual(texts);
+    expect(await direct.hgetall(fixture.keys.policies)).toEqual(texts);
   });
 
   it("that it has deleted leaves no revision to the next one", async ({ expect }) => {
     await put({}, 5);
-    await direct.hdel(stand.keys.policies, "api");
+    await direct.hdel(fixture.keys.policies, "api");
     expect(await put({})).not.toHaveProperty("policy.definitionRevision");
     expect(await put({ limit: 3 }, 1)).toMatchObject({ kind: "changed" });
   });

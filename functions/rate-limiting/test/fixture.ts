@@ -23,10 +23,10 @@ import { type LimitKeys, limitKeys } from "../redis/keys.ts";
 import { redisStore } from "../redis/redis-store.ts";
 import { withFrozenClock } from "./stores/frozen-clock.ts";
 
-export interface Stand extends Isolate<LimiterAccess & IsolateRequest> {
+export interface Fixture extends Isolate<LimiterAccess & IsolateRequest> {
   readonly keys: LimitKeys;
   /** Another isolate of the same deployment: it has cached nothing yet. */
-  another(): Stand;
+  another(): Fixture;
 }
 
 export interface Way {
@@ -49,13 +49,13 @@ interface Objects {
 /** While a test sets this, every stand counts there and not in its Redis. */
 export const present: { objects: Objects | null } = { objects: null };
 
-export interface StandOptions extends IsolateOptions, Way {
+export interface FixtureOptions extends IsolateOptions, Way {
   readonly after?: After;
   /** Counts there, and not in the database. */
   readonly objects?: Objects | undefined;
 }
 
-export function createStand(database: IsolateDatabase, options: StandOptions = {}): Stand {
+export function createFixture(database: IsolateDatabase, options: FixtureOptions = {}): Fixture {
   const isolate = createIsolate(database, { isReplica: false, ...options });
   const storeOf = ({ redis, attempts, newId, space }: IsolateRequest) => {
     const { storeClock } = options;
@@ -74,7 +74,7 @@ export function createStand(database: IsolateDatabase, options: StandOptions = {
       return { ...request, store: storeOf(request), policies, lastKnown, blocked };
     },
     keys: limitKeys(isolate.space),
-    another: () => createStand(database, { ...options, instance: isolate.instance }),
+    another: () => createFixture(database, { ...options, instance: isolate.instance }),
   };
 }
 

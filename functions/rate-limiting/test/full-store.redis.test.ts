@@ -10,7 +10,7 @@ import { redisStore } from "../redis/redis-store.ts";
 import { settleUsage } from "../settle-usage.ts";
 import { lookAtUsage, resetUsage } from "../usage.ts";
 import { createCalls } from "./calls.ts";
-import { createStand, definitionOf } from "./fixture.ts";
+import { createFixture, definitionOf } from "./fixture.ts";
 
 const { redis, direct } = useTestStores("redis");
 
@@ -40,36 +40,36 @@ end`.replaceAll("\n", " ");
 
 describe("a store that is full", () => {
   it("never says that it has deleted a policy that is still there", async ({ expect }) => {
-    const stand = createStand(redis);
-    const name = await createCalls(stand).newPolicy({ algorithm: "fixed-window" });
-    const hurried = stand.request({ deadlineMs: 1_000 });
-    const full = { ...hurried, store: redisStore(fullAfterOneSet(hurried.redis), stand.space) };
+    const fixture = createFixture(redis);
+    const name = await createCalls(fixture).newPolicy({ algorithm: "fixed-window" });
+    const hurried = fixture.request({ deadlineMs: 1_000 });
+    const full = { ...hurried, store: redisStore(fullAfterOneSet(hurried.redis), fixture.space) };
     await expect(deletePolicy(full, name)).rejects.toMatchObject({ fault: "refused" });
-    expect(await readPolicy(stand.request(), name)).not.toBeNull();
+    expect(await readPolicy(fixture.request(), name)).not.toBeNull();
   });
 
   it("never remembers a settlement that it has refused", async ({ expect }) => {
-    const stand = createStand(redis);
-    const calls = createCalls(stand);
+    const fixture = createFixture(redis);
+    const calls = createCalls(fixture);
     const name = await calls.newPolicy({ limit: 10, windowMs: WINDOW_MS_MAX });
     await calls.check(name, "ann", 6);
-    const policy = await readPolicy(stand.request(), name);
+    const policy = await readPolicy(fixture.request(), name);
     if (policy === null) throw new Error("no policy");
-    const hurried = stand.request({ deadlineMs: 1_000 });
-    const full = { ...hurried, store: redisStore(fullAfterOneSet(hurried.redis), stand.space) };
+    const hurried = fixture.request({ deadlineMs: 1_000 });
+    const full = { ...hurried, store: redisStore(fullAfterOneSet(hurried.redis), fixture.space) };
     const settlement = { policy, key: "ann", units: -4 };
     await expect(settleUsage(full, settlement, "job-1")).rejects.toMatchObject({
       fault: "refused",
     });
-    expect(await lookAtUsage(stand.request(), policy, "ann")).toMatchObject({ remaining: 4 });
+    expect(await lookAtUsage(fixture.request(), policy, "ann")).toMatchObject({ remaining: 4 });
     const settled = { isReplay: false, units: -4, facts: { remaining: 8 } };
-    expect(await settleUsage(stand.request(), settlement, "job-1")).toMatchObject(settled);
+    expect(await settleUsage(fixture.request(), settlement, "job-1")).toMatchObject(settled);
   });
 
   it("refuses every change before it begins", async ({ expect }) => {
-    const stand = createStand(redis);
-    const calls = createCalls(stand);
-    const hurried = () => stand.request({ deadlineMs: 1_000 });
+    const fixture = createFixture(redis);
+    const calls = createCalls(fixture);
+    const hurried = () => fixture.request({ deadlineMs: 1_000 });
     const definition = { limit: 10, windowMs: WINDOW_MS_MAX } as const;
     const names: string[] = [];
     for (const algorithm of ALGORITHMS) {
@@ -78,12 +78,12 @@ describe("a store that is full", () => {
     names.push(await calls.newPolicy(definition));
     const [gcra = "", other = ""] = [names[0], names.at(-1)];
     for (const name of names) await calls.check(name, "ann", 3);
-    const policies = await Promise.all(names.map((name) => readPolicy(stand.request(), name)));
+    const policies = await Promise.all(names.map((name) => readPolicy(fixture.request(), name)));
 
     await direct.config("SET", "maxmemory", "1");
     const refused = { fault: "refused", outcome: "not_applied" };
     const both = [gcra, other].map((policy) => ({ policy, key: "ann", cost: 1 }));
-    await expect(checkNamed(stand.request(), both)).rejects.toMatchObject(refused);
+    await expect(checkNamed(fixture.request(), both)).rejects.toMatchObject(refused);
     for (const [i, name] of names.entries()) {
       const policy = policies[i];
       if (!policy) throw new Error("no policy");
@@ -99,10 +99,10 @@ describe("a store that is full", () => {
 
     await direct.config("SET", "maxmemory", "0");
     for (const [i, name] of names.entries()) {
-      const policy = await readPolicy(stand.request(), name);
+      const policy = await readPolicy(fixture.request(), name);
       expect(policy).toEqual(policies[i]);
       if (!policy) throw new Error("no policy");
-      const usage = await lookAtUsage(stand.request(), policy, "ann");
+      const usage = await lookAtUsage(fixture.request(), policy, "ann");
       expect(usage, policy.algorithm).toMatchObject({ remaining: 7 });
     }
   });

@@ -1,30 +1,30 @@
 import { beforeEach, describe, it } from "vitest";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
-import { dice } from "../../../shared/kernel/seeded-random.ts";
+import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import type { Rate } from "../../../shared/protocols/rate-limiting/store-operations.ts";
 import { checkNamed } from "../check.ts";
 import { judgeGcra } from "../gcra.ts";
 import { lookAtUsage } from "../usage.ts";
 import { createCalls } from "./calls.ts";
-import { createStand, type Stand } from "./fixture.ts";
+import { createFixture, type Fixture } from "./fixture.ts";
 import { itOnBoth } from "./stores/both-stores.ts";
 
 const HOUR_MS = 3_600_000;
 const NOW_MS = 1_800_000_000_000;
 
 const { redis, direct } = useTestStores("redis");
-let stand: Stand;
+let fixture: Fixture;
 let calls: ReturnType<typeof createCalls>;
 
 beforeEach(() => {
-  stand = createStand(redis);
-  calls = createCalls(stand);
+  fixture = createFixture(redis);
+  calls = createCalls(fixture);
 });
 
 /** One level of a limiter whose clock the test sets. */
 function frozenLevel(start = NOW_MS) {
   let nowMs = start;
-  const frozen = createStand(redis, { storeClock: () => nowMs });
+  const frozen = createFixture(redis, { storeClock: () => nowMs });
   const level = frozen.keys.level("p", crypto.randomUUID());
   return {
     at(ms: number) {
@@ -60,8 +60,8 @@ describe("a limit of 100 in an hour", () => {
   );
 
   itOnBoth("is one limit for isolates whose clocks are five seconds apart", async ({ expect }) => {
-    const other = stand.another();
-    stand.setAhead(5_000);
+    const other = fixture.another();
+    fixture.setAhead(5_000);
     other.setAhead(-5_000);
     const policy = await calls.newPolicy({ limit: 100, windowMs: 1_000, burst: 100 });
     const started = Date.now();
@@ -149,16 +149,16 @@ describe("a check", () => {
     async ({ expect }) => {
       const policy = await calls.newPolicy({ limit: 2, windowMs: HOUR_MS });
       const [known] = await Promise.all([
-        checkNamed(stand.request(), [{ policy, key: "ann", cost: 1 }]),
+        checkNamed(fixture.request(), [{ policy, key: "ann", cost: 1 }]),
       ]);
       const found = known.kind === "judged" ? known.judged[0]?.policy : undefined;
       if (!found) throw new Error("no policy");
-      const look = () => lookAtUsage(stand.request(), { ...found, ...definition(2) }, "ann");
+      const look = () => lookAtUsage(fixture.request(), { ...found, ...definition(2) }, "ann");
       expect(await look()).toMatchObject({ allowed: true, limit: 2, remaining: 1 });
       expect(await look()).toMatchObject({ allowed: true, limit: 2, remaining: 1 });
       await calls.check(policy);
       expect(await look()).toMatchObject({ allowed: false, remaining: 0 });
-      const untouched = await lookAtUsage(stand.request(), { ...found, ...definition(2) }, "bob");
+      const untouched = await lookAtUsage(fixture.request(), { ...found, ...definition(2) }, "bob");
       expect(untouched).toEqual({
         allowed: true,
         limit: 2,
@@ -166,7 +166,7 @@ describe("a check", () => {
         resetMs: 0,
         retryAfterMs: 0,
       });
-      expect(await direct.exists(stand.keys.level(policy, "bob"))).toBe(0);
+      expect(await direct.exists(fixture.keys.level(policy, "bob"))).toBe(0);
     },
   );
 });
@@ -185,7 +185,7 @@ describe("checks by several policies", () => {
     const wide = await calls.newPolicy({ limit: 100, windowMs: HOUR_MS });
     const narrow = await calls.newPolicy({ limit: 2, windowMs: HOUR_MS });
     const both = () =>
-      checkNamed(stand.request(), [
+      checkNamed(fixture.request(), [
         { policy: wide, key: "ann", cost: 10 },
         { policy: narrow, key: "ann", cost: 1 },
       ]);
@@ -202,7 +202,7 @@ describe("checks by several policies", () => {
       { policy: narrow, key: "ann", cost: 1 },
       { policy: wide, key: "ann", cost: 10 },
     ];
-    expect(await checkNamed(stand.request(), turned)).toMatchObject({ allowed: false });
+    expect(await checkNamed(fixture.request(), turned)).toMatchObject({ allowed: false });
     expect(await calls.check(wide, "ann", 80)).toMatchObject({ allowed: true, remaining: 0 });
   });
 });
@@ -239,7 +239,7 @@ describe("a policy that changes", () => {
     "never lets more pass than the larger burst and the faster rate allow, in any order of checks",
     async ({ expect }) => {
       for (let seed = 0; seed < 15; seed += 1) {
-        const random = dice(seed);
+        const random = seededRandom(seed);
         const upTo = (n: number) => Math.floor(random() * n);
         const policies = [1, 2, 3].map((revision) =>
           rate(revision, 1 + upTo(20), [100, 1_000, 3_000][upTo(3)] ?? 1, 1 + upTo(20)),
@@ -278,12 +278,12 @@ describe("what is left in the store", () => {
     const slow = await calls.newPolicy({ limit: 10, windowMs: HOUR_MS });
     await calls.check(slow);
     await calls.check(slow);
-    const slowMs = await direct.pttl(stand.keys.level(slow, "ann"));
+    const slowMs = await direct.pttl(fixture.keys.level(slow, "ann"));
     expect(slowMs).toBeGreaterThan((2 * HOUR_MS) / 10 - 2_000);
     expect(slowMs).toBeLessThanOrEqual((2 * HOUR_MS) / 10);
     const fast = await calls.newPolicy({ limit: 10, windowMs: 10 });
     await calls.check(fast);
-    const fastMs = await direct.pttl(stand.keys.level(fast, "ann"));
+    const fastMs = await direct.pttl(fixture.keys.level(fast, "ann"));
     expect(fastMs).toBeGreaterThan(5_000);
     expect(fastMs).toBeLessThanOrEqual(6_000);
   });

@@ -2,7 +2,7 @@ import { describe, it } from "vitest";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { checkNamed, OPEN_BUDGET_MS } from "../check.ts";
 import { createCalls } from "./calls.ts";
-import { createStand } from "./fixture.ts";
+import { createFixture } from "./fixture.ts";
 import { itOnBoth, roundTrips } from "./stores/both-stores.ts";
 
 const HOUR_MS = 3_600_000;
@@ -14,10 +14,10 @@ describe("a decision when the store knows a newer policy", () => {
 
   /** An isolate that has cached the older policy. */
   async function staleIsolate() {
-    const stand = createStand(redis);
-    const newer = createCalls(stand);
+    const fixture = createFixture(redis);
+    const newer = createCalls(fixture);
     const policy = await newer.newPolicy(HOURLY);
-    const stale = stand.another();
+    const stale = fixture.another();
     const ask = (key: string, cost: number) => checkNamed(stale.request(), [{ policy, key, cost }]);
     await ask("warm", 1);
     await newer.change(policy, { ...HOURLY, limit: 5, windowMs: 2 * HOUR_MS });

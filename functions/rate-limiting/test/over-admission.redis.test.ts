@@ -2,7 +2,7 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterEach, describe, inject, it, onTestFinished, vi } from "vitest";
 import { directRedis } from "../../../local/testing/direct-stores.ts";
-import { dice } from "../../../shared/kernel/seeded-random.ts";
+import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import { overAdmissionTable } from "./over-admission.ts";
 
 afterEach(() => {
@@ -17,7 +17,7 @@ describe("the README's table of the algorithms", () => {
     const measured = await overAdmissionTable({
       database: inject("redis"),
       redis,
-      random: dice(7),
+      random: seededRandom(7),
       setNow: (nowMs) => vi.setSystemTime(nowMs),
     });
     const readme = await readFile(join(import.meta.dirname, "../README.md"), "utf8");

@@ -6,7 +6,7 @@ import type { Random } from "../../../shared/kernel/time.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { check } from "../check.ts";
 import type { Algorithm } from "../policy.ts";
-import { createStand, definitionOf } from "./fixture.ts";
+import { createFixture, definitionOf } from "./fixture.ts";
 import { withFrozenClock } from "./stores/frozen-clock.ts";
 
 const LIMIT = 100;
@@ -74,7 +74,7 @@ async function countPassed(
   { algorithm, burst, apartMs }: Variant,
 ): Promise<Counted> {
   let storeNowMs = 0;
-  const stand = createStand(database, {
+  const fixture = createFixture(database, {
     wrap: () => withFrozenClock(redis, () => storeNowMs),
   });
   const definition = definitionOf({ algorithm, limit: LIMIT, windowMs: WINDOW_MS, burst });
@@ -83,7 +83,7 @@ async function countPassed(
   for (const [which, atMs] of arrivals.entries()) {
     storeNowMs = atMs;
     setNow(atMs + (which % 2 === 0 ? apartMs / 2 : -apartMs / 2));
-    const access = { ...stand.request(), blocked: NO_MEMORY };
+    const access = { ...fixture.request(), blocked: NO_MEMORY };
     const decision = await check(access, [{ policy, key: "ann", cost: 1 }]);
     if (decision.kind === "judged" && decision.allowed) passed.push(atMs);
   }

@@ -6,19 +6,19 @@ import type { RedisPort } from "../../../shared/redis/port.ts";
 import { checkNamed } from "../check.ts";
 import { deletePolicy, listPolicies, POLICIES_MAX, putPolicy, readPolicy } from "../policies.ts";
 import { createCalls } from "./calls.ts";
-import { createStand, definitionOf, type Stand } from "./fixture.ts";
+import { createFixture, definitionOf, type Fixture } from "./fixture.ts";
 import { itOnBoth } from "./stores/both-stores.ts";
 
 const { redis, direct } = useTestStores("redis");
 const port = useDirectRedis(redis);
-let stand: Stand;
+let fixture: Fixture;
 
 beforeEach(() => {
-  stand = createStand(redis);
+  fixture = createFixture(redis);
 });
 
 const put = (name: string, definition = {}) =>
-  putPolicy(stand.request(), name, definitionOf(definition));
+  putPolicy(fixture.request(), name, definitionOf(definition));
 
 describe("a policy", () => {
   itOnBoth(
@@ -32,8 +32,8 @@ describe("a policy", () => {
         kind: "changed",
         policy: { name: "a", algorithm: "gcra", revision: 3, since: 1, ...changed },
       });
-      expect(await readPolicy(stand.request(), "a")).toMatchObject({ ...changed, revision: 3 });
-      expect(await readPolicy(stand.request(), "c")).toBeNull();
+      expect(await readPolicy(fixture.request(), "a")).toMatchObject({ ...changed, revision: 3 });
+      expect(await readPolicy(fixture.request(), "c")).toBeNull();
     },
   );
 
@@ -45,7 +45,7 @@ describe("a policy", () => {
       command: async (args, options) =>
         options?.mayBeBehind ? [null] : await port.command(args, options),
     });
-    const world = createStand(redis, { wrap });
+    const world = createFixture(redis, { wrap });
     const policy = await createCalls(world).newPolicy();
     expect(await createCalls(world.another()).check(policy)).toMatchObject({ allowed: true });
     expect(await listPolicies(world.request())).toHaveLength(1);
@@ -54,9 +54,9 @@ describe("a policy", () => {
   itOnBoth("has a higher revision after it was deleted and created again", async ({ expect }) => {
     await put("a");
     await put("a", { limit: 3 });
-    await deletePolicy(stand.request(), "a");
-    await deletePolicy(stand.request(), "a");
-    expect(await readPolicy(stand.request(), "a")).toBeNull();
+    await deletePolicy(fixture.request(), "a");
+    await deletePolicy(fixture.request(), "a");
+    expect(await readPolicy(fixture.request(), "a")).toBeNull();
     expect(await put("a")).toMatchObject({ kind: "created", policy: { revision: 3 } });
   });
 
@@ -89,24 +89,24 @@ describe("a policy", () => {
 
   it("is one of at most a thousand, which are listed by name", async ({ expect }) => {
     await put("a");
-    const { policies } = stand.keys;
+    const { policies } = fixture.keys;
     const text = await direct.hget(policies, "a");
     const others = Array.from({ length: POLICIES_MAX - 1 }, (_, n) => [`p${n + 1}`, `${text}`]);
     await direct.hset(policies, others.flat());
     expect(await put("one-more")).toEqual({ kind: "too_many" });
     expect(await put("a", { limit: 3 })).toMatchObject({ kind: "changed" });
-    const names = (await listPolicies(stand.request())).map(({ name }) => name);
+    const names = (await listPolicies(fixture.request())).map(({ name }) => name);
     expect(names).toHaveLength(POLICIES_MAX);
     expect(names).toEqual([...names].sort());
-    await deletePolicy(stand.request(), "p1");
+    await deletePolicy(fixture.request(), "p1");
     expect(await put("one-more")).toMatchObject({ kind: "created" });
   });
 
   it("that is malformed in the store counts as a failure of the store", async ({ expect }) => {
-    await direct.hset(stand.keys.policies, "bad", "1 2 gcra 1 1 1 closed");
+    await direct.hset(fixture.keys.policies, "bad", "1 2 gcra 1 1 1 closed");
     const garbage = { fault: "garbage", outcome: "not_applied" };
-    await expect(readPolicy(stand.request(), "bad")).rejects.toMatchObject(garbage);
-    await expect(listPolicies(stand.request())).rejects.toMatchObject(garbage);
+    await expect(readPolicy(fixture.request(), "bad")).rejects.toMatchObject(garbage);
+    await expect(listPolicies(fixture.request())).rejects.toMatchObject(garbage);
   });
 });
 
@@ -116,7 +116,7 @@ describe("a change of a policy under faults", () => {
 
   beforeEach(() => {
     link = new FaultyLink();
-    stand = createStand(link.redis(port), link);
+    fixture = createFixture(link.redis(port), link);
   });
 
   for (const [what, fault] of Object.entries(FAULTS)) {
@@ -124,9 +124,9 @@ describe("a change of a policy under faults", () => {
       await put("a");
       const changed = await withFault(link, fault, () => put("a", { limit: 3 }));
       expect(changed).toMatchObject({ kind: "changed", policy: { revision: 2, limit: 3 } });
-      await withFault(link, fault, () => deletePolicy(stand.request(), "a"));
+      await withFault(link, fault, () => deletePolicy(fixture.request(), "a"));
       await link.deliverLate();
-      expect(await readPolicy(stand.request(), "a")).toBeNull();
+      expect(await readPolicy(fixture.request(), "a")).toBeNull();
     });
   }
 
@@ -136,38 +136,38 @@ describe("a change of a policy under faults", () => {
     expect(changed).toMatchObject({ kind: "changed" });
     await put("a", { limit: 3 });
     await link.deliverLate();
-    expect(await readPolicy(stand.request(), "a")).toMatchObject({ limit: 3 });
+    expect(await readPolicy(fixture.request(), "a")).toMatchObject({ limit: 3 });
   });
 
   itOnBoth(
     "does not delete a newer policy when a deletion arrives again late",
     async ({ expect }) => {
       await put("a");
-      await withFault(link, LATE, () => deletePolicy(stand.request(), "a"));
+      await withFault(link, LATE, () => deletePolicy(fixture.request(), "a"));
       await put("a");
       await link.deliverLate();
-      expect(await readPolicy(stand.request(), "a")).not.toBeNull();
+      expect(await readPolicy(fixture.request(), "a")).not.toBeNull();
     },
   );
 
   itOnBoth("has no effect when it arrives after its deadline", async ({ expect }) => {
     await put("a");
     link.faults.add({ target: "*", ...LATE });
-    const late = () => stand.request({ deadlineMs: 400 });
+    const late = () => fixture.request({ deadlineMs: 400 });
     const unknown = { fault: "timeout", outcome: "unknown" };
     const change = () => putPolicy(late(), "a", definitionOf({ limit: 3 }));
     await expect(link.run(change)).rejects.toMatchObject(unknown);
     await expect(link.run(() => deletePolicy(late(), "a"))).rejects.toMatchObject(unknown);
     await link.holdLate()();
-    expect(await readPolicy(stand.request(), "a")).toMatchObject({ limit: 10, revision: 1 });
+    expect(await readPolicy(fixture.request(), "a")).toMatchObject({ limit: 10, revision: 1 });
   });
 });
 
 describe("a change of a policy", () => {
   it("leaves only operation ids, and they expire", async ({ expect }) => {
     await put("a");
-    await deletePolicy(stand.request(), "a");
-    const operations = await direct.keys(`${stand.keys.operation("")}*`);
+    await deletePolicy(fixture.request(), "a");
+    const operations = await direct.keys(`${fixture.keys.operation("")}*`);
     expect(operations).toHaveLength(2);
     for (const key of operations) {
       const leftMs = await direct.pttl(key);
@@ -179,8 +179,8 @@ describe("a change of a policy", () => {
 
 describe("an isolate", () => {
   itOnBoth("uses its cached policy until a key was judged by a newer one", async ({ expect }) => {
-    const calls = createCalls(stand);
-    const other = stand.another();
+    const calls = createCalls(fixture);
+    const other = fixture.another();
     const policy = await calls.newPolicy({ limit: 10, windowMs: 3_600_000 });
     const ask = (key: string) => checkNamed(other.request(), [{ policy, key, cost: 1 }]);
     expect(await ask("ann")).toMatchObject({ judged: [{ verdict: { limit: 10 } }] });
@@ -194,8 +194,8 @@ describe("an isolate", () => {
   it("caches a policy for five seconds from when it asked, however late the answer came", async ({
     expect,
   }) => {
-    const calls = createCalls(stand);
-    const other = stand.another();
+    const calls = createCalls(fixture);
+    const other = fixture.another();
     const policy = await calls.newPolicy({ limit: 10 });
     const limit = async () => {
       const decision = await checkNamed(other.request(), [{ policy, key: "ann", cost: 1 }]);
@@ -215,8 +215,8 @@ describe("an isolate", () => {
   });
 
   itOnBoth("caches a policy for five seconds", async ({ expect }) => {
-    const calls = createCalls(stand);
-    const other = stand.another();
+    const calls = createCalls(fixture);
+    const other = fixture.another();
     const policy = await calls.newPolicy({ limit: 10 });
     const limit = async (key: string) => {
       const decision = await checkNamed(other.request(), [{ policy, key, cost: 1 }]);

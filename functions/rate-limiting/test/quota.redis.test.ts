@@ -7,7 +7,7 @@ import { putPolicy, readPolicy } from "../policies.ts";
 import { type PolicyDefinition, type QuotaDefinition, quotaOf } from "../policy.ts";
 import { lookAtUsage, resetUsage } from "../usage.ts";
 import { createCalls } from "./calls.ts";
-import { createStand, definitionOf } from "./fixture.ts";
+import { createFixture, definitionOf } from "./fixture.ts";
 import { itOnBoth } from "./stores/both-stores.ts";
 
 const HOUR_MS = 3_600_000;
@@ -30,15 +30,15 @@ const quota = (definition: Partial<QuotaDefinition> = {}) =>
 /** A service and a store whose clocks the test sets, in milliseconds after midnight. */
 function frozen() {
   let [nowMs, workerMs] = [MIDNIGHT_MS, MIDNIGHT_MS];
-  const stand = createStand(redis, { storeClock: () => nowMs });
+  const fixture = createFixture(redis, { storeClock: () => nowMs });
   /** An isolate that remembers nothing. */
   const isolate = () => {
-    const fresh = stand.another();
+    const fresh = fixture.another();
     fresh.setAhead(workerMs - Date.now());
     return fresh;
   };
   return {
-    keys: stand.keys,
+    keys: fixture.keys,
     isolate,
     at(ms: number, aheadMs = 0) {
       nowMs = MIDNIGHT_MS + ms;
@@ -157,9 +157,9 @@ describe("a quota", () => {
     at(0);
     const day = await newPolicy(quota({ limit: 10 }));
     const burst = await newPolicy({ limit: 4, windowMs: HOUR_MS });
-    const stand = isolate();
+    const fixture = isolate();
     const both = (cost: number) =>
-      checkNamed(stand.request(), [
+      checkNamed(fixture.request(), [
         { policy: burst, key: "ann", cost: 1 },
         { policy: day, key: "ann", cost },
       ]);
@@ -203,8 +203,8 @@ describe("a quota", () => {
   );
 
   it("costs one round trip, and as many commands as gcra", async ({ expect }) => {
-    const stand = createStand(redis);
-    const calls = createCalls(stand);
+    const fixture = createFixture(redis);
+    const calls = createCalls(fixture);
     const policy = await calls.newPolicy(quota({ limit: 2 }));
     await calls.check(policy, "warm");
     const spent: number[] = [];
@@ -242,19 +242,19 @@ describe("the policy of a quota", () => {
   );
 
   it("is a fixed window for versions that know no quotas", async ({ expect }) => {
-    const stand = createStand(redis);
-    const policy = await createCalls(stand).newPolicy(quota({ limit: 100 }));
-    expect(await direct.hget(stand.keys.policies, policy)).toBe(
+    const fixture = createFixture(redis);
+    const policy = await createCalls(fixture).newPolicy(quota({ limit: 100 }));
+    expect(await direct.hget(fixture.keys.policies, policy)).toBe(
       "1 1 fixed-window 100 86400000 100 closed 1 Europe/Berlin",
     );
   });
 
   it("leaves what is used until an hour after the period", async ({ expect }) => {
-    const stand = createStand(redis);
-    const calls = createCalls(stand);
+    const fixture = createFixture(redis);
+    const calls = createCalls(fixture);
     const policy = await calls.newPolicy(quota({ period: "month" }));
     const { resetMs } = await calls.check(policy);
-    const keptMs = await direct.pttl(stand.keys.quota(policy, "ann"));
+    const keptMs = await direct.pttl(fixture.keys.quota(policy, "ann"));
     expect(keptMs).toBeGreaterThan(resetMs + HOUR_MS - 5_000);
     expect(keptMs).toBeLessThanOrEqual(resetMs + HOUR_MS);
   });

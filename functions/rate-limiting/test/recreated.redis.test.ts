@@ -3,7 +3,7 @@ import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { deletePolicy, putPolicy, readPolicy } from "../policies.ts";
 import { ALGORITHMS, definitionText, type PolicyDefinition, WINDOW_MS_MAX } from "../policy.ts";
 import { createCalls } from "./calls.ts";
-import { createStand, definitionOf } from "./fixture.ts";
+import { createFixture, definitionOf } from "./fixture.ts";
 import { itOnBoth } from "./stores/both-stores.ts";
 
 /** Windows end by the clock: shorter ones would end during some runs. */
@@ -13,24 +13,24 @@ const WINDOWS = ALGORITHMS.filter((algorithm) => algorithm !== "gcra");
 const { redis, direct } = useTestStores("redis");
 
 function limiter() {
-  const stand = createStand(redis);
-  const calls = createCalls(stand);
+  const fixture = createFixture(redis);
+  const calls = createCalls(fixture);
   const put = (name: string, definition: Partial<PolicyDefinition> = {}) =>
-    putPolicy(stand.request(), name, definitionOf({ ...HOURLY, ...definition }));
-  return { stand, calls, put, remove: (name: string) => deletePolicy(stand.request(), name) };
+    putPolicy(fixture.request(), name, definitionOf({ ...HOURLY, ...definition }));
+  return { fixture, calls, put, remove: (name: string) => deletePolicy(fixture.request(), name) };
 }
 
 describe("a policy that is deleted and created again", () => {
   for (const algorithm of ALGORITHMS) {
     itOnBoth(`begins with nothing used, each time (${algorithm})`, async ({ expect }) => {
-      const { stand, calls, put, remove } = limiter();
+      const { fixture, calls, put, remove } = limiter();
       await put("p", { algorithm });
       for (let time = 0; time < 3; time += 1) {
         expect(await calls.passes("p", 5)).toBe(3);
         await remove("p");
         expect(await put("p", { algorithm })).toMatchObject({ kind: "created" });
       }
-      const elsewhere = createCalls(stand.another());
+      const elsewhere = createCalls(fixture.another());
       expect(await elsewhere.check("p")).toMatchObject({ allowed: true, remaining: 2 });
       await put("p", { algorithm, onError: "open" });
       expect(await calls.check("p")).toMatchObject({ allowed: true, remaining: 1 });
@@ -50,11 +50,11 @@ describe("a policy that is deleted and created again", () => {
   );
 
   it("leaves a mark for as long as its counters may live", async ({ expect }) => {
-    const { stand, put, remove } = limiter();
+    const { fixture, put, remove } = limiter();
     const lifeMs = async (definition: Partial<PolicyDefinition>) => {
       await put("p", definition);
       await remove("p");
-      return await direct.pttl(stand.keys.former("p"));
+      return await direct.pttl(fixture.keys.former("p"));
     };
     expect(await lifeMs({ algorithm: "gcra" })).toBe(-2);
     const bucket = { algorithm: "token-bucket", limit: 1, windowMs: 60_000, burst: 9 } as const;
@@ -68,8 +68,8 @@ describe("a policy that is deleted and created again", () => {
 
 describe("a policy that the first release has stored", () => {
   it("keeps its counters, also when it is changed", async ({ expect }) => {
-    const { stand, calls, put } = limiter();
-    const { keys } = stand;
+    const { fixture, calls, put } = limiter();
+    const { keys } = fixture;
     const window = Math.floor(Date.now() / HOURLY.windowMs);
     const store = async (algorithm: PolicyDefinition["algorithm"]) => {
       const text = definitionText(definitionOf({ ...HOURLY, algorithm }));
@@ -93,17 +93,17 @@ describe("a policy that the first release has stored", () => {
 
 describe("the first release, which still runs during a deployment", () => {
   it("counts in the same place for a policy that has no predecessor", async ({ expect }) => {
-    const { stand, calls, put } = limiter();
+    const { fixture, calls, put } = limiter();
     await put("gcra");
     await calls.check("gcra");
-    const level = await direct.get(stand.keys.level("gcra", "ann"));
+    const level = await direct.get(fixture.keys.level("gcra", "ann"));
     expect(level).toMatch(new RegExp(`^${HOURLY.windowMs} \\d+ 1 3 ${HOURLY.windowMs} 3 0$`));
     for (const algorithm of WINDOWS) {
       await put(algorithm, { algorithm });
       // Its text has the form that the first release stores: so both make the same keys from it.
       const text = definitionText(definitionOf({ ...HOURLY, algorithm }));
-      const revision = (await readPolicy(stand.request(), algorithm))?.revision;
-      expect(await direct.hget(stand.keys.policies, algorithm)).toBe(`${revision} ${text}`);
+      const revision = (await readPolicy(fixture.request(), algorithm))?.revision;
+      expect(await direct.hget(fixture.keys.policies, algorithm)).toBe(`${revision} ${text}`);
     }
   });
 });

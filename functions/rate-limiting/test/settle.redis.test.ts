@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, it, vi } from "vitest";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { ALGORITHMS, WINDOW_MS_MAX } from "../policy.ts";
 import { createCalls } from "./calls.ts";
-import { createStand, present, type Stand } from "./fixture.ts";
+import { createFixture, type Fixture, present } from "./fixture.ts";
 import { itOnBoth, roundTrips } from "./stores/both-stores.ts";
 
 const HOUR_MS = 3_600_000;
@@ -10,12 +10,12 @@ const HOUR_MS = 3_600_000;
 const TEN = { limit: 10, windowMs: WINDOW_MS_MAX } as const;
 
 const { redis, direct } = useTestStores("redis");
-let stand: Stand;
+let fixture: Fixture;
 let calls: ReturnType<typeof createCalls>;
 
 beforeEach(() => {
-  stand = createStand(redis);
-  calls = createCalls(stand);
+  fixture = createFixture(redis);
+  calls = createCalls(fixture);
 });
 
 afterEach(() => {
@@ -104,9 +104,9 @@ for (const algorithm of ALGORITHMS) {
       const policy = await calls.newPolicy({ ...TEN, algorithm });
       await calls.settle(policy, 5);
       await calls.settle(policy, -2);
-      const kept = [stand.keys.level(policy, "ann"), `${stand.keys.counters(policy)}:*`];
+      const kept = [fixture.keys.level(policy, "ann"), `${fixture.keys.counters(policy)}:*`];
       const keys = (await Promise.all(kept.map((key) => direct.keys(key)))).flat();
-      const operations = await direct.keys(`${stand.keys.operation("")}*`);
+      const operations = await direct.keys(`${fixture.keys.operation("")}*`);
       expect([keys.length, operations.length >= 2]).toEqual([1, true]);
       for (const key of [...keys, ...operations]) {
         expect(await direct.pttl(key), key).toBeGreaterThan(0);
@@ -143,7 +143,7 @@ describe("a settlement", () => {
 
   itOnBoth("goes by the newest policy that the key was judged by", async ({ expect }) => {
     const policy = await calls.newPolicy(TEN);
-    const stale = createCalls(stand.another());
+    const stale = createCalls(fixture.another());
     await stale.check(policy, "ann", 5);
     await calls.change(policy, { ...TEN, limit: 20 });
     await calls.check(policy);

@@ -6,7 +6,7 @@ import { deletePolicy, putPolicy, readPolicy } from "../policies.ts";
 import { WINDOW_MS_MAX } from "../policy.ts";
 import { lookAtUsage } from "../usage.ts";
 import { createCalls } from "./calls.ts";
-import { createStand, definitionOf, type Stand } from "./fixture.ts";
+import { createFixture, definitionOf, type Fixture } from "./fixture.ts";
 import { itOnBoth } from "./stores/both-stores.ts";
 
 const HOUR_MS = 3_600_000;
@@ -20,12 +20,12 @@ const SDK = {
 };
 
 const { redis, direct } = useTestStores("redis");
-let stand: Stand;
+let fixture: Fixture;
 let calls: ReturnType<typeof createCalls>;
 
 beforeEach(() => {
-  stand = createStand(redis);
-  calls = createCalls(stand);
+  fixture = createFixture(redis);
+  calls = createCalls(fixture);
 });
 
 afterEach(() => {
@@ -33,9 +33,9 @@ afterEach(() => {
 });
 
 async function look(policy: string, key: string) {
-  const found = await readPolicy(stand.request(), policy);
+  const found = await readPolicy(fixture.request(), policy);
   if (found === null) throw new Error("no policy");
-  return await lookAtUsage(stand.request(), found, key);
+  return await lookAtUsage(fixture.request(), found, key);
 }
 
 describe("the SDK's algorithms", () => {
@@ -91,11 +91,11 @@ describe("the SDK's algorithms", () => {
       const policy = await calls.newPolicy({ algorithm, limit: 10, windowMs: WINDOW_MS_MAX });
       const sdk = new Ratelimit({
         redis: new Upstash({ url, token, enableTelemetry: false }),
-        prefix: stand.keys.counters(policy),
+        prefix: fixture.keys.counters(policy),
         limiter: SDK[algorithm],
         ephemeralCache: false,
       });
-      const id = stand.keys.counterId(algorithm === "token-bucket" ? "10 ann" : "ann");
+      const id = fixture.keys.counterId(algorithm === "token-bucket" ? "10 ann" : "ann");
       for (const left of [9, 6, 3]) {
         expect(await calls.check(policy)).toMatchObject({ allowed: true, remaining: left });
         const { success, remaining } = await sdk.limit(id, { rate: 2 });
@@ -109,7 +109,7 @@ describe("the SDK's algorithms", () => {
       const policy = await calls.newPolicy({ algorithm, limit: 3, windowMs: HOUR_MS });
       await calls.passes(policy, 5);
       await calls.check(policy, "bob", 3);
-      const keys = await direct.keys(`${stand.keys.counters(policy)}*`);
+      const keys = await direct.keys(`${fixture.keys.counters(policy)}*`);
       expect(keys.length).toBeGreaterThanOrEqual(2);
       for (const key of keys) expect(await direct.pttl(key), key).toBeGreaterThan(0);
     });
@@ -138,8 +138,8 @@ describe("the SDK's algorithms", () => {
       const bucket = { algorithm: "token-bucket", limit: 1, windowMs: HOUR_MS, burst: 50 } as const;
       const policy = await calls.newPolicy(bucket);
       expect(await calls.passes(policy, 10)).toBe(10);
-      await deletePolicy(stand.request(), policy);
-      await putPolicy(stand.request(), policy, definitionOf({ ...bucket, burst: 2 }));
+      await deletePolicy(fixture.request(), policy);
+      await putPolicy(fixture.request(), policy, definitionOf({ ...bucket, burst: 2 }));
       expect(await calls.passes(policy, 10)).toBe(2);
     },
   );

@@ -4,7 +4,7 @@ import { readPolicy } from "../policies.ts";
 import { WINDOW_MS_MAX } from "../policy.ts";
 import { lookAtUsage } from "../usage.ts";
 import { createCalls } from "./calls.ts";
-import { createStand } from "./fixture.ts";
+import { createFixture } from "./fixture.ts";
 import { TestObjects } from "./stores/both-stores.ts";
 
 const LIMIT = 10;
@@ -14,14 +14,14 @@ for (const objects of [undefined, new TestObjects()]) {
   describeWrites(`a settlement (${objects ? "objects" : "Redis"})`, {
     cost: { roundTrips: 1, requests: 1 },
     async open(link, redis) {
-      const stand = createStand(link.redis(redis), {
+      const fixture = createFixture(link.redis(redis), {
         ...link,
         carry: link.carry.bind(link),
         objects,
       });
-      const { newPolicy, settle } = createCalls(stand);
+      const { newPolicy, settle } = createCalls(fixture);
       const name = await newPolicy({ limit: LIMIT, windowMs: WINDOW_MS_MAX });
-      const policy = await readPolicy(stand.request(), name);
+      const policy = await readPolicy(fixture.request(), name);
       if (policy === null) throw new Error("no policy");
       const next = async () => {
         const key = crypto.randomUUID();
@@ -32,7 +32,7 @@ for (const objects of [undefined, new TestObjects()]) {
             return "applied" as const;
           },
           timesApplied: async () =>
-            LIMIT - (await lookAtUsage(stand.request(), policy, key)).remaining,
+            LIMIT - (await lookAtUsage(fixture.request(), policy, key)).remaining,
         };
       };
       const setFull = async (isFull: boolean) => Object.assign(objects ?? {}, { isFull });

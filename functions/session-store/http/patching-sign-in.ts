@@ -11,7 +11,7 @@ import type { SessionAccess } from "../context.ts";
 import { DEVICE, DEVICE_CHARACTERS_MAX, DEVICE_RULE } from "../lifetime-policy.ts";
 import { logReturned } from "./middleware-problems.ts";
 import { type SignedIn, type SignInArguments, trySignIn } from "./sign-in.ts";
-import type { SignIn, SignInWish } from "./sign-in-options.ts";
+import type { ParsedSignInOptions, SignIn } from "./sign-in-options.ts";
 
 beginWithMiddleware();
 
@@ -30,7 +30,11 @@ beginWithMiddleware();
  */
 export function signIn(c: Context, user: SignIn): Promise<SignedIn>;
 /** The same with stores, secrets and a policy of your own. */
-export function signIn(c: Context, access: SessionAccess, wish: SignInWish): Promise<SignedIn>;
+export function signIn(
+  c: Context,
+  access: SessionAccess,
+  options: ParsedSignInOptions,
+): Promise<SignedIn>;
 export async function signIn(c: Context, ...given: SignInArguments): Promise<SignedIn> {
   const result = await trySignIn(c, given, withValidDevice);
   if (result.kind !== "created") {
@@ -47,11 +51,11 @@ const ADVICE = "Nobody was signed in. Check the result, or use signInOrThrow()."
 const ORIGIN_ADVICE = " To let another origin adopt a session, add it to SESSION_ORIGINS.";
 
 /** Apps that pass any text as `device` must still be able to sign their users in. */
-function withValidDevice(wish: SignInWish): SignInWish {
-  const { device } = wish;
-  if (typeof device !== "string") return { ...wish, device: null };
-  if (DEVICE.test(device)) return wish;
+function withValidDevice(options: ParsedSignInOptions): ParsedSignInOptions {
+  const { device } = options;
+  if (typeof device !== "string") return { ...options, device: null };
+  if (DEVICE.test(device)) return options;
   warnOnce(`session-store: signIn() shortened or cleaned a device name, which ${DEVICE_RULE}.`);
   const characters = [...device.replace(/[\p{Cc}\p{Cs}]/gu, " ").trim()];
-  return { ...wish, device: characters.slice(0, DEVICE_CHARACTERS_MAX).join("") || null };
+  return { ...options, device: characters.slice(0, DEVICE_CHARACTERS_MAX).join("") || null };
 }

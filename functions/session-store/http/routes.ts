@@ -50,7 +50,7 @@ export const sessionStoreRoutes = [
     const idempotencyKey = call.header(IDEMPOTENCY_KEY.name) ?? null;
     const adopts = adopt ? presentedCookie(call) : undefined;
     if (adopts === "bad_origin") return refuse(adopts);
-    const wish = {
+    const options = {
       ...body,
       tenant,
       data,
@@ -59,7 +59,7 @@ export const sessionStoreRoutes = [
       ...(adopts === undefined ? {} : { adopts }),
       idempotencyKey,
     };
-    const created = await createSession(accessOf(call), wish, legacyOwnerOf(call));
+    const created = await createSession(accessOf(call), options, legacyOwnerOf(call));
     if ("isReplay" in created && created.isReplay) call.setHeader("Idempotency-Replayed", "true");
     switch (created.kind) {
       case "created":

@@ -1,7 +1,7 @@
 import * as z from "zod";
 import { NAME } from "../../../shared/kernel/name-rule.ts";
 import { isScanCursor } from "../../../shared/redis/scan.ts";
-import { alwaysHeld } from "../../http/openapi/implicit-constraint.ts";
+import { implicitConstraint } from "../../http/openapi/implicit-constraint.ts";
 import { EXAMPLE, ForeignId, Name, NextNames, pageCursor } from "../../http/request/names.ts";
 import {
   DEVICE,
@@ -43,7 +43,7 @@ const GivenFields = z
   })
   .meta({
     type: "object",
-    ...alwaysHeld({
+    ...implicitConstraint({
       propertyNames: { pattern: NAME.source },
       maxProperties: FIELDS_MAX,
     }),
@@ -95,7 +95,7 @@ export const PatchBody = z
       .optional()
       .meta({
         description: "Fields to remove: each once, and none that is in `set`",
-        ...alwaysHeld({ uniqueItems: true }),
+        ...implicitConstraint({ uniqueItems: true }),
       }),
   })
   .refine(

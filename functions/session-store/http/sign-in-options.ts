@@ -7,7 +7,7 @@ import { parseJson } from "../../../shared/kernel/json/parse-json.ts";
 import { PLAIN_NAME } from "../../../shared/kernel/name-rule.ts";
 import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
 import { FOREIGN_ID_RULE, isForeignId } from "../../http/request/utf8-text.ts";
-import type { SessionWish } from "../create.ts";
+import type { CreateSessionOptions } from "../create.ts";
 import { fieldJson } from "../fields.ts";
 import {
   type ChosenLife,
@@ -49,9 +49,9 @@ export interface SignIn extends ChosenLife, Adoption {
   readonly tenant?: string | undefined;
 }
 
-export type SignInWish = SessionWish & Adoption;
+export type ParsedSignInOptions = CreateSessionOptions & Adoption;
 
-export function wishOf(user: SignIn): SignInWish {
+export function optionsOf(user: SignIn): ParsedSignInOptions {
   const { userId, tenant = MAIN_TENANT, guest: isGuest, data = {}, device = null } = user;
   const { idleMs, absoluteMs, adopt, origins } = user;
   if (typeof data !== "object" || data === null || Symbol.iterator in data) {
@@ -75,8 +75,8 @@ export function wishOf(user: SignIn): SignInWish {
 }
 
 /** @throws TypeError for a mistake in the program; HTTPException 400 for a value that usually comes from the request */
-export function checkWish(wish: SignInWish, policy: SessionPolicy): void {
-  const { tenant, userId, device, idempotencyKey } = wish;
+export function checkOptions(options: ParsedSignInOptions, policy: SessionPolicy): void {
+  const { tenant, userId, device, idempotencyKey } = options;
   // Of whoever has no tenant, so that they do not all share one called "null".
   if (typeof tenant !== "string" || !PLAIN_NAME.test(tenant)) {
     throw new TypeError(
@@ -88,11 +88,11 @@ export function checkWish(wish: SignInWish, policy: SessionPolicy): void {
     throw new TypeError(`\`userId\` must be a text, and not ${JSON.stringify(userId)}`);
   }
   // The string "false" from a form would make a guest session, which anybody's sign-in can adopt.
-  for (const [name, flag] of Object.entries({ guest: wish.isGuest, adopt: wish.adopt })) {
+  for (const [name, flag] of Object.entries({ guest: options.isGuest, adopt: options.adopt })) {
     if (typeof (flag ?? false) !== "boolean")
       throw new TypeError(`\`${name}\` must be true or false`);
   }
-  const fault = lifeFault(wish, policy);
+  const fault = lifeFault(options, policy);
   if (fault !== null) throw new TypeError(fault);
   if (!isForeignId(userId)) throw invalidError("bad_name", `userId ${FOREIGN_ID_RULE}`);
   if (!isNullOr(DEVICE, device)) throw invalidError("bad_body", `device ${DEVICE_RULE}`);
@@ -102,12 +102,12 @@ export function checkWish(wish: SignInWish, policy: SessionPolicy): void {
 }
 
 /** For fields that the app has encoded itself. Responses contain their names and texts unparsed. */
-export function checkEncoded(wish: SignInWish): SignInWish {
-  for (const [field, json] of wish.data) {
+export function checkEncoded(options: ParsedSignInOptions): ParsedSignInOptions {
+  for (const [field, json] of options.data) {
     const parsed = parseJson(json);
     fieldJson(field, parsed.kind === "json" ? parsed.value : undefined);
   }
-  return wish;
+  return options;
 }
 
 function isNullOr(pattern: RegExp, value: unknown): boolean {

@@ -8,7 +8,7 @@ import { joinHeaders } from "../../http/hono/raw-response-headers.ts";
 import { isLoneHandler } from "../../http/hono/router-patch.ts";
 import type { SessionAccess } from "../context.ts";
 import { openCookie, type SessionCookie, setCookie } from "../cookie.ts";
-import { type Created, createSession, type SessionWish } from "../create.ts";
+import { type Created, type CreateSessionOptions, createSession } from "../create.ts";
 import { CurrentSession } from "../current-session.ts";
 import { readSession } from "../read.ts";
 import { lifeMsOf, type Session } from "../record.ts";
@@ -28,17 +28,17 @@ import {
 } from "./request-session.ts";
 import {
   checkEncoded,
-  checkWish,
+  checkOptions,
+  optionsOf,
+  type ParsedSignInOptions,
   type SignIn,
-  type SignInWish,
-  wishOf,
 } from "./sign-in-options.ts";
 
 export type SignedIn = Created | { readonly kind: "bad_origin" };
 
 export type NewSession = Extract<Created, { readonly kind: "created" }>;
 
-export type SignInArguments = readonly [SignIn] | readonly [SessionAccess, SignInWish];
+export type SignInArguments = readonly [SignIn] | readonly [SessionAccess, ParsedSignInOptions];
 
 /**
  * Creates a session and sends its cookie with the response, whatever the route returns. Call it after you have checked who the
@@ -72,7 +72,7 @@ export function signInOrThrow(c: Context, user: SignIn): Promise<NewSession>;
 export function signInOrThrow(
   c: Context,
   access: SessionAccess,
-  wish: SignInWish,
+  options: ParsedSignInOptions,
 ): Promise<NewSession>;
 export async function signInOrThrow(c: Context, ...given: SignInArguments): Promise<NewSession> {
   if (!currentSessions.has(c) && isLoneHandler(c)) {
@@ -90,24 +90,24 @@ export async function signInOrThrow(c: Context, ...given: SignInArguments): Prom
 export async function trySignIn(
   c: Context,
   given: SignInArguments,
-  adjust: (wish: SignInWish) => SignInWish = (wish) => wish,
+  adjust: (options: ParsedSignInOptions) => ParsedSignInOptions = (options) => options,
 ): Promise<SignedIn> {
   const accessOf = () => withoutLateErrors(given.length === 2 ? given[0] : envAccess(c));
   const access = accessOf();
-  const asked = adjust(given.length === 2 ? checkEncoded(given[1]) : wishOf(given[0]));
-  checkWish(asked, access.policy);
-  const { adopt = false, origins = admittedOrigins.get(c), ...wish } = asked;
+  const asked = adjust(given.length === 2 ? checkEncoded(given[1]) : optionsOf(given[0]));
+  checkOptions(asked, access.policy);
+  const { adopt = false, origins = admittedOrigins.get(c), ...options } = asked;
   // Browsers send no cookie with the form of an identity provider, and then there is nothing to adopt.
   const isRisky = adopt && presentedCookie(c, access) !== null;
   if (isRisky && !isFromPageOf(c, origins)) return { kind: "bad_origin" };
   const what = { operation: "session-store.middleware-sign-in", trips: 1 };
-  return await answeringFailures(() => watched(c, what, () => begin(c, accessOf, wish, adopt)));
+  return await answeringFailures(() => watched(c, what, () => begin(c, accessOf, options, adopt)));
 }
 
 async function begin(
   c: Context,
   accessOf: () => SessionAccess,
-  wish: SessionWish,
+  options: CreateSessionOptions,
   isAdopting: boolean,
 ): Promise<Created> {
   const access = accessOf();
@@ -116,9 +116,9 @@ async function begin(
   const refused = (await current?.save()) ?? null;
   if (refused === "too_large" || refused === "too_many_fields") return { kind: refused };
   const adopts = isAdopting ? { adopts: presentedCookie(c, access) } : {};
-  let created = await createSession(access, { ...wish, ...adopts });
+  let created = await createSession(access, { ...options, ...adopts });
   // Somebody else is still signed in at this browser. Their cart stays theirs.
-  if (created.kind === "other_user") created = await createSession(access, wish);
+  if (created.kind === "other_user") created = await createSession(access, options);
   if (created.kind !== "created") return created;
   joinHeaders(c);
   sendCookie(c, setCookie(cookieContextOf(c), created.cookie, lifeMsOf(created)));
@@ -128,7 +128,7 @@ async function begin(
   begunSessions.set(c, created.cookie);
   // Without `session()` around the route nobody would store its changes.
   if (current === undefined) return created;
-  const session = freshSession(created, wish) ?? (await storedSession(access, cookie));
+  const session = freshSession(created, options) ?? (await storedSession(access, cookie));
   if (session === null) return created;
   const next = new CurrentSession(accessOf, cookie, { session });
   if (current) current.become(next);
@@ -137,9 +137,9 @@ async function begin(
 }
 
 /** Saves a round trip. Null if the store may hold more than the sign-in has sent. */
-function freshSession(created: NewSession, wish: SessionWish): Session | null {
+function freshSession(created: NewSession, options: CreateSessionOptions): Session | null {
   if (created.isAdopted || created.isReplay) return null;
-  const { userId, data, isGuest } = wish;
+  const { userId, data, isGuest } = options;
   const content = { userId, data, cart: [], version: "1", lastSeenAtMs: created.createdAtMs };
   return { ...created, ...content, ...(isGuest ? { isGuest } : {}) };
 }

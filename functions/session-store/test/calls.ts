@@ -11,9 +11,9 @@ import { readSession } from "../read.ts";
 import { userHashOf } from "../redis/keys.ts";
 import { endOtherSessions, endSession } from "../revoke.ts";
 import { type RotationReason, rotateSession } from "../rotate.ts";
-import { type UpdateWish, updateSession } from "../update.ts";
+import { type UpdateOptions, updateSession } from "../update.ts";
 import { endUserSession, endUserSessions, listUserSessions } from "../user-sessions.ts";
-import { NEW_SECRET, OLD_SECRET, type Stand } from "./fixture.ts";
+import { type Fixture, NEW_SECRET, OLD_SECRET } from "./fixture.ts";
 
 export interface BeginOptions extends ChosenLife {
   readonly userId?: string;
@@ -31,10 +31,10 @@ interface Timed {
 
 const userOf = (userId: string) => ({ tenant: "test", userHash: userHashOf(userId) });
 
-export function createCalls(stand: Stand) {
+export function createCalls(fixture: Fixture) {
   const opened = (text: string): SessionCookie => {
     const cookie = openCookie(text, {
-      instance: stand.instance,
+      instance: fixture.instance,
       secrets: [OLD_SECRET, NEW_SECRET],
     });
     if (cookie === null) throw new Error("the cookie was not made here");
@@ -49,7 +49,7 @@ export function createCalls(stand: Stand) {
     adopts,
     ...choices
   }: BeginOptions & Timed = {}) =>
-    createSession(stand.request(deadlineMs === undefined ? {} : { deadlineMs }), {
+    createSession(fixture.request(deadlineMs === undefined ? {} : { deadlineMs }), {
       tenant: "test",
       userId,
       data,
@@ -58,8 +58,8 @@ export function createCalls(stand: Stand) {
       ...choices,
       ...(adopts === undefined ? {} : { adopts: opened(adopts) }),
     });
-  const update = (text: string, wish: UpdateWish, timed: Timed = {}) =>
-    updateSession(stand.request(timed), opened(text), wish);
+  const update = (text: string, params: UpdateOptions, timed: Timed = {}) =>
+    updateSession(fixture.request(timed), opened(text), params);
   return {
     opened,
     create,
@@ -70,7 +70,7 @@ export function createCalls(stand: Stand) {
       if (created.kind !== "created") throw new Error(`the session is ${created.kind}`);
       return created.cookie;
     },
-    read: (text: string, timed: Timed = {}) => readSession(stand.request(timed), opened(text)),
+    read: (text: string, timed: Timed = {}) => readSession(fixture.request(timed), opened(text)),
     /** Sets fields to numbers. */
     set: (text: string, fields: Readonly<Record<string, number>>, timed: Timed = {}) =>
       update(
@@ -87,20 +87,20 @@ export function createCalls(stand: Stand) {
         timed,
       ),
     rotate: (text: string, reason: RotationReason = "periodic", timed: Timed = {}) =>
-      rotateSession(stand.request(timed), opened(text), reason),
-    list: (text: string) => listSessions(stand.request(), opened(text)),
+      rotateSession(fixture.request(timed), opened(text), reason),
+    list: (text: string) => listSessions(fixture.request(), opened(text)),
     end: (text: string, publicId?: string, timed: Timed = {}) =>
-      endSession(stand.request(timed), opened(text), publicId),
+      endSession(fixture.request(timed), opened(text), publicId),
     endOthers: (text: string, timed: Timed = {}) =>
-      endOtherSessions(stand.request(timed), opened(text)),
-    listOfUser: (userId: string) => listUserSessions(stand.request(), userOf(userId)),
+      endOtherSessions(fixture.request(timed), opened(text)),
+    listOfUser: (userId: string) => listUserSessions(fixture.request(), userOf(userId)),
     endOfUser: (userId: string, publicId: string, timed: Timed = {}) =>
-      endUserSession(stand.request(timed), userOf(userId), publicId),
+      endUserSession(fixture.request(timed), userOf(userId), publicId),
     endAllOfUser: (userId: string, timed: Timed = {}) =>
-      endUserSessions(stand.request(timed), userOf(userId)),
+      endUserSessions(fixture.request(timed), userOf(userId)),
     /** Whether the cookie opens a session. */
     async lives(text: string): Promise<boolean> {
-      return (await readSession(stand.request(), opened(text))).kind === "session";
+      return (await readSession(fixture.request(), opened(text))).kind === "session";
     },
   };
 }

@@ -4,21 +4,21 @@ import { commandsOf, tripsOf } from "../../../local/testing/store-costs.ts";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { SESSION_POLICY, SESSIONS_MAX } from "../lifetime-policy.ts";
 import { createCalls, nextCookie } from "./calls.ts";
-import { createStand, type Stand } from "./fixture.ts";
+import { createFixture, type Fixture } from "./fixture.ts";
 import { ownApp } from "./own-app.ts";
 
 const { redis, direct } = useTestStores("redis");
-let stand: Stand;
+let fixture: Fixture;
 
 const CLOCK_TOLERANCE_MS = 5_000;
 const DAY_MS = 86_400_000;
 const { idleMs, absoluteMs } = SESSION_POLICY;
 
 beforeAll(async () => {
-  stand = createStand(redis);
+  fixture = createFixture(redis);
 });
 
-const calls = () => createCalls(stand);
+const calls = () => createCalls(fixture);
 
 const trips = (work: () => Promise<unknown>) => tripsOf(redis, work);
 const commands = (work: () => Promise<unknown>) => commandsOf(direct, work);
@@ -58,7 +58,7 @@ describe("one round trip is enough for", () => {
       await call(await calls().begin());
       const cookie = await calls().begin();
       expect(await trips(() => call(cookie))).toBe(1);
-      expect(await stand.settled()).toBe(0);
+      expect(await fixture.settled()).toBe(0);
     });
   }
 
@@ -74,7 +74,7 @@ describe("one round trip is enough for", () => {
       await call(await userWithTwo());
       const userId = await userWithTwo();
       expect(await trips(() => call(userId))).toBe(1);
-      await stand.settled();
+      await fixture.settled();
     });
   }
 
@@ -82,7 +82,7 @@ describe("one round trip is enough for", () => {
     const userId = "full";
     for (let open = 0; open < SESSIONS_MAX; open += 1) await calls().begin({ userId });
     expect(await trips(() => calls().begin({ userId }))).toBe(1);
-    expect(await trips(() => stand.settled())).toBe(1);
+    expect(await trips(() => fixture.settled())).toBe(1);
   });
 
   it("a sign-in that adopts the cart of a guest", async ({ expect }) => {
@@ -90,7 +90,7 @@ describe("one round trip is enough for", () => {
     await begin({ adopts: await begin({ isGuest: true }) });
     const guest = await begin({ isGuest: true });
     expect(await trips(() => begin({ adopts: guest }))).toBe(1);
-    expect(await stand.settled()).toBe(0);
+    expect(await fixture.settled()).toBe(0);
   });
 
   it("a call with a cookie that has been rotated", async ({ expect }) => {
@@ -102,15 +102,15 @@ describe("one round trip is enough for", () => {
   });
 
   it("a read past half of the idle limit, and one more after the reply", async ({ expect }) => {
-    stand = createStand(redis, { policy: { idleMs: 2_000 } });
+    fixture = createFixture(redis, { policy: { idleMs: 2_000 } });
     const { begin, read } = calls();
     const cookie = await begin();
     await sleep(1_100);
     expect(await trips(() => read(cookie))).toBe(1);
-    expect(await trips(() => stand.settled())).toBe(1);
+    expect(await trips(() => fixture.settled())).toBe(1);
     expect(await trips(() => read(cookie))).toBe(1);
-    expect(await stand.settled()).toBe(0);
-    stand = createStand(redis);
+    expect(await fixture.settled()).toBe(0);
+    fixture = createFixture(redis);
   });
 });
 
@@ -133,13 +133,13 @@ describe("the commands that Redis runs", () => {
     spent["creation that adopts a guest's"] = await commands(() =>
       calls().begin({ adopts: shopper }),
     );
-    stand = createStand(redis, { policy: { idleMs: 2_000 } });
+    fixture = createFixture(redis, { policy: { idleMs: 2_000 } });
     const [read, edited] = [await calls().begin(), await calls().begin()];
     await sleep(1_100);
     await calls().read(read);
-    spent["touch after a read"] = await commands(() => stand.settled());
+    spent["touch after a read"] = await commands(() => fixture.settled());
     spent["touch in a write"] = await commands(() => calls().set(edited, { a: 1 }));
-    stand = createStand(redis);
+    fixture = createFixture(redis);
     expect(spent).toEqual({
       creation: 9,
       read: 4,
@@ -164,7 +164,7 @@ describe("the commands that Redis runs", () => {
 
 describe("the data in Redis", () => {
   it("is the session, its user and answers, each with an expiry", async ({ expect }) => {
-    stand = createStand(redis);
+    fixture = createFixture(redis);
     const { begin, set, update, rotate, endOthers, opened } = calls();
     const deadlineMs = 2_000;
     const cookie = await begin({ userId: "kept", idempotencyKey: "k" });
@@ -174,9 +174,9 @@ describe("the data in Redis", () => {
     await endOthers(nextCookie(await rotate(cookie)), { deadlineMs });
     const { publicId, userHash } = opened(cookie);
     const found = new Map<string, number>();
-    for (const key of await direct.keys(`${stand.instance}:*`)) {
+    for (const key of await direct.keys(`${fixture.instance}:*`)) {
       found.set(
-        key.slice(`${stand.instance}:session-store:-:test:`.length),
+        key.slice(`${fixture.instance}:session-store:-:test:`.length),
         await direct.pttl(key),
       );
     }
@@ -197,13 +197,13 @@ describe("the data in Redis", () => {
   });
 
   it("holds no token", async ({ expect }) => {
-    stand = createStand(redis);
+    fixture = createFixture(redis);
     const { begin, rotate, opened } = calls();
     const first = await begin({ idempotencyKey: "k" });
     const cookies = [first, nextCookie(await rotate(first)), await begin()];
     cookies.push(nextCookie(await rotate(cookies[2] ?? "", "login")));
     let stored = "";
-    for (const key of await direct.keys(`${stand.instance}:*`)) {
+    for (const key of await direct.keys(`${fixture.instance}:*`)) {
       const isHash = (await direct.type(key)) === "hash";
       const value = isHash ? await direct.hgetall(key) : await direct.get(key);
       stored += `${key} ${JSON.stringify(value)}\n`;
@@ -215,10 +215,10 @@ describe("the data in Redis", () => {
   });
 
   it("holds nothing of an ended session but the answer to its creation", async ({ expect }) => {
-    stand = createStand(redis);
+    fixture = createFixture(redis);
     const { begin, end } = calls();
     await end(await begin({ userId: "gone" }));
-    const kept = (await direct.keys(`${stand.instance}:*`)).map((key) => key.split(":")[4]);
+    const kept = (await direct.keys(`${fixture.instance}:*`)).map((key) => key.split(":")[4]);
     expect(kept).toEqual(["creation"]);
   });
 });

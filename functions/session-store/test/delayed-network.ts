@@ -20,7 +20,12 @@ export interface Lateness {
 }
 
 /** A late copy is always delivered just before another call, so that a run with one caller can be repeated exactly. */
-export function createLateness({ random, repeated, lateMax, direct }: LatenessOptions): Lateness {
+export function createDelayedNetwork({
+  random,
+  repeated,
+  lateMax,
+  direct,
+}: LatenessOptions): Lateness {
   let copies: { readonly due: number; readonly send: () => Promise<unknown> }[] = [];
   let [calls, repeats] = [0, 0];
   return {

@@ -1,22 +1,22 @@
 import { describe, inject, it } from "vitest";
 import { withStoreClock } from "../../../local/testing/store-clock.ts";
 import { createCalls, nextCookie } from "./calls.ts";
-import { createStand, NEW_SECRET } from "./fixture.ts";
+import { createFixture, NEW_SECRET } from "./fixture.ts";
 
 const MINUTE_MS = 60_000;
 
 /** A deployment whose store clock can be set ahead. Redis itself does not expire keys by it, only the scripts do. */
 function timed() {
   let aheadMs = 0;
-  const stand = createStand(inject("redis"), {
+  const fixture = createFixture(inject("redis"), {
     wrap: (port) => withStoreClock(port, () => aheadMs),
     policy: { absoluteMs: 40 * MINUTE_MS },
   });
   const later = (ms: number) => {
     aheadMs += ms;
-    stand.setAhead(aheadMs);
+    fixture.setAhead(aheadMs);
   };
-  return { stand, later, ...createCalls(stand) };
+  return { fixture, later, ...createCalls(fixture) };
 }
 
 type World = ReturnType<typeof timed>;
@@ -34,10 +34,10 @@ const ENDS: Record<string, (world: World, cookie: string) => Promise<unknown>> =
     later(31_000);
   },
   "the idle limit": async ({ later }) => later(31 * MINUTE_MS),
-  "the absolute limit": async ({ later, set, stand }, cookie) => {
+  "the absolute limit": async ({ later, set, fixture }, cookie) => {
     later(20 * MINUTE_MS);
     await set(cookie, { a: 1 });
-    await stand.settled();
+    await fixture.settled();
     later(21 * MINUTE_MS);
   },
 };
@@ -71,7 +71,7 @@ describe("a cookie whose session has ended", () => {
         const kind = LEAVES_BEHIND.has(what) && SIGN_OUTS.has(which) ? "left_behind" : "no_session";
         expect(await attempt(world, cookie, bystander), which).toEqual({ kind });
         expect(await world.lives(bystander), which).toBe(true);
-        expect(await world.stand.settled(), which).toBe(0);
+        expect(await world.fixture.settled(), which).toBe(0);
       }
     });
   }
@@ -89,10 +89,10 @@ describe("a repeated sign-in whose cookie needs a signing secret that this Worke
   it("may succeed while the secret can still arrive with a deployment, and not later", async ({
     expect,
   }) => {
-    const stand = createStand(inject("redis"));
+    const fixture = createFixture(inject("redis"));
     const repeated = { userId: "ann", idempotencyKey: "sign-in" };
-    await createCalls(stand).create(repeated);
-    const withoutSecret = stand.another({ secrets: [NEW_SECRET] });
+    await createCalls(fixture).create(repeated);
+    const withoutSecret = fixture.another({ secrets: [NEW_SECRET] });
     const { create } = createCalls(withoutSecret);
     expect(await create(repeated)).toEqual({ kind: "unknown_secret", isRemoved: false });
     withoutSecret.setAhead(11 * MINUTE_MS);

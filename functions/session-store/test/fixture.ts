@@ -15,14 +15,14 @@ import { SESSION_POLICY, type SessionPolicy } from "../lifetime-policy.ts";
 
 type Secrets = readonly [SessionSecret, ...SessionSecret[]];
 
-export interface Stand extends Isolate<SessionAccess> {
+export interface Fixture extends Isolate<SessionAccess> {
   /** Does the work that was left for after the replies, and returns how many pieces there were. */
   settled(): Promise<number>;
   /** Starts another Worker of the same deployment, with other options. */
-  another(options?: StandOptions): Stand;
+  another(options?: FixtureOptions): Fixture;
 }
 
-export interface StandOptions extends IsolateOptions {
+export interface FixtureOptions extends IsolateOptions {
   readonly policy?: Partial<SessionPolicy>;
   readonly secrets?: Secrets;
 }
@@ -30,7 +30,7 @@ export interface StandOptions extends IsolateOptions {
 export const OLD_SECRET: SessionSecret = { kid: "old", secret: "o".repeat(32) };
 export const NEW_SECRET: SessionSecret = { kid: "new", secret: "n".repeat(32) };
 
-export function createStand(database: IsolateDatabase, options: StandOptions = {}): Stand {
+export function createFixture(database: IsolateDatabase, options: FixtureOptions = {}): Fixture {
   const isolate = createIsolate(database, options);
   const { instance } = isolate;
   const { policy = {}, secrets = [OLD_SECRET] } = options;
@@ -54,6 +54,6 @@ export function createStand(database: IsolateDatabase, options: StandOptions = {
       for (const work of works) await work(isolate.request());
       return works.length;
     },
-    another: (different = {}) => createStand(database, { ...options, instance, ...different }),
+    another: (different = {}) => createFixture(database, { ...options, instance, ...different }),
   };
 }

@@ -5,14 +5,14 @@ import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { createSession } from "../create.ts";
 import { SESSION_BYTES_MAX, SESSIONS_MAX } from "../lifetime-policy.ts";
 import { createCalls, nextCookie } from "./calls.ts";
-import { createStand } from "./fixture.ts";
+import { createFixture } from "./fixture.ts";
 
 const clock = { aheadMs: 0 };
-const tap = createTap(() => createStand(inject("redis")).request().redis);
-const stand = createStand(inject("redis"), {
+const tap = createTap(() => createFixture(inject("redis")).request().redis);
+const fixture = createFixture(inject("redis"), {
   wrap: (port) => tap.wrap(withStoreClock(port, () => clock.aheadMs)),
 });
-const calls = createCalls(stand);
+const calls = createCalls(fixture);
 const { begin, create, read, set, update, rotate, end, endOthers, list, lives, opened } = calls;
 
 const newUser = () => `ann-${crypto.randomUUID()}`;
@@ -80,13 +80,13 @@ describe("a sign-in of a guest", () => {
     const expired = await guest({ data: [["a", "1"]] });
     for (const old of [ended, loggedIn, expired]) {
       if (old === expired) clock.aheadMs = 31 * 60_000;
-      stand.setAhead(clock.aheadMs);
+      fixture.setAhead(clock.aheadMs);
       const created = await create({ adopts: old });
       expect(created).toMatchObject({ kind: "created", isAdopted: false });
       expect(await read(nextCookie(created))).toMatchObject({ session: { data: [] } });
     }
     clock.aheadMs = 0;
-    stand.setAhead(0);
+    fixture.setAhead(0);
   });
 
   it("is refused as a whole if both together are too large", async ({ expect }) => {
@@ -111,8 +111,8 @@ describe("a sign-in while somebody else is signed in", () => {
 
   it("gets nothing of a session of another tenant either", async ({ expect }) => {
     const old = await guest({ data: [["a", "1"]] });
-    const wish = { tenant: "other", userId: "ann", data: [], device: null, idempotencyKey: null };
-    const created = await createSession(stand.request(), { ...wish, adopts: opened(old) });
+    const params = { tenant: "other", userId: "ann", data: [], device: null, idempotencyKey: null };
+    const created = await createSession(fixture.request(), { ...params, adopts: opened(old) });
     expect(created).toMatchObject({ kind: "created", isAdopted: false });
     expect(await lives(old)).toBe(true);
   });
@@ -127,7 +127,7 @@ describe("a second sign-in of the same user", () => {
     const second = await begin({ userId, adopts: first });
     expect(await read(second)).toMatchObject({ session: { data: [["a", "1"]] } });
     expect(await list(second)).toMatchObject({ devices: { length: SESSIONS_MAX } });
-    expect(await stand.settled()).toBe(0);
+    expect(await fixture.settled()).toBe(0);
   });
 
   it("ends with all others, as every session does", async ({ expect }) => {
@@ -158,7 +158,7 @@ describe("a sign-in of a guest that is sent again", () => {
     const userId = newUser();
     const old = await guest({ data: [["a", "1"]] });
     const lossy = createCalls(
-      stand.another({
+      fixture.another({
         wrap: (port) => ({
           command: port.command,
           async script(...call) {

@@ -2,7 +2,7 @@ import { describe, inject, it } from "vitest";
 import { withStoreClock } from "../../../local/testing/store-clock.ts";
 import { sessionKeys } from "../redis/keys.ts";
 import { createCalls, nextCookie } from "./calls.ts";
-import { createStand, type Stand } from "./fixture.ts";
+import { createFixture, type Fixture } from "./fixture.ts";
 
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
@@ -11,15 +11,15 @@ const DAY_MS = 24 * HOUR_MS;
 /** A deployment whose store clock can be set ahead. Redis itself does not expire keys by it, only the scripts do. */
 function timed(policy = {}) {
   let aheadMs = 0;
-  const stand = createStand(inject("redis"), {
+  const fixture = createFixture(inject("redis"), {
     wrap: (port) => withStoreClock(port, () => aheadMs),
     policy,
   });
   const later = (ms: number) => {
     aheadMs += ms;
-    stand.setAhead(aheadMs);
+    fixture.setAhead(aheadMs);
   };
-  return { stand, later, ...createCalls(stand) };
+  return { fixture, later, ...createCalls(fixture) };
 }
 
 describe("the idle limit", () => {
@@ -34,14 +34,14 @@ describe("the idle limit", () => {
   });
 
   it("starts again with a read, but only past half of it", async ({ expect }) => {
-    const { begin, lives, later, stand, read } = timed();
+    const { begin, lives, later, fixture, read } = timed();
     const cookie = await begin();
     later(14 * MINUTE_MS);
     await lives(cookie);
-    expect(await stand.settled()).toBe(0);
+    expect(await fixture.settled()).toBe(0);
     later(2 * MINUTE_MS);
     await lives(cookie);
-    expect(await stand.settled()).toBe(1);
+    expect(await fixture.settled()).toBe(1);
     const found = await read(cookie);
     if (found.kind !== "session") throw new Error("ended");
     const { lastSeenAtMs, createdAtMs, idleExpiresAtMs } = found.session;
@@ -54,15 +54,15 @@ describe("the idle limit", () => {
   it("starts again when the list is read, also on a Worker whose clock is slow", async ({
     expect,
   }) => {
-    const { begin, lives, later, stand, list, read } = timed();
+    const { begin, lives, later, fixture, list, read } = timed();
     const [lister, reader] = [await begin(), await begin()];
     for (let i = 0; i < 3; i += 1) {
       later(20 * MINUTE_MS);
       await list(lister);
-      expect(await stand.settled()).toBe(1);
-      stand.setAhead((i + 1) * 20 * MINUTE_MS - MINUTE_MS);
+      expect(await fixture.settled()).toBe(1);
+      fixture.setAhead((i + 1) * 20 * MINUTE_MS - MINUTE_MS);
       await read(reader);
-      expect(await stand.settled()).toBe(1);
+      expect(await fixture.settled()).toBe(1);
     }
     expect([await lives(lister), await lives(reader)]).toEqual([true, true]);
   });
@@ -70,7 +70,7 @@ describe("the idle limit", () => {
   it("starts again with a write past half of it, also in the list of sessions", async ({
     expect,
   }) => {
-    const { begin, lives, later, set, list, stand } = timed();
+    const { begin, lives, later, set, list, fixture } = timed();
     const userId = "seen-user";
     const [cookie, other] = [await begin({ userId, device: "my phone" }), await begin({ userId })];
     later(16 * MINUTE_MS);
@@ -78,7 +78,7 @@ describe("the idle limit", () => {
     await set(other, { a: 1 });
     later(20 * MINUTE_MS);
     expect(await lives(cookie)).toBe(true);
-    await stand.settled();
+    await fixture.settled();
     const listed = await list(cookie);
     if (listed.kind !== "sessions") throw new Error("ended");
     const [mine, theirs] = listed.devices;
@@ -90,32 +90,32 @@ describe("the idle limit", () => {
   it("removes a session from the list, and from the number of open sessions", async ({
     expect,
   }) => {
-    const { begin, later, list, listOfUser, stand } = timed();
+    const { begin, later, list, listOfUser, fixture } = timed();
     const userId = "expired-user";
     for (let i = 0; i < 100; i += 1) await begin({ userId });
     later(31 * MINUTE_MS);
     expect(await listOfUser(userId)).toEqual([]);
     const cookie = await begin({ userId });
-    expect(await stand.settled()).toBe(0);
+    expect(await fixture.settled()).toBe(0);
     expect(await list(cookie)).toMatchObject({ devices: [{ isCurrent: true }] });
   });
 });
 
 describe("the absolute limit", () => {
   it("ends a session however much it is used", async ({ expect }) => {
-    const { begin, lives, later, stand, read } = timed();
+    const { begin, lives, later, fixture, read } = timed();
     const cookie = await begin();
     for (let passedMs = 0; passedMs < 12 * HOUR_MS - 20 * MINUTE_MS; passedMs += 20 * MINUTE_MS) {
       expect(await lives(cookie)).toBe(true);
-      await stand.settled();
+      await fixture.settled();
       later(20 * MINUTE_MS);
     }
     const found = await read(cookie);
     if (found.kind !== "session") throw new Error("ended");
-    await stand.settled();
+    await fixture.settled();
     later(19 * MINUTE_MS);
     const last = await read(cookie);
-    expect(await stand.settled()).toBe(0);
+    expect(await fixture.settled()).toBe(0);
     expect(last).toMatchObject({
       session: {
         idleExpiresAtMs: found.session.absoluteExpiresAtMs,
@@ -141,33 +141,33 @@ describe("the limits that the creator of a session has chosen", () => {
   const stay = { idleMs: 30 * DAY_MS, absoluteMs: 90 * DAY_MS };
 
   it("hold through rotations and a login", async ({ expect }) => {
-    const { begin, lives, later, rotate, stand } = timed();
+    const { begin, lives, later, rotate, fixture } = timed();
     const cookie = await begin(stay);
     later(29 * DAY_MS);
     const next = nextCookie(await rotate(cookie));
-    expect(await stand.settled()).toBe(1);
+    expect(await fixture.settled()).toBe(1);
     later(29 * DAY_MS);
     const login = nextCookie(await rotate(next, "login"));
-    expect(await stand.settled()).toBe(1);
+    expect(await fixture.settled()).toBe(1);
     later(29 * DAY_MS);
     expect(await lives(login)).toBe(true);
-    await stand.settled();
+    await fixture.settled();
     later(4 * DAY_MS);
     expect(await lives(login)).toBe(false);
   });
 
   it("count from the last use, which is recorded once a day", async ({ expect }) => {
-    const { begin, lives, later, list, set, stand } = timed();
+    const { begin, lives, later, list, set, fixture } = timed();
     const [read, edited, listed] = [await begin(stay), await begin(stay), await begin(stay)];
     later(23 * HOUR_MS);
     for (const cookie of [read, edited]) await lives(cookie);
     await list(listed);
-    expect(await stand.settled()).toBe(0);
+    expect(await fixture.settled()).toBe(0);
     later(2 * HOUR_MS);
     await lives(read);
     await set(edited, { a: 1 });
     await list(listed);
-    expect(await stand.settled()).toBe(2);
+    expect(await fixture.settled()).toBe(2);
     later(30 * DAY_MS - HOUR_MS);
     for (const cookie of [read, edited, listed]) expect(await lives(cookie)).toBe(true);
   });
@@ -189,14 +189,14 @@ describe("the limits that the creator of a session has chosen", () => {
 
 describe("the grace period of a rotated token", () => {
   it("ends by the store's clock, and is not extended by use", async ({ expect }) => {
-    const { begin, lives, later, rotate, set, stand } = timed();
+    const { begin, lives, later, rotate, set, fixture } = timed();
     const old = await begin();
     later(20 * MINUTE_MS);
     const next = nextCookie(await rotate(old));
     later(29_000);
     expect(await lives(old)).toBe(true);
     expect(await set(old, { a: 1 })).toMatchObject({ kind: "done", cookie: next });
-    await stand.settled();
+    await fixture.settled();
     later(2_000);
     expect(await lives(old)).toBe(false);
     expect(await rotate(old)).toEqual({ kind: "no_session" });
@@ -208,12 +208,12 @@ describe("the store's own expiry", () => {
   it("keeps the user's epoch for as long as any session can live that it has ended", async ({
     expect,
   }) => {
-    const { begin, later, endOthers, endAllOfUser, opened, stand } = timed();
+    const { begin, later, endOthers, endAllOfUser, opened, fixture } = timed();
     const first = await begin({ userId: "without-epoch" });
     const cookie = await begin({ userId: "with-epoch" });
     const expectLeft = async (of: string, wantedMs: number) => {
-      const { user } = sessionKeys({ instance: stand.instance, tenant: "test" }, opened(of));
-      const leftMs = Number(await stand.request().redis.command(["PTTL", user]));
+      const { user } = sessionKeys({ instance: fixture.instance, tenant: "test" }, opened(of));
+      const leftMs = Number(await fixture.request().redis.command(["PTTL", user]));
       expect(Math.abs(leftMs - wantedMs)).toBeLessThan(5_000);
     };
     await expectLeft(first, 12 * HOUR_MS);
@@ -228,30 +228,34 @@ describe("the store's own expiry", () => {
     }
   });
 
-  const keysOf = async (stand: Stand, kind: string) =>
-    [await stand.request().redis.command(["KEYS", `${stand.instance}:*:${kind}:*`])].flat();
+  const keysOf = async (fixture: Fixture, kind: string) =>
+    [await fixture.request().redis.command(["KEYS", `${fixture.instance}:*:${kind}:*`])].flat();
 
   it("moves with the use of a session, up to its absolute limit", async ({ expect }) => {
-    const { begin, lives, later, stand } = timed({ idleMs: HOUR_MS, absoluteMs: 2 * HOUR_MS });
+    const { begin, lives, later, fixture } = timed({ idleMs: HOUR_MS, absoluteMs: 2 * HOUR_MS });
     const cookie = await begin();
-    const [key] = await keysOf(stand, "session");
+    const [key] = await keysOf(fixture, "session");
     const endsInMinutes = async () =>
-      Math.round(Number(await stand.request().redis.command(["PTTL", String(key)])) / MINUTE_MS);
+      Math.round(Number(await fixture.request().redis.command(["PTTL", String(key)])) / MINUTE_MS);
     const ends = [await endsInMinutes()];
     for (let uses = 0; uses < 2; uses += 1) {
       later(40 * MINUTE_MS);
       expect(await lives(cookie)).toBe(true);
-      await stand.settled();
+      await fixture.settled();
       ends.push(await endsInMinutes());
     }
     expect(ends).toEqual([60, 100, 120]);
   });
 
   it("deletes ended sessions without any request", async ({ expect }) => {
-    const stand = createStand(inject("redis"), { policy: { idleMs: 1_200, absoluteMs: 2_400 } });
-    await createCalls(stand).begin();
+    const fixture = createFixture(inject("redis"), {
+      policy: { idleMs: 1_200, absoluteMs: 2_400 },
+    });
+    await createCalls(fixture).begin();
     for (const kind of ["session", "user"]) {
-      await expect.poll(() => keysOf(stand, kind), { timeout: 10_000, interval: 500 }).toEqual([]);
+      await expect
+        .poll(() => keysOf(fixture, kind), { timeout: 10_000, interval: 500 })
+        .toEqual([]);
     }
   });
 });

@@ -7,11 +7,11 @@ import type { RedisPort } from "../../../shared/redis/port.ts";
 import { list, text } from "../../../shared/redis/reply.ts";
 import type { UpstashDatabase } from "../../../shared/redis/upstash.ts";
 import { sealCookie } from "../cookie.ts";
-import { createSession, type SessionWish } from "../create.ts";
+import { type CreateSessionOptions, createSession } from "../create.ts";
 import { session, sessionStore, signIn, signInOrThrow } from "../index.ts";
 import { sessionKeys } from "../redis/keys.ts";
 import { createCalls } from "./calls.ts";
-import { createStand, OLD_SECRET } from "./fixture.ts";
+import { createFixture, OLD_SECRET } from "./fixture.ts";
 
 export const ORIGIN = "https://shop.test";
 export const FRONT_END = "https://app.shop.test";
@@ -40,9 +40,9 @@ export interface Sent {
 }
 
 export function ownApp(redis: Pick<UpstashDatabase, "url" | "token">, bindings: object = {}) {
-  const stand = createStand(redis);
+  const fixture = createFixture(redis);
   const env = {
-    INSTANCE: stand.instance,
+    INSTANCE: fixture.instance,
     UPSTASH_REDIS_REST_URL: redis.url,
     UPSTASH_REDIS_REST_TOKEN: redis.token,
     SESSION_SECRETS: JSON.stringify({ [OLD_SECRET.kid]: OLD_SECRET.secret }),
@@ -77,13 +77,15 @@ export function ownApp(redis: Pick<UpstashDatabase, "url" | "token">, bindings: 
       (await send("POST /or-throw", { body, cookie })).cookie,
     isOpen: async (cookie: string) => (await send("GET /me", { cookie })).status === 200,
     /** The cookie of a session as earlier versions of `signIn` stored it: unchecked, and under the tenant `app`. */
-    async legacy(user: Pick<SessionWish, "userId"> & Partial<SessionWish>): Promise<string> {
-      const access = stand.request();
-      const wish = { tenant: "draft", data: [], device: null, idempotencyKey: null, ...user };
-      const created = await createSession(access, wish);
+    async legacy(
+      user: Pick<CreateSessionOptions, "userId"> & Partial<CreateSessionOptions>,
+    ): Promise<string> {
+      const access = fixture.request();
+      const options = { tenant: "draft", data: [], device: null, idempotencyKey: null, ...user };
+      const created = await createSession(access, options);
       if (created.kind !== "created") throw new Error(created.kind);
-      const cookie = createCalls(stand).opened(created.cookie);
-      const { instance } = stand;
+      const cookie = createCalls(fixture).opened(created.cookie);
+      const { instance } = fixture;
       const from = sessionKeys({ instance, tenant: "draft" }, cookie);
       const to = sessionKeys({ instance, tenant: "app" }, cookie);
       await access.redis.command(["RENAME", from.session, to.session]);

@@ -3,12 +3,12 @@ import { createTap } from "../../../local/testing/redis-interceptor.ts";
 import { withStoppedClock } from "../../../local/testing/store-clock.ts";
 import { sessionKeys } from "../redis/keys.ts";
 import { createCalls, nextCookie } from "./calls.ts";
-import { createStand, NEW_SECRET, OLD_SECRET } from "./fixture.ts";
+import { createFixture, NEW_SECRET, OLD_SECRET } from "./fixture.ts";
 
-const tap = createTap(() => createStand(inject("redis")).request().redis);
-const stand = createStand(inject("redis"), { wrap: tap.wrap });
+const tap = createTap(() => createFixture(inject("redis")).request().redis);
+const fixture = createFixture(inject("redis"), { wrap: tap.wrap });
 const { begin, create, read, set, update, rotate, end, endOthers, lives, opened } =
-  createCalls(stand);
+  createCalls(fixture);
 
 const NO_SESSION = { kind: "no_session" };
 const cartOf = async (cookie: string) => {
@@ -101,8 +101,8 @@ describe("a late copy", () => {
 
   it("of a refused write is refused again, even if the reason is gone", async ({ expect }) => {
     const cookie = await begin();
-    const wish = { changes: [{ kind: "set", name: "d:a", value: "1" }], version: "2" } as const;
-    expect(await update(cookie, wish)).toMatchObject({ kind: "version" });
+    const options = { changes: [{ kind: "set", name: "d:a", value: "1" }], version: "2" } as const;
+    expect(await update(cookie, options)).toMatchObject({ kind: "version" });
     await set(cookie, { b: 1 });
     expect(await tap.again(1)).toEqual(["answer", "version 1 2", 0, ""]);
     expect(await dataOf(cookie)).toEqual({ b: "1" });
@@ -118,8 +118,8 @@ describe("a late copy", () => {
     expect(sent).toBe(4);
     for (let back = sent - 1; back >= 0; back -= 1) await tap.again(back);
     expect(await read(cookie)).toEqual(NO_SESSION);
-    const direct = createStand(inject("redis")).request().redis;
-    const key = sessionKeys({ instance: stand.instance, tenant: "test" }, opened(cookie)).session;
+    const direct = createFixture(inject("redis")).request().redis;
+    const key = sessionKeys({ instance: fixture.instance, tenant: "test" }, opened(cookie)).session;
     expect(await direct.command(["EXISTS", key])).toBe(0);
   });
 
@@ -128,9 +128,9 @@ describe("a late copy", () => {
     const [cookie, other] = [await begin({ userId }), await begin({ userId })];
     const deadlineMs = 150;
     const held = async (work: () => Promise<unknown>) => {
-      stand.setAhead(-60_000);
+      fixture.setAhead(-60_000);
       await tap.holding(work);
-      stand.setAhead(0);
+      fixture.setAhead(0);
       expect(await tap.again()).toEqual(["expired", expect.any(Number)]);
     };
     await held(() => create({ userId, deadlineMs }));
@@ -157,18 +157,18 @@ describe("a late copy", () => {
 describe("a write from a Worker whose clock is slow", () => {
   it("is sent once more, with the store's time", async ({ expect }) => {
     const cookie = await begin();
-    stand.setAhead(-60_000);
+    fixture.setAhead(-60_000);
     const before = tap.sent;
     expect(await set(cookie, { a: 1 })).toMatchObject({ kind: "done" });
     expect(tap.sent - before).toBe(2);
-    stand.setAhead(0);
+    fixture.setAhead(0);
   });
 });
 
 describe("rotations of one token", () => {
   it("give one successor, however many Workers rotate at once", async ({ expect }) => {
-    const other = createCalls(stand.another({ secrets: [NEW_SECRET, OLD_SECRET] }));
-    const both = createCalls(stand.another({ secrets: [OLD_SECRET, NEW_SECRET] }));
+    const other = createCalls(fixture.another({ secrets: [NEW_SECRET, OLD_SECRET] }));
+    const both = createCalls(fixture.another({ secrets: [OLD_SECRET, NEW_SECRET] }));
     for (let round = 0; round < 20; round += 1) {
       const cookie = await begin();
       const rotations = Array.from({ length: 20 }, (_, i) =>
@@ -180,7 +180,7 @@ describe("rotations of one token", () => {
   });
 
   it("give one successor across a change of the signing secret", async ({ expect }) => {
-    const changed = createCalls(stand.another({ secrets: [NEW_SECRET, OLD_SECRET] }));
+    const changed = createCalls(fixture.another({ secrets: [NEW_SECRET, OLD_SECRET] }));
     const old = await begin();
     const next = nextCookie(await rotate(old));
     expect(nextCookie(await changed.rotate(old))).toBe(next);
@@ -192,7 +192,7 @@ describe("rotations of one token", () => {
   });
 
   it("report a secret that this Worker does not have", async ({ expect }) => {
-    const changed = createCalls(stand.another({ secrets: [NEW_SECRET, OLD_SECRET] }));
+    const changed = createCalls(fixture.another({ secrets: [NEW_SECRET, OLD_SECRET] }));
     const cookie = await begin();
     await changed.rotate(cookie);
     expect(await rotate(cookie)).toEqual({ kind: "unknown_secret" });
@@ -207,8 +207,8 @@ describe("rotations of one token", () => {
   });
 
   it("end the oldest token first, also within one millisecond", async ({ expect }) => {
-    const stopped = withStoppedClock(createStand(inject("redis")).request().redis);
-    const quick = createCalls(stand.another({ wrap: () => stopped }));
+    const stopped = withStoppedClock(createFixture(inject("redis")).request().redis);
+    const quick = createCalls(fixture.another({ wrap: () => stopped }));
     for (let round = 0; round < 5; round += 1) {
       const cookies = [await quick.begin()];
       const next = async () => nextCookie(await quick.rotate(cookies.at(-1) ?? ""));

@@ -5,15 +5,15 @@ import { sealCookie } from "../cookie.ts";
 import { creationKey, sessionKeys, userHashOf } from "../redis/keys.ts";
 import { tokenHash } from "../tokens.ts";
 import { createCalls, nextCookie } from "./calls.ts";
-import { createStand, OLD_SECRET } from "./fixture.ts";
+import { createFixture, OLD_SECRET } from "./fixture.ts";
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
 
-const stand = createStand(inject("redis"));
-const calls = createCalls(stand);
-const space = { instance: stand.instance, tenant: "test" };
-const { redis } = stand.request({ deadlineMs: 60_000 });
+const fixture = createFixture(inject("redis"));
+const calls = createCalls(fixture);
+const space = { instance: fixture.instance, tenant: "test" };
+const { redis } = fixture.request({ deadlineMs: 60_000 });
 
 /** Writes a session field by field, in the layout that every released version knows. */
 async function stored(userId: string, publicId: string): Promise<string> {
@@ -43,7 +43,7 @@ async function stored(userId: string, publicId: string): Promise<string> {
   const entry = `${now - HOUR_MS} ${now} ${until} "Ann’s phone"`;
   await redis.command(["HSET", keys.user, "epoch", 2, `s:${publicId}`, entry]);
   await redis.command(["PEXPIREAT", keys.user, absolute]);
-  return sealCookie({ tenant: "test", ...name, token }, stand.instance, OLD_SECRET);
+  return sealCookie({ tenant: "test", ...name, token }, fixture.instance, OLD_SECRET);
 }
 
 /** What commit d3e4d707 (format 5) stored for a new session that got 2 pens and then 3 of ink. */
@@ -85,7 +85,7 @@ async function storedWithCart(): Promise<string> {
     await redis.command(["HSET", keys[hash], ...Object.entries(WITH_CART[hash]).flat().map(moved)]);
     await redis.command(["PEXPIREAT", keys[hash], moved(WITH_CART.session[end])]);
   }
-  return sealCookie(WITH_CART.cookie, stand.instance, OLD_SECRET);
+  return sealCookie(WITH_CART.cookie, fixture.instance, OLD_SECRET);
 }
 
 describe("data of a released version", () => {

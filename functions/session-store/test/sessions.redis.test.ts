@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, inject, it } from "vitest";
 import { createCalls, nextCookie } from "./calls.ts";
-import { createStand } from "./fixture.ts";
+import { createFixture } from "./fixture.ts";
 
-const stand = createStand(inject("redis"));
+const fixture = createFixture(inject("redis"));
 const { begin, read, set, update, rotate, list, end, endOthers, lives, opened } =
-  createCalls(stand);
+  createCalls(fixture);
 
 const AN_HOUR_MS = 3_600_000;
 
@@ -55,11 +55,11 @@ describe("a session", () => {
 
   it("is changed only if it has the version that the caller asks for", async ({ expect }) => {
     const cookie = await begin();
-    const wish = (version: string) =>
+    const options = (version: string) =>
       ({ changes: [{ kind: "set", name: "d:a", value: "1" }], version }) as const;
-    expect(await update(cookie, wish("7"))).toMatchObject({ kind: "version", version: "1" });
-    expect(await update(cookie, wish("1"))).toMatchObject({ kind: "done", version: "2" });
-    expect(await update(cookie, wish("1"))).toMatchObject({ kind: "version", version: "2" });
+    expect(await update(cookie, options("7"))).toMatchObject({ kind: "version", version: "1" });
+    expect(await update(cookie, options("1"))).toMatchObject({ kind: "done", version: "2" });
+    expect(await update(cookie, options("1"))).toMatchObject({ kind: "version", version: "2" });
   });
 
   it("has a cart with a quantity for each article", async ({ expect }) => {

@@ -3,14 +3,14 @@ import { FaultyLink } from "../../../local/testing/faulty-link.ts";
 import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
 import { describeWrites, FAULTS, withFault } from "../../../local/testing/write-contract.ts";
 import { createCalls, nextCookie } from "./calls.ts";
-import { createStand } from "./fixture.ts";
+import { createFixture } from "./fixture.ts";
 
 const ADD = { changes: [{ kind: "add", name: "c:pen", value: 1 }], needsCart: true } as const;
 
 describeWrites("an addition to a cart", {
   cost: { roundTrips: 1, requests: 1 },
   async open(link, redis) {
-    const { begin, update, read } = createCalls(createStand(link.redis(redis), link));
+    const { begin, update, read } = createCalls(createFixture(link.redis(redis), link));
     const next = async () => {
       const cookie = await begin();
       return {
@@ -33,7 +33,7 @@ describe("the other writes of a session", () => {
   const redis = useDirectRedis();
   const open = () => {
     const link = new FaultyLink();
-    return { link, ...createCalls(createStand(link.redis(redis), link)) };
+    return { link, ...createCalls(createFixture(link.redis(redis), link)) };
   };
 
   for (const [what, fault] of Object.entries(FAULTS)) {

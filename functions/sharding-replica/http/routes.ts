@@ -7,7 +7,7 @@ import { tenantKey } from "../../../shared/redis/keys.ts";
 import { type Call, endpoint, explaining } from "../../http/endpoint.ts";
 import { failedBy, withinReply } from "../../http/key-value/mget-and-list-schema.ts";
 import { refuseKey } from "../../http/key-value/problems.ts";
-import { type Look, untilFound } from "../../http/key-value/skip-empty-pages.ts";
+import { type Look, skipEmptyPages } from "../../http/key-value/skip-empty-pages.ts";
 import { announced, watchedKeyRoutes } from "../../http/key-value/watch.ts";
 import type { Refusal } from "../../http/problems/problem.ts";
 import { type JsonReply, json } from "../../http/reply.ts";
@@ -77,8 +77,10 @@ export const shardingReplicaRoutes = explaining(explainDataLost, [
     if (place === null) return refuseKey("bad_cursor");
     const hasValues = values === "true";
     try {
-      const { items, next } = await untilFound(access.attempts.deadline, (later: Place | null) =>
-        lookAtKeys(call, session, { prefix, from, limit, place: later ?? place, hasValues }),
+      const { items, next } = await skipEmptyPages(
+        access.attempts.deadline,
+        (later: Place | null) =>
+          lookAtKeys(call, session, { prefix, from, limit, place: later ?? place, hasValues }),
       );
       return json({ items, cursor: next === null ? null : encodeCursor(prefix, next) }, 200);
     } catch (error) {

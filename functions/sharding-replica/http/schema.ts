@@ -6,7 +6,7 @@ import * as z from "zod";
 import { TtlMs } from "../../http/key-value/expiry.ts";
 import { ListQuery } from "../../http/key-value/mget-and-list-schema.ts";
 import { ContentType, Key, ValueBase64, Version } from "../../http/key-value/schema.ts";
-import { alwaysHeld } from "../../http/openapi/implicit-constraint.ts";
+import { implicitConstraint } from "../../http/openapi/implicit-constraint.ts";
 import { Name } from "../../http/request/names.ts";
 
 const BATCH_MAX = 100;
@@ -36,7 +36,7 @@ export const MsetBody = z.strictObject({
       (items) => new Set(items.map(({ key }) => key)).size === items.length,
       "must not contain a key twice",
     )
-    .meta(alwaysHeld({ uniqueItems: true })),
+    .meta(implicitConstraint({ uniqueItems: true })),
 });
 
 export const MsetReply = z.object({

@@ -5,8 +5,8 @@
  */
 import type { Expired } from "../../../shared/kernel/attempts.ts";
 import {
+  conditionalScript,
   judgeArgs,
-  judgedScript,
   judgeReply,
 } from "../../../shared/protocols/records/conditional-script.ts";
 import {
@@ -25,7 +25,7 @@ import readSource from "./read.lua";
 import writeSource from "./write.lua";
 
 const READ_SOURCE = withExpiring(readSource);
-const WRITE_SOURCE = judgedScript(withExpiring(writeSource));
+const WRITE_SOURCE = conditionalScript(withExpiring(writeSource));
 
 /** The stored name of a tenant's key (`tenantKey`), and the slot that it belongs to. */
 export interface Member {

@@ -9,7 +9,7 @@ import { BEGIN, findPage } from "../list.ts";
 import { readAll } from "../read.ts";
 import { memberNamed } from "../stored-key.ts";
 import { writeAll } from "../write.ts";
-import { contentOf, createStand, type Isolate, newOp, newSession } from "./fixture.ts";
+import { contentOf, createFixture, type Isolate, newOp, newSession } from "./fixture.ts";
 
 const SHARDS = ["a", "b", "c"].map((id) => ({ id, primary: "main", replicas: [] }));
 const MEMBERS = Array.from({ length: 30 }, (_, index) => memberNamed("test", `many-${index}`));
@@ -22,7 +22,7 @@ beforeAll(async () => {
   const database = upstashDatabase(redis, clock);
   const redisNamed = () =>
     database.port({ traffic: storeTraffic(clock), deadline: deadlineAfter(clock, 10_000) });
-  worker = createStand({ sql: memorySql(), shards: SHARDS, redisNamed }).isolate();
+  worker = createFixture({ sql: memorySql(), shards: SHARDS, redisNamed }).isolate();
   await worker.put(newSession(), "key", "1");
   await worker.textOf(newSession(), "key");
 });

@@ -8,21 +8,21 @@ import {
   TOMBSTONE_MS,
 } from "../../../shared/protocols/sharding-replica/sequence.ts";
 import { memberNamed } from "../stored-key.ts";
-import { createStand, newSession, type Stand } from "./fixture.ts";
+import { createFixture, type Fixture, newSession } from "./fixture.ts";
 
 const SHARDS = ["a", "b", "c", "d"].map((id) => ({ id, primary: "main", replicas: [] }));
 
 const redis = useDirectRedis();
-let stand: Stand;
+let fixture: Fixture;
 
 beforeAll(async () => {
-  stand = createStand({ sql: memorySql(), shards: SHARDS, redisNamed: () => redis });
-  await stand.directory.start("join", "d");
+  fixture = createFixture({ sql: memorySql(), shards: SHARDS, redisNamed: () => redis });
+  await fixture.directory.start("join", "d");
 });
 
 /** Three keys of one slot, which moves. */
 async function neighbours(): Promise<readonly string[]> {
-  const moving = new Set((await stand.directory.overview())?.moving.map(({ slot }) => slot));
+  const moving = new Set((await fixture.directory.overview())?.moving.map(({ slot }) => slot));
   const found = new Map<number, string[]>();
   for (let number = 0; ; number += 1) {
     const key = `neighbour-${number}`;
@@ -42,9 +42,9 @@ describe("the fencing token of a deleted key", () => {
   }) => {
     const [key = "", other = "", guarded = ""] = await neighbours();
     const { member, slot } = memberNamed("test", key);
-    const worker = stand.isolate();
+    const worker = fixture.isolate();
     const isKept = async () => {
-      const records = SHARDS.map(({ id }) => shardKeys(stand.instance, id).record(member));
+      const records = SHARDS.map(({ id }) => shardKeys(fixture.instance, id).record(member));
       const leftMs = await Promise.all(records.map((record) => redis.command(["PTTL", record])));
       return Math.max(...leftMs.map(Number)) > FENCES_KEPT_MS - 60_000;
     };
@@ -53,14 +53,14 @@ describe("the fencing token of a deleted key", () => {
     expect(await isKept()).toBe(true);
     const later = Date.now() + 2 * TOMBSTONE_MS;
     for (const { id } of SHARDS) {
-      const stripe = shardKeys(stand.instance, id).stripe(slot);
+      const stripe = shardKeys(fixture.instance, id).stripe(slot);
       await redis.command(["HSET", stripe, "last", later * SEQUENCES_PER_MS]);
     }
     await worker.delete(newSession(), other);
     await worker.put(newSession(), guarded, "1", fenced(1));
     await worker.delete(newSession(), guarded);
-    await stand.directory.work();
-    expect(stand.directory.migration("latest")).toMatchObject({ movedSlots: 256 });
+    await fixture.directory.work();
+    expect(fixture.directory.migration("latest")).toMatchObject({ movedSlots: 256 });
     expect(await isKept()).toBe(true);
     expect(await worker.put(newSession(), key, "2", fenced(7))).toMatchObject({
       written: { kind: "stale_fence", highest: 8 },

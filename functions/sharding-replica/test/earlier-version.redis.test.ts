@@ -4,18 +4,18 @@ import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
 import { shardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
 import { TOMBSTONE_MS } from "../../../shared/protocols/sharding-replica/sequence.ts";
 import { memberNamed } from "../stored-key.ts";
-import { createStand, newSession, type Stand } from "./fixture.ts";
+import { createFixture, type Fixture, newSession } from "./fixture.ts";
 
 const HOUR_MS = 3_600_000;
 const SHARDS = ["a", "b", "c", "d"].map((id) => ({ id, primary: "main", replicas: [] }));
 
 const redis = useDirectRedis();
 
-let stand: Stand;
+let fixture: Fixture;
 let nowMs: number;
 beforeEach(() => {
   nowMs = Date.now();
-  stand = createStand({
+  fixture = createFixture({
     sql: memorySql(),
     shards: SHARDS,
     redisNamed: () => redis,
@@ -24,12 +24,12 @@ beforeEach(() => {
 });
 
 const put = (key: string, value: string, ttlMs?: number) =>
-  stand.isolate().put(newSession(), key, value, { ttlMs });
+  fixture.isolate().put(newSession(), key, value, { ttlMs });
 
 /** The Redis keys of a key on its shard, which has one already. */
 async function storedAt(key: string) {
   const { member, slot } = memberNamed("test", key);
-  for (const keys of SHARDS.map(({ id }) => shardKeys(stand.instance, id))) {
+  for (const keys of SHARDS.map(({ id }) => shardKeys(fixture.instance, id))) {
     const names = { record: keys.record(member), stripe: keys.stripe(slot) };
     const indexes = { live: keys.live(slot), dead: keys.dead(slot), expiring: keys.expiring(slot) };
     if (await redis.command(["EXISTS", names.record]))
@@ -86,14 +86,14 @@ describe("a key that expires and was changed by a version that knows no expiry",
       await put(key, "1", HOUR_MS);
       values.set(key, (await ways[index % ways.length]?.(key)) ?? null);
     }
-    await stand.directory.start("join", "d");
-    for (let waitMs = await stand.directory.work(); waitMs !== null; ) {
+    await fixture.directory.start("join", "d");
+    for (let waitMs = await fixture.directory.work(); waitMs !== null; ) {
       nowMs += waitMs;
-      waitMs = await stand.directory.work();
+      waitMs = await fixture.directory.work();
     }
-    expect(stand.directory.migration("latest")).toMatchObject({ phase: "done", movedSlots: 256 });
+    expect(fixture.directory.migration("latest")).toMatchObject({ phase: "done", movedSlots: 256 });
     const shown = new Map<string, string | null>();
-    for (const key of keys) shown.set(key, await stand.isolate().textOf(newSession(), key));
+    for (const key of keys) shown.set(key, await fixture.isolate().textOf(newSession(), key));
     expect(shown).toEqual(values);
   });
 

@@ -8,7 +8,7 @@ import { TOMBSTONE_MS } from "../../../shared/protocols/sharding-replica/sequenc
 import { parseSession, Session } from "../consistency-token.ts";
 import { memberNamed } from "../stored-key.ts";
 import { clockedRedis } from "./clocked-redis.ts";
-import { createStand, newOp, newSession, type Stand } from "./fixture.ts";
+import { createFixture, type Fixture, newOp, newSession } from "./fixture.ts";
 
 const MINUTE_MS = 60_000;
 const REPLICAS = [{ id: "r", database: "replica" }];
@@ -16,7 +16,7 @@ const SHARDS = ["a", "b", "c", "d"].map((id) => ({ id, primary: id, replicas: RE
 const KEYS = Array.from({ length: 60 }, (_, index) => `key-${index}`);
 
 const redis = useDirectRedis();
-let stand: Stand;
+let fixture: Fixture;
 let nowMs: number;
 /** How far the clocks of some databases are ahead. All are the same Redis. */
 let aheadMs: Record<string, number>;
@@ -24,7 +24,7 @@ let aheadMs: Record<string, number>;
 beforeEach(() => {
   nowMs = Date.now();
   aheadMs = {};
-  stand = createStand({
+  fixture = createFixture({
     sql: memorySql(),
     shards: SHARDS,
     redisNamed: (name) => clockedRedis(redis, () => nowMs + (aheadMs[name] ?? 0)),
@@ -34,17 +34,17 @@ beforeEach(() => {
 });
 
 async function finish(): Promise<string | undefined> {
-  for (let waitMs = await stand.directory.work(); waitMs !== null; ) {
+  for (let waitMs = await fixture.directory.work(); waitMs !== null; ) {
     nowMs += waitMs;
-    waitMs = await stand.directory.work();
+    waitMs = await fixture.directory.work();
   }
-  return stand.directory.migration("latest")?.phase;
+  return fixture.directory.migration("latest")?.phase;
 }
 
 /** The time to live of each Redis key that one key has on its shards. */
 async function lifetimes(key: string) {
   const { member, slot } = memberNamed("test", key);
-  const names = SHARDS.map(({ id }) => shardKeys(stand.instance, id)).flatMap((keys) => [
+  const names = SHARDS.map(({ id }) => shardKeys(fixture.instance, id)).flatMap((keys) => [
     ["record", keys.record(member)],
     ["live", keys.live(slot)],
     ["expiring", keys.expiring(slot)],
@@ -60,7 +60,7 @@ async function lifetimes(key: string) {
 
 describe("a value that expires", () => {
   it("is there until then, and for nobody afterwards", async ({ expect }) => {
-    const worker = stand.isolate();
+    const worker = fixture.isolate();
     const session = newSession();
     await worker.put(session, "k", "1", { ttlMs: MINUTE_MS });
     nowMs += MINUTE_MS - 1;
@@ -68,14 +68,14 @@ describe("a value that expires", () => {
     nowMs += 1;
     for (const from of ["replica", "primary", "any"] as const) {
       expect(await worker.get(session, "k", from)).toMatchObject({ found: null, isReset: false });
-      expect(await stand.isolate().textOf(newSession(), "k", from)).toBeNull();
+      expect(await fixture.isolate().textOf(newSession(), "k", from)).toBeNull();
     }
     // It is no sign of a replica that is behind.
     expect(await worker.get(session, "k")).toMatchObject({ servedBy: { role: "replica" } });
   });
 
   it("counts as absent when a write has a condition", async ({ expect }) => {
-    const worker = stand.isolate();
+    const worker = fixture.isolate();
     const first = await worker.put(newSession(), "k", "1", { ttlMs: 5 });
     const version = first.kind === "judged" && "version" in first.written && first.written.version;
     nowMs += 5;
@@ -95,7 +95,7 @@ describe("a value that expires", () => {
   });
 
   it("is not brought back by a late copy of its write", async ({ expect }) => {
-    const worker = stand.isolate();
+    const worker = fixture.isolate();
     const op = newOp();
     const first = await worker.put(newSession(), "k", "1", { op, ttlMs: 5 });
     nowMs += 1_000;
@@ -108,7 +108,7 @@ describe("a value that expires", () => {
   }) => {
     const under = (number: number) =>
       ({ condition: { kind: "none", fence: { lock: "jobs/lock", number } } }) as const;
-    const worker = stand.isolate();
+    const worker = fixture.isolate();
     await worker.put(newSession(), "k", "1", { ...under(8), ttlMs: 5 });
     expect((await lifetimes("k"))["record"]).toBe(5 + FENCES_KEPT_MS);
     nowMs += MINUTE_MS;
@@ -117,19 +117,19 @@ describe("a value that expires", () => {
   });
 
   it("leaves nothing in Redis, although nobody reads it again", async ({ expect }) => {
-    const worker = stand.isolate();
+    const worker = fixture.isolate();
     const endMs = MINUTE_MS + TOMBSTONE_MS;
     await worker.put(newSession(), "k", "1", { ttlMs: MINUTE_MS });
     expect(await lifetimes("k")).toEqual({ record: endMs, expiring: endMs });
   });
 
   it("is a deleted key for a version of this program that knows no expiry", async ({ expect }) => {
-    const worker = stand.isolate();
+    const worker = fixture.isolate();
     const { member } = memberNamed("test", "k");
     const { written } = (await worker.put(newSession(), "k", "1", { ttlMs: 5 })) as {
       written: { version: string };
     };
-    const records = SHARDS.map(({ id }) => shardKeys(stand.instance, id).record(member));
+    const records = SHARDS.map(({ id }) => shardKeys(fixture.instance, id).record(member));
     const stored = await Promise.all(records.map((name) => redis.command(["EXISTS", name])));
     const record = records[stored.indexOf(1)] ?? "";
     expect(await redis.command(["HGET", record, "v"])).toBeNull();
@@ -147,7 +147,7 @@ describe("a value that expires", () => {
   it("stays for good after a write without an expiry, and the other way round", async ({
     expect,
   }) => {
-    const worker = stand.isolate();
+    const worker = fixture.isolate();
     await worker.put(newSession(), "k", "1", { ttlMs: MINUTE_MS });
     await worker.put(newSession(), "k", "2");
     expect(await lifetimes("k")).toEqual({ record: -1, live: -1 });
@@ -163,7 +163,7 @@ describe("a value that expires", () => {
 
 describe("a session that has found a key expired", () => {
   it("does not see it again on a database whose clock is behind", async ({ expect }) => {
-    const worker = stand.isolate();
+    const worker = fixture.isolate();
     const session = newSession();
     await worker.put(session, "k", "1", { ttlMs: 500 });
     aheadMs = { replica: 600 };
@@ -174,7 +174,7 @@ describe("a session that has found a key expired", () => {
   });
 
   it("does not take a clock that is wrong by an hour for the time", async ({ expect }) => {
-    const worker = stand.isolate();
+    const worker = fixture.isolate();
     const session = newSession();
     await worker.put(session, "k", "1", { ttlMs: 3_600_000 });
     aheadMs = { replica: 3_600_000 };
@@ -187,23 +187,24 @@ describe("a session that has found a key expired", () => {
 describe("values that expire while their slots move", () => {
   const shown = async () => {
     const values = new Set<string | null>();
-    for (const key of KEYS) values.add(await stand.isolate().textOf(newSession(), key, "primary"));
+    for (const key of KEYS)
+      values.add(await fixture.isolate().textOf(newSession(), key, "primary"));
     return values;
   };
 
   it("are moved with their expiry, and moved back after a rollback", async ({ expect }) => {
     for (const key of KEYS) {
-      await stand.isolate().put(newSession(), key, "for good");
-      await stand.isolate().put(newSession(), key, "1", { ttlMs: 10 * MINUTE_MS });
+      await fixture.isolate().put(newSession(), key, "for good");
+      await fixture.isolate().put(newSession(), key, "1", { ttlMs: 10 * MINUTE_MS });
     }
-    await stand.directory.start("join", "d");
-    await stand.directory.work();
-    expect(stand.directory.migration("latest")).toMatchObject({ movedSlots: 256 });
+    await fixture.directory.start("join", "d");
+    await fixture.directory.work();
+    expect(fixture.directory.migration("latest")).toMatchObject({ movedSlots: 256 });
     expect(await shown()).toEqual(new Set(["1"]));
-    stand.directory.rollBack("latest");
+    fixture.directory.rollBack("latest");
     expect(await finish()).toBe("rolled_back");
     expect(await shown()).toEqual(new Set(["1"]));
-    await stand.directory.start("join", "d");
+    await fixture.directory.start("join", "d");
     expect(await finish()).toBe("done");
     expect(await shown()).toEqual(new Set(["1"]));
     nowMs += 10 * MINUTE_MS;
@@ -211,24 +212,24 @@ describe("values that expire while their slots move", () => {
   });
 
   it("do not come back when they expire before a rollback", async ({ expect }) => {
-    for (const key of KEYS) await stand.isolate().put(newSession(), key, "for good");
-    await stand.directory.start("join", "d");
-    await stand.directory.work();
-    for (const key of KEYS) await stand.isolate().put(newSession(), key, "1", { ttlMs: 5 });
+    for (const key of KEYS) await fixture.isolate().put(newSession(), key, "for good");
+    await fixture.directory.start("join", "d");
+    await fixture.directory.work();
+    for (const key of KEYS) await fixture.isolate().put(newSession(), key, "1", { ttlMs: 5 });
     nowMs += 5;
     expect(await shown()).toEqual(new Set([null]));
-    stand.directory.rollBack("latest");
+    fixture.directory.rollBack("latest");
     expect(await finish()).toBe("rolled_back");
     expect(await shown()).toEqual(new Set([null]));
   });
 
   it("do not come back on a shard whose clock is behind", async ({ expect }) => {
-    for (const key of KEYS) await stand.isolate().put(newSession(), key, "1", { ttlMs: 5_000 });
+    for (const key of KEYS) await fixture.isolate().put(newSession(), key, "1", { ttlMs: 5_000 });
     aheadMs = { a: 5_000, b: 5_000, c: 5_000 };
     expect(await shown()).toEqual(new Set([null]));
-    await stand.directory.start("join", "d");
-    await stand.directory.work();
-    expect(stand.directory.migration("latest")).toMatchObject({ movedSlots: 256 });
+    await fixture.directory.start("join", "d");
+    await fixture.directory.work();
+    expect(fixture.directory.migration("latest")).toMatchObject({ movedSlots: 256 });
     expect(await shown()).toEqual(new Set([null]));
   });
 });
@@ -241,7 +242,7 @@ describe("values that expire on a shard whose replica is promoted", () => {
       const { shards } = pairs;
       const directorySleep = async () => undefined;
       const clocks = { workerClock: () => nowMs, directorySleep };
-      const own = createStand({ sql: memorySql(), shards, redisNamed, ...clocks });
+      const own = createFixture({ sql: memorySql(), shards, redisNamed, ...clocks });
       const worker = own.isolate();
       await worker.put(newSession(), "k", "1", { ttlMs: MINUTE_MS });
       await pairs.caughtUp();

@@ -11,13 +11,13 @@ import {
   WRITE_ATTEMPT_MS_MAX,
 } from "../../../shared/protocols/sharding-replica/shard-map.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
-import { createStand, newSession, type Stand } from "./fixture.ts";
+import { createFixture, type Fixture, newSession } from "./fixture.ts";
 
 const KEYS = Array.from({ length: 40 }, (_, index) => `key-${index}`);
 const BEHIND_MS = 30_000;
 
 let pairs: ReplicatedShards;
-let stand: Stand;
+let fixture: Fixture;
 let nowMs: number;
 /** The reply to the directory's next call that makes a shard the owner of slots is lost. */
 let isNextOwnerUnheard = false;
@@ -48,7 +48,7 @@ beforeEach(async () => {
   addressOf = (name) => name;
   pairs = await startReplicatedShards(["a", "b"]);
   nowMs = Date.now();
-  stand = createStand({
+  fixture = createFixture({
     sql: memorySql(),
     shards: pairs.shards,
     redisNamed: pairs.redisNamed,
@@ -60,21 +60,21 @@ beforeEach(async () => {
       nowMs += ms;
     },
   });
-  await stand.directory.map();
+  await fixture.directory.map();
   await pairs.caughtUp();
   return () => pairs.stop();
 });
 
 const finish = async () => {
-  for (let waitMs = await stand.directory.work(); waitMs !== null; ) {
+  for (let waitMs = await fixture.directory.work(); waitMs !== null; ) {
     nowMs += waitMs;
-    waitMs = await stand.directory.work();
+    waitMs = await fixture.directory.work();
   }
-  return stand.directory.migration("latest")?.phase;
+  return fixture.directory.migration("latest")?.phase;
 };
 const shown = async () => {
   const values: (string | null)[] = [];
-  for (const key of KEYS) values.push(await stand.isolate().textOf(newSession(), key, "primary"));
+  for (const key of KEYS) values.push(await fixture.isolate().textOf(newSession(), key, "primary"));
   return new Set(values);
 };
 
@@ -82,10 +82,10 @@ describe("a promotion", () => {
   it("loses nothing while the old primary answers, and no session notices it", async ({
     expect,
   }) => {
-    const worker = stand.isolate();
+    const worker = fixture.isolate();
     const session = newSession();
     for (const key of KEYS) await worker.put(session, key, "1");
-    const reply = await stand.directory.failOver("a");
+    const reply = await fixture.directory.failOver("a");
     expect(reply).toEqual({
       kind: "promoted",
       replica: "replica",
@@ -95,29 +95,29 @@ describe("a promotion", () => {
       expect(await worker.get(session, key)).toMatchObject({ isReset: false });
       expect(await worker.textOf(session, key)).toBe("1");
       await worker.put(session, key, "2");
-      expect(await stand.isolate().textOf(session, key)).toBe("2");
+      expect(await fixture.isolate().textOf(session, key)).toBe("2");
     }
   });
 
   it("is refused if the old primary answers and no replica catches up; the primary goes on", async ({
     expect,
   }) => {
-    const worker = stand.isolate();
+    const worker = fixture.isolate();
     const session = newSession();
     pairs.lag(BEHIND_MS);
     for (const key of KEYS) await worker.put(session, key, "1");
-    expect(await stand.directory.failOver("a")).toEqual({ kind: "no_candidate" });
+    expect(await fixture.directory.failOver("a")).toEqual({ kind: "no_candidate" });
     for (const key of KEYS) {
       expect(await worker.textOf(session, key)).toBe("1");
       await worker.put(session, key, "2");
-      expect(await stand.isolate().textOf(session, key)).toBe("2");
+      expect(await fixture.isolate().textOf(session, key)).toBe("2");
     }
   });
 
   it("says what may be lost when the primary is dead, and tells sessions that saw it", async ({
     expect,
   }) => {
-    const worker = stand.isolate();
+    const worker = fixture.isolate();
     const session = newSession();
     for (const key of KEYS) await worker.put(session, key, "old");
     await pairs.caughtUp();
@@ -130,12 +130,12 @@ describe("a promotion", () => {
       if (name === "a/replica" && args[1] === "own") waitedMs = nowMs - startedMs;
       return "fine";
     };
-    const reply = await stand.directory.failOver("a");
+    const reply = await fixture.directory.failOver("a");
     expect(reply).toMatchObject({ kind: "promoted", lostAtMost: { writes: null } });
     // The old primary may only be unreachable for the directory, so the promotion waits until no Worker can write to
     // it.
     expect(waitedMs).toBe(MAP_TTL_MS + WRITE_ATTEMPT_MS_MAX);
-    const next = stand.isolate();
+    const next = fixture.isolate();
     const shown = new Set<string | null>();
     const resets: boolean[] = [];
     for (const key of KEYS) {
@@ -153,14 +153,14 @@ describe("a promotion of a shard in trouble", () => {
   it("waits for a replica to catch up, also when the primary has lost the mark of a slot", async ({
     expect,
   }) => {
-    const reply = await stand.directory.map();
+    const reply = await fixture.directory.map();
     const slot = reply.kind === "map" ? reply.map.owners.indexOf(0) : -1;
-    const stripe = shardKeys(stand.instance, "a").stripe(slot);
+    const stripe = shardKeys(fixture.instance, "a").stripe(slot);
     await pairs.redisNamed("a/primary").command(["HDEL", stripe, slot]);
     await pairs.caughtUp();
     pairs.lag(BEHIND_MS);
-    for (const key of KEYS) await stand.isolate().put(newSession(), key, "1");
-    expect(await stand.directory.failOver("a")).toEqual({ kind: "no_candidate" });
+    for (const key of KEYS) await fixture.isolate().put(newSession(), key, "1");
+    expect(await fixture.directory.failOver("a")).toEqual({ kind: "no_candidate" });
     expect(await shown()).toEqual(new Set(["1"]));
   });
 
@@ -168,9 +168,9 @@ describe("a promotion of a shard in trouble", () => {
     expect,
   }) => {
     // The clock of this test is faster than replication on a busy machine.
-    while ((await stand.directory.failOver("a")).kind === "no_candidate");
+    while ((await fixture.directory.failOver("a")).kind === "no_candidate");
     const primary = async () => {
-      const reply = await stand.replaceDirectory().map();
+      const reply = await fixture.replaceDirectory().map();
       return reply.kind === "map" ? reply.map.shards.find(({ id }) => id === "a")?.primary : null;
     };
     expect(await primary()).toBe("a/replica");
@@ -180,112 +180,112 @@ describe("a promotion of a shard in trouble", () => {
   });
 
   it("restores the data from the replica when the primary came back empty", async ({ expect }) => {
-    for (const key of KEYS) await stand.isolate().put(newSession(), key, "1");
+    for (const key of KEYS) await fixture.isolate().put(newSession(), key, "1");
     await pairs.caughtUp();
     pairs.lag(BEHIND_MS);
     await pairs.redisNamed("a/primary").command(["FLUSHALL"]);
-    const reply = await stand.directory.failOver("a");
+    const reply = await fixture.directory.failOver("a");
     expect(reply).toMatchObject({ kind: "promoted", lostAtMost: { writes: null } });
     for (const key of KEYS) {
-      expect(await stand.isolate().textOf(newSession(), key, "primary")).toBe("1");
+      expect(await fixture.isolate().textOf(newSession(), key, "primary")).toBe("1");
     }
   });
 
   it("that failed leaves no replica that shows old values for ever", async ({ expect }) => {
-    for (const key of KEYS) await stand.isolate().put(newSession(), key, "1");
+    for (const key of KEYS) await fixture.isolate().put(newSession(), key, "1");
     await pairs.caughtUp();
     isNextOwnerUnheard = true;
-    expect(await stand.directory.failOver("a")).toEqual({ kind: "no_candidate" });
-    for (const key of KEYS) await stand.isolate().put(newSession(), key, "2");
+    expect(await fixture.directory.failOver("a")).toEqual({ kind: "no_candidate" });
+    for (const key of KEYS) await fixture.isolate().put(newSession(), key, "2");
     // Only the replica of the other shard still follows its primary.
     await pairs.redisNamed("b/primary").command(["WAIT", 1, 5_000]);
     for (const key of KEYS) {
-      expect([key, await stand.isolate().textOf(newSession(), key)]).toEqual([key, "2"]);
+      expect([key, await fixture.isolate().textOf(newSession(), key)]).toEqual([key, "2"]);
     }
   });
 
   it("that failed leaves the shard without a primary until the old one answers", async ({
     expect,
   }) => {
-    for (const key of KEYS) await stand.isolate().put(newSession(), key, "1");
+    for (const key of KEYS) await fixture.isolate().put(newSession(), key, "1");
     await pairs.caughtUp();
     hidden = (name) => (name === "a/primary" ? "unreachable" : "fine");
     isNextOwnerUnheard = true;
-    expect(await stand.directory.failOver("a")).toEqual({ kind: "no_candidate" });
+    expect(await fixture.directory.failOver("a")).toEqual({ kind: "no_candidate" });
     const kinds = new Set<string>();
-    for (const key of KEYS) kinds.add((await stand.isolate().put(newSession(), key, "2")).kind);
+    for (const key of KEYS) kinds.add((await fixture.isolate().put(newSession(), key, "2")).kind);
     expect(kinds).toEqual(new Set(["judged", "failed"]));
-    const before = await stand.directory.map();
-    expect(await stand.directory.work()).toBeGreaterThan(0);
+    const before = await fixture.directory.map();
+    expect(await fixture.directory.work()).toBeGreaterThan(0);
     // Nothing has changed, so no Worker needs another map.
-    expect(await stand.directory.map()).toEqual(before);
+    expect(await fixture.directory.map()).toEqual(before);
     hidden = () => "fine";
-    expect(await stand.directory.work()).toBeNull();
+    expect(await fixture.directory.work()).toBeNull();
     for (const key of KEYS) {
-      expect(await stand.isolate().put(newSession(), key, "3")).toMatchObject({ kind: "judged" });
+      expect(await fixture.isolate().put(newSession(), key, "3")).toMatchObject({ kind: "judged" });
     }
     await pairs.redisNamed("b/primary").command(["WAIT", 1, 5_000]);
     for (const key of KEYS) {
-      expect([key, await stand.isolate().textOf(newSession(), key)]).toEqual([key, "3"]);
+      expect([key, await fixture.isolate().textOf(newSession(), key)]).toEqual([key, "3"]);
     }
   });
 
   it("brings the old primary back after an earlier promotion stopped halfway", async ({
     expect,
   }) => {
-    for (const key of KEYS) await stand.isolate().put(newSession(), key, "1");
+    for (const key of KEYS) await fixture.isolate().put(newSession(), key, "1");
     await pairs.caughtUp();
     let isFenced = false;
     hidden = (name, args) => {
       isFenced ||= args[1] === "fenced";
       return isFenced && name === "a/replica" ? "dead" : "fine";
     };
-    await expect(stand.directory.failOver("a")).rejects.toThrow("dies");
-    stand.replaceDirectory();
+    await expect(fixture.directory.failOver("a")).rejects.toThrow("dies");
+    fixture.replaceDirectory();
     hidden = (name) => (name === "a/replica" ? "unreachable" : "fine");
-    expect(await stand.directory.failOver("a")).toEqual({ kind: "no_candidate" });
-    for (const key of KEYS) await stand.isolate().put(newSession(), key, "2");
+    expect(await fixture.directory.failOver("a")).toEqual({ kind: "no_candidate" });
+    for (const key of KEYS) await fixture.isolate().put(newSession(), key, "2");
   });
 
   it("reports slots that had just moved to the shard and are not on the replica", async ({
     expect,
   }) => {
-    for (const key of KEYS) await stand.isolate().put(newSession(), key, "1");
+    for (const key of KEYS) await fixture.isolate().put(newSession(), key, "1");
     await pairs.caughtUp();
     pairs.lag(BEHIND_MS);
-    await stand.directory.start("leave", "b");
+    await fixture.directory.start("leave", "b");
     expect(await finish()).toBe("done");
     await pairs.killPrimary("a");
-    const reply = await stand.directory.failOver("a");
+    const reply = await fixture.directory.failOver("a");
     expect(reply).toMatchObject({ kind: "promoted", lostAtMost: { slots: 512 } });
     const kinds = new Set<string>();
-    for (const key of KEYS) kinds.add((await stand.isolate().get(newSession(), key)).kind);
+    for (const key of KEYS) kinds.add((await fixture.isolate().get(newSession(), key)).kind);
     expect(kinds).toEqual(new Set(["read", "lost"]));
-    expect(await stand.directory.acceptLoss()).toBe(512);
+    expect(await fixture.directory.acceptLoss()).toBe(512);
     expect(await shown()).toEqual(new Set(["1", null]));
   });
 });
 
 describe("a promotion while slots move", () => {
   it("of the source finds the owner of slots that were between two shards", async ({ expect }) => {
-    for (const key of KEYS) await stand.isolate().put(newSession(), key, "1");
-    await stand.directory.start("leave", "b");
+    for (const key of KEYS) await fixture.isolate().put(newSession(), key, "1");
+    await fixture.directory.start("leave", "b");
     isNextOwnerUnheard = true;
-    await expect(stand.directory.work()).rejects.toThrow("timeout");
-    expect(await stand.directory.failOver("b")).toMatchObject({ kind: "promoted" });
+    await expect(fixture.directory.work()).rejects.toThrow("timeout");
+    expect(await fixture.directory.failOver("b")).toMatchObject({ kind: "promoted" });
     expect(await shown()).toEqual(new Set(["1"]));
     expect(await finish()).toBe("done");
     expect(await shown()).toEqual(new Set(["1"]));
   });
 
   it("of a dead target gives slots back that had not reached its replica", async ({ expect }) => {
-    for (const key of KEYS) await stand.isolate().put(newSession(), key, "1");
+    for (const key of KEYS) await fixture.isolate().put(newSession(), key, "1");
     await pairs.caughtUp();
     pairs.lag(BEHIND_MS);
-    await stand.directory.start("leave", "b");
-    await stand.directory.work();
+    await fixture.directory.start("leave", "b");
+    await fixture.directory.work();
     await pairs.killPrimary("a");
-    expect(await stand.directory.failOver("a")).toMatchObject({ kind: "promoted" });
+    expect(await fixture.directory.failOver("a")).toMatchObject({ kind: "promoted" });
     expect(await shown()).toEqual(new Set(["1"]));
     expect(await finish()).toBe("done");
     expect(await shown()).toEqual(new Set(["1"]));

@@ -19,7 +19,7 @@ import { type Found, readAll } from "../read.ts";
 import { memberNamed } from "../stored-key.ts";
 import { type Written, writeAll } from "../write.ts";
 
-export interface StandParts {
+export interface FixtureParts {
   /** The directory's own database. */
   readonly sql: Sql;
   readonly shards: readonly StoreShard[];
@@ -36,7 +36,7 @@ export interface StandParts {
   readonly sleep?: Sleep;
 }
 
-export interface Stand {
+export interface Fixture {
   readonly instance: string;
   readonly directory: Directory;
   /** Crashes the directory. A new one continues from its rows, or from the given ones. */
@@ -74,7 +74,7 @@ const now: Clock = () => Date.now();
 let ops = 0;
 export const newOp = (): Op => ({ id: String(++ops).padStart(32, "0"), body: "", nonce: "" });
 
-export function createStand(parts: StandParts): Stand {
+export function createFixture(parts: FixtureParts): Fixture {
   const instance = `test-${crypto.randomUUID()}`;
   const { sql, shards, redisNamed, directoryRedis = redisNamed, clock = now } = parts;
   const { addressOf = (name) => name } = parts;

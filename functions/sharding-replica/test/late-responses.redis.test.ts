@@ -6,13 +6,13 @@ import { shardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
 import { MAP_TTL_MS, placeOf } from "../../../shared/protocols/sharding-replica/shard-map.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { memberNamed } from "../stored-key.ts";
-import { createStand, newSession, type Stand } from "./fixture.ts";
+import { createFixture, type Fixture, newSession } from "./fixture.ts";
 
 const SHARDS = ["a", "b", "c", "d"].map((id) => ({ id, primary: "main", replicas: [] }));
 const KEYS = Array.from({ length: 60 }, (_, index) => `key-${index}`);
 
 const redis = useDirectRedis();
-let stand: Stand;
+let fixture: Fixture;
 let nowMs: number;
 /** The calls of callers arrive after this promise. */
 let underWay: Promise<void>;
@@ -48,7 +48,7 @@ beforeEach(() => {
   meanwhile = async () => {};
   isOwningUnheard = false;
   nowMs = Date.now();
-  stand = createStand({
+  fixture = createFixture({
     sql: memorySql(),
     shards: SHARDS,
     redisNamed: () => callersRedis,
@@ -59,7 +59,7 @@ beforeEach(() => {
 
 describe("a migration that is undone", () => {
   it("loses no write that a Worker with an old map has sent to the target", async ({ expect }) => {
-    const { directory } = stand;
+    const { directory } = fixture;
     await directory.map();
     await directory.start("join", "d");
     await directory.work();
@@ -69,7 +69,7 @@ describe("a migration that is undone", () => {
       reply.kind === "map" && placeOf(reply.map, slotOf(key)).shard.id === "d";
     // Slots are switched in their order.
     const [key = ""] = KEYS.filter(isMoved).sort((a, b) => slotOf(a) - slotOf(b));
-    const worker = stand.isolate();
+    const worker = fixture.isolate();
     await worker.get(newSession(), key);
     directory.rollBack("latest");
     await directory.work();
@@ -89,18 +89,18 @@ describe("a migration that is undone", () => {
     isOwningUnheard = false;
     directory.rollBack("latest");
     expect(await directory.work()).toBeNull();
-    expect(await stand.isolate().textOf(newSession(), key)).toBe("late");
+    expect(await fixture.isolate().textOf(newSession(), key)).toBe("late");
   });
 });
 
 describe("a write whose first reply is lost", () => {
   it("is reported as `unknown` when the shard has lost its data since then", async ({ expect }) => {
-    const worker = stand.isolate();
+    const worker = fixture.isolate();
     await worker.get(newSession(), "k");
     meanwhile = async () => {
       meanwhile = async () => {};
       for (const { id } of SHARDS) {
-        await redis.command(["DEL", ...shardKeys(stand.instance, id).stripes()]);
+        await redis.command(["DEL", ...shardKeys(fixture.instance, id).stripes()]);
       }
       throw unheard();
     };

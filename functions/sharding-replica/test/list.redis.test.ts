@@ -10,13 +10,13 @@ import { BEGIN, findPage, type Place } from "../list.ts";
 import { writeRecords } from "../redis/records.ts";
 import { memberNamed } from "../stored-key.ts";
 import { clockedRedis } from "./clocked-redis.ts";
-import { contentOf, createStand, newOp, newSession, type Stand } from "./fixture.ts";
+import { contentOf, createFixture, type Fixture, newOp, newSession } from "./fixture.ts";
 
 const SHARDS = ["a", "b", "c", "d"].map((id) => ({ id, primary: "main", replicas: [] }));
 const KEYS = Array.from({ length: 200 }, (_, index) => `key/${index}`);
 
 const redis = useDirectRedis();
-let stand: Stand;
+let fixture: Fixture;
 let nowMs: number;
 
 beforeEach(() => {
@@ -24,7 +24,7 @@ beforeEach(() => {
   const clocked = clockedRedis(redis, () => nowMs);
   const clock = () => nowMs;
   const parts = { sql: memorySql(), shards: SHARDS, redisNamed: () => clocked };
-  stand = createStand({ ...parts, clock, workerClock: clock });
+  fixture = createFixture({ ...parts, clock, workerClock: clock });
 });
 
 interface Listing {
@@ -36,7 +36,7 @@ interface Listing {
 }
 
 /** All keys, page by page, each through another Worker. */
-async function listed(own: Stand, { session, prefix, limit = 20, meanwhile }: Listing = {}) {
+async function listed(own: Fixture, { session, prefix, limit = 20, meanwhile }: Listing = {}) {
   const keys: string[] = [];
   let place: Place | null = BEGIN;
   for (let number = 1; place !== null; number += 1) {
@@ -52,25 +52,25 @@ async function listed(own: Stand, { session, prefix, limit = 20, meanwhile }: Li
 }
 
 async function finish(): Promise<string | undefined> {
-  for (let waitMs = await stand.directory.work(); waitMs !== null; ) {
+  for (let waitMs = await fixture.directory.work(); waitMs !== null; ) {
     nowMs += waitMs;
-    waitMs = await stand.directory.work();
+    waitMs = await fixture.directory.work();
   }
-  return stand.directory.migration("latest")?.phase;
+  return fixture.directory.migration("latest")?.phase;
 }
 
 describe("a list of keys", () => {
   it("has every lasting key once, while others come and go and slots move there and back", async ({
     expect,
   }) => {
-    const worker = stand.isolate();
+    const worker = fixture.isolate();
     for (const key of KEYS) await worker.put(newSession(), key, "1");
     const phases: (string | undefined)[] = [];
-    const keys = await listed(stand, {
+    const keys = await listed(fixture, {
       async meanwhile(page) {
-        if (page === 2) await stand.directory.start("join", "d");
-        if (page === 4) await stand.directory.work();
-        if (page === 8) stand.directory.rollBack("latest");
+        if (page === 2) await fixture.directory.start("join", "d");
+        if (page === 4) await fixture.directory.work();
+        if (page === 8) fixture.directory.rollBack("latest");
         if (page === 10) phases.push(await finish());
         for (let turn = 0; turn < 15; turn += 1) {
           const key = KEYS[(page * 67 + turn * 31) % KEYS.length] ?? "";
@@ -88,32 +88,32 @@ describe("a list of keys", () => {
   it("has only keys with the prefix, of one tenant, and none that has expired", async ({
     expect,
   }) => {
-    const worker = stand.isolate();
+    const worker = fixture.isolate();
     for (const key of KEYS.slice(0, 50)) await worker.put(newSession(), key, "1");
     await worker.put(newSession(), "key/brief", "1", { ttlMs: 60_000 });
     const { member, slot } = memberNamed("tes", "t:key/1");
-    const reply = await stand.directory.map();
+    const reply = await fixture.directory.map();
     if (reply.kind !== "map") throw new Error(reply.kind);
-    const keys = shardKeys(stand.instance, placeOf(reply.map, slot).shard.id);
+    const keys = shardKeys(fixture.instance, placeOf(reply.map, slot).shard.id);
     await writeRecords(redis, keys, {
       writes: [{ member, slot, content: contentOf("1") }],
       judged: { op: newOp(), condition: { kind: "none" }, expiresAtMs: nowMs + 60_000 },
       timeoutMs: 5_000,
     });
-    expect((await listed(stand)).length).toBe(51);
+    expect((await listed(fixture)).length).toBe(51);
     const found = ["key/1", ...Array.from({ length: 10 }, (_, digit) => `key/1${digit}`)];
-    expect((await listed(stand, { prefix: "key%2F1" })).sort()).toEqual(found);
+    expect((await listed(fixture, { prefix: "key%2F1" })).sort()).toEqual(found);
     nowMs += 60_000;
-    expect(await listed(stand, { prefix: "key%2Fb" })).toEqual([]);
+    expect(await listed(fixture, { prefix: "key%2Fb" })).toEqual([]);
   });
 
   it("has all keys of a slot that takes several calls, also when they are written meanwhile", async ({
     expect,
   }) => {
-    const reply = await stand.directory.map();
+    const reply = await fixture.directory.map();
     if (reply.kind !== "map") throw new Error(reply.kind);
     const slot = 7;
-    const keys = shardKeys(stand.instance, placeOf(reply.map, slot).shard.id);
+    const keys = shardKeys(fixture.instance, placeOf(reply.map, slot).shard.id);
     const write = (from: number, count: number) => {
       const content = contentOf("1");
       return writeRecords(redis, keys, {
@@ -126,7 +126,7 @@ describe("a list of keys", () => {
     };
     for (let from = 0; from < 6_000; from += 1_000) await write(from, 1_000);
     const meanwhile = (page: number) => write(page * 700, 100);
-    const all = await listed(stand, { limit: 1_000, meanwhile });
+    const all = await listed(fixture, { limit: 1_000, meanwhile });
     expect([all.length, new Set(all).size]).toEqual([6_000, 6_000]);
   });
 
@@ -134,7 +134,7 @@ describe("a list of keys", () => {
     const pairs = await startReplicatedShards(["a", "b"]);
     try {
       const { shards, redisNamed } = pairs;
-      const own = createStand({ sql: memorySql(), shards, redisNamed });
+      const own = createFixture({ sql: memorySql(), shards, redisNamed });
       await own.isolate().put(newSession(), "old", "1");
       await pairs.caughtUp();
       pairs.lag(30_000);

@@ -4,49 +4,49 @@ import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
 import { shardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
 import { MAP_TTL_MS, placeOf } from "../../../shared/protocols/sharding-replica/shard-map.ts";
 import { memberNamed } from "../stored-key.ts";
-import { createStand, newSession, type Stand } from "./fixture.ts";
+import { createFixture, type Fixture, newSession } from "./fixture.ts";
 
 const SHARDS = ["a", "b", "c", "d"].map((id) => ({ id, primary: "main", replicas: [] }));
 const KEYS = Array.from({ length: 30 }, (_, index) => `key-${index}`);
 
 const redis = useDirectRedis();
-let stand: Stand;
+let fixture: Fixture;
 
 beforeEach(() => {
-  stand = createStand({ sql: memorySql(), shards: SHARDS, redisNamed: () => redis });
+  fixture = createFixture({ sql: memorySql(), shards: SHARDS, redisNamed: () => redis });
 });
 
 async function shardOf(key: string): Promise<string> {
-  const reply = await stand.directory.map();
+  const reply = await fixture.directory.map();
   if (reply.kind !== "map") throw new Error(reply.kind);
   return placeOf(reply.map, memberNamed("test", key).slot).shard.id;
 }
 
 /** Deletes all data of a shard. */
 async function empty(shard: string): Promise<void> {
-  const keys = shardKeys(stand.instance, shard);
+  const keys = shardKeys(fixture.instance, shard);
   await redis.command(["DEL", ...keys.stripes()]);
   for (const key of KEYS)
     await redis.command(["DEL", keys.record(memberNamed("test", key).member)]);
 }
 
 async function filled(): Promise<void> {
-  for (const key of KEYS) await stand.isolate().put(newSession(), key, key);
+  for (const key of KEYS) await fixture.isolate().put(newSession(), key, key);
 }
 
 describe("a shard that comes back empty", () => {
   it("refuses its keys until an operator accepts the loss", async ({ expect }) => {
     await filled();
     await empty("b");
-    const worker = stand.isolate();
+    const worker = fixture.isolate();
     const session = newSession();
     for (const key of KEYS) {
       const kind = (await shardOf(key)) === "b" ? "lost" : "read";
       expect([key, (await worker.get(session, key)).kind]).toEqual([key, kind]);
       if (kind === "lost") expect((await worker.put(session, key, "new")).kind).toBe("lost");
     }
-    expect(await stand.directory.acceptLoss()).toBeGreaterThan(300);
-    expect(await stand.directory.acceptLoss()).toBe(0);
+    expect(await fixture.directory.acceptLoss()).toBeGreaterThan(300);
+    expect(await fixture.directory.acceptLoss()).toBe(0);
     for (const key of KEYS) {
       const wanted = (await shardOf(key)) === "b" ? null : key;
       expect([key, await worker.textOf(session, key)]).toEqual([key, wanted]);
@@ -57,31 +57,31 @@ describe("a shard that comes back empty", () => {
 describe("a directory that comes back empty", () => {
   it("rebuilds the map from the marks, also in the middle of a migration", async ({ expect }) => {
     await filled();
-    const before = await stand.directory.map();
-    const started = await stand.directory.start("join", "d");
+    const before = await fixture.directory.map();
+    const started = await fixture.directory.start("join", "d");
     expect(started.kind).toBe("started");
-    await stand.directory.work();
-    const moved = await stand.directory.map();
-    stand.replaceDirectory(memorySql());
-    const after = await stand.directory.map();
+    await fixture.directory.work();
+    const moved = await fixture.directory.map();
+    fixture.replaceDirectory(memorySql());
+    const after = await fixture.directory.map();
     if (before.kind !== "map" || moved.kind !== "map" || after.kind !== "map") throw new Error();
     expect(after.map.epoch).toBeGreaterThan(moved.map.epoch);
     const ownersOf = ({ map }: typeof after) =>
       map.owners.map((_, slot) => placeOf(map, slot).shard.id);
     expect(ownersOf(after)).toEqual(ownersOf(moved));
     expect(ownersOf(after)).not.toEqual(ownersOf(before));
-    for (const key of KEYS) expect(await stand.isolate().textOf(newSession(), key)).toBe(key);
+    for (const key of KEYS) expect(await fixture.isolate().textOf(newSession(), key)).toBe(key);
   });
 
   it("serves nothing when a shard has come back empty too", async ({ expect }) => {
     await filled();
     await empty("b");
-    stand.replaceDirectory(memorySql());
-    expect(await stand.directory.map()).toEqual({ kind: "data_lost" });
-    await stand.directory.acceptLoss();
-    expect(await stand.directory.map()).toMatchObject({ kind: "map" });
+    fixture.replaceDirectory(memorySql());
+    expect(await fixture.directory.map()).toEqual({ kind: "data_lost" });
+    await fixture.directory.acceptLoss();
+    expect(await fixture.directory.map()).toMatchObject({ kind: "map" });
     const shown = new Set<string | null>();
-    for (const key of KEYS) shown.add(await stand.isolate().textOf(newSession(), key));
+    for (const key of KEYS) shown.add(await fixture.isolate().textOf(newSession(), key));
     expect(shown.has(null)).toBe(true);
     expect(shown.size).toBeGreaterThan(10);
   });
@@ -92,7 +92,7 @@ describe("a directory that cannot be reached", () => {
     let aheadMs = 0;
     const workerClock = () => Date.now() + aheadMs;
     const parts = { sql: memorySql(), shards: SHARDS, redisNamed: () => redis, workerClock };
-    const cut = createStand(parts);
+    const cut = createFixture(parts);
     const worker = cut.isolate();
     const session = newSession();
     await worker.put(session, "k", "1");

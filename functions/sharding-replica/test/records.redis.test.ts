@@ -9,26 +9,26 @@ import {
 } from "../../../shared/protocols/sharding-replica/sequence.ts";
 import { writeRecords } from "../redis/records.ts";
 import { memberNamed } from "../stored-key.ts";
-import { createStand, newOp, newSession, type Stand } from "./fixture.ts";
+import { createFixture, type Fixture, newOp, newSession } from "./fixture.ts";
 
 const SHARDS = ["a", "b", "c", "d"].map((id) => ({ id, primary: "main", replicas: [] }));
 
 const redis = useDirectRedis();
 let raw: Redis;
-let stand: Stand;
+let fixture: Fixture;
 
 beforeAll(() => {
   raw = new Redis(inject("redis").port);
-  stand = createStand({ sql: memorySql(), shards: SHARDS, redisNamed: () => redis });
+  fixture = createFixture({ sql: memorySql(), shards: SHARDS, redisNamed: () => redis });
 });
 afterAll(() => raw.disconnect());
 
 async function keysOf(key: string) {
   const { member, slot } = memberNamed("test", key);
-  const reply = await stand.directory.map();
+  const reply = await fixture.directory.map();
   if (reply.kind !== "map") throw new Error(reply.kind);
   const { shards, owners } = reply.map;
-  const keys = shardKeys(stand.instance, shards[owners[slot] ?? 0]?.id ?? "");
+  const keys = shardKeys(fixture.instance, shards[owners[slot] ?? 0]?.id ?? "");
   return {
     keys,
     stripe: keys.stripe(slot),
@@ -40,7 +40,7 @@ async function keysOf(key: string) {
 
 describe("a write", () => {
   it("gives each record a unique version and no TTL", async ({ expect }) => {
-    const worker = stand.isolate();
+    const worker = fixture.isolate();
     const session = newSession();
     const first = await worker.put(session, "k", "1");
     expect(first).toMatchObject({ written: { kind: "written", isCreated: true } });
@@ -55,7 +55,7 @@ describe("a write", () => {
   it("that deletes a key leaves a tombstone with a TTL, which the next write removes", async ({
     expect,
   }) => {
-    const worker = stand.isolate();
+    const worker = fixture.isolate();
     const session = newSession();
     await worker.put(session, "gone", "1");
     expect(await worker.delete(session, "gone")).toMatchObject({ written: { kind: "deleted" } });
@@ -72,7 +72,7 @@ describe("a write", () => {
   });
 
   it("that is repeated changes nothing, also after a deletion", async ({ expect }) => {
-    const worker = stand.isolate();
+    const worker = fixture.isolate();
     const session = newSession();
     const op = newOp();
     const first = await worker.put(session, "again", "1", { op });
@@ -82,7 +82,7 @@ describe("a write", () => {
   });
 
   it("that was refused stays refused when it is repeated", async ({ expect }) => {
-    const worker = stand.isolate();
+    const worker = fixture.isolate();
     const session = newSession();
     const op = newOp();
     const condition = { kind: "exists" } as const;
@@ -114,7 +114,7 @@ describe("a write", () => {
   it("gets a higher sequence than the last one, also when the clock of Redis was set back", async ({
     expect,
   }) => {
-    const worker = stand.isolate();
+    const worker = fixture.isolate();
     const session = newSession();
     await worker.put(session, "clock", "1");
     const { stripe } = await keysOf("clock");

@@ -9,7 +9,7 @@ import { shardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
 import type { RedisPort, Script } from "../../../shared/redis/port.ts";
 import { memberNamed } from "../stored-key.ts";
 import { writeAll } from "../write.ts";
-import { contentOf, createStand, newOp, newSession, type Stand } from "./fixture.ts";
+import { contentOf, createFixture, type Fixture, newOp, newSession } from "./fixture.ts";
 
 const SHARDS = ["a", "b", "c", "d"].map((id) => ({ id, primary: id, replicas: [] }));
 const KEYS = Array.from({ length: 60 }, (_, index) => `key-${index}`);
@@ -21,7 +21,7 @@ interface Call {
 }
 
 const redis = useDirectRedis();
-let stand: Stand;
+let fixture: Fixture;
 let nowMs: number;
 /** Replaces the reply of a shard to the directory; undefined lets the call through. */
 let instead: (call: Call) => string[] | undefined;
@@ -67,7 +67,7 @@ beforeEach(async () => {
   faults = [];
   pauseMinMs = 0;
   nowMs = Date.now();
-  stand = createStand({
+  fixture = createFixture({
     sql: memorySql(),
     shards: SHARDS,
     redisNamed: () => callersRedis,
@@ -75,22 +75,22 @@ beforeEach(async () => {
     clock: () => nowMs,
     sleep: (ms) => sleep(Math.max(ms, pauseMinMs)),
   });
-  for (const key of KEYS) await stand.isolate().put(newSession(), key, key);
-  await stand.directory.start("join", "d");
+  for (const key of KEYS) await fixture.isolate().put(newSession(), key, key);
+  await fixture.directory.start("join", "d");
 });
 
 async function finish(): Promise<string | undefined> {
-  for (let waitMs = await stand.directory.work(); waitMs !== null; ) {
+  for (let waitMs = await fixture.directory.work(); waitMs !== null; ) {
     nowMs += waitMs;
-    waitMs = await stand.directory.work();
+    waitMs = await fixture.directory.work();
   }
-  return stand.directory.migration("latest")?.phase;
+  return fixture.directory.migration("latest")?.phase;
 }
 
 /** The states of all marks on a shard. */
 async function statesOf(shard: string): Promise<readonly string[]> {
   const states = new Set<string>();
-  for (const stripe of shardKeys(stand.instance, shard).stripes()) {
+  for (const stripe of shardKeys(fixture.instance, shard).stripes()) {
     for (const field of (await redis.command(["HVALS", stripe])) as (string | number)[]) {
       const [, state] = String(field).split(" ");
       if (state !== undefined) states.add(state);
@@ -101,7 +101,7 @@ async function statesOf(shard: string): Promise<readonly string[]> {
 
 async function writeEach(
   deadlineMs: number,
-  worker = stand.isolate(),
+  worker = fixture.isolate(),
 ): Promise<ReadonlySet<string>> {
   const access = worker.request({ deadlineMs });
   const writes = KEYS.map((key) => ({ ...memberNamed("test", key), content: contentOf("new") }));
@@ -123,36 +123,36 @@ describe("a migration", () => {
 
   it("to a shard that does not answer can be undone", async ({ expect }) => {
     instead = ({ shard }) => (shard === "d" ? unreachable() : undefined);
-    await expect(stand.directory.work()).rejects.toThrow("unreachable");
-    const trouble = () => stand.directory.migration("latest")?.trouble;
+    await expect(fixture.directory.work()).rejects.toThrow("unreachable");
+    const trouble = () => fixture.directory.migration("latest")?.trouble;
     expect(trouble()).toBe("The Redis database d fails: unreachable.");
-    stand.directory.rollBack("latest");
+    fixture.directory.rollBack("latest");
     expect(await finish()).toBe("rolled_back");
     expect(trouble()).toBeNull();
-    expect(await stand.directory.start("leave", "c")).toMatchObject({ kind: "started" });
+    expect(await fixture.directory.start("leave", "c")).toMatchObject({ kind: "started" });
     expect(await finish()).toBe("done");
     expect(await writeEach(5_000)).toEqual(new Set(["judged"]));
   });
 
   it("does not empty the source when the target has lost its data", async ({ expect }) => {
-    const waitMs = await stand.directory.work();
-    expect(stand.directory.migration("latest")).toMatchObject({ movedSlots: 256 });
+    const waitMs = await fixture.directory.work();
+    expect(fixture.directory.migration("latest")).toMatchObject({ movedSlots: 256 });
     const session = newSession();
-    for (const key of KEYS) await stand.isolate().put(session, key, "late");
-    const target = shardKeys(stand.instance, "d");
+    for (const key of KEYS) await fixture.isolate().put(session, key, "late");
+    const target = shardKeys(fixture.instance, "d");
     const members = KEYS.map((key) => memberNamed("test", key));
     await redis.command(["DEL", ...target.stripes()]);
     await redis.command(["DEL", ...members.map(({ member }) => target.record(member))]);
     await redis.command(["DEL", ...members.map(({ slot }) => target.live(slot))]);
     nowMs += waitMs ?? 0;
-    await expect(stand.directory.work()).rejects.toThrow("shard d has no mark");
-    expect(stand.directory.migration("latest")?.trouble).toContain("Shard d has lost");
-    expect(await stand.directory.acceptLoss()).toBe(0);
+    await expect(fixture.directory.work()).rejects.toThrow("shard d has no mark");
+    expect(fixture.directory.migration("latest")?.trouble).toContain("Shard d has lost");
+    expect(await fixture.directory.acceptLoss()).toBe(0);
     expect(await finish()).toBe("done");
-    expect((await stand.isolate().get(session, "any")).isReset).toBe(true);
+    expect((await fixture.isolate().get(session, "any")).isReset).toBe(true);
     const shown = new Set<string | null>();
     for (const key of KEYS) {
-      const text = await stand.isolate().textOf(newSession(), key);
+      const text = await fixture.isolate().textOf(newSession(), key);
       shown.add(text === key ? "from before the switch" : text);
     }
     expect(shown).toEqual(new Set(["late", "from before the switch"]));
@@ -166,25 +166,25 @@ describe("a migration", () => {
       instead = ({ shard }) => (shard === "d" ? unreachable() : undefined);
       unreachable();
     };
-    await expect(stand.directory.work()).rejects.toThrow("unreachable");
-    stand.directory.rollBack("latest");
+    await expect(fixture.directory.work()).rejects.toThrow("unreachable");
+    fixture.directory.rollBack("latest");
     expect(await finish()).toBe("rolled_back");
     expect(await writeEach(1_000)).toEqual(new Set(["judged"]));
     [instead, heard] = [() => undefined, () => {}];
-    await stand.directory.start("join", "d");
+    await fixture.directory.start("join", "d");
     expect(await finish()).toBe("done");
-    for (const key of KEYS) expect(await stand.isolate().textOf(newSession(), key)).toBe("new");
+    for (const key of KEYS) expect(await fixture.isolate().textOf(newSession(), key)).toBe("new");
   });
 
   it("waits before it gives a slot back to a recent owner that Workers may still write to", async ({
     expect,
   }) => {
-    await stand.directory.work();
-    stand.directory.rollBack("latest");
-    expect(await stand.directory.work()).toBeNull();
-    await stand.directory.start("join", "d");
-    expect(await stand.directory.work()).toBe(ROLLBACK_MS);
-    expect(stand.directory.migration("latest")).toMatchObject({ movedSlots: 0 });
+    await fixture.directory.work();
+    fixture.directory.rollBack("latest");
+    expect(await fixture.directory.work()).toBeNull();
+    await fixture.directory.start("join", "d");
+    expect(await fixture.directory.work()).toBe(ROLLBACK_MS);
+    expect(fixture.directory.migration("latest")).toMatchObject({ movedSlots: 0 });
     expect(await finish()).toBe("done");
   });
 
@@ -194,7 +194,7 @@ describe("a migration", () => {
       isFenced ||= args[1] === "fenced";
       return isFenced && shard === "d" ? unreachable() : undefined;
     };
-    await expect(stand.directory.work()).rejects.toThrow("unreachable");
+    await expect(fixture.directory.work()).rejects.toThrow("unreachable");
     expect(isFenced).toBe(true);
     expect(await writeEach(1_000)).toEqual(new Set(["judged"]));
     instead = () => undefined;
@@ -205,11 +205,11 @@ describe("a migration", () => {
 describe("a slot that stays between two shards", () => {
   beforeEach(async () => {
     instead = (call) => (isOwning(call) ? unreachable() : undefined);
-    await stand.directory.work().catch(() => {});
+    await fixture.directory.work().catch(() => {});
   });
 
   it("can be read many times, and no session is told of a loss", async ({ expect }) => {
-    const worker = stand.isolate();
+    const worker = fixture.isolate();
     const session = newSession();
     const resets = new Set<boolean>();
     for (const key of [...KEYS, ...KEYS]) resets.add((await worker.get(session, key)).isReset);
@@ -219,7 +219,7 @@ describe("a slot that stays between two shards", () => {
   it("answers `unknown` only when no copy of the write can take effect any more", async ({
     expect,
   }) => {
-    const worker = stand.isolate();
+    const worker = fixture.isolate();
     for (const key of KEYS) {
       faults = ["timeout"];
       const startedAtMs = Date.now();
@@ -241,7 +241,7 @@ describe("a slot that stays between two shards", () => {
   }) => {
     for (const key of KEYS) {
       faults = ["timeout", null, "circuit_open"];
-      const written = await stand.isolate().put(newSession(), key, "new", { deadlineMs: 500 });
+      const written = await fixture.isolate().put(newSession(), key, "new", { deadlineMs: 500 });
       if (written.kind === "judged") continue;
       expect(written).toMatchObject({ kind: "failed", error: { outcome: "unknown" } });
       return;
@@ -259,9 +259,9 @@ describe("a slot that stays between two shards", () => {
   it("does not hide the results of other writes when the directory is unreachable", async ({
     expect,
   }) => {
-    const worker = stand.isolate();
+    const worker = fixture.isolate();
     await worker.get(newSession(), "any");
-    stand.cutOff();
+    fixture.cutOff();
     expect(await writeEach(1_000, worker)).toEqual(new Set(["judged", "moving"]));
   });
 });

@@ -4,13 +4,13 @@ import {
   type ReplicatedShards,
   startReplicatedShards,
 } from "../../../local/testing/replicated-shards.ts";
-import { createStand, newSession, type Stand } from "./fixture.ts";
+import { createFixture, type Fixture, newSession } from "./fixture.ts";
 
 /** Longer than any of these tests takes, so a replica that is behind stays behind. */
 const BEHIND_MS = 30_000;
 
 let pairs: ReplicatedShards;
-let stand: Stand;
+let fixture: Fixture;
 
 beforeAll(async () => {
   pairs = await startReplicatedShards(["a", "b"]);
@@ -18,8 +18,8 @@ beforeAll(async () => {
 afterAll(() => pairs.stop());
 beforeEach(async () => {
   pairs.lag(0);
-  stand = createStand({ sql: memorySql(), shards: pairs.shards, redisNamed: pairs.redisNamed });
-  await stand.directory.map();
+  fixture = createFixture({ sql: memorySql(), shards: pairs.shards, redisNamed: pairs.redisNamed });
+  await fixture.directory.map();
   await pairs.caughtUp();
 });
 
@@ -29,7 +29,7 @@ describe("a read", () => {
   it("is served by a replica that has what the session has seen, otherwise by the primary", async ({
     expect,
   }) => {
-    const worker = stand.isolate();
+    const worker = fixture.isolate();
     const session = newSession();
     await worker.put(session, "k", "old");
     await pairs.caughtUp();
@@ -44,7 +44,7 @@ describe("a read", () => {
   it("shows a session its own writes and deletions while all replicas are behind", async ({
     expect,
   }) => {
-    const [writer, reader] = [stand.isolate(), stand.isolate()];
+    const [writer, reader] = [fixture.isolate(), fixture.isolate()];
     const session = newSession();
     for (const key of KEYS) await writer.put(session, key, "old");
     await pairs.caughtUp();
@@ -60,7 +60,7 @@ describe("a read", () => {
   });
 
   it("never returns older data than the session has read from a primary", async ({ expect }) => {
-    const worker = stand.isolate();
+    const worker = fixture.isolate();
     await worker.put(newSession(), "k", "old");
     await worker.put(newSession(), "gone", "old");
     await pairs.caughtUp();
@@ -80,12 +80,12 @@ describe("a session while slots move and all replicas are behind", () => {
   it("reads its own writes through Workers with different maps, also after a rollback", async ({
     expect,
   }) => {
-    const [old, other] = [stand.isolate(), stand.isolate()];
+    const [old, other] = [fixture.isolate(), fixture.isolate()];
     const session = newSession();
     for (const key of KEYS) await old.put(session, key, "1");
     await pairs.caughtUp();
     pairs.lag(BEHIND_MS);
-    const started = await stand.directory.start("leave", "b");
+    const started = await fixture.directory.start("leave", "b");
     if (started.kind !== "started") throw new Error(started.kind);
     const shown = async () => {
       const values: (string | null)[] = [];
@@ -94,14 +94,14 @@ describe("a session while slots move and all replicas are behind", () => {
       }
       return new Set(values);
     };
-    await stand.directory.work();
+    await fixture.directory.work();
     for (const key of KEYS) await other.put(session, key, "2");
     expect(await shown()).toEqual(new Set(["2"]));
     const stranger = newSession();
     expect(["1", "2"]).toContain(await old.textOf(stranger, KEYS[0] ?? ""));
-    expect(stand.directory.rollBack("latest")).toMatchObject({ kind: "rolling_back" });
-    await stand.directory.work();
-    expect(stand.directory.migration(started.migration)?.phase).toBe("rolled_back");
+    expect(fixture.directory.rollBack("latest")).toMatchObject({ kind: "rolling_back" });
+    await fixture.directory.work();
+    expect(fixture.directory.migration(started.migration)?.phase).toBe("rolled_back");
     expect(await shown()).toEqual(new Set(["2"]));
     for (const key of KEYS) await other.delete(session, key);
     expect(await shown()).toEqual(new Set([null]));

@@ -2,8 +2,8 @@ import { beforeAll, describe, it, onTestFinished } from "vitest";
 import type { MigrationPhase } from "../../../durable-objects/sharding-replica/rows.ts";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
-import { dice } from "../../../shared/kernel/seeded-random.ts";
-import { createStand, type Isolate, newSession, type Stand } from "./fixture.ts";
+import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
+import { createFixture, type Fixture, type Isolate, newSession } from "./fixture.ts";
 
 /** `RESHARDING_KEYS=100000 npx vitest run functions/sharding-replica/test/resharding` for the long run. */
 const KEYS = Number(process.env["RESHARDING_KEYS"] ?? 2_000);
@@ -16,17 +16,17 @@ const WRITES_MIN = 500;
 const SHARDS = ["a", "b", "c", "d"].map((id) => ({ id, primary: "main", replicas: [] }));
 
 const redis = useDirectRedis();
-let stand: Stand;
+let fixture: Fixture;
 let nowMs = Date.now();
 
 beforeAll(async () => {
-  stand = createStand({
+  fixture = createFixture({
     sql: memorySql(),
     shards: SHARDS,
     redisNamed: () => redis,
     clock: () => nowMs,
   });
-  await stand.directory.map();
+  await fixture.directory.map();
 });
 
 /** Callers that write and delete their own keys, also with an expiry, and read them back through another Worker. */
@@ -48,7 +48,7 @@ class Load {
   }
 
   async #run([one, other]: readonly [Isolate, Isolate], caller: number): Promise<void> {
-    const random = dice(caller + 1);
+    const random = seededRandom(caller + 1);
     const session = newSession();
     for (let turn = 0; !this.#isOver; turn += 1) {
       const key = `k${Math.floor((random() * KEYS) / CALLERS) * CALLERS + caller}`;
@@ -76,7 +76,7 @@ class Load {
 
 /** Runs a migration. Undoes it as soon as it reaches the phase; null lets it finish. */
 async function migrate(kind: "join" | "leave", undoneIn: MigrationPhase | null): Promise<string> {
-  const { directory } = stand;
+  const { directory } = fixture;
   const started = await directory.start(kind, "d");
   if (started.kind !== "started") throw new Error(started.kind);
   const phase = () => directory.migration(started.migration)?.phase ?? "done";
@@ -100,7 +100,7 @@ describe("adding and removing a shard under load", () => {
   it(
     "loses no write and brings no deleted value back, whichever phase is undone",
     async ({ expect }) => {
-      const isolates = [stand.isolate(), stand.isolate()] as const;
+      const isolates = [fixture.isolate(), fixture.isolate()] as const;
       for (let from = 0; from < KEYS; from += BATCH) {
         const keys = Array.from({ length: BATCH }, (_, place) => `k${from + place}`);
         await Promise.all(keys.map((key) => isolates[0].put(newSession(), key, "first")));
@@ -119,7 +119,7 @@ describe("adding and removing a shard under load", () => {
       const seconds = (performance.now() - startedAtMs) / 1_000;
       await load.end();
       expect(load.wrong).toEqual([]);
-      const found = stand.isolate();
+      const found = fixture.isolate();
       for (let key = 0; key < KEYS; key += 1) {
         const held = load.held.has(`k${key}`) ? load.held.get(`k${key}`) : "first";
         expect(await found.textOf(newSession(), `k${key}`, "primary"), `k${key}`).toBe(held);

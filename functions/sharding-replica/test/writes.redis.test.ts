@@ -1,13 +1,13 @@
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { describeWrites, firstWrite } from "../../../local/testing/write-contract.ts";
-import { createStand, newSession } from "./fixture.ts";
+import { createFixture, newSession } from "./fixture.ts";
 
 const shards = ["a", "b"].map((id) => ({ id, primary: "main", replicas: [] }));
 
 describeWrites("a write of a key", {
   cost: { roundTrips: 1, requests: 1 },
   async open(link, redis) {
-    const worker = createStand({
+    const worker = createFixture({
       sql: memorySql(),
       shards,
       redisNamed: () => link.redis(redis),

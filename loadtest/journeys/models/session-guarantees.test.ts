@@ -1,9 +1,9 @@
 import { describe, it } from "vitest";
-import { Sights } from "./session-guarantees.ts";
+import { SessionGuarantees } from "./session-guarantees.ts";
 
 describe("the reads of one caller", () => {
   it("may not return a value that the caller has already seen replaced", ({ expect }) => {
-    const sights = new Sights();
+    const sights = new SessionGuarantees();
     expect([sights.saw(1, 0), sights.saw(1, 0), sights.saw(1, 5), sights.saw(2, 0)]).toEqual([
       null,
       null,
@@ -14,7 +14,7 @@ describe("the reads of one caller", () => {
   });
 
   it("may not return the value before its own write", ({ expect }) => {
-    const sights = new Sights();
+    const sights = new SessionGuarantees();
     sights.saw(1, 3);
     sights.wrote(1, 4);
     expect(sights.saw(1, 3)).toMatch(/^went_back/);

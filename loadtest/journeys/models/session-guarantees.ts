@@ -3,7 +3,7 @@
  * Checks read-your-writes and monotonic reads for one caller: it must never read a value that it has already seen replaced.
  * Every write has a number of its own; their order need not be known.
  */
-export class Sights {
+export class SessionGuarantees {
   readonly #latest = new Map<number, number>();
   readonly #replaced = new Map<number, Set<number>>();
 

@@ -1,10 +1,10 @@
 import { describe, it } from "vitest";
-import { LockWitness } from "./lock-checker.ts";
+import { LockChecker } from "./lock-checker.ts";
 
 function newWitness() {
   let now = 0;
   const breaches: string[] = [];
-  const witness = new LockWitness(
+  const witness = new LockChecker(
     () => now,
     (detail) => breaches.push(detail),
   );

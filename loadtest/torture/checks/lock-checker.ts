@@ -31,7 +31,7 @@ interface Held {
 /** The service rounds to whole milliseconds. */
 const ROUNDING_MS = 2;
 
-export class LockWitness {
+export class LockChecker {
   readonly #breach: (detail: string) => void;
   readonly #clock: () => number;
   readonly #held = new Map<string, Held>();

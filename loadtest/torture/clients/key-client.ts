@@ -16,7 +16,7 @@ export interface KeyService {
 export type Delivery = KeyReply | "lost" | "not sent";
 
 /** How long to wait beyond the deadline of a request. A service that keeps the deadline has answered by then. */
-const PATIENCE_MS = 3_000;
+const REQUEST_TIMEOUT_MS = 3_000;
 
 const NEVER_CONNECTED: ReadonlySet<unknown> = new Set(["ECONNREFUSED", "UND_ERR_CONNECT_TIMEOUT"]);
 
@@ -54,7 +54,7 @@ export class KeyClient {
         body,
         path: keyCalls(pattern as KeyPattern, key).get().path + query,
         headers: { ...request.headers, ...session, authorization: `Bearer ${apiKey}` },
-        signal: AbortSignal.timeout(deadlineMs + PATIENCE_MS),
+        signal: AbortSignal.timeout(deadlineMs + REQUEST_TIMEOUT_MS),
       });
       const { etag, "idempotency-replayed": replayed, "kv-session": seen } = reply.headers;
       if (typeof seen === "string") this.#session = seen;

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { dice } from "../../../shared/kernel/seeded-random.ts";
+import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import type { Meaning } from "./http-mapping.ts";
 import { KeyPool } from "./key-pool.ts";
 import { KEY_USES, LiveKey } from "./live-key.ts";
@@ -52,7 +52,7 @@ describe("a key in use", () => {
 
   it("gets conditions that hold and conditions that do not", ({ expect }) => {
     const key = new LiveKey("k", "busy", ticking());
-    const random = dice(1);
+    const random = seededRandom(1);
     key.begin("a", { kind: "write", value: "1" })(done);
     const drawn = Array.from({ length: 500 }, () => JSON.stringify(key.draw(random, "2")));
     for (const call of [
@@ -71,7 +71,7 @@ describe("a key in use", () => {
 describe("the keys in use", () => {
   it("replace a used-up key, and hand it over once its last call has ended", ({ expect }) => {
     const pool = new KeyPool({ keyPrefix: "p", ...ticking() });
-    const random = dice(1);
+    const random = seededRandom(1);
     let key = pool.pick(random);
     while (key.use !== "busy") key = pool.pick(random);
     const first = key.begin("a", { kind: "read" });

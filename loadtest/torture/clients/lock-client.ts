@@ -16,7 +16,7 @@ export interface LockReply {
 }
 
 /** How long to wait for an answer, beyond the time that the request itself may wait for a lock. */
-const PATIENCE_MS = 8_000;
+const REQUEST_TIMEOUT_MS = 8_000;
 
 export class LockClient {
   readonly #service: LockService;
@@ -45,7 +45,7 @@ export class LockClient {
         path,
         headers: { authorization: `Bearer ${apiKey}`, "content-type": "application/json" },
         body: JSON.stringify(body),
-        signal: AbortSignal.timeout(waitMs + PATIENCE_MS),
+        signal: AbortSignal.timeout(waitMs + REQUEST_TIMEOUT_MS),
       });
       return { status: reply.statusCode, body: parsed(await reply.body.text()), sentAt };
     } catch {

@@ -5,9 +5,9 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Call } from "../../../shared/client/objects/calls.ts";
-import { dice } from "../../../shared/kernel/seeded-random.ts";
+import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import type { Random } from "../../../shared/kernel/time.ts";
-import { LockWitness } from "../checks/lock-checker.ts";
+import { LockChecker } from "../checks/lock-checker.ts";
 import type { Tally } from "../run-totals.ts";
 import { LockClient, type LockReply, type LockService } from "./lock-client.ts";
 
@@ -39,7 +39,7 @@ const LAST_WAIT_MS = 10_000;
 /** Resolves after every lock has been acquired once more at the end. */
 export async function runLockTraffic(settings: LockTrafficSettings): Promise<void> {
   const { clients, clock, tally } = settings;
-  const witness = new LockWitness(clock, (detail) => tally.breach(detail));
+  const witness = new LockChecker(clock, (detail) => tally.breach(detail));
   const numbers = Array.from({ length: clients }, (_, index) => index + 1);
   await Promise.all(numbers.map((number) => runClient(settings, witness, number)));
   await Promise.all(LOCKS.map((lock) => takeOnceMore(settings, witness, lock)));
@@ -47,11 +47,11 @@ export async function runLockTraffic(settings: LockTrafficSettings): Promise<voi
 
 async function runClient(
   settings: LockTrafficSettings,
-  witness: LockWitness,
+  witness: LockChecker,
   number: number,
 ): Promise<void> {
   const { services, seed, clock, stop } = settings;
-  const random = dice(seed * 1_000 + number);
+  const random = seededRandom(seed * 1_000 + number);
   const client = new LockClient(services[number % services.length] as LockService, clock);
   for (let turn = 1; !stop.aborted; turn += 1) {
     const holder = new Holder(settings, witness, { client, random, owner: `client-${number}` });
@@ -73,10 +73,10 @@ interface Caller {
 
 class Holder {
   readonly #settings: LockTrafficSettings;
-  readonly #witness: LockWitness;
+  readonly #witness: LockChecker;
   readonly #caller: Caller;
 
-  constructor(settings: LockTrafficSettings, witness: LockWitness, caller: Caller) {
+  constructor(settings: LockTrafficSettings, witness: LockChecker, caller: Caller) {
     this.#settings = settings;
     this.#witness = witness;
     this.#caller = caller;
@@ -88,8 +88,8 @@ class Holder {
     const [ttlMs, waitMs] = [pick(random, TTLS_MS), pick(random, WAITS_MS)];
     // Each turn is a new owner: a client must not wait for a lease that it failed to release.
     const id = `${owner}.${turn}`;
-    const wish = { owner: id, ttlMs, waitMs, maxHoldMs: pick(random, HOLDS_MS), requestId: id };
-    const lease = await this.take(locks, wish);
+    const options = { owner: id, ttlMs, waitMs, maxHoldMs: pick(random, HOLDS_MS), requestId: id };
+    const lease = await this.take(locks, options);
     if (lease === null) return false;
     if (lease === "held") return true;
     await sleep(random() * WORK_MS);
@@ -102,17 +102,17 @@ class Holder {
   /** Takes all locks or none. */
   async take(
     locks: readonly string[],
-    wish: Readonly<Record<"ttlMs" | "waitMs" | "maxHoldMs", number> & { owner: string }>,
+    options: Readonly<Record<"ttlMs" | "waitMs" | "maxHoldMs", number> & { owner: string }>,
   ): Promise<{ readonly id: string; readonly fence: number } | "held" | null> {
     const { tally } = this.#settings;
     const before = locks.map((lock) => ({ lock, highestBefore: this.#witness.highestOf(lock) }));
     const { acquire, acquireAll } = this.#caller.client.lock(locks[0]);
-    const call = locks.length === 1 ? acquire(wish) : acquireAll({ ...wish, locks });
-    const reply = await this.#ask(call, [200, 423], wish.waitMs);
+    const call = locks.length === 1 ? acquire(options) : acquireAll({ ...options, locks });
+    const reply = await this.#ask(call, [200, 423], options.waitMs);
     if (reply?.status === 423) return "held";
     const isAcknowledged = reply?.status === 200;
     // Waiting for another holder says nothing about the availability of the service.
-    if (isAcknowledged || wish.waitMs === 0) {
+    if (isAcknowledged || options.waitMs === 0) {
       const startedAt = reply?.sentAt ?? this.#settings.clock();
       const endedAt = this.#settings.clock();
       tally.availability.settled({ key: null, startedAt, endedAt, isAcknowledged });
@@ -120,7 +120,7 @@ class Holder {
     if (!isAcknowledged) return null;
     const [id, fence] = [String(reply.body["lease"]), Number(reply.body["fence"])];
     const untilAt = endOf(reply);
-    const limitAt = this.#settings.clock() + wish.maxHoldMs;
+    const limitAt = this.#settings.clock() + options.maxHoldMs;
     for (const told of before) {
       this.#witness.granted({ ...told, lease: id, fence, untilAt, limitAt });
     }
@@ -180,17 +180,21 @@ const endOf = ({ sentAt, body }: LockReply): number =>
 /** After the last fault every lock must be available again. */
 async function takeOnceMore(
   settings: LockTrafficSettings,
-  witness: LockWitness,
+  witness: LockChecker,
   lock: string,
 ): Promise<void> {
   const { services, seed, clock, tally, giveUp } = settings;
   const client = new LockClient(services[0] as LockService, clock);
-  const holder = new Holder(settings, witness, { client, random: dice(seed), owner: "last" });
-  const wish = { owner: `last-${lock}`, ttlMs: 1_000, waitMs: LAST_WAIT_MS, maxHoldMs: 1_000 };
-  let taken = await holder.take([lock], wish);
+  const holder = new Holder(settings, witness, {
+    client,
+    random: seededRandom(seed),
+    owner: "last",
+  });
+  const options = { owner: `last-${lock}`, ttlMs: 1_000, waitMs: LAST_WAIT_MS, maxHoldMs: 1_000 };
+  let taken = await holder.take([lock], options);
   while ((taken === null || taken === "held") && !giveUp.aborted) {
     await sleep(AFTER_TROUBLE_MS);
-    taken = await holder.take([lock], wish);
+    taken = await holder.take([lock], options);
   }
   tally.keysJudged += 1;
   if (taken === null || taken === "held") tally.keysUnread += 1;

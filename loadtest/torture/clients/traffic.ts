@@ -4,7 +4,7 @@
  * Used-up keys are replaced and judged meanwhile.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import { dice } from "../../../shared/kernel/seeded-random.ts";
+import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import type { Tally } from "../run-totals.ts";
 import { KeyArchive } from "./key-archive.ts";
 import { KeyClient, type KeyService } from "./key-client.ts";
@@ -41,7 +41,7 @@ export async function runTraffic(settings: TrafficSettings): Promise<void> {
   // These reads must be linearizable, not only consistent for one client.
   const service = { ...(services[0] as KeyService), hasSessions: false };
   const client = new KeyClient(service, READERS);
-  const reader = new Caller({ name: "reader", client, random: dice(seed), clock, tally });
+  const reader = new Caller({ name: "reader", client, random: seededRandom(seed), clock, tally });
   const archive = new KeyArchive({ reader, clock, tally, giveUp });
   const numbers = Array.from({ length: clients }, (_, index) => index + 1);
   await Promise.all(numbers.map((number) => runClient(settings, { number, pool, archive })));
@@ -61,7 +61,7 @@ async function runClient(
   { services, seed, clock, tally, stop }: TrafficSettings,
   { number, pool, archive }: Shared,
 ): Promise<void> {
-  const random = dice(seed * 1_000 + number);
+  const random = seededRandom(seed * 1_000 + number);
   const client = new KeyClient(services[number % services.length] as KeyService);
   const caller = new Caller({ name: `client ${number}`, client, random, clock, tally });
   for (let turn = 1; !stop.aborted; turn += 1) {

@@ -2,7 +2,7 @@
  * @module
  * The kinds of faults, and the order in which a run causes them. The same seed gives the same faults.
  */
-import { dice } from "../../../shared/kernel/seeded-random.ts";
+import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import type { Random } from "../../../shared/kernel/time.ts";
 import type { ControlCall } from "../../runner/stack/control-stack.ts";
 
@@ -150,7 +150,7 @@ export interface ScheduleSettings {
 
 /** Yields one round of faults after the other, without end. Yields nothing if there are no kinds or targets. */
 export function* faultRounds(settings: ScheduleSettings): Generator<readonly PlannedFault[]> {
-  const draw = drawing(dice(settings.seed));
+  const draw = drawing(seededRandom(settings.seed));
   const kindsLeft: FaultKind[] = [];
   for (let round = 1; ; round += 1) {
     const targets = [...settings.targets];

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { dice } from "../../../shared/kernel/seeded-random.ts";
+import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import { createWrittenBoards } from "./exported-boards.ts";
 
 it("an entry is written once to a ranking, and a board each time it is read", () => {
@@ -22,7 +22,7 @@ it("an entry is written once to a ranking, and a board each time it is read", ()
 
 it("no entry of a large ranking is taken for another one", () => {
   const written = createWrittenBoards();
-  const random = dice(7);
+  const random = seededRandom(7);
   let left = 0;
   for (let at = 0; at < 300_000; at += 1) {
     if (!written.add(`{"board":"a","member":"${random()} ${at}","score":1}`)) left += 1;

@@ -10,7 +10,7 @@ import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
 import { mkdir, rename, rm } from "node:fs/promises";
 import { promisify } from "node:util";
-import { endWithThisProcess } from "../../supervisor/processes/exit-with-parent.ts";
+import { exitWithThisProcess } from "../../supervisor/processes/exit-with-parent.ts";
 import { noBuildMessage, type PostgresBinaries } from "./binaries.ts";
 import type { ServerUser } from "./server-user.ts";
 
@@ -58,7 +58,7 @@ export async function createCluster(
     env: binaries.environment,
     signal: stopped,
   });
-  endWithThisProcess(initdb.child);
+  exitWithThisProcess(initdb.child);
   try {
     await initdb;
   } catch (error) {

@@ -14,7 +14,7 @@ import { promisify } from "node:util";
 import { Client } from "pg";
 import { IS_PACKAGE, programPath, ROOT } from "../../command/install-location.ts";
 import { installParts } from "../../package/install-dependencies.ts";
-import { endWithThisProcess } from "../../supervisor/processes/exit-with-parent.ts";
+import { exitWithThisProcess } from "../../supervisor/processes/exit-with-parent.ts";
 
 /** A gigabyte takes minutes. */
 export const CARRY_OVER_MAX_MS = 30 * 60_000;
@@ -101,7 +101,7 @@ async function exportFrom(aside: string, gone: AbortSignal): Promise<PgliteExpor
     signal: gone,
     killSignal: "SIGKILL",
   });
-  endWithThisProcess(run.child);
+  exitWithThisProcess(run.child);
   try {
     await run;
   } catch (error) {

@@ -1,9 +1,9 @@
 import fc from "fast-check";
 import { describe, it } from "vitest";
-import { type Entry, WaitingLine } from "./connection-queue.ts";
+import { ConnectionQueue, type Entry } from "./connection-queue.ts";
 
 const line = (slots: number, waitingMax: number) =>
-  new WaitingLine({ slots, waitingMax, waitMaxMs: 60_000 });
+  new ConnectionQueue({ slots, waitingMax, waitMaxMs: 60_000 });
 
 describe("WaitingLine", () => {
   it("lets in as many as there are slots, then in the order they came", async ({ expect }) => {
@@ -30,7 +30,7 @@ describe("WaitingLine", () => {
   it("turns away the one that waited too long, and keeps its place for nobody", async ({
     expect,
   }) => {
-    const one = new WaitingLine({ slots: 1, waitingMax: 2, waitMaxMs: 5 });
+    const one = new ConnectionQueue({ slots: 1, waitingMax: 2, waitMaxMs: 5 });
     await one.enter();
     expect(await one.enter()).toBe("busy");
     one.leave();

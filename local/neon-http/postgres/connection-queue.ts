@@ -15,7 +15,7 @@ export interface WaitingLineOptions {
 
 export type Entry = "entered" | "busy" | "cancelled" | "closed";
 
-export class WaitingLine {
+export class ConnectionQueue {
   readonly #options: WaitingLineOptions;
   /** In order of arrival. */
   readonly #waiting = new Set<(entry: Entry) => void>();

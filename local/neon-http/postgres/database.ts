@@ -18,7 +18,7 @@ import {
   WAIT_MAX_MS,
   WAITING_MAX,
 } from "../database.ts";
-import { WaitingLine } from "./connection-queue.ts";
+import { ConnectionQueue } from "./connection-queue.ts";
 import { isErrorResponse, postgresError } from "./error.ts";
 import { MACHINE_SETTINGS, sessionOptions } from "./machine-settings.ts";
 import { PostgresRequest } from "./request.ts";
@@ -66,14 +66,14 @@ export async function openPostgres(options: PostgresOptions): Promise<SqlDatabas
 export class PostgresDatabase implements SqlDatabase {
   readonly #options: PostgresOptions;
   readonly #pool: Pool;
-  readonly #line: WaitingLine;
+  readonly #line: ConnectionQueue;
   readonly #running = new Set<PostgresRequest>();
   #closing: Promise<void> | null = null;
 
   /** `settings`: rows of `MACHINE_SETTINGS`, or `null` to ask for them. */
   constructor(options: PostgresOptions, settings: SqlResult["rows"] | null) {
     this.#options = options;
-    this.#line = new WaitingLine({
+    this.#line = new ConnectionQueue({
       slots: CONNECTIONS_MAX,
       waitingMax: options.waitingMax ?? WAITING_MAX,
       waitMaxMs: options.waitMaxMs ?? WAIT_MAX_MS,

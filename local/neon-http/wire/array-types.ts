@@ -11,7 +11,7 @@ const ARRAY_TYPES = "SELECT oid, typelem FROM pg_catalog.pg_type WHERE typcatego
 /** Types below are Postgres' own and never change (FirstNormalObjectId in access/transam.h). */
 const FIRST_USER_TYPE = 16_384;
 
-export class ElementTypes {
+export class ArrayTypes {
   readonly #database: SqlDatabase;
   #elementTypes: ReadonlyMap<number, number> | null = null;
   readonly #known = new Set<number>();

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { describe, it, onTestFinished } from "vitest";
-import { type InitWish, writeProject } from "./write-project.ts";
+import { type InitOptions, writeProject } from "./write-project.ts";
 
 const GIT = "git+https://example.com/kv.git#v1";
 
@@ -16,13 +16,13 @@ function machine(files: Readonly<Record<string, string>> = {}, source = GIT) {
     writeFileSync(join(root, path), text);
   }
   const read = (path: string) => readFileSync(join(root, path), "utf8");
-  const init = (wish: Partial<InitWish> = {}) =>
+  const init = (options: Partial<InitOptions> = {}) =>
     writeProject({
       folder: join(root, "app"),
       patterns: [],
       packageDir: join(root, "npx", "node_modules", "edge-kv-patterns"),
       nodeVersion: "24.0.0",
-      ...wish,
+      ...options,
     });
   return { root, init, read, manifest: () => JSON.parse(read("app/package.json")) };
 }

@@ -18,7 +18,7 @@ import {
 import { dependencyOf, type Manifest, readManifest, sourceOf } from "./package-source.ts";
 import * as project from "./project-files.ts";
 
-export interface InitWish {
+export interface InitOptions {
   /** As the user has typed it. */
   readonly folder: string;
   /** Beside the limiter and the lock. */
@@ -39,19 +39,19 @@ const CONFIGS = ["wrangler.json", "wrangler.jsonc", "wrangler.toml"];
 const TEMPLATES_DIR = join(import.meta.dirname, "templates");
 
 /** @throws an error with a message for the user */
-export function writeProject(wish: InitWish): InitOutcome {
-  const folder = resolve(wish.folder);
+export function writeProject(options: InitOptions): InitOutcome {
+  const folder = resolve(options.folder);
   if (existsSync(folder) && !statSync(folder).isDirectory())
-    throw new Error(`${wish.folder} is a file. Name a folder.`);
+    throw new Error(`${options.folder} is a file. Name a folder.`);
   const read = (path: string): ProjectFile | undefined =>
     existsSync(join(folder, path))
       ? { path, text: readFileSync(join(folder, path), "utf8") }
       : undefined;
-  const ids = [...new Set([...project.ALWAYS, ...wish.patterns])];
+  const ids = [...new Set([...project.ALWAYS, ...options.patterns])];
   const name = workerName(folder);
   const manifest = readManifest(folder);
   const files = new Map<string, string | Buffer>();
-  const source = dependencyOf(manifest, "edge-kv-patterns") ?? addSource(files, folder, wish);
+  const source = dependencyOf(manifest, "edge-kv-patterns") ?? addSource(files, folder, options);
   const config = CONFIGS.map(read).find((file) => file !== undefined);
   const mainPath = posix.normalize((config && fieldOf(config, "main")) ?? "src/index.ts");
   const [main, ignored] = [read(mainPath), read(".gitignore")];
@@ -92,7 +92,7 @@ export function writeProject(wish: InitWish): InitOutcome {
     ...list("Left as they were:", left),
     ...byHand,
     ...(config ? recommendedForConfig(config) : []),
-    ...nextSteps(wish, { ids, manifest, source, hasPort }),
+    ...nextSteps(options, { ids, manifest, source, hasPort }),
   ];
   return { said: `${said.join("\n\n")}\n`, isComplete: byHand.length === 0 };
 }
@@ -101,7 +101,7 @@ export function writeProject(wish: InitWish): InitOutcome {
 function addSource(
   files: Map<string, string | Buffer>,
   folder: string,
-  { packageDir }: InitWish,
+  { packageDir }: InitOptions,
 ): string {
   const source = sourceOf(packageDir);
   const instead = "Run `npx ./FILE.tgz init` or `npx git+https://… init`. Nothing was written.";
@@ -131,7 +131,7 @@ interface Written {
 }
 
 /** No comment stands behind a command: zsh and cmd would pass its words to `npm install`. */
-function nextSteps({ folder, nodeVersion }: InitWish, written: Written): string[] {
+function nextSteps({ folder, nodeVersion }: InitOptions, written: Written): string[] {
   const { ids, manifest, hasPort } = written;
   const { SCRIPTS, PORT, WRANGLER } = project;
   const run = (script: keyof typeof SCRIPTS) =>

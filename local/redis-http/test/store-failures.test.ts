@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, it, onTestFinished } from "vitest";
 import { startRedisServer } from "../../testing/redis-server.ts";
-import { Store } from "../redis-connection.ts";
+import { RedisConnection } from "../redis-connection.ts";
 import { startRedisHttp } from "../server.ts";
 import { type Fixture, NODE, startFixture } from "./fixture.ts";
 
@@ -107,7 +107,10 @@ describe("redis-http without its Redis", () => {
   }) => {
     const server = await startRedisServer();
     onTestFinished(() => server.stop());
-    const store = new Store({ host: "127.0.0.1", port: server.port }, { replyWithinMs: 200 });
+    const store = new RedisConnection(
+      { host: "127.0.0.1", port: server.port },
+      { replyWithinMs: 200 },
+    );
     onTestFinished(() => store.close());
     expect(await store.ready(2_000)).toBe(true);
     process.kill(server.pid, "SIGSTOP");

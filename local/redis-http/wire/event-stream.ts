@@ -10,7 +10,7 @@
 import type { ServerResponse } from "node:http";
 import type { Redis } from "ioredis";
 import type { Arg } from "../command.ts";
-import type { Store } from "../redis-connection.ts";
+import type { RedisConnection } from "../redis-connection.ts";
 import type { StreamKind } from "./request.ts";
 
 /** A reader slower than this much behind is cut off. */
@@ -20,7 +20,7 @@ export interface EventStreamOptions {
   readonly kind: StreamKind;
   /** Channels or patterns; none for MONITOR. */
   readonly names: readonly Arg[];
-  readonly store: Store;
+  readonly store: RedisConnection;
   readonly response: ServerResponse;
   readonly headers: Readonly<Record<string, string>>;
 }

@@ -2,13 +2,13 @@ import { describe, it } from "vitest";
 import { FaultEngine } from "../../faults/engine.ts";
 import { FAULTS_MAX } from "../../faults/fault.ts";
 import type { SupervisorRequest } from "../processes/ipc-channel.ts";
-import { FaultBoard, type FaultCarrier } from "./active-faults.ts";
-import { FaultMirror } from "./fault-sync.ts";
+import { ActiveFaults, type FaultCarrier } from "./active-faults.ts";
+import { FaultSync } from "./fault-sync.ts";
 
 /** A process that carries faults out, here without the process. `restart` is one that forgets them all. */
 function carrier() {
   let engine = new FaultEngine();
-  let mirror = new FaultMirror(engine);
+  let mirror = new FaultSync(engine);
   let isUp = true;
   const ask = async (request: { readonly type: SupervisorRequest["type"] }) => {
     if (!isUp) throw new Error("it is down");
@@ -25,7 +25,7 @@ function carrier() {
     },
     restart: () => {
       engine = new FaultEngine();
-      mirror = new FaultMirror(engine);
+      mirror = new FaultSync(engine);
     },
   };
 }
@@ -33,7 +33,7 @@ function carrier() {
 function board() {
   const gateway = carrier();
   const postgres = carrier();
-  const faults = new FaultBoard([{ id: "main", canLag: false }], {
+  const faults = new ActiveFaults([{ id: "main", canLag: false }], {
     gateway: gateway.process,
     postgres: postgres.process,
   });

@@ -19,7 +19,7 @@ export type FaultCarrier = Pick<ManagedProcess, "ask">;
 const EVERY_TARGET = "*";
 const POSTGRES = "postgres";
 
-export class FaultBoard {
+export class ActiveFaults {
   readonly #targets: readonly FaultTarget[];
   readonly #gateway: FaultCarrier;
   readonly #postgres: FaultCarrier;

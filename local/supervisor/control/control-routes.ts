@@ -17,7 +17,7 @@
  */
 import type { TargetCounters } from "../processes/ipc-channel.ts";
 import type { ManagedProcess } from "../processes/managed-process.ts";
-import type { FaultBoard } from "./active-faults.ts";
+import type { ActiveFaults } from "./active-faults.ts";
 import {
   type ControlHandler,
   type ControlReply,
@@ -32,7 +32,7 @@ const FORGETFUL: readonly Action[] = ["kill", "restart", "wipe"];
 
 export interface Controlled {
   readonly processes: ReadonlyMap<string, ManagedProcess>;
-  readonly faults: FaultBoard;
+  readonly faults: ActiveFaults;
   /** After a process came back empty. */
   readonly afterWipe: (process: ManagedProcess) => Promise<void>;
 }
@@ -54,7 +54,7 @@ export function controlRoutes(controlled: Controlled): ControlHandler {
 }
 
 async function faultRoutes(
-  faults: FaultBoard,
+  faults: ActiveFaults,
   { method, body }: ControlRequest,
   [id, ...more]: readonly string[],
 ): Promise<ControlReply> {
@@ -83,7 +83,7 @@ async function faultRoutes(
   }
 }
 
-async function addFault(faults: FaultBoard, spec: unknown): Promise<ControlReply> {
+async function addFault(faults: ActiveFaults, spec: unknown): Promise<ControlReply> {
   try {
     return { status: 201, body: await faults.add(spec) };
   } catch (error) {

@@ -14,7 +14,7 @@ export interface FaultStore {
   list(): readonly Fault[];
 }
 
-export class FaultMirror {
+export class FaultSync {
   readonly #store: FaultStore;
   /** Supervisor's id -> engine's id. */
   readonly #engineIds = new Map<string, string>();

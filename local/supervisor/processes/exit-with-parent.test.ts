@@ -33,11 +33,11 @@ async function launched(env: NodeJS.ProcessEnv): Promise<{ npm: number; script: 
 
 /** Starts a process that says "saved" when it is asked to stop, pauses it, and prints the pid of a child that it has. */
 const PARENT = `
-  const { endWithThisProcess } = await import(${JSON.stringify(MODULE)});
+  const { exitWithThisProcess } = await import(${JSON.stringify(MODULE)});
   const { spawn } = await import("node:child_process");
   const script = 'trap "echo saved >&2; exit" INT; sleep 60 & echo $!; wait';
   const child = spawn("sh", ["-c", script], { detached: true, stdio: ["ignore", "pipe", "inherit"] });
-  endWithThisProcess(child);
+  exitWithThisProcess(child);
   child.stdout.once("data", (pid) => {
     child.kill("SIGSTOP");
     process.stdout.write(pid);

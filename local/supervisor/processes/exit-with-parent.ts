@@ -30,7 +30,7 @@ const guarded = new Set<number>();
 let toGuard: Writable | null = null;
 
 /** Call it right after `spawn`. */
-export function endWithThisProcess(child: ChildProcess): void {
+export function exitWithThisProcess(child: ChildProcess): void {
   const { pid } = child;
   if (pid === undefined) return;
   guarded.add(pid);

@@ -4,7 +4,7 @@
  * after a signal.
  */
 import { onStopSignal } from "../../command/stop-signals.ts";
-import { FaultMirror, type FaultStore } from "../control/fault-sync.ts";
+import { type FaultStore, FaultSync } from "../control/fault-sync.ts";
 import type {
   ChildAnswer,
   ChildMessage,
@@ -37,7 +37,7 @@ export function failStart(error: unknown): void {
 
 /** Answers requests, and closes the service when a signal arrives. Call it once, early. */
 export function attachToSupervisor(service: ChildService): void {
-  const mirror = service.faults ? new FaultMirror(service.faults) : null;
+  const mirror = service.faults ? new FaultSync(service.faults) : null;
   process.on("message", (request: SupervisorRequest & { readonly id: number }) => {
     tellSupervisor({ ...answer(request, service, mirror), id: request.id });
   });
@@ -53,7 +53,7 @@ export function attachToSupervisor(service: ChildService): void {
 function answer(
   request: SupervisorRequest,
   service: ChildService,
-  mirror: FaultMirror | null,
+  mirror: FaultSync | null,
 ): ChildAnswer {
   switch (request.type) {
     case "faults":

@@ -8,7 +8,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, existsSync, openSync, readFileSync, statSync } from "node:fs";
 import { CLOUD_MACHINE } from "../../command/shell-environment.ts";
-import { endWithThisProcess, STOP_SIGNAL } from "./exit-with-parent.ts";
+import { exitWithThisProcess, STOP_SIGNAL } from "./exit-with-parent.ts";
 import { Channel, type ChildMessage } from "./ipc-channel.ts";
 import { signal } from "./process-identity.ts";
 
@@ -54,7 +54,7 @@ export class RunningProcess {
   /** `onWorker` hears the pid of each worker process that it reports. */
   constructor(launch: Launch, onWorker: (pid: number) => void = () => {}) {
     this.#child = spawnDetached(launch);
-    endWithThisProcess(this.#child);
+    exitWithThisProcess(this.#child);
     this.pid = this.#child.pid ?? 0;
     this.channel = launch.untilReady === undefined ? new Channel(this.#child) : null;
     this.exited = new Promise((resolve) => {

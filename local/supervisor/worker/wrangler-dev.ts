@@ -7,7 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { CLOUD_MACHINE, QUIET_WRANGLER } from "../../command/shell-environment.ts";
 import { onStopSignal } from "../../command/stop-signals.ts";
 import { FAULTS_VARIABLE } from "../../console/console-files.ts";
-import { endWithThisProcess } from "../processes/exit-with-parent.ts";
+import { exitWithThisProcess } from "../processes/exit-with-parent.ts";
 import type { ProcessPlan } from "../processes/managed-process.ts";
 import { addDevVars } from "./dev-vars.ts";
 import {
@@ -64,7 +64,7 @@ export async function runWranglerDev(dev: WranglerDev): Promise<number> {
       [FAULTS_VARIABLE]: dev.faultsUrl,
     },
   });
-  endWithThisProcess(child);
+  exitWithThisProcess(child);
   // Ctrl-C reaches wrangler by itself; a signal to this process alone must be passed on.
   onStopSignal(() => child.kill("SIGTERM"));
   return new Promise<number>((resolve) => {

@@ -44,8 +44,8 @@ describe("`consume`", () => {
     const stop = new AbortController();
     const told: unknown[] = [];
     const onError = (error: unknown) => told.push(error);
-    const wish = { ...GROUP, signal: stop.signal, onError };
-    const consumed = consume(service, wish, async () => stop.abort());
+    const options = { ...GROUP, signal: stop.signal, onError };
+    const consumed = consume(service, options, async () => stop.abort());
     await vi.runAllTimersAsync();
     await consumed;
     expect(told).toMatchObject(Array(3).fill({ name: "Refused" }));
@@ -70,12 +70,12 @@ describe("`consume`", () => {
     expect,
   }) => {
     const { service } = groupWith(3);
-    const standIn = vi.fn();
+    const heartbeatThread = vi.fn();
     const stop = new AbortController();
     let guarded: unknown;
-    const wish = { ...GROUP, parallel: 3, signal: stop.signal };
-    const consumed = consume({ ...service, standIn }, wish, async () => {
-      guarded ??= standIn.mock.lastCall;
+    const options = { ...GROUP, parallel: 3, signal: stop.signal };
+    const consumed = consume({ ...service, heartbeatThread }, options, async () => {
+      guarded ??= heartbeatThread.mock.lastCall;
       stop.abort();
     });
     await vi.runAllTimersAsync();
@@ -87,7 +87,7 @@ describe("`consume`", () => {
       expect.stringMatching(/extend$/),
       { path: GROUP, body },
     ]);
-    expect(standIn.mock.lastCall?.[1]).toBe(0);
+    expect(heartbeatThread.mock.lastCall?.[1]).toBe(0);
   });
 
   it("works on no message that it has lost while it was blocked", async ({ expect }) => {
@@ -131,9 +131,9 @@ describe("`consume`", () => {
         signal?.addEventListener("abort", () => reject(signal.reason)),
       );
     };
-    const standIn = vi.fn((_id: string, _heldMs: number) => true);
+    const heartbeatThread = vi.fn((_id: string, _heldMs: number) => true);
     const stop = new AbortController();
-    const service = { request: request as unknown as TypedCall, clock: Date.now, standIn };
+    const service = { request: request as unknown as TypedCall, clock: Date.now, heartbeatThread };
     const work = vi.fn(async () => {});
     const consumed = consume(service, { ...GROUP, signal: stop.signal }, work);
     await vi.advanceTimersByTimeAsync(100);
@@ -145,7 +145,7 @@ describe("`consume`", () => {
     await vi.runAllTimersAsync();
     await consumed;
     expect(work).not.toHaveBeenCalled();
-    expect(standIn.mock.lastCall?.[1]).toBe(0);
+    expect(heartbeatThread.mock.lastCall?.[1]).toBe(0);
   });
 
   it("ends at once when it is stopped before the service has answered", async ({ expect }) => {
@@ -170,8 +170,10 @@ describe("`consume`", () => {
     }) as TypedCall;
     const told: unknown[] = [];
     const onError = (error: unknown) => told.push(`${error}`);
-    const wish = { ...GROUP, retryMs: -1, signal: stop.signal, onError };
-    const consumed = consume({ ...service, request }, wish, () => Promise.reject(new Error("bad")));
+    const options = { ...GROUP, retryMs: -1, signal: stop.signal, onError };
+    const consumed = consume({ ...service, request }, options, () =>
+      Promise.reject(new Error("bad")),
+    );
     await vi.runAllTimersAsync();
     await consumed;
     expect(told).toEqual(["Error: bad", "Refused: bad_body: body.delayMs"]);
@@ -186,23 +188,23 @@ describe("`consume`", () => {
       stop.abort();
       return AWAY;
     }) as TypedCall;
-    const wish = { ...GROUP, signal: stop.signal, onError: () => {} };
-    const consumed = consume({ ...service, request }, wish, async () => {});
+    const options = { ...GROUP, signal: stop.signal, onError: () => {} };
+    const consumed = consume({ ...service, request }, options, async () => {});
     await vi.runAllTimersAsync();
     await consumed;
     expect(asked).toEqual(["{group}", "poll", "{consumer}"]);
   });
 
   it("keeps its messages apart from those of a consumer with its name", async ({ expect }) => {
-    const standIn = vi.fn((_id: string, _heldMs: number) => true);
+    const heartbeatThread = vi.fn((_id: string, _heldMs: number) => true);
     const stop = new AbortController();
-    const wish = { ...GROUP, consumer: "a", signal: stop.signal };
+    const options = { ...GROUP, consumer: "a", signal: stop.signal };
     const both = [1, 2].map(() =>
-      consume({ ...groupWith(1).service, standIn }, wish, async () => stop.abort()),
+      consume({ ...groupWith(1).service, heartbeatThread }, options, async () => stop.abort()),
     );
     await vi.runAllTimersAsync();
     await Promise.all(both);
-    expect(new Set(standIn.mock.calls.map(([id]) => id)).size).toBe(2);
+    expect(new Set(heartbeatThread.mock.calls.map(([id]) => id)).size).toBe(2);
   });
 
   it("says which `parallel` it takes", async ({ expect }) => {

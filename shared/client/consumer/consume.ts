@@ -8,7 +8,7 @@ import { newId } from "../new-id.ts";
 import type { ConsumerGroup } from "./held-messages.ts";
 import { Consumer, type Message, untilAnswered, type Work } from "./poll-loop.ts";
 
-export interface ConsumeWish {
+export interface ConsumeOptions {
   readonly topic: string;
   readonly group: string;
   /** How many messages it has at the same time, from 1 to 100. Default: 1. */
@@ -23,8 +23,11 @@ export interface ConsumeWish {
   readonly onError?: ((error: unknown, message?: Message) => void) | undefined;
 }
 
+/** @deprecated Use `ConsumeOptions`. */
+export type ConsumeWish = ConsumeOptions;
+
 /**
- * Works on messages until `wish.signal` is aborted. A message is acknowledged when `work` returns. If `work` throws, it is
+ * Works on messages until `params.signal` is aborted. A message is acknowledged when `work` returns. If `work` throws, it is
  * delivered again after a pause, or becomes a dead letter after the group's `maxDeliveries`.
  *
  * - An ordered group gives each partition's messages to `work` one after the other, the others side by side.
@@ -34,11 +37,18 @@ export interface ConsumeWish {
  * @throws Refused when no message will ever come: there is no such group, the key is wrong, …
  */
 export async function consume(
-  service: Pick<ConsumerGroup, "request" | "clock" | "standIn">,
-  wish: ConsumeWish,
+  service: Pick<ConsumerGroup, "request" | "clock" | "heartbeatThread">,
+  params: ConsumeOptions,
   work: Work,
 ): Promise<void> {
-  const { topic, group, signal, parallel = 1, retryMs = RETRY_MS, onError = console.error } = wish;
+  const {
+    topic,
+    group,
+    signal,
+    parallel = 1,
+    retryMs = RETRY_MS,
+    onError = console.error,
+  } = params;
   if (!(parallel >= 1 && parallel <= PARALLEL_MAX)) {
     throw new Error(`parallel must be between 1 and ${PARALLEL_MAX}. It is ${parallel}.`);
   }
@@ -48,8 +58,8 @@ export async function consume(
   const known = await untilAnswered(read, onError, signal);
   if (!known) return;
   const options = {
-    consumer: wish.consumer ?? newId(),
-    leaves: wish.consumer === undefined,
+    consumer: params.consumer ?? newId(),
+    leaves: params.consumer === undefined,
     isOrdered: known.ordered,
     ...{ parallel, retryMs, onError, work },
   };

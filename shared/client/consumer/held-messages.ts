@@ -6,7 +6,7 @@
 import type { Operations } from "../api.ts";
 import type { TypedCall } from "../call-types.ts";
 import { pauseHolding } from "../event-loop-lag.ts";
-import type { StandIn } from "../heartbeat-thread.ts";
+import type { HeartbeatThread } from "../heartbeat-thread.ts";
 import { EXTENSIONS_A_TIME } from "../limits.ts";
 import { newId } from "../new-id.ts";
 
@@ -18,7 +18,7 @@ export interface ConsumerGroup {
   /** How long a message stays with its consumer if its time is not extended. */
   readonly visibilityMs: number;
   /** Extends the time of messages while the work blocks this thread. */
-  readonly standIn?: StandIn | undefined;
+  readonly heartbeatThread?: HeartbeatThread | undefined;
 }
 
 /** The message's time is over, and somebody else may have it. */
@@ -58,14 +58,14 @@ export class HeldMessages extends Map<string, HeldMessage> {
     for (const receipt of receipts) {
       this.set(receipt, { lost: new AbortController(), untilMs });
     }
-    this.#tellStandIn();
+    this.#notifyHeartbeatThread();
   }
 
   /** Extends their time again and again. When `over` is aborted, nobody does any more. */
   async keep(over: AbortSignal): Promise<void> {
     const { clock, visibilityMs } = this.#group;
     // Now, so that its thread has started when the first message arrives.
-    this.#tellStandIn();
+    this.#notifyHeartbeatThread();
     try {
       for (let sentAtMs = clock(); !over.aborted; ) {
         const dueAtMs = sentAtMs + visibilityMs / EXTENSIONS_A_TIME;
@@ -78,7 +78,7 @@ export class HeldMessages extends Map<string, HeldMessage> {
       if (!over.aborted) throw reason;
     } finally {
       this.clear();
-      this.#tellStandIn();
+      this.#notifyHeartbeatThread();
     }
   }
 
@@ -89,7 +89,7 @@ export class HeldMessages extends Map<string, HeldMessage> {
    */
   async extend(signal: AbortSignal): Promise<void> {
     const { request, clock, path, visibilityMs } = this.#group;
-    this.#tellStandIn();
+    this.#notifyHeartbeatThread();
     if (!this.size) return;
     const untilMs = clock() + visibilityMs;
     const body = this.#extension();
@@ -108,10 +108,10 @@ export class HeldMessages extends Map<string, HeldMessage> {
     return { receipts: [...this.keys()], visibilityMs: this.#group.visibilityMs };
   }
 
-  #tellStandIn(): void {
-    const { standIn, path, visibilityMs } = this.#group;
+  #notifyHeartbeatThread(): void {
+    const { heartbeatThread, path, visibilityMs } = this.#group;
     const heldMs = this.size && visibilityMs;
-    standIn?.(this.#id, heldMs, EXTEND, { path, body: this.#extension() });
+    heartbeatThread?.(this.#id, heldMs, EXTEND, { path, body: this.#extension() });
   }
 }
 

@@ -6,13 +6,13 @@
 import { type CachedOptions, cached, forget } from "../cached.ts";
 import { call, type Service } from "../call.ts";
 import type { CallOptions, TypedCall } from "../call-types.ts";
-import { type ConsumeWish, consume } from "../consumer/consume.ts";
+import { type ConsumeOptions, consume } from "../consumer/consume.ts";
 import type { Message, Work } from "../consumer/poll-loop.ts";
 import type { JsonOf } from "../json-of.ts";
 import { OPEN_MS } from "../limits.ts";
 import type { Route } from "../routes.ts";
 import { type HeldLock, type LockOptions, type LockService, withLock } from "../with-lock.ts";
-import { defining } from "./ensure-definition.ts";
+import { ensureDefinition } from "./ensure-definition.ts";
 import {
   fenceOf,
   type KeyOptions,
@@ -93,7 +93,7 @@ export interface Group<Payload = unknown> extends methods.Group<Payload> {
   /** Works on messages until `signal` is aborted. A message is acknowledged when `work` returns, and comes again when it throws. */
   consume(
     work: (message: Message & { payload: JsonOf<Payload> }, signal: AbortSignal) => unknown,
-    options?: Omit<ConsumeWish, "topic" | "group">,
+    options?: Omit<ConsumeOptions, "topic" | "group">,
   ): Promise<void>;
 }
 
@@ -106,11 +106,11 @@ export function kvOf(service: Service & LockService): Kv {
   return {
     leaderboard(board, definition) {
       const path = { board };
-      return objectOf(LEADERBOARD, defining(LEADERBOARD, service, path, definition), path);
+      return objectOf(LEADERBOARD, ensureDefinition(LEADERBOARD, service, path, definition), path);
     },
     rateLimit(policy, definition) {
       const path = { policy };
-      const asking = defining(RATE_LIMIT, service, path, definition);
+      const asking = ensureDefinition(RATE_LIMIT, service, path, definition);
       // The service itself lets requests pass only if it is there, and has read the policy before.
       const open: Ask = async (route, input) => {
         if (definition?.onError !== "open" || !route.endsWith("check")) return asking(route, input);
@@ -129,13 +129,13 @@ export function kvOf(service: Service & LockService): Kv {
       };
       return objectOf(RATE_LIMIT, open, path);
     },
-    lock: (name, work, { space = "main", waitMs = Infinity, ...wish } = {}) =>
-      withLock(service, { ...wish, space, name }, work, waitMs),
+    lock: (name, work, { space = "main", waitMs = Infinity, ...params } = {}) =>
+      withLock(service, { ...params, space, name }, work, waitMs),
     topic: <Payload>(topic: string): Topic<Payload> => ({
       ...objectOf<methods.Topic<Payload>>(TOPIC, ask, { topic }),
       group(group, definition) {
         const path = { topic, group };
-        const asking = defining(GROUP, service, path, definition);
+        const asking = ensureDefinition(GROUP, service, path, definition);
         return {
           ...objectOf<methods.Group<Payload>>(GROUP, asking, path),
           consume: (work, options) =>

@@ -22,7 +22,7 @@ export interface Definition {
 }
 
 /** Makes the calls of one object. */
-export function defining(
+export function ensureDefinition(
   [base]: Surface,
   service: Service,
   path: Record<string, unknown>,

@@ -1,6 +1,6 @@
 import { exports } from "cloudflare:workers";
 import { describe, inject, it } from "vitest";
-import { type ConsumeWish, createClient, type Message, Refused } from "../index.ts";
+import { type ConsumeOptions, createClient, type Message, Refused } from "../index.ts";
 
 const SERVICE = {
   url: "http://x",
@@ -41,13 +41,16 @@ async function groupWith({
 
 /** Consumes until `work` returns true. */
 async function consumeUntil(
-  wish: Omit<ConsumeWish, "signal">,
+  options: Omit<ConsumeOptions, "signal">,
   work: (message: Message, signal: AbortSignal) => Promise<boolean> | boolean,
 ) {
   const stop = new AbortController();
-  await kv.consume({ onError: () => {}, ...wish, signal: stop.signal }, async (message, signal) => {
-    if (await work(message, signal)) stop.abort();
-  });
+  await kv.consume(
+    { onError: () => {}, ...options, signal: stop.signal },
+    async (message, signal) => {
+      if (await work(message, signal)) stop.abort();
+    },
+  );
 }
 
 describe("a consumer", () => {
@@ -191,10 +194,10 @@ describe("a consumer", () => {
   });
 
   it("refuses to begin without its group", async ({ expect }) => {
-    const wish = { topic: `c-${crypto.randomUUID()}`, group: "g" };
-    const gone = kv.consume(wish, async () => {});
+    const options = { topic: `c-${crypto.randomUUID()}`, group: "g" };
+    const gone = kv.consume(options, async () => {});
     await expect(gone).rejects.toBeInstanceOf(Refused);
-    await expect(kv.consume({ ...wish, parallel: 0 }, async () => {})).rejects.toThrow(
+    await expect(kv.consume({ ...options, parallel: 0 }, async () => {})).rejects.toThrow(
       /between 1 and 100/,
     );
   });

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { afterAll, beforeAll, beforeEach, describe, it } from "vitest";
 
-const STAND_IN = new URL("../heartbeat-thread.ts", import.meta.url).href;
+const THREAD_MODULE = new URL("../heartbeat-thread.ts", import.meta.url).href;
 
 let server: Server;
 let origin: string;
@@ -52,10 +52,10 @@ const BLOCKED = 'process.getBuiltinModule("node:fs").readFileSync(0);';
 async function run({ options = [], env = {}, before = "", after = BLOCKED }: Program) {
   const program = `
     ${before}
-    import(${JSON.stringify(STAND_IN)}).then(async ({ newStandIn }) => {
-      const standIn = newStandIn({ url: ${JSON.stringify(origin)}, key: "key" });
+    import(${JSON.stringify(THREAD_MODULE)}).then(async ({ newHeartbeatThread }) => {
+      const heartbeatThread = newHeartbeatThread({ url: ${JSON.stringify(origin)}, key: "key" });
       const input = { path: { space: "s", name: "n" }, body: { lease: "l" } };
-      const isThere = standIn("a", 1_000, "POST /distributed-lock/{space}/locks/{name}/heartbeat", input);
+      const isThere = heartbeatThread("a", 1_000, "POST /distributed-lock/{space}/locks/{name}/heartbeat", input);
       ${after}
       console.log(isThere);
     });

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, it, vi } from "vitest";
 import { SEEDS_MAX } from "../../../local/testing/bug-detection-rate.ts";
-import { dice } from "../../kernel/seeded-random.ts";
+import { seededRandom } from "../../kernel/seeded-random.ts";
 import { call } from "../call.ts";
 import type { Route } from "../routes.ts";
 
@@ -53,7 +53,7 @@ function problem(status: number, outcome: string): Response {
 }
 
 async function outcomeOf(seed: number, route: Route) {
-  const random = dice(seed);
+  const random = seededRandom(seed);
   const { fetch, effects } = simulated(random);
   const service = { url: "http://x", key: "k", deadlineMs: 10_000, fetch, random, clock: Date.now };
   const startedMs = Date.now();

@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
 import { deadlineAfter } from "../../kernel/deadline.ts";
 import { UpstreamError } from "../../kernel/errors.ts";
-import { dice } from "../../kernel/seeded-random.ts";
+import { seededRandom } from "../../kernel/seeded-random.ts";
 import { type KeyRange, listKeys } from "./list.ts";
 import { PARTITIONS, partitionOf } from "./partition.ts";
 import type { RingClient } from "./protocol-context.ts";
@@ -19,7 +19,7 @@ class Nodes {
   dead = "";
 
   constructor(seed: number) {
-    this.#random = dice(seed);
+    this.#random = seededRandom(seed);
     for (const model of this.#models.values()) {
       for (let partition = 0; partition < PARTITIONS; partition += 1) {
         model.partitions.set(partition, { promised: 1, text: "", counter: 0, complete: 0 });

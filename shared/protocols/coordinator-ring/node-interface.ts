@@ -189,7 +189,7 @@ export interface Admission extends PromiseAsk {
 }
 
 /** The calls that only the coordinator makes. */
-export interface RingUpkeep extends RingNodes {
+export interface RingMaintenance extends RingNodes {
   /** What the node knows of each partition. Null for a partition that it does not know. */
   told(node: string, partitions: readonly number[]): Promise<readonly (Told | null)[]>;
   /** Null while the node has none. Fails if the node accepts no writes. */

@@ -15,7 +15,7 @@ const SILENCE_MAX = 3;
 const SILENCE_MS_MIN = 30_000;
 
 /** The shortest time between two rounds of upkeep of a topic. */
-export const UPKEEP_MS_MIN = 30_000;
+export const MAINTENANCE_MS_MIN = 30_000;
 
 /** How long a consumer can be silent (no poll, no `extend`) before it counts as dead. */
 export function deadAfterMs(visibilityMs: number): number {

@@ -7,16 +7,16 @@ import {
   nack,
   told,
 } from "../../../functions/line-streams/test/calls.ts";
-import { createStand, type Stand } from "../../../functions/line-streams/test/fixture.ts";
+import { createFixture, type Fixture } from "../../../functions/line-streams/test/fixture.ts";
 import { storedKeys } from "../../../functions/line-streams/test/stored-keys.ts";
 import { PENDING_MAX } from "./limits.ts";
 
-let stand: Stand;
+let fixture: Fixture;
 let calls: Calls;
 
 beforeEach(() => {
-  stand = createStand(inject("redis"));
-  calls = createCalls(stand);
+  fixture = createFixture(inject("redis"));
+  calls = createCalls(fixture);
 });
 
 async function heldBy(consumer: string, messages: number): Promise<string> {
@@ -34,7 +34,7 @@ const move = (from: string, to: string, minIdleMs = 0) => ({ from, to, minIdleMs
 describe("a reassignment", () => {
   it("moves all of a consumer, on every partition, due at once", async ({ expect }) => {
     const topic = await heldBy("ann", 20);
-    const done = await reassign(stand.request(), { ...GROUP, topic }, move("ann", "bob"));
+    const done = await reassign(fixture.request(), { ...GROUP, topic }, move("ann", "bob"));
     expect(done).toEqual({ kind: "moved", moved: 20, left: 0, isAwaited: false });
     const again = await calls.take(topic, { consumer: "bob" });
     expect(again.length).toBe(20);
@@ -44,15 +44,15 @@ describe("a reassignment", () => {
 
   it("leaves what is not idle for so long", async ({ expect }) => {
     const topic = await heldBy("ann", 3);
-    const done = await reassign(stand.request(), { ...GROUP, topic }, move("ann", "bob", 60_000));
+    const done = await reassign(fixture.request(), { ...GROUP, topic }, move("ann", "bob", 60_000));
     expect(done).toMatchObject({ moved: 0, left: 3 });
   });
 
   it("gives nobody more than a consumer may hold", async ({ expect }) => {
     const topic = await heldBy("ann", 5);
-    const { group } = stand.keys(topic).group("group");
-    await stand.request().redis.command(["HSET", group, "c bob", PENDING_MAX - 3]);
-    const done = await reassign(stand.request(), { ...GROUP, topic }, move("ann", "bob"));
+    const { group } = fixture.keys(topic).group("group");
+    await fixture.request().redis.command(["HSET", group, "c bob", PENDING_MAX - 3]);
+    const done = await reassign(fixture.request(), { ...GROUP, topic }, move("ann", "bob"));
     expect(done).toMatchObject({ moved: 3, left: 2 });
   });
 });
@@ -60,10 +60,10 @@ describe("a reassignment", () => {
 describe("a consumer's removal", () => {
   it("loses nothing that it held, and its name is free again", async ({ expect }) => {
     const topic = await heldBy("ann", 5);
-    const done = await removeConsumer(stand.request(), { ...GROUP, topic }, "ann");
+    const done = await removeConsumer(fixture.request(), { ...GROUP, topic }, "ann");
     expect(done).toMatchObject({ moved: 5, left: 0 });
-    const { redis } = stand.request();
-    const keys = stand.keys(topic);
+    const { redis } = fixture.request();
+    const keys = fixture.keys(topic);
     for (const partition of [0, 1]) {
       const consumers = await redis.command([
         "XINFO",
@@ -85,7 +85,7 @@ describe("a consumer's removal", () => {
     await calls.settle(topic, await calls.take(topic), nack(700));
     await calls.produce(topic, ["held"]);
     await calls.take(topic);
-    await removeConsumer(stand.request(), { ...GROUP, topic }, "ann");
+    await removeConsumer(fixture.request(), { ...GROUP, topic }, "ann");
     expect(told(await calls.take(topic, { consumer: "bob" }))).toEqual(["held 2"]);
     expect(told(await calls.take(topic, { consumer: "bob", waitMs: 3_000 }))).toEqual([
       "returned 2",
@@ -101,7 +101,7 @@ describe("a consumer's removal", () => {
     await calls.settle(topic, await calls.take(topic), nack(700));
     await calls.produce(topic, ["on its way", "too"]);
     await calls.take(topic);
-    await removeConsumer(stand.request(), { ...GROUP, topic }, "ann", "leave");
+    await removeConsumer(fixture.request(), { ...GROUP, topic }, "ann", "leave");
     expect(told(await calls.take(topic, { consumer: "bob" }))).toEqual(["on its way 1", "too 1"]);
     expect(told(await calls.take(topic, { consumer: "bob", waitMs: 3_000 }))).toEqual([
       "returned 2",
@@ -110,9 +110,9 @@ describe("a consumer's removal", () => {
 
   it("leaves no TTL but that of its answer", async ({ expect }) => {
     const topic = await heldBy("ann", 2);
-    const request = stand.request({ deadlineMs: 2_000 });
+    const request = fixture.request({ deadlineMs: 2_000 });
     await removeConsumer(request, { ...GROUP, topic }, "ann");
-    for (const [key, ttlMs] of await storedKeys(stand)) {
+    for (const [key, ttlMs] of await storedKeys(fixture)) {
       expect(ttlMs > 0, key).toBe(key.includes(":operation:"));
       if (ttlMs > 0) expect(ttlMs, key).toBeLessThan(15_000);
     }

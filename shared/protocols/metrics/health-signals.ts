@@ -72,7 +72,7 @@ export type Gauge = readonly [
 ];
 
 /** What the stores shall be asked about. */
-export interface Survey {
+export interface StatsRequest {
   /** Those that have used a store since the last survey. */
   readonly patterns: readonly string[];
   readonly topics: readonly { readonly of: Place; readonly groups: readonly string[] }[];
@@ -94,7 +94,7 @@ export interface Watched {
   readonly gauges: readonly Gauge[];
   /** What to do with the marker. */
   readonly marker: "set" | "read" | null;
-  readonly survey: Survey | null;
+  readonly survey: StatsRequest | null;
 }
 
 export interface Report {

@@ -33,7 +33,7 @@ import { later, NO_BALLOT, newBallot } from "./ballot.ts";
 import { MAJORITY, type Quorum } from "./query-voters.ts";
 import type { RecordHead, VotedRecord } from "./record.ts";
 import { accept, prepare } from "./round.ts";
-import { NoAgreement, reasonAfter, type Setback } from "./round-failure.ts";
+import { NoAgreement, type RoundFailure, reasonAfter } from "./round-failure.ts";
 import type { Voter } from "./voter.ts";
 
 /** What a call makes of the newest record. */
@@ -103,7 +103,7 @@ export async function agree<Answer>(
   const expiresAtMs = attempts.deadline.expiresAtMs - WRITE_EXPIRY_MARGIN_MS;
   const [ballot, epoch] = [NO_BALLOT, NO_BALLOT];
   const memory = { ballot, epoch, withContent, needsRecord, withTime, proposed: new Map() };
-  let reason: Setback["reason"] = "deadline";
+  let reason: RoundFailure["reason"] = "deadline";
   for (let round = 0; round < ROUNDS_MAX && attempts.clock() < expiresAtMs; round += 1) {
     const startedMs = attempts.clock();
     const outcome = await attempt(quorum, name, change, memory, expiresAtMs);
@@ -134,12 +134,12 @@ async function attempt<Answer>(
   change: MakeChange<Answer>,
   memory: Memory<Answer>,
   expiresAtMs: number,
-): Promise<Agreed<Answer> | Setback | "again" | "forgotten"> {
+): Promise<Agreed<Answer> | RoundFailure | "again" | "forgotten"> {
   const { clock, random } = quorum.attempts;
   memory.ballot = newBallot(clock, random, memory.ballot);
   const { ballot, proposed } = memory;
   const promised = await prepare(quorum, name, memory);
-  if (promised.kind === "setback") return promised;
+  if (promised.kind === "round-failed") return promised;
   if (promised.kind === "absent") return asItIs(change(NOTHING, ballot, null).answer);
   const { found, isChosen, nowMs } = promised;
   const fate = fateOf(proposed, found);
@@ -156,7 +156,7 @@ async function attempt<Answer>(
   const version = next.history.at(-1) ?? NO_BALLOT;
   if (version.startsWith(ballot)) proposed.set(version, answer);
   const accepted = await accept(quorum, name, { ...promised, record: next, expiresAtMs });
-  return accepted.kind === "setback"
+  return accepted.kind === "round-failed"
     ? accepted
     : { ...accepted, kind: "agreed", answer, wasChosen: false };
 }

@@ -10,7 +10,7 @@
  * as one of them was told so.
  */
 import { later, NO_BALLOT } from "./ballot.ts";
-import { MAJORITY, poll, type Quorum, type Reply } from "./query-voters.ts";
+import { MAJORITY, type Quorum, queryVoters, type Reply } from "./query-voters.ts";
 import type { RecordHead } from "./record.ts";
 import type { DeleteExpiredAnswer, ExpiredValue, Timed } from "./voter.ts";
 
@@ -78,7 +78,7 @@ export async function deleteExpired(
 ): Promise<readonly (string | null)[]> {
   if (values.length === 0) return [];
   const { voters } = quorum;
-  const { verdict } = await poll<DeleteExpiredAnswer, readonly (string | null)[]>(quorum, {
+  const { verdict } = await queryVoters<DeleteExpiredAnswer, readonly (string | null)[]>(quorum, {
     first: voters.length,
     ask: (voter) => voter.deleteExpired(values),
     judge: (replies) => {

@@ -9,9 +9,9 @@
  * A name may stand for a record that was deleted, or is not chosen. Whoever wants to know reads it.
  */
 
-import { pollUntilAnswered } from "./query-until-quorum.ts";
+import { queryUntilQuorum } from "./query-until-quorum.ts";
 import { MAJORITY, type Quorum, type Reply } from "./query-voters.ts";
-import { setbackOf } from "./round-failure.ts";
+import { roundFailureOf } from "./round-failure.ts";
 import { stripeOf } from "./stripe.ts";
 import type { ListAnswer, ListNames } from "./voter.ts";
 
@@ -25,14 +25,14 @@ type Page = Extract<ListAnswer, { readonly kind: "lists" }>;
 
 /** @throws NoAgreement */
 export async function listNames(quorum: Quorum, asked: ListNames): Promise<NamesPage> {
-  const pages = await pollUntilAnswered<ListAnswer, readonly Page[]>(quorum, {
+  const pages = await queryUntilQuorum<ListAnswer, readonly Page[]>(quorum, {
     first: MAJORITY,
     ask: (voter) => voter.list(asked),
     judge: (replies) => {
       const pair = pairIn(replies);
       if (pair !== null) return { kind: "final", verdict: { kind: "answered", verdict: pair } };
       const isLast = replies.length === quorum.voters.length;
-      return isLast ? { kind: "final", verdict: setbackOf(replies) } : null;
+      return isLast ? { kind: "final", verdict: roundFailureOf(replies) } : null;
     },
   });
   return together(

@@ -1,7 +1,7 @@
 import { SILENCE_PAUSE_MS } from "./agree.ts";
 import { backOff } from "./back-off.ts";
-import { poll, type Question, type Quorum } from "./query-voters.ts";
-import { NoAgreement, reasonAfter, type Setback } from "./round-failure.ts";
+import { type Question, type Quorum, queryVoters } from "./query-voters.ts";
+import { NoAgreement, type RoundFailure, reasonAfter } from "./round-failure.ts";
 
 const POLLS_MAX = 50;
 
@@ -10,14 +10,17 @@ const POLLS_MAX = 50;
  *
  * @throws NoAgreement
  */
-export async function pollUntilAnswered<Answer extends { readonly kind: string }, Verdict>(
+export async function queryUntilQuorum<Answer extends { readonly kind: string }, Verdict>(
   quorum: Quorum,
-  question: Question<Answer, Setback | { readonly kind: "answered"; readonly verdict: Verdict }>,
+  question: Question<
+    Answer,
+    RoundFailure | { readonly kind: "answered"; readonly verdict: Verdict }
+  >,
 ): Promise<Verdict> {
   const { attempts } = quorum;
-  let reason: Setback["reason"] = "deadline";
+  let reason: RoundFailure["reason"] = "deadline";
   for (let polls = 1; ; polls += 1) {
-    const { verdict } = await poll(quorum, question);
+    const { verdict } = await queryVoters(quorum, question);
     if (verdict.kind === "answered") return verdict.verdict;
     const isTimeOver = attempts.deadline.remainingMs() <= 0;
     reason = reasonAfter(reason, verdict, isTimeOver);

@@ -8,13 +8,13 @@ import type { Attempts } from "../../kernel/attempts.ts";
 import { UpstreamError } from "../../kernel/errors.ts";
 import type { After, Timer } from "../../kernel/time.ts";
 import type { Voter } from "./voter.ts";
-import type { Peers } from "./voter-health.ts";
+import type { VoterHealth } from "./voter-health.ts";
 
 export interface Quorum {
   readonly voters: readonly Voter[];
   readonly attempts: Attempts;
   readonly after: After;
-  readonly peers: Peers;
+  readonly peers: VoterHealth;
   /** Called with the id of a voter that has lost its data. */
   readonly foundEmpty: (voter: string) => void;
   /** Called with the id of a voter that answers again after a long time. */
@@ -53,7 +53,7 @@ export interface Polled<Answer, Verdict> {
   readonly all: Promise<readonly Reply<Answer>[]>;
 }
 
-export function poll<Answer extends { readonly kind: string }, Verdict>(
+export function queryVoters<Answer extends { readonly kind: string }, Verdict>(
   quorum: Quorum,
   question: Question<Answer, Verdict>,
 ): Promise<Polled<Answer, Verdict>> {
@@ -141,7 +141,7 @@ class Poll<Answer extends { readonly kind: string }, Verdict> {
   #wait(): void {
     this.#timer?.cancel();
     const { peers, after, attempts } = this.#quorum;
-    this.#timer = after(peers.patienceMs, () => {
+    this.#timer = after(peers.timeoutMs, () => {
       this.#timer = null;
       for (const { id } of this.#order.slice(0, this.#calls.length)) {
         if (!this.#replies.some(({ voter }) => voter.id === id)) peers.failed(id, attempts.clock());

@@ -5,11 +5,11 @@
  * one.
  */
 import { deleteExpired, hasExpired, leftMs } from "./expiry.ts";
-import { pollUntilAnswered } from "./query-until-quorum.ts";
+import { queryUntilQuorum } from "./query-until-quorum.ts";
 import { MAJORITY, type Opinion, type Quorum, type Reply } from "./query-voters.ts";
 import { judgeReads, type ReadRecord, type ReadVerdict, read } from "./read.ts";
 import { versionOf } from "./record.ts";
-import { NoAgreement, type Setback, setbackOf } from "./round-failure.ts";
+import { NoAgreement, type RoundFailure, roundFailureOf } from "./round-failure.ts";
 import type { ExpiredValue, Held, ReadManyAnswer, ReadValue, Timed, Voter } from "./voter.ts";
 
 export interface FoundValue extends ReadValue {
@@ -44,7 +44,7 @@ export async function readMany(
   const values = new Map<string, FoundValue | null>();
   const differing = new Map<string, readonly Voter[]>();
   if (names.length === 0) return { values, differing, failure: null };
-  const verdicts = await pollUntilAnswered<ReadManyAnswer, Verdicts>(quorum, {
+  const verdicts = await queryUntilQuorum<ReadManyAnswer, Verdicts>(quorum, {
     first: MAJORITY,
     ask: (voter) => voter.readMany(names, valueBytes),
     judge: (replies) => judgeAll(quorum, names, replies),
@@ -68,7 +68,7 @@ function judgeAll(
   { voters, attempts }: Quorum,
   names: readonly string[],
   replies: readonly Reply<ReadManyAnswer>[],
-): Opinion<Answered<Verdicts> | Setback> | null {
+): Opinion<Answered<Verdicts> | RoundFailure> | null {
   const nowMs = attempts.clock();
   const opinions = names.flatMap((_, at) => {
     const ofName = replies.map((reply) => ({ ...reply, answer: answerAt(reply.answer, at) }));
@@ -77,8 +77,8 @@ function judgeAll(
   });
   if (opinions.length < names.length) return null;
   const verdict = opinions.map((opinion) => opinion.verdict);
-  if (verdict.every(({ kind }) => kind === "setback")) {
-    return { kind: "final", verdict: setbackOf(replies) };
+  if (verdict.every(({ kind }) => kind === "round-failed")) {
+    return { kind: "final", verdict: roundFailureOf(replies) };
   }
   const isFinal = opinions.every(({ kind }) => kind === "final");
   return { kind: isFinal ? "final" : "leaning", verdict: { kind: "answered", verdict } };
@@ -138,7 +138,7 @@ export async function readManyAny(
   quorum: Quorum,
   { names, valueBytes }: ManyNames,
 ): Promise<ManyRead["values"]> {
-  const { records, nowMs } = await pollUntilAnswered<
+  const { records, nowMs } = await queryUntilQuorum<
     ReadManyAnswer,
     Extract<ReadManyAnswer, { kind: "holds" }>
   >(quorum, {
@@ -150,7 +150,7 @@ export async function readManyAny(
         return { kind: "final", verdict: { kind: "answered", verdict: answer } };
       }
       const isLast = replies.length === quorum.voters.length;
-      return isLast ? { kind: "final", verdict: setbackOf(replies) } : null;
+      return isLast ? { kind: "final", verdict: roundFailureOf(replies) } : null;
     },
   });
   return new Map(

@@ -18,10 +18,10 @@ import { agree, SILENCE_PAUSE_MS } from "./agree.ts";
 import { backOff } from "./back-off.ts";
 import { ballotMs, later } from "./ballot.ts";
 import { deleteExpired, earliestMs, hasExpired, leftMs, withoutContent } from "./expiry.ts";
-import { MAJORITY, type Opinion, poll, type Quorum, type Reply } from "./query-voters.ts";
+import { MAJORITY, type Opinion, type Quorum, queryVoters, type Reply } from "./query-voters.ts";
 import { type RecordHead, type VotedRecord, versionOf } from "./record.ts";
 import { accept } from "./round.ts";
-import { NoAgreement, type Setback, setbackOf } from "./round-failure.ts";
+import { NoAgreement, type RoundFailure, roundFailureOf } from "./round-failure.ts";
 import type { NoVote, ReadAnswer, Voter } from "./voter.ts";
 
 export interface ReadRecord {
@@ -64,13 +64,13 @@ export async function read(quorum: Quorum, name: string): Promise<Reading> {
   let isOver = false;
   for (let look = 0; look < looksMax; look += 1) {
     const startedMs = attempts.clock();
-    const { verdict } = await poll(quorum, {
+    const { verdict } = await queryVoters(quorum, {
       first: MAJORITY,
       ask: (voter) => voter.read(name),
       judge: (replies: readonly Reply<ReadAnswer>[]) =>
         judgeReads(replies, quorum.voters.length, attempts.clock()),
     });
-    if (verdict.kind === "setback") {
+    if (verdict.kind === "round-failed") {
       if (!verdict.isSilent || verdict.isFinal) break;
       await backOff(attempts, look, SILENCE_PAUSE_MS);
       continue;
@@ -113,7 +113,7 @@ interface Same<Found> {
   readonly differing: readonly Voter[];
 }
 
-export type ReadVerdict<Found> = Same<Found> | Newest<Found> | Setback;
+export type ReadVerdict<Found> = Same<Found> | Newest<Found> | RoundFailure;
 
 export function judgeReads<Found extends FoundHead>(
   replies: readonly Reply<Found | NoVote>[],
@@ -141,7 +141,7 @@ export function judgeReads<Found extends FoundHead>(
     return { kind: "leaning", verdict: { kind: "newest", found, holders } };
   }
   const open = voters - replies.length;
-  return held.length + open < MAJORITY ? { kind: "final", verdict: setbackOf(replies) } : null;
+  return held.length + open < MAJORITY ? { kind: "final", verdict: roundFailureOf(replies) } : null;
 }
 
 function differingFrom(
@@ -184,14 +184,14 @@ async function finish(
 
 /** What the first node to answer holds. It may be an older record, or one that is never chosen. */
 export async function readAny(quorum: Quorum, name: string): Promise<ReadRecord> {
-  const { verdict } = await poll<ReadAnswer, ReadRecord | Setback>(quorum, {
+  const { verdict } = await queryVoters<ReadAnswer, ReadRecord | RoundFailure>(quorum, {
     first: 1,
     ask: (voter) => voter.read(name),
     judge: (replies) => {
       const answer = replies.at(-1)?.answer;
       if (answer?.kind === "holds") return { kind: "final", verdict: present(answer) };
       const isLast = replies.length === quorum.voters.length;
-      return isLast ? { kind: "final", verdict: setbackOf(replies) } : null;
+      return isLast ? { kind: "final", verdict: roundFailureOf(replies) } : null;
     },
   });
   if ("reason" in verdict) {

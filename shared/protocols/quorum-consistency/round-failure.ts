@@ -29,8 +29,8 @@ export class NoAgreement extends Error {
   }
 }
 
-export interface Setback {
-  readonly kind: "setback";
+export interface RoundFailure {
+  readonly kind: "round-failed";
   readonly reason: NoAgreementReason;
   /** The highest ballot and epoch that any voter told. */
   readonly ballot: string;
@@ -50,7 +50,7 @@ type AnyAnswer =
   | Preempted
   | NoVote;
 
-export function setbackOf(replies: readonly Reply<AnyAnswer>[]): Setback {
+export function roundFailureOf(replies: readonly Reply<AnyAnswer>[]): RoundFailure {
   let [ballot, epoch] = [NO_BALLOT, NO_BALLOT];
   let [silent, slow, refused, foreign, expired] = [0, 0, 0, 0, 0];
   for (const { answer, error } of replies) {
@@ -73,7 +73,7 @@ export function setbackOf(replies: readonly Reply<AnyAnswer>[]): Setback {
         ? "deadline"
         : "contended";
   return {
-    kind: "setback",
+    kind: "round-failed",
     reason,
     ballot,
     epoch,
@@ -85,7 +85,7 @@ export function setbackOf(replies: readonly Reply<AnyAnswer>[]): Setback {
 /** The reason to tell after one more round. One that the end of the time has cut short says less than the one before it. */
 export function reasonAfter(
   before: NoAgreementReason,
-  { reason }: Setback,
+  { reason }: RoundFailure,
   isTimeOver: boolean,
 ): NoAgreementReason {
   return isTimeOver && reason === "deadline" && before === "too_few_nodes" ? before : reason;

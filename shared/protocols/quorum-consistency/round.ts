@@ -12,11 +12,18 @@
  */
 import { later } from "./ballot.ts";
 import { earliestMs, hasExpired, latestMs, withoutContent } from "./expiry.ts";
-import { hasVote, MAJORITY, type Opinion, poll, type Quorum, type Reply } from "./query-voters.ts";
+import {
+  hasVote,
+  MAJORITY,
+  type Opinion,
+  type Quorum,
+  queryVoters,
+  type Reply,
+} from "./query-voters.ts";
 import { type RecordHead, type VotedRecord, versionOf } from "./record.ts";
-import { type Setback, setbackOf } from "./round-failure.ts";
+import { type RoundFailure, roundFailureOf } from "./round-failure.ts";
 import type { AcceptAnswer, Prepare, PrepareAnswer, Voter } from "./voter.ts";
-import type { Peers } from "./voter-health.ts";
+import type { VoterHealth } from "./voter-health.ts";
 
 export interface Promised {
   readonly kind: "promised";
@@ -44,7 +51,7 @@ export interface Accepted {
   readonly missed: Promise<readonly Voter[]>;
 }
 
-type Promises = Omit<Promised, "ballot"> | Absent | Setback;
+type Promises = Omit<Promised, "ballot"> | Absent | RoundFailure;
 
 /** A voter whose clock is not known tells it also when nobody needs it. */
 type Asked = Omit<Prepare, "withTime"> & Partial<Pick<Prepare, "withTime">>;
@@ -53,8 +60,8 @@ export async function prepare(
   quorum: Quorum,
   name: string,
   asked: Asked,
-): Promise<Promised | Absent | Setback> {
-  const { verdict } = await poll<PrepareAnswer, Promises>(quorum, {
+): Promise<Promised | Absent | RoundFailure> {
+  const { verdict } = await queryVoters<PrepareAnswer, Promises>(quorum, {
     first: MAJORITY,
     ask: (voter) => askPromise(quorum, voter, name, asked),
     judge: (replies) => judgePromises(replies, quorum.voters.length),
@@ -76,7 +83,7 @@ async function askPromise(
 }
 
 function noteTime(
-  peers: Peers,
+  peers: VoterHealth,
   { id }: Voter,
   nowMs: number | null,
   [askedAtMs, answeredAtMs]: readonly [number, number],
@@ -103,7 +110,7 @@ function judgePromises(
   }
   // The next round gets the promise of this voter too, with a higher ballot.
   if (replies.some(({ answer }) => answer?.kind === "preempted")) {
-    return { kind: "final", verdict: setbackOf(replies) };
+    return { kind: "final", verdict: roundFailureOf(replies) };
   }
   return unfinished(replies, voters, valid.length);
 }
@@ -125,11 +132,11 @@ function unfinished(
   replies: readonly Reply<PrepareAnswer | AcceptAnswer>[],
   voters: number,
   inFavour: number,
-): Opinion<Setback> | null {
+): Opinion<RoundFailure> | null {
   const open = voters - replies.length;
-  if (inFavour + open < MAJORITY) return { kind: "final", verdict: setbackOf(replies) };
+  if (inFavour + open < MAJORITY) return { kind: "final", verdict: roundFailureOf(replies) };
   const votes = replies.filter(({ answer }) => answer !== null && hasVote(answer)).length;
-  return votes === MAJORITY ? { kind: "leaning", verdict: setbackOf(replies) } : null;
+  return votes === MAJORITY ? { kind: "leaning", verdict: roundFailureOf(replies) } : null;
 }
 
 /** Of two absent records, the one with the higher boundary knows better which writes may be forgotten. */
@@ -155,11 +162,11 @@ export async function accept(
   name: string,
   proposed: Proposed,
   held = 0,
-): Promise<Accepted | Setback> {
+): Promise<Accepted | RoundFailure> {
   const { voters } = quorum;
-  const { verdict, all } = await poll<
+  const { verdict, all } = await queryVoters<
     AcceptAnswer,
-    Setback | Pick<Accepted, "kind" | "acks" | "failures">
+    RoundFailure | Pick<Accepted, "kind" | "acks" | "failures">
   >(quorum, {
     first: voters.length,
     ask: (voter) => askAccept(quorum, voter, name, proposed),
@@ -170,7 +177,7 @@ export async function accept(
       return unfinished(replies, voters.length, acks);
     },
   });
-  if (verdict.kind === "setback") return verdict;
+  if (verdict.kind === "round-failed") return verdict;
   const missed = all.then((replies) =>
     replies.filter(({ answer }) => answer?.kind !== "accepted").map(({ voter }) => voter),
   );

@@ -30,7 +30,7 @@ export interface VoterTime {
   readonly answeredAtMs: number;
 }
 
-export class Peers {
+export class VoterHealth {
   #usualMs = USUAL_MS_FIRST;
   /** Voters that were late or gave no answer, and when they were asked first for the last time. */
   readonly #late = new Map<string, number>();
@@ -39,7 +39,7 @@ export class Peers {
   readonly #clocks = new Map<string, { readonly aheadMs: number; readonly atMs: number }>();
 
   /** How long to wait for a voter before it counts as late. */
-  get patienceMs(): number {
+  get timeoutMs(): number {
     return Math.min(LATE_MS_MAX, Math.max(LATE_MS_MIN, LATE_FACTOR * this.#usualMs));
   }
 
@@ -75,7 +75,7 @@ export class Peers {
   }
 
   answered(voter: string, tookMs: number, nowMs: number): void {
-    if (tookMs > this.patienceMs) this.failed(voter, nowMs);
+    if (tookMs > this.timeoutMs) this.failed(voter, nowMs);
     else this.#late.delete(voter);
     this.#silentSinceMs.delete(voter);
     // Bounded, so that one slow voter of three does not change what is usual.

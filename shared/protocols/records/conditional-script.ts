@@ -11,7 +11,7 @@ import { type JudgedWrite, keptMsOf } from "./write-conditions.ts";
 import type { RecordWritten } from "./write-types.ts";
 
 /** Returns the script with `write-conditions.lua` before it, for `defineScript`. */
-export function judgedScript(source: string): string {
+export function conditionalScript(source: string): string {
   return judgeSource + source.slice(source.indexOf("\n") + 1);
 }
 

@@ -1,5 +1,5 @@
 #!lua flags=allow-key-locking
--- Decides whether a write may change a record, in the same way as `write-conditions.ts`. A library: `judgedScript` puts it before a script.
+-- Decides whether a write may change a record, in the same way as `write-conditions.ts`. A library: `conditionalScript` puts it before a script.
 -- ARGV[1] expires_at_ms  [2] kept_until_ms  [3] op id  [4] op body  [5] op nonce  [6] condition; if the write has a fencing
 --   token: condition, lock and number with spaces between them  [7] the version that the condition names
 -- judge(version or false, ops or false) returns nil and the writes to save if this write is to be applied. Otherwise it returns a

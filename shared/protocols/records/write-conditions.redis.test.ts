@@ -1,8 +1,8 @@
 import { describe, it } from "vitest";
 import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
-import { dice } from "../../kernel/seeded-random.ts";
+import { seededRandom } from "../../kernel/seeded-random.ts";
 import { defineScript } from "../../redis/script.ts";
-import { judgeArgs, judgedScript, judgeReply } from "./conditional-script.ts";
+import { conditionalScript, judgeArgs, judgeReply } from "./conditional-script.ts";
 import {
   type JudgedWrite,
   judge,
@@ -27,7 +27,7 @@ return { 'done' }
 `;
 
 const write = defineScript<[string], (string | number)[], ReturnType<typeof judgeReply>>(
-  judgedScript(WRITE),
+  conditionalScript(WRITE),
   judgeReply,
 );
 
@@ -55,7 +55,7 @@ function modelled(model: Model, asked: JudgedWrite, next: string | null, nowMs: 
 
 describe("the judge in Redis", () => {
   it("decides 5,000 random writes as the judge in TypeScript does", async ({ expect }) => {
-    const random = dice(5);
+    const random = seededRandom(5);
     const pick = <Item>(...items: readonly Item[]) =>
       items[Math.floor(random() * items.length)] as Item;
     const seen = new Map<string, number>();

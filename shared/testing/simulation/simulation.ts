@@ -8,7 +8,7 @@
  * The code under test must not await anything that takes real time, and must not use another source of random numbers.
  */
 import { assert } from "../../kernel/assert.ts";
-import { dice } from "../../kernel/seeded-random.ts";
+import { seededRandom } from "../../kernel/seeded-random.ts";
 import type { Clock, Random, Sleep } from "../../kernel/time.ts";
 
 interface Event {
@@ -35,7 +35,7 @@ export class Simulation {
   #planned = 0;
 
   constructor(seed: number, atRest: AtRest) {
-    this.random = dice(seed);
+    this.random = seededRandom(seed);
     this.#atRest = atRest;
   }
 

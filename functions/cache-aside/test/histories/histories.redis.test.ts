@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
-import { dice } from "../../../../shared/kernel/seeded-random.ts";
+import { seededRandom } from "../../../../shared/kernel/seeded-random.ts";
 import type { ItemRef } from "../../redis/keys.ts";
 import { createFixture } from "../fixture.ts";
 import type { Service } from "../service.ts";
@@ -75,7 +75,7 @@ async function readOnce(service: Service, item: ItemRef, record: Recorder) {
 }
 
 async function history(seed: number, faults: (seed: number) => void, deletes: boolean) {
-  const random = dice(seed);
+  const random = seededRandom(seed);
   const items = Array.from({ length: ITEMS }, (_, n) => named(`${seed}-${n}`));
   const recorders = new Map(items.map((item) => [item, new Recorder()]));
   const services = Array.from({ length: 3 }, () => isolate());

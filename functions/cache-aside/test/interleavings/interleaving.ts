@@ -7,7 +7,7 @@ import { opOf } from "../../../http/request/idempotency-key.ts";
 import { encodeEntry } from "../../entry.ts";
 import { STALE_IF_ERROR_MS } from "../../freshness.ts";
 import { drainOutbox } from "../../outbox.ts";
-import { createGate } from "../../postgres-read-limit.ts";
+import { createReadLimit } from "../../postgres-read-limit.ts";
 import { readItem } from "../../read.ts";
 import { dataKey, type ItemRef, leaseKey } from "../../redis/keys.ts";
 import { write } from "../../write.ts";
@@ -225,7 +225,7 @@ function spawnReader(world: World, actor: string): void {
     const request = requestOf(world, actor, null, () => {
       startedAt = begin();
     });
-    const found = await readItem({ ...request, gate: createGate(1), count: () => {} }, item);
+    const found = await readItem({ ...request, gate: createReadLimit(1), count: () => {} }, item);
     oldestAllowed.delete(actor);
     if (found.kind !== "item") return;
     const { version, value } = found.entry;

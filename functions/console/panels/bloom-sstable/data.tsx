@@ -9,7 +9,7 @@ import { Command } from "../../view/data/command-button.tsx";
 import { Loaded } from "../../view/data/data-loader.tsx";
 import { Keys } from "../../view/data/keys.tsx";
 import { counted, Facts, Fold, Table } from "../../view/data/layout-parts.tsx";
-import { must } from "../../view/unwrap.ts";
+import { unwrap } from "../../view/unwrap.ts";
 import { sizeText } from "./format-size.ts";
 
 const STORE = "/bloom-sstable/stores/{store}";
@@ -132,7 +132,7 @@ function Verify({ kv, store }: OfStore) {
     let all: Checked = { blocks: 0, corrupt: [], cursor: "" };
     while (all.cursor !== null) {
       const query = { cursor: all.cursor };
-      const page: Checked = await must(
+      const page: Checked = await unwrap(
         kv.request(`POST ${STORE}/verify`, { path: { store }, query }),
       );
       const corrupt = [...all.corrupt, ...page.corrupt].slice(0, DAMAGE_MAX);

@@ -3,7 +3,7 @@ import { signal } from "@preact/signals";
 import type { Operations } from "../../../../shared/client/index.ts";
 import { newId } from "../../../../shared/client/new-id.ts";
 import type { Stage } from "../../demo-runtime/demo-context.ts";
-import { must } from "../../view/unwrap.ts";
+import { unwrap } from "../../view/unwrap.ts";
 import { countIntact, ORDERS, orderOf, type Stored } from "./orders.ts";
 
 export type StoreStats = Operations["GET /bloom-sstable/stores/{store}/stats"]["data"];
@@ -80,7 +80,7 @@ export class Orders {
       return { put: { key: `${prefix}/${key}`, valueBase64, ttlMs: ORDER_TTL_MS } };
     });
     const same = { path, body: { operations }, idempotencyKey: newId() };
-    await must(answered(() => kv.request("POST /bloom-sstable/stores/{store}/batch", same)));
+    await unwrap(answered(() => kv.request("POST /bloom-sstable/stores/{store}/batch", same)));
     const sinceMs = performance.now() - (trace.ticksOf("orders").at(-1)?.atMs ?? 0);
     if (this.wasKilled.value) this.silenceMs.value ??= sinceMs;
     trace.tick("orders", "var(--c1)");
@@ -91,7 +91,7 @@ export class Orders {
     const { kv, answered } = this.#stage;
     const query = { prefix: `${this.#stage.prefix}/`, limit: 1_000, cursor };
     const list = () => kv.request("GET /bloom-sstable/stores/{store}/keys", { path, query });
-    const page = await must(answered(list));
+    const page = await unwrap(answered(list));
     const stored = page.items.map((one) => ({ ...one, key: one.key.slice(query.prefix.length) }));
     return page.cursor === null ? stored : [...stored, ...(await this.#readAll(page.cursor))];
   }

@@ -5,7 +5,7 @@ import { Command } from "../../view/data/command-button.tsx";
 import { Loaded } from "../../view/data/data-loader.tsx";
 import { jsonIn } from "../../view/data/format-value.ts";
 import { Facts, Fold } from "../../view/data/layout-parts.tsx";
-import { ShownValue, unless412, valueIn } from "../../view/data/value-editor.tsx";
+import { unless412, ValueEditor, valueIn } from "../../view/data/value-editor.tsx";
 
 const ITEM = "/cache-aside/items/{id}";
 
@@ -76,7 +76,7 @@ function Item({ kv, id }: Pick<DataProps, "kv"> & { readonly id: string }) {
   return (
     <Loaded load={load}>
       {({ value, age }) => (
-        <ShownValue
+        <ValueEditor
           name={id}
           value={value}
           lives={`in Postgres. This copy was read from there ${age ?? 0} s ago.`}
@@ -87,7 +87,7 @@ function Item({ kv, id }: Pick<DataProps, "kv"> & { readonly id: string }) {
             label="Read it from Postgres again"
             run={() => kv.request("POST /cache-aside/invalidate", { body: { ids: [id] } })}
           />
-        </ShownValue>
+        </ValueEditor>
       )}
     </Loaded>
   );

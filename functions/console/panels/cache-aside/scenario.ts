@@ -5,7 +5,7 @@
  */
 import { signal } from "@preact/signals";
 import type { Stage } from "../../demo-runtime/demo-context.ts";
-import { Claim } from "../../demo-runtime/invariant-check.ts";
+import { InvariantCheck } from "../../demo-runtime/invariant-check.ts";
 import { READERS, type Rush, sourceOf } from "./stampede.ts";
 
 /** Without the cache, no change is confirmed. */
@@ -23,7 +23,7 @@ export function shopWithAPrice(stage: Stage) {
   const price = signal(0);
   /** The last reader of the changing price has got it. */
   const isServed = signal(true);
-  const fresh = new Claim();
+  const fresh = new InvariantCheck();
   const rush = signal<Rush | null>(null);
   const [changing, offer] = [{ id: `${stage.prefix}-price` }, { id: `${stage.prefix}-offer` }];
   for (const path of [changing, offer]) stage.atEnd("DELETE /cache-aside/items/{id}", { path });

@@ -6,7 +6,7 @@
 import { signal } from "@preact/signals";
 import { newId } from "../../../../shared/client/new-id.ts";
 import type { Stage } from "../../demo-runtime/demo-context.ts";
-import { Claim } from "../../demo-runtime/invariant-check.ts";
+import { InvariantCheck } from "../../demo-runtime/invariant-check.ts";
 import { Trace } from "../../demo-runtime/timeline-events.ts";
 import { lockOf } from "./locks.ts";
 
@@ -31,7 +31,7 @@ export class Windows {
   /** The lease of this window. */
   readonly mine = signal<{ lease: string; fence: number; isInherited: boolean } | null>(null);
   /** Each lease of this window has a higher token than all that it has seen before. */
-  readonly rising = new Claim();
+  readonly rising = new InvariantCheck();
   readonly trace = new Trace();
   readonly #stage: Stage;
   readonly #lock: ReturnType<typeof lockOf>;
@@ -48,8 +48,8 @@ export class Windows {
     let requestId = newId();
     this.#every(20, isShown, async () => {
       if (this.mine.value !== null) return;
-      const wish = { ttlMs: WINDOW_TTL_MS, waitMs: WAIT_MS, requestId };
-      const { data, error } = await this.#lock.acquire("window", wish);
+      const options = { ttlMs: WINDOW_TTL_MS, waitMs: WAIT_MS, requestId };
+      const { data, error } = await this.#lock.acquire("window", options);
       if (error?.code !== "held") requestId = newId();
       if (error?.retryable === false) throw new Error(error.detail);
       if (data === undefined) return error.code === "held" ? undefined : stage.pause(1_000);

@@ -6,7 +6,7 @@ import { Loaded } from "../../view/data/data-loader.tsx";
 import { counted, Fold, Table, when } from "../../view/data/layout-parts.tsx";
 import { latestOf } from "../../view/data/log-tail.ts";
 import { duration } from "../../view/duration.ts";
-import { must } from "../../view/unwrap.ts";
+import { unwrap } from "../../view/unwrap.ts";
 
 const SPACE = "/distributed-lock/{space}";
 const FOREIGN = "another Redlock client";
@@ -68,7 +68,7 @@ function Lock({ kv, ...path }: Pick<DataProps, "kv"> & Readonly<Record<"space" |
   const { name } = path;
   const read = () => kv.request(`GET ${SPACE}/locks/{name}`, { path });
   const end = async (shownFence: number) => {
-    const { state, fence } = await must(read());
+    const { state, fence } = await unwrap(read());
     if (state === "free" || fence === shownFence)
       return kv.request(`DELETE ${SPACE}/locks/{name}`, { path });
     throw new Error("Somebody else has the lock by now, and keeps it. Cancel to see who.");

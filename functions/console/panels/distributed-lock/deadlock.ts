@@ -5,14 +5,14 @@
  */
 import { signal } from "@preact/signals";
 import type { Stage } from "../../demo-runtime/demo-context.ts";
-import { Claim } from "../../demo-runtime/invariant-check.ts";
-import { must } from "../../view/unwrap.ts";
+import { InvariantCheck } from "../../demo-runtime/invariant-check.ts";
+import { unwrap } from "../../view/unwrap.ts";
 import { lockOf, SPACE } from "./locks.ts";
 
 /** What a worker has to do with a thing. */
 export type Tie = `${"eva" | "fin"} ${"has" | "wants" | "cannot get"} the ${"pen" | "paper"}`;
 
-const WISH = { ttlMs: 30_000, waitMs: 10_000 };
+const OPTIONS = { ttlMs: 30_000, waitMs: 10_000 };
 /** So that one can read what happens. */
 const READING_MS = 1_200;
 const EACH: readonly Tie[] = ["eva has the pen", "fin has the paper"];
@@ -23,7 +23,7 @@ export function penAndPaper(stage: Stage) {
   const [pen, paper] = [lockOf(stage, "pen"), lockOf(stage, "paper")];
   /** Null while nobody wants to see them. */
   const shown = signal<{ readonly ties: readonly Tie[]; readonly says: string } | null>(null);
-  const refused = new Claim();
+  const refused = new InvariantCheck();
   const show = (readings: number, ties: readonly Tie[], says: string) => {
     shown.value = { ties, says };
     return stage.pause(readings * READING_MS);
@@ -34,19 +34,19 @@ export function penAndPaper(stage: Stage) {
     while (!(await paper.state())?.waiting) await Promise.race([stage.pause(100), asked]);
   };
   const acquireBoth = (who: string) => {
-    const body = { locks: [pen.name, paper.name], owner: pen.ownerOf(who), ...WISH };
+    const body = { locks: [pen.name, paper.name], owner: pen.ownerOf(who), ...OPTIONS };
     const path = { space: SPACE };
-    return must(stage.kv.request("POST /distributed-lock/{space}/acquire", { path, body }));
+    return unwrap(stage.kv.request("POST /distributed-lock/{space}/acquire", { path, body }));
   };
 
   const cause = async () => {
-    const evasPen = await must(pen.acquire("eva", WISH));
-    const finsPaper = await must(paper.acquire("fin", WISH));
+    const evasPen = await unwrap(pen.acquire("eva", OPTIONS));
+    const finsPaper = await unwrap(paper.acquire("fin", OPTIONS));
     await show(1, EACH, "Two workers need a pen and paper. eva has the pen, fin has the paper.");
-    const evasPaper = must(paper.acquire("eva", WISH));
+    const evasPaper = unwrap(paper.acquire("eva", OPTIONS));
     await untilInLine(evasPaper);
     await show(1, WAITS, "eva waits for the paper, which fin has.");
-    const { error } = await pen.acquire("fin", WISH);
+    const { error } = await pen.acquire("fin", OPTIONS);
     refused.check(error?.code === "deadlock");
     const says = "fin asks for the pen: **refused at once**. Otherwise both would wait for ever.";
     await show(3, [...WAITS, "fin cannot get the pen"], says);

@@ -3,7 +3,7 @@ import type { Stage } from "../../demo-runtime/demo-context.ts";
 
 export const SPACE = "console";
 
-interface Wish {
+interface AcquireParams {
   readonly ttlMs: number;
   readonly waitMs: number;
   readonly requestId?: string;
@@ -22,10 +22,10 @@ export function lockOf({ kv, prefix }: Stage, thing: string, name = `${prefix}-$
   return {
     name,
     ownerOf,
-    acquire: (who: string, wish: Wish) =>
+    acquire: (who: string, options: AcquireParams) =>
       kv.request("POST /distributed-lock/{space}/locks/{name}/acquire", {
         path,
-        body: { owner: ownerOf(who), ...wish },
+        body: { owner: ownerOf(who), ...options },
       }),
     heartbeat: (lease: string) =>
       kv.request("POST /distributed-lock/{space}/locks/{name}/heartbeat", {

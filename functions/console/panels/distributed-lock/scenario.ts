@@ -5,7 +5,7 @@
  */
 import { signal } from "@preact/signals";
 import type { Stage } from "../../demo-runtime/demo-context.ts";
-import { Claim } from "../../demo-runtime/invariant-check.ts";
+import { InvariantCheck } from "../../demo-runtime/invariant-check.ts";
 import { colourOf } from "../../view/colours.ts";
 import { isBroken, type Lease } from "./lease.ts";
 import { lockOf, nameOf, SPACE, token } from "./locks.ts";
@@ -30,9 +30,9 @@ export class Workers {
   readonly file = signal<Lease | null>(null);
   readonly frozen = signal<{ lease: Lease; does: "frozen" | "awake" | "refused" } | null>(null);
   /** A lease begins after the one before, and has a higher token. */
-  readonly alone = new Claim();
+  readonly alone = new InvariantCheck();
   /** A write with an outdated token changes nothing. */
-  readonly fenced = new Claim();
+  readonly fenced = new InvariantCheck();
   readonly #stage: Stage;
   readonly #lock: ReturnType<typeof lockOf>;
   readonly #path: { readonly key: string };

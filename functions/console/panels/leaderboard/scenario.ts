@@ -6,7 +6,7 @@
 import { signal } from "@preact/signals";
 import { newId } from "../../../../shared/client/new-id.ts";
 import type { Stage } from "../../demo-runtime/demo-context.ts";
-import { must } from "../../view/unwrap.ts";
+import { unwrap } from "../../view/unwrap.ts";
 import { type Entry, type Points, withResult, wrongPlaces } from "./expected-ranking.ts";
 
 /** The player whom the user watches. */
@@ -78,7 +78,7 @@ export class Players {
     this.#points = new Map();
     const body = { order: "desc", mode: "increment", tie: "member" } as const;
     const board = { path: this.#path, body };
-    await must(answered(() => kv.request("PUT /leaderboard/boards/{board}", board)));
+    await unwrap(answered(() => kv.request("PUT /leaderboard/boards/{board}", board)));
     await this.#play(allWin(1_000), 1);
     this.says.value =
       "50 players collect points, and you are one of them. Phones send a result again when they hear no answer. It must count once.";

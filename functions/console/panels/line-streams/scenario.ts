@@ -5,8 +5,8 @@
  */
 import { signal } from "@preact/signals";
 import type { Stage } from "../../demo-runtime/demo-context.ts";
-import { Claim } from "../../demo-runtime/invariant-check.ts";
-import { must } from "../../view/unwrap.ts";
+import { InvariantCheck } from "../../demo-runtime/invariant-check.ts";
+import { unwrap } from "../../view/unwrap.ts";
 import {
   afterPoll,
   changed,
@@ -41,7 +41,7 @@ export class Shop {
   /** Accepted orders that were gone with their topic. */
   readonly vanished = signal(0);
   /** No order is done after a later one of the same customer. */
-  readonly inOrder = new Claim();
+  readonly inOrder = new InvariantCheck();
   /** From the last kill until others had all orders of that worker. */
   readonly handOverMs = signal<number | null>(null);
   readonly #stage: Stage;
@@ -111,7 +111,7 @@ export class Shop {
   /** Sends a dead letter again, to workers that can do the order by now. */
   async sendAgain({ number, at }: Order): Promise<void> {
     this.#change(number, { isBad: false, isLate: true, deliveries: 0 });
-    await must(this.#stage.kv.request(`POST ${GROUP}/dead-letters/redrive`, this.#letter(at)));
+    await unwrap(this.#stage.kv.request(`POST ${GROUP}/dead-letters/redrive`, this.#letter(at)));
     // A worker may have it already.
     if (this.orders.value.get(number)?.at.kind !== "dead") return;
     this.#change(number, { at: WAITING, dueMs: performance.now() });
@@ -119,7 +119,7 @@ export class Shop {
   }
 
   async discard({ number, at }: Order): Promise<void> {
-    await must(this.#stage.kv.request(`POST ${GROUP}/dead-letters/discard`, this.#letter(at)));
+    await unwrap(this.#stage.kv.request(`POST ${GROUP}/dead-letters/discard`, this.#letter(at)));
     this.#forget(number);
     this.says.value = `Order ${number} is deleted for good, because you wanted it.`;
   }
@@ -128,10 +128,10 @@ export class Shop {
     const { kv, answered } = this.#stage;
     const path = this.#path;
     const topic = { path, body: { partitions: PARTITIONS } };
-    await must(answered(() => kv.request("PUT /line-streams/topics/{topic}", topic)));
+    await unwrap(answered(() => kv.request("PUT /line-streams/topics/{topic}", topic)));
     const rules = { visibilityMs: VISIBILITY_MS, maxDeliveries: DELIVERIES_MAX, ordered: true };
     const group = { path, body: { from: "earliest", ...rules } };
-    await must(answered(() => kv.request(`PUT ${GROUP}`, group)));
+    await unwrap(answered(() => kv.request(`PUT ${GROUP}`, group)));
     this.vanished.value += this.#acceptedNumbers().length;
     [this.orders.value, this.#openedMs] = [new Map(), performance.now()];
     this.says.value =

@@ -33,7 +33,7 @@ export const Demo = demoOf(
           isFilling={nodes.some((node) => story.isFilling(node))}
           onHarm={(node, what) => {
             trace.mark(`${node} ${what}`, what === "repaired" ? "good" : "bad");
-            story.measureAnew();
+            story.resetMeasurement();
           }}
         />
       ),

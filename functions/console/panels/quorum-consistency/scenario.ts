@@ -5,7 +5,7 @@
  */
 import { signal } from "@preact/signals";
 import type { Stage } from "../../demo-runtime/demo-context.ts";
-import { Claim } from "../../demo-runtime/invariant-check.ts";
+import { InvariantCheck } from "../../demo-runtime/invariant-check.ts";
 import { colourOf } from "../../view/colours.ts";
 
 export interface Copy {
@@ -28,9 +28,9 @@ export class Quorum {
   readonly missed = signal(0);
   readonly writes = signal(0);
   /** A read returns at least what was acknowledged before it began. */
-  readonly kept = new Claim();
+  readonly kept = new InvariantCheck();
   /** No write is refused while two nodes work. */
-  readonly served = new Claim();
+  readonly served = new InvariantCheck();
   /** The writes since a node was last broken or repaired, and the slowest one before that. */
   readonly recent = signal({ writes: 0, slowestMs: 0, beforeMs: null as number | null });
   readonly #stage: Stage;
@@ -57,7 +57,7 @@ export class Quorum {
   }
 
   /** A node is about to be broken or repaired. */
-  measureAnew(): void {
+  resetMeasurement(): void {
     this.recent.value = { writes: 0, slowestMs: 0, beforeMs: this.recent.value.slowestMs };
   }
 

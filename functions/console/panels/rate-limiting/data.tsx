@@ -7,7 +7,7 @@ import { Command } from "../../view/data/command-button.tsx";
 import { Loaded } from "../../view/data/data-loader.tsx";
 import { Facts } from "../../view/data/layout-parts.tsx";
 import { duration } from "../../view/duration.ts";
-import { must } from "../../view/unwrap.ts";
+import { unwrap } from "../../view/unwrap.ts";
 import { spanOf } from "./format-window.ts";
 
 const POLICY = "/rate-limiting/policies/{policy}";
@@ -38,7 +38,7 @@ function StoredPolicy({ kv, stored }: Kv & { readonly stored: Policy }) {
   const { policy, revision, period, burst, windowMs, ...rest } = stored;
   const path = { policy };
   const changeLimit = async (limit: number) => {
-    const current = await must(kv.request(`GET ${POLICY}`, { path }));
+    const current = await unwrap(kv.request(`GET ${POLICY}`, { path }));
     if (current.revision !== revision)
       throw new Error("Somebody has changed the policy meanwhile. Cancel to see it.");
     const span = period === undefined ? { windowMs } : { period };

@@ -5,8 +5,8 @@
  */
 import { signal } from "@preact/signals";
 import type { Stage } from "../../demo-runtime/demo-context.ts";
-import { Claim } from "../../demo-runtime/invariant-check.ts";
-import { must } from "../../view/unwrap.ts";
+import { InvariantCheck } from "../../demo-runtime/invariant-check.ts";
+import { unwrap } from "../../view/unwrap.ts";
 import { type Answered, type Flood, POLICY, REQUESTS } from "./burst.ts";
 
 export const CUSTOMERS = ["Ben", "Cleo", "Dan"] as const;
@@ -20,7 +20,7 @@ export function customersWithALimit(stage: Stage) {
   const flood = signal<Flood | null>(null);
   const floods = signal(0);
   /** Who keeps to the limit is not refused. */
-  const others = new Claim();
+  const others = new InvariantCheck();
   const body = { ...POLICY, onError: "closed" } as const;
   const create = () => kv.request("PUT /rate-limiting/policies/{policy}", { path, body });
   const ask = async (customer: string, key: string): Promise<Answered> => {
@@ -41,7 +41,7 @@ export function customersWithALimit(stage: Stage) {
   const nextCustomer = () => CUSTOMERS[floods.value % CUSTOMERS.length] ?? "";
   /** Ends when all requests are answered. The next one is sent at the moment that the service names. */
   const send = async () => {
-    await must(create());
+    await unwrap(create());
     // The name comes back after a while, and its limit shall be whole again.
     const [customer, key] = [nextCustomer(), `customer-${floods.value}`];
     let mine: Flood = { customer, startedAtMs: performance.now(), answers: [] };

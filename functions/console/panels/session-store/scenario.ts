@@ -9,8 +9,8 @@
 import { type Signal, signal } from "@preact/signals";
 import { newId } from "../../../../shared/client/new-id.ts";
 import type { Stage } from "../../demo-runtime/demo-context.ts";
-import { Claim } from "../../demo-runtime/invariant-check.ts";
-import { must } from "../../view/unwrap.ts";
+import { InvariantCheck } from "../../demo-runtime/invariant-check.ts";
+import { unwrap } from "../../view/unwrap.ts";
 import { type Device, isRight, newDevice } from "./device.ts";
 
 /** A cart takes 999 of an article. */
@@ -26,9 +26,9 @@ export class Shopper {
   /** What is said of a visitor who signs in. */
   readonly visit = signal<string | null>(null);
   /** A cart has each pen once. */
-  readonly counted = new Claim();
+  readonly counted = new InvariantCheck();
   /** After she has signed out, each request is refused. */
-  readonly out = new Claim();
+  readonly out = new InvariantCheck();
   readonly #stage: Stage;
   readonly #path: { readonly userId: string };
   /** Until Ann wants to be signed out, no session may end. */
@@ -45,7 +45,9 @@ export class Shopper {
     const { kv, trace } = this.#stage;
     return this.#as(this.laptop, async () => {
       this.#wantsOut = true;
-      await must(kv.request("DELETE /session-store/users/{userId}/sessions", { path: this.#path }));
+      await unwrap(
+        kv.request("DELETE /session-store/users/{userId}/sessions", { path: this.#path }),
+      );
       trace.mark("signed out", "good");
       // With the cookie that was good a moment ago.
       const { error } = await kv.request("GET /session-store/session");
@@ -73,11 +75,11 @@ export class Shopper {
     const come = async () => {
       // If the sign-in fails, the session of the visitor ends by itself.
       const visitor = { userId: `${prefix}-visitor`, guest: true, idleMs: 60_000 };
-      await must(kv.request("POST /session-store/sessions", { body: visitor }));
-      await must(kv.request(ADD, { path: { sku: "pen" }, body: { quantity: 3 } }));
-      await must(kv.request("POST /session-store/sessions", { body: { userId, adopt: true } }));
-      const session = await must(kv.request("GET /session-store/session"));
-      await must(kv.request("DELETE /session-store/session"));
+      await unwrap(kv.request("POST /session-store/sessions", { body: visitor }));
+      await unwrap(kv.request(ADD, { path: { sku: "pen" }, body: { quantity: 3 } }));
+      await unwrap(kv.request("POST /session-store/sessions", { body: { userId, adopt: true } }));
+      const session = await unwrap(kv.request("GET /session-store/session"));
+      await unwrap(kv.request("DELETE /session-store/session"));
       this.counted.check(session.userId === userId && session.cart["pen"] === 3);
       this.visit.value =
         "**The cart has come with her:** the 3 pens that Ann chose before she signed in are still there.";

@@ -2,7 +2,7 @@
 import type { Stage } from "../../demo-runtime/demo-context.ts";
 import { type Button, demoOf } from "../../view/demo-layout.tsx";
 import { Timeline } from "../../view/timeline.tsx";
-import { must } from "../../view/unwrap.ts";
+import { unwrap } from "../../view/unwrap.ts";
 import { ShardsDrawing } from "./drawing.tsx";
 import { Shop } from "./scenario.ts";
 import { isBehind, isMoving, type Shard, SPARE } from "./shards.ts";
@@ -76,8 +76,8 @@ function moveOfSpare({ kv, trace }: Stage, shards: readonly Shard[]): Button {
     run() {
       trace.mark(`${SPARE} ${isIn ? "removed" : "added"}`, "good");
       return isIn
-        ? must(kv.request("DELETE /sharding-replica/shards/{id}", { path: { id: SPARE } }))
-        : must(kv.request("POST /sharding-replica/shards", { body: { id: SPARE } }));
+        ? unwrap(kv.request("DELETE /sharding-replica/shards/{id}", { path: { id: SPARE } }))
+        : unwrap(kv.request("POST /sharding-replica/shards", { body: { id: SPARE } }));
     },
   };
 }

@@ -5,7 +5,7 @@
  */
 import { signal } from "@preact/signals";
 import type { Stage } from "../../demo-runtime/demo-context.ts";
-import { Claim } from "../../demo-runtime/invariant-check.ts";
+import { InvariantCheck } from "../../demo-runtime/invariant-check.ts";
 import { isMoving, type Migration, type Shard, withSpare } from "./shards.ts";
 
 export interface Cart {
@@ -29,7 +29,7 @@ export class Shop {
   /** The one that runs, or the last one that ran since the panel was opened. */
   readonly migration = signal<Migration | null>(null);
   /** Customers see their own changes. */
-  readonly own = new Claim();
+  readonly own = new InvariantCheck();
   /** How often somebody else saw a cart without its latest change. */
   readonly older = signal(0);
   /** Of the customers' latest looks: whether a copy answered, not the database itself. */

@@ -7,7 +7,7 @@ import { Browser } from "./browser.tsx";
 import { Command } from "./command-button.tsx";
 import { Loaded } from "./data-loader.tsx";
 import { isJson, previewOf } from "./format-value.ts";
-import { ShownValue, unless412, valueIn } from "./value-editor.tsx";
+import { unless412, ValueEditor, valueIn } from "./value-editor.tsx";
 
 export interface KeysProps {
   readonly kv: Client;
@@ -110,7 +110,7 @@ function Key({ kv, of, store = "", lives, name: key }: KeysProps & { readonly na
   return (
     <Loaded load={read}>
       {(value) => (
-        <ShownValue
+        <ValueEditor
           name={key}
           value={value}
           lives={lives(key)}

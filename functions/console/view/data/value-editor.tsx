@@ -47,7 +47,7 @@ const CHARACTERS_SHOWN = 20_000;
 const CHANGED =
   "Somebody has changed or deleted it since it was shown, and that stays. Cancel to see it.";
 
-export function ShownValue({ name, value, lives, put, remove, children }: ShownValueProps) {
+export function ValueEditor({ name, value, lives, put, remove, children }: ShownValueProps) {
   const { bytes, type, version, expiresAtMs } = value;
   const { kind, text } = readable(bytes, type);
   const condition = { "If-Match": `"${version}"` };

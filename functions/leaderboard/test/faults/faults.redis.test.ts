@@ -5,15 +5,15 @@ import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
 import { UpstreamError } from "../../../../shared/kernel/errors.ts";
 import { readTop } from "../../read-ranking.ts";
 import { ALL_TIME, createCalls } from "../calls.ts";
-import { createStand, type Stand } from "../fixture.ts";
+import { createFixture, type Fixture } from "../fixture.ts";
 
 const { redis } = useTestStores("redis");
-let stand: Stand;
+let fixture: Fixture;
 let calls: ReturnType<typeof createCalls>;
 
 beforeEach(() => {
-  stand = createStand(redis);
-  calls = createCalls(stand);
+  fixture = createFixture(redis);
+  calls = createCalls(fixture);
 });
 
 async function warmBoard(): Promise<string> {
@@ -35,7 +35,7 @@ describe("a submit", () => {
   it("is reported as not applied when the board could not be read", async ({ expect }) => {
     const board = await warmBoard();
     redis.faults.add({ target: "main", kind: "refuse" });
-    const cold = createCalls(stand.another());
+    const cold = createCalls(fixture.another());
     const failure = await failureOf(cold.submit(board, [["ann", 5]], { deadlineMs: 400 }));
     expect(failure).toMatchObject({ outcome: "not_applied" });
   });
@@ -48,7 +48,7 @@ describe("a store that dies", () => {
   }) => {
     const own = await startTestRedis();
     onTestFinished(() => own.stop());
-    const mortal = createStand(own);
+    const mortal = createFixture(own);
     const { newBoard, submit } = createCalls(mortal);
     const board = await newBoard();
     await submit(board, [["ann", 5]]);

@@ -12,7 +12,7 @@ import { sendSubmit } from "../../redis/submit-script.ts";
 import { changeOf } from "../../submit-scores.ts";
 import { dayOf } from "../../time-windows.ts";
 import { ALL_TIME, createCalls, windowed } from "../calls.ts";
-import { createStand, definitionOf } from "../fixture.ts";
+import { createFixture, definitionOf } from "../fixture.ts";
 import { storedKeys } from "../stored-keys.ts";
 import { type Limit, withLimit } from "./full-store.ts";
 
@@ -24,11 +24,11 @@ const { redis } = useTestStores("redis");
 const bare = useDirectRedis(redis);
 
 /** A board with ann and bob, in an otherwise empty deployment, and a submit that is sent once and not again. */
-async function createFullStand(definition: Partial<BoardDefinition>) {
+async function createFullFixture(definition: Partial<BoardDefinition>) {
   let limit: Limit | null = null;
-  const stand = createStand(redis, { wrap: (port) => withLimit(port, () => limit) });
+  const fixture = createFixture(redis, { wrap: (port) => withLimit(port, () => limit) });
   // What does not meet the limit needs no HTTP.
-  const beside = createStand(bare, { instance: stand.instance });
+  const beside = createFixture(bare, { instance: fixture.instance });
   const calls = createCalls(beside);
   const name = await calls.newBoard({ mode: "increment", windows: ["daily"], ...definition });
   await calls.submit(name, [["ann", 5]], { metadata: '"old"' });
@@ -39,18 +39,18 @@ async function createFullStand(definition: Partial<BoardDefinition>) {
     { member: "ann", score: 1, metadata: null },
   ];
   return {
-    stand,
+    fixture,
     name,
     setLimit(next: Limit | null) {
       limit = next;
     },
     async send() {
-      const { redis: store, attempts, newId } = stand.request();
+      const { redis: store, attempts, newId } = fixture.request();
       const board = await readBoard(beside.request(), name, {});
       if (board === null) throw new Error("there is a board");
       const caller = { idempotencyKey: "k", scope: "scores/batch" };
       const nowMs = attempts.clock();
-      return await sendSubmit(store, stand.keys(name), {
+      return await sendSubmit(store, fixture.keys(name), {
         ...changeOf(board, dayOf(nowMs)),
         submissions,
         operation: operationOf(newId(), caller, () => fingerprint(submissions)),
@@ -79,7 +79,7 @@ describe("a submit to a store that runs full", () => {
       const rankMode = tie === "latest" ? "dense" : "ordinal";
       const outcomes = new Set<string>();
       for (let bytesLeft = 0; !outcomes.has("done"); bytesLeft += 12) {
-        const { setLimit, send, shown } = await createFullStand({ tie, rankMode });
+        const { setLimit, send, shown } = await createFullFixture({ tie, rankMode });
         const before = await shown();
         setLimit({ bytesLeft, key: null, error: QUOTA });
         const seen = await send().catch((error: unknown) => error);
@@ -112,11 +112,11 @@ describe("a submit to a store that runs full", () => {
   }) => {
     for (const tie of TIES) {
       for (let writes = 0; writes <= 12; writes += 1) {
-        const { setLimit, send, shown, stand, name } = await createFullStand({ tie });
+        const { setLimit, send, shown, fixture, name } = await createFullFixture({ tie });
         setLimit({ writes, error: QUOTA });
         await send().catch(() => undefined);
         setLimit(null);
-        await createCalls(stand).submit(name, [
+        await createCalls(fixture).submit(name, [
           ["ann", 1],
           ["cid", 1],
         ]);
@@ -134,7 +134,7 @@ describe("a submit to a store that runs full", () => {
       [4, "board_full"],
       [6, "board_full"],
     ] as const) {
-      const { setLimit, send, shown } = await createFullStand({ tie: "earliest" });
+      const { setLimit, send, shown } = await createFullFixture({ tie: "earliest" });
       const before = await shown();
       setLimit({ bytesLeft: 0, key, error: RECORD });
       expect(await send()).toEqual({ kind, isReplay: false });
@@ -149,42 +149,42 @@ describe("a full store", () => {
   const nothingLeft = { bytesLeft: 0, key: null, error: QUOTA };
 
   it("still removes members and entries, and tells how many", async ({ expect }) => {
-    const { stand, name, setLimit } = await createFullStand({ tie: "latest" });
+    const { fixture, name, setLimit } = await createFullFixture({ tie: "latest" });
     setLimit(nothingLeft);
-    expect(await removeMember(stand.request(), name, "bob")).toEqual({ kind: "removed" });
-    expect(await resetBoard(stand.request(), name)).toEqual({ kind: "cleared", removed: 1 });
+    expect(await removeMember(fixture.request(), name, "bob")).toEqual({ kind: "removed" });
+    expect(await resetBoard(fixture.request(), name)).toEqual({ kind: "cleared", removed: 1 });
   });
 
   it("keeps the old metadata of a member if it has no room for the new one", async ({ expect }) => {
-    const { stand, name, setLimit, shown } = await createFullStand({ tie: "latest" });
+    const { fixture, name, setLimit, shown } = await createFullFixture({ tie: "latest" });
     const before = await shown();
     const change = { member: "ann", metadata: '"a longer one"' };
     // Enough for the answer, but not for the metadata too.
     setLimit({ ...nothingLeft, bytesLeft: 10 });
-    const refused = setMetadata(stand.request(), name, change);
+    const refused = setMetadata(fixture.request(), name, change);
     await expect(refused).rejects.toMatchObject({ storeCode: "OOM", outcome: "not_applied" });
     setLimit({ bytesLeft: 0, key: 3, error: RECORD });
-    expect(await setMetadata(stand.request(), name, change)).toEqual({ kind: "metadata_full" });
+    expect(await setMetadata(fixture.request(), name, change)).toEqual({ kind: "metadata_full" });
     expect(await shown()).toEqual(before);
     setLimit(null);
-    expect(await setMetadata(stand.request(), name, change)).toEqual({ kind: "replaced" });
+    expect(await setMetadata(fixture.request(), name, change)).toEqual({ kind: "replaced" });
   });
 
   it("does not call a board created that it has not stored", async ({ expect }) => {
-    const { stand, setLimit } = await createFullStand({});
-    const keys = stand.keys("second");
+    const { fixture, setLimit } = await createFullFixture({});
+    const keys = fixture.keys("second");
     // Enough for the answer, but not for the board too.
     setLimit({ ...nothingLeft, bytesLeft: 120 });
     const expiresAtMs = Date.now() + 60_000;
     const sent = runCreateBoard(
-      stand.request().redis,
+      fixture.request().redis,
       [keys.operation("worker-1"), keys.board, keys.metadata],
       [definitionText(definitionOf()), "r", expiresAtMs, expiresAtMs],
       { timeoutMs: 5_000 },
     );
     await expect(sent).rejects.toMatchObject({ storeCode: "OOM", outcome: "not_applied" });
     setLimit(null);
-    expect(await readBoard(stand.request(), "second", {})).toBeNull();
-    expect((await createBoard(stand.request(), "second", definitionOf())).kind).toBe("created");
+    expect(await readBoard(fixture.request(), "second", {})).toBeNull();
+    expect((await createBoard(fixture.request(), "second", definitionOf())).kind).toBe("created");
   });
 });

@@ -3,7 +3,7 @@ import { env } from "cloudflare:workers";
 import { afterEach, beforeEach, describe, inject, it, vi } from "vitest";
 import { topicKeys } from "../../../../shared/protocols/line-streams/keys.ts";
 import { PARTITION_PENDING_MAX } from "../../../../shared/protocols/line-streams/limits.ts";
-import { Courier } from "../../consumers/push-consumer.ts";
+import { PushConsumer } from "../../consumers/push-consumer.ts";
 import { call, consumed, gate, redis, until } from "./fixture.ts";
 
 let logged: unknown[] = [];
@@ -18,8 +18,8 @@ const numbered = (length: number) => Array.from({ length }, (_, payload) => ({ p
 
 /** Calls `listen` whenever the object of a group receives this event. */
 function onEvent(event: "alarm" | "wake", listen: () => void): void {
-  const original = Courier.prototype[event];
-  vi.spyOn(Courier.prototype, event).mockImplementation(function (this: Courier) {
+  const original = PushConsumer.prototype[event];
+  vi.spyOn(PushConsumer.prototype, event).mockImplementation(function (this: PushConsumer) {
     listen();
     return original.call(this);
   });

@@ -6,14 +6,14 @@ import type { RedisPort } from "../../../../shared/redis/port.ts";
 import { removeTopic } from "../../delete.ts";
 import { cancel, DELAYED_MS_MAX, produce } from "../../produce.ts";
 import { type Calls, createCalls, payloadsOf } from "../calls.ts";
-import { createStand, type Stand } from "../fixture.ts";
+import { createFixture, type Fixture } from "../fixture.ts";
 import { withRefusals } from "../injected-bugs.ts";
 
 const MINUTE_MS = 60_000;
 const UNKNOWN = { kind: "no_such_message" };
 const REJECTED = { kind: "already_cancelled" };
 
-let stand: Stand;
+let fixture: Fixture;
 let calls: Calls;
 let topic: string;
 let storeAheadMs = 0;
@@ -23,16 +23,16 @@ const clock = () => Date.now() + storeAheadMs;
 
 beforeEach(async () => {
   storeAheadMs = 0;
-  stand = createStand(inject("redis"), { wrap: withClock, clock });
-  calls = createCalls(stand);
+  fixture = createFixture(inject("redis"), { wrap: withClock, clock });
+  calls = createCalls(fixture);
   topic = await calls.newTopic();
   await calls.newGroup(topic, { visibilityMs: 60 * MINUTE_MS });
 });
 
 /** The same deployment, with something between it and its store. */
 const through = (wrap: (port: RedisPort) => RedisPort) =>
-  createStand(inject("redis"), {
-    instance: stand.instance,
+  createFixture(inject("redis"), {
+    instance: fixture.instance,
     clock,
     wrap: (port) => wrap(withClock(port)),
   });
@@ -45,14 +45,14 @@ function send(idempotencyKey: string, texts: Readonly<Record<string, number>>) {
     payload: JSON.stringify(text),
     delayMs,
   }));
-  return produce(stand.request(), topic, messages, idempotencyKey);
+  return produce(fixture.request(), topic, messages, idempotencyKey);
 }
 
-const takeBack = (key: string, of = stand) => cancel(of.request(), topic, key);
+const takeBack = (key: string, of = fixture) => cancel(of.request(), topic, key);
 const counts = (cancelled: number, tooLate: number) => ({ kind: "cancelled", cancelled, tooLate });
 const store = (...command: [string, ...(string | number)[]]) =>
-  stand.request().redis.command(command);
-const answerOf = (key: string) => stand.keys(topic).operation(callerOperationId("messages", key));
+  fixture.request().redis.command(command);
+const answerOf = (key: string) => fixture.keys(topic).operation(callerOperationId("messages", key));
 
 async function takeLater(from = calls): Promise<string[]> {
   storeAheadMs += MINUTE_MS;
@@ -68,7 +68,7 @@ describe("cancelling", () => {
     expect(await send("order-1", { a: 2_000 })).toEqual({ kind: "idempotency_mismatch" });
     expect(await takeLater()).toEqual(["b"]);
     expect(await takeBack("order-1")).toEqual(counts(1, 0));
-    expect(await store("HKEYS", stand.keys(topic).delayedMessages)).toEqual(["last"]);
+    expect(await store("HKEYS", fixture.keys(topic).delayedMessages)).toEqual(["last"]);
   });
 
   it("wins or loses against the poll that finds a message due, and tells which", async ({
@@ -104,14 +104,14 @@ describe("cancelling", () => {
     [
       "the topic was recreated",
       async () => {
-        await removeTopic(stand.request(), topic);
+        await removeTopic(fixture.request(), topic);
         await calls.newGroup(topic);
       },
     ],
   ] as const)(
     "frees the key once %s, and a late copy spares the new send",
     async ([, freeKey], { expect }) => {
-      const tap = createTap(() => stand.request().redis);
+      const tap = createTap(() => fixture.request().redis);
       await send("order", { a: 30_000 });
       expect(await takeBack("order", through(tap.wrap))).toEqual(counts(1, 0));
       await freeKey();
@@ -151,19 +151,19 @@ describe("cancelling", () => {
     await store("SET", answerOf("earlier"), answer.replace(/delayed:\d+:/, ""), "KEEPTTL");
     expect(await send("earlier", { c: 1_000 })).toEqual({ ...sent, isReplay: true });
     expect([await takeBack("at-once"), await takeBack("earlier")]).toEqual([UNKNOWN, UNKNOWN]);
-    await removeTopic(stand.request(), topic);
+    await removeTopic(fixture.request(), topic);
     await send("new", { d: 1_000 });
     expect(await takeBack("deleted")).toEqual(UNKNOWN);
   });
 
   it("by a late copy does nothing to what was sent after the refusal", async ({ expect }) => {
-    const tap = createTap(() => stand.request().redis);
+    const tap = createTap(() => fixture.request().redis);
     expect(await takeBack("order", through(tap.wrap))).toEqual(UNKNOWN);
     await send("order", { a: 1_000 });
     await tap.again();
     // As when the refusal has expired.
     storeAheadMs += MINUTE_MS;
-    const refusals = await store("KEYS", stand.keys(topic).operation("worker-*"));
+    const refusals = await store("KEYS", fixture.keys(topic).operation("worker-*"));
     await store("DEL", "none", ...(refusals as string[]));
     await tap.again();
     expect(await takeLater()).toEqual(["a"]);

@@ -7,11 +7,11 @@ import { DELAYED_MAX, produce } from "../../produce.ts";
 import { readStats } from "../../stats.ts";
 import { readTopic } from "../../topics.ts";
 import { type Calls, createCalls, payloadsOf } from "../calls.ts";
-import { createStand, type Stand } from "../fixture.ts";
+import { createFixture, type Fixture } from "../fixture.ts";
 import { withRefusals } from "../injected-bugs.ts";
 import { storedKeys } from "../stored-keys.ts";
 
-let stand: Stand;
+let fixture: Fixture;
 let calls: Calls;
 /** Of the store's clock: time passes without waiting. */
 let storeAheadMs = 0;
@@ -19,22 +19,25 @@ const withClock = (port: RedisPort) => withStoreClock(port, () => storeAheadMs);
 
 beforeEach(() => {
   storeAheadMs = 0;
-  stand = createStand(inject("redis"), { wrap: withClock, clock: () => Date.now() + storeAheadMs });
-  calls = createCalls(stand);
+  fixture = createFixture(inject("redis"), {
+    wrap: withClock,
+    clock: () => Date.now() + storeAheadMs,
+  });
+  calls = createCalls(fixture);
 });
 
 const MINUTE_MS = 60_000;
 
 interface Sent {
   readonly idempotencyKey?: string;
-  readonly of?: Stand;
+  readonly of?: Fixture;
 }
 
 /** Sends texts, each with its delay. They have one key. */
 function send(
   topic: string,
   texts: Readonly<Record<string, number>>,
-  { idempotencyKey, of = stand }: Sent = {},
+  { idempotencyKey, of = fixture }: Sent = {},
 ) {
   const messages = Object.entries(texts).map(([text, delayMs]) => ({
     key: "k",
@@ -48,7 +51,7 @@ const take = async (topic: string, group?: string) =>
   payloadsOf(await calls.take(topic, group === undefined ? {} : { group }));
 
 async function lengthOf(topic: string): Promise<number> {
-  return (await readStats(stand.request(), topic))?.length ?? -1;
+  return (await readStats(fixture.request(), topic))?.length ?? -1;
 }
 
 describe("a delayed message", () => {
@@ -59,19 +62,19 @@ describe("a delayed message", () => {
     expect(await send(topic, { a: MINUTE_MS })).toMatchObject({ kind: "delayed" });
     expect([await take(topic), await take(topic, "other")]).toEqual([[], []]);
     const waiting = { length: 0, delayed: 1, groups: [{ lag: 0 }, { lag: 0 }] };
-    expect(await readStats(stand.request(), topic)).toMatchObject(waiting);
-    expect(await readTopic(stand.request(), topic)).toMatchObject({ delayed: 1 });
+    expect(await readStats(fixture.request(), topic)).toMatchObject(waiting);
+    expect(await readTopic(fixture.request(), topic)).toMatchObject({ delayed: 1 });
     storeAheadMs += MINUTE_MS;
     const due = { length: 0, delayed: 1, groups: [{ lag: 1 }, { lag: 1 }] };
-    expect(await readStats(stand.request(), topic)).toMatchObject(due);
+    expect(await readStats(fixture.request(), topic)).toMatchObject(due);
     expect([await take(topic), await take(topic, "other")]).toEqual([["a"], ["a"]]);
     expect([await take(topic), await lengthOf(topic)]).toEqual([[], 1]);
-    expect(await readTopic(stand.request(), topic)).toMatchObject({ delayed: 0 });
+    expect(await readTopic(fixture.request(), topic)).toMatchObject({ delayed: 0 });
   });
 
   it("waits by the clock of the store, whatever the Worker's says", async ({ expect }) => {
-    const ahead = createStand(inject("redis"), {
-      instance: stand.instance,
+    const ahead = createFixture(inject("redis"), {
+      instance: fixture.instance,
       clock: () => Date.now() + 10 * MINUTE_MS,
     });
     const topic = await calls.newTopic();
@@ -105,9 +108,9 @@ describe("a delayed message", () => {
   });
 
   it("counts once for one idempotency key, also if a copy arrives late", async ({ expect }) => {
-    const tap = createTap(() => stand.request().redis);
-    const tapped = createStand(inject("redis"), {
-      instance: stand.instance,
+    const tap = createTap(() => fixture.request().redis);
+    const tapped = createFixture(inject("redis"), {
+      instance: fixture.instance,
       wrap: (port) => tap.wrap(withClock(port)),
     });
     const topic = await calls.newTopic();
@@ -144,7 +147,7 @@ describe("a delayed message", () => {
       payload: `${i}`,
       delayMs: 1_000,
     }));
-    for (let sent = 0; sent < 3; sent += 1) await produce(stand.request(), topic, messages, null);
+    for (let sent = 0; sent < 3; sent += 1) await produce(fixture.request(), topic, messages, null);
     storeAheadMs += MINUTE_MS;
     const received: string[] = [];
     for (let polls = 0; polls < 100 && received.length < 300; polls += 1) {
@@ -157,16 +160,16 @@ describe("a delayed message", () => {
   it("is deleted with its topic", async ({ expect }) => {
     const topic = await calls.newTopic();
     await send(topic, { a: 1_000 });
-    await removeTopic(stand.request(), topic);
-    const left = [...(await storedKeys(stand)).keys()];
+    await removeTopic(fixture.request(), topic);
+    const left = [...(await storedKeys(fixture)).keys()];
     expect(left.filter((key) => !key.includes(":operation:"))).toEqual([]);
   });
 
   it("is refused when the topic has as many as it may", async ({ expect }) => {
     const topic = await calls.newTopic();
     const fill = `for i = 1, ARGV[1] do redis.call('ZADD', KEYS[1], '9999999999999', i .. '-0') end`;
-    const { redis } = stand.request();
-    await redis.command(["EVAL", fill, 1, stand.keys(topic).delayed, DELAYED_MAX - 1], {
+    const { redis } = fixture.request();
+    await redis.command(["EVAL", fill, 1, fixture.keys(topic).delayed, DELAYED_MAX - 1], {
       timeoutMs: 10_000,
     });
     expect(await send(topic, { a: 1_000, b: 1_000 })).toEqual({ kind: "delayed_full" });
@@ -179,7 +182,7 @@ describe("a delayed message", () => {
     await send(topic, { a: 1_000 });
     storeAheadMs += MINUTE_MS;
     await send(topic, { b: 1_000 });
-    expect(await readStats(stand.request(), topic)).toMatchObject({ length: 1, delayed: 1 });
+    expect(await readStats(fixture.request(), topic)).toMatchObject({ length: 1, delayed: 1 });
   });
 });
 
@@ -204,8 +207,8 @@ describe("a poll that waits", () => {
 describe("a store that is full", () => {
   /** The same deployment, whose store refuses these commands. */
   const refusing = (name: string) =>
-    createStand(inject("redis"), {
-      instance: stand.instance,
+    createFixture(inject("redis"), {
+      instance: fixture.instance,
       clock: () => Date.now() + storeAheadMs,
       wrap: (port) => withRefusals(withClock(port), `name == '${name}'`),
     });
@@ -228,7 +231,7 @@ describe("a store that is full", () => {
       const message = { key: null, payload: "1", delayMs: 1_000 };
       const sent = produce(refusing(command).request(), topic, [message, message], null);
       await expect(sent, command).rejects.toMatchObject({ outcome: "not_applied" });
-      expect(await readTopic(stand.request(), topic), command).toMatchObject({ delayed: 0 });
+      expect(await readTopic(fixture.request(), topic), command).toMatchObject({ delayed: 0 });
     }
   });
 });

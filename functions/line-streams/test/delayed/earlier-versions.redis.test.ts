@@ -4,11 +4,11 @@ import { removeTopic } from "../../delete.ts";
 import { produce } from "../../produce.ts";
 import { putTopic, readTopic } from "../../topics.ts";
 import { type Calls, createCalls, GROUP, payloadsOf } from "../calls.ts";
-import { createStand, type Stand } from "../fixture.ts";
+import { createFixture, type Fixture } from "../fixture.ts";
 
 const MINUTE_MS = 60_000;
 
-let stand: Stand;
+let fixture: Fixture;
 let calls: Calls;
 let storeAheadMs = 0;
 
@@ -16,12 +16,12 @@ beforeEach(() => {
   storeAheadMs = 0;
   const wrap = (port: Parameters<typeof withStoreClock>[0]) =>
     withStoreClock(port, () => storeAheadMs);
-  stand = createStand(inject("redis"), { wrap });
-  calls = createCalls(stand);
+  fixture = createFixture(inject("redis"), { wrap });
+  calls = createCalls(fixture);
 });
 
 const store = (...command: [string, ...(string | number)[]]) =>
-  stand.request().redis.command(command);
+  fixture.request().redis.command(command);
 
 /** One message for each of many keys, so that every partition has some. */
 function delay(topic: string, delayMs = 1_000) {
@@ -30,14 +30,14 @@ function delay(topic: string, delayMs = 1_000) {
     payload: `${n}`,
     delayMs,
   }));
-  return produce(stand.request(), topic, messages, null);
+  return produce(fixture.request(), topic, messages, null);
 }
 
 /** Deletes the topic as version 35b6d7b0 does, which knows no delayed messages. */
 async function deleteAsBefore(topic: string): Promise<void> {
-  const keys = [stand.keys(topic).delayed, stand.keys(topic).delayedMessages];
+  const keys = [fixture.keys(topic).delayed, fixture.keys(topic).delayedMessages];
   for (const key of keys) await store("RENAME", key, `${key}-kept`);
-  await removeTopic(stand.request(), topic);
+  await removeTopic(fixture.request(), topic);
   for (const key of keys) await store("RENAME", `${key}-kept`, key);
 }
 
@@ -47,7 +47,7 @@ describe("beside a version that knows no delayed messages", () => {
     await delay(topic);
     await calls.newGroup(topic);
     // That version writes no such field.
-    await store("HDEL", stand.keys(topic).group(GROUP).group, "delayed");
+    await store("HDEL", fixture.keys(topic).group(GROUP).group, "delayed");
     await delay(topic, 2_000);
     storeAheadMs += MINUTE_MS;
     expect((await calls.take(topic)).length).toBe(100);
@@ -59,8 +59,8 @@ describe("beside a version that knows no delayed messages", () => {
     const topic = await calls.newTopic({ partitions: 4 });
     await delay(topic);
     await deleteAsBefore(topic);
-    await putTopic(stand.request(), topic, { partitions: 1, maxLength: null, retentionMs: null });
-    expect(await readTopic(stand.request(), topic)).toMatchObject({ delayed: 0 });
+    await putTopic(fixture.request(), topic, { partitions: 1, maxLength: null, retentionMs: null });
+    expect(await readTopic(fixture.request(), topic)).toMatchObject({ delayed: 0 });
   });
 
   it("those of a deleted topic do not stay for good if it has also created the next one", async ({
@@ -69,13 +69,13 @@ describe("beside a version that knows no delayed messages", () => {
     const [topic, next] = [await calls.newTopic({ partitions: 4 }), await calls.newTopic()];
     await delay(topic);
     await calls.newGroup(next);
-    await store("HDEL", stand.keys(next).group(GROUP).group, "delayed");
-    const [from, to] = [stand.keys(topic), stand.keys(next)];
+    await store("HDEL", fixture.keys(next).group(GROUP).group, "delayed");
+    const [from, to] = [fixture.keys(topic), fixture.keys(next)];
     await store("RENAME", from.delayed, to.delayed);
     await store("RENAME", from.delayedMessages, to.delayedMessages);
     storeAheadMs += MINUTE_MS;
     await calls.take(next);
-    expect(await readTopic(stand.request(), next)).toMatchObject({ delayed: 0 });
+    expect(await readTopic(fixture.request(), next)).toMatchObject({ delayed: 0 });
   });
 });
 
@@ -86,12 +86,12 @@ describe("beside version a39bb405", () => {
     const topic = await calls.newTopic();
     await calls.newGroup(topic);
     await delay(topic);
-    const { delayed } = stand.keys(topic);
+    const { delayed } = fixture.keys(topic);
     const ids = (await store("ZRANGE", delayed, 0, -1)) as string[];
     const dueMs = Number(await store("ZSCORE", delayed, ids[0] ?? ""));
     // Where this version keeps those behind the first, and what that one then writes about the next.
     for (const id of ids) await store("ZADD", delayed, 1e13 + dueMs, id);
-    await store("HSET", stand.keys(topic).group(GROUP).group, "delayed", 1e13 + dueMs);
+    await store("HSET", fixture.keys(topic).group(GROUP).group, "delayed", 1e13 + dueMs);
     storeAheadMs += MINUTE_MS;
     const received = payloadsOf(await calls.take(topic));
     expect(received).toEqual(ids.map((_, n) => `${n}`));

@@ -5,13 +5,13 @@ import { produce } from "../../produce.ts";
 import { readStats } from "../../stats.ts";
 import { partitionOfKey } from "../../topic-config.ts";
 import { type Calls, createCalls, payloadsOf } from "../calls.ts";
-import { createStand, type Stand } from "../fixture.ts";
+import { createFixture, type Fixture } from "../fixture.ts";
 import { withRefusals } from "../injected-bugs.ts";
 
 const MINUTE_MS = 60_000;
 const BATCH = 100;
 
-let stand: Stand;
+let fixture: Fixture;
 let calls: Calls;
 let storeAheadMs = 0;
 let scripts = 0;
@@ -27,16 +27,16 @@ const withClock = (port: RedisPort): RedisPort => {
 
 beforeEach(() => {
   storeAheadMs = 0;
-  stand = createStand(inject("redis"), { wrap: withClock });
-  calls = createCalls(stand);
+  fixture = createFixture(inject("redis"), { wrap: withClock });
+  calls = createCalls(fixture);
 });
 
 /** The same deployment, in which these partitions take no more messages. */
-function fullIn(topic: string, partitions: readonly number[]): Stand {
-  const keys = partitions.map((partition) => `key == '${stand.keys(topic).stream(partition)}'`);
+function fullIn(topic: string, partitions: readonly number[]): Fixture {
+  const keys = partitions.map((partition) => `key == '${fixture.keys(topic).stream(partition)}'`);
   const isRefused = `name == 'XADD' and (${keys.join(" or ")})`;
-  return createStand(inject("redis"), {
-    instance: stand.instance,
+  return createFixture(inject("redis"), {
+    instance: fixture.instance,
     wrap: (port) => withRefusals(withClock(port), isRefused),
     random: () => 0,
   });
@@ -47,7 +47,7 @@ function keyFor(partition: number, partitions: number): string {
 }
 
 interface Delay {
-  readonly of?: Stand;
+  readonly of?: Fixture;
   readonly delayMs?: number;
 }
 
@@ -55,7 +55,7 @@ async function delay(
   topic: string,
   key: string,
   texts: readonly string[],
-  { of = stand, delayMs = 1_000 }: Delay = {},
+  { of = fixture, delayMs = 1_000 }: Delay = {},
 ) {
   for (let from = 0; from < texts.length; from += BATCH) {
     const messages = texts
@@ -85,14 +85,14 @@ describe("a partition that takes no more messages", () => {
     const of = fullIn(topic, [0]);
     expect(await takeAll(createCalls(of), topic, 3)).toEqual(["other"]);
     const waiting = { length: 1, delayed: 330, groups: [{ lag: 330 }] };
-    expect(await readStats(stand.request(), topic)).toMatchObject(waiting);
+    expect(await readStats(fixture.request(), topic)).toMatchObject(waiting);
     await delay(topic, full, texts.slice(330), { of });
     await delay(topic, other, ["another"], { of, delayMs: 2_000 });
     storeAheadMs += MINUTE_MS;
     expect(await takeAll(createCalls(of), topic, 3)).toEqual(["another"]);
     storeAheadMs += MINUTE_MS;
     expect(await takeAll(calls, topic, 10)).toEqual(texts);
-    expect(await readStats(stand.request(), topic)).toMatchObject({ length: 452, delayed: 0 });
+    expect(await readStats(fixture.request(), topic)).toMatchObject({ length: 452, delayed: 0 });
   });
 
   it("does not make waiting polls look all the time, wherever it is", async ({ expect }) => {

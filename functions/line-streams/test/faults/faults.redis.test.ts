@@ -7,15 +7,15 @@ import { UpstreamError } from "../../../../shared/kernel/errors.ts";
 import { redriveAll } from "../../dead-letters.ts";
 import { reassign } from "../../reassignments.ts";
 import { ACK, type Calls, createCalls, nack, told } from "../calls.ts";
-import { createStand, type Stand } from "../fixture.ts";
+import { createFixture, type Fixture } from "../fixture.ts";
 
 const { redis } = useTestStores("redis");
-let stand: Stand;
+let fixture: Fixture;
 let calls: Calls;
 
 beforeEach(() => {
-  stand = createStand(redis);
-  calls = createCalls(stand);
+  fixture = createFixture(redis);
+  calls = createCalls(fixture);
 });
 
 const WRITES = { target: "main", command: "EVALSHA" };
@@ -31,11 +31,11 @@ async function topicOf(...messages: readonly string[]): Promise<string> {
 describe("a copy of a poll that comes late", () => {
   it("takes no messages for a consumer that no longer waits for them", async ({ expect }) => {
     const copies: (() => Promise<unknown>)[] = [];
-    const listening = createStand(redis, {
+    const listening = createFixture(redis, {
       wrap: (port) => ({
         command: (args, options) => port.command(args, options),
         script(script, keys, args, options) {
-          const { redis: direct } = stand.request();
+          const { redis: direct } = fixture.request();
           copies.push(() => direct.script(script, keys, args));
           return port.script(script, keys, args, options);
         },
@@ -75,13 +75,13 @@ describe("a reassignment and a redrive whose responses are lost", () => {
     await calls.take(topic);
     redis.faults.add({ ...WRITES, kind: "drop-response", count: 1 });
     const move = { from: "ann", to: "bob", minIdleMs: 0 };
-    expect(await reassign(stand.request(), of, move)).toMatchObject({ moved: 1, left: 0 });
+    expect(await reassign(fixture.request(), of, move)).toMatchObject({ moved: 1, left: 0 });
     for (let deliveries = 2; deliveries <= 3; deliveries += 1) {
       await calls.settle(topic, await calls.take(topic), nack());
     }
     await calls.take(topic);
     redis.faults.add({ ...WRITES, kind: "drop-response", count: 1 });
-    expect(await redriveAll(stand.request(), of)).toEqual({ kind: "redriven", redriven: 1 });
+    expect(await redriveAll(fixture.request(), of)).toEqual({ kind: "redriven", redriven: 1 });
     expect(told(await calls.take(topic))).toEqual(["a 1"]);
   });
 });
@@ -90,7 +90,7 @@ describe("a store that dies while a poll waits", () => {
   it("is reported as unavailable before the wait ends", async ({ expect, onTestFinished }) => {
     const own = await startTestRedis();
     onTestFinished(() => own.stop());
-    const mortal = createCalls(createStand(own));
+    const mortal = createCalls(createFixture(own));
     const topic = await mortal.newTopic();
     await mortal.newGroup(topic);
     const waiting = inTime(3_800, mortal.poll(topic, { waitMs: 3_000 })).then(

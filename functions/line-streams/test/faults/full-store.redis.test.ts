@@ -11,7 +11,7 @@ import { reassign } from "../../reassignments.ts";
 import { readStats } from "../../stats.ts";
 import { putTopic } from "../../topics.ts";
 import { ACK, type Calls, createCalls, extend, nack, payloadsOf, told } from "../calls.ts";
-import { createStand, type Stand } from "../fixture.ts";
+import { createFixture, type Fixture } from "../fixture.ts";
 import { withScripts } from "../injected-bugs.ts";
 
 /** A script writes at most so often in these tests. */
@@ -24,7 +24,7 @@ const RECORD = "ERR max single record size exceeded";
 /** Longer than a consumer may keep a message here. */
 const LATER_MS = 2_000;
 
-let stand: Stand;
+let fixture: Fixture;
 let calls: Calls;
 /** Of the Worker's clock and the store's: time passes without waiting. */
 let aheadMs = 0;
@@ -32,15 +32,18 @@ const withSameClock = (port: RedisPort) => withStoreClock(port, () => aheadMs);
 
 beforeEach(() => {
   aheadMs = 0;
-  stand = createStand(inject("redis"), { clock: () => Date.now() + aheadMs, wrap: withSameClock });
-  calls = createCalls(stand);
+  fixture = createFixture(inject("redis"), {
+    clock: () => Date.now() + aheadMs,
+    wrap: withSameClock,
+  });
+  calls = createCalls(fixture);
 });
 
 /**
  * The same deployment, whose store refuses everything that takes room from the nth write of each script on. Upstash says so
  * in the middle of a script, and keeps what the script has done.
  */
-function fullFrom(write: number, message = CAPACITY, isRefused = GROWING): Stand {
+function fullFrom(write: number, message = CAPACITY, isRefused = GROWING): Fixture {
   const front = `
 local store, writes = redis, 0
 local redis = setmetatable({}, { __index = store })
@@ -54,11 +57,11 @@ redis.pcall = function(...) if refuses(...) then return { err = '${message}' } e
 `.replaceAll("\n", " ");
   // The short deadline only ends the wait after a refusal. No attempt times out: it may have been applied.
   const patient: RedisPort = {
-    command: (args) => stand.request().redis.command(args, PATIENT),
-    script: (script, keys, args) => stand.request().redis.script(script, keys, args, PATIENT),
+    command: (args) => fixture.request().redis.command(args, PATIENT),
+    script: (script, keys, args) => fixture.request().redis.script(script, keys, args, PATIENT),
   };
   const full = withScripts(patient, (source) => source.replace("\n", () => `\n${front}\n`));
-  return createStand(full, { instance: stand.instance, clock: () => Date.now() + aheadMs });
+  return createFixture(full, { instance: fixture.instance, clock: () => Date.now() + aheadMs });
 }
 
 /** Lua over the command and its first argument. */
@@ -77,7 +80,7 @@ async function tried<Reply>(work: Promise<Reply>): Promise<Reply | null> {
   }
 }
 
-const short = (of: Stand) => of.request({ deadlineMs: DEADLINE_MS });
+const short = (of: Fixture) => of.request({ deadlineMs: DEADLINE_MS });
 const OF = { group: "group" };
 
 describe("a call that a full store refuses, wherever in its script, and that is sent again", () => {
@@ -188,14 +191,14 @@ describe("a call that a full store refuses, wherever in its script, and that is 
       await calls.take(topic);
       const move = { from: "ann", to: "bob", minIdleMs: 0 };
       const moved = await tried(reassign(short(fullFrom(write)), of, move));
-      const rest = await reassign(stand.request(), of, move);
+      const rest = await reassign(fixture.request(), of, move);
       const count = (reply: typeof moved) => (reply?.kind === "moved" ? reply.moved : 0);
       expect(count(moved) + count(rest)).toBe(2);
       await tried(createCalls(fullFrom(write)).take(topic, { deadlineMs: DEADLINE_MS }));
       aheadMs += LATER_MS;
       expect(await calls.take(topic)).toEqual([]);
       await tried(redriveAll(short(fullFrom(write)), of));
-      await redriveAll(stand.request(), of);
+      await redriveAll(fixture.request(), of);
       expect(told(await calls.take(topic))).toEqual(["a 1", "b 1"]);
     });
 
@@ -204,19 +207,19 @@ describe("a call that a full store refuses, wherever in its script, and that is 
       const definition = { partitions: 3, maxLength: 50, retentionMs: null };
       const group = { from: "earliest", visibilityMs: 1_000, maxDeliveries: 1, ordered: false };
       await tried(putTopic(short(fullFrom(write)), topic, definition));
-      expect((await putTopic(stand.request(), topic, definition)).kind).toMatch(
+      expect((await putTopic(fixture.request(), topic, definition)).kind).toMatch(
         /created|unchanged/,
       );
       await tried(putGroup(short(fullFrom(write)), topic, "group", group));
-      expect((await readStats(stand.request(), topic))?.length).toBe(0);
-      expect((await putGroup(stand.request(), topic, "group", group)).kind).toMatch(
+      expect((await readStats(fixture.request(), topic))?.length).toBe(0);
+      expect((await putGroup(fixture.request(), topic, "group", group)).kind).toMatch(
         /created|unchanged/,
       );
       const sent = Array.from({ length: 20 }, (_, i) => [`k${i}`, `${i}`] as const);
       await calls.produce(topic, sent);
       expect((await calls.take(topic)).length).toBe(20);
       await removeTopic(fullFrom(1).request(), topic);
-      expect(await readStats(stand.request(), topic)).toBe(null);
+      expect(await readStats(fixture.request(), topic)).toBe(null);
     });
   }
 });
@@ -229,7 +232,7 @@ describe("a record that is full", () => {
     const full = createCalls(fullFrom(2, RECORD, APPENDING));
     const sent = ["a", "b", "c"].map((key) => [key, key] as const);
     expect(await full.produce(topic, sent, { key: "k" })).toEqual({ kind: "partition_full" });
-    expect((await readStats(stand.request(), topic))?.length).toBe(0);
+    expect((await readStats(fixture.request(), topic))?.length).toBe(0);
     expect(await calls.produce(topic, sent, { key: "k" })).toMatchObject({ isReplay: false });
   });
 
@@ -255,7 +258,7 @@ describe("a record that is full", () => {
     await calls.take(topic);
     aheadMs += LATER_MS;
     await calls.take(topic);
-    const page = await readLetters(stand.request(), of, { limit: 1, after: null });
+    const page = await readLetters(fixture.request(), of, { limit: 1, after: null });
     const ids = page.kind === "letters" ? page.letters.map(({ id }) => id) : [];
     expect(await discardIds(fullFrom(1).request(), of, ids)).toMatchObject({ discarded: 1 });
   });
@@ -268,7 +271,7 @@ describe("a record that is full", () => {
     aheadMs += LATER_MS;
     const full = createCalls(fullFrom(1, RECORD, BURYING));
     expect(await full.take(topic)).toEqual([]);
-    const statsOf = async () => (await readStats(stand.request(), topic))?.groups[0];
+    const statsOf = async () => (await readStats(fixture.request(), topic))?.groups[0];
     expect(await statsOf()).toMatchObject({ pending: 1, dead: 0 });
     aheadMs += LATER_MS;
     expect(await calls.take(topic)).toEqual([]);

@@ -10,21 +10,21 @@ import { REST_MS } from "../../idle-poll.ts";
 import { WAIT_MS_MAX } from "../../poll.ts";
 import { produce } from "../../produce.ts";
 import { type Calls, createCalls, GROUP, payloadsOf } from "../calls.ts";
-import { createStand, type Stand } from "../fixture.ts";
+import { createFixture, type Fixture } from "../fixture.ts";
 
 const { redis, direct } = useTestStores("redis");
 const port = useDirectRedis(redis);
 let link: FaultyLink;
-let stand: Stand;
+let fixture: Fixture;
 let calls: Calls;
 /** Another Worker with the same Redis. It wakes no poll. */
-let elsewhere: Stand;
+let elsewhere: Fixture;
 
 beforeEach(() => {
   link = new FaultyLink();
-  stand = createStand(link.redis(port), link);
-  calls = createCalls(stand);
-  elsewhere = createStand(port, { instance: stand.instance });
+  fixture = createFixture(link.redis(port), link);
+  calls = createCalls(fixture);
+  elsewhere = createFixture(port, { instance: fixture.instance });
 });
 
 const wait = (topic: string, consumer = "ann") =>
@@ -54,7 +54,7 @@ async function spentOn<Result>(work: () => Promise<Result>) {
 }
 
 const fieldOf = async (topic: string, field: string) =>
-  Number(await direct.hget(stand.keys(topic).group(GROUP).group, field));
+  Number(await direct.hget(fixture.keys(topic).group(GROUP).group, field));
 
 describe("a consumer that has waited in vain", () => {
   for (const [partitions, ordered] of [
@@ -79,10 +79,10 @@ describe("a consumer that has waited in vain", () => {
 
   onLink("sends one request in 20 s as a subscription", async () => {
     const topic = await restingTopic();
-    const { revision = "" } = (await readGroup(stand.request(), topic, GROUP)) ?? {};
+    const { revision = "" } = (await readGroup(fixture.request(), topic, GROUP)) ?? {};
     const subscription = { topic, group: GROUP, consumer: "ann", revision };
     const { signal } = new AbortController();
-    const texts = eventsOf(subscription, (deadlineMs) => stand.request({ deadlineMs }), signal);
+    const texts = eventsOf(subscription, (deadlineMs) => fixture.request({ deadlineMs }), signal);
     const spent = await spentOn(async () => {
       for await (const _ of texts);
     });
@@ -92,7 +92,7 @@ describe("a consumer that has waited in vain", () => {
   onLink("gives the metrics hub nothing to store until it looks again", async () => {
     const topic = await restingTopic();
     const isToldOfWait = async () => {
-      const access = stand.request({ deadlineMs: 30_000 });
+      const access = fixture.request({ deadlineMs: 30_000 });
       let isTold = false;
       const afterReply: typeof access.afterReply = (work, isIdle) => {
         isTold ||= !isIdle;
@@ -111,7 +111,7 @@ describe("a consumer that has waited in vain", () => {
     const restsUntilMs = Date.now() + REST_MS;
     const topic = await restingTopic();
     expect(await fieldOf(topic, "s ann")).toBeGreaterThanOrEqual(restsUntilMs);
-    const marked = await direct.hget(stand.keys(topic).mark(3), "waiting");
+    const marked = await direct.hget(fixture.keys(topic).mark(3), "waiting");
     expect(Number(marked)).toBeGreaterThanOrEqual(restsUntilMs);
   });
 
@@ -119,9 +119,9 @@ describe("a consumer that has waited in vain", () => {
     const restsUntilMs = Date.now() + REST_MS;
     const topic = await restingTopic();
     const settings = { from: "earliest", visibilityMs: 5_000, maxDeliveries: 3, ordered: false };
-    await putGroup(stand.request(), topic, "other", settings);
+    await putGroup(fixture.request(), topic, "other", settings);
     await calls.poll(topic, { group: "other", waitMs: 1_000 });
-    const marked = await direct.hget(stand.keys(topic).mark(3), "waiting");
+    const marked = await direct.hget(fixture.keys(topic).mark(3), "waiting");
     expect(Number(marked)).toBeGreaterThanOrEqual(restsUntilMs);
   });
 
@@ -148,7 +148,7 @@ describe("a consumer that has waited in vain", () => {
     await calls.take(topic, { consumer: "bob" });
     await wait(topic);
     expect(await fieldOf(topic, "s ann")).toBeLessThanOrEqual(Date.now());
-    expect(stand.request().calm.get(stand.keys(topic).group(GROUP).group, link.clock())).toBe(
+    expect(fixture.request().idle.get(fixture.keys(topic).group(GROUP).group, link.clock())).toBe(
       undefined,
     );
   });

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { needsUpkeep, type StreamsAccess } from "../../context.ts";
+import { type StreamsAccess, scheduleMaintenance } from "../../context.ts";
 import { parseGroup } from "../../group-config.ts";
 
 const newGroup = () => parseGroup("1 r 5 4 latest 30000 3 1");
@@ -30,7 +30,7 @@ describe("the monitor of a topic in use", () => {
     const { at, told } = access();
     const group = newGroup();
     for (let nowMs = 0; nowMs < 180_000; nowMs += 1_000) {
-      needsUpkeep(at(nowMs), "a", { of: group, inMs: 90_000 });
+      scheduleMaintenance(at(nowMs), "a", { of: group, inMs: 90_000 });
     }
     expect(told).toEqual(Array(4).fill(["a", 90_000]));
   });
@@ -38,9 +38,9 @@ describe("the monitor of a topic in use", () => {
   it("is told again when it could not be reached", async ({ expect }) => {
     const { at, later } = access({ fails: true });
     const group = newGroup();
-    needsUpkeep(at(0), "a", { of: group, inMs: 90_000 });
+    scheduleMaintenance(at(0), "a", { of: group, inMs: 90_000 });
     await expect(later[0]).rejects.toThrow("not reached");
-    needsUpkeep(at(1), "a", { of: group, inMs: 90_000 });
+    scheduleMaintenance(at(1), "a", { of: group, inMs: 90_000 });
     await expect(later[1]).rejects.toThrow("not reached");
   });
 });

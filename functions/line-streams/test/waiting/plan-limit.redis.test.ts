@@ -3,19 +3,19 @@ import { consume } from "../../consume.ts";
 import { decodeEventId } from "../../http/sse-resume-id.ts";
 import { eventsOf, resume } from "../../http/subscribe.ts";
 import { ACK, createCalls, GROUP, payloadsOf } from "../calls.ts";
-import { createStand } from "../fixture.ts";
+import { createFixture } from "../fixture.ts";
 import { invocation, SUBREQUESTS_MAX } from "./invocation.ts";
 
 describe("on a plan that allows 50 subrequests", () => {
   it("a subscription ends before, and the next one continues after its last event", async ({
     expect,
   }) => {
-    const stand = createStand(inject("redis"));
-    const calls = createCalls(stand);
+    const fixture = createFixture(inject("redis"));
+    const calls = createCalls(fixture);
     const topic = await calls.newTopic();
     await calls.newGroup(topic, { visibilityMs: 60_000 });
-    const { group } = stand.keys(topic).group(GROUP);
-    const config = await stand.request().redis.command(["HGET", group, "config"]);
+    const { group } = fixture.keys(topic).group(GROUP);
+    const config = await fixture.request().redis.command(["HGET", group, "config"]);
     const revision = String(config).split(" ")[1] ?? "";
     const subscriber = { topic, group: GROUP, consumer: "ann" };
     const seen: number[] = [];
@@ -25,7 +25,7 @@ describe("on a plan that allows 50 subrequests", () => {
     while (next < 100) {
       const { wrap, sent } = invocation();
       const accessFor = (deadlineMs: number) => {
-        const access = stand.request({ deadlineMs });
+        const access = fixture.request({ deadlineMs });
         return { ...access, redis: wrap(access.redis) };
       };
       const heard = decodeEventId(last);
@@ -48,12 +48,12 @@ describe("on a plan that allows 50 subrequests", () => {
   });
 
   it("a poll that was woken too often in vain ends without messages", async ({ expect }) => {
-    const stand = createStand(inject("redis"));
-    const calls = createCalls(stand);
+    const fixture = createFixture(inject("redis"));
+    const calls = createCalls(fixture);
     const topic = await calls.newTopic();
     await calls.newGroup(topic);
     const { wrap, sent } = invocation();
-    const access = stand.request({ deadlineMs: 15_000 });
+    const access = fixture.request({ deadlineMs: 15_000 });
     const monitor = { ...access.monitor, next: async () => "look" as const };
     const look = { topic, group: GROUP, consumer: "ann", max: 1, waitMs: 10_000 };
     const { signal } = new AbortController();

@@ -6,14 +6,14 @@ import { type Consumed, consume } from "../../consume.ts";
 import type { StreamsAccess } from "../../context.ts";
 import { produce } from "../../produce.ts";
 import { type Calls, createCalls, GROUP, payloadsOf } from "../calls.ts";
-import { createStand, NEVER, type Stand } from "../fixture.ts";
+import { createFixture, type Fixture, NEVER } from "../fixture.ts";
 
-let stand: Stand;
+let fixture: Fixture;
 let calls: Calls;
 
 beforeEach(() => {
-  stand = createStand(inject("redis"));
-  calls = createCalls(stand);
+  fixture = createFixture(inject("redis"));
+  calls = createCalls(fixture);
 });
 
 const unreachable = new UpstreamError({
@@ -30,10 +30,10 @@ async function newTopic(): Promise<string> {
 
 /** A poll whose monitor is as the test makes it. A message is produced when it waits for the second time. */
 async function pollWith(change: (monitor: Monitor) => Partial<Monitor>) {
-  stand = createStand(inject("redis"), { after: NEVER });
-  calls = createCalls(stand);
+  fixture = createFixture(inject("redis"), { after: NEVER });
+  calls = createCalls(fixture);
   const topic = await newTopic();
-  const access = stand.request({ deadlineMs: 30_000 });
+  const access = fixture.request({ deadlineMs: 30_000 });
   const monitor = { ...access.monitor, ...change(access.monitor) };
   const next = vi.spyOn(monitor, "next");
   const look = { topic, group: GROUP, consumer: "ann", max: 1, waitMs: 20_000 };
@@ -55,7 +55,7 @@ describe("a waiting poll", () => {
       async next(waiter, waitMs, dueInMs) {
         if (restarts > 0) return await monitor.next(waiter, waitMs, dueInMs);
         restarts += 1;
-        stand.forgetWaiters();
+        fixture.forgetWaiters();
         throw unreachable;
       },
     }));
@@ -68,7 +68,7 @@ describe("a waiting poll", () => {
       async register(waiter, consumer) {
         const registered = await monitor.register(waiter, consumer);
         registrations += 1;
-        if (registrations === 1) stand.forgetWaiters();
+        if (registrations === 1) fixture.forgetWaiters();
         return registered;
       },
     }));
@@ -78,7 +78,7 @@ describe("a waiting poll", () => {
   it("tells when the monitor is full or cannot be reached", async ({ expect }) => {
     const topic = await newTopic();
     const pollOf = (register: Monitor["register"]) => {
-      const access = stand.request();
+      const access = fixture.request();
       const look = { topic, group: GROUP, consumer: "ann", max: 1, waitMs: 3_000 };
       const monitor = { ...access.monitor, register };
       return consume({ ...access, monitor }, look, new AbortController().signal);
@@ -92,7 +92,7 @@ describe("a produce", () => {
   it("succeeds without the monitor, and tells it again after the reply", async ({ expect }) => {
     const topic = await newTopic();
     await calls.take(topic, { waitMs: 50 });
-    const access = stand.request();
+    const access = fixture.request();
     const later: ((access: StreamsAccess) => Promise<unknown>)[] = [];
     const deaf = { ...access.monitor, appended: () => Promise.reject(unreachable) };
     const told: string[] = [];
@@ -124,7 +124,7 @@ describe("a produce", () => {
 
 describe("a topic of many partitions", () => {
   it("is polled in parts, and a poll waits for all of them", async ({ expect }) => {
-    calls = createCalls(createStand(inject("redis"), { after: NEVER }));
+    calls = createCalls(createFixture(inject("redis"), { after: NEVER }));
     const topic = await calls.newTopic({ partitions: 64 });
     await calls.newGroup(topic, { visibilityMs: 60_000 });
     const keys = Array.from({ length: 100 }, (_, i) => [`key-${i}`, `${i}`] as const);

@@ -3,17 +3,17 @@ import { FaultyLink } from "../../../../local/testing/faulty-link.ts";
 import { useDirectRedis } from "../../../../local/testing/use-test-stores.ts";
 import { removeTopic } from "../../delete.ts";
 import { ACK, type Calls, createCalls, payloadsOf } from "../calls.ts";
-import { createStand, type Stand } from "../fixture.ts";
+import { createFixture, type Fixture } from "../fixture.ts";
 
 const redis = useDirectRedis();
 let link: FaultyLink;
-let stand: Stand;
+let fixture: Fixture;
 let calls: Calls;
 
 beforeEach(() => {
   link = new FaultyLink();
-  stand = createStand(link.redis(redis), link);
-  calls = createCalls(stand);
+  fixture = createFixture(link.redis(redis), link);
+  calls = createCalls(fixture);
 });
 
 const WAIT_MS = 5_000;
@@ -71,7 +71,7 @@ describe("a waiting poll is woken", () => {
       // Through the link, whose clock would otherwise go on meanwhile.
       await link
         .redis(redis)
-        .command(["HSET", stand.keys(topic).group("group").group, "c ann", 999]);
+        .command(["HSET", fixture.keys(topic).group("group").group, "c ann", 999]);
       await calls.produce(topic, ["a", "b", "c"]);
       const lengths = (await Promise.all(waits)).map((messages) => messages.length);
       expect(lengths).toEqual([1, 2]);
@@ -85,7 +85,7 @@ describe("a waiting poll is woken", () => {
       await calls.newGroup(topic, GROUP);
       const waiting = calls.take(topic, { waitMs: WAIT_MS });
       await allWait();
-      await removeTopic(stand.request(), topic);
+      await removeTopic(fixture.request(), topic);
       await calls.produce(topic, ["old"]);
       await calls.newGroup(topic, { ...GROUP, from: "latest" });
       await calls.produce(topic, ["new"]);

@@ -2,17 +2,17 @@ import { Hono } from "hono";
 import { describe } from "vitest";
 import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
 import { type RateLimitOptions, rateLimit } from "../../middleware.ts";
-import { createStand } from "../fixture.ts";
+import { createFixture } from "../fixture.ts";
 import { itOnBoth } from "../stores/both-stores.ts";
 
 const { redis } = useTestStores("redis");
 
 /** An app that lets each caller pass once an hour. */
 function appOf(options: Partial<RateLimitOptions<object>>) {
-  const stand = createStand(redis);
+  const fixture = createFixture(redis);
   const policies = [{ name: "api", algorithm: "gcra", limit: 1, windowMs: 3_600_000 }] as const;
   const app = new Hono()
-    .use(rateLimit({ access: () => stand.request(), policies, ...options }))
+    .use(rateLimit({ access: () => fixture.request(), policies, ...options }))
     .get("/", (c) => c.text("served"));
   return { get: async (headers: Record<string, string>) => await app.request("/", { headers }) };
 }

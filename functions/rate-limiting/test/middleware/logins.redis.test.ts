@@ -4,7 +4,7 @@ import { createTap } from "../../../../local/testing/redis-interceptor.ts";
 import type { InlinePolicies } from "../../inline/inline-policies.ts";
 import { rateLimit } from "../../middleware.ts";
 import { ALGORITHMS, WINDOW_MS_MAX } from "../../policy.ts";
-import { createStand } from "../fixture.ts";
+import { createFixture } from "../fixture.ts";
 import { itOnBoth } from "../stores/both-stores.ts";
 
 const LOGIN = { name: "login", algorithm: "gcra", limit: 3, windowMs: WINDOW_MS_MAX } as const;
@@ -17,9 +17,9 @@ beforeEach(() => {
 
 /** The login of the page: 3 failures for an account, and `addressLimit` for the one address that all requests have. */
 function site({ policies = [LOGIN] as InlinePolicies, addressLimit = 1_000 } = {}) {
-  const tap = createTap(() => stand.request().redis);
-  const stand = createStand(inject("redis"), { wrap: tap.wrap });
-  const access = () => stand.request();
+  const tap = createTap(() => fixture.request().redis);
+  const fixture = createFixture(inject("redis"), { wrap: tap.wrap });
+  const access = () => fixture.request();
   const user = async (c: Context) => String((await c.req.parseBody())["email"]);
   const ofAddress = [{ ...LOGIN, name: "address", limit: addressLimit }];
   const perAddress = rateLimit({ access, policies: ofAddress });

@@ -9,16 +9,16 @@ import { createLimiter } from "../../limiter.ts";
 import { type RateLimitOptions, rateLimit } from "../../middleware.ts";
 import { putPolicy } from "../../policies.ts";
 import { WINDOW_MS_MAX } from "../../policy.ts";
-import { createStand, definitionOf, type Stand } from "../fixture.ts";
+import { createFixture, definitionOf, type Fixture } from "../fixture.ts";
 import { itOnBoth } from "../stores/both-stores.ts";
 
 const HOUR_MS = 3_600_000;
 
 const { redis } = useTestStores("redis");
-let stand: Stand;
+let fixture: Fixture;
 
 beforeEach(() => {
-  stand = createStand(redis);
+  fixture = createFixture(redis);
 });
 
 const policy = (definition: Partial<InlinePolicy> = {}): InlinePolicy => ({
@@ -36,7 +36,7 @@ type Options = Omit<RateLimitOptions<object>, "access" | "policies">;
 function appOf(
   policies: RateLimitOptions<object>["policies"],
   options: Options = {},
-  access = (): LimiterAccess => stand.request(),
+  access = (): LimiterAccess => fixture.request(),
 ) {
   let served = 0;
   const app = new Hono().use(rateLimit({ access, policies, ...options })).get("/", (c) => {
@@ -79,7 +79,7 @@ describe("the middleware", () => {
     "names a policy once, also if a limiter behind it has one of that name",
     async ({ expect }) => {
       const limit = (limit: number) =>
-        rateLimit({ access: () => stand.request(), policies: [policy({ limit })] });
+        rateLimit({ access: () => fixture.request(), policies: [policy({ limit })] });
       const app = new Hono().get("/", limit(5), limit(2), (c) => c.text("served"));
       const { headers } = await app.request("/");
       expect(headers.get("RateLimit-Policy")).toBe('"api";q=2;w=3600');
@@ -102,7 +102,7 @@ describe("the middleware", () => {
       policy({ ...slow, limit: 1_000 }),
       policy({ ...slow, name: "more", limit: 2_000 }),
     ];
-    const tokens = rateLimit({ access: () => stand.request(), policies, cost: () => 600 });
+    const tokens = rateLimit({ access: () => fixture.request(), policies, cost: () => 600 });
     const settled: boolean[] = [];
     const app = new Hono().get("/:used", tokens, async (c) => {
       for (const units of c.req.param("used").split(",")) {
@@ -138,7 +138,7 @@ describe("the middleware", () => {
   itOnBoth(
     "counts a request once, also if the same limiter stands before the app and the route",
     async ({ expect }) => {
-      const limit = rateLimit({ access: () => stand.request(), policies: [policy()] });
+      const limit = rateLimit({ access: () => fixture.request(), policies: [policy()] });
       const app = new Hono().use(limit).get("/", limit, (c) => c.text("served"));
       const seen = [await app.request("/"), await app.request("/"), await app.request("/")];
       expect(seen.map(({ status }) => status)).toEqual([200, 200, 429]);
@@ -159,7 +159,7 @@ describe("the middleware", () => {
 
   it("says so when it cannot correct the cost", async ({ expect }) => {
     const tokens = rateLimit({
-      access: () => stand.request({ deadlineMs: 400 }),
+      access: () => fixture.request({ deadlineMs: 400 }),
       policies: [policy({ onError: "open" })],
     });
     let isDown = false;
@@ -190,7 +190,7 @@ describe("the middleware", () => {
     expect,
   }) => {
     const app = new Hono()
-      .use(rateLimit({ access: () => stand.request(), policies: [policy()] }))
+      .use(rateLimit({ access: () => fixture.request(), policies: [policy()] }))
       .get("/", () => Response.redirect("http://upstream/", 302));
     const reply = await app.request("/");
     expect([reply.status, reply.headers.get("Location")]).toEqual([302, "http://upstream/"]);
@@ -199,10 +199,10 @@ describe("the middleware", () => {
 
   itOnBoth("does not share counts with stored policies of the same name", async ({ expect }) => {
     const app = appOf([policy({ limit: 1 })], { user: () => "ann" });
-    await putPolicy(stand.request(), "other", definitionOf());
-    await putPolicy(stand.request(), "api", definitionOf({ limit: 1_000 }));
+    await putPolicy(fixture.request(), "other", definitionOf());
+    await putPolicy(fixture.request(), "api", definitionOf({ limit: 1_000 }));
     const named = [{ policy: "api", key: "user:ann", cost: 1 }];
-    expect(await checkNamed(stand.request(), named)).toMatchObject({ allowed: true });
+    expect(await checkNamed(fixture.request(), named)).toMatchObject({ allowed: true });
     expect((await app.get()).headers.get("RateLimit")).toBe('"api";r=0;t=3600;a=0;w=3600');
     expect((await app.get()).status).toBe(429);
   });

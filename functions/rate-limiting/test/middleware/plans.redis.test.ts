@@ -7,7 +7,7 @@ import { describe, inject, it, vi } from "vitest";
 import { createTap } from "../../../../local/testing/redis-interceptor.ts";
 import type { InlinePolicy, InlineQuota } from "../../inline/inline-policies.ts";
 import { rateLimit } from "../../middleware.ts";
-import { createStand } from "../fixture.ts";
+import { createFixture } from "../fixture.ts";
 import { itOnBoth } from "../stores/both-stores.ts";
 
 const HOUR_MS = 3_600_000;
@@ -19,13 +19,13 @@ type Plan = InlinePolicy | InlineQuota;
 function service() {
   const time = { nowMs: Date.UTC(2030, 0, 15, 12) };
   const clock = () => time.nowMs;
-  const tap = createTap(() => stand.request().redis);
-  const stand = createStand(inject("redis"), {
+  const tap = createTap(() => fixture.request().redis);
+  const fixture = createFixture(inject("redis"), {
     clock,
     storeClock: clock,
     wrap: tap.wrap,
   });
-  const options = { access: () => stand.request(), user: () => "ann" };
+  const options = { access: () => fixture.request(), user: () => "ann" };
   const chosen = rateLimit({ ...options, policies: async (c) => [await c.req.json<Plan>()] });
   const app = new Hono()
     .post("/", chosen, (c) => c.text("served"))

@@ -7,7 +7,7 @@ import { Hono } from "hono";
 import { beforeEach, describe, it, vi } from "vitest";
 import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
 import type { InlinePolicy } from "../../inline/inline-policies.ts";
-import { createStand, type Stand } from "../fixture.ts";
+import { createFixture, type Fixture } from "../fixture.ts";
 import { itOnBoth } from "../stores/both-stores.ts";
 
 const HOUR_MS = 3_600_000;
@@ -15,10 +15,10 @@ const API = { limit: 100, windowMs: HOUR_MS, burst: 4 };
 const SIGN_IN = { limit: 2, windowMs: 24 * HOUR_MS };
 
 const { redis } = useTestStores("redis");
-let stand: Stand;
+let fixture: Fixture;
 
 beforeEach(() => {
-  stand = createStand(redis);
+  fixture = createFixture(redis);
   vi.spyOn(console, "warn").mockImplementation(() => {});
   return () => vi.restoreAllMocks();
 });
@@ -29,7 +29,7 @@ type Numbers = Omit<InlinePolicy, "name" | "algorithm"> & Partial<InlinePolicy>;
 async function deployed(...limiters: readonly Numbers[]) {
   vi.resetModules();
   const { rateLimit } = await import("../../middleware.ts");
-  const isolate = stand.another();
+  const isolate = fixture.another();
   const app = new Hono();
   for (const [i, numbers] of limiters.entries()) {
     const policies = [{ name: "api", algorithm: "gcra", ...numbers } as const];
@@ -59,7 +59,7 @@ describe("two limiters with one name", () => {
 
   itOnBoth("count apart with every algorithm", async ({ expect }) => {
     for (const algorithm of ["fixed-window", "sliding-window", "token-bucket"] as const) {
-      stand = createStand(redis);
+      fixture = createFixture(redis);
       const day = { algorithm, windowMs: 24 * HOUR_MS };
       const call = await deployed({ ...day, limit: 3 }, { ...day, limit: 2 });
       expect([await call(0), await call(0), await call(1)], algorithm).toEqual([
@@ -73,9 +73,9 @@ describe("two limiters with one name", () => {
   it("leave to the first what an earlier version has counted", async ({ expect }) => {
     const used = 3 * API.windowMs;
     const text = `${used} ${Date.now()} 1 ${API.limit} ${API.windowMs} ${API.burst} 0`;
-    const { instance, tenant } = stand.request().space;
+    const { instance, tenant } = fixture.request().space;
     const key = `${instance}:rate-limiting:-:${tenant}:inline-level:api:user%3Aann`;
-    await stand.request().redis.command(["SET", key, text, "PX", HOUR_MS]);
+    await fixture.request().redis.command(["SET", key, text, "PX", HOUR_MS]);
     const call = await deployed(API, SIGN_IN);
     expect(await call(1)).toEqual([200, 1]);
     expect(await call(0)).toEqual([200, 0]);

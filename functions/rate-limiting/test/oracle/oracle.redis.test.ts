@@ -1,8 +1,8 @@
 import { describe } from "vitest";
 import { useDirectRedis } from "../../../../local/testing/use-test-stores.ts";
-import { dice } from "../../../../shared/kernel/seeded-random.ts";
+import { seededRandom } from "../../../../shared/kernel/seeded-random.ts";
 import { judgeGcra } from "../../gcra.ts";
-import { createStand, present } from "../fixture.ts";
+import { createFixture, present } from "../fixture.ts";
 import { itOnBoth } from "../stores/both-stores.ts";
 import { createOracle, type OracleCheck } from "./oracle.ts";
 
@@ -28,11 +28,11 @@ async function runLane(
   lane: number,
   checks: number,
 ): Promise<{ differences: unknown[]; passed: number }> {
-  const random = dice(lane);
+  const random = seededRandom(lane);
   const upTo = (n: number) => Math.floor(random() * n);
   const oracle = createOracle();
   let nowMs = 1_700_000_000_000;
-  const stand = createStand(redis, { storeClock: () => nowMs });
+  const fixture = createFixture(redis, { storeClock: () => nowMs });
   const differences: unknown[] = [];
   let passed = 0;
   for (let done = 0; done < checks; ) {
@@ -44,11 +44,11 @@ async function runLane(
       return { id: `${key}`, policy, cost };
     });
     const { allowed, verdicts } = await judgeGcra(
-      stand.request().store,
+      fixture.request().store,
       asked.map(({ id, policy, cost }) => ({
         // In two objects, so that most checks take both.
         key: Number(id) % 2 === 0 ? "ann" : "acme",
-        level: stand.keys.level("trace", id),
+        level: fixture.keys.level("trace", id),
         rate: { revision: 1, ...policy },
         cost,
       })),

@@ -42,11 +42,11 @@ export function createOracle() {
       const verdicts = planned.map(
         ({ limit, interval, now, arrival, tolerance, next }): OracleVerdict => {
           const late = next - now - tolerance;
-          const stands = allowed ? next : arrival;
+          const fixtures = allowed ? next : arrival;
           return {
             allowed: late <= 0n,
-            remaining: Number((tolerance - (stands - now)) / interval),
-            resetMs: Number(ceilDivided(stands - now, limit)),
+            remaining: Number((tolerance - (fixtures - now)) / interval),
+            resetMs: Number(ceilDivided(fixtures - now, limit)),
             retryAfterMs: late > 0n ? Number(ceilDivided(late, limit)) : 0,
           };
         },

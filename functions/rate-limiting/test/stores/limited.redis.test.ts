@@ -11,7 +11,7 @@ import { putPolicy } from "../../policies.ts";
 import { type Policy, type PolicyDefinition, quotaOf } from "../../policy.ts";
 import { type LimitedKey, listLimited } from "../../usage.ts";
 import { createCalls } from "../calls.ts";
-import { createStand, definitionOf, type Stand } from "../fixture.ts";
+import { createFixture, definitionOf, type Fixture } from "../fixture.ts";
 import { itOnBoth, roundTrips } from "./both-stores.ts";
 
 const { redis } = useTestStores("redis");
@@ -20,16 +20,24 @@ const HOUR_MS = 3_600_000;
 const HOURLY = definitionOf({ limit: 2, windowMs: HOUR_MS });
 const DAILY = quotaOf({ algorithm: "quota", limit: 2, period: "day", onError: "closed" });
 
-async function stored(stand: Stand, name: string, definition: PolicyDefinition): Promise<Policy> {
-  const put = await putPolicy(stand.request(), name, definition);
+async function stored(
+  fixture: Fixture,
+  name: string,
+  definition: PolicyDefinition,
+): Promise<Policy> {
+  const put = await putPolicy(fixture.request(), name, definition);
   if (put.kind !== "created") throw new Error(`the policy is ${put.kind}`);
   return put.policy;
 }
 
-async function pagesOf(stand: Stand, policy: Policy): Promise<(readonly LimitedKey[])[]> {
+async function pagesOf(fixture: Fixture, policy: Policy): Promise<(readonly LimitedKey[])[]> {
   const pages: (readonly LimitedKey[])[] = [];
   for (let place: Place | null = placeOf(""); place !== null; ) {
-    const { items, next } = await listLimited(stand.request({ deadlineMs: 50_000 }), policy, place);
+    const { items, next } = await listLimited(
+      fixture.request({ deadlineMs: 50_000 }),
+      policy,
+      place,
+    );
     pages.push(items);
     place = next && placeOf(`${next.part}.${next.after}`);
   }
@@ -45,36 +53,36 @@ describe("the list of limited keys", () => {
       `has who has nothing left of this ${definition.algorithm}, until units are back`,
       async ({ expect }) => {
         let nowMs = Math.floor(Date.now() / (24 * HOUR_MS)) * 24 * HOUR_MS;
-        const stand = createStand(redis, { storeClock: () => nowMs });
-        const policy = await stored(stand, "api", definition);
-        await stored(stand, "api-2", definition);
-        const { check } = createCalls(stand);
+        const fixture = createFixture(redis, { storeClock: () => nowMs });
+        const policy = await stored(fixture, "api", definition);
+        await stored(fixture, "api-2", definition);
+        const { check } = createCalls(fixture);
         const limited = ["ann", "ip:2001:db8::/64", "zoë * 100%"];
         for (const key of limited) await check("api", key, 2);
         await check("api", "bob");
         await check("api-2", "cy", 2);
-        const pages = await pagesOf(stand, policy);
+        const pages = await pagesOf(fixture, policy);
         expect(pages).toHaveLength(1);
         expect(keysIn(pages)).toEqual(limited);
         const { resetMs, retryAfterMs } = await check("api", "ann");
         expect(pages[0]).toContainEqual({ key: "ann", resetMs, retryAfterMs });
         expect(await check("api", "bob")).toMatchObject({ allowed: true });
         nowMs += retryAfterMs;
-        expect(await pagesOf(stand, policy)).toEqual([[]]);
+        expect(await pagesOf(fixture, policy)).toEqual([[]]);
       },
     );
   }
 
   itOnBoth("has every key of many, in bounded pages", async ({ expect }) => {
-    const stand = createStand(redis);
-    const policy = await stored(stand, "api", HOURLY);
+    const fixture = createFixture(redis);
+    const policy = await stored(fixture, "api", HOURLY);
     const names = Array.from({ length: 50_000 }, (_, i) => `k.${i}`);
     // All in the last object, so that it is read in two parts.
     const keys = names.filter((key) => hash32(key) % 32 === 31).slice(0, 1.3 * KEYS_LOOKED_AT);
-    const access = stand.request({ deadlineMs: 50_000 });
+    const access = fixture.request({ deadlineMs: 50_000 });
     const checks = keys.map((key) => ({ ...levelOf(access, policy, key), cost: 2 }));
     await judgeGcra(access.store, checks, { charges: true });
-    const pages = await pagesOf(stand, policy);
+    const pages = await pagesOf(fixture, policy);
     expect(keysIn(pages)).toEqual(keys.sort());
     expect(pages.length).toBeGreaterThan(1);
   });
@@ -82,9 +90,9 @@ describe("the list of limited keys", () => {
   it("stays below the Free plan's 50 subrequests per page in a large database", async ({
     expect,
   }) => {
-    const stand = createStand(redis);
-    const policy = await stored(stand, "api", HOURLY);
-    const access = stand.request({ deadlineMs: 50_000 });
+    const fixture = createFixture(redis);
+    const policy = await stored(fixture, "api", HOURLY);
+    const access = fixture.request({ deadlineMs: 50_000 });
     for (let batch = 0; batch < 20; batch += 1) {
       const checks = Array.from({ length: KEYS_LOOKED_AT }, (_, i) => ({
         ...levelOf(access, policy, `${batch}.${i}`),
@@ -92,9 +100,10 @@ describe("the list of limited keys", () => {
       }));
       await judgeGcra(access.store, checks, { charges: true });
     }
-    const firstPage = () => listLimited(stand.request({ deadlineMs: 50_000 }), policy, placeOf(""));
+    const firstPage = () =>
+      listLimited(fixture.request({ deadlineMs: 50_000 }), policy, placeOf(""));
     await firstPage();
     expect(await roundTrips(redis, firstPage)).toBe(30);
-    expect(keysIn(await pagesOf(stand, policy))).toHaveLength(20);
+    expect(keysIn(await pagesOf(fixture, policy))).toHaveLength(20);
   });
 });

@@ -10,7 +10,7 @@ import { checkNamed } from "../../check.ts";
 import { POLICIES_MAX, putPolicy } from "../../policies.ts";
 import { ALGORITHMS, WINDOW_MS_MAX } from "../../policy.ts";
 import { createCalls } from "../calls.ts";
-import { createStand, definitionOf, type Stand } from "../fixture.ts";
+import { createFixture, definitionOf, type Fixture } from "../fixture.ts";
 import { itOnBoth, TestObjects } from "./both-stores.ts";
 
 const TEN = { limit: 10, windowMs: WINDOW_MS_MAX } as const;
@@ -18,15 +18,15 @@ const TEN = { limit: 10, windowMs: WINDOW_MS_MAX } as const;
 const redis = useDirectRedis();
 let objects: TestObjects;
 let link: FaultyLink;
-let stand: Stand;
+let fixture: Fixture;
 let calls: ReturnType<typeof createCalls>;
 let aheadMs: number;
 
 beforeEach(() => {
   [objects, link, aheadMs] = [new TestObjects(), new FaultyLink(), 0];
   const storeClock = () => Date.now() + aheadMs;
-  stand = createStand(redis, { ...link, carry: link.carry.bind(link), objects, storeClock });
-  calls = createCalls(stand);
+  fixture = createFixture(redis, { ...link, carry: link.carry.bind(link), objects, storeClock });
+  calls = createCalls(fixture);
 });
 
 /** `ann` and `acme` are in different objects. */
@@ -58,7 +58,7 @@ describe("a check in objects", () => {
     const closed = await calls.newPolicy(TEN);
     const ask = (policy: string) =>
       withFault(link, { kind: "drop-response" }, () =>
-        checkNamed(stand.request(), [{ policy, key: "ann", cost: 1 }]),
+        checkNamed(fixture.request(), [{ policy, key: "ann", cost: 1 }]),
       );
     expect(await ask(open)).toMatchObject({ kind: "let_pass" });
     const failure = { dependency: "durable-object", outcome: "unknown" };
@@ -68,7 +68,7 @@ describe("a check in objects", () => {
 
   it("finds at most a thousand policies", async ({ expect }) => {
     const put = async (name: string, limit = 1) =>
-      (await putPolicy(stand.request(), name, definitionOf({ limit }))).kind;
+      (await putPolicy(fixture.request(), name, definitionOf({ limit }))).kind;
     for (let n = 1; n < POLICIES_MAX; n += 1) await put(`p${n}`);
     const kinds = [await put("last"), await put("more"), await put("last", 2)];
     expect(kinds).toEqual(["created", "too_many", "changed"]);
@@ -77,37 +77,37 @@ describe("a check in objects", () => {
 
 describe("a check of several keys", () => {
   itOnBoth("counts for all or for none, however many arrive at once", async ({ expect }) => {
-    stand = createStand(redis);
-    calls = createCalls(stand);
+    fixture = createFixture(redis);
+    calls = createCalls(fixture);
     const [user, team] = [await calls.newPolicy(TEN), await calls.newPolicy(TEN)];
     const decisions = await Promise.all(
-      Array.from({ length: 30 }, () => checkNamed(stand.request(), ofBoth(user, team))),
+      Array.from({ length: 30 }, () => checkNamed(fixture.request(), ofBoth(user, team))),
     );
     expect(decisions.filter((one) => "allowed" in one && one.allowed)).toHaveLength(5);
     expect([await left(user, "ann"), await left(team, "acme")]).toEqual([5, 0]);
   });
 
   itOnBoth("goes by the newest policy that one of its keys knows", async ({ expect }) => {
-    stand = createStand(redis);
-    const newer = createCalls(stand.another());
+    fixture = createFixture(redis);
+    const newer = createCalls(fixture.another());
     const [user, team] = [await newer.newPolicy(TEN), await newer.newPolicy(TEN)];
-    await checkNamed(stand.request(), ofBoth(user, team));
+    await checkNamed(fixture.request(), ofBoth(user, team));
     await newer.change(team, { ...TEN, limit: 20 });
     await newer.check(team, "acme");
-    expect(await checkNamed(stand.request(), ofBoth(user, team))).toMatchObject({
+    expect(await checkNamed(fixture.request(), ofBoth(user, team))).toMatchObject({
       judged: [{ verdict: { remaining: 8 } }, { verdict: { limit: 20, remaining: 15 } }],
     });
   });
 
   it("takes two round trips in objects", async ({ expect }) => {
     const both = ofBoth(await calls.newPolicy(TEN), await calls.newPolicy(TEN));
-    await link.run(() => checkNamed(stand.request(), both));
+    await link.run(() => checkNamed(fixture.request(), both));
     expect(link.spent).toEqual({ roundTrips: 2, requests: 4 });
   });
 
   it("counts for none when an object does not answer at first", async ({ expect }) => {
     const [user, team] = [await calls.newPolicy(TEN), await calls.newPolicy(TEN)];
-    const ask = () => checkNamed(stand.request(), ofBoth(user, team));
+    const ask = () => checkNamed(fixture.request(), ofBoth(user, team));
     await expect(withFault(link, { kind: "drop-response" }, ask)).rejects.toThrow();
     expect([await left(user, "ann"), await left(team, "acme")]).toEqual([9, 10]);
     aheadMs = 10_001;
@@ -120,7 +120,7 @@ describe("a check of several keys", () => {
     const ask = async (onError: "open" | "closed", usedOfTeam: number) => {
       const policy = await calls.newPolicy({ ...TEN, onError });
       await calls.check(policy, "acme", usedOfTeam);
-      const check = () => checkNamed(stand.request(), ofBoth(policy, policy));
+      const check = () => checkNamed(fixture.request(), ofBoth(policy, policy));
       return await withFault(link, { kind: "drop-request", skip: 2 }, check);
     };
     await expect(ask("closed", 1)).rejects.toMatchObject({ outcome: "unknown" });
@@ -138,7 +138,7 @@ describe("a check of several keys", () => {
       if (sent === 5) throw Object.assign(new Error("overloaded"), { overloaded: true });
       return await send();
     };
-    const busy = createStand(redis, { instance: stand.instance, objects, carry });
+    const busy = createFixture(redis, { instance: fixture.instance, objects, carry });
     const failure = await checkNamed(busy.request(), ofBoth(user, team)).catch((error) => error);
     aheadMs = 10_001;
     expect([await left(user, "ann"), await left(team, "acme")]).toEqual([9, 10]);
@@ -147,7 +147,7 @@ describe("a check of several keys", () => {
 
   it("keeps what it has reserved, whatever happens before it charges", async ({ expect }) => {
     const [user, team] = [await calls.newPolicy(TEN), await calls.newPolicy(TEN)];
-    const others = createCalls(createStand(redis, { instance: stand.instance, objects }));
+    const others = createCalls(createFixture(redis, { instance: fixture.instance, objects }));
     let sent = 0;
     const carry: FaultyLink["carry"] = async (_, send) => {
       sent += 1;
@@ -158,7 +158,7 @@ describe("a check of several keys", () => {
       }
       return await send();
     };
-    const slow = createStand(redis, { instance: stand.instance, objects, carry });
+    const slow = createFixture(redis, { instance: fixture.instance, objects, carry });
     expect(await checkNamed(slow.request(), ofBoth(user, team))).toMatchObject({ allowed: true });
     expect(await others.settle(user, -9)).toMatchObject({ units: -3 });
   });

@@ -5,7 +5,7 @@
  */
 import { describe, it } from "vitest";
 import { useDirectRedis } from "../../../../local/testing/use-test-stores.ts";
-import { dice } from "../../../../shared/kernel/seeded-random.ts";
+import { seededRandom } from "../../../../shared/kernel/seeded-random.ts";
 import type { LimiterAccess } from "../../context.ts";
 import { holdIdOf, judgeGcra, levelOf } from "../../gcra.ts";
 import { deletePolicy, listPolicies, putPolicy } from "../../policies.ts";
@@ -19,7 +19,7 @@ import {
 import { type Settlement, settleUsage } from "../../settle-usage.ts";
 import { lookAtUsage, resetUsage } from "../../usage.ts";
 import { judgeWindow, windowPort } from "../../windows/windows.ts";
-import { createStand, definitionOf } from "../fixture.ts";
+import { createFixture, definitionOf } from "../fixture.ts";
 import { TestObjects } from "./both-stores.ts";
 
 const SEEDS = 6;
@@ -33,7 +33,7 @@ const redis = useDirectRedis();
 type Call = (access: LimiterAccess) => Promise<unknown>;
 
 function createWorkload(seed: number) {
-  const random = dice(seed);
+  const random = seededRandom(seed);
   const upTo = (n: number) => Math.floor(random() * n);
   const pick = <Item>(items: readonly Item[]) => items[upTo(items.length)] as Item;
   const definition = (algorithm: PolicyDefinition["algorithm"]): PolicyDefinition => {
@@ -103,14 +103,14 @@ describe("Redis and the objects", () => {
       // Ahead of the machine, so that no write has expired.
       let nowMs = Date.UTC(2100, 0, 1);
       const options = { clock: () => nowMs, storeClock: () => nowMs };
-      const stands = [undefined, new TestObjects()].map((objects) =>
-        createStand(redis, { ...options, objects }),
+      const fixtures = [undefined, new TestObjects()].map((objects) =>
+        createFixture(redis, { ...options, objects }),
       );
       const next = createWorkload(seed);
       for (let step = 0; step < STEPS; step += 1) {
         const { pauseMs, call } = next(step);
         nowMs += pauseMs;
-        const [ofRedis, ofObjects] = await Promise.all(stands.map((one) => call(one.request())));
+        const [ofRedis, ofObjects] = await Promise.all(fixtures.map((one) => call(one.request())));
         expect(textOf(ofObjects), `step ${step}`).toBe(textOf(ofRedis));
       }
     },

@@ -12,7 +12,7 @@ import { type PolicyDefinition, quotaOf } from "../../policy.ts";
 import { settleUsage } from "../../settle-usage.ts";
 import { lookAtUsage } from "../../usage.ts";
 import { createCalls } from "../calls.ts";
-import { createStand, definitionOf } from "../fixture.ts";
+import { createFixture, definitionOf } from "../fixture.ts";
 import { itOnBoth } from "./both-stores.ts";
 
 const MINUTE_MS = 60_000;
@@ -26,12 +26,12 @@ const redis = useDirectRedis();
 
 async function budgetOf(definition: PolicyDefinition, { isOneIsolate = false } = {}) {
   const time = { nowMs: Date.UTC(2100, 0, 1) };
-  const stand = createStand(redis, { clock: () => time.nowMs, storeClock: () => time.nowMs });
-  const name = await createCalls(stand).newPolicy(definition);
-  const policy = await knownPolicy(stand.request(), name);
+  const fixture = createFixture(redis, { clock: () => time.nowMs, storeClock: () => time.nowMs });
+  const name = await createCalls(fixture).newPolicy(definition);
+  const policy = await knownPolicy(fixture.request(), name);
   if (policy === null) throw new Error("no policy");
   /** Another isolate remembers nothing. */
-  const isolate = () => (isOneIsolate ? stand : stand.another());
+  const isolate = () => (isOneIsolate ? fixture : fixture.another());
   const request = () => isolate().request();
   return {
     time,

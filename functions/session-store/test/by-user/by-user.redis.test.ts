@@ -5,18 +5,18 @@ import type { RedisPort } from "../../../../shared/redis/port.ts";
 import { SESSIONS_MAX } from "../../lifetime-policy.ts";
 import { sessionKeys } from "../../redis/keys.ts";
 import { createCalls } from "../calls.ts";
-import { createStand, type Stand } from "../fixture.ts";
+import { createFixture, type Fixture } from "../fixture.ts";
 
 const MINUTE_MS = 60_000;
 
-const tap = createTap(() => createStand(inject("redis")).request().redis);
-const stand = createStand(inject("redis"), { wrap: tap.wrap });
+const tap = createTap(() => createFixture(inject("redis")).request().redis);
+const fixture = createFixture(inject("redis"), { wrap: tap.wrap });
 const { begin, read, set, rotate, lives, opened, listOfUser, endOfUser, endAllOfUser } =
-  createCalls(stand);
+  createCalls(fixture);
 
 const NO_SESSION = { kind: "no_session" };
 
-async function isStored({ instance, request }: Stand, cookie: string): Promise<boolean> {
+async function isStored({ instance, request }: Fixture, cookie: string): Promise<boolean> {
   const { session } = sessionKeys({ instance, tenant: "test" }, opened(cookie));
   return (await request().redis.command(["EXISTS", session])) === 1;
 }
@@ -25,7 +25,7 @@ describe("a sign-in of a user who has as many sessions as allowed", () => {
   it("ends the session that was used least lately, and no other", async ({ expect }) => {
     let aheadMs = 0;
     const wrap = (port: RedisPort) => withStoreClock(port, () => aheadMs);
-    const world = stand.another({ wrap });
+    const world = fixture.another({ wrap });
     const calls = createCalls(world);
     const userId = "full-user";
     const [used, unused] = [await calls.begin({ userId }), await calls.begin({ userId })];
@@ -66,8 +66,8 @@ describe("the end of all sessions of a user", () => {
     expect(await rotate(a)).toEqual(NO_SESSION);
     expect(await set(b, { a: 1 })).toEqual(NO_SESSION);
     expect(await read(b)).toEqual(NO_SESSION);
-    await stand.settled();
-    expect([await isStored(stand, a), await isStored(stand, b)]).toEqual([false, false]);
+    await fixture.settled();
+    expect([await isStored(fixture, a), await isStored(fixture, b)]).toEqual([false, false]);
     expect(await lives(other)).toBe(true);
   });
 
@@ -92,9 +92,9 @@ describe("the end of all sessions of a user", () => {
       () => endAllOfUser(userId, timed),
       () => endOfUser(userId, publicId, timed),
     ]) {
-      stand.setAhead(-MINUTE_MS);
+      fixture.setAhead(-MINUTE_MS);
       await tap.holding(work);
-      stand.setAhead(0);
+      fixture.setAhead(0);
       expect(await tap.again()).toEqual(["expired", expect.any(Number)]);
     }
     expect(await lives(cookie)).toBe(true);

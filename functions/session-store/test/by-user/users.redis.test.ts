@@ -5,14 +5,14 @@ import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
 import { createSession } from "../../create.ts";
 import { type ListedUser, listUsers, type UsersPlace } from "../../user-sessions.ts";
 import { createCalls } from "../calls.ts";
-import { createStand, type Stand } from "../fixture.ts";
+import { createFixture, type Fixture } from "../fixture.ts";
 
 const { redis } = useTestStores("redis");
 
-async function usersOf(stand: Stand, tenants = ["test"]): Promise<ListedUser[]> {
+async function usersOf(fixture: Fixture, tenants = ["test"]): Promise<ListedUser[]> {
   const users: ListedUser[] = [];
   for (let place: UsersPlace | null = { which: 0, from: "0" }; place !== null; ) {
-    const page = await listUsers(stand.request(), tenants, place);
+    const page = await listUsers(fixture.request(), tenants, place);
     users.push(...page.items);
     place = page.next;
   }
@@ -22,8 +22,8 @@ async function usersOf(stand: Stand, tenants = ["test"]): Promise<ListedUser[]> 
 describe("the list of users", () => {
   it("has who has open sessions, and nobody whose sessions have ended", async ({ expect }) => {
     let aheadMs = 0;
-    const stand = createStand(redis, { wrap: (port) => withStoreClock(port, () => aheadMs) });
-    const { begin, end, endAllOfUser, listOfUser } = createCalls(stand);
+    const fixture = createFixture(redis, { wrap: (port) => withStoreClock(port, () => aheadMs) });
+    const { begin, end, endAllOfUser, listOfUser } = createCalls(fixture);
     await begin({ userId: "auth0|zoë", idleMs: 60_000 });
     await begin({ userId: "auth0|zoë" });
     await begin({ userId: "auth0|zoë" });
@@ -34,7 +34,7 @@ describe("the list of users", () => {
     await endAllOfUser("banned");
     aheadMs = 120_000;
     const lastSeenAtMs = (await listOfUser("auth0|zoë")).at(-1)?.lastSeenAtMs;
-    expect(await usersOf(stand)).toMatchObject([
+    expect(await usersOf(fixture)).toMatchObject([
       { userId: "auth0|zoë", isGuest: false, sessions: 2, lastSeenAtMs },
       { userId: "visitor", isGuest: true, sessions: 1 },
     ]);
@@ -43,31 +43,36 @@ describe("the list of users", () => {
   it("goes through a large database for each tenant that is named, and no other", async ({
     expect,
   }) => {
-    const stand = createStand(redis);
+    const fixture = createFixture(redis);
     const others = Array.from({ length: 3_000 }, (_, i) => [`other-${i}`, i]);
-    await stand.request().redis.command(["MSET", ...others.flat()]);
+    await fixture.request().redis.command(["MSET", ...others.flat()]);
     const ids = ["main", "shop", "other"].flatMap((tenant) =>
       Array.from({ length: 8 }, (_, i) => ({ tenant, userId: `${tenant}-${i}` })),
     );
     for (const id of ids) {
-      await createSession(stand.request(), { ...id, data: [], device: null, idempotencyKey: null });
+      await createSession(fixture.request(), {
+        ...id,
+        data: [],
+        device: null,
+        idempotencyKey: null,
+      });
     }
-    const listed = (await usersOf(stand, ["main", "shop"])).map(({ userId }) => userId);
+    const listed = (await usersOf(fixture, ["main", "shop"])).map(({ userId }) => userId);
     expect(new Set(listed)).toEqual(new Set(ids.slice(0, 16).map(({ userId }) => userId)));
   });
 
   it("stays well below the Free plan's 50 subrequests per page", async ({ expect }) => {
-    const stand = createStand(redis);
-    const { begin } = createCalls(stand);
+    const fixture = createFixture(redis);
+    const { begin } = createCalls(fixture);
     for (let batch = 0; batch < 20; batch += 1) {
       const others = Array.from({ length: 1_000 }, (_, i) => [`filler-${batch}-${i}`, i]);
-      await stand.request().redis.command(["MSET", ...others.flat()]);
+      await fixture.request().redis.command(["MSET", ...others.flat()]);
     }
     await Promise.all(Array.from({ length: 90 }, () => begin()));
-    const users = await usersOf(stand);
+    const users = await usersOf(fixture);
     expect(new Set(users.map(({ userId }) => userId)).size).toBe(90);
     const firstPage = () =>
-      listUsers(stand.request({ deadlineMs: 50_000 }), ["test"], { which: 0, from: "0" });
+      listUsers(fixture.request({ deadlineMs: 50_000 }), ["test"], { which: 0, from: "0" });
     expect(await tripsOf(redis, firstPage)).toBeLessThanOrEqual(30);
   });
 });

@@ -1,16 +1,16 @@
 import { describe, inject, it } from "vitest";
 import { UpstreamError } from "../../../../shared/kernel/errors.ts";
 import { createCalls } from "../calls.ts";
-import { createStand } from "../fixture.ts";
+import { createFixture } from "../fixture.ts";
 
-const stand = createStand(inject("redis"));
-const { begin, rotate, end, lives, opened } = createCalls(stand);
+const fixture = createFixture(inject("redis"));
+const { begin, rotate, end, lives, opened } = createCalls(fixture);
 
 describe("a write whose response is lost, and whose repeat finds no session", () => {
   const lossy = (meanwhile: () => Promise<unknown>) => {
     let isFirst = true;
     return createCalls(
-      stand.another({
+      fixture.another({
         wrap: (port) => ({
           command: (args, options) => port.command(args, options),
           async script(script, keys, args, options) {

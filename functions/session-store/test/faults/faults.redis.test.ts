@@ -3,15 +3,15 @@ import { startTestRedis } from "../../../../local/testing/stores.ts";
 import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
 import { UpstreamError } from "../../../../shared/kernel/errors.ts";
 import { createCalls } from "../calls.ts";
-import { createStand, type Stand } from "../fixture.ts";
+import { createFixture, type Fixture } from "../fixture.ts";
 
 const { redis } = useTestStores("redis");
-let stand: Stand;
+let fixture: Fixture;
 let calls: ReturnType<typeof createCalls>;
 
 beforeEach(() => {
-  stand = createStand(redis);
-  calls = createCalls(stand);
+  fixture = createFixture(redis);
+  calls = createCalls(fixture);
 });
 
 const WRITES = { target: "main", command: "EVALSHA" };
@@ -33,7 +33,7 @@ describe("a sign-in whose responses are all lost", () => {
       outcome: "unknown",
     });
     redis.faults.clear();
-    const { begin, list, lives } = createCalls(stand.another());
+    const { begin, list, lives } = createCalls(fixture.another());
     const cookie = await begin(options);
     expect(await begin(options)).toBe(cookie);
     expect(await lives(cookie)).toBe(true);
@@ -48,7 +48,7 @@ describe("a store that has died", () => {
   }) => {
     const own = await startTestRedis();
     onTestFinished(() => own.stop());
-    const { begin, read, set, rotate, list, end } = createCalls(createStand(own));
+    const { begin, read, set, rotate, list, end } = createCalls(createFixture(own));
     const cookie = await begin();
     await own.server.kill();
     const startedAtMs = Date.now();

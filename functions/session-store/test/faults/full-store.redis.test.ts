@@ -1,7 +1,7 @@
 import { afterEach, describe, it } from "vitest";
 import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
 import { createCalls, nextCookie } from "../calls.ts";
-import { createStand } from "../fixture.ts";
+import { createFixture } from "../fixture.ts";
 
 const { redis, direct } = useTestStores("redis");
 
@@ -14,7 +14,7 @@ const acceptAll = () => direct.acl("SETUSER", "default", "+@all");
 describe("a write that the store refuses in the middle", () => {
   for (const command of ["set", "hset"]) {
     it(`(${command}) changes nothing, and counts once when it is repeated`, async ({ expect }) => {
-      const { begin, create, update, read, listOfUser } = createCalls(createStand(redis));
+      const { begin, create, update, read, listOfUser } = createCalls(createFixture(redis));
       const userId = "full";
       const cookie = await begin({ userId });
       const caller = { idempotencyKey: "click", scope: "cart/pen/add" };
@@ -41,7 +41,7 @@ describe("a sign-in that adopts the cart of a guest when the store refuses it in
     it(`(${command}) leaves the guest with the cart, and works when it is sent again`, async ({
       expect,
     }) => {
-      const { begin, create, update, read, lives } = createCalls(createStand(redis));
+      const { begin, create, update, read, lives } = createCalls(createFixture(redis));
       const guest = await begin({ isGuest: true });
       await update(guest, { changes: [{ kind: "add", name: "c:pen", value: 2 }] });
       const userId = `adopts-${command}`;
@@ -62,7 +62,7 @@ describe("ending all other sessions when the store refuses it in the middle", ()
     it(`(${command}) leaves the caller signed in, and works when it is sent again`, async ({
       expect,
     }) => {
-      const { begin, endOthers, lives, rotate } = createCalls(createStand(redis));
+      const { begin, endOthers, lives, rotate } = createCalls(createFixture(redis));
       const userId = `others-${command}`;
       const cookie = await begin({ userId });
       const other = await begin({ userId });

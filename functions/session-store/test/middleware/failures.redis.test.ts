@@ -1,7 +1,7 @@
 import { Hono } from "hono";
 import { afterEach, beforeEach, describe, inject, it, vi } from "vitest";
 import { type CurrentSession, session, signIn, signInOrThrow } from "../../index.ts";
-import { createStand } from "../fixture.ts";
+import { createFixture } from "../fixture.ts";
 import { FRONT_END, ORIGIN, ownApp } from "../own-app.ts";
 
 const EVIL = "https://evil.test";
@@ -132,15 +132,15 @@ describe("the options of a sign-in", () => {
   });
 
   it("are checked for an app with its own stores, too", async ({ expect }) => {
-    const access = createStand(redis).request();
-    const wish = { tenant: "shop", userId: "ann", data: [], device: null, idempotencyKey: null };
+    const access = createFixture(redis).request();
+    const params = { tenant: "shop", userId: "ann", data: [], device: null, idempotencyKey: null };
     for (const [options, message] of [
       [{ data: [['a"b', "1"]] }, "the field name"],
       [{ data: [["a", "{"]] }, "must be JSON"],
       [{ idempotencyKey: "a b" }, "The idempotency key must"],
       [{ tenant: undefined }, 'the tenant "undefined"'],
     ] as const) {
-      await expect(signIn({} as never, access, { ...wish, ...options } as never)).rejects.toThrow(
+      await expect(signIn({} as never, access, { ...params, ...options } as never)).rejects.toThrow(
         message,
       );
     }

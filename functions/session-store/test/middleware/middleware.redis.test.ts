@@ -6,20 +6,20 @@ import { UpstreamError } from "../../../../shared/kernel/errors.ts";
 import { CurrentSession } from "../../current-session.ts";
 import { type SessionVariables, session, signIn } from "../../index.ts";
 import { createCalls, nextCookie } from "../calls.ts";
-import { createStand, type Stand } from "../fixture.ts";
+import { createFixture, type Fixture } from "../fixture.ts";
 
 const ORIGIN = "https://shop.test";
-const tap = createTap(() => createStand(inject("redis")).request().redis);
-const stand = createStand(inject("redis"), { wrap: tap.wrap });
-const { begin, read, end, rotate, opened } = createCalls(stand);
+const tap = createTap(() => createFixture(inject("redis")).request().redis);
+const fixture = createFixture(inject("redis"), { wrap: tap.wrap });
+const { begin, read, end, rotate, opened } = createCalls(fixture);
 
 /** An app that uses only the middleware. */
-function shop(at: Stand = stand) {
+function shop(at: Fixture = fixture) {
   const app = new Hono<{ Variables: SessionVariables }>();
   app.post("/sign-in", async (c) => {
     const { userId } = await c.req.json<{ userId: string }>();
-    const wish = { tenant: "shop", userId, data: [], device: null, idempotencyKey: null };
-    const { kind } = await signIn(c, at.request(), wish);
+    const options = { tenant: "shop", userId, data: [], device: null, idempotencyKey: null };
+    const { kind } = await signIn(c, at.request(), options);
     return c.text(kind);
   });
   app.use("/my/*", session({ access: () => at.request(), origins: ["https://app.shop.test"] }));
@@ -156,7 +156,7 @@ describe("the session middleware", () => {
     const { text } = await visitor();
     const own = new Hono<{ Variables: SessionVariables }>();
     const onNoSession = () => new Response("nobody", { headers: { Vary: "Accept" } });
-    own.use(session({ access: () => stand.request(), onNoSession }));
+    own.use(session({ access: () => fixture.request(), onNoSession }));
     own.get("/", () => new Response("private"));
     own.get("/own", (c) => c.text("own", 200, { "Cache-Control": "private", Vary: "Cookie" }));
     const headersOf = async (path: string, headers: Record<string, string> = {}) => {
@@ -173,11 +173,17 @@ describe("the session middleware", () => {
     const { text } = await visitor();
     const own = new Hono<{ Variables: SessionVariables }>();
     own.get("/in", async (c) => {
-      const wish = { tenant: "shop", userId: "ann", data: [], device: null, idempotencyKey: null };
-      await signIn(c, stand.request(), wish);
+      const options = {
+        tenant: "shop",
+        userId: "ann",
+        data: [],
+        device: null,
+        idempotencyKey: null,
+      };
+      await signIn(c, fixture.request(), options);
       return c.text("in");
     });
-    own.use(session({ access: () => stand.request() }));
+    own.use(session({ access: () => fixture.request() }));
     own.get("/", (c) => {
       c.get("session").set("large", "x".repeat(16_384));
       c.header("Cache-Control", "public, max-age=60");
@@ -220,7 +226,7 @@ describe("the session middleware", () => {
 
   it("lets the app answer requests without a session", async ({ expect }) => {
     const own = new Hono<{ Variables: SessionVariables }>();
-    own.use(session({ access: () => stand.request(), onNoSession: (c) => c.redirect("/in") }));
+    own.use(session({ access: () => fixture.request(), onNoSession: (c) => c.redirect("/in") }));
     own.get("/", (c) => c.text("in"));
     expect((await own.request(`${ORIGIN}/`)).headers.get("Location")).toBe("/in");
   });
@@ -229,7 +235,7 @@ describe("the session middleware", () => {
     const cookie = await begin();
     const found = await read(cookie);
     if (found.kind !== "session") throw new Error("ended");
-    const current = new CurrentSession(() => stand.request(), opened(cookie), found);
+    const current = new CurrentSession(() => fixture.request(), opened(cookie), found);
     for (const name of ["", ".", "..", "a b", "a/b", "x".repeat(129)]) {
       expect(() => current.set(name, 1), name).toThrow(TypeError);
     }
@@ -240,8 +246,8 @@ describe("the session middleware", () => {
   it("begins no session whose cookie could not be read", async ({ expect }) => {
     const own = new Hono().get("/:tenant", async (c) => {
       const { tenant } = c.req.param();
-      const wish = { tenant, userId: "ann", data: [], device: null, idempotencyKey: null };
-      return c.text((await signIn(c, stand.request(), wish)).kind);
+      const options = { tenant, userId: "ann", data: [], device: null, idempotencyKey: null };
+      return c.text((await signIn(c, fixture.request(), options)).kind);
     });
     own.onError((error, c) => c.text(error.name, 500));
     const textOf = async (path: string) => (await own.request(ORIGIN + path)).text();
@@ -250,7 +256,7 @@ describe("the session middleware", () => {
 
   it("does not let work after the reply fail with the store", async ({ expect }) => {
     let [aheadMs, isDead] = [0, false];
-    const world = createStand(inject("redis"), {
+    const world = createFixture(inject("redis"), {
       wrap: (port) => (isDead ? { ...port, script: failing } : withStoreClock(port, () => aheadMs)),
     });
     const cookie = await createCalls(world).begin();
@@ -264,7 +270,7 @@ describe("the session middleware", () => {
 
   it("answers 503, not 401, if the store does not answer", async ({ expect }) => {
     const { text } = await visitor();
-    const dead = stand.another({ wrap: (port) => ({ ...port, script: failing }) });
+    const dead = fixture.another({ wrap: (port) => ({ ...port, script: failing }) });
     const reply = await shop(dead).request(`${ORIGIN}/my/page`, {
       headers: { Cookie: `__Host-sid=${text()}` },
     });

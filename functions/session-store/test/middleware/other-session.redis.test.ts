@@ -2,12 +2,12 @@ import { Hono } from "hono";
 import { describe, inject, it } from "vitest";
 import { UpstreamError } from "../../../../shared/kernel/errors.ts";
 import { type SessionVariables, session, signIn } from "../../index.ts";
-import { createStand, NEW_SECRET } from "../fixture.ts";
+import { createFixture, NEW_SECRET } from "../fixture.ts";
 
 const ORIGIN = "https://shop.test";
-const stand = createStand(inject("redis"));
-const access = () => stand.request();
-const wish = { tenant: "shop", data: [], device: null, idempotencyKey: null };
+const fixture = createFixture(inject("redis"));
+const access = () => fixture.request();
+const options = { tenant: "shop", data: [], device: null, idempotencyKey: null };
 
 /** Every route has a session: who comes without one gets that of a guest. */
 const app = new Hono<{ Variables: SessionVariables }>()
@@ -15,7 +15,7 @@ const app = new Hono<{ Variables: SessionVariables }>()
     session({
       access,
       async onNoSession(c, next) {
-        await signIn(c, access(), { ...wish, userId: crypto.randomUUID(), isGuest: true });
+        await signIn(c, access(), { ...options, userId: crypto.randomUUID(), isGuest: true });
         await next();
       },
     }),
@@ -31,17 +31,17 @@ const app = new Hono<{ Variables: SessionVariables }>()
   .post("/sign-in/:userId", async (c) => {
     const mine = c.get("session");
     if (c.req.query("cart")) mine.set("cart", c.req.query("cart"));
-    await signIn(c, access(), { ...wish, userId: c.req.param("userId"), adopt: true });
+    await signIn(c, access(), { ...options, userId: c.req.param("userId"), adopt: true });
     mine.set("greeted", true);
     return Response.json({ userId: mine.userId, cart: mine.get("cart") });
   })
   .post("/switch/:userId", async (c) => {
     await c.get("session").end();
-    await signIn(c, access(), { ...wish, userId: c.req.param("userId") });
+    await signIn(c, access(), { ...options, userId: c.req.param("userId") });
     return c.redirect("/who", 303);
   })
   .post("/leave", async (c) => {
-    await signIn(c, access(), { ...wish, userId: "nobody" });
+    await signIn(c, access(), { ...options, userId: "nobody" });
     await c.get("session").end();
     return c.text("left");
   })
@@ -106,14 +106,14 @@ describe("a request that begins another session", () => {
   });
 
   it("opens nothing that is behind a middleware with other stores", async ({ expect }) => {
-    const staff = stand.another({ instance: `staff-${crypto.randomUUID()}` });
-    const otherKeys = stand.another({ secrets: [NEW_SECRET] });
+    const staff = fixture.another({ instance: `staff-${crypto.randomUUID()}` });
+    const otherKeys = fixture.another({ secrets: [NEW_SECRET] });
     const own = new Hono<{ Variables: SessionVariables }>().post("/sign-in", async (c) => {
-      await signIn(c, access(), { ...wish, userId: "ann" });
+      await signIn(c, access(), { ...options, userId: "ann" });
       return c.text("in");
     });
     own.use("/late/*", async (c, next) => {
-      await signIn(c, access(), { ...wish, userId: "ann" });
+      await signIn(c, access(), { ...options, userId: "ann" });
       await next();
     });
     own.use(session({ access }), async (c, next) => {
@@ -139,7 +139,7 @@ describe("a request that begins another session", () => {
   it("finds the session that a middleware before it has begun", async ({ expect }) => {
     const own = new Hono<{ Variables: SessionVariables }>();
     own.use(async (c, next) => {
-      await signIn(c, access(), { ...wish, userId: "ann" });
+      await signIn(c, access(), { ...options, userId: "ann" });
       await next();
     });
     own.use(session({ access })).get("/", (c) => c.text(c.get("session").userId));
@@ -150,7 +150,7 @@ describe("a request that begins another session", () => {
     const unset = [undefined as never, "https://www.shop.example"];
     for (const origins of [["https://WWW.shop.example/"], unset, unset[1] as never]) {
       const own = new Hono<{ Variables: SessionVariables }>().post("/sign-in", async (c) => {
-        await signIn(c, access(), { ...wish, userId: "ann" });
+        await signIn(c, access(), { ...options, userId: "ann" });
         return c.text("in");
       });
       own.post("/", session({ access, origins }), (c) => c.text(c.get("session").userId));
@@ -167,9 +167,9 @@ describe("a request that begins another session", () => {
   it("answers 503 while the store does not answer", async ({ expect }) => {
     const fault = { dependency: "redis", fault: "timeout", outcome: "unknown" } as const;
     const script = () => Promise.reject(new UpstreamError(fault));
-    const silent = createStand(inject("redis"), { wrap: (port) => ({ ...port, script }) });
+    const silent = createFixture(inject("redis"), { wrap: (port) => ({ ...port, script }) });
     const own = new Hono<{ Variables: SessionVariables }>().post("/", async (c) => {
-      await signIn(c, silent.request({ deadlineMs: 300 }), { ...wish, userId: "ann" });
+      await signIn(c, silent.request({ deadlineMs: 300 }), { ...options, userId: "ann" });
       return c.text("in");
     });
     const reply = await browser(own)("POST", "/");

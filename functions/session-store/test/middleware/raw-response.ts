@@ -14,10 +14,10 @@ import { TrieRouter } from "hono/router/trie-router";
 import { Hono as Tiny } from "hono/tiny";
 import { describe, it } from "vitest";
 import { type SessionVariables, session, signIn } from "../../index.ts";
-import { createStand, type Stand } from "../fixture.ts";
+import { createFixture, type Fixture } from "../fixture.ts";
 
 const ORIGIN = "https://shop.test";
-const WISH = { tenant: "shop", userId: "ann", data: [], device: null, idempotencyKey: null };
+const OPTIONS = { tenant: "shop", userId: "ann", data: [], device: null, idempotencyKey: null };
 
 /** With cookies of its own, and a wish that would show the session to everybody. */
 function ofLibrary(): Response {
@@ -52,9 +52,11 @@ const REPLIES: readonly [
 ];
 
 /** What stands before the route, with the cookie that it sets. */
-function surroundings(stand: Stand): readonly [string, MiddlewareHandler | null, ...string[]][] {
+function surroundings(
+  fixture: Fixture,
+): readonly [string, MiddlewareHandler | null, ...string[]][] {
   const isOpen: MiddlewareHandler = session({
-    access: () => stand.request(),
+    access: () => fixture.request(),
     onNoSession: (_, next) => next(),
   });
   return [
@@ -85,10 +87,10 @@ export function describeOwnResponse(
   runtime: string,
   database: { readonly url: string; readonly token: string },
 ): void {
-  const stand = createStand(database);
+  const fixture = createFixture(database);
 
   describe(`signIn in a route that returns a Response of its own, in ${runtime}`, () => {
-    for (const [around, middleware, ...set] of surroundings(stand)) {
+    for (const [around, middleware, ...set] of surroundings(fixture)) {
       it(`sends all cookies behind ${around}`, async ({ expect }) => {
         const seen = new Map<string, unknown>();
         const wanted = new Map<string, unknown>();
@@ -96,7 +98,7 @@ export function describeOwnResponse(
           const app = new Hono<{ Variables: Partial<SessionVariables> }>();
           if (middleware !== null) app.use(middleware);
           app.post("/", async (c) => {
-            await signIn(c, stand.request(), WISH);
+            await signIn(c, fixture.request(), OPTIONS);
             return make(c);
           });
           app.onError((error, c) =>
@@ -121,7 +123,7 @@ export function describeOwnResponse(
       };
       for (const [which, app] of Object.entries(apps)) {
         app.post("/sign-in/:user", async (c) => {
-          await signIn(c, stand.request(), { ...WISH, userId: c.req.param("user") });
+          await signIn(c, fixture.request(), { ...OPTIONS, userId: c.req.param("user") });
           return Response.json({ ok: true });
         });
         const reply = await app.request(`${ORIGIN}/sign-in/ann`, { method: "POST" });

@@ -11,20 +11,20 @@ import type { CurrentSession } from "../../current-session.ts";
 import { session, signIn } from "../../index.ts";
 import { SKUS_MAX } from "../../lifetime-policy.ts";
 import { createCalls, nextCookie } from "../calls.ts";
-import { createStand, type Stand } from "../fixture.ts";
+import { createFixture, type Fixture } from "../fixture.ts";
 
 const ORIGIN = "https://shop.test";
-const tap = createTap(() => stand.request().redis);
-const stand: Stand = createStand(inject("redis"), { wrap: tap.wrap });
-const { begin, read, end, rotate, update } = createCalls(stand);
-const wish = { tenant: "test", data: [], device: null, idempotencyKey: null };
+const tap = createTap(() => fixture.request().redis);
+const fixture: Fixture = createFixture(inject("redis"), { wrap: tap.wrap });
+const { begin, read, end, rotate, update } = createCalls(fixture);
+const options = { tenant: "test", data: [], device: null, idempotencyKey: null };
 
 const headersOf = (cookie: string) => ({ Origin: ORIGIN, Cookie: `__Host-sid=${cookie}` });
 const cookieOf = ({ headers }: Response) =>
   /sid=([^;]*)/.exec(headers.get("Set-Cookie") ?? "")?.[1];
 
 /** Sends a request to a route that does `work`, and answers with its result. */
-async function route(cookie: string, work: (current: CurrentSession) => unknown, at = stand) {
+async function route(cookie: string, work: (current: CurrentSession) => unknown, at = fixture) {
   const app = new Hono()
     .use(session({ access: () => at.request() }))
     .post("/", async (c) => Response.json((await work(c.get("session"))) ?? null));
@@ -34,7 +34,7 @@ async function route(cookie: string, work: (current: CurrentSession) => unknown,
 
 const items = async (cookie: string) => (await route(cookie, ({ cart }) => cart.items)).body;
 
-const dead = stand.another({
+const dead = fixture.another({
   wrap: (port) => ({
     ...port,
     script() {
@@ -48,12 +48,12 @@ const dead = stand.another({
 });
 
 describe("an optional session", () => {
-  const greeter = (at: Stand) =>
+  const greeter = (at: Fixture) =>
     new Hono()
       .use(session({ access: () => at.request(), optional: true }))
       .get("/my", session({ access: () => at.request() }), (c) => c.text("mine"))
       .all("/", (c) => c.text(c.get("session")?.userId ?? "visitor"));
-  const greeting = async (cookie: string, at = stand) => {
+  const greeting = async (cookie: string, at = fixture) => {
     const reply = await greeter(at).request(ORIGIN, { headers: headersOf(cookie) });
     return [reply.ok ? await reply.text() : reply.status, cookieOf(reply)];
   };
@@ -73,15 +73,15 @@ describe("an optional session", () => {
   });
 
   it("opens no route that needs a session, and none to other origins", async ({ expect }) => {
-    expect((await greeter(stand).request(`${ORIGIN}/my`)).status).toBe(401);
+    expect((await greeter(fixture).request(`${ORIGIN}/my`)).status).toBe(401);
     const foreign = { method: "POST", headers: { Origin: "https://other.test" } };
-    expect((await greeter(stand).request(ORIGIN, foreign)).status).toBe(403);
+    expect((await greeter(fixture).request(ORIGIN, foreign)).status).toBe(403);
   });
 
   it("is not the session of a middleware with other stores", async ({ expect }) => {
-    const staff = stand.another({ instance: `staff-${crypto.randomUUID()}` });
+    const staff = fixture.another({ instance: `staff-${crypto.randomUUID()}` });
     const app = new Hono()
-      .use(session({ access: () => stand.request() }))
+      .use(session({ access: () => fixture.request() }))
       .route("/", greeter(staff));
     const reply = await app.request(ORIGIN, { headers: headersOf(await begin()) });
     expect(await reply.text()).toBe("visitor");
@@ -134,7 +134,7 @@ describe("the cart of a route", () => {
         throw new UpstreamError({ dependency: "redis", fault: "timeout", outcome: "unknown" });
       },
     });
-    const { body } = await route(cookie, ({ cart }) => cart.add("pen"), stand.another({ wrap }));
+    const { body } = await route(cookie, ({ cart }) => cart.add("pen"), fixture.another({ wrap }));
     expect([body, scripts]).toEqual([{ pen: 1 }, 3]);
   });
 
@@ -194,7 +194,7 @@ describe("the cart of a route", () => {
   });
 
   it("answers 503 when the store fails behind the read", async ({ expect }) => {
-    const at = { ...stand };
+    const at = { ...fixture };
     const failing = ({ cart }: CurrentSession) => {
       at.request = dead.request;
       return cart.add("pen");
@@ -206,7 +206,7 @@ describe("the cart of a route", () => {
   it("is changed after a route that took longer than a deadline, as fields are", async ({
     expect,
   }) => {
-    const [cookie, slow] = [await begin(), stand.another()];
+    const [cookie, slow] = [await begin(), fixture.another()];
     const paying = async (current: CurrentSession) => {
       slow.setAhead(60_000);
       current.set("paid", true);
@@ -217,14 +217,18 @@ describe("the cart of a route", () => {
 
   it("goes from a guest to the user who signs in", async ({ expect }) => {
     const app = new Hono()
-      .use(session({ access: () => stand.request(), optional: true }))
+      .use(session({ access: () => fixture.request(), optional: true }))
       .post("/cart", async (c) => {
-        await signIn(c, stand.request(), { ...wish, userId: crypto.randomUUID(), isGuest: true });
+        await signIn(c, fixture.request(), {
+          ...options,
+          userId: crypto.randomUUID(),
+          isGuest: true,
+        });
         return c.json((await c.get("session")?.cart.add("pen")) ?? null);
       })
       .post("/sign-in/:userId", async (c) => {
         const cart = c.get("session")?.cart;
-        await signIn(c, stand.request(), { ...wish, ...c.req.param(), adopt: true });
+        await signIn(c, fixture.request(), { ...options, ...c.req.param(), adopt: true });
         return c.json([cart?.items, await cart?.add("cup")]);
       });
     const post = (path: string, cookie = "") =>

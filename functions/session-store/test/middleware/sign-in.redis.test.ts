@@ -1,30 +1,30 @@
 import { Hono } from "hono";
 import { describe, inject, it } from "vitest";
 import { type SessionVariables, session, signIn } from "../../index.ts";
-import { createStand } from "../fixture.ts";
+import { createFixture } from "../fixture.ts";
 
 const ORIGIN = "https://shop.test";
 const DAY_MS = 86_400_000;
-const stand = createStand(inject("redis"));
+const fixture = createFixture(inject("redis"));
 
-const wish = { tenant: "shop", userId: "ann", data: [], device: null, idempotencyKey: null };
+const options = { tenant: "shop", userId: "ann", data: [], device: null, idempotencyKey: null };
 
 const app = new Hono<{ Variables: SessionVariables }>()
   .post("/stay/:days", async (c) => {
     const lifeMs = Number(c.req.param("days")) * DAY_MS;
     const life = { idleMs: lifeMs, absoluteMs: lifeMs };
-    return c.text((await signIn(c, stand.request(), { ...wish, ...life })).kind);
+    return c.text((await signIn(c, fixture.request(), { ...options, ...life })).kind);
   })
   .on(["GET", "POST"], "/adopt/:userId", async (c) => {
     const adoption = { adopt: true, origins: ["https://app.shop.test"] };
     const { userId } = c.req.param();
-    return c.text((await signIn(c, stand.request(), { ...wish, userId, ...adoption })).kind);
+    return c.text((await signIn(c, fixture.request(), { ...options, userId, ...adoption })).kind);
   })
   .post("/visit", async (c) => {
-    const visitor = { ...wish, userId: crypto.randomUUID(), isGuest: true };
-    return c.text((await signIn(c, stand.request(), visitor)).kind);
+    const visitor = { ...options, userId: crypto.randomUUID(), isGuest: true };
+    return c.text((await signIn(c, fixture.request(), visitor)).kind);
   })
-  .use("/my/*", session({ access: () => stand.request() }))
+  .use("/my/*", session({ access: () => fixture.request() }))
   .post("/my/n/:n", (c) => {
     c.get("session").set("n", c.req.param("n"));
     return c.text("stored");
@@ -66,13 +66,13 @@ describe("signIn", () => {
   }) => {
     for (const userId of [undefined, null, 7, ""] as never[]) {
       const own = new Hono().get("/", async (c) =>
-        c.text((await signIn(c, stand.request(), { ...wish, userId })).kind),
+        c.text((await signIn(c, fixture.request(), { ...options, userId })).kind),
       );
       own.onError((error, c) => c.text(error.message, 500));
       const said = await (await own.request(ORIGIN)).text();
       expect(said).toBe(`\`userId\` must be a text, and not ${JSON.stringify(userId)}`);
     }
-    const lost = signIn({} as never, stand.request(), { ...wish, tenant: null as never });
+    const lost = signIn({} as never, fixture.request(), { ...options, tenant: null as never });
     await expect(lost).rejects.toThrow('the tenant "null" must be');
     expect(() => session({ onNoSession: "/sign-in" as never })).toThrow("must be a function");
   });

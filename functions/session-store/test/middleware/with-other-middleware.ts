@@ -15,7 +15,7 @@ import { UpstreamError } from "../../../../shared/kernel/errors.ts";
 import type { RedisPort } from "../../../../shared/redis/port.ts";
 import { type SessionVariables, session, signIn } from "../../index.ts";
 import { SESSION_BYTES_MAX } from "../../lifetime-policy.ts";
-import { createStand, type Stand } from "../fixture.ts";
+import { createFixture, type Fixture } from "../fixture.ts";
 
 const PAGE = "https://www.shop.example";
 const API = "https://api.shop.example";
@@ -23,7 +23,7 @@ const API = "https://api.shop.example";
 /** Scripts of the current request that reach the store; each further one fails. */
 let reachable = Number.POSITIVE_INFINITY;
 
-let stand: Stand;
+let fixture: Fixture;
 
 function failing(port: RedisPort): RedisPort {
   return {
@@ -52,11 +52,11 @@ const seen = { isCancelled: false };
 const shop = new Hono<ShopEnv>();
 shop.use(requestId(), cors({ origin: PAGE, credentials: true }), secureHeaders(), compress());
 shop.post("/sign-in", async (c) => {
-  const wish = { tenant: "shop", userId: "ann", data: [], device: null, idempotencyKey: null };
-  await signIn(c, stand.request(), wish);
+  const options = { tenant: "shop", userId: "ann", data: [], device: null, idempotencyKey: null };
+  await signIn(c, fixture.request(), options);
   return Response.redirect(`${API}/my/page`, 303);
 });
-shop.use("/my/*", session<ShopEnv>({ access: () => stand.request(), origins: [PAGE] }), etag());
+shop.use("/my/*", session<ShopEnv>({ access: () => fixture.request(), origins: [PAGE] }), etag());
 shop.get("/my/page", (c) => c.json({ n: c.get("session").get("n") ?? null }));
 shop.get("/my/own", () => new Response("own", { headers: { Vary: "Accept" } }));
 shop.get("/my/elsewhere", () => Response.redirect(PAGE));
@@ -124,7 +124,7 @@ export function describeBeside(
   runtime: string,
   database: { readonly url: string; readonly token: string },
 ): void {
-  stand = createStand(database, { wrap: failing });
+  fixture = createFixture(database, { wrap: failing });
 
   describe(`the session middleware beside that of others, in ${runtime}`, () => {
     const replies: [what: string, status: number, ask: (cookie: string) => Promise<Response>][] = [

@@ -2,23 +2,23 @@ import { Hono } from "hono";
 import { describe, inject, it } from "vitest";
 import { type SessionVariables, session } from "../../middleware.ts";
 import { createCalls } from "../calls.ts";
-import { createStand } from "../fixture.ts";
+import { createFixture } from "../fixture.ts";
 import { describeBeside } from "./with-other-middleware.ts";
 
 describeBeside("workerd", inject("redis"));
 
 describe("a WebSocket behind the session middleware", () => {
   it("is opened", async ({ expect }) => {
-    const stand = createStand(inject("redis"));
+    const fixture = createFixture(inject("redis"));
     const app = new Hono<{ Variables: SessionVariables }>();
-    app.use(session({ access: () => stand.request() }));
+    app.use(session({ access: () => fixture.request() }));
     app.get("/", (c) => {
       const { 0: client, 1: server } = new WebSocketPair();
       server.accept();
       server.send(c.get("session").userId);
       return new Response(null, { status: 101, webSocket: client });
     });
-    const cookie = await createCalls(stand).begin({ userId: "ann" });
+    const cookie = await createCalls(fixture).begin({ userId: "ann" });
     const headers = { Cookie: `__Host-sid=${cookie}`, Upgrade: "websocket" };
     const { status, webSocket } = await app.request("https://chat.test/", { headers });
     const greeting = new Promise((resolve) => {

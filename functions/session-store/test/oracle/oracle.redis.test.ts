@@ -1,10 +1,10 @@
 import { describe, type ExpectStatic, inject, it } from "vitest";
 import { directRedis } from "../../../../local/testing/direct-stores.ts";
-import { dice } from "../../../../shared/kernel/seeded-random.ts";
+import { seededRandom } from "../../../../shared/kernel/seeded-random.ts";
 import { PREDECESSORS_MAX } from "../../lifetime-policy.ts";
 import { createCalls, nextCookie } from "../calls.ts";
-import { createLateness } from "../delayed-network.ts";
-import { createStand } from "../fixture.ts";
+import { createDelayedNetwork } from "../delayed-network.ts";
+import { createFixture } from "../fixture.ts";
 import { createOracle } from "./oracle.ts";
 
 /** `STEPS=100000 npx vitest run functions/session-store/test/oracle` for the long run. */
@@ -13,11 +13,16 @@ const SESSIONS_MAX = 6;
 
 /** One user with a few sessions, some old cookies, and a network that delivers late copies. */
 function world(seed: number, expect: ExpectStatic) {
-  const random = dice(seed);
+  const random = seededRandom(seed);
   const redis = directRedis(inject("redis").port);
-  const lateness = createLateness({ random, repeated: 0.3, lateMax: 30, direct: () => redis });
-  const stand = createStand(inject("redis"), { wrap: () => lateness.wrap(redis) });
-  const calls = createCalls(stand);
+  const lateness = createDelayedNetwork({
+    random,
+    repeated: 0.3,
+    lateMax: 30,
+    direct: () => redis,
+  });
+  const fixture = createFixture(inject("redis"), { wrap: () => lateness.wrap(redis) });
+  const calls = createCalls(fixture);
   const oracle = createOracle({ predecessors: PREDECESSORS_MAX });
   const known: string[] = [];
   const pick = <Item>(items: readonly Item[]): Item | undefined =>

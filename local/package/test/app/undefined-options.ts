@@ -5,9 +5,9 @@
  */
 import {
   type CallOptions,
-  type ClientLockWish,
+  type ClientLockOptions,
   type ClientOptions,
-  type ConsumeWish,
+  type ConsumeOptions,
   createClient,
   type Refused,
 } from "edge-kv-patterns/client";
@@ -37,10 +37,10 @@ type LeftOut<Options> = {
 const none = undefined;
 const ofClient: LeftOut<Omit<ClientOptions, "fetch">> = { key: none, deadlineMs: none };
 const ofCall: LeftOut<CallOptions> = { deadlineMs: none, signal: none };
-const ofLock: LeftOut<ClientLockWish> = {
+const ofLock: LeftOut<ClientLockOptions> = {
   ...{ owner: none, ttlMs: none, waitMs: none, maxHoldMs: none, holders: none, signal: none },
 };
-const ofConsume: LeftOut<ConsumeWish> = {
+const ofConsume: LeftOut<ConsumeOptions> = {
   ...{ parallel: none, consumer: none, retryMs: none, signal: none, onError: none },
 };
 const ofCaller: Omit<LeftOut<Caller>, "tenant"> = { scopes: none };

@@ -6,7 +6,7 @@ import { membersOf } from "../../../redis/members.ts";
 import type { RedisArgument, RedisCallOptions } from "../../../redis/port.ts";
 import { integer, list, MalformedReply, nullable, text } from "../../../redis/reply.ts";
 import { defineScript, joinedSource } from "../../../redis/script.ts";
-import type { Admission, Identity, InPartition, RingUpkeep } from "../node-interface.ts";
+import type { Admission, Identity, InPartition, RingMaintenance } from "../node-interface.ts";
 import { indexMember, keyOfMember } from "../partition.ts";
 import admitSource from "./admit-node.lua";
 import identifySource from "./assign-identity.lua";
@@ -28,7 +28,7 @@ const FORGET_MAX = 100;
 const BATCH_TIMEOUT_FACTOR = 2;
 
 type Args = readonly RedisArgument[];
-type Reply<Method extends keyof RingUpkeep> = Awaited<ReturnType<RingUpkeep[Method]>>;
+type Reply<Method extends keyof RingMaintenance> = Awaited<ReturnType<RingMaintenance[Method]>>;
 
 const runTold = defineScript<string[], Args, Reply<"told">>(toldSource, toldOf);
 const runProbe = defineScript<[string], Args, Reply<"identity">>(probeSource, (reply) =>
@@ -55,7 +55,7 @@ const runForget = defineScript<string[], Args, Reply<"forget">>(
   oneOf("more", "forgotten", "refused"),
 );
 
-export function redisUpkeep(parts: RedisNodes): RingUpkeep {
+export function redisMaintenance(parts: RedisNodes): RingMaintenance {
   const { keysOf, redisOf } = parts;
   const options = () => batchOptions(parts);
   const nodes = redisNodes(parts);
@@ -140,7 +140,7 @@ function admission(parts: RedisNodes) {
         [expiresAtMs, identityText(identity), ...partitions.flatMap(configurationArgs)],
         options(),
       ),
-  } satisfies Pick<RingUpkeep, "identity" | "identify" | "admit">;
+  } satisfies Pick<RingMaintenance, "identity" | "identify" | "admit">;
 }
 
 function oneOf<Kind extends string>(...kinds: readonly Kind[]) {

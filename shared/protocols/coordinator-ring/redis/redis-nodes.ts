@@ -7,7 +7,7 @@ import { UpstreamError } from "../../../kernel/errors.ts";
 import type { RedisArgument, RedisPort } from "../../../redis/port.ts";
 import { list } from "../../../redis/reply.ts";
 import { defineScript, joinedSource } from "../../../redis/script.ts";
-import { judgeArgs, judgedScript } from "../../records/conditional-script.ts";
+import { conditionalScript, judgeArgs } from "../../records/conditional-script.ts";
 import { FENCES_KEPT_MS } from "../../records/write-conditions.ts";
 import { configurationText } from "../configuration.ts";
 import type {
@@ -32,7 +32,7 @@ import { inRange, type Ordered, ordered, plain, records, timely } from "./replie
 import writeSource from "./write.lua";
 
 const READ_SOURCE = joinedSource(expirySource, readSource);
-const WRITE_SOURCE = judgedScript(partitionScript(joinedSource(expirySource, writeSource)));
+const WRITE_SOURCE = conditionalScript(partitionScript(joinedSource(expirySource, writeSource)));
 const ACCEPT_SOURCE = partitionScript(acceptSource);
 
 /** Default timeout of one call to a node. */

@@ -1,11 +1,11 @@
-import type { RingUpkeep } from "../node-interface.ts";
+import type { RingMaintenance } from "../node-interface.ts";
 import { range, readAll } from "./batch-model.ts";
 import type { NodeModel } from "./node-model.ts";
 
 /** Calls models of nodes. `call` can lose, delay or repeat messages. */
 export function modelPort(
   call: <Reply>(node: string, happen: (model: NodeModel) => Reply) => Promise<Reply>,
-): RingUpkeep {
+): RingMaintenance {
   return {
     write: (node, ask) => call(node, (model) => model.write(ask)),
     accept: (node, ask) => call(node, (model) => model.accept(ask)),

@@ -1,10 +1,10 @@
 import { describe, it } from "vitest";
 import { useDirectRedis } from "../../../../local/testing/use-test-stores.ts";
-import { dice } from "../../../kernel/seeded-random.ts";
+import { seededRandom } from "../../../kernel/seeded-random.ts";
 import type { Precondition } from "../../records/write-types.ts";
 import type { Keyed, RingRecord } from "../node-interface.ts";
 import { nodeKeys } from "../redis/node-keys.ts";
-import { redisUpkeep } from "../redis/redis-maintenance.ts";
+import { redisMaintenance } from "../redis/redis-maintenance.ts";
 import { range, readAll } from "./batch-model.ts";
 import { NodeModel } from "./node-model.ts";
 
@@ -28,7 +28,7 @@ function withoutNow(reply: unknown): unknown {
 }
 
 function rolls(seed: number) {
-  const random = dice(seed);
+  const random = seededRandom(seed);
   const upTo = (max: number) => Math.floor(random() * (max + 1));
   const pick = <Item>(...items: readonly Item[]) => items[upTo(items.length - 1)] as Item;
   return { upTo, pick };
@@ -39,19 +39,19 @@ class Pair {
   readonly seen = new Map<string, number>();
   readonly #real;
   readonly #model = new NodeModel(() => Date.now());
-  readonly #dice;
+  readonly #seededRandom;
   #epoch = 1;
   #versions: string[] = ["none"];
   #turn = 0;
 
   constructor(seed: number) {
-    this.#dice = rolls(seed);
+    this.#seededRandom = rolls(seed);
     const instance = `test-${seed}-${Date.now()}`;
-    this.#real = redisUpkeep({ keysOf: nodeKeys(instance), redisOf: () => redis });
+    this.#real = redisMaintenance({ keysOf: nodeKeys(instance), redisOf: () => redis });
   }
 
   #record(): RingRecord {
-    const { upTo, pick } = this.#dice;
+    const { upTo, pick } = this.#seededRandom;
     const version = `given-${++this.#turn}`;
     const value = pick(null, { version, valueBase64: "eA==", contentType: "text/x" });
     const ballot = { epoch: Math.max(1, this.#epoch - upTo(2)), counter: 1 + upTo(20) };
@@ -61,7 +61,7 @@ class Pair {
 
   /** One random call to both. Returns [call, real answer, answer of the model]. */
   async ask(): Promise<readonly [string, unknown, unknown]> {
-    const { upTo, pick } = this.#dice;
+    const { upTo, pick } = this.#seededRandom;
     this.#turn += 1;
     if (upTo(12) === 0) this.#epoch += 1;
     const epoch = Math.max(1, this.#epoch + pick(0, 0, 0, 0, -1, 1));

@@ -19,8 +19,8 @@ import type {
   RecordsAsk,
   Refusal,
   RingKey,
+  RingMaintenance,
   RingRecord,
-  RingUpkeep,
   WriteAsk,
   WriteReply,
 } from "../node-interface.ts";
@@ -39,7 +39,7 @@ export interface Partition {
   complete: number;
 }
 
-type Reply<Method extends keyof RingUpkeep> = Awaited<ReturnType<RingUpkeep[Method]>>;
+type Reply<Method extends keyof RingMaintenance> = Awaited<ReturnType<RingMaintenance[Method]>>;
 
 export class NodeModel {
   readonly partitions = new Map<number, Partition>();

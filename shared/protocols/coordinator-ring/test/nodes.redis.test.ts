@@ -2,7 +2,7 @@ import { describe, it } from "vitest";
 import { notingCommands } from "../../../../local/testing/direct-stores.ts";
 import { useDirectRedis } from "../../../../local/testing/use-test-stores.ts";
 import { nodeKeys } from "../redis/node-keys.ts";
-import { redisUpkeep } from "../redis/redis-maintenance.ts";
+import { redisMaintenance } from "../redis/redis-maintenance.ts";
 
 const redis = useDirectRedis();
 
@@ -14,7 +14,7 @@ describe("a node in Redis", () => {
     expect,
   }) => {
     const { port, commands } = notingCommands(redis);
-    const node = redisUpkeep({ keysOf: nodeKeys(`plain-${Date.now()}`), redisOf: () => port });
+    const node = redisMaintenance({ keysOf: nodeKeys(`plain-${Date.now()}`), redisOf: () => port });
     const at = { partition: 0, epoch: 1 };
     await node.identity(NODE);
     await node.told(NODE, [0]);
@@ -26,7 +26,7 @@ describe("a node in Redis", () => {
 
   it("is not admitted by an old message after it has lost its data again", async ({ expect }) => {
     const keys = nodeKeys(`lost-${Date.now()}`);
-    const node = redisUpkeep({ keysOf: keys, redisOf: () => redis });
+    const node = redisMaintenance({ keysOf: keys, redisOf: () => redis });
     const configuration = { epoch: 3, leader: "a", holders: ["a", "b"], members: ["a", "b", NODE] };
     const { identity } = await node.identify(NODE, "first");
     const admission = {
@@ -47,7 +47,7 @@ describe("a node in Redis", () => {
   /** A node that leads partition 0. */
   async function leader(name: string) {
     const keys = nodeKeys(`${name}-${Date.now()}`);
-    const node = redisUpkeep({ keysOf: keys, redisOf: () => redis });
+    const node = redisMaintenance({ keysOf: keys, redisOf: () => redis });
     const configuration = { epoch: 1, leader: NODE, holders: [NODE], members: [NODE] };
     const { identity } = await node.identify(NODE, "nonce");
     const expiresAtMs = Date.now() + 60_000;

@@ -1,13 +1,13 @@
 import { describe, it } from "vitest";
 import { useDirectRedis, useTestStores } from "../../../../local/testing/use-test-stores.ts";
 import { nodeKeys } from "../redis/node-keys.ts";
-import { redisUpkeep } from "../redis/redis-maintenance.ts";
+import { redisMaintenance } from "../redis/redis-maintenance.ts";
 
 const redis = useDirectRedis(useTestStores("redis").redis);
 
 describe("a node that is asked for its identity", () => {
   it("fails if it accepts no writes, even if it can be read", async ({ expect }) => {
-    const node = redisUpkeep({ keysOf: nodeKeys("probe"), redisOf: () => redis });
+    const node = redisMaintenance({ keysOf: nodeKeys("probe"), redisOf: () => redis });
     expect(await node.identity("a")).toBeNull();
     const { identity } = await node.identify("a", "nonce");
     expect(await node.identity("a")).toEqual(identity);

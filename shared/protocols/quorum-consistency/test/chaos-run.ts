@@ -35,7 +35,7 @@ const STEPS_MAX = 200_000;
 /** How far the clocks of two nodes can be apart, and the milliseconds that they round. */
 const APART_MS = 402;
 
-export async function storm(
+export async function chaosRun(
   seed: number,
   atRest: AtRest,
   { register: subject = register, makeNode, mayExpire = false }: Subject = { mayExpire: true },

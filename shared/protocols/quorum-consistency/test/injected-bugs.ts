@@ -5,7 +5,7 @@
 import type { RecordWritten } from "../../records/write-types.ts";
 import { later, NO_BALLOT, newBallot } from "../ballot.ts";
 import { hasExpired } from "../expiry.ts";
-import { MAJORITY, poll, type Quorum, type Reply } from "../query-voters.ts";
+import { MAJORITY, type Quorum, queryVoters, type Reply } from "../query-voters.ts";
 import { present } from "../read.ts";
 import { type VotedRecord, versionOf } from "../record.ts";
 import { accept } from "../round.ts";
@@ -27,7 +27,7 @@ import { type Register, register } from "./workload.ts";
 
 /** Returns the newest of the first two answers, and repairs nothing. */
 async function newest(quorum: Quorum, name: string): Promise<Held<VotedRecord>> {
-  const { verdict } = await poll(quorum, {
+  const { verdict } = await queryVoters(quorum, {
     first: MAJORITY,
     ask: (voter) => voter.read(name),
     judge: (replies: readonly Reply<ReadAnswer>[]) => {
@@ -126,7 +126,7 @@ const hurry: Register["write"] = async (quorum, name, asked) => {
       const record = { content: null, history: [NO_BALLOT], ops: [] };
       const held = { epoch: later(wanted.epoch, FIRST_EPOCH), ballot: NO_BALLOT, record };
       const assumed = { kind: "promised", nowMs: null, ...held } as const;
-      const late = attempts.sleep(peers.patienceMs).then(() => assumed);
+      const late = attempts.sleep(peers.timeoutMs).then(() => assumed);
       return Promise.race([voter.prepare(key, wanted), late]);
     },
   }));

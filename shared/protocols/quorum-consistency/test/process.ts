@@ -8,11 +8,11 @@ import { deadlineAfter } from "../../../kernel/deadline.ts";
 import type { After } from "../../../kernel/time.ts";
 import type { Network } from "../../../testing/simulation/network.ts";
 import type { Simulation } from "../../../testing/simulation/simulation.ts";
-import { Peers } from "../voter-health.ts";
+import { VoterHealth } from "../voter-health.ts";
 
 export class Process {
   readonly name: string;
-  readonly peers = new Peers();
+  readonly peers = new VoterHealth();
   readonly #world: Simulation;
   readonly #network: Network;
   #aheadMs = 0;

@@ -1,7 +1,7 @@
 import { describe, type ExpectStatic, it } from "vitest";
 import { notingCommands } from "../../../../local/testing/direct-stores.ts";
 import { useDirectRedis } from "../../../../local/testing/use-test-stores.ts";
-import { dice } from "../../../kernel/seeded-random.ts";
+import { seededRandom } from "../../../kernel/seeded-random.ts";
 import { FENCES_KEPT_MS, parseOps } from "../../records/write-conditions.ts";
 import { versionWith } from "../expiry.ts";
 import type { Node } from "../node-interface.ts";
@@ -41,7 +41,7 @@ describe("a node in Redis", () => {
     "nowMs" in answer && answer.nowMs !== null ? { ...answer, nowMs: expect.any(Number) } : answer;
 
   it("answers 5,000 random questions as the model does", async ({ expect }) => {
-    const random = dice(7);
+    const random = seededRandom(7);
     const upTo = (most: number) => Math.floor(random() * (most + 1));
     const seen = new Set<string>();
     const note = (answer: { readonly kind: string }) => seen.add(answer.kind);
@@ -100,7 +100,7 @@ describe("a node in Redis", () => {
   });
 
   it("reads and lists many records as the model does", async ({ expect }) => {
-    const random = dice(3);
+    const random = seededRandom(3);
     const upTo = (most: number) => Math.floor(random() * (most + 1));
     const [node, model] = [newNode(), new ModelNode("a")];
     const names = Array.from({ length: 150 }, (_, at) => `${upTo(1) === 0 ? "t" : "u"}:${at}`);

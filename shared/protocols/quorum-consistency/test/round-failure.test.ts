@@ -3,7 +3,7 @@ import { UpstreamError, type UpstreamFault } from "../../../kernel/errors.ts";
 import { Simulation } from "../../../testing/simulation/simulation.ts";
 import type { Reply } from "../query-voters.ts";
 import { readMany } from "../read-many.ts";
-import { setbackOf } from "../round-failure.ts";
+import { roundFailureOf } from "../round-failure.ts";
 import type { ReadAnswer, Voter } from "../voter.ts";
 import { write } from "../write.ts";
 import { Cluster } from "./cluster.ts";
@@ -19,7 +19,7 @@ const empty: Reply<ReadAnswer> = { voter, answer: { kind: "empty" }, error: null
 
 describe("a round without a majority", () => {
   it("blames the deadline, not the nodes, when they may only be slow", ({ expect }) => {
-    const reasonOf = (...replies: readonly Reply<ReadAnswer>[]) => setbackOf(replies).reason;
+    const reasonOf = (...replies: readonly Reply<ReadAnswer>[]) => roundFailureOf(replies).reason;
     const [slow, down] = [failed("timeout"), failed("unreachable")];
     expect(reasonOf(slow, slow, slow)).toBe("deadline");
     expect(reasonOf(slow, down)).toBe("deadline");

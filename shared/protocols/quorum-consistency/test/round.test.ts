@@ -16,7 +16,7 @@ describe("a round", () => {
     const quorum = cluster.quorum(cluster.process("p"), 5_000);
     const ask = (ballot: string, epoch: string) =>
       prepare(quorum, "k", { epoch, ballot, withContent: false, needsRecord: false });
-    expect(await world.run(ask("1", ""))).toMatchObject({ kind: "setback", epoch: "1" });
+    expect(await world.run(ask("1", ""))).toMatchObject({ kind: "round-failed", epoch: "1" });
     expect(await world.run(ask("2", "1"))).toMatchObject({ kind: "promised", epoch: "1" });
   });
 });

@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import { findingSeeds, RUNS } from "../../../../local/testing/bug-detection-rate.ts";
-import { storm } from "./chaos-run.ts";
+import { chaosRun } from "./chaos-run.ts";
 import { WRONG } from "./injected-bugs.ts";
 
 const LONG_RUN_MS = 4 * 3_600_000;
@@ -10,7 +10,7 @@ describe("the register", () => {
   it(`is linearizable in ${RUNS} simulated runs`, { timeout: LONG_RUN_MS }, async ({ expect }) => {
     const others: string[] = [];
     for (let seed = 1; seed <= RUNS; seed += 1) {
-      const { kind } = await storm(seed, setImmediate);
+      const { kind } = await chaosRun(seed, setImmediate);
       if (kind !== "linearizable") others.push(`${kind} in seed ${seed}`);
     }
     expect(others).toEqual([]);
@@ -21,7 +21,7 @@ describe("the simulation finds", () => {
   for (const [name, subject] of Object.entries(WRONG)) {
     it(name, { timeout: LONG_RUN_MS }, async ({ expect }) => {
       const found = await findingSeeds(name, async (seed) => {
-        return (await storm(seed, setImmediate, subject)).kind === "violation";
+        return (await chaosRun(seed, setImmediate, subject)).kind === "violation";
       });
       expect(found.first).not.toBeNull();
     });

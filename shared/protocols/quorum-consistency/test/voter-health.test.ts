@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
-import { dice } from "../../../kernel/seeded-random.ts";
-import { Peers } from "../voter-health.ts";
+import { seededRandom } from "../../../kernel/seeded-random.ts";
+import { VoterHealth } from "../voter-health.ts";
 
 const VOTERS = [{ id: "a" }, { id: "b" }, { id: "c" }];
 const USUAL_MS = 4;
@@ -8,8 +8,8 @@ const START_MS = 1_000_000;
 
 /** A process that has asked every voter often. */
 function acquainted() {
-  const peers = new Peers();
-  const random = dice(1);
+  const peers = new VoterHealth();
+  const random = seededRandom(1);
   for (let at = 0; at < 90; at += 1) peers.answered(VOTERS[at % 3]?.id ?? "", USUAL_MS, START_MS);
   const orderAt = (nowMs: number) =>
     peers
@@ -43,13 +43,13 @@ describe("the order in which voters are asked", () => {
 describe("the time after which a voter is late", () => {
   it("follows what voters usually need, within its bounds", ({ expect }) => {
     const { peers } = acquainted();
-    expect(peers.patienceMs).toBeCloseTo(3 * USUAL_MS, 0);
+    expect(peers.timeoutMs).toBeCloseTo(3 * USUAL_MS, 0);
     for (let at = 0; at < 90; at += 1) peers.answered("a", 60, START_MS);
-    expect(peers.patienceMs).toBeCloseTo(180, -1);
+    expect(peers.timeoutMs).toBeCloseTo(180, -1);
     for (let at = 0; at < 90; at += 1) peers.answered("a", 10_000, START_MS);
-    expect(peers.patienceMs).toBe(300);
+    expect(peers.timeoutMs).toBe(300);
     for (let at = 0; at < 900; at += 1) peers.answered("a", 0, START_MS);
-    expect(peers.patienceMs).toBe(10);
+    expect(peers.timeoutMs).toBe(10);
   });
 
   it("hardly changes when one of three needs 200 ms", ({ expect }) => {
@@ -57,7 +57,7 @@ describe("the time after which a voter is late", () => {
     for (let at = 0; at < 900; at += 1) {
       for (const { id } of VOTERS) peers.answered(id, id === "b" ? 200 : USUAL_MS, START_MS);
     }
-    expect(peers.patienceMs).toBeLessThan(30);
+    expect(peers.timeoutMs).toBeLessThan(30);
   });
 });
 
@@ -77,7 +77,7 @@ describe("the clock of a voter", () => {
   it("is known from the quickest answer, for ten seconds, until one of the clocks changes", ({
     expect,
   }) => {
-    const peers = new Peers();
+    const peers = new VoterHealth();
     const aheadMs = 5_000;
     const answer = (askedAtMs: number, tookMs: number, ahead = aheadMs) =>
       peers.toldTime("a", {

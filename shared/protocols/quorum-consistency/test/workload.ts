@@ -77,9 +77,9 @@ function callOf({ world }: Cluster, value: string, version: string | undefined):
     ...(version === undefined ? [] : [{ kind: "version", version } as const]),
   ]);
   const condition = only === null ? {} : { only };
-  const dice = world.random();
-  if (dice < 0.35) return { kind: "read" };
-  if (dice < 0.5) return { kind: "delete", ...condition };
+  const seededRandom = world.random();
+  if (seededRandom < 0.35) return { kind: "read" };
+  if (seededRandom < 0.5) return { kind: "delete", ...condition };
   return { kind: "write", value, ...condition };
 }
 

@@ -1,12 +1,12 @@
 import type { Page } from "playwright-core";
 import type { Client } from "../../../../../shared/client/index.ts";
 import { choose, press, search, useKeys } from "../../../test/data-steps.ts";
-import { must } from "../../../view/unwrap.ts";
+import { unwrap } from "../../../view/unwrap.ts";
 
 export async function prepare(kv: Client): Promise<void> {
   for (const store of ["codes", "colours"]) {
     const input = { path: { store, key: "a" }, body: Uint8Array.of(0xff, 1) };
-    await must(kv.request("PUT /bloom-sstable/stores/{store}/keys/{key}", input));
+    await unwrap(kv.request("PUT /bloom-sstable/stores/{store}/keys/{key}", input));
   }
 }
 

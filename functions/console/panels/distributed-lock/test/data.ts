@@ -1,13 +1,13 @@
 import type { Page } from "playwright-core";
 import type { Client } from "../../../../../shared/client/index.ts";
 import { choose, command } from "../../../test/data-steps.ts";
-import { must } from "../../../view/unwrap.ts";
+import { unwrap } from "../../../view/unwrap.ts";
 
 export async function prepare(kv: Client): Promise<void> {
   const path = { space: "garden", name: "hose" };
   for (const owner of ["ann", "bob"]) {
     const body = { owner, ttlMs: 60_000, holders: 2 };
-    await must(kv.request("POST /distributed-lock/{space}/locks/{name}/acquire", { path, body }));
+    await unwrap(kv.request("POST /distributed-lock/{space}/locks/{name}/acquire", { path, body }));
   }
 }
 

@@ -1,15 +1,15 @@
 import type { Page } from "playwright-core";
 import type { Client } from "../../../../../shared/client/index.ts";
 import { choose, command, press, search, seeRefusal } from "../../../test/data-steps.ts";
-import { must } from "../../../view/unwrap.ts";
+import { unwrap } from "../../../view/unwrap.ts";
 
 export async function prepare(kv: Client): Promise<void> {
   const path = { board: "arena" };
   const board = { order: "desc", mode: "best", tie: "earliest", windows: ["daily"] } as const;
-  await must(kv.request("PUT /leaderboard/boards/{board}", { path, body: board }));
+  await unwrap(kv.request("PUT /leaderboard/boards/{board}", { path, body: board }));
   const members = ["ann", "bob", "cid", ...Array.from({ length: 97 }, (_, index) => `p${index}`)];
   const submit = (scores: { member: string; score: number }[]) =>
-    must(kv.request("POST /leaderboard/boards/{board}/scores/batch", { path, body: { scores } }));
+    unwrap(kv.request("POST /leaderboard/boards/{board}/scores/batch", { path, body: { scores } }));
   await submit(members.map((member, index) => ({ member, score: 130 - index })));
   await submit([{ member: "pz", score: 0 }]);
 }

@@ -2,7 +2,7 @@ import type { Page } from "playwright-core";
 import { expect } from "vitest";
 import type { Client } from "../../../../../shared/client/index.ts";
 import { choose, command, press } from "../../../test/data-steps.ts";
-import { must } from "../../../view/unwrap.ts";
+import { unwrap } from "../../../view/unwrap.ts";
 
 const GROUP = "/line-streams/topics/{topic}/groups/{group}";
 const path = { topic: "reminders", group: "mail" };
@@ -10,24 +10,24 @@ const PHONE = { width: 390, height: 844 };
 
 const poll = async (kv: Client) =>
   (
-    await must(
+    await unwrap(
       kv.request(`POST ${GROUP}/poll`, { path, body: { consumer: "ann", max: 1, waitMs: 0 } }),
     )
   ).messages;
 
 /** A message that has become a dead letter. */
 export async function prepare(kv: Client): Promise<void> {
-  await must(kv.request("PUT /line-streams/topics/{topic}", { path, body: { partitions: 2 } }));
-  await must(
+  await unwrap(kv.request("PUT /line-streams/topics/{topic}", { path, body: { partitions: 2 } }));
+  await unwrap(
     kv.request(`PUT ${GROUP}`, {
       path,
       body: { from: "earliest", visibilityMs: 60_000, maxDeliveries: 1 },
     }),
   );
   const body = { payload: { remind: "x".repeat(200) } };
-  await must(kv.request("POST /line-streams/topics/{topic}/messages", { path, body }));
+  await unwrap(kv.request("POST /line-streams/topics/{topic}/messages", { path, body }));
   const receipts = (await poll(kv)).map(({ receipt }) => receipt);
-  await must(kv.request(`POST ${GROUP}/nack`, { path, body: { receipts, delayMs: 0 } }));
+  await unwrap(kv.request(`POST ${GROUP}/nack`, { path, body: { receipts, delayMs: 0 } }));
   await poll(kv);
 }
 

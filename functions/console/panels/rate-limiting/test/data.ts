@@ -1,18 +1,18 @@
 import type { Page } from "playwright-core";
 import type { Client } from "../../../../../shared/client/index.ts";
 import { choose, command, search } from "../../../test/data-steps.ts";
-import { must } from "../../../view/unwrap.ts";
+import { unwrap } from "../../../view/unwrap.ts";
 
 export async function prepare(kv: Client): Promise<void> {
   const path = { policy: "included" };
   const period = { algorithm: "quota", limit: 10, period: "week", timeZone: "Asia/Tokyo" } as const;
   const body = { ...period, onError: "open" } as const;
-  await must(kv.request("PUT /rate-limiting/policies/{policy}", { path, body }));
+  await unwrap(kv.request("PUT /rate-limiting/policies/{policy}", { path, body }));
   for (const check of [
     { key: "ann", cost: 8 },
     { key: "bob", cost: 10 },
   ]) {
-    await must(kv.request("POST /rate-limiting/policies/{policy}/check", { path, body: check }));
+    await unwrap(kv.request("POST /rate-limiting/policies/{policy}/check", { path, body: check }));
   }
 }
 

@@ -1,11 +1,11 @@
 import type { Page } from "playwright-core";
 import type { Client } from "../../../../../shared/client/index.ts";
 import { choose } from "../../../test/data-steps.ts";
-import { must } from "../../../view/unwrap.ts";
+import { unwrap } from "../../../view/unwrap.ts";
 
 export async function prepare(kv: Client): Promise<void> {
   for (const device of ["phone", "laptop"]) {
-    await must(kv.request("POST /session-store/sessions", { body: { userId: "grace", device } }));
+    await unwrap(kv.request("POST /session-store/sessions", { body: { userId: "grace", device } }));
   }
 }
 

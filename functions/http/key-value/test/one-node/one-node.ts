@@ -6,8 +6,8 @@
 import { attemptRead, attemptWrite, type Expired } from "../../../../../shared/kernel/attempts.ts";
 import { UpstreamError } from "../../../../../shared/kernel/errors.ts";
 import {
+  conditionalScript,
   judgeArgs,
-  judgedScript,
   judgeReply,
 } from "../../../../../shared/protocols/records/conditional-script.ts";
 import type {
@@ -42,7 +42,7 @@ return { 'done', effect, ARGV[8] }
 `;
 
 const writeScript = defineScript<[string], (string | number)[], RecordWritten | Expired>(
-  judgedScript(WRITE),
+  conditionalScript(WRITE),
   (reply) => {
     const judged = judgeReply(reply);
     if (judged !== null) return judged;
