@@ -135,7 +135,14 @@ describe("the lab's exit code", () => {
 
 describe("a lab that ends early", () => {
   const args = (out: string, more: readonly string[] = []) => [
-    ...["--pattern", "leaderboard", "--vus", "2", "--repeats", "2", "--out", out],
+    "--pattern",
+    "leaderboard",
+    "--vus",
+    "2",
+    "--repeats",
+    "2",
+    "--out",
+    out,
     ...more,
     ...TARGET,
   ];

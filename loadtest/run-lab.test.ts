@@ -29,10 +29,21 @@ afterAll(() => {
 });
 
 const options = {
-  ...{ tiers: ["light" as const], patterns: null, seed: 1, vus: 2, compare: null, repeats: 1 },
-  ...{ limit: { quantile: 0.99, ms: 50 }, isLimitGiven: false, failOnWorse: false },
-  ...{ yes: false, list: false },
-  ...{ target: server.url, key: "k", data: folder, out: join(folder, "results") },
+  tiers: ["light" as const],
+  patterns: null,
+  seed: 1,
+  vus: 2,
+  compare: null,
+  repeats: 1,
+  limit: { quantile: 0.99, ms: 50 },
+  isLimitGiven: false,
+  failOnWorse: false,
+  yes: false,
+  list: false,
+  target: server.url,
+  key: "k",
+  data: folder,
+  out: join(folder, "results"),
 };
 
 describe("a run whose registers are not linearizable", () => {

@@ -40,8 +40,10 @@ async function main(): Promise<number> {
   const { json, data, ...options } = readTortureOptions();
   const signal = stopSignal();
   const more = [
-    ...["--isolates", String(options.isolates)],
-    ...["--clock-skew", String(options.clockSkewMs)],
+    "--isolates",
+    String(options.isolates),
+    "--clock-skew",
+    String(options.clockSkewMs),
   ];
   if (data === null && readStack(TORTURE_DIR) === null) {
     for (const part of DATA_PARTS)

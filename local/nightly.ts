@@ -49,7 +49,11 @@ const tests = (
     process.execPath,
     VITEST,
     // The files first: an option without a value would take the next argument as its value.
-    ...["run", ...files, "--testTimeout", "0", "--disable-console-intercept"],
+    "run",
+    ...files,
+    "--testTimeout",
+    "0",
+    "--disable-console-intercept",
   ],
   env,
 });
@@ -71,7 +75,10 @@ const torture = (pattern: string): Part => ({
   command: [
     process.execPath,
     join(ROOT, "loadtest", "torture.ts"),
-    ...["--pattern", pattern, "--minutes", String(options.minutes)],
+    "--pattern",
+    pattern,
+    "--minutes",
+    String(options.minutes),
   ],
 });
 

@@ -47,8 +47,10 @@ describe("a node", () => {
     const at = (isAnswered: boolean, endedAtMs: number) =>
       probe(isAnswered, { startedAtMs: endedAtMs, endedAtMs });
     const round = (fromMs: number) => [
-      ...[at(false, fromMs), at(false, fromMs)],
-      ...[at(true, fromMs + 1_000), at(true, fromMs + 1_000)],
+      at(false, fromMs),
+      at(false, fromMs),
+      at(true, fromMs + 1_000),
+      at(true, fromMs + 1_000),
     ];
     const once = round(1e9).reduce(afterProbe, UNKNOWN);
     expect(steadyAtMs(once)).toBe(1e9 + 6_000);

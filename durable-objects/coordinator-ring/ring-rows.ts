@@ -155,7 +155,12 @@ export class RingRows {
     const { at, kind, node, partition, detail } = event;
     this.#sql.exec(
       "INSERT INTO events (at, kind, node, partition, epoch, detail) VALUES (?, ?, ?, ?, ?, ?)",
-      ...[at, kind, node, partition, this.#facts.epoch, detail],
+      at,
+      kind,
+      node,
+      partition,
+      this.#facts.epoch,
+      detail,
     );
     this.#sql.exec(
       "DELETE FROM events WHERE seq <= (SELECT MAX(seq) FROM events) - ?",

@@ -279,7 +279,12 @@ export class LeaseStore {
     const ttlMs = Math.min(asked.ttlMs, maxHoldMs);
     const fence = rows.nextFence();
     return {
-      ...{ owner, request, isRemembered, call, ttlMs, fence },
+      owner,
+      request,
+      isRemembered,
+      call,
+      ttlMs,
+      fence,
       ...(locks === undefined ? {} : { locks }),
       ...(holders === 1 ? {} : { holders }),
       lease: `${rows.object}.${fence}.${newId()}`,

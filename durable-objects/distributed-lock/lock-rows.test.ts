@@ -114,9 +114,18 @@ describe("a lease that holds several locks", () => {
   }) => {
     const sql = memorySql();
     const lease: Lease = {
-      ...{ lease: "object.7.x", fence: 7, owner: "ann", request: "a,b,r1", call: null },
-      ...{ isRemembered: true, ttlMs: 5_000, state: "held", endedBy: null, locks: ["a", "b"] },
-      ...{ endsAtMs: 6_000, holdEndsAtMs: 60_000 },
+      lease: "object.7.x",
+      fence: 7,
+      owner: "ann",
+      request: "a,b,r1",
+      call: null,
+      isRemembered: true,
+      ttlMs: 5_000,
+      state: "held",
+      endedBy: null,
+      locks: ["a", "b"],
+      endsAtMs: 6_000,
+      holdEndsAtMs: 60_000,
     };
     new LockRows(sql, () => "object").save("a", lease, 1_000);
     const [row] = readRows<{ json: string }>(sql, "SELECT json FROM leases");

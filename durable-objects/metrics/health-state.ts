@@ -58,7 +58,11 @@ export class HealthState {
 
   constructor(stored: StoredWatch = {}) {
     this.#state = {
-      ...{ surveyAtMs: 0, marker: null, markerAtMs: 0, isUsedSinceMarker: false, isEmptied: false },
+      surveyAtMs: 0,
+      marker: null,
+      markerAtMs: 0,
+      isUsedSinceMarker: false,
+      isEmptied: false,
       ...stored,
       streaks: new Map(stored.streaks),
       groups: new Map(stored.groups),

@@ -82,7 +82,10 @@ async function heavyLoad(
   try {
     const { session } = await runSession({
       ...context,
-      ...{ journey, repeat: 0, isFreshProcess: false, seed: 1 },
+      journey,
+      repeat: 0,
+      isFreshProcess: false,
+      seed: 1,
       runId: `steady-${randomBytes(4).toString("hex")}`,
       async drive(send) {
         await send({ kind: "response", tiers: [tier], callers: VUS_DEFAULT, requests });

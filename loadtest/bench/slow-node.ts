@@ -86,7 +86,13 @@ async function withSlow<Result>(
 
 async function latencies({ target, journey, signal }: SlowNodeOptions, k6Path: string) {
   const { session } = await runSession({
-    ...{ k6Path, target, journey, signal, repeat: 0, isFreshProcess: false, seed: 1 },
+    k6Path,
+    target,
+    journey,
+    signal,
+    repeat: 0,
+    isFreshProcess: false,
+    seed: 1,
     runId: `slow-${randomBytes(4).toString("hex")}`,
     async drive(send) {
       await send({ kind: "warm-up", callers: CLIENTS, requests: WARMUP_REQUESTS });

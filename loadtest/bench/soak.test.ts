@@ -66,7 +66,10 @@ describe("steadiness", () => {
 function longLoad(durationMs: number): LongLoad {
   const requests = toColumns(
     Array.from({ length: HEAVY.requests }, (_, place) => ({
-      ...{ operation: 0, status: 200, error: null, durationUs: durationMs * 1_000 },
+      operation: 0,
+      status: 200,
+      error: null,
+      durationUs: durationMs * 1_000,
       endMs: (place + 1) * durationMs,
     })),
   );
@@ -76,7 +79,9 @@ function longLoad(durationMs: number): LongLoad {
   return {
     requests,
     resources: {
-      ...{ intervalMs: 1_000, timesMs, machineCpuMs: null },
+      intervalMs: 1_000,
+      timesMs,
+      machineCpuMs: null,
       processes: [{ ...worker, rssKib: timesMs.map(() => 100 * 1_024) }],
       generator: { limits, stoppedSamples: 0, throttledMs: 0, allowedCpusBusy: null },
     },

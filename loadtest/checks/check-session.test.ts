@@ -37,8 +37,16 @@ const operations = [
 
 describe("the failures of a pattern", () => {
   const record = (error: string | null): RequestRecord => ({
-    ...{ index: 0, startMs: 0, elapsedMs: 1, durationUs: 1, operation: 0, status: 200 },
-    ...{ trips: 1, storeRequests: 1, history: [], error },
+    index: 0,
+    startMs: 0,
+    elapsedMs: 1,
+    durationUs: 1,
+    operation: 0,
+    status: 200,
+    trips: 1,
+    storeRequests: 1,
+    history: [],
+    error,
   });
 
   const judged = (records: readonly RequestRecord[], findings: Session["findings"] = []) =>

@@ -10,7 +10,9 @@ const seen = (
   endMs: number,
   request?: number,
 ): Observed => ({
-  ...{ startMs, endMs, history: [{ kind, key: "k", version: 0, token }] },
+  startMs,
+  endMs,
+  history: [{ kind, key: "k", version: 0, token }],
   ...(request === undefined ? {} : { request }),
 });
 

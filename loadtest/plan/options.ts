@@ -175,7 +175,9 @@ export function readLabOptions(argv?: readonly string[]): LabOptions {
   }
   return {
     ...rest,
-    ...{ vus, limit, failOnWorse },
+    vus,
+    limit,
+    failOnWorse,
     key: rest.key ?? keyOfEnvironment(rest.target),
     isLimitGiven: slo !== null,
     tiers: parseTiers(tier),

@@ -118,7 +118,10 @@ export function scheduleOf(
 ): Schedule {
   const lateMs = perSecond === undefined ? 0 : LATE_MAX_MS;
   return {
-    ...{ first, requests, callers, perSecond: perSecond ?? null },
+    first,
+    requests,
+    callers,
+    perSecond: perSecond ?? null,
     ...(forMs === undefined ? TIME_LIMIT : { withinMs: forMs + lateMs, moreMsEach: 0 }),
     leadMs: callers === 1 ? 0 : LEAD_MS[target] + callers * LEAD_MS.each,
   };

@@ -46,7 +46,10 @@ describe("lines", () => {
     const obtained = ["a=b,c", ""];
     const lines = [findingLine(finding), asideLine(12, history), asideLine(13, [])];
     expect(parseOutput([...lines, obtainedLine(obtained)].join("\n"))).toEqual({
-      ...{ records: [], findings: [finding], obtained, notes: [] },
+      records: [],
+      findings: [finding],
+      obtained,
+      notes: [],
       asides: [
         { startMs: 12, endMs: 12, history },
         { startMs: 13, endMs: 13, history: [] },

@@ -2,8 +2,13 @@ import { describe, it } from "vitest";
 import { type Schedule, sendShare } from "./tasks.ts";
 
 const LOAD: Schedule = {
-  ...{ first: 100, requests: 5, callers: 2, perSecond: null },
-  ...{ withinMs: 10_000, moreMsEach: 0, leadMs: 0 },
+  first: 100,
+  requests: 5,
+  callers: 2,
+  perSecond: null,
+  withinMs: 10_000,
+  moreMsEach: 0,
+  leadMs: 0,
 };
 
 /** Number, start and planned start of each request of a caller. The load begins at 1,000, and each answer takes `answerMs`. */

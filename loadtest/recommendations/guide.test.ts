@@ -101,7 +101,9 @@ describe("a pattern that failed", () => {
 
   it("heads the patterns to avoid, and the other nine are ranked", ({ expect }) => {
     expect(guide.avoid[0]).toEqual({
-      ...{ pattern: "quorum-consistency", when: "", isFailed: true },
+      pattern: "quorum-consistency",
+      when: "",
+      isFailed: true,
       reason: "99 % of the requests failed (status_503)",
     });
     expect(guide.needs[0]?.best).toMatchObject([{ pattern: "coordinator-ring" }]);
@@ -112,12 +114,18 @@ describe("a pattern that failed", () => {
   it("is named with the load from which it fails, if it answers fewer callers", ({ expect }) => {
     const perSecond = { value: 640, low: 620, high: 660 };
     const levels = [1, 2, 16].map((callers) => ({
-      ...{ callers, perSecond, limitMs: 9, holds: true },
+      callers,
+      perSecond,
+      limitMs: 9,
+      holds: true,
       errorRate: callers === 16 ? 0.004 : 0,
     }));
     const { patterns, ...results } = withCapacity({ perSecond, levels });
     const failed = patterns.map((one) => ({
-      ...{ ...one, answers: 1_000, wrongAnswers: 4, failures: ["4 wrong", "3 wrong"] },
+      ...one,
+      answers: 1_000,
+      wrongAnswers: 4,
+      failures: ["4 wrong", "3 wrong"],
       errors: [{ load: "", operation: "", code: "deadline", status: 503, count: 4 }],
     }));
     expect(guideOf({ ...results, patterns: failed }).avoid).toMatchObject([
@@ -182,7 +190,11 @@ describe("the guide of the source article", () => {
 
   it("is there point by point", ({ expect }) => {
     expect(needs.map(({ title }) => title)).toEqual([
-      ...["Consistency first", "Throughput", "Response time", "Large volume", "Real time"],
+      "Consistency first",
+      "Throughput",
+      "Response time",
+      "Large volume",
+      "Real time",
     ]);
     expect(reliability).toHaveLength(PATTERNS.length);
   });

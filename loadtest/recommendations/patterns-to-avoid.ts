@@ -45,12 +45,15 @@ export function patternsToAvoid({ patterns, limit }: Results): Avoid[] {
   const sound = patterns.filter(({ failures }) => failures.length === 0);
   return [
     ...failed.map((result) => ({
-      ...{ pattern: result.pattern.id, isFailed: true },
-      ...{ when: failsFrom(result), reason: failureText(result) },
+      pattern: result.pattern.id,
+      isFailed: true,
+      when: failsFrom(result),
+      reason: failureText(result),
     })),
     ...sound.flatMap((result) =>
       [...beyondCapacity(result.capacity, limit), ...afterManyRequests(result)].map((reason) => ({
-        ...{ pattern: result.pattern.id, isFailed: false },
+        pattern: result.pattern.id,
+        isFailed: false,
         ...reason,
       })),
     ),

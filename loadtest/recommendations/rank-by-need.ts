@@ -85,7 +85,8 @@ export const rankNeeds = (results: readonly PatternResult[]): Need[] =>
 export const rankReliability = (results: readonly PatternResult[]) =>
   rank(
     results.map((result) => ({
-      ...{ result, pattern: result.pattern.id },
+      result,
+      pattern: result.pattern.id,
       estimate: proportion(
         result.wrongAnswers + result.violations,
         result.answers + result.checked,

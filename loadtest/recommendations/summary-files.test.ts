@@ -18,13 +18,20 @@ describe("the summaries of a run", () => {
     expect(json.length).toBeLessThan(8_192);
     const summary = JSON.parse(json);
     expect(summary).toMatchObject({
-      ...{ format: "edge-kv-patterns/summary", version: 1, valid: false, repeats: 3 },
-      ...{ limit: { quantile: 0.99, ms: 50 }, changes: null },
+      format: "edge-kv-patterns/summary",
+      version: 1,
+      valid: false,
+      repeats: 3,
+      limit: { quantile: 0.99, ms: 50 },
+      changes: null,
       avoid: [{ pattern: "leaderboard", when: "" }],
     });
     expect(summary.patterns).toHaveLength(10);
     expect(summary.jobs).toContainEqual({
-      ...{ id: "rankings", need: "rankings", take: null, instead: [] },
+      id: "rankings",
+      need: "rankings",
+      take: null,
+      instead: [],
     });
   });
 
@@ -58,7 +65,11 @@ describe("the summaries of a run", () => {
 describe("a cell of a CSV file", () => {
   it("stays text if a spreadsheet would take it for a formula", ({ expect }) => {
     expect(["=1+1", "+1", "-1", "@SUM(A1)", "\tx"].map(csvCell)).toEqual([
-      ...["'=1+1", "'+1", "'-1", "'@SUM(A1)", "'\tx"],
+      "'=1+1",
+      "'+1",
+      "'-1",
+      "'@SUM(A1)",
+      "'\tx",
     ]);
     expect(csvCell('=HYPERLINK("x","y")')).toBe('"\'=HYPERLINK(""x"",""y"")"');
     expect(csvCell("\rx")).toBe('"\'\rx"');

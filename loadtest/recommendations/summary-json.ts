@@ -98,7 +98,9 @@ export function summaryOf({ results, comparison, ...guide }: Guide): Summary {
     limit,
     patterns: patterns.map(patternSummary),
     jobs: guide.jobs.map(({ id, need, take, instead }) => ({
-      ...{ id, need, take },
+      id,
+      need,
+      take,
       instead: instead.map(({ pattern }) => pattern),
     })),
     avoid: guide.avoid.map(({ pattern, when, reason }) => ({ pattern, when, reason })),
@@ -132,7 +134,11 @@ function changeSummary({ baselineId, rows, caveats, ...counts }: Comparison): Ch
     differences: rows
       .filter(({ difference }) => difference !== "none")
       .map(({ pattern, metric, now, before, difference }) => ({
-        ...{ pattern, metric, now: rounded(now), before: rounded(before), difference },
+        pattern,
+        metric,
+        now: rounded(now),
+        before: rounded(before),
+        difference,
       })),
     caveats,
   };

@@ -82,16 +82,26 @@ async function measure(options: SessionOptions, setUp: Output): Promise<Finished
   const history = judgeHistory({ records, asides }, journey.meta, repeat);
   const stored = verified?.findings ?? [];
   const { failures, unjudged } = judgeAnswers({
-    ...{ records, loads, findings: stored, history: history.findings },
+    records,
+    loads,
+    findings: stored,
+    history: history.findings,
     operations: journey.meta.operations,
   });
   const findings = [...stored, ...history.findings];
   const doubts = doubtsOf({ loads, findings, resources, gaps, isComplete: verified !== null });
   const measured = loads.reduce((sum, { requests }) => sum + requests.endStepMs.length, 0);
   const session: Session = {
-    ...{ pattern: journey.meta.pattern, repeat, isFreshProcess },
+    pattern: journey.meta.pattern,
+    repeat,
+    isFreshProcess,
     warmupRequests: records.length - measured,
-    ...{ loads, cost: costByOperation(records), stores, findings, resources, failures },
+    loads,
+    cost: costByOperation(records),
+    stores,
+    findings,
+    resources,
+    failures,
     doubts: [...doubts, ...unjudged],
     discarded: [],
   };
@@ -133,7 +143,9 @@ async function sendLoads(options: SessionOptions, obtained: readonly string[]) {
   // A local service that the lab does not know cannot be told from other programs.
   if (target.kind === "local" && stack === null) resources.machineCpuMs = null;
   return {
-    ...{ outputs, gaps, resources },
+    outputs,
+    gaps,
+    resources,
     loads: loads.map((load) => ({ ...load, startMs: load.startMs - zeroMs })),
     stores: countedBetween(before, await countStores()),
   };
@@ -155,7 +167,12 @@ function loadOf(wanted: WantedLoad, records: readonly RequestRecord[]): Load {
     kind: kind === "warm-up" ? "capacity" : kind,
     tier: tiers.at(-1) ?? null,
     ...(tiers.length > 1 ? { firstTiers: tiers.slice(0, -1) } : {}),
-    ...{ callers, perSecond, part, plannedMs: forMs, startMs, requests: toColumns(ended) },
+    callers,
+    perSecond,
+    part,
+    plannedMs: forMs,
+    startMs,
+    requests: toColumns(ended),
   };
 }
 

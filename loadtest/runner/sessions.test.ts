@@ -19,7 +19,8 @@ async function kept(timesMax: number, ...sessions: readonly Session[]) {
 describe("a session that other programs disturb", () => {
   it("is measured again, and says so", async ({ expect }) => {
     expect(await kept(2, disturbed, quiet)).toMatchObject({
-      ...{ attempts: 2, doubts: [] },
+      attempts: 2,
+      doubts: [],
       discarded: [expect.stringMatching(/^other programs used 3\d % of/)],
     });
   });

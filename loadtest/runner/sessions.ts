@@ -140,7 +140,8 @@ async function measureOnce(
   await target.restartWorker?.();
   const { session, notes, pages } = await runSession({
     ...context,
-    ...{ journey: planned.journey, repeat: planned.repeat },
+    journey: planned.journey,
+    repeat: planned.repeat,
     drive: (send) => drive(send, planned),
     isFreshProcess: target.restartWorker !== null,
     onProgress: (done, wanted) => progress.show(progressText(done, wanted)),
@@ -169,8 +170,16 @@ function withoutLoads(
   { isRefused }: LoadFailedError,
 ): Session {
   return {
-    ...{ pattern: journey.meta.pattern, repeat, isFreshProcess: false, warmupRequests: 0 },
-    ...{ loads: [], cost: [], stores: null, findings: [], resources: null, discarded: [] },
+    pattern: journey.meta.pattern,
+    repeat,
+    isFreshProcess: false,
+    warmupRequests: 0,
+    loads: [],
+    cost: [],
+    stores: null,
+    findings: [],
+    resources: null,
+    discarded: [],
     failures: isRefused ? ["it refused the first requests, so no load could be sent"] : [],
     doubts: isRefused ? [] : ["k6 ended early, so no load has a result"],
   };

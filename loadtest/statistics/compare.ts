@@ -52,8 +52,11 @@ export function compareRuns(now: Results, before: Results): Comparison {
   const count = (wanted: Compared["difference"]) =>
     rows.filter(({ difference }) => difference === wanted).length;
   return {
-    ...{ baselineId: before.run.id, rows },
-    ...{ worse: count("worse"), better: count("better"), notDistinguishable: count("none") },
+    baselineId: before.run.id,
+    rows,
+    worse: count("worse"),
+    better: count("better"),
+    notDistinguishable: count("none"),
     isTrusted,
     caveats: caveatsOf(now, before),
   };

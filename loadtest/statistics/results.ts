@@ -141,7 +141,9 @@ const percentilesOf = (repeats: readonly LoadNumbers[]): Percentiles => ({
 function responseOf({ load: { tier, callers }, repeats }: Repeated): ResponseResult | [] {
   if (tier === null) return [];
   return {
-    ...{ tier, callers, repeats: repeats.length },
+    tier,
+    callers,
+    repeats: repeats.length,
     requests: Math.max(...repeats.map(({ requests }) => requests)),
     perSecond: overRepeats(repeats.map(({ perSecond }) => perSecond)),
     meanMs: overRepeats(repeats.map(({ meanMs }) => meanMs)),

@@ -109,7 +109,11 @@ export function readTortureOptions(argv?: readonly string[]): TortureOptions {
     throw new OptionError(`--clients must be between 1 and ${CLIENTS_MAX}, not ${clients}.`);
   }
   return {
-    ...{ pattern, seed, clients, json, data },
+    pattern,
+    seed,
+    clients,
+    json,
+    data,
     durationMs: (seconds ?? minutes * 60) * 1_000,
     kinds:
       options.faults === null

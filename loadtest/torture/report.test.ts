@@ -36,16 +36,18 @@ function runOf(
   write(7_005, { kind: "answered", answer: { kind: "done", version: "w" } });
   faults.close();
   const settings = {
-    ...{ pattern: "coordinator-ring", seed: 5, clients: 12, durationMs: 60_000 },
-    ...{ isolates: 2, clockSkewMs: 0 },
-    ...{
-      targets: ["node-1", "node-2"],
-      kinds: ["down"] as const,
-      atOnce: 1,
-      isRelentless: false,
-      quietMs: 1_000,
-      lastsMs: 4_000,
-    },
+    pattern: "coordinator-ring",
+    seed: 5,
+    clients: 12,
+    durationMs: 60_000,
+    isolates: 2,
+    clockSkewMs: 0,
+    targets: ["node-1", "node-2"],
+    kinds: ["down"] as const,
+    atOnce: 1,
+    isRelentless: false,
+    quietMs: 1_000,
+    lastsMs: 4_000,
     stack: () => null as unknown as StackFile,
     signal,
   };
@@ -93,7 +95,9 @@ describe("the report of a run", () => {
           history: [],
           operations: [
             {
-              ...{ client: "client 1", key: "k", startedAt: 1 },
+              client: "client 1",
+              key: "k",
+              startedAt: 1,
               call: { kind: "write", value: "a", only: { kind: "absent" } },
               ended: { at: 2, answer: { kind: "done", version: "v" } },
             },

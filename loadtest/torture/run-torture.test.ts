@@ -105,8 +105,12 @@ describe("a run", () => {
     test(`passes ${pattern} while its nodes fail`, async ({ expect }) => {
       const { targets } = subjectOf(pattern);
       const report = await run({
-        ...{ pattern, kinds, targets, isRelentless: true },
-        ...{ durationMs: 7_000, lastsMs: 1_200 },
+        pattern,
+        kinds,
+        targets,
+        isRelentless: true,
+        durationMs: 7_000,
+        lastsMs: 1_200,
       });
       expect(report.failures).toEqual([]);
       expect(report.faults.length).toBeGreaterThan(1);
@@ -130,9 +134,21 @@ describe("a run", () => {
 
   it("ends its fault when it is stopped, and does not count as a pass", async ({ expect }) => {
     const command = spawn(process.execPath, [
-      ...[join(import.meta.dirname, "..", "torture.ts"), "--data", dataDir],
-      ...["--pattern", "one-node", "--faults", "down", "--nodes", "node-1", "--lasts", "60000"],
-      ...["--quiet", "100", "--minutes", "5"],
+      join(import.meta.dirname, "..", "torture.ts"),
+      "--data",
+      dataDir,
+      "--pattern",
+      "one-node",
+      "--faults",
+      "down",
+      "--nodes",
+      "node-1",
+      "--lasts",
+      "60000",
+      "--quiet",
+      "100",
+      "--minutes",
+      "5",
     ]);
     let output = "";
     command.stdout.on("data", (chunk: Buffer) => {

@@ -76,7 +76,10 @@ export async function runTorture(settings: TortureSettings): Promise<TortureRun>
     if (tally.isWrong) over.abort();
   }, PROGRESS_EVERY_MS);
   const nemesis = runNemesis({
-    ...{ ...settings, clock, stop, log: faults },
+    ...settings,
+    clock,
+    stop,
+    log: faults,
     rounds: faultRounds(settings),
     isWhole: () => isWhole(stack(), pattern),
   }).finally(() => over.abort());

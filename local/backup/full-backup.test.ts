@@ -78,8 +78,14 @@ async function follow(heading: string): Promise<string> {
 }
 
 const backupIn = (name: string, more: Partial<Backup> = {}): Backup => ({
-  ...{ file: join(folder, name), copy: name, clientOf, tenants: null, patterns: null },
-  ...{ say() {}, onProgress() {}, signal: new AbortController().signal },
+  file: join(folder, name),
+  copy: name,
+  clientOf,
+  tenants: null,
+  patterns: null,
+  say() {},
+  onProgress() {},
+  signal: new AbortController().signal,
   ...more,
 });
 

@@ -23,8 +23,15 @@ const OFFLINE =
   /\b(ENOTFOUND|EAI_AGAIN|ECONNREFUSED|ECONNRESET|ETIMEDOUT|ENETUNREACH|ENOTCACHED)\b/;
 /** The last ones overrule what a project may have set for itself. */
 const NPM_OPTIONS = [
-  ...["--prefer-offline", "--no-audit", "--no-fund", "--loglevel=error", "--ignore-scripts"],
-  ...["--include=optional", "--no-engine-strict", "--package-lock", "--no-global"],
+  "--prefer-offline",
+  "--no-audit",
+  "--no-fund",
+  "--loglevel=error",
+  "--ignore-scripts",
+  "--include=optional",
+  "--no-engine-strict",
+  "--package-lock",
+  "--no-global",
   "--install-strategy=hoisted",
 ];
 

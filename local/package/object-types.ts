@@ -121,7 +121,10 @@ function methodsOf(document: ApiDocument, [base, lines]: Surface): Method[] {
         marked,
       );
     return {
-      ...{ name, summary: operation.summary, args, options },
+      name,
+      summary: operation.summary,
+      args,
+      options,
       result: mark === ">" ? field() : (answers[0] ?? null),
       entry: mark === "*" ? need(field().items, `the list ${marked}`) : null,
       mayBeNull: mark === "!",

@@ -13,7 +13,7 @@ import { isAtLeast, parseVersion, type Version } from "../doctor/programs.ts";
 interface Part {
   /** For users. */
   readonly title: string;
-  /** On disk, measured on Linux. */
+  /** Approximate size on disk, measured on Linux. */
   readonly sizeMb: number;
   readonly packages: readonly string[];
 }

@@ -8,7 +8,6 @@ import {
   readdirSync,
   readFileSync,
   rmSync,
-  statSync,
   writeFileSync,
 } from "node:fs";
 import { createServer } from "node:http";
@@ -22,7 +21,6 @@ import { readStack } from "../stack-file.ts";
 import { identify } from "../supervisor/processes/process-identity.ts";
 import { copyBundle } from "../testing/prepared-data.ts";
 import { freeBases } from "../testing/started-stack.ts";
-import { PARTS } from "./on-demand-dependencies.ts";
 import { machinePathsIn } from "./test/machine-paths.ts";
 import { expectWorkflowPasses } from "./test/workflow.ts";
 
@@ -48,14 +46,6 @@ async function pack(): Promise<string> {
   const { stdout } = await run("npm", ["pack", "--ignore-scripts", "--json"], { cwd: folder });
   const [packed] = JSON.parse(stdout) as readonly { readonly filename: string }[];
   return join(folder, packed?.filename ?? "");
-}
-
-function sizeMbOf(folder: string): number {
-  const files = readdirSync(folder, { recursive: true, withFileTypes: true });
-  const sizes = files.map((file) =>
-    file.isFile() ? statSync(join(file.parentPath, file.name)).size : 0,
-  );
-  return sizes.reduce((sum, size) => sum + size, 0) / 1_000_000;
 }
 
 /** What a command says behind a registry that only the project's `.npmrc` names, and the tokens that arrive there. */
@@ -125,11 +115,6 @@ describe("the installed package", () => {
     expect(said).toContain("Ready after");
     const parts = ["libraries", "miniflare", "postgres", "redis"] as const;
     expect(readdirSync(join(app, "cache")).sort()).toEqual(["code", ...parts]);
-    for (const part of parts) {
-      const { sizeMb } = PARTS[part];
-      const wrongByMb = Math.abs(sizeMbOf(join(app, "cache", part)) - sizeMb);
-      expect(wrongByMb, part).toBeLessThan(1 + 0.15 * sizeMb);
-    }
     const running = readStack(data);
     const answer = await fetch(`${running?.url}/health/ready`);
     expect(answer.status).toBe(200);

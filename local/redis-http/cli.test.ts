@@ -43,7 +43,12 @@ describe("the command line of redis-http", () => {
     onTestFinished(() => server.stop());
     const redis = `redis://:hidden@127.0.0.1:${server.port}`;
     const { child, text, printed, exit } = run(
-      ...["--redis", redis, "--http-port", "0", "--read-only-token", "r"],
+      "--redis",
+      redis,
+      "--http-port",
+      "0",
+      "--read-only-token",
+      "r",
     );
     const url = await printed(/^UPSTASH_REDIS_REST_URL=(http:\S+)$/m);
     const token = await printed(/^UPSTASH_REDIS_REST_TOKEN=(\S{20,})$/m);
@@ -104,7 +109,12 @@ describe("the command line of redis-http", () => {
     const server = await startRedisServer();
     onTestFinished(() => server.stop());
     const { printed } = run(
-      ...["--redis", `redis://127.0.0.1:${server.port}`, "--http-port", "0", "--token", "mine"],
+      "--redis",
+      `redis://127.0.0.1:${server.port}`,
+      "--http-port",
+      "0",
+      "--token",
+      "mine",
     );
     expect(await printed(/^UPSTASH_REDIS_REST_TOKEN=(\S+)$/m)).toBe("mine");
   });

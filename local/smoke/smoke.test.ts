@@ -118,12 +118,10 @@ describe("npm run smoke", () => {
       ...["coordinator-ring", "quorum-consistency", "sharding-replica"].map((id) => `${id}/keys`),
       `bloom-sstable/stores/${NAME}/keys`,
       `distributed-lock/${NAME}/locks`,
-      ...[
-        "cache-aside/items",
-        "leaderboard/boards",
-        "line-streams/topics",
-        "rate-limiting/policies",
-      ],
+      "cache-aside/items",
+      "leaderboard/boards",
+      "line-streams/topics",
+      "rate-limiting/policies",
     ];
     for (const list of lists) {
       const answer = await fetch(`${url}/${list}`, { headers: { Authorization: `Bearer ${key}` } });
@@ -254,7 +252,11 @@ describe("npm run smoke", () => {
   it("imports no package, so that nothing is installed for it", async ({ expect }) => {
     const { metafile } = await build({
       entryPoints: [SMOKE],
-      ...{ bundle: true, write: false, metafile: true, platform: "node", format: "esm" },
+      bundle: true,
+      write: false,
+      metafile: true,
+      platform: "node",
+      format: "esm",
     });
     expect(Object.keys(metafile.inputs).filter((path) => path.includes("node_modules"))).toEqual(
       [],

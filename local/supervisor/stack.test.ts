@@ -93,7 +93,10 @@ describe("a running stack", () => {
     expect(stack().pid).toBe(running.process.pid);
     expect(everyRedis().map(({ id }) => id)).toEqual([
       "main",
-      ...["node-1", "node-2", "node-3", "node-4"],
+      "node-1",
+      "node-2",
+      "node-3",
+      "node-4",
       ...[1, 2, 3, 4].flatMap((n) => [`shard-${n}-primary`, `shard-${n}-replica-1`]),
     ]);
     expect(stack().redis.shards.map(({ id }) => id)).toEqual([

@@ -54,7 +54,9 @@ export async function startTestNodes(ids: readonly string[]): Promise<TestNodes>
   const token = randomBytes(16).toString("hex");
   const http = await startRedisHttp({
     nodes: ids.map((id, at) => ({
-      ...{ id, port: 0, token },
+      id,
+      port: 0,
+      token,
       redis: { host: "127.0.0.1", port: servers[at]?.port ?? 0 },
     })),
     faults,

@@ -37,7 +37,9 @@ const done = () => Response.json({ rank: 1 });
 function withType(type: Response["type"]): Response {
   const [response, status] = [new Response(), 0];
   return Object.defineProperties(response, {
-    ...{ type: { value: type }, status: { value: status }, ok: { value: false } },
+    type: { value: type },
+    status: { value: status },
+    ok: { value: false },
   });
 }
 

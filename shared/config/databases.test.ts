@@ -35,7 +35,9 @@ describe("nodes and shards of a deployment", () => {
   it("are logical ones in the main database where none are named", ({ expect }) => {
     const stores = readStores(MAIN);
     expect(storeNodes(stores)?.map(({ role }) => role)).toEqual([
-      ...["voter", "voter", "voter"],
+      "voter",
+      "voter",
+      "voter",
       "spare",
     ]);
     expect(storeShards(stores)?.every(({ replicas }) => replicas.length === 0)).toBe(true);

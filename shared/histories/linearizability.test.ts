@@ -55,7 +55,9 @@ const asStore = (history: readonly RegisterOperation[]): readonly StoreOperation
   });
 
 const during = (startedAt: number, at: number, answer: KeyValueAnswer) => ({
-  ...{ client: "c", key: "k", startedAt },
+  client: "c",
+  key: "k",
+  startedAt,
   ended: { at, answer },
 });
 const reading: KeyValueCall = { kind: "read" };
@@ -155,7 +157,10 @@ describe("a check of any model", () => {
   it("gives no version to a lost call that no other call depends on", ({ expect }) => {
     const only = { kind: "version", version: "2" } as const;
     const lost = (call: KeyValueCall, startedAt: number): StoreOperation => ({
-      ...{ client: "c", key: "k", call, startedAt },
+      client: "c",
+      key: "k",
+      call,
+      startedAt,
       ended: null,
     });
     const history: StoreOperation[] = [
@@ -180,7 +185,10 @@ describe("a check of any model", () => {
     };
     const calls = (found: number) =>
       (["add", "add", "crash", "add", "read"] as const).map((call, at) => ({
-        ...{ client: "c", key: "k", call, startedAt: 2 * at },
+        client: "c",
+        key: "k",
+        call,
+        startedAt: 2 * at,
         ended: { at: 2 * at + 1, answer: call === "read" ? found : 0 },
       }));
     const kinds = [0, 1, 2, 3].map(

@@ -15,7 +15,10 @@ type Step = readonly [call: KeyValueCall, answer: KeyValueAnswer | null];
 /** One after the other; an answer that is missing was lost. */
 const history = (steps: readonly Step[]): Operation<KeyValueCall, KeyValueAnswer>[] =>
   steps.map(([call, answer], place) => ({
-    ...{ client: "c", key: "k", call, startedAt: 2 * place },
+    client: "c",
+    key: "k",
+    call,
+    startedAt: 2 * place,
     ended: answer === null ? null : { at: 2 * place + 1, answer },
   }));
 

@@ -5,7 +5,10 @@ import { timelinePage } from "./timeline.ts";
 type Drawn = Operation<string, string>;
 
 const operation = (client: string, call: string, startedAt: number, at: number | null): Drawn => ({
-  ...{ client, key: "k", call, startedAt },
+  client,
+  key: "k",
+  call,
+  startedAt,
   ended: at === null ? null : { at, answer: `answer of ${call}` },
 });
 

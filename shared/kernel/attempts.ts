@@ -31,11 +31,26 @@ export const RETRY_TIME_MIN_MS: number = BACKOFF_MAX_MS;
  * limit of the store's plan.
  */
 const PERMANENT = new Set([
-  ...["NOAUTH", "WRONGPASS", "NOPERM"],
-  ...["OOM", "MAX_REQUESTS", "MAX_REQUEST_SIZE"],
-  ...["28P01", "28000", "3D000", "42501", "25006", "53100"],
-  ...["QUOTA", "DISABLED", "NO_ENDPOINT", "NOT_ALLOWED", "REQUEST_SIZE", "RESPONSE_SIZE"],
-  ...["FREE_TIER", SUBREQUESTS],
+  "NOAUTH",
+  "WRONGPASS",
+  "NOPERM",
+  "OOM",
+  "MAX_REQUESTS",
+  "MAX_REQUEST_SIZE",
+  "28P01",
+  "28000",
+  "3D000",
+  "42501",
+  "25006",
+  "53100",
+  "QUOTA",
+  "DISABLED",
+  "NO_ENDPOINT",
+  "NOT_ALLOWED",
+  "REQUEST_SIZE",
+  "RESPONSE_SIZE",
+  "FREE_TIER",
+  SUBREQUESTS,
 ]);
 
 export interface Attempts {

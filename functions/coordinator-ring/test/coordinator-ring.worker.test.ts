@@ -95,7 +95,10 @@ describe("many keys on the ring", () => {
           { key: "many/1", version: one, valueBase64: "MQ==", ...found },
           { key: "none", status: 404 },
           {
-            ...{ key: "many/2", version: expect.any(String), valueBase64: "Mg==", ...found },
+            key: "many/2",
+            version: expect.any(String),
+            valueBase64: "Mg==",
+            ...found,
             expiresInMs: expect.any(Number),
           },
         ],

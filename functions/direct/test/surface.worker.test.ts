@@ -217,7 +217,14 @@ const batch: Story = async (kv, name) => {
 };
 
 const STORIES = {
-  ...{ leaderboard, schoolBoard, rateLimit, lock, topic, sessions, cached, batch },
+  leaderboard,
+  schoolBoard,
+  rateLimit,
+  lock,
+  topic,
+  sessions,
+  cached,
+  batch,
   items: values((kv) => kv.items),
   ring: watched((kv) => kv.ring),
   quorum: watched((kv) => kv.quorum),

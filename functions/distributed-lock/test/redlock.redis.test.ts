@@ -39,8 +39,15 @@ beforeAll(() => {
 function acquire(waitMs: number) {
   const id = crypto.randomUUID();
   const asked: AcquireRequest = {
-    ...{ lock: "a", owner: "us", ttlMs: TTL_MS, waitMs, maxHoldMs: TTL_MS },
-    ...{ request: id, call: id, isRemembered: false, waitedMs: 0 },
+    lock: "a",
+    owner: "us",
+    ttlMs: TTL_MS,
+    waitMs,
+    maxHoldMs: TTL_MS,
+    request: id,
+    call: id,
+    isRemembered: false,
+    waitedMs: 0,
   };
   return space.acquire(asked);
 }

@@ -12,8 +12,19 @@ const LONG_MS = 3_600_000;
 
 /** What the callers of every form must have been told at least once. */
 const ANSWERS = [
-  ...["granted", "held", "held and asked again", "deadlock", "left", "all granted", "all held"],
-  ...["kept", "not_held", "hold_limit", "accepted", "stale_fence", "released"],
+  "granted",
+  "held",
+  "held and asked again",
+  "deadlock",
+  "left",
+  "all granted",
+  "all held",
+  "kept",
+  "not_held",
+  "hold_limit",
+  "accepted",
+  "stale_fence",
+  "released",
 ];
 const ANSWERS_OF_NODES: readonly (readonly [Form, readonly string[]])[] = [
   ["with Redis", ["too_few_nodes", "foreign"]],

@@ -46,24 +46,19 @@ function releasedWorker(fixture: Fixture, name: string) {
   const { board, sequence, ranking, members, metadata } = fixture.keys(name);
   return {
     submit: (member: string, score: number) =>
-      redis.command([
-        ...(["EVAL", RELEASED_SUBMIT, 3, sequence, ranking("all"), members] as const),
-        ...[member, score],
-      ]),
+      redis.command(["EVAL", RELEASED_SUBMIT, 3, sequence, ranking("all"), members, member, score]),
     /** Writes the board as it was stored there: without anything that is newer. */
     create: () => redis.command(["SET", board, "r-1 1 1 desc set earliest - ordinal"]),
     reset: () =>
       redis.command([
-        ...([
-          "EVAL",
-          RELEASED_RESET,
-          5,
-          board,
-          metadata,
-          members,
-          sequence,
-          ranking("all"),
-        ] as const),
+        "EVAL",
+        RELEASED_RESET,
+        5,
+        board,
+        metadata,
+        members,
+        sequence,
+        ranking("all"),
       ]),
   };
 }

@@ -50,7 +50,9 @@ export class RequestAccess implements ShardingAccess {
     if (fault !== null) throw new NotConfigured(fault);
     const { deadline } = attempts;
     return {
-      ...{ traffic, deadline, after },
+      traffic,
+      deadline,
+      after,
       objects: isolate.objects,
       instance: this.instance,
     };

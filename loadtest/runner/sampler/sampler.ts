@@ -88,7 +88,8 @@ export async function startSampler(
       timesMs: timesMs.map((atMs) => atMs - startMs),
       processes: [...series.values()].map((one) => ({
         ...one,
-        ...{ cpuMs: filled(one.cpuMs), rssKib: filled(one.rssKib) },
+        cpuMs: filled(one.cpuMs),
+        rssKib: filled(one.rssKib),
       })),
       machineCpuMs: busyTicks.includes(undefined) ? null : busyTicks.map(usedMs),
       generator: { ...limits(), stoppedSamples },

@@ -38,7 +38,8 @@ describe("the lab's own stack", () => {
     const lab = spawn(
       process.execPath,
       [
-        ...["--input-type=module", "-e"],
+        "--input-type=module",
+        "-e",
         `const { startOwnStack } = await import(${module});
         const own = await startOwnStack(() => {}, new AbortController().signal, { dataDir: ${JSON.stringify(folder)}, more: ["--single-database"] });
         console.log(own.stack().pid);`,

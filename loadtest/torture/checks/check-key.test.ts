@@ -106,7 +106,10 @@ describe("the verdict on a key", () => {
       true,
     );
     const readBy = (client: string, value: string | null): KeyOperation => ({
-      ...{ client, key: "k", call: read, startedAt: 10 },
+      client,
+      key: "k",
+      call: read,
+      startedAt: 10,
       ended: { at: 11, answer: value === null ? nothing : found(value, value === "a" ? "1" : "2") },
     });
     const judged = (...sessionReads: KeyOperation[]) => judgeKey({ ...whole, sessionReads }).kind;

@@ -23,7 +23,10 @@ describe("a record in a file", () => {
     const value = new TextEncoder().encode("1");
     const contentType = "text/plain; charset=utf-8";
     expect(parseRecord({ key: "a", value: "1" })).toEqual({
-      ...{ key: "a", contentType, value, expiresAtMs: null },
+      key: "a",
+      contentType,
+      value,
+      expiresAtMs: null,
     });
   });
 

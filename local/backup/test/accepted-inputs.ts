@@ -14,7 +14,13 @@ const isPathPart = (text: string) => !/^\.{0,2}$/.test(text);
 /** What URLs, JSON, lines of text, Redis and JavaScript objects treat specially. */
 const SPECIAL = [
   ..."\0\t\n\r\x01\x7f\x85\xa0\u2028\ufeff\ufffd\uffff /\\\"'%+?#&.,:;*[{é請😀",
-  ...["%2e", "%2F", "%25", "..", "__proto__", "null", ',"member":'],
+  "%2e",
+  "%2F",
+  "%25",
+  "..",
+  "__proto__",
+  "null",
+  ',"member":',
 ];
 
 const character = fc.oneof(

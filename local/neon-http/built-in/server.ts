@@ -130,7 +130,9 @@ async function prepare(
   };
   const [command = "", ...args] = [
     ...user.prefix,
-    ...[binaries.postgres, "-D", cluster],
+    binaries.postgres,
+    "-D",
+    cluster,
     ...Object.entries(settings).flatMap(([name, value]) => ["-c", `${name}=${value}`]),
   ];
   return {

@@ -34,8 +34,21 @@ export const SEED: readonly (readonly string[])[] = [
 ];
 
 const KEYS = [
-  ...["bits", "f", "geo", "h", "hll", "hll2", "l", "lex", "n"],
-  ...["s", "s2", "text", "x", "z", "z2"],
+  "bits",
+  "f",
+  "geo",
+  "h",
+  "hll",
+  "hll2",
+  "l",
+  "lex",
+  "n",
+  "s",
+  "s2",
+  "text",
+  "x",
+  "z",
+  "z2",
 ];
 
 const ENTRY_1 = ["1-1", ["f", "v"]];
@@ -264,8 +277,18 @@ export const WORKING: readonly Row<unknown>[] = [
     (r) => r.xinfo("x", { type: "GROUPS" }),
     [
       [
-        ...["name", "g", "consumers", 1, "pending", 1, "last-delivered-id", "1-1"],
-        ...["entries-read", 1, "lag", 1],
+        "name",
+        "g",
+        "consumers",
+        1,
+        "pending",
+        1,
+        "last-delivered-id",
+        "1-1",
+        "entries-read",
+        1,
+        "lag",
+        1,
       ],
     ],
   ],

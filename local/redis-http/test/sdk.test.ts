@@ -11,9 +11,23 @@ const NOT_AUTO_PIPELINED = "bitfield";
 const DECODED_IN_SPITE_OF_ERROR = ["hgetdel", "hgetex", "argrep", "arinfo", "arscan"];
 /** Members of the SDK's objects that are no commands. */
 const NOT_COMMANDS = [
-  ...["constructor", "client", "opts", "enableTelemetry", "enableAutoPipelining", "addTelemetry"],
-  ...["autoPipeline", "autoPipelineExecutor", "multi", "pipeline", "use", "chain", "commands"],
-  ...["readYourWritesSyncToken", "commandOptions", "length", "multiExec"],
+  "constructor",
+  "client",
+  "opts",
+  "enableTelemetry",
+  "enableAutoPipelining",
+  "addTelemetry",
+  "autoPipeline",
+  "autoPipelineExecutor",
+  "multi",
+  "pipeline",
+  "use",
+  "chain",
+  "commands",
+  "readYourWritesSyncToken",
+  "commandOptions",
+  "length",
+  "multiExec",
 ];
 const GROUPS_OF_METHODS = ["json", "functions", "search", "vector"];
 

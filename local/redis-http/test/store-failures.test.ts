@@ -200,7 +200,10 @@ describe("redis-http on a replica", () => {
     const http = await startRedisHttp({
       nodes: [
         {
-          ...{ id: "r", port: 0, token: "t", isReplica: true },
+          id: "r",
+          port: 0,
+          token: "t",
+          isReplica: true,
           redis: { host: "127.0.0.1", port: replica.port },
         },
       ],

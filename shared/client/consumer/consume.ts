@@ -61,7 +61,10 @@ export async function consume(
     consumer: params.consumer ?? newId(),
     leaves: params.consumer === undefined,
     isOrdered: known.ordered,
-    ...{ parallel, retryMs, onError, work },
+    parallel,
+    retryMs,
+    onError,
+    work,
   };
   await new Consumer({ ...service, path, visibilityMs: known.visibilityMs }, options).run(signal);
 }

@@ -42,7 +42,9 @@ describe("a Worker with the client", () => {
       const { url, asked } = await service();
       const { outputFiles } = await build({
         stdin: { contents: WORKER, resolveDir: "." },
-        ...{ bundle: true, write: false, format: "esm" },
+        bundle: true,
+        write: false,
+        format: "esm",
       });
       const contents = outputFiles[0]?.text ?? "";
       const module = { type: "ESModule", path: "index.js", contents } as const;

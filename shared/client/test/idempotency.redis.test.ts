@@ -60,7 +60,9 @@ async function writeAll({ request }: Client, idempotencyKey?: string): Promise<v
   const answers = [
     await request("POST /session-store/sessions", { body: { userId: "ann" }, ...key }),
     await request("POST /session-store/session/cart/{sku}/add", {
-      ...{ path: { sku: "cup" }, body: { quantity: 1 }, ...key },
+      path: { sku: "cup" },
+      body: { quantity: 1 },
+      ...key,
     }),
     await request(scores, { path: board, body: SCORE, ...key }),
     await request(`${scores}/batch`, { path: board, body: { scores: [SCORE] }, ...key }),

@@ -20,7 +20,11 @@ afterAll(() => workers?.stop());
 async function bundled(target: string | string[]): Promise<string> {
   const { outputFiles } = await build({
     entryPoints: [fileURLToPath(new URL("../index.ts", import.meta.url))],
-    ...{ bundle: true, write: false, target, format: "iife", globalName: "client" },
+    bundle: true,
+    write: false,
+    target,
+    format: "iife",
+    globalName: "client",
   });
   return outputFiles[0]?.text ?? "";
 }
@@ -39,8 +43,17 @@ function oldWebApis() {
     getRandomValues: (array: Uint8Array<ArrayBuffer>) => globalThis.crypto.getRandomValues(array),
   };
   return {
-    ...{ fetch, setTimeout, clearTimeout, performance, console, crypto },
-    ...{ AbortController, Request, Response: OldResponse, URL: OldUrl, URLSearchParams },
+    fetch,
+    setTimeout,
+    clearTimeout,
+    performance,
+    console,
+    crypto,
+    AbortController,
+    Request,
+    Response: OldResponse,
+    URL: OldUrl,
+    URLSearchParams,
   };
 }
 

@@ -11,8 +11,12 @@ it("the whole client for browsers and Workers is small, and needs nothing else",
   const entry = fileURLToPath(new URL("../browser.ts", import.meta.url));
   const { outputFiles, metafile } = await build({
     entryPoints: [entry],
-    ...{ bundle: true, minify: true, write: false, metafile: true },
-    ...{ format: "esm", target: "es2022" },
+    bundle: true,
+    minify: true,
+    write: false,
+    metafile: true,
+    format: "esm",
+    target: "es2022",
   });
   const inputs = Object.keys(metafile.inputs);
   expect(inputs.filter((path) => path.includes("node_modules"))).toEqual([]);

@@ -70,13 +70,11 @@ class OrderSearch<State, Call, Answer> {
     const states = [model.initial];
     const owed = this.#calls.filter(({ isOwed }) => isOwed).length;
     this.#position = {
-      ...{
-        states,
-        statesText: textOf([model.key(model.initial)]),
-        changedBy: null,
-        latest: -1,
-        owed,
-      },
+      states,
+      statesText: textOf([model.key(model.initial)]),
+      changedBy: null,
+      latest: -1,
+      owed,
       ...this.#fromTheFirst(),
     };
   }
@@ -122,8 +120,11 @@ class OrderSearch<State, Call, Answer> {
       : statesText === from.statesText;
     this.#order.push({ call: at, from, isSettled });
     return {
-      ...{ states: [...after.values()], statesText, latest },
-      ...{ changedBy: changes ? at : from.changedBy, owed: from.owed - (call.isOwed ? 1 : 0) },
+      states: [...after.values()],
+      statesText,
+      latest,
+      changedBy: changes ? at : from.changedBy,
+      owed: from.owed - (call.isOwed ? 1 : 0),
       ...this.#fromTheFirst(),
     };
   }

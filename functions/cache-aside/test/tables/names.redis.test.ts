@@ -50,8 +50,10 @@ describe("the tables of a new database", () => {
       expect((await put("a", "1")).status).toBe(201);
       expect((await get("a")).text).toBe("1");
       expect(await tables()).toEqual([
-        ...["edge_kv_items", "edge_kv_items_outbox"],
-        ...["items", "items_outbox"],
+        "edge_kv_items",
+        "edge_kv_items_outbox",
+        "items",
+        "items_outbox",
       ]);
       expect(await sql("SELECT FROM items")).toHaveLength(1);
     },

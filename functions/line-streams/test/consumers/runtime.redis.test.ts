@@ -109,7 +109,10 @@ beforeAll(async () => {
       contents: 'export { app as default, StreamMonitor } from "./app.ts";',
       resolveDir: import.meta.dirname,
     },
-    ...{ bundle: true, write: false, format: "esm", conditions: ["workerd", "worker", "browser"] },
+    bundle: true,
+    write: false,
+    format: "esm",
+    conditions: ["workerd", "worker", "browser"],
     external: ["cloudflare:*", "node:*"],
     loader: { ".lua": "text", ".sql": "text" },
   });

@@ -33,8 +33,10 @@ function deployment() {
       auth.handler(
         new Request(`${ORIGIN}/api/auth/${path}`, {
           headers: {
-            ...{ Cookie: cookie, Origin: ORIGIN },
-            ...{ "Content-Type": "application/json", "X-Forwarded-For": "192.0.2.1" },
+            Cookie: cookie,
+            Origin: ORIGIN,
+            "Content-Type": "application/json",
+            "X-Forwarded-For": "192.0.2.1",
           },
           ...(body && { method: "POST", body: JSON.stringify(body) }),
         }),

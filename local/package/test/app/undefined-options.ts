@@ -38,24 +38,46 @@ const none = undefined;
 const ofClient: LeftOut<Omit<ClientOptions, "fetch">> = { key: none, deadlineMs: none };
 const ofCall: LeftOut<CallOptions> = { deadlineMs: none, signal: none };
 const ofLock: LeftOut<ClientLockOptions> = {
-  ...{ owner: none, ttlMs: none, waitMs: none, maxHoldMs: none, holders: none, signal: none },
+  owner: none,
+  ttlMs: none,
+  waitMs: none,
+  maxHoldMs: none,
+  holders: none,
+  signal: none,
 };
 const ofConsume: LeftOut<ConsumeOptions> = {
-  ...{ parallel: none, consumer: none, retryMs: none, signal: none, onError: none },
+  parallel: none,
+  consumer: none,
+  retryMs: none,
+  signal: none,
+  onError: none,
 };
 const ofCaller: Omit<LeftOut<Caller>, "tenant"> = { scopes: none };
 const ofMount: LeftOut<MountOptions> = { caller: none };
 const ofPolicy: LeftOut<InlinePolicy> = { burst: none, onError: none, revision: none };
 const ofQuota: LeftOut<InlineQuota> = { onError: none, revision: none, timeZone: none };
 const ofLimiter: LeftOut<RateLimitOptions<Env>> = {
-  ...{ access: none, apiKey: none, user: none, address: none, cost: none, onLimited: none },
+  access: none,
+  apiKey: none,
+  user: none,
+  address: none,
+  cost: none,
+  onLimited: none,
 };
 const ofSession: LeftOut<SessionOptions<{ Variables: SessionVariables }>> = {
-  ...{ access: none, origins: none, onNoSession: none },
+  access: none,
+  origins: none,
+  onNoSession: none,
 };
 const ofSignIn: LeftOut<SignIn> = {
-  ...{ adopt: none, origins: none, guest: none, data: none, device: none, tenant: none },
-  ...{ idleMs: none, absoluteMs: none },
+  adopt: none,
+  origins: none,
+  guest: none,
+  data: none,
+  device: none,
+  tenant: none,
+  idleMs: none,
+  absoluteMs: none,
 };
 
 const caller = () => ({ tenant: "shop", ...ofCaller });

@@ -112,7 +112,9 @@ class Pair {
     const bytesMax = pick(0, 4, 100);
     const names = {
       partitions: [at, { partition: 9 - partition, epoch: 99 }],
-      ...{ fromFirst: pick("[t", `(t${partition} x`), from: "[t", to: pick("(u", "(t9 x") },
+      fromFirst: pick("[t", `(t${partition} x`),
+      from: "[t",
+      to: pick("(u", "(t9 x"),
       limit: 1 + upTo(4),
     };
     const ask = pick(
@@ -201,13 +203,11 @@ describe("the model of a node", () => {
           (k) => `write ${k}`,
         ),
         ...["held", "stale"].map((kind) => `accept ${kind}`),
-        ...[
-          "settle settled",
-          "read read",
-          "list listed",
-          "complete completed",
-          "collect collected",
-        ],
+        "settle settled",
+        "read read",
+        "list listed",
+        "complete completed",
+        "collect collected",
       ]),
     );
   });

@@ -128,8 +128,13 @@ export class RedisNode implements Node {
   accept(name: string, { epoch, ballot, expiresAtMs, record }: Accept): Promise<AcceptAnswer> {
     const { content, history, ops } = record;
     const args = [
-      ...[this.#members, epoch, ballot, expiresAtMs === null ? "" : Math.floor(expiresAtMs)],
-      ...[name, history.join(" "), opsText(ops)],
+      this.#members,
+      epoch,
+      ballot,
+      expiresAtMs === null ? "" : Math.floor(expiresAtMs),
+      name,
+      history.join(" "),
+      opsText(ops),
       ...(content === null ? [keptLongerMs(ops)] : [content.contentType, content.valueBase64]),
     ];
     const keys = [...recordKeys(this.#keys, name), expiringKey(this.#keys, name)];

@@ -73,7 +73,11 @@ export async function runClient(
 
 function callOf({ world }: Cluster, value: string, version: string | undefined): KeyValueCall {
   const only = world.pick<Condition | null>([
-    ...[null, null, null, { kind: "absent" } as const, { kind: "present" } as const],
+    null,
+    null,
+    null,
+    { kind: "absent" } as const,
+    { kind: "present" } as const,
     ...(version === undefined ? [] : [{ kind: "version", version } as const]),
   ]);
   const condition = only === null ? {} : { only };
