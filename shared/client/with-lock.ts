@@ -39,8 +39,8 @@ import type { Route } from "./routes.ts";
  *
  * @example
  * const service = { url, key, fetch, clock: () => performance.now(), random: Math.random };
- * const wish = { space: "garden", name: "hose", owner: "ann", ttlMs: 10_000 };
- * await withLock(service, wish, async ({ fence, signal }) => {
+ * const options = { space: "garden", name: "hose", owner: "ann", ttlMs: 10_000 };
+ * await withLock(service, options, async ({ fence, signal }) => {
  *   await water({ fence, signal });
  * });
  */

@@ -20,7 +20,7 @@ const ENDS_WITHIN_MS = 50_000;
 const HELPER = new URL("../with-lock.ts", import.meta.url).href;
 
 /**
- * Runs a program in a Node process that does nothing else, to its end. It finds `withLock`, `service`, `wishOf(owner)`,
+ * Runs a program in a Node process that does nothing else, to its end. It finds `withLock`, `service`, `optionsOf(owner)`,
  * and `say`, which prints a line of JSON.
  */
 async function run(program: string) {
@@ -29,7 +29,7 @@ async function run(program: string) {
     const [url, key] = ${JSON.stringify([workers.urls[0], inject("apiKey")])};
     const space = "s-" + crypto.randomUUID();
     const service = { url, key, fetch, clock: () => performance.now(), random: Math.random };
-    const wishOf = (owner) => ({ space, name: "a", owner, ttlMs: 3_000 });
+    const optionsOf = (owner) => ({ space, name: "a", owner, ttlMs: 3_000 });
     const say = (value) => console.log(JSON.stringify(value));
     const timers = () => process.getActiveResourcesInfo().filter((name) => name === "Timeout").length;
     ${program}
@@ -55,7 +55,7 @@ describe.concurrent("`withLock` in a Node process of its own", () => {
         if (url.endsWith("/heartbeat")) beats += 1;
         return fetch(url, init);
       };
-      const isLost = await withLock({ ...service, fetch: counted }, wishOf("ann"), async ({ signal }) => {
+      const isLost = await withLock({ ...service, fetch: counted }, optionsOf("ann"), async ({ signal }) => {
         // Nothing but the heartbeats keeps the process alive.
         await new Promise((done) => setTimeout(done, 4_000).unref());
         return signal.aborted;
@@ -87,7 +87,7 @@ describe.concurrent("`withLock` in a Node process of its own", () => {
       });
       await new Promise((done) => proxy.listen(0, "127.0.0.1", done));
       const near = { ...service, url: "http://127.0.0.1:" + proxy.address().port };
-      const reason = await withLock(near, wishOf("ann"), async ({ signal }) => {
+      const reason = await withLock(near, optionsOf("ann"), async ({ signal }) => {
         await new Promise((done) => signal.addEventListener("abort", done));
         return signal.reason.name;
       });
@@ -105,11 +105,11 @@ describe.concurrent("`withLock` in a Node process of its own", () => {
   }) => {
     const ended = await run(`
       try {
-        await withLock(service, wishOf("ann"), () => { throw new Error("no water"); });
+        await withLock(service, optionsOf("ann"), () => { throw new Error("no water"); });
       } catch (error) {
         say(error.message);
       }
-      const impatient = { ...wishOf("bob"), signal: AbortSignal.timeout(2_000) };
+      const impatient = { ...optionsOf("bob"), signal: AbortSignal.timeout(2_000) };
       say(await withLock(service, impatient, async () => "bob"));
     `);
     expect(ended).toEqual({ code: 0, said: ["no water", "bob"], errors: "" });
