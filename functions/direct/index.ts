@@ -2,6 +2,6 @@
  * @module
  * The ten patterns as objects, inside your own Worker.
  */
-export * from "../../shared/client/objects/public-exports.ts";
+export * from "../../shared/client/patterns/public-exports.ts";
 export { patterns } from "./patterns.ts";
 export { type PatternsOptions, patternsOf } from "./patterns-of.ts";

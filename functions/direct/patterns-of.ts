@@ -6,7 +6,7 @@
 
 import type { Service } from "../../shared/client/call.ts";
 import { DEADLINE_MS } from "../../shared/client/limits.ts";
-import { type Kv, kvOf } from "../../shared/client/objects/create-kv.ts";
+import { type Kv, kvOf, type PatternMembers } from "../../shared/client/patterns/create-kv.ts";
 import { clock, fetch, random } from "../../shared/client/platform.ts";
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";
 import type { Endpoint } from "../http/endpoint.ts";
@@ -19,20 +19,6 @@ export interface PatternsOptions extends Pick<Caller, "tenant"> {
   readonly deadlineMs?: number | undefined;
 }
 
-/** The part of `Kv` that each pattern brings. */
-interface Objects {
-  "bloom-sstable": "store";
-  "cache-aside": "cached" | "forget" | "items";
-  "coordinator-ring": "ring";
-  "distributed-lock": "lock";
-  leaderboard: "leaderboard";
-  "line-streams": "topic";
-  "quorum-consistency": "quorum";
-  "rate-limiting": "rateLimit";
-  "session-store": "sessions" | "sessionUsers";
-  "sharding-replica": "shards";
-}
-
 /**
  * Makes a `patterns` with only these patterns, so that your Worker does not carry the others.
  *
@@ -40,9 +26,9 @@ interface Objects {
  * import { leaderboard } from "edge-kv-patterns/leaderboard";
  * const patterns = patternsOf(leaderboard);
  */
-export function patternsOf<Id extends keyof Objects>(
+export function patternsOf<Id extends keyof PatternMembers>(
   ...given: readonly Pattern<Id>[]
-): (env: unknown, options?: PatternsOptions) => Pick<Kv, Objects[Id]> {
+): (env: unknown, options?: PatternsOptions) => Pick<Kv, PatternMembers[Id]> {
   const serviceIn = serviceOf(given);
   return (env, options = {}) => {
     const kv = kvOf(serviceIn(env, options));

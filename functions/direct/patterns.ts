@@ -2,7 +2,7 @@
  * @module
  * A file of its own, so that a bundler leaves it out, and all patterns with it, where only `patternsOf` is used.
  */
-import type { Kv } from "../../shared/client/objects/create-kv.ts";
+import type { Kv } from "../../shared/client/patterns/create-kv.ts";
 import { bloomSstable } from "../bloom-sstable/index.ts";
 import { cacheAside } from "../cache-aside/index.ts";
 import { coordinatorRing } from "../coordinator-ring/index.ts";

@@ -2,7 +2,7 @@
  * @module
  * Lets better-auth keep its sessions, one-time tokens and rate limits in one of the key-value patterns.
  */
-import type { Values } from "../../shared/client/objects/key-value.ts";
+import type { Values } from "../../shared/client/patterns/key-value.ts";
 import { shortHash } from "../../shared/kernel/short-hash.ts";
 import type { Clock } from "../../shared/kernel/time.ts";
 import { PLATFORM } from "../runtime/middleware-redis.ts";

@@ -1,5 +1,5 @@
 /** @module One store of sorted tables under load. */
-import { storeKeyCalls } from "../../shared/client/objects/calls.ts";
+import { storeKeyCalls } from "../../shared/client/plain-requests.ts";
 import type { JourneyMeta } from "../protocol/journey-meta.ts";
 import { defineJourney } from "./lib/journey.ts";
 import { REGISTER_WORKLOAD, registerJourney } from "./lib/register-journey.ts";

@@ -1,5 +1,5 @@
 /** @module The register on three voters under load. */
-import { keyCalls } from "../../shared/client/objects/calls.ts";
+import { keyCalls } from "../../shared/client/plain-requests.ts";
 import type { JourneyMeta } from "../protocol/journey-meta.ts";
 import { defineJourney } from "./lib/journey.ts";
 import { REGISTER_WORKLOAD, registerJourney } from "./lib/register-journey.ts";

@@ -17,7 +17,7 @@ import {
   storeKeyCalls,
   topicCalls,
   type ValueCalls,
-} from "../../shared/client/objects/calls.ts";
+} from "../../shared/client/plain-requests.ts";
 import type { PatternId } from "../../shared/patterns.ts";
 
 /** Sends one request. Throws when it is refused. */

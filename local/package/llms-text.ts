@@ -1,56 +1,46 @@
 /**
  * @module
- * Makes `llms.txt`: the objects on one page. Nothing in it is written twice: the methods come from the declarations of the
- * endpoints and from the client's own types, and the examples from `docs/client.md`, where a test runs them.
+ * Generates `llms.txt`: the library on one page. The types come from the library's source, and the examples from
+ * `docs/client.md`, where a test runs them.
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT } from "../command/install-location.ts";
-import type { ApiDocument } from "./generate-client-types.ts";
-import { objectTypes } from "./object-types.ts";
 
-/** A section of `docs/client.md`, and the types that belong to it. */
+/** The sections of `docs/client.md`, each with the files in `shared/client` that declare its types. */
 const SECTIONS: Readonly<Record<string, readonly string[]>> = {
-  Scores: ["Leaderboard", "LeaderboardDefinition"],
-  Limits: ["RateLimit", "RateLimitDefinition"],
-  Locks: ["LockOptions", "HeldLock"],
-  Messages: ["Topic", "Group", "GroupDefinition"],
-  "Read through the cache": ["CachedOptions"],
+  Scores: ["patterns/leaderboard.ts"],
+  Limits: ["patterns/rate-limiting.ts"],
+  Locks: ["patterns/distributed-lock.ts", "with-lock.ts"],
+  Messages: ["patterns/line-streams.ts", "consumer/consume.ts"],
+  "Read through the cache": ["patterns/cache-aside.ts", "cached.ts"],
   Keys: [
-    "Values",
-    "KeyOptions",
-    "WriteOptions",
-    "SetOptions",
-    "Watching",
-    "WatchOptions",
-    "Store",
-    "BatchPut",
-    "BatchKey",
-    "BatchOptions",
+    "patterns/bloom-sstable.ts",
+    "patterns/replicated-keys.ts",
+    "patterns/key-value.ts",
+    "patterns/watch.ts",
   ],
-  Sessions: ["Sessions", "Users"],
+  Sessions: ["patterns/session-store.ts"],
 };
 
-const WRITTEN_BY_HAND = [
-  "objects/create-kv.ts",
-  "objects/key-value.ts",
-  "objects/watch.ts",
-  "cached.ts",
-  "with-lock.ts",
+const COMMON_FILES = [
+  "patterns/create-kv.ts",
+  "call-types.ts",
+  "methods/options.ts",
+  "methods/pages.ts",
 ];
 
-export function llmsText(document: ApiDocument): string {
+export function llmsText(): string {
   const read = (path: string) => readFileSync(join(ROOT, path), "utf8");
   const page = read("docs/client.md");
-  const written = WRITTEN_BY_HAND.map((file) => read(`shared/client/${file}`));
-  // The descriptions of single fields would make it twice as long.
-  const made = objectTypes(document, "").replace(/(?<!^ {2})\/\*\* .*? \*\/ /gm, "");
-  const source = [made.replaceAll(" */ ", " */\n  "), ...written].join("\n");
-  const types = (names: readonly string[]) =>
-    `\`\`\`ts\n${names.map((name) => typeIn(source, name)).join("\n")}\n\`\`\``;
-  const sections = Object.entries(SECTIONS).map(([title, names]) => {
+  const exported = new Set(read("shared/client/patterns/public-exports.ts").match(/\w+/g));
+  const types = (files: readonly string[]) => {
+    const source = files.map((file) => read(`shared/client/${file}`)).join("\n");
+    return `\`\`\`ts\n${publicTypes(source, exported)}\n\`\`\``;
+  };
+  const sections = Object.entries(SECTIONS).map(([title, files]) => {
     const example = found(/^```ts\n.*?^```$/ms.exec(sectionOf(page, title)), `example in ${title}`);
-    return `## ${title}\n\n${example}\n\n${types(names)}`;
+    return `## ${title}\n\n${example}\n\n${types(files)}`;
   });
   return `# edge-kv-patterns
 
@@ -58,7 +48,7 @@ export function llmsText(document: ApiDocument): string {
 
 ${sectionOf(page, "Get them")}
 
-${types(["Kv"])}
+${types(COMMON_FILES)}
 
 ${sections.join("\n\n")}
 
@@ -76,7 +66,7 @@ The package has these pages. A running service describes its HTTP API at \`/open
 
 - [docs/shop.md](docs/shop.md): a whole shop, with tests and the way to production
 - [docs/your-worker.md](docs/your-worker.md): secrets, Durable Objects, and the middlewares \`rateLimit\` and \`session\` for Hono
-- [docs/client.md](docs/client.md): all about the objects
+- [docs/client.md](docs/client.md): the library reference
 - [line-streams](../functions/line-streams/README.md#messages-that-come-to-your-worker): \`consumers\` calls functions of your Worker with messages
 `.replace(/\]\((?!docs\/)([\w./-]+\.md)/g, (_, path) => `](${join("docs", path)}`);
 }
@@ -86,15 +76,25 @@ function sectionOf(page: string, title: string): string {
   return found(section, `section ${title}`).trim();
 }
 
-/** Its declarations, without what only the compiler needs. A generated and a written one of the same name are one type. */
-function typeIn(source: string, name: string): string {
-  const declarations = source.match(
-    new RegExp(`^export interface ${name}\\b.*?(?:\\{ [^\\n]*|^)\\}$`, "gms"),
-  );
-  found(declarations, `type ${name}`);
-  return `${declarations?.join("\n")}`
-    .replace(/ extends methods\.\w+<Payload>/g, "")
-    .replace(/^export |readonly (?!string)| \| undefined|methods\.|CallOptions & /gm, "");
+/** An exported interface or type alias. Each of its lines but the first is indented, or closes it. */
+const DECLARATION = /^export (?:interface|type) (\w+).*(?:\n[ }>].*)*/gm;
+
+/** The exported types and each pattern's part of `Kv`, without examples and without what only the compiler needs. */
+function publicTypes(source: string, exported: ReadonlySet<string>): string {
+  return Array.from(source.matchAll(DECLARATION))
+    .filter(([, name = ""]) => exported.has(name) || name.endsWith("Api"))
+    .map(([declaration]) => declaration)
+    .join("\n")
+    .replace(/\/\*\*\n.*?\*\//gs, (docstring) => `/** ${summaryOf(docstring)} */`)
+    .replace(/^export |readonly (?=\w+\??:)| \| undefined/gm, "");
+}
+
+function summaryOf(docstring: string): string {
+  const [text = ""] = docstring.slice("/**".length, -"*/".length).split("@example");
+  return text
+    .replace(/\n *\*?/g, " ")
+    .replace(/ +/g, " ")
+    .trim();
 }
 
 function found(match: readonly string[] | null, what: string): string {

@@ -3,7 +3,6 @@ import { createApp } from "../../functions/app.ts";
 import { createDepsFor } from "../../functions/runtime/deps.ts";
 import { type ApiDocument, clientTypes } from "../../local/package/generate-client-types.ts";
 import { llmsText } from "../../local/package/llms-text.ts";
-import { objectTypes } from "../../local/package/object-types.ts";
 import { isRaw, isRead, isRepeatable, isStream, takesKey } from "./routes.ts";
 
 const RENEW = "npx vitest run shared/client/api.test.ts --update";
@@ -38,18 +37,12 @@ describe("what the client knows of the service", () => {
     await expect(types, `api.ts is outdated. Run: ${RENEW}`).toMatchFileSnapshot("./api.ts");
   });
 
-  it("has the types of today's objects", async ({ expect }) => {
-    const types = objectTypes(await published(), RENEW);
-    const outdated = `methods.ts is outdated. Run: ${RENEW}`;
-    await expect(types, outdated).toMatchFileSnapshot("./objects/methods.ts");
-  });
-
-  it("has today's objects in llms.txt, which is short enough to be read whole", async ({
+  it("has today's library in llms.txt, which is short enough to be read whole", async ({
     expect,
   }) => {
-    const text = llmsText(await published());
+    const text = llmsText();
     await expect(text, `llms.txt is outdated. Run: ${RENEW}`).toMatchFileSnapshot("../../llms.txt");
-    expect(text.length).toBeLessThan(20_000);
+    expect(text.length).toBeLessThan(40_000);
   });
 
   it("knows which writes take an Idempotency-Key", async ({ expect }) => {

@@ -7,7 +7,7 @@ import { type Client, type ClientOptions, clientOf } from "./client.ts";
 export type { Operations } from "./api.ts";
 export type { AnswerOf, TypedCall } from "./call-types.ts";
 export type { Client, ClientOptions } from "./client.ts";
-export * from "./objects/public-exports.ts";
+export * from "./patterns/public-exports.ts";
 export type { Route } from "./routes.ts";
 export type { ClientLockOptions, ClientLockWish } from "./with-lock.ts";
 

@@ -13,7 +13,7 @@ export interface CallOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-type InputOf<Of extends Route> = Operations[Of]["input"] & CallOptions;
+export type InputOf<Of extends Route> = Operations[Of]["input"] & CallOptions;
 
 /** `data`, or the problem as `error`. `response` has the headers; it is missing if there was no answer. */
 export type AnswerOf<Of extends Route> =

@@ -4,13 +4,13 @@
  */
 
 import type { Fetch } from "./abortable.ts";
-import { call } from "./call.ts";
 import type { TypedCall } from "./call-types.ts";
 import { type ConsumeOptions, consume } from "./consumer/consume.ts";
 import type { Work } from "./consumer/poll-loop.ts";
 import type { newHeartbeatThread } from "./heartbeat-thread.ts";
 import { DEADLINE_MS } from "./limits.ts";
-import { type Kv, kvOf } from "./objects/create-kv.ts";
+import { dispatcher, requester } from "./methods/invoke.ts";
+import { type Kv, kvOf } from "./patterns/create-kv.ts";
 import { clock, fetch as globalFetch, random } from "./platform.ts";
 import { type ClientLockOptions, type HeldLock, withLock } from "./with-lock.ts";
 
@@ -50,7 +50,7 @@ export function clientOf(
   // Another thread cannot call the caller's own `fetch`.
   const heartbeatThread = options.fetch ? undefined : heartbeatThreadOf?.({ url, key });
   const service = { url, key, deadlineMs, fetch, clock, random, heartbeatThread };
-  const request = ((route, input = {}) => call(service, route, input)) as TypedCall;
+  const request = requester(dispatcher(service));
   return {
     ...kvOf(service),
     request,

@@ -1,38 +1,90 @@
 /**
  * @module
- * What the client must know of an operation to send it, and to send it again. `api.test.ts` lists the operations, and compares
- * them with the OpenAPI document. The patterns are short because every page that uses the client loads them.
+ * What the client must know about an operation to send it and to retry it. `api.test.ts` compares these lists with the OpenAPI
+ * document.
  */
 import type { Operations } from "./api.ts";
 
 /** Method and path, as `/docs` shows them. */
 export type Route = keyof Operations;
 
-/** Writes that take an `Idempotency-Key`: a repeat with the same key counts once and gets the first answer. */
-const KEYED =
-  /^(PUT|DELETE) .*(store}|\w)\/(keys|items)\/{\w+}$|^POST .*\/(batch|scores|messages|settle|sessions|add|mset)$/;
-const READING = /^GET |\/(mget|ranks|rank-among)$/;
-/**
- * Writes whose repeat finds its own effect, by a lease or a receipt, or sets again what is set. `PUT` sets a state, as HTTP
- * defines it.
- */
-const REPEATABLE =
-  /^PUT |\/(invalidate|heartbeat|release|{resource}\/check|restore|cancel|n?ack|extend|tickets)$/;
-/** Reads whose answer is no JSON: the value of a key, a text, a stream. */
-const RAW = /^GET .*((store}|\w)\/keys\/{key}|\/docs|\/metrics|\/watch|\/subscribe)$/;
+/** Writes that take an `Idempotency-Key`: a retry with the same key is applied once and gets the first response. */
+const TAKES_KEY: ReadonlySet<string> = new Set<Route>([
+  "PUT /bloom-sstable/stores/{store}/keys/{key}",
+  "DELETE /bloom-sstable/stores/{store}/keys/{key}",
+  "POST /bloom-sstable/stores/{store}/batch",
+  "PUT /cache-aside/items/{id}",
+  "DELETE /cache-aside/items/{id}",
+  "PUT /coordinator-ring/keys/{key}",
+  "DELETE /coordinator-ring/keys/{key}",
+  "POST /leaderboard/boards/{board}/scores",
+  "POST /leaderboard/boards/{board}/scores/batch",
+  "POST /line-streams/topics/{topic}/messages",
+  "PUT /quorum-consistency/keys/{key}",
+  "DELETE /quorum-consistency/keys/{key}",
+  "POST /rate-limiting/policies/{policy}/settle",
+  "POST /session-store/sessions",
+  "POST /session-store/session/cart/{sku}/add",
+  "PUT /sharding-replica/keys/{key}",
+  "DELETE /sharding-replica/keys/{key}",
+  "POST /sharding-replica/mset",
+]);
 
-export const takesKey = (route: string): boolean => KEYED.test(route);
-export const isRead = (route: string): boolean => READING.test(route);
-export const isRaw = (route: string): boolean => RAW.test(route);
-export const isStream = (route: string): boolean => route.endsWith("/subscribe");
+/** Reads that use POST because they need a body. */
+const READING_POSTS: ReadonlySet<string> = new Set<Route>([
+  "POST /bloom-sstable/stores/{store}/mget",
+  "POST /cache-aside/mget",
+  "POST /coordinator-ring/mget",
+  "POST /leaderboard/boards/{board}/members/ranks",
+  "POST /leaderboard/boards/{board}/rank-among",
+  "POST /quorum-consistency/mget",
+  "POST /sharding-replica/mget",
+]);
 
-/** Whether the operation may be sent again although it may have taken effect. */
+/** Writes that are safe to retry without a key: a lease or receipt identifies them, or they set a state. */
+const IDEMPOTENT_POSTS: ReadonlySet<string> = new Set<Route>([
+  "POST /cache-aside/invalidate",
+  "POST /distributed-lock/{space}/fences/{resource}/check",
+  "POST /distributed-lock/{space}/locks/{name}/heartbeat",
+  "POST /distributed-lock/{space}/locks/{name}/release",
+  "POST /leaderboard/boards/{board}/restore",
+  "POST /line-streams/topics/{topic}/cancel",
+  "POST /line-streams/topics/{topic}/groups/{group}/ack",
+  "POST /line-streams/topics/{topic}/groups/{group}/extend",
+  "POST /line-streams/topics/{topic}/groups/{group}/nack",
+  "POST /line-streams/topics/{topic}/groups/{group}/tickets",
+]);
+
+const EVENT_STREAM: Route = "GET /line-streams/topics/{topic}/groups/{group}/subscribe";
+
+/** Reads whose response is not JSON: a stored value, a page or a stream. */
+const RAW_READS: ReadonlySet<string> = new Set<Route>([
+  "GET /docs",
+  "GET /metrics",
+  "GET /bloom-sstable/stores/{store}/keys/{key}",
+  "GET /coordinator-ring/keys/{key}",
+  "GET /coordinator-ring/keys/{key}/watch",
+  "GET /quorum-consistency/keys/{key}",
+  "GET /quorum-consistency/keys/{key}/watch",
+  "GET /sharding-replica/keys/{key}",
+  "GET /sharding-replica/keys/{key}/watch",
+  EVENT_STREAM,
+]);
+
+export const takesKey = (route: string): boolean => TAKES_KEY.has(route);
+export const isRead = (route: string): boolean =>
+  route.startsWith("GET ") || READING_POSTS.has(route);
+export const isRaw = (route: string): boolean => RAW_READS.has(route);
+export const isStream = (route: string): boolean => route === EVENT_STREAM;
+
+/** Whether the operation may be retried although it may have been applied. */
 export function isRepeatable(route: string, body: unknown): boolean {
   return (
     isRead(route) ||
     takesKey(route) ||
-    REPEATABLE.test(route) ||
-    // The lock service recognises a request by it.
+    route.startsWith("PUT ") ||
+    IDEMPOTENT_POSTS.has(route) ||
+    // The lock service recognises a retry by it.
     Object(body).requestId !== undefined
   );
 }

@@ -69,7 +69,9 @@ const BoardZone = TimeZone.optional().meta({
 
 export const BoardBody = z
   .strictObject({
-    ...definition,
+    order: definition.order.default("desc"),
+    mode: definition.mode,
+    tie: definition.tie.default("earliest"),
     windows: Windows.refine((windows) => new Set(windows).size === windows.length, {
       error: "must not contain a window twice",
     })

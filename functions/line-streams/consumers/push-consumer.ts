@@ -14,10 +14,8 @@
  */
 import { wakeBy } from "../../../durable-objects/set-alarm.ts";
 import { call, type Service, send } from "../../../shared/client/call.ts";
-import type { TypedCall } from "../../../shared/client/call-types.ts";
 import { Consumer, type Message } from "../../../shared/client/consumer/poll-loop.ts";
-import type { Ask } from "../../../shared/client/objects/object-of.ts";
-import type { Route } from "../../../shared/client/routes.ts";
+import { type Dispatch, requester } from "../../../shared/client/methods/invoke.ts";
 import type { WorkerEnv } from "../../../shared/config/read-binding.ts";
 import { exponentialDelayMs } from "../../../shared/kernel/backoff.ts";
 import { serviceOf } from "../../direct/patterns-of.ts";
@@ -127,12 +125,12 @@ export class PushConsumer {
       }
       const { visibilityMs, ordered: isOrdered } = group;
       const service = this.#serviceOf(of);
-      const ask: Ask = async (route, input) => {
+      const dispatch: Dispatch = async (route, input) => {
         if (route.endsWith("/poll")) {
           const { max } = input.body as { readonly max: number };
           return { data: { messages: await this.#poll(source, max) } };
         }
-        const answer = await call(service, route as Route, input);
+        const answer = await call(service, route, input);
         if (!route.endsWith("/extend")) this.#stir();
         return answer;
       };
@@ -141,7 +139,7 @@ export class PushConsumer {
       const pause = (forMs: number) => this.#pause.set(source.declared, clock() + forMs);
       const handler = new Handler(of, source, { env: this.#env, clock, random, pause });
       await new Consumer(
-        { request: ask as unknown as TypedCall, clock: service.clock, path, visibilityMs },
+        { request: requester(dispatch), clock: service.clock, path, visibilityMs },
         {
           consumer: CONSUMER,
           leaves: false,

@@ -1,34 +1,52 @@
 /**
  * @module
- * JSON values under keys: one object for the four key-value patterns and the items of cache-aside.
+ * JSON values under keys: the methods that `kv.store`, `kv.ring`, `kv.quorum`, `kv.shards` and `kv.items` share.
  */
 
 import { pause } from "../abortable.ts";
 import type { CallOptions } from "../call-types.ts";
 import { PAUSE_MS, UPDATES_MAX } from "../limits.ts";
+import { type Dispatch, unwrap } from "../methods/invoke.ts";
+import { roundDurations } from "../methods/options.ts";
 import { random } from "../platform.ts";
 import { parsed } from "../response.ts";
 import { isRaw } from "../routes.ts";
 import type { HeldLock } from "../with-lock.ts";
-import { type Ask, dataOf } from "./object-of.ts";
+import type { WatchablePath } from "./watch.ts";
 
 export interface Values<Options = KeyOptions, ReadOptions = object> {
-  /** The value, or null if there is none. A value that is no JSON is returned as text. */
+  /**
+   * Returns the value, or `null` if there is none. A value that is not JSON is returned as a string.
+   *
+   * @example
+   * const settings = await kv.ring.get<Settings>("settings");
+   */
   get<Value = unknown>(key: string, options?: ReadOptions & CallOptions): Promise<Value | null>;
-  /** The value with its version, or null if there is none. */
+  /** Returns the value with its version, for use with `ifVersion`, or `null` if there is none. */
   entry<Value = unknown>(
     key: string,
     options?: ReadOptions & CallOptions,
   ): Promise<Entry<Value> | null>;
-  /** Stores the value as JSON. If a condition does not hold, it throws `precondition_failed`. */
+  /**
+   * Stores the value as JSON. Throws `precondition_failed` if a condition does not hold.
+   *
+   * @example
+   * await kv.ring.set("settings", { theme: "dark" }, { ttlMs: 60_000 });
+   */
   set(key: string, value: unknown, options?: Options & SetOptions): Promise<{ version: string }>;
-  /** Stores and returns what `change` makes of the value. If somebody else was faster, `change` is called again. After the outcome `unknown`, read the key: do not repeat the call. */
+  /**
+   * Atomically replaces the value with the result of `change`, and returns it. `change` runs again after a concurrent write. If
+   * the error's `outcome` is `unknown`, read the key instead of retrying.
+   *
+   * @example
+   * const visits = await kv.ring.update<number>("visits", (count) => (count ?? 0) + 1);
+   */
   update<Value>(
     key: string,
     change: (value: Value | null) => Value | Promise<Value>,
     options?: Options & CallOptions,
   ): Promise<Value>;
-  /** Succeeds also when there is no value. */
+  /** Deletes the value. Does nothing if there is none. */
   delete(key: string, options?: Omit<Options, "ttlMs"> & WriteOptions): Promise<void>;
 }
 
@@ -38,26 +56,26 @@ export interface Entry<Value> {
 }
 
 export interface KeyOptions {
-  /** The key is gone after this time. Each write decides anew. Default: never. */
+  /** The key expires after this time; with 0 or less, at once. Each write sets its own TTL. Default: never. */
   readonly ttlMs?: number | undefined;
-  /** What `lock` gave to your work. If a later holder of the lock has written the key, the write throws `stale_fence`. */
+  /** The argument of your `kv.lock` callback. The write throws `stale_fence` if a later holder of the lock has written the key. */
   readonly held?: Omit<HeldLock, "lock"> | undefined;
 }
 
 export interface ReplicaOptions {
-  /** `replica` and `any` spare the primary, and may return an older value. Default: `primary`. */
+  /** `replica` and `any` take load off the primary, and may return a stale value. Default: `primary`. */
   readonly read?: "primary" | "replica" | "any" | undefined;
 }
 
 export interface WriteOptions extends CallOptions {
-  /** Only if the stored value has this version. */
+  /** Write only if the stored value has this version. */
   readonly ifVersion?: string | undefined;
-  /** Names the write, so that a repeat within a minute counts once. Default: a new one. */
+  /** Identifies the write, so that retries within a minute are applied once. Default: a new key for each call. */
   readonly idempotencyKey?: string | undefined;
 }
 
 export interface SetOptions extends WriteOptions {
-  /** Only if there is no value. */
+  /** Write only if there is no value. */
   readonly ifAbsent?: boolean | undefined;
 }
 
@@ -68,18 +86,23 @@ export function fenceOf({ held }: Pick<KeyOptions, "held"> = {}): string | undef
 
 type AnyOptions = KeyOptions & SetOptions & ReplicaOptions;
 
-/**
- * @param place the path of a key, which ends with `{key}` or `{id}`
- * @param reading the defaults of reads
- */
+type KeyPath =
+  | WatchablePath
+  | "/bloom-sstable/stores/{store}/keys/{key}"
+  | "/cache-aside/items/{id}";
+
 export function valuesOf(
-  ask: Ask,
-  place: string,
-  store?: string,
-  reading?: ReplicaOptions,
+  dispatch: Dispatch,
+  keyPath: KeyPath,
+  { store, readDefaults }: { store?: string; readDefaults?: ReplicaOptions | undefined } = {},
 ): Values<KeyOptions, ReplicaOptions> {
-  const isBytes = isRaw(`GET ${place}`);
-  const call = (method: string, key: string, options: AnyOptions = {}, body?: unknown) => {
+  const isBytes = isRaw(`GET ${keyPath}`);
+  const call = (
+    method: "GET" | "PUT" | "DELETE",
+    key: string,
+    options: AnyOptions = {},
+    body?: unknown,
+  ) => {
     const { ttlMs, read, ifVersion, ifAbsent } = options;
     const headers = {
       "Content-Type": "application/json",
@@ -88,28 +111,29 @@ export function valuesOf(
       "Kv-Fence": fenceOf(options),
     };
     const path = { store, key, id: key };
-    return ask(`${method} ${place}`, { ...options, path, query: { ttlMs, read }, headers, body });
+    const query = roundDurations({ ttlMs, read });
+    return dispatch(`${method} ${keyPath}`, { ...options, path, query, headers, body });
   };
   const entry = async (
     key: string,
-    { deadlineMs, signal, read = reading?.read }: AnyOptions = {},
+    { deadlineMs, signal, read = readDefaults?.read }: AnyOptions = {},
   ) => {
-    const answer = await call("GET", key, { deadlineMs, signal, read });
-    const data = dataOf(answer, "not_found");
-    if (answer.error) return null;
+    const result = await call("GET", key, { deadlineMs, signal, read });
+    if (result.error?.code === "not_found") return null;
+    const data = unwrap(result);
     const text = isBytes ? await (data as Response).text() : "";
-    // An edge that compresses a reply puts `W/` before the quotes. Without a version, the service refuses a condition.
-    const version = answer.response?.headers.get("ETag")?.split('"')[1] ?? "";
+    // A proxy that compresses the response puts `W/` before the quotes. The service rejects a condition with an empty version.
+    const version = result.response?.headers.get("ETag")?.split('"')[1] ?? "";
     return { value: isBytes ? parsed(text, text) : data, version };
   };
   const set = async (key: string, value: unknown = null, options?: AnyOptions) =>
-    dataOf(await call("PUT", key, options, isBytes ? JSON.stringify(value) : value));
+    unwrap(await call("PUT", key, options, isBytes ? JSON.stringify(value) : value));
   const update = async (key: string, change: (value: unknown) => unknown, options?: AnyOptions) => {
     for (let attempt = 1; ; attempt += 1) {
-      const found = await entry(key, options);
-      const value = await change(found?.value ?? null);
+      const current = await entry(key, options);
+      const value = await change(current?.value ?? null);
       try {
-        await set(key, value, { ...options, ifVersion: found?.version, ifAbsent: !found });
+        await set(key, value, { ...options, ifVersion: current?.version, ifAbsent: !current });
         return value;
       } catch (error) {
         // After `unknown`, the faster write may be this one.
@@ -124,6 +148,6 @@ export function valuesOf(
     entry,
     set,
     update,
-    delete: async (key: string, options?: AnyOptions) => dataOf(await call("DELETE", key, options)),
+    delete: async (key: string, options?: AnyOptions) => unwrap(await call("DELETE", key, options)),
   } as Values<KeyOptions, ReplicaOptions>;
 }

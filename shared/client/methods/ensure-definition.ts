@@ -1,40 +1,45 @@
 /**
  * @module
- * Stores the definition of a board, policy or group that stands in the caller's code: at its first use in this process, once
- * a minute while it is used, and when it was deleted. The service decides by `revision` whether it replaces what is stored.
+ * Stores the definition of a board, policy or group that is written in the caller's code: on its first use in this process,
+ * once a minute while it is in use, and after it was deleted. The service decides by `revision` whether to replace the stored one.
  */
 
 import { warnOnce } from "../../kernel/warn-once.ts";
-import { call, type Service } from "../call.ts";
+import type { Service } from "../call.ts";
 import { STORED_MAX, TRUSTED_MS } from "../limits.ts";
 import type { Input } from "../request.ts";
 import type { Answer } from "../response.ts";
 import type { Route } from "../routes.ts";
-import type { Ask } from "./object-of.ts";
-import type { Surface } from "./surface.ts";
+import { type Dispatch, dispatcher } from "./invoke.ts";
+import { roundDurations } from "./options.ts";
 
-/** What this process has stored, and until when it trusts that. No promises: a Worker ends them with their request. */
+/** The definitions that this process has stored, and until when it trusts each. No promises: a Worker cancels them with their request. */
 const stored = new Map<string, number>();
 
 export interface Definition {
-  /** Raise it with each change: only a higher one replaces what is stored. Default: 1. */
+  /** Raise it with each change: only a higher revision replaces the stored definition. Default: 1. */
   readonly revision?: number | undefined;
 }
 
-/** Makes the calls of one object. */
+interface Resource {
+  /** The operation that stores the definition. */
+  readonly route: Route;
+  readonly path: Readonly<Record<string, string>>;
+  readonly definition: Definition | undefined;
+}
+
+/** Wraps `dispatch`, so that the definition is stored before a call needs it. */
 export function ensureDefinition(
-  [base]: Surface,
   service: Service,
-  path: Record<string, unknown>,
-  definition: Definition | undefined,
-): Ask {
-  const ask: Ask = (route, input) => call(service, route as Route, input);
-  if (!definition) return ask;
-  const { revision = 1, ...body } = definition;
+  { route: putRoute, path, definition }: Resource,
+  dispatch: Dispatch = dispatcher(service),
+): Dispatch {
+  if (!definition) return dispatch;
+  const { revision = 1, ...body } = roundDurations(definition);
   const id = JSON.stringify([service.url, service.key, path, definition]);
   /** Returns the failure, if there is one. */
   const store = async ({ deadlineMs, signal }: Input): Promise<Answer | undefined> => {
-    const { data, error } = await ask(`PUT ${base}`, {
+    const { data, error } = await dispatch(putRoute, {
       path,
       query: { revision },
       body,
@@ -42,7 +47,7 @@ export function ensureDefinition(
       signal,
     });
     if (error?.code === "same_revision") warnOnce(error.detail);
-    // The caller asks about its own write, and that was not sent.
+    // The outcome is that of the caller's own write, which was not sent.
     else if (error) return { error: { ...error, outcome: "not_applied" } };
     const { definitionRevision } = Object(data);
     if (definitionRevision > revision) warnOnce(overruled(path, { revision, definitionRevision }));
@@ -52,14 +57,14 @@ export function ensureDefinition(
   };
   return async (route, input) => {
     const isTrusted = service.clock() < (stored.get(id) ?? 0);
-    const answer = (!isTrusted && (await store(input))) || (await ask(route, input));
-    const isMissing = /no_such_(board|policy|group)/.test(`${answer.error?.code}`);
-    return isMissing ? ((await store(input)) ?? ask(route, input)) : answer;
+    const result = (!isTrusted && (await store(input))) || (await dispatch(route, input));
+    const isMissing = /no_such_(board|policy|group)/.test(`${result.error?.code}`);
+    return isMissing ? ((await store(input)) ?? dispatch(route, input)) : result;
   };
 }
 
 function overruled(
-  path: Record<string, unknown>,
+  path: Resource["path"],
   { revision, definitionRevision }: { revision: number; definitionRevision: number },
 ): string {
   const names = Object.entries(path).map(([kind, name]) => `${kind} "${name}"`);

@@ -1,0 +1,57 @@
+/**
+ * @module
+ * How a method calls an operation. The compiler checks each call against the generated `Operations`, so a method whose
+ * options or result differ from its endpoint's does not compile.
+ */
+import type { Operations } from "../api.ts";
+import { call, type Service } from "../call.ts";
+import type { InputOf, TypedCall } from "../call-types.ts";
+import { KvError } from "../problem.ts";
+import type { Input } from "../request.ts";
+import type { Answer } from "../response.ts";
+import type { Route } from "../routes.ts";
+
+/** Calls an operation, with retries, and returns its data or its error. Untyped, so that it can be wrapped. */
+export type Dispatch = (route: Route, input: Input) => Promise<Answer>;
+
+/** Calls an operation and returns its data. @throws KvError */
+export type Invoke = <Of extends Route, Given extends InputOf<Of>>(
+  route: Of,
+  input: Given & NoUnknownFields<Given, InputOf<Of>>,
+) => Promise<Operations[Of]["data"]>;
+
+/** TypeScript's own check for excess properties does not look into variables and spreads. */
+type NoUnknownFields<Given, Known> = {
+  [Part in keyof Given & ("query" | "body")]: Part extends keyof Known
+    ? Record<Exclude<keyof Given[Part], keyof NonNullable<Known[Part]>>, never>
+    : never;
+};
+
+export function dispatcher(service: Service): Dispatch {
+  return (route, input) => call(service, route, input);
+}
+
+export function invoker(dispatch: Dispatch): Invoke {
+  return (async (route: Route, input: Input) => unwrap(await dispatch(route, input))) as Invoke;
+}
+
+/** Adds the types of `kv.request`, for code that handles errors as values. */
+export function requester(dispatch: Dispatch): TypedCall {
+  return ((route: Route, input: Input = {}) => dispatch(route, input)) as TypedCall;
+}
+
+/** @throws KvError if the call failed */
+export function unwrap({ data, error }: Answer): unknown {
+  if (error) throw new KvError(error);
+  return data;
+}
+
+/** Resolves to `null` if the call fails with `code`, which is an expected result of the method. */
+export async function nullOn<Data>(code: string, pending: Promise<Data>): Promise<Data | null> {
+  try {
+    return await pending;
+  } catch (error) {
+    if (error instanceof KvError && error.code === code) return null;
+    throw error;
+  }
+}

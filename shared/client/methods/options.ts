@@ -1,0 +1,53 @@
+/**
+ * @module
+ * Prepares the options of a method for its request.
+ */
+import type { CallOptions } from "../call-types.ts";
+
+export interface IdempotentOptions extends CallOptions {
+  /** Identifies the write, so that it is applied once however often you retry it. Default: a new key for each call. */
+  readonly idempotencyKey?: string | undefined;
+}
+
+type Fields<Options> = Omit<Options, keyof IdempotentOptions>;
+
+/**
+ * Separates the options that control the call from the fields of the request, whose durations it rounds. Unknown options stay
+ * among the fields, so that the service rejects a misspelled one.
+ */
+export function splitOptions<Options extends IdempotentOptions>(
+  options: Options | undefined,
+): [call: IdempotentOptions, fields: Fields<Options>] {
+  const { idempotencyKey, deadlineMs, signal, ...fields } = Object(options);
+  return [{ idempotencyKey, deadlineMs, signal }, roundDurations(fields)];
+}
+
+/** What a duration becomes when it is computed from a time that has just passed. */
+const ELAPSED: Readonly<Record<string, number>> = { delayMs: 0, waitMs: 0, ttlMs: 1 };
+
+/** A year. A time further in the past is a mistake, such as seconds for milliseconds, and the service rejects it. */
+const ELAPSED_MS_MAX = 365 * 86_400_000;
+
+/**
+ * Makes computed durations valid: rounds each field named `…Ms` up to a whole millisecond, and raises a delay, wait or TTL that
+ * has already elapsed to its minimum. It looks only at the top level, so it never changes a payload or a value.
+ */
+export function roundDurations<Fields>(fields: Fields): Fields {
+  if (typeof fields !== "object" || fields === null) return fields;
+  const rounded: Record<string, number> = {};
+  for (const [name, ms] of Object.entries(fields)) {
+    if (!name.endsWith("Ms") || typeof ms !== "number" || ms < -ELAPSED_MS_MAX) continue;
+    rounded[name] = Math.max(Math.ceil(ms), ELAPSED[name] ?? -Infinity);
+  }
+  return { ...fields, ...rounded };
+}
+
+/** False for anything but an array, which JavaScript callers can pass and the service rejects. */
+export function isEmptyList(list: unknown): boolean {
+  return Array.isArray(list) && list.length === 0;
+}
+
+/** Maps an array, and leaves anything else for the service to reject. */
+export function mapList<Item>(list: readonly Item[], map: (item: Item) => Item): readonly Item[] {
+  return Array.isArray(list) ? list.map(map) : list;
+}

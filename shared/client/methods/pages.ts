@@ -1,0 +1,30 @@
+/**
+ * @module
+ * The result of a method that lists something page by page.
+ */
+import type { CallOptions } from "../call-types.ts";
+
+/** `await` it for the first page, or iterate with `for await` over the entries of all pages. */
+export interface Pages<Page, Entry> extends Promise<Page>, AsyncIterable<Entry> {}
+
+export interface PageOptions extends CallOptions {
+  /** The `cursor` of the previous page. Default: start at the first page. */
+  readonly cursor?: string | undefined;
+}
+
+/** Requests the first page at once, and each further one when the iteration reaches it. */
+export function paginate<Page extends { readonly cursor: string | null }, Entry>(
+  firstCursor: string | undefined,
+  readPage: (cursor: string | undefined) => Promise<Page>,
+  entriesOf: (page: Page) => readonly Entry[],
+): Pages<Page, Entry> {
+  const first = readPage(firstCursor);
+  return Object.assign(first, {
+    async *[Symbol.asyncIterator]() {
+      for (let page = await first; ; page = await readPage(page.cursor)) {
+        yield* entriesOf(page);
+        if (!page.cursor) return;
+      }
+    },
+  });
+}

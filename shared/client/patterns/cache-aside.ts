@@ -1,0 +1,45 @@
+/**
+ * @module
+ * `kv.cached`, `kv.forget` and `kv.items`: a Redis cache in front of your own data, or of JSON in Postgres.
+ */
+import { type CachedOptions, cached, forget } from "../cached.ts";
+import type { Service } from "../call.ts";
+import type { JsonOf } from "../json-of.ts";
+import { dispatcher, requester } from "../methods/invoke.ts";
+import { roundDurations } from "../methods/options.ts";
+import { type Values, valuesOf } from "./key-value.ts";
+
+export interface CacheAsideApi {
+  /**
+   * Returns the value cached under `id`. On a miss it calls `load`, and caches the result for a minute or for `ttlMs`. The
+   * value passes through JSON, so a `Date` comes back as a string.
+   *
+   * @example
+   * const user = await kv.cached(`user:${id}`, () => db.findUser(id), { ttlMs: 300_000 });
+   */
+  cached<Value>(
+    id: string,
+    load: () => Promise<Value>,
+    options?: CachedOptions,
+  ): Promise<JsonOf<Value>>;
+  /**
+   * Invalidates cached values. Call it after changing the data that `load` reads: no later read gets an older value.
+   *
+   * @example
+   * await db.updateUser(id, changes);
+   * await kv.forget(`user:${id}`);
+   */
+  forget(ids: string | readonly string[]): Promise<void>;
+  /** JSON values stored in Postgres and read through the cache. */
+  readonly items: Values<object>;
+}
+
+export function cacheAsideApi(service: Service): CacheAsideApi {
+  const dispatch = dispatcher(service);
+  const request = requester(dispatch);
+  return {
+    cached: (id, load, options) => cached(request, id, load, roundDurations(options)),
+    forget: (ids) => forget(request, ids),
+    items: valuesOf(dispatch, "/cache-aside/items/{id}"),
+  };
+}

@@ -1,0 +1,30 @@
+/**
+ * @module
+ * `kv.lock`: mutual exclusion. `../with-lock.ts` acquires, renews and releases the lease.
+ */
+import { type HeldLock, type LockOptions, type LockService, withLock } from "../with-lock.ts";
+
+export interface DistributedLockApi {
+  /**
+   * Waits for a lock, runs `work` while renewing the lease, releases the lock, and returns the result of `work`. With a list of up
+   * to 8 names, it acquires all of them or none. Inside `work`, take further locks with `held.lock`.
+   *
+   * @example
+   * await kv.lock(`checkout:${user.id}`, async (held) => {
+   *   await charge(cart, { signal: held.signal });
+   * }, { waitMs: 5_000 });
+   */
+  lock<Result>(
+    name: string | readonly string[],
+    work: (held: HeldLock) => Result | Promise<Result>,
+    options?: LockOptions,
+  ): Promise<Result>;
+}
+
+export function distributedLockApi(service: LockService): DistributedLockApi {
+  return {
+    lock(name, work, { space = "main", waitMs = Infinity, ...options } = {}) {
+      return withLock(service, { ...options, space, name }, work, waitMs);
+    },
+  };
+}

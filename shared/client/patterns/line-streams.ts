@@ -1,0 +1,254 @@
+/**
+ * @module
+ * `kv.topic`: message queues with consumer groups.
+ */
+import type { Service } from "../call.ts";
+import type { CallOptions } from "../call-types.ts";
+import { type ConsumeOptions, consume } from "../consumer/consume.ts";
+import type { Message, Work } from "../consumer/poll-loop.ts";
+import type { JsonOf } from "../json-of.ts";
+import { type Definition, ensureDefinition } from "../methods/ensure-definition.ts";
+import { dispatcher, invoker, nullOn, requester } from "../methods/invoke.ts";
+import {
+  type IdempotentOptions,
+  isEmptyList,
+  mapList,
+  roundDurations,
+  splitOptions,
+} from "../methods/options.ts";
+import { type PageOptions, type Pages, paginate } from "../methods/pages.ts";
+
+export interface LineStreamsApi {
+  /**
+   * Returns a topic. Its first message or consumer group creates it.
+   *
+   * @example
+   * const orders = kv.topic<Order>("orders");
+   * await orders.send(order);
+   */
+  topic<Payload = unknown>(topic: string): Topic<Payload>;
+}
+
+export interface Topic<Payload = unknown> {
+  /**
+   * Sends a message with up to 64 KiB of JSON.
+   *
+   * @example
+   * await orders.send(order, { key: order.customerId, idempotencyKey: order.id });
+   */
+  send(payload: Payload, options?: SendOptions): Promise<SentMessage>;
+  /**
+   * Sends up to 100 messages atomically, and returns their results in the same order.
+   *
+   * @example
+   * await orders.sendAll(pending.map((order) => ({ payload: order })));
+   */
+  sendAll(
+    messages: readonly OutgoingMessage<Payload>[],
+    options?: IdempotentOptions,
+  ): Promise<SentMessage[]>;
+  /**
+   * Cancels the delayed messages that were sent with this idempotency key. Returns `null` if there are none.
+   *
+   * @example
+   * await reminders.send(cart, { delayMs: 86_400_000, idempotencyKey: cart.id });
+   * await reminders.cancel(cart.id);
+   */
+  cancel(idempotencyKey: string, options?: CallOptions): Promise<CancelResult | null>;
+  /** Returns the topic's length, and each group's lag, pending messages and consumers. */
+  stats(options?: CallOptions): Promise<TopicStats>;
+  /**
+   * Returns a consumer group. Each group receives every message. With a `definition`, the group is created on first use.
+   *
+   * @example
+   * const mails = orders.group("mails", { from: "earliest", visibilityMs: 30_000, maxDeliveries: 5 });
+   */
+  group(group: string, definition?: GroupDefinition): Group<Payload>;
+}
+
+export interface Group<Payload = unknown> {
+  /**
+   * Processes messages until `signal` is aborted. A message is acknowledged when `work` returns, and redelivered if it throws.
+   *
+   * @example
+   * await mails.consume(({ payload }) => sendMail(payload), { parallel: 10, signal });
+   */
+  consume(
+    work: (message: Message & { payload: JsonOf<Payload> }, signal: AbortSignal) => unknown,
+    options?: GroupConsumeOptions,
+  ): Promise<void>;
+  /**
+   * Lists the messages that were delivered `maxDeliveries` times and never acknowledged.
+   *
+   * @example
+   * for await (const { id, payload } of mails.deadLetters()) console.log(id, payload);
+   */
+  deadLetters(options?: DeadLetterOptions): Pages<DeadLetterPage<Payload>, DeadLetter<Payload>>;
+  /** Sends dead letters to this group again, as new messages. */
+  redrive(options?: RedriveOptions): Promise<{ redriven: number }>;
+}
+
+export interface GroupDefinition extends Definition {
+  /** Where a new group starts: `earliest`, `latest`, after a message id, or at a time (ISO 8601 or Unix milliseconds). */
+  from: string | number;
+  /** How long a consumer has to acknowledge a message before it is redelivered. */
+  visibilityMs: number;
+  /** After this many deliveries without an acknowledgement, a message becomes a dead letter. */
+  maxDeliveries: number;
+  /** Processes each partition's messages in order. Default: false. */
+  ordered?: boolean | undefined;
+}
+
+export interface OutgoingMessage<Payload = unknown> {
+  payload: Payload;
+  /** Messages with the same key go to the same partition, in order. */
+  key?: string | undefined;
+  /** How long to wait before groups receive the message. Default: 0. */
+  delayMs?: number | undefined;
+}
+
+export interface SendOptions extends IdempotentOptions, Omit<OutgoingMessage, "payload"> {}
+
+export type GroupConsumeOptions = Omit<ConsumeOptions, "topic" | "group">;
+
+export interface DeadLetterOptions extends PageOptions {
+  /** Dead letters per page. */
+  readonly limit?: number | undefined;
+}
+
+export interface RedriveOptions extends CallOptions {
+  /** The dead letters to send again. Default: all of them, up to 1,000 per call. */
+  readonly ids?: readonly string[] | undefined;
+}
+
+export type SentMessage = {
+  /** Unique in the topic. A delayed message gets a new id when it is due. */
+  id: string;
+  partition: number;
+  /** When a delayed message is due, in Unix milliseconds by the store's clock. */
+  deliverAt?: number;
+};
+
+export type CancelResult = {
+  /** Messages that no group will receive. */
+  cancelled: number;
+  /** Messages that were already due. */
+  tooLate: number;
+};
+
+export type TopicStats = {
+  /** The number of messages in the topic. */
+  length: number;
+  /** The number of messages in each partition. */
+  partitions: number[];
+  /** Delayed messages that are not in the topic yet. */
+  delayed: number;
+  groups: GroupStats[];
+};
+
+export type GroupStats = {
+  group: string;
+  /** Messages that the group has not received yet. */
+  lag: number;
+  /** False if `lag` is only a lower bound. */
+  lagIsExact: boolean;
+  /** Messages that were delivered and not yet acknowledged. */
+  pending: number;
+  /** The age of the oldest pending message. */
+  oldestPendingMs: number | null;
+  /** The number of dead letters. */
+  dead: number;
+  consumers: { consumer: string; pending: number; idleMs: number; alive: boolean }[];
+};
+
+export type DeadLetter<Payload = unknown> = {
+  id: string;
+  partition: number;
+  key: string | null;
+  payload: JsonOf<Payload>;
+  deliveries: number;
+  /** The consumer that received it last. */
+  consumer: string;
+  cause: "max_deliveries";
+  producedAt: number;
+  diedAt: number;
+};
+
+export type DeadLetterPage<Payload = unknown> = {
+  deadLetters: DeadLetter<Payload>[];
+  cursor: string | null;
+};
+
+export function lineStreamsApi(service: Service): LineStreamsApi {
+  // The type of the payload is the caller's claim: nothing checks it at run time.
+  return { topic: <Payload>(name: string) => topicOf(service, name) as Topic<Payload> };
+}
+
+const TOPIC = "/line-streams/topics/{topic}";
+const GROUP = "/line-streams/topics/{topic}/groups/{group}";
+
+function topicOf(service: Service, topic: string): Topic {
+  const path = { topic };
+  const invoke = invoker(dispatcher(service));
+  return {
+    async send(payload, options) {
+      const [call, fields] = splitOptions(options);
+      const body = { ...fields, payload };
+      const sent = await invoke(`POST ${TOPIC}/messages`, { ...call, path, body });
+      // The operation returns `results` only for a list of messages.
+      return sent as Exclude<typeof sent, { results: unknown }>;
+    },
+
+    async sendAll(messages, options) {
+      if (isEmptyList(messages)) return [];
+      const [call, fields] = splitOptions(options);
+      const body = { ...fields, messages: mapList(messages, roundDurations) };
+      const sent = await invoke(`POST ${TOPIC}/messages`, { ...call, path, body });
+      return "results" in sent ? sent.results : [sent];
+    },
+
+    cancel(idempotencyKey, options) {
+      const input = { ...options, path, body: { idempotencyKey } };
+      return nullOn("no_such_message", invoke(`POST ${TOPIC}/cancel`, input));
+    },
+
+    stats(options) {
+      return invoke(`GET ${TOPIC}/stats`, { ...options, path });
+    },
+
+    group(group, definition) {
+      return groupOf(service, { topic, group }, definition);
+    },
+  };
+}
+
+function groupOf(
+  service: Service,
+  path: { readonly topic: string; readonly group: string },
+  definition: GroupDefinition | undefined,
+): Group {
+  const dispatch = ensureDefinition(service, { route: `PUT ${GROUP}`, path, definition });
+  const invoke = invoker(dispatch);
+  return {
+    consume(work, options) {
+      const consuming = { ...service, request: requester(dispatch) };
+      return consume(consuming, { ...roundDurations(options), ...path }, work as Work);
+    },
+
+    deadLetters(options) {
+      const [call, query] = splitOptions(options);
+      return paginate(
+        query.cursor,
+        (cursor) =>
+          invoke(`GET ${GROUP}/dead-letters`, { ...call, path, query: { ...query, cursor } }),
+        (page) => page.deadLetters,
+      );
+    },
+
+    async redrive(options) {
+      const [call, body] = splitOptions(options);
+      if (isEmptyList(body.ids)) return { redriven: 0 };
+      return await invoke(`POST ${GROUP}/dead-letters/redrive`, { ...call, path, body });
+    },
+  };
+}

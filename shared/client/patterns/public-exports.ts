@@ -1,0 +1,84 @@
+/**
+ * @module
+ * What both `edge-kv-patterns` and `edge-kv-patterns/client` export.
+ */
+export type { CachedOptions } from "../cached.ts";
+export type { CallOptions } from "../call-types.ts";
+export type { ConsumeOptions, ConsumeWish } from "../consumer/consume.ts";
+export { MessageLost } from "../consumer/held-messages.ts";
+export type { Message } from "../consumer/poll-loop.ts";
+export type { JsonOf } from "../json-of.ts";
+export type { IdempotentOptions } from "../methods/options.ts";
+export type { PageOptions, Pages } from "../methods/pages.ts";
+export { KvError, type Problem, Refused, Refused as RefusedError } from "../problem.ts";
+export {
+  type HeldLock,
+  LockLost,
+  type LockOptions,
+  LockRefused,
+  LockRefused as LockRefusedError,
+  type LockWish,
+  type WithLockOptions,
+} from "../with-lock.ts";
+export type { BatchKey, BatchOperation, BatchOptions, BatchPut, Store } from "./bloom-sstable.ts";
+export type { Kv } from "./create-kv.ts";
+export type {
+  Entry,
+  KeyOptions,
+  ReplicaOptions,
+  SetOptions,
+  Values,
+  WriteOptions,
+} from "./key-value.ts";
+export type {
+  AmongResult,
+  AroundOptions,
+  Leaderboard,
+  LeaderboardDefinition,
+  LeaderboardEntry,
+  LeaderboardWindow,
+  MemberRank,
+  Ranking,
+  RankingOptions,
+  Score,
+  SubmitOptions,
+  SubmitResult,
+  TopOptions,
+  TopPage,
+} from "./leaderboard.ts";
+export type {
+  CancelResult,
+  DeadLetter,
+  DeadLetterOptions,
+  DeadLetterPage,
+  Group,
+  GroupConsumeOptions,
+  GroupDefinition,
+  GroupStats,
+  OutgoingMessage,
+  RedriveOptions,
+  SendOptions,
+  SentMessage,
+  Topic,
+  TopicStats,
+} from "./line-streams.ts";
+export type {
+  CheckOptions,
+  LimitedKey,
+  LimitedPage,
+  RateLimit,
+  RateLimitDefinition,
+  RateLimitResult,
+  ReserveOptions,
+  ReserveResult,
+  SettleOptions,
+  SettleResult,
+} from "./rate-limiting.ts";
+export type {
+  SessionInfo,
+  Sessions,
+  SessionsOptions,
+  SessionUser,
+  SessionUserPage,
+} from "./session-store.ts";
+export type { Watching, WatchOptions } from "./watch.ts";

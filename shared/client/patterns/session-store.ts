@@ -1,0 +1,108 @@
+/**
+ * @module
+ * `kv.sessions` and `kv.sessionUsers`: list and revoke any user's sessions from your backend.
+ */
+import type { Service } from "../call.ts";
+import type { CallOptions } from "../call-types.ts";
+import { dispatcher, type Invoke, invoker } from "../methods/invoke.ts";
+import { splitOptions } from "../methods/options.ts";
+import { type PageOptions, type Pages, paginate } from "../methods/pages.ts";
+import { sha256Hex } from "../methods/sha256.ts";
+
+export interface SessionStoreApi {
+  /**
+   * Returns a user's sessions. For the current visitor's own session, use `session()` and `signInOrThrow()`.
+   *
+   * @example
+   * await kv.sessions(user.id).endAll(); // after a ban or a password change
+   */
+  sessions(userId: string): Sessions;
+  /**
+   * Lists the users who have an active session.
+   *
+   * @example
+   * for await (const { userId, sessions } of kv.sessionUsers()) console.log(userId, sessions);
+   */
+  sessionUsers(options?: PageOptions): Pages<SessionUserPage, SessionUser>;
+}
+
+export interface Sessions {
+  /** Lists the user's active sessions. */
+  list(options?: SessionsOptions): Promise<SessionInfo[]>;
+  /** Revokes one session, by the `publicId` that `list` returns. */
+  end(publicId: string, options?: SessionsOptions): Promise<void>;
+  /** Revokes all the user's sessions, which signs them out everywhere. */
+  endAll(options?: SessionsOptions): Promise<{ ended: number }>;
+}
+
+export interface SessionsOptions extends CallOptions {
+  /** With `hash`, `userId` is the hex SHA-256 of the id. An id that does not fit in a URL is hashed automatically. Default: `id`. */
+  readonly by?: "id" | "hash" | undefined;
+}
+
+export type SessionInfo = {
+  /** Identifies the session. It is not a secret, and cannot be used to sign in. */
+  publicId: string;
+  device: string | null;
+  /** In Unix milliseconds. */
+  createdAt: number;
+  /** Approximate: activity is recorded only after half the idle timeout (15 minutes by default, a day at most). */
+  lastSeenAt: number;
+};
+
+export type SessionUser = {
+  userId: string;
+  guest: boolean;
+  /** The number of active sessions. */
+  sessions: number;
+  lastSeenAt: number;
+};
+
+export type SessionUserPage = { users: SessionUser[]; cursor: string | null };
+
+const USERS = "/session-store/users";
+
+export function sessionStoreApi(service: Service): SessionStoreApi {
+  const invoke = invoker(dispatcher(service));
+  return {
+    sessions(userId) {
+      return sessionsOf(invoke, userId);
+    },
+
+    sessionUsers(options) {
+      const [call, query] = splitOptions(options);
+      return paginate(
+        query.cursor,
+        (cursor) => invoke(`GET ${USERS}`, { ...call, query: { ...query, cursor } }),
+        (page) => page.users,
+      );
+    },
+  };
+}
+
+/** Ids that earlier versions of `signIn` accepted, and that URL parsers, routers or proxies would change or reject. */
+const UNFIT_FOR_URL = /^\.\.?$|[\p{Cc}\p{Cs}]|^.{257}/su;
+
+function sessionsOf(invoke: Invoke, userId: string): Sessions {
+  const inputOf = async (options: SessionsOptions | undefined) => {
+    const [call, query] = splitOptions(options);
+    if (!UNFIT_FOR_URL.test(userId)) return { ...call, path: { userId }, query };
+    const path = { userId: await sha256Hex(userId) };
+    return { ...call, path, query: { ...query, by: "hash" as const } };
+  };
+  return {
+    async list(options) {
+      return (await invoke(`GET ${USERS}/{userId}/sessions`, await inputOf(options))).sessions;
+    },
+
+    async end(publicId, options) {
+      const input = await inputOf(options);
+      const path = { ...input.path, publicId };
+      await invoke(`DELETE ${USERS}/{userId}/sessions/{publicId}`, { ...input, path });
+    },
+
+    async endAll(options) {
+      return await invoke(`DELETE ${USERS}/{userId}/sessions`, await inputOf(options));
+    },
+  };
+}
