@@ -1,5 +1,4 @@
 /** @module What API keys and the callers of mounted routes may do, and whose names and keys they use. */
-import { PATTERNS } from "../patterns.ts";
 
 /** To whom names and keys belong where nobody names a tenant, so that programs find what others have stored. */
 export const MAIN_TENANT = "main";
@@ -23,10 +22,14 @@ export const TENANT_SCOPES = ["read", "write", "admin"] as const;
  */
 export type KeyScope = Scope | `${string}:${(typeof TENANT_SCOPES)[number]}`;
 
+/** Not built from `PATTERNS`: every Worker would then bundle the descriptions of all ten. */
+const PATTERN_SCOPE =
+  /^(?:bloom-sstable|cache-aside|coordinator-ring|distributed-lock|leaderboard|line-streams|quorum-consistency|rate-limiting|session-store|sharding-replica):(?:read|write|admin)$/;
+
 export function isKeyScope(value: unknown): value is KeyScope {
   return (
     SCOPES.some((scope) => scope === value) ||
-    PATTERNS.some(({ id }) => TENANT_SCOPES.some((scope) => `${id}:${scope}` === value))
+    (typeof value === "string" && PATTERN_SCOPE.test(value))
   );
 }
 
