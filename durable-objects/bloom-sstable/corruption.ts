@@ -1,5 +1,5 @@
 /** Where stored bytes are damaged. No reply is ever made from them. */
-export interface CorruptPlace {
+export interface CorruptLocation {
   /** Id of the SSTable, or the SQLite table: `wal`, `manifest`, `fences`, `batches` or `ops`. */
   readonly table: string;
   /** Number of the block or row; null when the place is not one of these. */
@@ -8,16 +8,16 @@ export interface CorruptPlace {
 }
 
 /** Why a key is refused whose last write was in a damaged row of the log. */
-export function lostInLog(row: number): CorruptPlace {
+export function lostInLog(row: number): CorruptLocation {
   const detail = "this row of the log was damaged, and the last write of each of its keys is lost";
   return { table: "wal", block: row, detail };
 }
 
 export class Corrupt extends Error {
   override readonly name = "Corrupt";
-  readonly place: CorruptPlace;
+  readonly place: CorruptLocation;
 
-  constructor(place: CorruptPlace) {
+  constructor(place: CorruptLocation) {
     super(`${place.table}, block ${place.block}: ${place.detail}`);
     this.place = place;
   }

@@ -1,6 +1,6 @@
 /**
  * @module
- * Decides from when on a value has expired, in the same way for all reads and conditions.
+ * Decides whether a value has expired, consistently for all reads and conditions.
  *
  * The clock of an object may go back a little when the object moves to another machine. But a value that a caller has
  * heard to be expired must not come back. So the store saves the time at which it last said that, and after a restart its

@@ -21,12 +21,12 @@ import { type Page, type Range, scan } from "./scan.ts";
 import type { Shape } from "./size-settings.ts";
 import { TableReader } from "./storage/table-reader.ts";
 import type { TableStorage } from "./storage/table-storage.ts";
-import { type Looked, StoreState } from "./store-state.ts";
+import { type KeyLookup, StoreState } from "./store-state.ts";
 import { type Entry, LOST, withoutValue } from "./table/entry.ts";
 import type { TableMeta } from "./table/table.ts";
 import { VERIFY_BYTES, type Verified, type VerifiedParts, verify } from "./verify.ts";
 import { Backpressure } from "./write/backpressure.ts";
-import { type Committed, Committer, type Wanted } from "./write/committer.ts";
+import { type Committed, Committer, type PendingWrite } from "./write/committer.ts";
 import { flush } from "./write/flush.ts";
 import { IdempotencyCache } from "./write/idempotency-cache.ts";
 import type { Account } from "./write/isolate-memory.ts";
@@ -58,7 +58,7 @@ export class LsmStore {
   readonly #expiry: Expiry;
   readonly #committer: Committer;
   readonly #compactor: Compactor;
-  readonly #group: WriteGroup<Wanted, Committed>;
+  readonly #group: WriteGroup<PendingWrite, Committed>;
   readonly #backpressure: Backpressure;
   #background: Promise<unknown> = Promise.resolve();
   #isFlushing = false;
@@ -83,7 +83,7 @@ export class LsmStore {
     this.#committer = new Committer({ ...parts, state, rows, recent, expiry, firstSequence });
     this.#compactor = new Compactor({ state, rows, expiry, storage, shape, sleep, newId });
     this.#group = new WriteGroup(
-      (wanted) => this.#committer.commit(wanted),
+      (pending) => this.#committer.commit(pending),
       sleep,
       parts.gatherTime,
     );
@@ -128,12 +128,12 @@ export class LsmStore {
 
   /** Replaces damaged data. @throws Corrupt when the write has a condition that depends on damaged data */
   async write(write: StoreWrite): Promise<StoreWritten> {
-    const told = this.#committer.toldOf(write);
-    if (told !== null) return told;
+    const replayed = this.#committer.replayOf(write);
+    if (replayed !== null) return replayed;
     return await this.#backpressure.during([write], async () => {
       for (;;) {
-        const looked = await this.#lookFor(write);
-        const answer = await this.#commit({ kind: "write", write, looked });
+        const lookup = await this.#lookFor(write);
+        const answer = await this.#commit({ kind: "write", write, lookup });
         if (answer.kind !== "look_again") return answer;
       }
     });
@@ -143,13 +143,13 @@ export class LsmStore {
   async writeBatch(batch: StoreBatch): Promise<StoreWritten> {
     // A repeat reads and writes nothing, so neither damage nor backpressure stops it.
     if (this.#committer.knowsBatch(batch.op)) {
-      const answer = await this.#commit({ kind: "batch", batch, looked: new Map() });
+      const answer = await this.#commit({ kind: "batch", batch, lookup: new Map() });
       if (answer.kind !== "look_again") return answer;
     }
     return await this.#backpressure.during(batch.operations, async () => {
       for (;;) {
-        const looked = await this.#lookForAll(batch.operations);
-        const answer = await this.#commit({ kind: "batch", batch, looked });
+        const lookup = await this.#lookForAll(batch.operations);
+        const answer = await this.#commit({ kind: "batch", batch, lookup });
         if (answer.kind !== "look_again") return answer;
       }
     });
@@ -242,20 +242,22 @@ export class LsmStore {
   }
 
   /** The keys that have a condition. Without their values, which could fill the memory. */
-  async #lookForAll(operations: readonly BatchOperation[]): Promise<ReadonlyMap<string, Looked>> {
-    const looked = new Map<string, Looked>();
+  async #lookForAll(
+    operations: readonly BatchOperation[],
+  ): Promise<ReadonlyMap<string, KeyLookup>> {
+    const lookup = new Map<string, KeyLookup>();
     const look = async ({ key }: BatchOperation) => {
       const { entry, generation } = await this.#state.look(key);
-      looked.set(key, { entry: entry && withoutValue(entry), generation });
+      lookup.set(key, { entry: entry && withoutValue(entry), generation });
     };
     const asked = operations.filter(({ condition }) => condition && condition.kind !== "none");
     for (let at = 0; at < asked.length; at += KEYS_AT_ONCE) {
       await Promise.all(asked.slice(at, at + KEYS_AT_ONCE).map(look));
     }
-    return looked;
+    return lookup;
   }
 
-  async #lookFor({ key, condition }: StoreWrite): Promise<Looked> {
+  async #lookFor({ key, condition }: StoreWrite): Promise<KeyLookup> {
     try {
       return await this.#state.look(key);
     } catch (error) {
@@ -264,8 +266,8 @@ export class LsmStore {
     }
   }
 
-  async #commit(wanted: Wanted): Promise<Exclude<Committed, Corrupt>> {
-    const answer = await this.#group.add(wanted);
+  async #commit(pending: PendingWrite): Promise<Exclude<Committed, Corrupt>> {
+    const answer = await this.#group.add(pending);
     if (answer instanceof Corrupt) throw answer;
     if (this.#state.isFull(this.#parts.shape) && !this.#isFlushing) {
       this.#isFlushing = true;

@@ -15,7 +15,7 @@ import { upstashDatabase } from "../../shared/redis/upstash.ts";
 import { needsNoBinding } from "../binding-fallback.ts";
 import { GroupCommitWindow } from "../group-commit-window.ts";
 import { workForOneAlarm } from "./compaction/alarm-budget.ts";
-import { Corrupt, type CorruptPlace } from "./corruption.ts";
+import { Corrupt, type CorruptLocation } from "./corruption.ts";
 import { LsmStore } from "./lsm-store.ts";
 import { leaveOutDamagedRows } from "./rows/damaged-rows.ts";
 import { objectSql } from "./rows/object-sql.ts";
@@ -76,7 +76,7 @@ export interface Listed {
 /** The stored data that the reply needs is damaged. */
 export interface Damaged {
   readonly kind: "corrupt";
-  readonly place: CorruptPlace;
+  readonly place: CorruptLocation;
   /** The store is closed: it can serve no key. */
   readonly isClosed: boolean;
 }
@@ -92,7 +92,7 @@ needsNoBinding("SstableStore");
 
 export class SstableStore extends DurableObject<WorkerEnv> {
   /** The engine. If the log or the manifest is damaged so badly that no key can be served: the place of the damage. */
-  #store: LsmStore | CorruptPlace;
+  #store: LsmStore | CorruptLocation;
   readonly #partsInRedis: PartCounts = { hits: 0, misses: 0 };
   #isAtWork = false;
   readonly #listing: StoreRegistry;
@@ -216,7 +216,7 @@ export class SstableStore extends DurableObject<WorkerEnv> {
     if (!this.#isAtWork) this.ctx.waitUntil(this.ctx.storage.setAlarm(clock()));
   }
 
-  #opened({ dropsDamage } = { dropsDamage: false }): LsmStore | CorruptPlace {
+  #opened({ dropsDamage } = { dropsDamage: false }): LsmStore | CorruptLocation {
     const sql = objectSql(this.ctx.storage);
     const inRows = sqliteTables(sql);
     const { SSTABLES: bucket } = this.env as StoreBindings;

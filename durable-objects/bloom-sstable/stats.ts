@@ -1,5 +1,5 @@
 import { sizeOfLevel } from "./compaction/levels.ts";
-import type { CorruptPlace } from "./corruption.ts";
+import type { CorruptLocation } from "./corruption.ts";
 import type { LsmStore } from "./lsm-store.ts";
 import { LEDGER_BYTES_MAX } from "./write/isolate-memory.ts";
 
@@ -33,7 +33,7 @@ export interface StoreStats {
   readonly walRows: number;
   readonly compactions: number;
   /** The damage that has stopped the compactions until an operator decides; null when there is none. */
-  readonly damage: CorruptPlace | null;
+  readonly damage: CorruptLocation | null;
 }
 
 const ratio = (a: number, b: number): number | null => (b === 0 ? null : a / b);

@@ -1,7 +1,7 @@
 /**
  * @module
- * Puts a store into the list of all stores, because the platform does not tell the names of objects. The list is itself a
- * store: the object `<instance>`, with a key `<tenant>/<store>` for each.
+ * Registers a store, because the platform cannot list Durable Objects by name. The registry is itself a store: the object
+ * `<instance>`, with one key `<tenant>/<store>` per store.
  *
  * A store does it once in its life: before its first write, or at its first call if an earlier version has made it.
  */
@@ -50,7 +50,8 @@ export class StoreRegistry {
         condition: { kind: "none" },
         expiresAtMs: Date.now() + WRITE_MS,
       });
-    if (reply?.answer?.kind !== "written") throw new Error("The list of stores takes no write.");
+    if (reply?.answer?.kind !== "written")
+      throw new Error("Could not add this store to the registry of stores. Retry the write.");
     this.#ctx.storage.kv.put(LISTED, true);
     this.isDone = true;
   }

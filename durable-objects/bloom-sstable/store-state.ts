@@ -25,7 +25,7 @@ export interface Frozen {
   readonly logBytes: number;
 }
 
-export interface Looked {
+export interface KeyLookup {
   readonly entry: Entry | null;
   /** The value of `StoreState.generation` when the read began. */
   readonly generation: number;
@@ -109,7 +109,7 @@ export class StoreState {
   }
 
   /** Finds the newest entry of a key. @throws Corrupt when that entry is damaged; an older one would be wrong */
-  async look(key: string): Promise<Looked> {
+  async look(key: string): Promise<KeyLookup> {
     const generation = this.#generation;
     const entry =
       this.inMemory(key) ??
@@ -119,7 +119,7 @@ export class StoreState {
   }
 
   /** The newest entry of a key that `look` read earlier. Null when a flush has changed the tables since then. */
-  now(key: string, looked: Looked): { readonly entry: Entry | null } | null {
+  now(key: string, looked: KeyLookup): { readonly entry: Entry | null } | null {
     const recent = this.inMemory(key);
     if (recent !== undefined) return { entry: recent };
     return looked.generation === this.#generation ? looked : null;

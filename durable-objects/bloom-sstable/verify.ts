@@ -1,4 +1,4 @@
-import { Corrupt, type CorruptPlace, lostInLog } from "./corruption.ts";
+import { Corrupt, type CorruptLocation, lostInLog } from "./corruption.ts";
 import { damagedRows, damagedTwins, isAmongTwins } from "./rows/damaged-rows.ts";
 import type { StoreRows } from "./rows/store-rows.ts";
 import type { StoreState } from "./store-state.ts";
@@ -22,7 +22,7 @@ export interface VerifiedParts {
 
 export interface Verified {
   readonly blocks: number;
-  readonly corrupt: readonly CorruptPlace[];
+  readonly corrupt: readonly CorruptLocation[];
   /** Where the next call continues; null when everything was checked. */
   readonly after: string | null;
 }

@@ -1,6 +1,6 @@
 /**
  * @module
- * The writes that a store takes, and its replies.
+ * The writes that a store accepts, and their results.
  */
 import type { Expired } from "../../shared/kernel/attempts.ts";
 import type {
@@ -8,7 +8,7 @@ import type {
   Precondition,
   RecordWritten,
 } from "../../shared/protocols/records/write-types.ts";
-import type { CorruptPlace } from "./corruption.ts";
+import type { CorruptLocation } from "./corruption.ts";
 import type { EntryContent } from "./table/entry.ts";
 
 export interface NewContent extends Omit<EntryContent, "untilMs"> {
@@ -49,7 +49,7 @@ export interface Stalled {
   readonly kind: "stalled";
   readonly retryAfterMs: number;
   /** The damage that has stopped the compactions until an operator decides; null when there is none. */
-  readonly damage: CorruptPlace | null;
+  readonly damage: CorruptLocation | null;
 }
 
 /** The store has reached its maximum size and takes only deletions. */

@@ -5,7 +5,7 @@ import { bloomSstableRoutes } from "./http/routes.ts";
 export type { Caller, MountOptions } from "../http/request/principal.ts";
 
 /**
- * The routes of bloom-sstable, for your own Hono app. They need the object `SstableStore`.
+ * The bloom-sstable routes, to mount in your own Hono app. They need the Durable Object `SstableStore`.
  *
  * @example
  * app.route("/bloom-sstable", bloomSstable());

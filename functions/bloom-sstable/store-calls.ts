@@ -2,7 +2,7 @@
  * @module
  * Calls to the Durable Objects of the pattern. Each store is one object.
  */
-import type { CorruptPlace } from "../../durable-objects/bloom-sstable/corruption.ts";
+import type { CorruptLocation } from "../../durable-objects/bloom-sstable/corruption.ts";
 import type {
   Damaged,
   OrDamaged,
@@ -40,7 +40,7 @@ const SSTABLE_STORE = objectBinding<SstableStoreStub>("SSTABLE_STORE");
 /** The stored data that the reply needs is damaged. */
 export class CorruptStore extends Error {
   override readonly name = "CorruptStore";
-  readonly place: CorruptPlace;
+  readonly place: CorruptLocation;
   readonly isClosed: boolean;
 
   constructor({ place, isClosed }: Damaged) {

@@ -5,7 +5,7 @@ import { cacheAsideRoutes } from "./http/routes.ts";
 export type { Caller, MountOptions } from "../http/request/principal.ts";
 
 /**
- * The routes of the cache, for your own Hono app. Items need `DATABASE_URL`, too.
+ * The cache-aside routes, to mount in your own Hono app. Items also need `DATABASE_URL`.
  *
  * @example
  * app.route("/cache-aside", cacheAside());

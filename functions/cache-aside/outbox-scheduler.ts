@@ -1,6 +1,6 @@
 /**
  * @module
- * When an isolate settles the outbox (`outbox.ts`): shortly after a reply, for all writes of that time together. Nothing runs
+ * Schedules the draining of the outbox (`outbox.ts`): shortly after a response, for all recent writes together. Nothing runs
  * while there are no requests.
  *
  * There are three reasons to settle: a write was confirmed, a write has left a tombstone, or a read that asked Postgres has

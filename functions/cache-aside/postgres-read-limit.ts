@@ -1,6 +1,6 @@
 /**
  * @module
- * Limits how many requests of an isolate read from Postgres at once while Redis does not answer.
+ * Limits an isolate's concurrent Postgres reads while Redis is unavailable.
  *
  * Invariants:
  *

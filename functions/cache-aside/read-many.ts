@@ -16,8 +16,8 @@ import { freshnessOf } from "./freshness.ts";
 import { fillAll, loadAll, loadAllWithRetries } from "./load-many.ts";
 import {
   answer,
-  type Found,
   halfOfTimeLeft,
+  type ItemResult,
   isDown,
   POLLS_MAX,
   type Reading,
@@ -36,12 +36,12 @@ import {
 import type { ItemRef } from "./redis/keys.ts";
 
 /** `failed`: nothing is cached, and Postgres did not answer. */
-export type FoundOfMany = Found | { readonly kind: "failed" };
+export type BatchItemResult = ItemResult | { readonly kind: "failed" };
 
 /** By id. */
-export type FoundItems = ReadonlyMap<string, FoundOfMany>;
+export type BatchResults = ReadonlyMap<string, BatchItemResult>;
 
-type Results = Map<string, FoundOfMany>;
+type Results = Map<string, BatchItemResult>;
 
 /** An item that must be loaded, and what is served if that is not possible. */
 interface Missing {
@@ -50,7 +50,10 @@ interface Missing {
 }
 
 /** Reads different items of one tenant. */
-export async function readItems(reading: Reading, items: readonly ItemRef[]): Promise<FoundItems> {
+export async function readItems(
+  reading: Reading,
+  items: readonly ItemRef[],
+): Promise<BatchResults> {
   const results: Results = new Map();
   let missing: readonly Missing[] = items.map((item) => ({ item, stale: null }));
   try {

@@ -71,7 +71,7 @@ export type ReadStores = Pick<CacheStores, "redis" | "postgres" | "attempts">;
  */
 export type Source = "hit" | "stale" | "miss" | "collapsed" | "bypass";
 
-export type Found =
+export type ItemResult =
   | { readonly kind: "item"; readonly entry: Entry; readonly source: Source }
   /** Redis does not answer, and as many reads as allowed already go to Postgres. */
   | { readonly kind: "overloaded" }
@@ -79,7 +79,7 @@ export type Found =
   | { readonly kind: "waited" };
 
 /** Reads an item; one with version null when it does not exist. */
-export async function readItem(reading: Reading, item: ItemRef): Promise<Found> {
+export async function readItem(reading: Reading, item: ItemRef): Promise<ItemResult> {
   const cached = await cachedEntry(reading, item);
   if (cached === "down") return await readDirectly(reading, item);
   if (typeof cached === "string") return await loadOrWait(reading, item, cached);
@@ -107,7 +107,7 @@ const COUNTED_AS = {
   bypass: "misses",
 } as const satisfies Record<Source, Count>;
 
-export function answer(reading: Reading, entry: Entry, source: Source): Found {
+export function answer(reading: Reading, entry: Entry, source: Source): ItemResult {
   reading.count(COUNTED_AS[source]);
   return { kind: "item", entry, source };
 }
@@ -126,7 +126,7 @@ async function loadOrWait(
   reading: Reading,
   item: ItemRef,
   cached: "none" | "unusable",
-): Promise<Found> {
+): Promise<ItemResult> {
   const { redis, attempts } = reading;
   const token = reading.newId();
   try {
@@ -167,7 +167,7 @@ export function isDown(error: unknown): boolean {
   return error instanceof UpstreamError && error.dependency === "redis";
 }
 
-async function loadAndFill(reading: Reading, item: ItemRef, grant: Grant): Promise<Found> {
+async function loadAndFill(reading: Reading, item: ItemRef, grant: Grant): Promise<ItemResult> {
   try {
     const loaded = await loadWithRetries(reading, item);
     reading.afterReply((stores) => fill(reading, stores, item, { ...grant, ...loaded }));
@@ -179,7 +179,7 @@ async function loadAndFill(reading: Reading, item: ItemRef, grant: Grant): Promi
 }
 
 /** Loads an old entry again before the reply. If that fails, or another read is loading, returns it stale. */
-async function renewNow(reading: Reading, item: ItemRef, stale: Entry): Promise<Found> {
+async function renewNow(reading: Reading, item: ItemRef, stale: Entry): Promise<ItemResult> {
   const token = reading.newId();
   const timeoutMs = halfOfTimeLeft(reading);
   try {
@@ -223,7 +223,7 @@ async function fill(
 }
 
 /** Reads from Postgres without the cache. The gate limits this, because every read now costs a query. */
-async function readDirectly(reading: Reading, item: ItemRef): Promise<Found> {
+async function readDirectly(reading: Reading, item: ItemRef): Promise<ItemResult> {
   const loaded = await throughGate(reading, () => loadWithRetries(reading, item));
   return loaded === null ? { kind: "overloaded" } : answer(reading, loaded.entry, "bypass");
 }

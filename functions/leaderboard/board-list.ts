@@ -11,7 +11,7 @@
  */
 import { attemptRead } from "../../shared/kernel/attempts.ts";
 import { SCAN_START, scanKeys } from "../../shared/redis/scan.ts";
-import { type Look, skipEmptyPages } from "../http/key-value/skip-empty-pages.ts";
+import { type ScanResult, skipEmptyPages } from "../http/key-value/skip-empty-pages.ts";
 import type { LeaderboardAccess } from "./context.ts";
 import { boardNames } from "./redis/keys.ts";
 
@@ -40,7 +40,7 @@ export interface BoardsQuery {
 export function listBoards(
   access: LeaderboardAccess,
   { place, ...query }: BoardsQuery,
-): Promise<Look<string, Place>> {
+): Promise<ScanResult<string, Place>> {
   return skipEmptyPages(access.attempts.deadline, (from: Place | null) =>
     lookForBoards(access, { ...query, place: from ?? place }),
   );
@@ -49,7 +49,7 @@ export function listBoards(
 async function lookForBoards(
   access: LeaderboardAccess,
   { prefix, limit, place }: BoardsQuery,
-): Promise<Look<string, Place>> {
+): Promise<ScanResult<string, Place>> {
   const { glob, nameIn } = boardNames(access.space, prefix);
   const { from, rest, keys = KEYS_LOOKED_AT } = place;
   const count = rest === null ? keys : 2 * keys;

@@ -5,7 +5,11 @@
 import { attemptRead } from "../../shared/kernel/attempts.ts";
 import type { Place } from "../../shared/protocols/rate-limiting/store-operations.ts";
 import { MalformedReply } from "../../shared/redis/reply.ts";
-import { type Look, SCAN_REQUESTS_MAX, scanPage } from "../http/key-value/skip-empty-pages.ts";
+import {
+  SCAN_REQUESTS_MAX,
+  type ScanResult,
+  scanPage,
+} from "../http/key-value/skip-empty-pages.ts";
 import { noteChange } from "./blocked-cache.ts";
 import { type LimiterAccess, timeLeft, writeOnce } from "./context.ts";
 import type { Verdict } from "./decision.ts";
@@ -47,7 +51,7 @@ export function listLimited(
   access: LimiterAccess,
   policy: Policy,
   start: Place,
-): Promise<Look<LimitedKey, Place>> {
+): Promise<ScanResult<LimitedKey, Place>> {
   const { store, attempts } = access;
   const prefix = levelOf(access, policy, "").level;
   const look = async (place: Place | null) => {

@@ -6,7 +6,11 @@
 import { attemptRead, attemptWrite } from "../../shared/kernel/attempts.ts";
 import { workerOperationId } from "../../shared/kernel/idempotency.ts";
 import { SCAN_START, scanKeys } from "../../shared/redis/scan.ts";
-import { type Look, SCAN_REQUESTS_MAX, scanPage } from "../http/key-value/skip-empty-pages.ts";
+import {
+  SCAN_REQUESTS_MAX,
+  type ScanResult,
+  scanPage,
+} from "../http/key-value/skip-empty-pages.ts";
 import type { SessionAccess } from "./context.ts";
 import { openSessions } from "./devices.ts";
 import {
@@ -91,7 +95,7 @@ export function listUsers(
   { redis, attempts, instance }: SessionAccess,
   tenants: readonly string[],
   start: UsersPlace,
-): Promise<Look<ListedUser, UsersPlace>> {
+): Promise<ScanResult<ListedUser, UsersPlace>> {
   const look = async (place: UsersPlace | null) => {
     const { which, from } = place ?? start;
     const tenant = tenants[which];

@@ -2,15 +2,15 @@
  * @module
  * Finds damage in the SQLite rows beside the tables, says what it costs, and opens a store that damage keeps closed.
  */
-import type { CorruptPlace } from "../corruption.ts";
+import type { CorruptLocation } from "../corruption.ts";
 import { unsealed } from "../table/checksum.ts";
 import { isIntact } from "./checksummed-text.ts";
 import type { Sql } from "./sql.ts";
 import { forgetDamagedFacts, StoreRows } from "./store-rows.ts";
 import { emptyLogRow, type LogRow, readLogRow } from "./wal-row.ts";
 
-export function damagedRows(rows: StoreRows): readonly CorruptPlace[] {
-  const inLog: CorruptPlace[] = [];
+export function damagedRows(rows: StoreRows): readonly CorruptLocation[] {
+  const inLog: CorruptLocation[] = [];
   for (const row of rows.log()) {
     const detail = damageOf(row);
     if (detail !== null) inLog.push({ table: "wal", block: row.lastSequence, detail });
@@ -31,7 +31,7 @@ export const isAmongTwins = (after: string) => after === "" || after.includes(SE
 export function damagedTwins(
   rows: StoreRows,
   after: string,
-): { readonly corrupt: readonly CorruptPlace[]; readonly after: string | null } {
+): { readonly corrupt: readonly CorruptLocation[]; readonly after: string | null } {
   const [first, second] = rows.twins;
   const begin = `${second.table}${SEPARATOR}`;
   const twins = after.startsWith(begin) ? second : first;
@@ -55,7 +55,7 @@ function damageOf(row: LogRow): string | null {
     return "the row's list of keys is damaged; nothing is lost as long as its writes are intact";
   }
   return hasKeys
-    ? "the writes in the row are damaged: after a restart its keys are refused until they are written again"
+    ? "the writes in the row are damaged: after a restart, reads of its keys fail until they are written again"
     : "the whole row is damaged: after a restart the store stays closed, unless it is flushed before that";
 }
 

@@ -21,7 +21,7 @@ const SCHEMA = `
 `;
 
 const LOST =
-  "the fencing tokens of this key are damaged: it takes writes without Kv-Fence, and takes others again a day after it was deleted";
+  "the fencing tokens of this key are damaged: it accepts only writes without Kv-Fence, until a day after it is deleted";
 
 export class FencingTokenRows {
   readonly rows: MirroredRows;

@@ -1,7 +1,7 @@
 /**
  * @module
- * Saves writes that may arrive again with their results (`write-conditions.ts`), so that a restart still recognises them.
- * Batches with an Idempotency-Key are kept for longer, and are found by that key.
+ * Persists the operation ids and results of recent writes, so that retries are still recognised after a restart. Batches with
+ * an Idempotency-Key are retained longer, and are looked up by that key.
  *
  * The writes of one group share a text, in the group's row of the log. A row of its own costs as much as the write. The
  * table `ops` has the texts of groups without a row in the log, and those of a log that was flushed.
@@ -11,7 +11,7 @@ import {
   opsText,
   parseOps,
 } from "../../../shared/protocols/records/write-conditions.ts";
-import { Corrupt, type CorruptPlace } from "../corruption.ts";
+import { Corrupt, type CorruptLocation } from "../corruption.ts";
 import { checksummedText, isIntact, unsealedText } from "./checksummed-text.ts";
 import { MirroredRows, TWIN_COLUMNS } from "./mirrored-rows.ts";
 import { pagedRows } from "./paged-rows.ts";
@@ -60,7 +60,7 @@ export class OpRows {
     this.batches = new MirroredRows(sql, {
       table: "batches",
       schema: `CREATE TABLE IF NOT EXISTS batches (${TWIN_COLUMNS});`,
-      lost: "a batch with this Idempotency-Key was applied, but its stored reply is damaged; with another key it counts as a new batch",
+      lost: "a batch with this Idempotency-Key was applied, but its stored response is damaged; with another key it counts as a new batch",
     });
   }
 
@@ -123,13 +123,13 @@ export class OpRows {
   }
 
   /** Damaged rows, except those of batches with an Idempotency-Key. */
-  damaged(): readonly CorruptPlace[] {
-    const damaged: CorruptPlace[] = [];
+  damaged(): readonly CorruptLocation[] {
+    const damaged: CorruptLocation[] = [];
     for (const { place, known } of this.#all()) {
       if (isIntact(known) || isEarlier(known)) continue;
       const detail =
         unsealedText(known) === null
-          ? "the row is damaged: after a restart, a repeat of one of its writes would be applied again"
+          ? "the row is damaged: after a restart, a retry of one of its writes would be applied again"
           : "one copy of the row is damaged; nothing is lost as long as the other copy is intact";
       damaged.push({ table: "ops", block: Number(place), detail });
     }

@@ -3,7 +3,7 @@
  * Stores texts by name. Each text is in two rows, which also contain the name inside their checksum. So a
  * changed byte can neither hide a text nor give it to another name.
  */
-import { Corrupt, type CorruptPlace } from "../corruption.ts";
+import { Corrupt, type CorruptLocation } from "../corruption.ts";
 import { textOfKey } from "../table/byte-key.ts";
 import { sealedOnce, unsealedOnce } from "./checksummed-text.ts";
 import type { Sql } from "./sql.ts";
@@ -62,7 +62,7 @@ export class MirroredRows {
 
   /** Lists damaged rows, starting after the name `after`. `last` is the last name that was checked; null at the end. */
   check(after: string): {
-    readonly corrupt: readonly CorruptPlace[];
+    readonly corrupt: readonly CorruptLocation[];
     readonly last: string | null;
   } {
     const differ = ["known", "until_ms"].map((column) => `MIN(${column}) < MAX(${column})`);

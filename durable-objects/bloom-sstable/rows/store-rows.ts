@@ -5,7 +5,7 @@
  */
 import type { KnownOp } from "../../../shared/protocols/records/write-conditions.ts";
 import type { Levels, Whole } from "../compaction/levels.ts";
-import { Corrupt, type CorruptPlace } from "../corruption.ts";
+import { Corrupt, type CorruptLocation } from "../corruption.ts";
 import type { KeyedEntry } from "../table/entry.ts";
 import type { TableMeta } from "../table/table.ts";
 import { checksummedText, isIntact, unsealedText } from "./checksummed-text.ts";
@@ -27,14 +27,14 @@ export interface RunningCompaction {
   readonly after: string | null;
 }
 
-export interface Facts {
+export interface StoreMetadata {
   /** All writes up to this sequence are in tables. */
   readonly flushedSequence: number;
   readonly compaction: RunningCompaction | null;
   /** An operator wants all tables in one level. */
   readonly whole: Whole | null;
   /** The damage that has stopped all compactions, until an operator decides to leave it out. */
-  readonly damage: CorruptPlace | null;
+  readonly damage: CorruptLocation | null;
   /** The key at which the last compaction of each level ended. */
   readonly compactedTo: Readonly<Record<number, string>>;
   /** How many bytes callers have written, and how many the store wrote for them, since the store exists. */
@@ -45,7 +45,7 @@ export interface Facts {
   readonly expiredMs?: number;
 }
 
-const NOTHING_YET: Facts = {
+const NOTHING_YET: StoreMetadata = {
   flushedSequence: 0,
   compaction: null,
   whole: null,
@@ -84,7 +84,7 @@ export class StoreRows {
   readonly fences: FencingTokenRows;
   readonly ops: OpRows;
   readonly #sql: Sql;
-  #facts: Facts;
+  #facts: StoreMetadata;
 
   /** @throws Corrupt */
   constructor(sql: Sql) {
@@ -99,13 +99,13 @@ export class StoreRows {
       sql.run(`ALTER TABLE wal ADD COLUMN ${column}`);
     }
     const text = this.#factsText();
-    const known = text === null ? {} : unsealedText<Partial<Facts>>(text);
-    if (known === null) throw damagedText("the row of facts");
+    const known = text === null ? {} : unsealedText<Partial<StoreMetadata>>(text);
+    if (known === null) throw damagedText("the metadata row");
     this.#facts = { ...NOTHING_YET, ...known };
     this.#mendPlaces();
   }
 
-  get facts(): Facts {
+  get facts(): StoreMetadata {
     return this.#facts;
   }
 
@@ -193,7 +193,12 @@ export class StoreRows {
   }
 
   /** Adds a flushed table, and deletes the log up to the sequence `through`, whose remembered writes were copied. */
-  flushed(table: TableMeta, through: number, copied: Copied, changed: Partial<Facts>): void {
+  flushed(
+    table: TableMeta,
+    through: number,
+    copied: Copied,
+    changed: Partial<StoreMetadata>,
+  ): void {
     this.#mendPlaces();
     this.#sql.atomically(() => {
       this.#insert(table, 0);
@@ -207,7 +212,7 @@ export class StoreRows {
     level: number,
     inputs: readonly string[],
     outputs: readonly TableMeta[],
-    changed: Partial<Facts>,
+    changed: Partial<StoreMetadata>,
   ): void {
     this.#sql.atomically(() => {
       for (const id of inputs) this.#forget(id);
@@ -216,7 +221,7 @@ export class StoreRows {
     });
   }
 
-  note(changed: Partial<Facts>): void {
+  note(changed: Partial<StoreMetadata>): void {
     const facts = { ...this.#facts, ...changed };
     this.#sql.run("INSERT OR REPLACE INTO facts VALUES (1, ?)", checksummedText(facts));
     this.#facts = facts;
@@ -231,7 +236,7 @@ export class StoreRows {
     const facts = this.#factsText();
     const tables = this.#manifest().filter(({ meta }) => !isIntact(meta));
     return [
-      ...(facts === null || isIntact(facts) ? [] : ["the row of facts"]),
+      ...(facts === null || isIntact(facts) ? [] : ["the metadata row"]),
       ...tables.map(({ table_id }) => `the row of table ${table_id}`),
     ];
   }

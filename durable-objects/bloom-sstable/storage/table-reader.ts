@@ -11,7 +11,7 @@ import { mayContain } from "../table/bloom-filter.ts";
 import { unsealed } from "../table/checksum.ts";
 import type { Entry } from "../table/entry.ts";
 import {
-  type BlockPlace,
+  type BlockHandle,
   blockOf,
   readIndex,
   type TableIndex,
@@ -138,7 +138,7 @@ export class TableReader {
     this.#blocksRead += 1;
     const known = this.#blocks.get(name);
     if (known !== undefined) return known;
-    const { at, sizeBytes } = blocks[place] as BlockPlace;
+    const { at, sizeBytes } = blocks[place] as BlockHandle;
     // Copied, because it may be a view of a much larger buffer.
     const block = unsealed(await this.#storage.read(table.id, at, sizeBytes))?.slice();
     if (block === undefined) throw damaged(table, place, "the block is damaged");

@@ -40,14 +40,14 @@ export interface TableMeta {
   readonly expiry?: TableExpiry;
 }
 
-export interface BlockPlace {
+export interface BlockHandle {
   readonly lastKey: string;
   readonly at: number;
   readonly sizeBytes: number;
 }
 
 export interface TableIndex {
-  readonly blocks: readonly BlockPlace[];
+  readonly blocks: readonly BlockHandle[];
   readonly filter: { readonly at: number; readonly sizeBytes: number };
 }
 
@@ -145,7 +145,7 @@ export function readIndex(index: Uint8Array<ArrayBuffer>, indexAt: number): Tabl
   const reader = new ByteReader(index);
   if (reader.byte() > VERSION_WITH_EXPIRY) return null;
   const filterBytes = reader.uint32();
-  const blocks: BlockPlace[] = [];
+  const blocks: BlockHandle[] = [];
   let at = 0;
   while (!reader.isAtEnd) {
     const lastKey = reader.key(reader.varint());

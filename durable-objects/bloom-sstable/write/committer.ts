@@ -1,7 +1,7 @@
 /**
  * @module
- * Commits a group of writes: judges them in their order, appends the accepted ones to the log together, and
- * only then makes them visible to readers.
+ * Group commit: evaluates a group of writes in order, appends the accepted ones to the log together, and only then makes them
+ * visible to readers.
  */
 import {
   conditionIn,
@@ -17,7 +17,7 @@ import { Corrupt } from "../corruption.ts";
 import type { Expiry } from "../expiry.ts";
 import type { StoreRows } from "../rows/store-rows.ts";
 import { type LogRow, logRow } from "../rows/wal-row.ts";
-import type { Looked, StoreState } from "../store-state.ts";
+import type { KeyLookup, StoreState } from "../store-state.ts";
 import { type Entry, type EntryContent, isLive, type KeyedEntry } from "../table/entry.ts";
 import type { NewContent, StoreBatch, StoreWrite, StoreWritten } from "../write-types.ts";
 import type { IdempotencyCache } from "./idempotency-cache.ts";
@@ -28,15 +28,15 @@ const ROW_BYTES = 500_000;
 /** How often expired rows of remembered writes are deleted. */
 const TIDY_MS = 10_000;
 
-export type Wanted =
-  | { readonly kind: "write"; readonly write: StoreWrite; readonly looked: Looked }
+export type PendingWrite =
+  | { readonly kind: "write"; readonly write: StoreWrite; readonly lookup: KeyLookup }
   | {
       readonly kind: "batch";
       readonly batch: StoreBatch;
-      readonly looked: ReadonlyMap<string, Looked>;
+      readonly lookup: ReadonlyMap<string, KeyLookup>;
     };
 
-type WantedBatch = Extract<Wanted, { readonly kind: "batch" }>;
+type PendingBatch = Extract<PendingWrite, { readonly kind: "batch" }>;
 
 export type Committed = StoreWritten | { readonly kind: "look_again" } | Corrupt;
 
@@ -110,7 +110,7 @@ export class Committer {
   /**
    * The result of a write that came before, whatever has happened to its key since then. Null when the write is new.
    */
-  toldOf(write: StoreWrite): RecordWritten | null {
+  replayOf(write: StoreWrite): RecordWritten | null {
     const known = this.#recent.get(write.op);
     if (known === undefined) return null;
     const verdict = judge({ version: null, ops: [known] }, write, this.#clock());
@@ -133,7 +133,7 @@ export class Committer {
   }
 
   /** Throws when no write of the group was applied. */
-  commit(group: readonly Wanted[]): readonly Committed[] {
+  commit(group: readonly PendingWrite[]): readonly Committed[] {
     const nowMs = this.#clock();
     this.#recent.release(nowMs);
     if (nowMs >= this.#tidyAtMs) {
@@ -142,10 +142,10 @@ export class Committer {
     }
     const previousSequence = Math.max(this.#state.sequence, this.#firstSequence);
     const staged = new Staged(previousSequence, this.#expiry.nowMs());
-    const answers = group.map((wanted) =>
-      wanted.kind === "write"
-        ? this.#judge(wanted, staged, nowMs)
-        : this.#judgeBatch(wanted, staged, nowMs),
+    const answers = group.map((pending) =>
+      pending.kind === "write"
+        ? this.#judge(pending, staged, nowMs)
+        : this.#judgeBatch(pending, staged, nowMs),
     );
     if (staged.ops.length === 0 && staged.batches.length === 0) return answers;
     const rows = logRows(this.#state.sequence, staged.entries);
@@ -161,13 +161,13 @@ export class Committer {
   }
 
   #judge(
-    { write, looked }: Extract<Wanted, { readonly kind: "write" }>,
+    { write, lookup }: Extract<PendingWrite, { readonly kind: "write" }>,
     staged: Staged,
     nowMs: number,
   ): Committed {
     const { key, content, op } = write;
     const known = staged.ops.find((one) => isAnswered(one, op)) ?? this.#recent.get(op);
-    const found = this.#entryOf(key, looked, staged);
+    const found = this.#entryOf(key, lookup, staged);
     if (found === null) return { kind: "look_again" };
     const version = versionOf(found.entry, staged.nowMs);
     const isFenced = write.condition.fence !== undefined;
@@ -191,8 +191,8 @@ export class Committer {
     return { kind: "written", version: written, isCreated: version === null, isReplayed: false };
   }
 
-  #judgeBatch(wanted: WantedBatch, staged: Staged, nowMs: number): Committed {
-    const { batch } = wanted;
+  #judgeBatch(pending: PendingBatch, staged: Staged, nowMs: number): Committed {
+    const { batch } = pending;
     const { op } = batch;
     const isSame = ({ id, effect, nonce }: KnownOp) =>
       id === op.id && (effect !== "refused" || conditionIn(nonce) === conditionIn(op.nonce));
@@ -203,7 +203,7 @@ export class Committer {
     if (verdict.kind === "answered") return verdict.written;
     if (verdict.kind === "expired") return verdict;
     if (this.#recent.isFull()) return { kind: "too_many_ops" };
-    const objection = this.#judgeConditions(wanted, staged, nowMs);
+    const objection = this.#judgeConditions(pending, staged, nowMs);
     if (objection !== null) return objection;
     const version = staged.add(batch.operations);
     const done = knownOp(asked, "updated", version);
@@ -214,7 +214,7 @@ export class Committer {
 
   /** Null when all conditions of a batch hold. Only then are its fencing tokens staged. */
   #judgeConditions(
-    { batch, looked }: WantedBatch,
+    { batch, lookup }: PendingBatch,
     staged: Staged,
     nowMs: number,
   ): Committed | null {
@@ -223,7 +223,7 @@ export class Committer {
     for (const [at, { key, condition }] of batch.operations.entries()) {
       if (condition === undefined) continue;
       const found =
-        condition.kind === "none" ? { entry: null } : this.#entryOf(key, looked.get(key), staged);
+        condition.kind === "none" ? { entry: null } : this.#entryOf(key, lookup.get(key), staged);
       if (found === null) return { kind: "look_again" };
       const ops = condition.fence === undefined ? [] : this.#fencesOf(key, staged);
       if (ops instanceof Corrupt) return ops;
@@ -244,10 +244,14 @@ export class Committer {
   }
 
   /** The entry of a key after the writes before this one. Null when the key must be looked up again. */
-  #entryOf(key: string, looked: Looked | undefined, staged: Staged): Pick<Looked, "entry"> | null {
+  #entryOf(
+    key: string,
+    lookup: KeyLookup | undefined,
+    staged: Staged,
+  ): Pick<KeyLookup, "entry"> | null {
     const entry = staged.latest.get(key);
     if (entry !== undefined) return { entry };
-    return looked === undefined ? null : this.#state.now(key, looked);
+    return lookup === undefined ? null : this.#state.now(key, lookup);
   }
 
   #fencesOf(key: string, staged: Staged): readonly KnownOp[] | Corrupt {

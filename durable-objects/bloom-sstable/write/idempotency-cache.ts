@@ -1,6 +1,6 @@
 /**
  * @module
- * Remembers writes that may arrive again, with their results, for all keys of a store. `write-conditions.ts` decides for how long.
+ * Holds the operation ids and results of a store's recent writes in memory, to deduplicate retries.
  */
 import {
   conditionIn,

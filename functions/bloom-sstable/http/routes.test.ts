@@ -39,7 +39,7 @@ describe("a write that the store rejects", () => {
 
   it("is told that the store, not the key, has too many writes", async ({ expect }) => {
     const { body } = await serviceThatAnswers([{ kind: "too_many_ops" }])();
-    const detail = expect.stringContaining("A store takes at most 60000 writes");
+    const detail = expect.stringContaining("A store accepts at most 60000 writes");
     expect(body).toMatchObject({ code: "too_many_ops", outcome: "not_applied", detail });
   });
 

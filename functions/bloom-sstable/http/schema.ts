@@ -1,6 +1,6 @@
 /**
  * @module
- * The endpoints of the pattern as data: what each accepts and answers.
+ * Declares the pattern's endpoints: their requests and responses.
  */
 import * as z from "zod";
 import { NAME } from "../../../shared/kernel/name-rule.ts";
@@ -50,7 +50,7 @@ export const KEYS = keyValueSpecs({
 
 export const MGET = {
   operation: "bloom-sstable.mget",
-  summary: "Read up to 100 keys as they are at one instant",
+  summary: "Read up to 100 keys from one snapshot",
   scope: "read",
   mutates: false,
   params: StoreParams,
@@ -68,9 +68,9 @@ export const MGET = {
 const TARGET = {
   key: PlainKey,
   ifVersion: z.string().min(1).max(VERSION_CHARACTERS_MAX).optional().meta({
-    description: "Only if the stored value has this version. `*`: only if something is stored",
+    description: "Only if the stored value has this version. `*`: only if the key exists",
   }),
-  ifAbsent: z.boolean().optional().meta({ description: "Only if nothing is stored" }),
+  ifAbsent: z.boolean().optional().meta({ description: "Only if the key does not exist" }),
 };
 const JsonValue = z.unknown().meta({
   description:
@@ -110,7 +110,7 @@ export type Operation = z.output<typeof PutOrDelete>;
 
 export const BATCH = {
   operation: "bloom-sstable.batch",
-  summary: "Write and delete several keys together, all or none of them",
+  summary: "Write and delete several keys atomically",
   scope: "write",
   mutates: true,
   params: StoreParams,
@@ -151,20 +151,20 @@ const ListedItem = ListReply.shape.items.element.extend({
 
 export const LIST = {
   operation: "bloom-sstable.list",
-  summary: "List keys with their values, in the order of the keys' bytes",
+  summary: "List keys with their values, sorted by their UTF-8 bytes",
   scope: "read",
   mutates: false,
   params: StoreParams,
   query: ListQuery.extend({
-    start: z.string().default("").meta({ description: "List this key and the keys after it" }),
-    end: z.string().optional().meta({ description: "List only keys before this one" }),
+    start: z.string().default("").meta({ description: "The first key of the range (inclusive)" }),
+    end: z.string().optional().meta({ description: "The end of the range (exclusive)" }),
     reverse: z.enum(["true", "false"]).default("false").meta({
-      description: "`true` lists the same keys in the opposite order: the last one first",
+      description: "`true` lists the same keys in descending order",
     }),
   }),
   replies: {
     200: {
-      description: `One page, whose items show the store at one instant. ${PAGE_END}`,
+      description: `One page, read from one snapshot. ${PAGE_END}`,
       schema: ListReply.extend({ items: z.array(ListedItem) }),
     },
   },
@@ -177,7 +177,7 @@ export const LIST = {
 
 export const STORES = {
   operation: "bloom-sstable.list-stores",
-  summary: "List the stores that were ever written, by name",
+  summary: "List all stores that have been written to, by name",
   scope: "read",
   mutates: false,
   query: namesPage((cursor) => NAME.test(cursor)),
@@ -190,7 +190,11 @@ export const STORES = {
   problems: OBJECT_PROBLEMS,
 } as const satisfies EndpointSpec;
 
-const Place = z.object({ table: z.string(), block: z.int().nullable(), detail: z.string() });
+const DamageLocation = z.object({
+  table: z.string(),
+  block: z.int().nullable(),
+  detail: z.string(),
+});
 
 const ADMIN = {
   scope: "admin",
@@ -202,20 +206,20 @@ const ADMIN = {
 export const FLUSH = {
   ...ADMIN,
   operation: "bloom-sstable.flush",
-  summary: "Write everything that is in memory into tables",
+  summary: "Flush the memtable to SSTables",
   replies: { 202: { description: "Done", schema: z.object({}) } },
 } as const satisfies EndpointSpec;
 
 export const COMPACT = {
   ...ADMIN,
   operation: "bloom-sstable.compact",
-  summary: "Merge all tables into one level, without deleted, replaced and expired values",
+  summary: "Compact all tables into one level, dropping deleted, overwritten and expired values",
   isBodyOptional: true,
   example: { dropDamage: false },
   body: z.strictObject({
     dropDamage: z.boolean().default(false).meta({
       description:
-        "Leave out damaged data that has stopped the compactions or closed the store. Reads of the affected keys may then return older values",
+        "Discard damaged data that has stopped compaction or closed the store. Reads of the affected keys may then return older values",
     }),
   }),
   replies: {
@@ -232,7 +236,7 @@ export const VERIFY = {
   operation: "bloom-sstable.verify",
   summary: "Check the log and all tables, and list what is damaged",
   query: z.strictObject({
-    cursor: z.string().default("").meta({ description: "The `cursor` of the previous reply" }),
+    cursor: z.string().default("").meta({ description: "The `cursor` of the previous response" }),
   }),
   replies: {
     200: {
@@ -240,7 +244,7 @@ export const VERIFY = {
         "How many blocks were read, and where damage was found. `cursor` is null when everything was checked",
       schema: z.object({
         blocks: z.int(),
-        corrupt: z.array(Place),
+        corrupt: z.array(DamageLocation),
         cursor: z.string().nullable(),
       }),
     },
@@ -252,14 +256,14 @@ const Bytes = z.int().meta({ description: "Bytes" });
 
 export const STATS = {
   operation: "bloom-sstable.stats",
-  summary: "Show sizes, amplification, and how well filters and caches work",
+  summary: "Get sizes, amplification, and the hit rates of bloom filters and caches",
   scope: "read",
   mutates: false,
   params: StoreParams,
   replies: {
     200: {
       description:
-        "Counts begin at the last start of the object; sizes, write amplification and compactions cover the whole life of the store",
+        "Counters reset when the Durable Object restarts; sizes, write amplification and compactions cover the store's lifetime",
       schema: z.object({
         memtableBytes: Bytes,
         immutableBytes: Bytes,
@@ -282,9 +286,9 @@ export const STATS = {
         stalls: z.int(),
         walRows: z.int(),
         compactions: z.int(),
-        damage: Place.nullable().meta({
+        damage: DamageLocation.nullable().meta({
           description:
-            "The damage that has stopped all compactions; `compact` with `dropDamage` continues without the damaged data",
+            "The damage that has stopped compaction; `compact` with `dropDamage` continues without the damaged data",
         }),
       }),
     },

@@ -1,17 +1,17 @@
 /**
  * @module
- * The replies with many items, as text: so each value is sent exactly as it was written.
+ * Builds multi-item responses as strings, so that each value is sent exactly as it was written.
  */
 import { JSON_BODY_BYTES_MAX } from "../../http/request/body.ts";
 import type { ReplySize } from "../../http/request/reply-memory.ts";
 import type { ItemPage } from "../postgres/item-list.ts";
-import type { FoundItems, FoundOfMany } from "../read-many.ts";
+import type { BatchItemResult, BatchResults } from "../read-many.ts";
 
 /** The text of an item without its value is shorter. */
 const ITEM_CHARACTERS = 256;
 
 /** @param ids as the caller gave them: each gets its item, in their order */
-export function manyItemsText(ids: readonly string[], found: FoundItems): string {
+export function manyItemsText(ids: readonly string[], found: BatchResults): string {
   let left = JSON_BODY_BYTES_MAX - ids.length * ITEM_CHARACTERS;
   const items = ids.map((id) => {
     const { length } = textOf(found.get(id));
@@ -22,7 +22,7 @@ export function manyItemsText(ids: readonly string[], found: FoundItems): string
   return `{"items":[${items.join(",")}]}`;
 }
 
-function itemText(id: string, found: FoundOfMany | undefined, isFitting: boolean): string {
+function itemText(id: string, found: BatchItemResult | undefined, isFitting: boolean): string {
   const of = (status: number, rest = "") => `{"id":"${id}","status":${status}${rest}}`;
   if (found?.kind !== "item") return of(503);
   const { version, value } = found.entry;
@@ -31,12 +31,12 @@ function itemText(id: string, found: FoundOfMany | undefined, isFitting: boolean
   return isFitting ? of(200, `${told},"value":${value}`) : of(413, told);
 }
 
-function textOf(found: FoundOfMany | undefined): string {
+function textOf(found: BatchItemResult | undefined): string {
   return found?.kind === "item" ? found.entry.value : "";
 }
 
 /** The texts from the store, those of the entries, and the text and bytes of the reply. */
-export const MGET_SIZE: ReplySize<FoundItems> = {
+export const MGET_SIZE: ReplySize<BatchResults> = {
   copies: 4,
   sizeOf: (found) => [...found.values()].reduce((sum, one) => sum + textOf(one).length, 0),
 };

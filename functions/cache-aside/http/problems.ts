@@ -10,7 +10,7 @@ const RETRY_REDIS_MS = 1_000;
 const PENDING =
   "The write is stored in Postgres, but Redis did not confirm that it removed the old value. Reads can return the old value until it does. The service keeps trying.";
 
-/** The problems that only cache-aside answers. */
+/** The problems that only cache-aside returns. */
 export const refuse = problemsOf({
   not_found: {
     status: 404,
@@ -20,20 +20,20 @@ export const refuse = problemsOf({
   invalidation_pending: {
     status: 503,
     title: "Invalidation pending",
-    detail: `${PENDING} Send an Idempotency-Key with a write, and you can repeat it to learn when this is done.`,
+    detail: `${PENDING} To find out when it is done, send writes with an Idempotency-Key and retry them.`,
     outcome: "applied",
     retryAfterMs: RETRY_REDIS_MS,
   },
   too_many_ops: {
     status: 503,
-    title: "Too many writes of one item",
+    title: "Too many writes to one item",
     detail: `An item can have at most ${OPS_MAX} writes whose deadline has not passed. Spread the writes over more items, or send a shorter Kv-Deadline-Ms.`,
   },
   postgres_unavailable: {
     status: 503,
     title: "Tables are outdated",
     detail:
-      "Postgres lacks tables or functions of this version, and the service could not add them. If its role may not change the tables, run functions/cache-aside/postgres/schema.sql as their owner; Postgres then says what else is in the way. If another transaction has locked them, end it; the service tries again every 10 seconds.",
+      "Postgres lacks tables or functions that this version needs, and the service could not create them. If its role may not alter the tables, run functions/cache-aside/postgres/schema.sql as their owner; Postgres then reports any other obstacle. If another transaction has locked them, end it; the service retries every 10 seconds.",
     outcome: "not_applied",
     retryAfterMs: 10_000,
   },
@@ -41,14 +41,14 @@ export const refuse = problemsOf({
     status: 503,
     title: "Overloaded",
     detail:
-      "Redis does not answer, and this Worker already reads as much from Postgres as it may. Try again later.",
+      "Redis is unavailable, and this Worker has reached its limit of concurrent Postgres reads. Try again later.",
     retryAfterMs: RETRY_REDIS_MS,
   },
   deadline: {
     status: 504,
     title: "Deadline exceeded",
     detail:
-      "Another request is loading this, and that takes longer than this request could wait. Try again, or send a longer Kv-Deadline-Ms.",
+      "Another request is loading this value, and did not finish before this request's deadline. Try again, or send a longer Kv-Deadline-Ms.",
   },
 });
 
@@ -63,6 +63,6 @@ export function invalidationPending(call: Call, version: string | null): Refusal
   if (call.header(IDEMPOTENCY_KEY.name) === undefined) {
     return refuse("invalidation_pending", { headers });
   }
-  const detail = `${PENDING} To learn when this is done, repeat the request with the same Idempotency-Key within a minute.`;
+  const detail = `${PENDING} To find out when it is done, retry the request with the same Idempotency-Key within a minute.`;
   return refuse("invalidation_pending", { headers, detail });
 }

@@ -20,7 +20,7 @@ const ItemParams = z.strictObject({ id: Name });
 const WriteQuery = z.strictObject({
   invalidate: z.literal("async").optional().meta({
     description:
-      "Reply before Redis has removed the old value. Until it has, reads can return the old value.",
+      "Respond before the cached value is invalidated. Until it is, reads can return the old value.",
   }),
 });
 
@@ -34,7 +34,7 @@ const Version = z
 
 const KEY = {
   ...IDEMPOTENCY_KEY,
-  description: `${IDEMPOTENCY_KEY.description} An item knows it for a minute after the deadline of the write.`,
+  description: `${IDEMPOTENCY_KEY.description} An item remembers it for a minute after the write's deadline.`,
 };
 
 const CONDITIONS = [KEY, IF_MATCH, IF_NONE_MATCH_ANY];
@@ -48,7 +48,7 @@ const WRITE_PROBLEMS = {
 
 const WRITE_HEADERS = {
   "Idempotency-Replayed":
-    "`true` when this is the answer to an earlier request with the same Idempotency-Key",
+    "`true` if this is the stored response to an earlier request with the same Idempotency-Key",
   "Kv-Invalidation": "`pending` after `invalidate=async`: reads can still return the old value",
 };
 
@@ -58,7 +58,7 @@ const Written = z.object({ id: Name, version: Version });
 
 export const PUT_ITEM = {
   operation: "cache-aside.put",
-  summary: "Write an item to Postgres, and remove its old value from the cache before the reply",
+  summary: "Write an item to Postgres, and invalidate its cached value before responding",
   scope: "write",
   mutates: true,
   params: ItemParams,
@@ -69,11 +69,11 @@ export const PUT_ITEM = {
   headers: CONDITIONS,
   replies: {
     200: {
-      description: "The item is replaced. No read returns an older value from now on",
+      description: "The item was replaced. No later read returns an older value",
       schema: Written,
       headers: WRITTEN_HEADERS,
     },
-    201: { description: "The item is created", schema: Written, headers: WRITTEN_HEADERS },
+    201: { description: "The item was created", schema: Written, headers: WRITTEN_HEADERS },
   },
   problems: WRITE_PROBLEMS,
 } as const satisfies EndpointSpec;
@@ -88,7 +88,7 @@ export const DELETE_ITEM = {
   headers: CONDITIONS,
   replies: {
     204: {
-      description: "The item is deleted, also if there was none. No read finds it from now on",
+      description: "The item was deleted, or did not exist. No later read finds it",
       headers: WRITE_HEADERS,
     },
   },
@@ -129,8 +129,7 @@ export const GET_ITEM = {
 
 export const MGET = {
   operation: "cache-aside.mget",
-  summary:
-    "Read several items through the cache. Those that are not cached take one query together",
+  summary: "Read several items through the cache. All misses are loaded with one query",
   scope: "read",
   mutates: false,
   body: z.strictObject({ ids: z.array(Name).min(1).max(MGET_IDS_MAX) }),
@@ -144,7 +143,7 @@ export const MGET = {
             id: Name,
             status: z.union([z.literal(200), z.literal(404), z.literal(413), z.literal(503)]).meta({
               description:
-                "404: there is no such item. 413: the value did not fit into this reply. Read it by itself. 503: it is not cached, and Postgres did not answer in time. Try again",
+                "404: the item does not exist. 413: the value did not fit into this response; read it separately. 503: it is not cached, and Postgres timed out; try again",
             }),
             version: Version.optional(),
             value: AnyJson.optional().meta({ description: "The JSON value as it was written" }),
@@ -164,7 +163,7 @@ export const LIST_ITEMS = {
   query: namesPage((cursor) => NAME.test(cursor)),
   replies: {
     200: {
-      description: `One page: at most \`limit\` items, and fewer if their values have more than ${PAGE_BYTES_MAX / 1024 ** 2} MiB. No snapshot: an item that changes meanwhile has its old or its new value`,
+      description: `One page: at most \`limit\` items, fewer if their values exceed ${PAGE_BYTES_MAX / 1024 ** 2} MiB. Not a snapshot: an item that changes during the listing has its old or its new value`,
       schema: z.object({
         items: z.array(
           z.object({
@@ -183,7 +182,7 @@ export const LIST_ITEMS = {
 export const INVALIDATE = {
   operation: "cache-aside.invalidate",
   summary:
-    "Remove from the cache what has these ids: items that another program has changed in Postgres, and values that callers have loaded",
+    "Invalidate these ids: items that another program changed in Postgres, and values that callers loaded",
   scope: "write",
   mutates: true,
   body: z.strictObject({
@@ -196,7 +195,7 @@ export const INVALIDATE = {
       schema: z.object({
         invalidated: z.int().meta({
           description:
-            "For how many of the ids something was cached or being loaded. Too low when the service had to ask Redis twice, because the first attempt had removed some",
+            "How many of the ids were cached or being loaded. Can be too low if the call to Redis was retried",
         }),
       }),
     },
@@ -208,21 +207,20 @@ const Sum = z.int().min(0);
 
 export const STATS = {
   operation: "cache-aside.stats",
-  summary: "Count what the cache did in this deployment. About a second late",
+  summary: "Get this deployment's cache statistics. They lag by about a second",
   scope: "operator:read",
   mutates: false,
   replies: {
     200: {
-      description: "The counts of all isolates together",
+      description: "Totals across all isolates",
       schema: z.object({
         hits: Sum.meta({
-          description:
-            "Reads answered from a fresh entry, also one that says that there is no item",
+          description: "Reads served from a fresh entry, including a cached miss",
         }),
         misses: Sum.meta({
           description: "Reads that had to load the value",
         }),
-        stale: Sum.meta({ description: "Reads answered from an entry that was no longer fresh" }),
+        stale: Sum.meta({ description: "Reads served from a stale entry" }),
         fills: Sum.meta({ description: "Loaded values that were stored in the cache" }),
         coalesced: Sum.meta({
           description: "Reads that waited until another read had loaded the value",
@@ -230,11 +228,11 @@ export const STATS = {
         databaseQueries: Sum.meta({ description: "Queries that load an item from Postgres" }),
         outboxPending: Sum.nullable().meta({
           description:
-            "Written items whose old value may still be cached, because Redis has not confirmed the removal. Null while Postgres does not answer",
+            "Written items whose old value may still be cached, because Redis has not confirmed the removal. Null while Postgres is unavailable",
         }),
         breaker: z.enum(["closed", "open", "half_open"]).meta({
           description:
-            "The circuit breaker for Redis, in the isolate that answers. `open`: Redis is not asked at the moment",
+            "The state of the Redis circuit breaker in the responding isolate. `open`: Redis is currently not called",
         }),
       }),
     },

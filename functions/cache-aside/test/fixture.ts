@@ -1,7 +1,7 @@
 import type { PostgresPort } from "../../../shared/postgres/port.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { OPS_MAX } from "../postgres/items.ts";
-import type { FoundOfMany } from "../read-many.ts";
+import type { BatchItemResult } from "../read-many.ts";
 import { LEASE_KEPT_MS, LEASE_MS } from "../redis/cache.ts";
 import type { ItemRef } from "../redis/keys.ts";
 import { itemsOf } from "./names.ts";
@@ -103,7 +103,7 @@ export async function crowdWithOps(postgres: PostgresPort, item: ItemRef): Promi
 }
 
 /** The source and the value of a read, such as `hit "v"`, or why there is no value. */
-export function seen(found: FoundOfMany | undefined): string {
+export function seen(found: BatchItemResult | undefined): string {
   if (found === undefined) return "nothing";
 
   return found.kind === "item" ? `${found.source} ${found.entry.value}` : found.kind;

@@ -128,9 +128,9 @@ describe("while Redis is down", () => {
     ]);
     expect(problemOf(pending)).toMatchObject({ code: "invalidation_pending", outcome: "applied" });
     expect(JSON.parse(pending.text).detail).toContain(
-      "repeat the request with the same Idempotency-Key",
+      "retry the request with the same Idempotency-Key",
     );
-    expect(JSON.parse(keyless.text).detail).toContain("Send an Idempotency-Key with a write");
+    expect(JSON.parse(keyless.text).detail).toContain("send writes with an Idempotency-Key");
     stores.redis.faults.clear();
     // The write has expired while its work after the reply waited for Redis.
     const repeated = await isolate().put("repeated", '"v"', headers);

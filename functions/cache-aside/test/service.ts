@@ -14,8 +14,8 @@ import { opOf } from "../../http/request/idempotency-key.ts";
 import { createOutboxScheduler } from "../outbox-scheduler.ts";
 import { installed, installState } from "../postgres/auto-migrate.ts";
 import { createReadLimit, type Gate } from "../postgres-read-limit.ts";
-import { DIRECT_READS_MAX, type Found, type Reading, readItem } from "../read.ts";
-import { type FoundItems, readItems } from "../read-many.ts";
+import { DIRECT_READS_MAX, type ItemResult, type Reading, readItem } from "../read.ts";
+import { type BatchResults, readItems } from "../read-many.ts";
 import type { ItemRef } from "../redis/keys.ts";
 import type { Count } from "../stats.ts";
 import type { CacheStores } from "../stores.ts";
@@ -74,9 +74,9 @@ export function createService(addresses: Addresses, options: ServiceOptions = {}
 
   return {
     ...isolate,
-    read: (item: ItemRef, deadlineMs?: number): Promise<Found> =>
+    read: (item: ItemRef, deadlineMs?: number): Promise<ItemResult> =>
       readItem(readingOf(deadlineMs), item),
-    readMany: (items: readonly ItemRef[], deadlineMs?: number): Promise<FoundItems> =>
+    readMany: (items: readonly ItemRef[], deadlineMs?: number): Promise<BatchResults> =>
       readItems(readingOf(deadlineMs), items),
     put: (item: ItemRef, value: string, put: PutOptions = {}) => change("PUT", item, value, put),
     remove: (item: ItemRef, put: PutOptions = {}) => change("DELETE", item, null, put),

@@ -26,8 +26,8 @@ import {
 import { refuseKey } from "../../http/key-value/problems.ts";
 import {
   keysUntilFound,
-  type Look,
-  type NamesAsked,
+  type NamesQuery,
+  type ScanResult,
 } from "../../http/key-value/skip-empty-pages.ts";
 import { json } from "../../http/reply.ts";
 import { JSON_BODY_BYTES_MAX } from "../../http/request/body.ts";
@@ -72,8 +72,8 @@ type ListItem = z.output<typeof ListReply>["items"][number];
 /** Reads what exists under the next names. */
 async function lookAtKeys(
   call: Call,
-  { valueBytes, ...range }: KeyRange & NamesAsked,
-): Promise<Look<ListItem, string>> {
+  { valueBytes, ...range }: KeyRange & NamesQuery,
+): Promise<ScanResult<ListItem, string>> {
   const hasValues = valueBytes > 0;
   const bytesMax = hasValues ? valueBytes : NO_VALUES;
   const { places, isLast } = await listKeys(ringOf(call), range);

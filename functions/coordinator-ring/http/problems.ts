@@ -30,7 +30,7 @@ const refuse = problemsOf({
   },
   too_many_ops: {
     status: 503,
-    title: "Too many writes of one key",
+    title: "Too many writes to one key",
     detail:
       "The response to this write was lost, and the write could not be repeated because the key had too many other writes. Read the key to see whether the write took effect.",
   },

@@ -40,6 +40,6 @@ export function rejectScriptLoad(call: Call): Refusal | null {
   );
   if (name === undefined) return null;
   const message =
-    "asks for code to run. Stored values are served as data only: read them with fetch";
+    "requests executable code. Stored values are served as data only: read them with fetch";
   return badHeader({ at: `header.${name}`, message });
 }

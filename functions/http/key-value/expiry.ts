@@ -1,6 +1,6 @@
 /**
  * @module
- * Values that expire: what a write says of it, and what a read tells.
+ * Key expiry: the `ttlMs` parameter of writes, and the remaining time that reads report.
  */
 import * as z from "zod";
 import { LIMITS } from "../../../shared/limits.ts";
@@ -9,7 +9,7 @@ export const TTL_MS_MAX: number = LIMITS.ttlMs;
 
 const TTL = {
   description:
-    "The key does not exist any more after so many milliseconds. Without it, it exists until it is deleted. Each write decides anew",
+    "Time to live, in milliseconds. Without it, the key never expires. Each write replaces the previous expiry",
 } as const;
 
 export const ExpiryQuery = z.strictObject({
@@ -19,7 +19,8 @@ export const ExpiryQuery = z.strictObject({
 /** The same inside a JSON body. */
 export const TtlMs = z.int().min(1).max(TTL_MS_MAX).optional().meta(TTL);
 
-export const EXPIRES_IN_MS = "How long the value still exists. Missing if it does not expire";
+export const EXPIRES_IN_MS =
+  "The remaining time to live, in milliseconds. Omitted if the key does not expire";
 
 /** The reply header of reads. */
 export const EXPIRES_IN = "Kv-Expires-In-Ms";

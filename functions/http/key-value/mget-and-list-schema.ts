@@ -1,6 +1,6 @@
 /**
  * @module
- * What every key-value pattern accepts and answers when it reads several keys at once, or lists them.
+ * The requests and responses that all key-value patterns share for multi-key reads and listings.
  */
 import * as z from "zod";
 import type { Call, EndpointSpec } from "../endpoint.ts";
@@ -26,7 +26,7 @@ export const MgetReply = z.object({
       key: z.string(),
       status: z
         .union([z.literal(200), z.literal(404), z.literal(413), z.literal(503)])
-        .meta({ description: "413: the value did not fit into this reply. Read it by itself" }),
+        .meta({ description: "413: the value did not fit into this response; read it separately" }),
       version: Version.optional(),
       contentType: z.string().optional(),
       valueBase64: z.string().optional(),
@@ -54,7 +54,7 @@ export const ListReply = z.object({
       key: z.string(),
       version: Version,
       contentType: z.string(),
-      valueBase64: z.string().optional().meta({ description: "Missing with `values=false`" }),
+      valueBase64: z.string().optional().meta({ description: "Omitted with `values=false`" }),
       expiresInMs,
     }),
   ),
@@ -82,7 +82,7 @@ export function manyKeysSpecs<ReadQuery extends z.ZodType>({
       replies: {
         200: {
           description:
-            "One item for each key, in the order of the request. Each is read as strongly as by itself; together they are no snapshot",
+            "One item for each key, in the order of the request. Each has the consistency of a single read, but together they are not a snapshot",
           schema: MgetReply,
           headers: replyHeaders,
         },
@@ -97,7 +97,7 @@ export function manyKeysSpecs<ReadQuery extends z.ZodType>({
       query: ListQuery,
       replies: {
         200: {
-          description: `One page. ${PAGE_END}. The list is no snapshot: a key that exists all the time is listed once, and one that is written or deleted meanwhile may be listed or not`,
+          description: `One page. ${PAGE_END}. Not a snapshot: a key that exists throughout is listed once, and one that is written or deleted during the listing may or may not appear`,
           schema: ListReply,
         },
       },

@@ -1,7 +1,7 @@
 import { FENCES_MAX, OPS_MAX } from "../../../shared/protocols/records/write-conditions.ts";
 import { problemsOf } from "../problems/problem.ts";
 
-/** The problems that every key-value pattern answers in the same way. */
+/** The problems that all key-value patterns share. */
 export const refuseKey = problemsOf({
   not_found: {
     status: 404,
@@ -22,8 +22,8 @@ export const refuseKey = problemsOf({
   },
   too_many_ops: {
     status: 503,
-    title: "Too many writes of one key",
-    detail: `A key takes at most ${OPS_MAX} writes within one deadline. Spread the writes over more keys, or send a shorter Kv-Deadline-Ms.`,
+    title: "Too many writes to one key",
+    detail: `A key accepts at most ${OPS_MAX} writes within one deadline. Spread the writes over more keys, or send a shorter Kv-Deadline-Ms.`,
     outcome: "not_applied",
   },
   ambiguous: {

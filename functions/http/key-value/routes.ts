@@ -45,12 +45,12 @@ export interface StoredBytes {
 }
 
 /** Null when the key does not exist. */
-export type Found = StoredRecord | StoredBytes | null | Refusal;
+export type ReadResult = StoredRecord | StoredBytes | null | Refusal;
 
 export interface KeyValuePattern<ReadQuery, Params> {
   /** How often a value is in memory while it is read. Default: 4, for a value in base64 from one node. */
   readonly readCopies?: number;
-  readonly read: (call: Call<Params>, key: string, query: ReadQuery) => Promise<Found>;
+  readonly read: (call: Call<Params>, key: string, query: ReadQuery) => Promise<ReadResult>;
   readonly write: (call: Call<Params>, write: RecordWrite) => Promise<WriteOutcome | Refusal>;
 }
 
@@ -90,18 +90,18 @@ export function readKey<ReadQuery, Params extends { readonly key: string }>(
   call: Call<Params>,
   pattern: KeyValuePattern<ReadQuery, Params>,
   query: ReadQuery,
-): Promise<Found> {
+): Promise<ReadResult> {
   const size = { copies: pattern.readCopies ?? READ_COPIES, sizeOf: bytesOf };
   return withReplyMemory(call, size, () => pattern.read(call, call.params.key, query));
 }
 
-function bytesOf(found: Found): number {
+function bytesOf(found: ReadResult): number {
   if (found === null || found instanceof Refusal) return 0;
   return "value" in found ? found.value.length : found.valueBase64.length;
 }
 
 /** The value, or 304 if the caller has it. */
-export function readReply(call: Call, found: Found) {
+export function readReply(call: Call, found: ReadResult) {
   if (found instanceof Refusal) return found;
   if (found === null) return refuseKey("not_found");
   // A 304 has them too: they update a copy that the browser has cached.

@@ -1,6 +1,6 @@
 /**
  * @module
- * What every key-value pattern accepts and answers: raw bytes under a key, with an opaque version.
+ * The requests and responses that all key-value patterns share: raw bytes under a key, with an opaque version.
  */
 import * as z from "zod";
 import { LIMITS } from "../../../shared/limits.ts";
@@ -68,7 +68,7 @@ const WRITE_PROBLEMS = {
 
 const REPLAYED = {
   "Idempotency-Replayed":
-    "`true` when this is the reply to an earlier request with the same Idempotency-Key",
+    "`true` if this is the stored response to an earlier request with the same Idempotency-Key",
 };
 
 type Problems = Readonly<Record<number, readonly string[]>>;
@@ -152,7 +152,7 @@ export function keyValueSpecs<ReadQuery extends z.ZodType, Param extends string 
     delete: {
       ...write,
       operation: `${pattern}.delete`,
-      summary: "Delete a key; this succeeds also when the key does not exist",
+      summary: "Delete a key. Succeeds even if the key does not exist",
       replies: {
         204: { description: "The key does not exist", headers: { ...replyHeaders, ...REPLAYED } },
       },

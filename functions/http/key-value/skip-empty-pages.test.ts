@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import { DEADLINE_MS, slowWorld } from "../../../shared/kernel/test/manual-clock.ts";
-import { keysUntilFound, type NamesAsked, skipEmptyPages } from "./skip-empty-pages.ts";
+import { keysUntilFound, type NamesQuery, skipEmptyPages } from "./skip-empty-pages.ts";
 
 /** A list with one entry at `place`, each look at which takes `lookMs`. */
 function listWith({ place = 0, end = 1_000, lookMs = 100 }) {
@@ -57,8 +57,8 @@ describe("a list of names, most of which are deleted", () => {
     expect,
   }) => {
     const { deadline } = slowWorld().attempts;
-    const asked: NamesAsked[] = [];
-    const look = async (names: NamesAsked) => {
+    const asked: NamesQuery[] = [];
+    const look = async (names: NamesQuery) => {
       asked.push(names);
       if (names.after === null) return { items: [], next: "b" };
       return { items: ["x", "y", "z"].map((key) => ({ key })), next: null };

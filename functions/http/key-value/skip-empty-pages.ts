@@ -1,7 +1,7 @@
 /**
  * @module
- * Lists pass over what they do not show: deleted and expired keys, and names that do not match. So one look at a store may
- * find nothing although entries follow. Then the list looks further, because callers take an empty page for the end.
+ * A listing skips deleted, expired and non-matching keys, so one scan of a store may find nothing although entries follow. It
+ * then keeps scanning, because callers mistake an empty page for the end.
  *
  * Only a list that has found nothing when its time is nearly over returns an empty page before its end. The page says how
  * far it came, so the next request goes on there.
@@ -10,11 +10,11 @@ import type { Deadline } from "../../../shared/kernel/deadline.ts";
 
 /** What the endpoints of such lists say about their pages. */
 export const PAGE_END =
-  "`cursor` is null on the last page. An earlier page is empty only if the deadline came before anything was found: send its `cursor` to go on";
+  "`cursor` is null on the last page. An earlier page is empty only if the deadline passed before anything was found: send its `cursor` to continue";
 
 /** The same for lists that use `scanPage`. */
 export const SCAN_PAGE =
-  "One page, in no order. An entry can be in two pages. A page covers a bounded part of the store and may be empty: continue until `cursor` is null";
+  "One page, in no particular order. An entry can appear on two pages. A page covers a bounded part of the store and may be empty: continue until `cursor` is null";
 
 /** The Workers Free plan allows an invocation 50 subrequests. The rest is left for retries and for the app. */
 export const SCAN_REQUESTS_MAX = 30;
@@ -26,10 +26,10 @@ const SCAN_ITEMS = 100;
 const KEPT_PART = 1 / 4;
 
 /** What one look at a list has found. */
-export interface Look<Item, Place> {
+export interface ScanResult<Item, Cursor> {
   readonly items: readonly Item[];
   /** Where the list goes on; null at its end. */
-  readonly next: Place | null;
+  readonly next: Cursor | null;
 }
 
 interface PageBounds {
@@ -38,11 +38,11 @@ interface PageBounds {
 }
 
 /** Looks at one part of a list after the other until it has `enough` items. */
-export async function skipEmptyPages<Item, Place, Found extends Look<Item, Place>>(
+export async function skipEmptyPages<Item, Cursor, Result extends ScanResult<Item, Cursor>>(
   deadline: Deadline,
-  look: (from: Place | null) => Promise<Found>,
+  look: (from: Cursor | null) => Promise<Result>,
   { enough, stepsMax }: PageBounds = { enough: 1, stepsMax: Number.POSITIVE_INFINITY },
-): Promise<Found> {
+): Promise<Result> {
   const keptMs = KEPT_PART * deadline.remainingMs();
   let found = await look(null);
   for (let steps = 1; steps < stepsMax && deadline.remainingMs() > keptMs; steps += 1) {
@@ -62,11 +62,11 @@ export async function skipEmptyPages<Item, Place, Found extends Look<Item, Place
  * One page of a list that has no index and scans the whole store. Its cost grows with the store and not with the result,
  * so a page ends after `stepsMax` steps even if it is empty.
  */
-export function scanPage<Item, Place>(
+export function scanPage<Item, Cursor>(
   deadline: Deadline,
-  step: (from: Place | null) => Promise<Look<Item, Place>>,
+  step: (from: Cursor | null) => Promise<ScanResult<Item, Cursor>>,
   stepsMax: number,
-): Promise<Look<Item, Place>> {
+): Promise<ScanResult<Item, Cursor>> {
   return skipEmptyPages(deadline, step, { enough: SCAN_ITEMS, stepsMax });
 }
 
@@ -75,7 +75,7 @@ const FURTHER_NAMES = 1_000;
 /** How many bytes of values it reads: most of the names are probably deleted, and the caller may want one item. */
 const FURTHER_BYTES = 256 * 1_024;
 
-export interface NamesAsked {
+export interface NamesQuery {
   /** The last key before these names. Null for the first ones. */
   readonly after: string | null;
   readonly limit: number;
@@ -86,9 +86,9 @@ export interface NamesAsked {
 /** The same for lists that take names from an index, and then read what exists under them. */
 export async function keysUntilFound<Item extends { readonly key: string }>(
   deadline: Deadline,
-  asked: NamesAsked,
-  look: (names: NamesAsked) => Promise<Look<Item, string>>,
-): Promise<Look<Item, string>> {
+  asked: NamesQuery,
+  look: (names: NamesQuery) => Promise<ScanResult<Item, string>>,
+): Promise<ScanResult<Item, string>> {
   const { limit, valueBytes } = asked;
   const further = {
     limit: Math.max(limit, FURTHER_NAMES),

@@ -1,7 +1,7 @@
 /**
  * @module
- * Waiting for a change of a key, for the patterns that keep their keys in Redis. Only a key whose name begins with `watched:`
- * can be waited for. So a write knows by the name alone whether it has to tell anybody, and all other writes cost nothing more.
+ * Long-polling for a change of a key, in the patterns that store their keys in Redis. Only keys that begin with `watched:` can
+ * be watched, so a write knows from the name alone whether to notify anybody, and other writes cost nothing extra.
  *
  * Invariants:
  *
@@ -25,7 +25,13 @@ import { empty } from "../reply.ts";
 import { queryInteger } from "../request/names.ts";
 import { isUnchanged } from "../request/precondition.ts";
 import { refuseKey } from "./problems.ts";
-import { type Found, type KeyValuePattern, keyValueRoutes, readKey, readReply } from "./routes.ts";
+import {
+  type KeyValuePattern,
+  keyValueRoutes,
+  type ReadResult,
+  readKey,
+  readReply,
+} from "./routes.ts";
 import { type keyValueSpecs, merged, PlainKey } from "./schema.ts";
 
 const WATCHED = "watched:";
@@ -43,7 +49,7 @@ const WatchParams = z.strictObject({
 const WatchQuery = z.strictObject({
   waitMs: queryInteger({ min: 0, max: WAIT_MS_MAX }).optional().meta({
     description:
-      "How long to wait while the key has the version in If-None-Match. Without this header: while it has no value. Default 0",
+      "How long to wait for the key to differ from the version in If-None-Match or, without that header, to exist. Default: 0",
   }),
 });
 
@@ -68,7 +74,7 @@ export function watchedKeyRoutes<ReadQuery>(
   const spec = {
     ...specs.get,
     operation: specs.get.operation.replace(/get$/, "watch"),
-    summary: "Read a key as soon as it changes, or when the wait is over",
+    summary: "Long-poll a key: read it when it changes or the wait ends",
     params: WatchParams,
     query: WatchQuery,
     problems: merged(specs.get.problems, {
@@ -103,7 +109,7 @@ export function announced<Written>(
   );
 }
 
-async function watch(call: Call, key: string, waitMs: number, read: () => Promise<Found>) {
+async function watch(call: Call, key: string, waitMs: number, read: () => Promise<ReadResult>) {
   const { deps } = call;
   const readMs = deps.attempts.deadline.remainingMs();
   const waiter = { topic: topicOf(call), group: key, waiter: deps.newId() };
@@ -141,7 +147,7 @@ async function watch(call: Call, key: string, waitMs: number, read: () => Promis
 }
 
 /** Only the reply to a change has the value. */
-function judged(call: Call, found: Found) {
+function judged(call: Call, found: ReadResult) {
   const expiresInMs = Number.POSITIVE_INFINITY;
   if (found === null) {
     const isChanged = call.header("If-None-Match") !== undefined;

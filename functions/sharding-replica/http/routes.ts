@@ -7,7 +7,7 @@ import { tenantKey } from "../../../shared/redis/keys.ts";
 import { type Call, endpoint, explaining } from "../../http/endpoint.ts";
 import { failedBy, withinReply } from "../../http/key-value/mget-and-list-schema.ts";
 import { refuseKey } from "../../http/key-value/problems.ts";
-import { type Look, skipEmptyPages } from "../../http/key-value/skip-empty-pages.ts";
+import { type ScanResult, skipEmptyPages } from "../../http/key-value/skip-empty-pages.ts";
 import { announced, watchedKeyRoutes } from "../../http/key-value/watch.ts";
 import type { Refusal } from "../../http/problems/problem.ts";
 import { type JsonReply, json } from "../../http/reply.ts";
@@ -154,7 +154,7 @@ async function lookAtKeys(
   call: Call,
   session: Session,
   { hasValues, ...asked }: PageAsked & { readonly hasValues: boolean },
-): Promise<Look<ListItem, Place>> {
+): Promise<ScanResult<ListItem, Place>> {
   const access = accessOf(call);
   const page = await findPage(access, session, asked);
   if (page.kind !== "page") throw new Unserved(page);
