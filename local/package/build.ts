@@ -8,6 +8,7 @@ import { readFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { build } from "tsdown";
 import { ROOT } from "../command/install-location.ts";
+import { stripLua } from "../../shared/redis/strip-lua.ts";
 import { prebuiltReference, REFERENCE_SOURCE } from "../console/api-reference.ts";
 
 /** The folder of the package; default: this project. */
@@ -37,6 +38,10 @@ await build({
   loader: { ".lua": "text", ".sql": "text" },
   deps: { neverBundle: [/^cloudflare:/] },
   plugins: [
+    {
+      name: "strip-lua",
+      load: async (id) => (id.endsWith(".lua") ? stripLua(await readFile(id, "utf8")) : null),
+    },
     {
       name: "prebuilt-api-reference",
       load: (id) => (resolve(id) === join(ROOT, REFERENCE_SOURCE) ? prebuiltReference(ROOT) : null),

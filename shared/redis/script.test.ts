@@ -47,9 +47,10 @@ describe("defining a script", () => {
     }
   });
 
-  it("sends the source's own SHA-1, keys and arguments", async ({ expect }) => {
+  it("sends the stripped source with its SHA-1, keys and arguments", async ({ expect }) => {
     const { redis, asked } = portAnswering(3);
-    const run = defineScript<[string], [number, string], number>(WRITE, integer);
+    const commented = WRITE.replace(")\n", ") -- counts\n");
+    const run = defineScript<[string], [number, string], number>(commented, integer);
     expect(await run(redis, ["k"], [5, "ü"])).toBe(3);
     const sha1 = createHash("sha1").update(WRITE).digest("hex");
     expect(asked).toEqual([

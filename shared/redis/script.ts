@@ -9,6 +9,7 @@ import { assert } from "../kernel/assert.ts";
 import { UpstreamError } from "../kernel/errors.ts";
 import type { RedisArgument, RedisCallOptions, RedisPort, RedisReply, Script } from "./port.ts";
 import { MalformedReply } from "./reply.ts";
+import { stripLua } from "./strip-lua.ts";
 
 type Run<Keys extends readonly string[], Args extends readonly RedisArgument[], Reply> = (
   redis: RedisPort,
@@ -18,7 +19,8 @@ type Run<Keys extends readonly string[], Args extends readonly RedisArgument[], 
 ) => Promise<Reply>;
 
 /**
- * Gives a script its types. `decode` uses the readers of `reply.ts`.
+ * Gives a script its types. `decode` uses the readers of `reply.ts`. Redis gets the script without comments and
+ * indentation.
  *
  * Requires the first line to be `#!lua flags=allow-key-locking`, or
  * `#!lua flags=no-writes,allow-key-locking` for a script that replicas may run: without the flag Upstash
@@ -29,27 +31,29 @@ export function defineScript<
   Args extends readonly RedisArgument[],
   Reply,
 >(source: string, decode: (reply: RedisReply) => Reply): Run<Keys, Args, Reply> {
-  const script = scriptOf(source);
+  const [header] = source.split("\n", 1);
+  const isReadOnly = header === "#!lua flags=no-writes,allow-key-locking";
+  assert(isReadOnly || header === "#!lua flags=allow-key-locking", "a script must lock keys only");
+  let script: Script | undefined;
   return async (redis, keys, args, options) => {
+    // On first use: an isolate loads many scripts and runs few of them.
+    script ??= scriptOf(stripLua(source), isReadOnly);
     const reply = await redis.script(script, keys, args, options);
     try {
       return decode(reply);
     } catch (error) {
       if (!(error instanceof MalformedReply)) throw error;
-      const outcome = script.isReadOnly ? "not_applied" : "unknown";
+      const outcome = isReadOnly ? "not_applied" : "unknown";
       throw new UpstreamError({ dependency: "redis", fault: "garbage", outcome });
     }
   };
 }
 
-/** One script of several files: the later ones go on where the first ends, and use what it has defined. */
+/** Joins fragments into one script with the flags of the first. Their `Needs` and `Defines` lines determine the order. */
 export function joinedSource(first: string, ...others: readonly string[]): string {
   return [first, ...others.map((source) => source.slice(source.indexOf("\n") + 1))].join("");
 }
 
-function scriptOf(source: string): Script {
-  const [header] = source.split("\n", 1);
-  const isReadOnly = header === "#!lua flags=no-writes,allow-key-locking";
-  assert(isReadOnly || header === "#!lua flags=allow-key-locking", "a script must lock keys only");
+function scriptOf(source: string, isReadOnly: boolean): Script {
   return { source, isReadOnly, sha1: bytesToHex(sha1(utf8ToBytes(source))) };
 }

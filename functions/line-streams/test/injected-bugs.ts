@@ -6,6 +6,7 @@
 import { sha1 } from "@noble/hashes/legacy.js";
 import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
 import type { RedisPort } from "../../../shared/redis/port.ts";
+import { stripLua } from "../../../shared/redis/strip-lua.ts";
 
 export interface PlantedBug {
   /** The text of the script, or of a part of it. */
@@ -17,7 +18,7 @@ export interface PlantedBug {
 
 export function withBug(port: RedisPort, { source, right, wrong }: PlantedBug): RedisPort {
   if (!source.includes(right)) throw new Error(`there is no ${right}`);
-  const body = source.slice(source.indexOf("\n") + 1);
+  const body = stripLua(source.slice(source.indexOf("\n") + 1));
   return withScripts(port, (text) =>
     text.includes(body) ? text.replace(right, () => wrong) : text,
   );

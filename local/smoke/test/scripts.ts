@@ -1,6 +1,7 @@
 /** @module Which Lua scripts `smoke` does not reach, and why. Its test fails for any other script that it does not run. */
 import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { stripLua } from "../../../shared/redis/strip-lua.ts";
 import { ROOT } from "../../command/install-location.ts";
 
 const RING = "shared/protocols/coordinator-ring/redis";
@@ -32,15 +33,16 @@ export const NOT_REACHED: readonly string[] = [
   ...inFolder(STREAMS, "remove-idle"),
 ];
 
-/** Paths of the `.lua` files that are part of none of these scripts. A file is recognised by its header comment. */
+/** Paths of the `.lua` files that are part of none of these scripts. A file is recognised by its code. */
 export function scriptsMissingFrom(sources: readonly string[]): readonly string[] {
   const paths = globSync("{functions,durable-objects,shared}/**/*.lua", { cwd: ROOT });
   const seen = sources.map(wordsOf);
   return paths.toSorted().filter((path) => {
-    const [header = ""] = /^(?:--.*\n)+/m.exec(readFileSync(join(ROOT, path), "utf8")) ?? [];
-    return header === "" || !seen.some((source) => source.includes(wordsOf(header)));
+    const code = wordsOf(stripLua(readFileSync(join(ROOT, path), "utf8")).replace(/^#!.*/, ""));
+    return !seen.some((source) => source.includes(code));
   });
 }
 
-/** MONITOR escapes line breaks and everything that is not ASCII. */
-const wordsOf = (text: string) => text.replaceAll(/\\n|\\x..|\W/g, "");
+/** MONITOR escapes line breaks and everything that is not ASCII, and redis-http rewrites each `return`. */
+const wordsOf = (text: string) =>
+  text.replaceAll(/\\n|\\x..|\W/g, "").replaceAll("returnnilor", "return");

@@ -2,10 +2,14 @@ import { UpstreamError } from "../../../../shared/kernel/errors.ts";
 import { storeTraffic } from "../../../../shared/kernel/store-call-counter.ts";
 import type { PostgresPort, PostgresRow } from "../../../../shared/postgres/port.ts";
 import type { RedisArgument, RedisPort } from "../../../../shared/redis/port.ts";
+import { stripLua } from "../../../../shared/redis/strip-lua.ts";
 import fillSource from "../../redis/fill.lua";
 import leaseSource from "../../redis/lease.lua";
 import type { CacheStores } from "../../stores.ts";
 import type { Fate, Schedule } from "./schedule.ts";
+
+const LEASE_SCRIPT = stripLua(leaseSource);
+const FILL_SCRIPT = stripLua(fillSource);
 
 export interface RealStores {
   readonly redis: RedisPort;
@@ -59,9 +63,9 @@ export function steppingStores(
     redis: {
       command: (args) => step(args[0], () => real.redis.command(args)),
       script: (script, keys, args) =>
-        script.source === leaseSource
+        script.source === LEASE_SCRIPT
           ? lease(script, keys, args)
-          : step(script.source === fillSource ? "fill" : "script", () =>
+          : step(script.source === FILL_SCRIPT ? "fill" : "script", () =>
               real.redis.script(script, keys, args),
             ),
     },
