@@ -1,9 +1,15 @@
 #!lua flags=no-writes,allow-key-locking
--- Makes a digest of each slot. Two shards have the same digest if every key has the same last change.
--- KEYS for each slot  live, expiring
--- ARGV  records that are deleted before this time do not count: one shard may have deleted them already
--- Returns for each the number of keys, and a polynomial hash of their sequences. A sequence identifies one change of one
---   key in its slot, so the names need no hashing. Upstash is not known to have a hash function for scripts.
+-- Computes a digest of each slot. Two shards have the same digest if every key has the same last change.
+--
+-- KEYS[1..]  per slot: live, expiring
+-- ARGV[1]    cutoff: records that are deleted before this time do not count, because one shard may have deleted them
+--            already
+--
+-- Returns per slot the number of keys and a polynomial hash of their sequence numbers. A sequence number identifies one
+--   change of one key in its slot, so the names need no hashing. Upstash is not known to offer a hash function to
+--   scripts.
+-- Retry: safe, read-only.
+
 local PRIME, BASE = 34359738337, 48271 -- their product is below 2^53, so every step is exact
 local digests = {}
 for i = 1, #KEYS / 2 do

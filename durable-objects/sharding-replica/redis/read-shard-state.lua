@@ -1,7 +1,13 @@
 #!lua flags=no-writes,allow-key-locking
--- Reads all marks and sequences of a shard.
--- KEYS  stripes
--- Returns for each its fields: name, value, name, value …
+-- Reads all marks and sequence numbers of a shard.
+--
+-- KEYS[1..]  stripes
+--
+-- Returns per stripe its fields: name, value, name, value, ...
+-- Retry: safe, read-only.
+
 local stripes = {}
-for i, stripe in ipairs(KEYS) do stripes[i] = redis.call('HGETALL', stripe) end
+for i, stripe in ipairs(KEYS) do
+  stripes[i] = redis.call('HGETALL', stripe)
+end
 return stripes

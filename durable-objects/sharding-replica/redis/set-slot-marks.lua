@@ -1,12 +1,22 @@
 #!lua flags=allow-key-locking
--- Sets the marks of slots. A mark is replaced only by one with a higher epoch. A repeat changes nothing.
--- KEYS  stripes
--- ARGV  epoch, state, the states that it may replace (`absent` for a slot without a mark), the sequence that stripes with a new mark
---   have reached; then for each key its slots
--- Returns the marks that it did not replace: slot, mark, slot, mark … TTL: none; stripes are never deleted.
-local epoch, state, reached, refused = tonumber(ARGV[1]), ARGV[2], tonumber(ARGV[4]), {}
+-- Sets the marks of slots. A mark is only replaced by one with a higher epoch.
+--
+-- KEYS[1..]  stripes; they have no TTL and are never deleted
+-- ARGV[1]    epoch
+-- ARGV[2]    state
+-- ARGV[3]    the states that it may replace (`absent` for a slot without a mark)
+-- ARGV[4]    the sequence number that stripes with a new mark have reached
+-- ARGV[5..]  per key: its slots
+--
+-- Returns the marks that it did not replace: slot, mark, slot, mark, ...
+-- Retry: changes nothing.
+
+local epoch = tonumber(ARGV[1])
+local state = ARGV[2]
+local reached = tonumber(ARGV[4])
+local refused = {}
 if state == 'fenced' then
-  -- Whoever owns the slots next must not judge by an earlier time than this shard did.
+  -- The next owner of the slots must not use an earlier time than this shard did.
   local time = redis.call('TIME')
   reached = 8 * (time[1] * 1000 + math.floor(time[2] / 1000))
 end
@@ -23,6 +33,8 @@ for i, stripe in ipairs(KEYS) do
       refused[#refused + 1] = mark
     end
   end
-  if is_new and reached > tonumber(redis.call('HGET', stripe, 'last') or 0) then redis.call('HSET', stripe, 'last', reached) end
+  if is_new and reached > tonumber(redis.call('HGET', stripe, 'last') or 0) then
+    redis.call('HSET', stripe, 'last', reached)
+  end
 end
 return refused

@@ -1,20 +1,27 @@
 #!lua flags=allow-key-locking
--- Creates a board, unless there is one.
+-- Creates a board unless it exists.
 --
--- KEYS[1] operation  string: the answer of this call
--- KEYS[2] board      string: `<revision> <created_at_ms> <definition>`; no TTL
--- KEYS[3] metadata   hash, see submit.lua; no TTL
--- ARGV[1] definition  ARGV[2] random part of the revision  ARGV[3] expires_at_ms  ARGV[4] answer_until_ms
+-- KEYS[1]  operation (string): the result of this call
+-- KEYS[2]  board (string, no TTL): `<revision> <created_at_ms> <definition>`
+-- KEYS[3]  metadata (hash, no TTL), see submit.lua
+-- ARGV[1]  definition
+-- ARGV[2]  random part of the revision
+-- ARGV[3]  expires_at_ms
+-- ARGV[4]  answer_until_ms
 --
--- Returns { 'created' | 'unchanged' | 'differs', board }; or, with nothing done, { 'expired', now } or an error with the
--- code OOM when the store is full.
---
--- A repeat finds its operation, gives the same answer and does not bring a deleted board back.
+-- Returns { 'created' | 'unchanged' | 'differs', board }; or, without any change, { 'expired', now } or an OOM error if
+--   the store is full.
+-- Retry: returns the stored result and does not recreate a deleted board.
+
 local known, board = unpack(redis.call('MGET', KEYS[1], KEYS[2]))
-if known then return { string.match(known, '^(%S+) (.*)$') } end
+if known then
+  return { string.match(known, '^(%S+) (.*)$') }
+end
 local time = redis.call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
-if now > tonumber(ARGV[3]) then return { 'expired', now } end
+if now > tonumber(ARGV[3]) then
+  return { 'expired', now }
+end
 
 local answer = 'created'
 if board then
@@ -29,6 +36,8 @@ if made.err then
   redis.call('DEL', KEYS[1])
   return redis.error_reply('OOM ' .. made.err)
 end
--- Reads are cheaper with it, and possible without.
-if answer == 'created' then redis.pcall('HSET', KEYS[3], '\255', string.match(board, '^%S+')) end
+-- Optional: the revision only makes reads cheaper.
+if answer == 'created' then
+  redis.pcall('HSET', KEYS[3], '\255', string.match(board, '^%S+'))
+end
 return { answer, board }

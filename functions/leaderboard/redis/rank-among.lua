@@ -1,14 +1,22 @@
 #!lua flags=no-writes,allow-key-locking
--- Reads some members with their metadata, for a ranking of their own: the second half of member-scores.lua, with its KEYS,
--- ARGV and variables.
+-- Reads several members with their metadata, to rank them among themselves.
 --
--- Returns { 'among', { element, ... }, { stored score or false, ... }, { metadata or false, ... } } or { 'stale', board }.
+-- KEYS and ARGV: see member-scores.lua.
 --
--- It runs as many commands for a hundred members as for one. So it does not read their ranks in the whole board.
--- The metadata has the revision of the board, so the board itself is read only when that is missing or another.
+-- Returns { 'among', { element, ... }, { stored score or false, ... }, { metadata or false, ... } } or
+--   { 'stale', board }.
+-- Retry: safe, read-only.
+--
+-- It runs as many commands for a hundred members as for one, so it does not read their ranks on the whole board. The
+-- metadata hash holds the board's revision, so the board is only read when that is missing or different.
+--
+-- Needs from member-scores.lua: elements, members, scores
+
 local metadata = redis.call('HMGET', KEYS[4], '\255', unpack(members))
 if table.remove(metadata, 1) ~= string.match(ARGV[1], '^%S+') then
   local board = redis.call('GET', KEYS[1])
-  if board ~= ARGV[1] then return { 'stale', board } end
+  if board ~= ARGV[1] then
+    return { 'stale', board }
+  end
 end
 return { 'among', elements, scores, metadata }

@@ -12,7 +12,6 @@ import type { Ranking } from "../open-rankings.ts";
 import { mirrored } from "../score-encoding.ts";
 import type { Submission } from "../submission/submission.ts";
 import { spanOf } from "../time-windows.ts";
-import applySource from "./apply-scores.lua";
 import type { BoardKeys } from "./keys.ts";
 import { type Correction, correctionOf } from "./stale-config.ts";
 import submitSource from "./submit.lua";
@@ -82,9 +81,6 @@ export function sendSubmit(
   );
 }
 
-/** Both halves as one script; the second one's header is left out. */
-const SUBMIT_SOURCE = submitSource + applySource.slice(applySource.indexOf("\n"));
-
 const runSubmit = defineScript<
   [
     operation: string,
@@ -111,7 +107,7 @@ const runSubmit = defineScript<
     ...rankingsThenScores: (string | number)[],
   ],
   Answered | Correction | Expired
->(SUBMIT_SOURCE, (reply) => {
+>(submitSource, (reply) => {
   const [kind, answer, isReplay] = list(reply);
   if (kind === "mismatch") return { kind: "idempotency_mismatch" };
   if (kind === "answer") return { ...parseAnswer(text(answer)), isReplay: integer(isReplay) === 1 };

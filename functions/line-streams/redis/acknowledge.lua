@@ -1,33 +1,60 @@
 #!lua flags=allow-key-locking
--- Acknowledges messages, returns them, or extends their time, for whoever sends valid receipts.
--- KEYS[1] operation  [2] group; then for each partition: stream, due, held (see poll.lua); then the operation as the first version named it
--- ARGV[1] group as the Worker has cached it  [2] expires_at_ms  [3] answer_until_ms  [4] 'ack' | 'nack' | 'extend', or 'return' if the
---   consumer never received them: the delivery does not count  [5] delay or visibility in ms  [6] ordered  [7] group's name; then for each
---   receipt: which partition in KEYS (from 1), id, nonce
--- Returns { 'settled', one letter a receipt: o(k), s(tale), g(one), a poll may wait } or, if nothing was done, { 'stale', group },
---   { 'expired', now }. All receipts are checked before anything is done. A repeat finds its operation and gets the first answer.
---   The operation is kept until answer_until_ms, all else has no TTL.
+-- Acknowledges messages, requeues them or extends their visibility timeout, for any caller with valid receipts. All
+-- receipts are checked before anything changes.
+--
+-- KEYS[1]    operation: lives until answer_until_ms; no other key has a TTL
+-- KEYS[2]    group
+-- KEYS[3..]  per partition: stream, due, held; see poll.lua. The last key is the operation as the first release named
+--            it
+-- ARGV[1]    group config as cached by the Worker
+-- ARGV[2]    expires_at_ms
+-- ARGV[3]    answer_until_ms
+-- ARGV[4]    'ack', 'nack', 'extend', or 'return' if the consumer never received the messages, so that the delivery
+--            does not count
+-- ARGV[5]    delay or visibility timeout in ms
+-- ARGV[6]    ordered
+-- ARGV[7]    group name
+-- ARGV[8..]  per receipt: index of the partition in KEYS (from 1), id, nonce
+--
+-- Returns { 'settled', one letter per receipt: o(k), s(tale) or g(one), whether a poll may be waiting }; or, without
+--   any change, { 'stale', group } or { 'expired', now }.
+-- Retry: returns the stored result.
+
 local group = redis.call('HMGET', KEYS[2], 'config', 'waiting', 'quiet')
-if group[1] ~= ARGV[1] then return { 'stale', group[1] } end
-local time = redis.call('TIME') local now = time[1] * 1000 + math.floor(time[2] / 1000)
-local is_awaited, due_ms = tonumber(group[2] or 0) > now and 1 or 0, now + ARGV[5]
-local ids_in, asked, stored = {}, {}, {}
+if group[1] ~= ARGV[1] then
+  return { 'stale', group[1] }
+end
+local time = redis.call('TIME')
+local now = time[1] * 1000 + math.floor(time[2] / 1000)
+local is_awaited = tonumber(group[2] or 0) > now and 1 or 0
+local due_ms = now + ARGV[5]
+local ids_in = {}
+local asked = {}
+local stored = {}
 for at = 8, #ARGV, 3 do
-  local i, id = tonumber(ARGV[at]), ARGV[at + 1]
+  local i = tonumber(ARGV[at])
+  local id = ARGV[at + 1]
   ids_in[i], asked[i] = ids_in[i] or {}, asked[i] or {}
-  if not asked[i][id] then table.insert(ids_in[i], id) end
+  if not asked[i][id] then
+    table.insert(ids_in[i], id)
+  end
   asked[i][id] = true
 end
 for i, ids in pairs(ids_in) do
   stored[i] = {}
   for n, record in ipairs(redis.call('HMGET', KEYS[3 * i + 2], unpack(ids))) do
     local nonce, holder = string.match(record or '', '^(%S+) %S+ (%S+)$')
-    if nonce then stored[i][ids[n]] = { nonce = nonce, holder = holder, record = record } end
+    if nonce then
+      stored[i][ids[n]] = { nonce = nonce, holder = holder, record = record }
+    end
   end
 end
-local answer, good_in, held_by = '', {}, {}
+local answer = ''
+local good_in = {}
+local held_by = {}
 for at = 8, #ARGV, 3 do
-  local i, id = tonumber(ARGV[at]), ARGV[at + 1]
+  local i = tonumber(ARGV[at])
+  local id = ARGV[at + 1]
   local found = stored[i][id]
   local letter = not found and 'g' or found.nonce ~= ARGV[at + 2] and 's' or 'o'
   if letter == 'o' and not found.is_counted then
@@ -37,44 +64,74 @@ for at = 8, #ARGV, 3 do
   end
   answer = answer .. letter
 end
--- A call that was done has made its receipts invalid, unless it was an `extend`. So there is an answer only if one of them is.
+-- An applied call has invalidated its receipts, unless it was an `extend`. So a stored result can only exist if one of
+-- them is invalid.
 local known = (ARGV[4] == 'extend' or string.find(answer, '[^o]')) and redis.call('MGET', KEYS[1], KEYS[#KEYS]) or {}
-if known[1] or known[2] then return { 'settled', known[1] or known[2], is_awaited } end
-if now > tonumber(ARGV[2]) then return { 'expired', now } end
--- A store that is full remembers no answer. It still takes an `ack`, which makes room. An `extend` is remembered when it is done.
+if known[1] or known[2] then
+  return { 'settled', known[1] or known[2], is_awaited }
+end
+if now > tonumber(ARGV[2]) then
+  return { 'expired', now }
+end
+-- A full store cannot record the result, but still accepts an `ack`, which frees space. An `extend` is recorded after
+-- it is applied.
 local remember = ARGV[4] == 'ack' and redis.pcall or redis.call
-if ARGV[4] ~= 'extend' then remember('SET', KEYS[1], answer, 'PXAT', ARGV[3]) end
+if ARGV[4] ~= 'extend' then
+  remember('SET', KEYS[1], answer, 'PXAT', ARGV[3])
+end
+
 -- Sets when messages are due. All but an `extend` also make their receipts invalid.
 local function put_back(i, ids)
   local records, dues = {}, {}
   for n, id in ipairs(ids) do
     local found = stored[i][id] or {}
-    local deliveries, holder = string.match(found.record or redis.call('HGET', KEYS[3 * i + 2], id), '^%S+ (%S+) (%S+)$')
-    if ARGV[4] == 'return' and found.is_counted then deliveries = deliveries - 1 end
+    local deliveries, holder =
+      string.match(found.record or redis.call('HGET', KEYS[3 * i + 2], id), '^%S+ (%S+) (%S+)$')
+    if ARGV[4] == 'return' and found.is_counted then
+      deliveries = deliveries - 1
+    end
     records[2 * n - 1], records[2 * n] = id, string.format('- %d %s', tonumber(deliveries), holder)
     dues[2 * n - 1], dues[2 * n] = due_ms, id
   end
-  if ARGV[4] ~= 'extend' then redis.call('HSET', KEYS[3 * i + 2], unpack(records)) end
+  if ARGV[4] ~= 'extend' then
+    redis.call('HSET', KEYS[3 * i + 2], unpack(records))
+  end
   redis.call('ZADD', KEYS[3 * i + 1], unpack(dues))
 end
-if ARGV[4] ~= 'ack' and due_ms < tonumber(group[3] or 0) then redis.call('HDEL', KEYS[2], 'quiet') end -- see poll.lua
+
+-- poll.lua uses `quiet` to skip its check for due messages.
+if ARGV[4] ~= 'ack' and due_ms < tonumber(group[3] or 0) then
+  redis.call('HDEL', KEYS[2], 'quiet')
+end
 for i, ids in pairs(good_in) do
   if ARGV[4] == 'ack' then
     redis.call('XACK', KEYS[3 * i], ARGV[7], unpack(ids))
     redis.call('ZREM', KEYS[3 * i + 1], unpack(ids))
     redis.call('HDEL', KEYS[3 * i + 2], unpack(ids))
-  elseif ARGV[4] ~= 'extend' and ARGV[6] == '1' then -- messages behind a returned one are returned too, so that they cannot overtake it
-    local behind, is_behind = {}, false
+  elseif ARGV[4] ~= 'extend' and ARGV[6] == '1' then
+    -- Messages behind a requeued one are requeued too, so that they cannot overtake it.
+    local behind = {}
+    local is_behind = false
     for _, entry in ipairs(redis.call('XPENDING', KEYS[3 * i], ARGV[7], '-', '+', 1000)) do
       is_behind = is_behind or stored[i][entry[1]] and stored[i][entry[1]].is_counted
-      if is_behind then behind[#behind + 1] = entry[1] end
+      if is_behind then
+        behind[#behind + 1] = entry[1]
+      end
     end
     put_back(i, behind)
-  else put_back(i, ids) end
+  else
+    put_back(i, ids)
+  end
 end
 for holder, n in pairs(held_by) do
-  if ARGV[4] == 'ack' then redis.pcall('HINCRBY', KEYS[2], 'c ' .. holder, -n) end
-  if ARGV[4] == 'extend' then redis.pcall('HSET', KEYS[2], 's ' .. holder, string.format('%.0f', now)) end
+  if ARGV[4] == 'ack' then
+    redis.pcall('HINCRBY', KEYS[2], 'c ' .. holder, -n)
+  end
+  if ARGV[4] == 'extend' then
+    redis.pcall('HSET', KEYS[2], 's ' .. holder, string.format('%.0f', now))
+  end
 end
-if ARGV[4] == 'extend' then redis.pcall('SET', KEYS[1], answer, 'PXAT', ARGV[3]) end
+if ARGV[4] == 'extend' then
+  redis.pcall('SET', KEYS[1], answer, 'PXAT', ARGV[3])
+end
 return { 'settled', answer, is_awaited }

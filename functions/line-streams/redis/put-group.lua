@@ -1,43 +1,74 @@
 #!lua flags=allow-key-locking
--- Creates a group on every partition of a topic, or changes its settings; where it begins never changes.
+-- Creates a group on every partition of a topic, or updates its settings. Its start position never changes.
 --
--- KEYS[1] operation  [2] topic  [3] group  [4] delayed  [5] messages (see delayed/append-due.lua, the part before this); then streams; with
---   ARGV[11], then due and held of each partition
--- ARGV[1] topic as the Worker has cached it  [2] group's name  [3] revision, chosen by the caller  [4] partitions  [5] definition: `from`, then what may change
--- ARGV[6] stream id to begin behind  [7] expires_at_ms  [8] answer_until_ms  [9] groups_max
--- ARGV[10] revision of the definition, or 0: then the stored one is not compared, and stays
--- ARGV[11] when a restored group from `latest` was first created, or 0. One that was created later is made anew, but for its dead letters
+-- KEYS[1]    operation
+-- KEYS[2]    topic
+-- KEYS[3]    group
+-- KEYS[4]    delayed
+-- KEYS[5]    messages, see delayed/append-due.lua
+-- KEYS[6..]  streams. With ARGV[11], `due` and `held` of each partition follow
+-- ARGV[1]    topic config as cached by the Worker
+-- ARGV[2]    group name
+-- ARGV[3]    revision, chosen by the caller
+-- ARGV[4]    partitions
+-- ARGV[5]    definition: `from`, then the mutable settings
+-- ARGV[6]    stream id to start after
+-- ARGV[7]    expires_at_ms
+-- ARGV[8]    answer_until_ms
+-- ARGV[9]    groups_max
+-- ARGV[10]   revision of the definition, or 0 to neither compare nor change the stored one
+-- ARGV[11]   original creation time of a restored group that starts from `latest`, or 0. A group that was created later
+--            is recreated, keeping only its dead letters
 --
--- Returns { 'created' | 'changed' | 'unchanged' | 'differs' | 'same_revision', revision of its definition or 0, config }, { 'too_many' }
---   or, if nothing was done, { 'stale', topic }, { 'expired', now }.
+-- Returns { 'created' | 'changed' | 'unchanged' | 'differs' | 'same_revision', revision of its definition or 0, config
+--   } or { 'too_many' }; or, without any change, { 'stale', topic } or { 'expired', now }.
+-- Retry: returns the stored result. It neither recreates a deleted group nor undoes a later change.
 --
--- A repeat finds its operation and gets the first answer: it does not bring back a deleted group, and does not undo a later change.
+-- Needs from append-due.lua: append_due
+
 local known = redis.call('GET', KEYS[1])
-if known then return { string.match(known, '^(%S+) (%d+) (.*)$') } end
+if known then
+  return { string.match(known, '^(%S+) (%d+) (.*)$') }
+end
 local topic = redis.call('HGET', KEYS[2], 'config')
-if topic ~= ARGV[1] then return { 'stale', topic } end
+if topic ~= ARGV[1] then
+  return { 'stale', topic }
+end
 local time = redis.call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
-if now > tonumber(ARGV[7]) then return { 'expired', now } end
+if now > tonumber(ARGV[7]) then
+  return { 'expired', now }
+end
 
-local group, answer = redis.call('HMGET', KEYS[3], 'config', 'defined'), 'created'
-local config, defined, wanted = group[1], group[1] and group[2] or '0', tonumber(ARGV[10])
+local group = redis.call('HMGET', KEYS[3], 'config', 'defined')
+local answer = 'created'
+local config = group[1]
+local defined = group[1] and group[2] or '0'
+local wanted = tonumber(ARGV[10])
 local is_newer = wanted > tonumber(defined)
 local highest = is_newer and ARGV[10] or defined
-local since, last = tonumber(ARGV[11]), 5 + ARGV[4]
+local since = tonumber(ARGV[11])
+local last = 5 + ARGV[4]
 if since > 0 and tonumber(string.match(config or '', '^1 %S+ (%d+) %S+ latest ') or 0) > since then
-  for i = 6, last do redis.call('XGROUP', 'DESTROY', KEYS[i], ARGV[2]) end
+  for i = 6, last do
+    redis.call('XGROUP', 'DESTROY', KEYS[i], ARGV[2])
+  end
   redis.call('UNLINK', KEYS[3], unpack(KEYS, last + 1))
   config = nil
 end
 if config then
   local head, from, settings = string.match(config, '^(1 %S+ %S+ %S+) (%S+) (.*)$')
-  if wanted > 0 and wanted < tonumber(defined) then answer = 'unchanged'
-  elseif from ~= string.match(ARGV[5], '^%S+') then answer, highest = 'differs', defined
+  if wanted > 0 and wanted < tonumber(defined) then
+    answer = 'unchanged'
+  elseif from ~= string.match(ARGV[5], '^%S+') then
+    answer, highest = 'differs', defined
   elseif from .. ' ' .. settings == ARGV[5] then
     answer = 'unchanged'
-    if is_newer then redis.call('HSET', KEYS[3], 'defined', highest) end
-  elseif wanted > 0 and not is_newer then answer = 'same_revision'
+    if is_newer then
+      redis.call('HSET', KEYS[3], 'defined', highest)
+    end
+  elseif wanted > 0 and not is_newer then
+    answer = 'same_revision'
   else
     answer, config = 'changed', head .. ' ' .. ARGV[5]
     redis.call('HSET', KEYS[2], 'g ' .. ARGV[2], config)
@@ -52,14 +83,20 @@ else
   local delayed_ms, refusal
   for _ = 1, 10 do
     local streams = {}
-    for i = 6, last do streams[tostring(i - 6)] = KEYS[i] end
+    for i = 6, last do
+      streams[tostring(i - 6)] = KEYS[i]
+    end
     delayed_ms = append_due(KEYS[4], KEYS[5], streams, last - 5, now)
-    if delayed_ms > now then break end
+    if delayed_ms > now then
+      break
+    end
   end
   for i = 6, last do
     local made = refusal or redis.pcall('XGROUP', 'CREATE', KEYS[i], ARGV[2], ARGV[6], 'MKSTREAM')
-    -- A call of the first version that stopped here, because the store was full, has left it.
-    if string.find(made.err or '', 'BUSYGROUP', 1, true) then made = redis.pcall('XGROUP', 'SETID', KEYS[i], ARGV[2], ARGV[6]) end
+    -- A call of the first release that stopped here, because the store was full, has left it.
+    if string.find(made.err or '', 'BUSYGROUP', 1, true) then
+      made = redis.pcall('XGROUP', 'SETID', KEYS[i], ARGV[2], ARGV[6])
+    end
     refusal = made.err and made
   end
   local fields = { 'config', config, 'defined', highest, 'delayed', string.format('%.0f', delayed_ms) }
@@ -69,7 +106,11 @@ else
   end
   if refusal then -- The store is full. A group that stayed on a stream would keep its old messages from being trimmed.
     redis.call('HDEL', KEYS[2], 'g ' .. ARGV[2])
-    for i = 6, last do if redis.call('EXISTS', KEYS[i]) == 1 then redis.call('XGROUP', 'DESTROY', KEYS[i], ARGV[2]) end end
+    for i = 6, last do
+      if redis.call('EXISTS', KEYS[i]) == 1 then
+        redis.call('XGROUP', 'DESTROY', KEYS[i], ARGV[2])
+      end
+    end
     return redis.error_reply('OOM ' .. refusal.err)
   end
 end

@@ -101,8 +101,8 @@ const PLANTED: Readonly<Record<string, Planted>> = {
   },
   "appends again when a response was lost": {
     script: "produce.lua",
-    right: "local known, mark, refused, now = redis.call('GET', KEYS[1])",
-    wrong: "local known, mark, refused, now = false",
+    right: "local known = redis.call('GET', KEYS[1])",
+    wrong: "local known = false",
     losesAnswers: true,
     caught: /was appended \d times/,
   },

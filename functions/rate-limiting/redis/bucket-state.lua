@@ -1,7 +1,10 @@
 #!lua flags=allow-key-locking
--- The first part of token-bucket.lua and settle-bucket.lua.
+-- Fragment: reads and stores a token bucket, for token-bucket.lua and settle-bucket.lua.
 --
--- A bucket is a hash: `tokens` at `refilledAt`; absent: full. It lives until it is full.
+-- A bucket is a hash that holds `tokens` as of `refilledAt`. A missing bucket is full, so it expires once it is full.
+--
+-- Defines: read_bucket, storing
+
 local function read_bucket(key, limit, window, burst, now)
   local bucket = redis.call('HMGET', key, 'refilledAt', 'tokens')
   local refilled_at, tokens = tonumber(bucket[1] or now), tonumber(bucket[2] or burst)

@@ -1,19 +1,27 @@
 #!lua flags=allow-key-locking
--- Judges a check by a fixed window. Charges it if it passes.
+-- Checks a request against a fixed window, and charges it if it is allowed.
 --
--- KEYS[1] counter  string: units used in this window; lives for one window
--- ARGV[1] limit  [2] window_ms  [3] cost  [4] 1 to charge what passes, 0 to look
+-- KEYS[1]  counter (string): units used in this window; lives for one window
+-- ARGV[1]  limit
+-- ARGV[2]  window_ms
+-- ARGV[3]  cost
+-- ARGV[4]  1 to charge an allowed request, 0 to peek
 --
--- Returns { 1 if it passes, units used }
+-- Returns { 1 if allowed, units used }.
+-- Retry: charges again, so a check is sent only once.
 --
--- It counts first and takes back what does not pass: so a check that passes takes one command. A repeat charges again, so a check is
--- sent only once.
+-- It increments first and rolls back a denied request, so an allowed one takes a single command.
+
 local limit, cost = tonumber(ARGV[1]), tonumber(ARGV[3])
 if ARGV[4] == '0' then
   local used = tonumber(redis.call('GET', KEYS[1]) or 0)
   return { used + cost <= limit and 1 or 0, used }
 end
 local used = redis.call('INCRBY', KEYS[1], cost)
-if used == cost then redis.call('PEXPIRE', KEYS[1], ARGV[2]) end
-if used <= limit then return { 1, used } end
+if used == cost then
+  redis.call('PEXPIRE', KEYS[1], ARGV[2])
+end
+if used <= limit then
+  return { 1, used }
+end
 return { 0, redis.call('DECRBY', KEYS[1], cost) }

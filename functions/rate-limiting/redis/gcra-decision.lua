@@ -1,13 +1,16 @@
 #!lua flags=allow-key-locking
--- What a level means for a check, and how it is stored. Goes on where gcra-state.lua ends.
+-- Fragment: turns a level from gcra-state.lua into the result of a check, and into the command that stores it.
+--
+-- Defines: storing, verdict, wait_ms
+
 local function reset_ms(found)
   local last = found.holds[#found.holds]
   local drain = found.level > 0 and math.ceil(found.level / found.limit) + found.behind or 0
   return found.left or math.max(drain, last and last[3] - found.now or 0)
 end
 
--- Until a cost may pass; 0 if it may now. It tries now and the end of each hold, each with the time that the level needs to drain.
--- A level has at most 1,000 holds.
+-- Returns the ms until a cost is allowed, or 0 if it is allowed now. It tries now and the end of each hold, each with
+-- the time that the level needs to drain. A level has at most 1,000 holds.
 local function wait_ms(found, cost, is_hold)
   local held, best = found.held, math.huge
   for i = 0, #found.holds do
@@ -24,13 +27,30 @@ end
 
 -- The command that stores the level. It is kept while it counts, and at least for keep_ms_min.
 local function storing(key, found, keep_ms_min)
-  local text = string.format('%.0f %.0f %.0f %.0f %.0f %.0f %.0f', found.level, found.at, found.revision, found.limit, found.window, found.burst, found.back)
+  local text = string.format(
+    '%.0f %.0f %.0f %.0f %.0f %.0f %.0f',
+    found.level,
+    found.at,
+    found.revision,
+    found.limit,
+    found.window,
+    found.burst,
+    found.back
+  )
   local parts = { text }
-  for i, hold in ipairs(found.holds) do parts[i + 1] = string.format('%.0f %.0f %.0f', unpack(hold)) end
-  return { 'SET', key, table.concat(parts, ' '), 'PX', math.max(reset_ms(found), tonumber(keep_ms_min)) + (found.left and 3600000 or 0) }
+  for i, hold in ipairs(found.holds) do
+    parts[i + 1] = string.format('%.0f %.0f %.0f', unpack(hold))
+  end
+  return {
+    'SET',
+    key,
+    table.concat(parts, ' '),
+    'PX',
+    math.max(reset_ms(found), tonumber(keep_ms_min)) + (found.left and 3600000 or 0),
+  }
 end
 
--- 1 if a check that must wait so long passes, remaining, reset_ms, retry_ms
+-- Returns 1 if a check with this wait is allowed, then remaining, reset_ms, retry_ms.
 local function verdict(found, wait)
   local remaining = math.max(0, math.floor(found.burst - found.level / found.window) - found.held)
   return wait == 0 and 1 or 0, remaining, reset_ms(found), wait

@@ -1,11 +1,26 @@
 #!lua flags=allow-key-locking
--- Settles what a key has used of a token bucket. Goes on where bucket-state.lua and settle.lua end.
+-- Adjusts a key's usage of a token bucket.
 --
--- KEYS[2] bucket
--- ARGV[5] limit  [6] window_ms  [7] burst  [8] now_ms of the Worker  [9] units: negative to give back
+-- KEYS[1]     see settle.lua
+-- KEYS[2]     bucket
+-- ARGV[1..4]  see settle.lua
+-- ARGV[5]     limit
+-- ARGV[6]     window_ms
+-- ARGV[7]     burst
+-- ARGV[8]     the Worker's now_ms
+-- ARGV[9]     units, negative for a refund
 --
--- The answer is: units that took effect, limit, now_ms, tokens, refilled_at_ms. A key that owes has less than 0 tokens.
-local limit, window, burst, now_ms = tonumber(ARGV[5]), tonumber(ARGV[6]), tonumber(ARGV[7]), tonumber(ARGV[8])
+-- Returns as settle.lua does. The answer is: units applied, limit, now_ms, tokens, refilled_at_ms. A key in debt has
+--   fewer than 0 tokens.
+-- Retry: see settle.lua.
+--
+-- Needs from bucket-state.lua: read_bucket, storing
+-- Needs from settle.lua: effective, finish
+
+local limit = tonumber(ARGV[5])
+local window = tonumber(ARGV[6])
+local burst = tonumber(ARGV[7])
+local now_ms = tonumber(ARGV[8])
 local tokens, refilled_at = read_bucket(KEYS[2], limit, window, burst, now_ms)
 local by = effective(tonumber(ARGV[9]), burst - tokens, burst + limit)
 tokens = tokens - by

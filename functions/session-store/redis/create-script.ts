@@ -1,7 +1,7 @@
 import type { Expired, WriteAttempt } from "../../../shared/kernel/attempts.ts";
 import { ANSWER_MARGIN_MS, type Operation } from "../../../shared/kernel/idempotency.ts";
 import { expired, integer, list, MalformedReply, text } from "../../../shared/redis/reply.ts";
-import { defineScript, joinedSource } from "../../../shared/redis/script.ts";
+import { defineScript } from "../../../shared/redis/script.ts";
 import type { Fields } from "../changes.ts";
 import type { SessionAccess } from "../context.ts";
 import type { SessionCookie } from "../cookie.ts";
@@ -15,7 +15,6 @@ import type { Lifetime } from "../record.ts";
 import { tokenHash } from "../tokens.ts";
 import createSource from "./create.lua";
 import { creationKey, sessionKeys, userHashOf } from "./keys.ts";
-import storeSource from "./store-session.lua";
 
 export interface Creation extends ChosenLife {
   readonly tenant: string;
@@ -127,7 +126,7 @@ const runCreate = defineScript<
     ...facts: string[],
   ],
   CreationReply | Expired
->(joinedSource(createSource, storeSource), (reply) => {
+>(createSource, (reply) => {
   const [kind, nonce, answer, isReplay, ended] = list(reply);
   if (kind === "mismatch") return { kind: "idempotency_mismatch" };
   if (kind === "session_ended") return { kind };

@@ -1,10 +1,10 @@
 #!lua flags=no-writes,allow-key-locking
--- Reads the list of a user's sessions, for the backend.
+-- Lists a user's sessions on behalf of the backend.
 --
--- KEYS[1] user  hash: `epoch` and `s:<public id>`, see list-script.ts
+-- KEYS[1]  user (hash): `epoch` and `s:<public id>`, see list-script.ts
 --
 -- Returns { now, { field, value, ... } of the user }.
---
--- Writes nothing.
+-- Retry: safe, read-only.
+
 local time = redis.call('TIME')
 return { time[1] * 1000 + math.floor(time[2] / 1000), redis.call('HGETALL', KEYS[1]) }

@@ -1,11 +1,13 @@
 #!lua flags=no-writes,allow-key-locking
--- Says whose sessions these are. The key of a user has only a hash of the id.
+-- Looks up the owners of sessions. A user's key contains only a hash of the user id.
 --
--- KEYS[i] session  hash, see record.ts
+-- KEYS[1..]  session (hash, see record.ts)
 --
--- Returns { user id, 1 for a guest } of each. What a session does not have is nil.
---
--- Writes nothing.
+-- Returns per session { user id, 1 for a guest }, with nil for what it lacks.
+-- Retry: safe, read-only.
+
 local reply = {}
-for i, key in ipairs(KEYS) do reply[i] = redis.call('HMGET', key, 'm:user', 'm:guest') end
+for i, key in ipairs(KEYS) do
+  reply[i] = redis.call('HMGET', key, 'm:user', 'm:guest')
+end
 return reply

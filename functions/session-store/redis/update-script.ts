@@ -8,17 +8,14 @@ import {
   nullable,
   text,
 } from "../../../shared/redis/reply.ts";
-import { defineScript, joinedSource } from "../../../shared/redis/script.ts";
+import { defineScript } from "../../../shared/redis/script.ts";
 import { type Change, changeArguments } from "../changes.ts";
 import { keysOf, type NoSession, type SessionAccess, type SuccessorFacts } from "../context.ts";
 import type { SessionCookie } from "../cookie.ts";
 import { FIELDS_MAX, QUANTITY_MAX, SESSION_BYTES_MAX, SKUS_MAX } from "../lifetime-policy.ts";
 import { type CartLine, cartOf } from "../record.ts";
 import { tokenHash } from "../tokens.ts";
-import applySource from "./apply-changes.lua";
 import updateSource from "./update.lua";
-
-const UPDATE_SOURCE: string = joinedSource(updateSource, applySource);
 
 /** The answer to a write, as the store keeps it for repeats. */
 export type UpdateAnswer =
@@ -101,7 +98,7 @@ const runUpdate = defineScript<
     ...changes: (string | number)[],
   ],
   UpdateReply
->(UPDATE_SOURCE, (reply) => {
+>(updateSource, (reply) => {
   const [kind, fact, isReplay, kid, lifeMs] = list(reply);
   switch (kind) {
     case "answer":

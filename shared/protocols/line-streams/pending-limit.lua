@@ -1,7 +1,11 @@
 #!lua flags=allow-key-locking
--- The first part of every script that assigns messages to a consumer. Upstash allows a consumer 1,000 pending entries
--- in one stream (Upstash docs, "ERR XReadGroup is cancelled"). These scripts stay below that: see limits.ts.
+-- Fragment for every script that assigns messages to a consumer. Upstash allows a consumer 1,000 pending entries in one
+-- stream (Upstash docs, "ERR XReadGroup is cancelled"). These scripts stay below that: see limits.ts.
+--
+-- Defines: PARTITION_PENDING_MAX, pending_counts
+
 local PARTITION_PENDING_MAX = 900
+
 -- Returns the number of pending entries in one stream, by consumer.
 local function pending_counts(stream, group_name)
   local counts = {}

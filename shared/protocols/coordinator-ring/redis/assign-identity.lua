@@ -1,8 +1,12 @@
 #!lua flags=allow-key-locking
--- Gives the node an identity unless it has one.
--- KEYS identity
--- ARGV [1] nonce
--- Returns { identity, now_ms }. An identity is the nonce and its time in microseconds. A repeat returns the first one.
+-- Gives the node an identity unless it has one. An identity is the nonce and its time in microseconds.
+--
+-- KEYS[1]  identity
+-- ARGV[1]  nonce
+--
+-- Returns { identity, now_ms }.
+-- Retry: returns the first identity.
+
 local time = redis.call('TIME')
 redis.call('SET', KEYS[1], ARGV[1] .. ' ' .. time[1] .. string.format('%06d', tonumber(time[2])), 'NX')
 return { redis.call('GET', KEYS[1]), time[1] * 1000 + math.floor(time[2] / 1000) }

@@ -1,13 +1,28 @@
 #!lua flags=allow-key-locking
--- Removes records of deleted and expired keys that still have the given ballots. Their refused writes are remembered for two
--- more minutes, because copies of them may still arrive. Runs after `partition.lua` and `expiry.lua`.
--- KEYS partition, index, record…
--- ARGV [1] expires_at_ms  [2] epoch  [3…] index member, epoch and counter of each record
--- Returns { 'collected' } | { 'expired', now } | a refusal. A repeat finds nothing to remove.
+-- Garbage-collects the records of deleted and expired keys that still have the given ballots. Their rejected writes are
+-- retained for two more minutes, because duplicates may still arrive.
+--
+-- KEYS[1]    partition
+-- KEYS[2]    index
+-- KEYS[3..]  records
+-- ARGV[1]    expires_at_ms
+-- ARGV[2]    epoch
+-- ARGV[3..]  per record: index member, epoch, counter
+--
+-- Returns { 'collected' }, { 'expired', now } or a rejection from `guard`.
+-- Retry: finds nothing to remove.
+--
+-- Needs from partition.lua: digest, guard, now_ms, record_of, save
+-- Needs from expiry.lua: expiry
+
 local refusal, partition = guard(KEYS[1], tonumber(ARGV[2]))
-if refusal then return refusal end
+if refusal then
+  return refusal
+end
 local now = now_ms()
-if now > tonumber(ARGV[1]) then return { 'expired', now } end
+if now > tonumber(ARGV[1]) then
+  return { 'expired', now }
+end
 local members = {}
 for i = 3, #KEYS do
   local at = 3 * i - 6

@@ -1,7 +1,11 @@
 #!lua flags=no-writes,allow-key-locking
--- Reads what the node knows of partitions, with the digests of their records.
--- KEYS partition…
--- Returns for each { epoch, configuration, digest_1, digest_2 }, nil where there is none
+-- Reads the node's state of partitions, with the digests of their records.
+--
+-- KEYS[1..]  partitions
+--
+-- Returns per partition { epoch, configuration, digest_1, digest_2 }, with nil for missing fields.
+-- Retry: safe, read-only.
+
 local replies = {}
 for i = 1, #KEYS do
   replies[i] = redis.call('HMGET', KEYS[i], 'epoch', 'configuration', 'digest_1', 'digest_2')

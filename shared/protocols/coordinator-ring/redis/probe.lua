@@ -1,6 +1,10 @@
 #!lua flags=allow-key-locking
--- Reads the identity of the node, and fails if the node accepts no writes. The script changes nothing. But it has no flag
--- `no-writes`, so Redis refuses it when memory or disk is full, and when the database has become a replica.
--- KEYS identity
--- Returns the identity, nil where there is none. A repeat changes nothing.
+-- Reads the node's identity, and fails if the node accepts no writes. The script writes nothing but omits the
+-- `no-writes` flag, so Redis rejects it when memory or disk is full or the database has become a replica.
+--
+-- KEYS[1]  identity
+--
+-- Returns the identity, or nil if there is none.
+-- Retry: changes nothing.
+
 return redis.call('GET', KEYS[1])

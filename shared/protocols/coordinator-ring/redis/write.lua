@@ -1,25 +1,51 @@
 #!lua flags=allow-key-locking
--- Checks and orders a write on the leader of its partition. Runs after `write-conditions.lua`, `partition.lua` and `expiry.lua`.
--- KEYS partition, record, index
--- ARGV [1..7] the judge's  [8] epoch  [9] index member  [10] 'put' or 'delete'  [11] value  [12] type  [13] partition
---   [14] ttl_ms, if the value expires, or if the record of a deleted key may wait for its removal
--- Returns { 'applied', counter, effect, version, ops, now } | { 'unsettled' } | a refusal | what the judge answers.
--- A repeat is recognised by its operation id. It changes nothing and gets the first answer.
+-- Validates and orders a write on the leader of its partition.
+--
+-- KEYS[1]     partition
+-- KEYS[2]     record
+-- KEYS[3]     index
+-- ARGV[1..7]  see write-conditions.lua
+-- ARGV[8]     epoch
+-- ARGV[9]     index member
+-- ARGV[10]    'put' or 'delete'
+-- ARGV[11]    value
+-- ARGV[12]    type
+-- ARGV[13]    partition
+-- ARGV[14]    optional ttl_ms: when the value expires, or how long the removal of a tombstone may wait
+--
+-- Returns { 'applied', counter, effect, version, ops, now }, { 'unsettled' }, a rejection from `guard` or a reply from
+--   `judge`.
+-- Retry: is recognised by its operation id, changes nothing and returns the original result.
+--
+-- Needs from write-conditions.lua: judge, known, now
+-- Needs from partition.lua: digest, enter, guard, record_of, save, store
+-- Needs from expiry.lua: expiring, expiry
+
 local epoch = tonumber(ARGV[8])
 local refusal, partition = guard(KEYS[1], epoch)
-if refusal then return refusal end
+if refusal then
+  return refusal
+end
 local old = record_of(KEYS[2])
-if not partition.is_complete and old.epoch ~= epoch then return { 'unsettled' } end
+if not partition.is_complete and old.epoch ~= epoch then
+  return { 'unsettled' }
+end
 local ends, remembered = expiry(old.ops, old.version)
 local is_over = ends and now >= ends
 local exists = not is_over and old.version
 local reply, ops = judge(exists, remembered)
-if reply and not ops then return reply end
-if reply and exists and ends then ops = expiring(old.version, ends) .. ops end
+if reply and not ops then
+  return reply
+end
+if reply and exists and ends then
+  ops = expiring(old.version, ends) .. ops
+end
 if reply and ARGV[4] == '' and not is_over then
   redis.call('HSET', KEYS[2], 'ops', ops)
-  -- Only a refusal is stored here. It is kept longer than any write is remembered.
-  if old.epoch == 0 then redis.call('PEXPIRE', KEYS[2], 120000) end
+  -- Only a rejection is stored here. It is kept longer than any write is remembered.
+  if old.epoch == 0 then
+    redis.call('PEXPIRE', KEYS[2], 120000)
+  end
   return reply
 end
 enter(KEYS[2], old, KEYS[3], ARGV[9])
@@ -35,11 +61,16 @@ if not reply then
     effect = exists and 'updated' or 'created'
   end
   ops = known(ops, effect, version)
-  if ARGV[14] then ops = expiring(version, now + ARGV[14]) .. ops end
+  if ARGV[14] then
+    ops = expiring(version, now + ARGV[14]) .. ops
+  end
 end
 local fields = { 'epoch', ARGV[8], 'counter', counter, 'ops', ops, 'at', now }
--- A refused write may be repeated when another node leads. With a new ballot, the refusal is copied to that node. So is the
--- end of an expired value: the caller learns that the key does not exist, and no later leader may think otherwise.
-if reply and not is_over then redis.call('HSET', KEYS[2], unpack(fields))
-else store(KEYS[2], old, fields, version, ARGV[11], ARGV[12]) end
+-- A rejected write may be retried under another leader. With a new ballot, the rejection is copied to that node. So is
+-- the end of an expired value: the caller learns that the key does not exist, and no later leader may think otherwise.
+if reply and not is_over then
+  redis.call('HSET', KEYS[2], unpack(fields))
+else
+  store(KEYS[2], old, fields, version, ARGV[11], ARGV[12])
+end
 return reply or { 'applied', counter, effect, version, ops, now }

@@ -1,11 +1,17 @@
 #!lua flags=allow-key-locking
--- Deletes values that have expired, each under the ballot directly after its own (`expiry.ts`).
--- KEYS for each value  record, mark of its stripe, names of deleted records in the stripe, names of values that expire there
--- ARGV[1] members  [2] fences_kept_ms: how much longer a deletion with fencing tokens is kept
---   [3..] for each value  ballot of the epoch, ballot of the value, ballot of its deletion, name
--- Returns { 'deleted', promised... }: for each value false when the node holds its deletion, or else the ballot that it has
---   promised; { 'empty' } or { 'foreign' }. A repeat changes nothing and returns the same.
-local reply, marks = { 'deleted' }, {}
+-- Deletes expired values, each under the ballot that directly follows its own (expiry.ts).
+--
+-- KEYS[1..]  per value: record, mark of its stripe, the stripe's names of deleted records, its names of expiring values
+-- ARGV[1]    members
+-- ARGV[2]    fences_kept_ms: how much longer a tombstone with fencing tokens is retained
+-- ARGV[3..]  per value: ballot of the epoch, ballot of the value, ballot of its deletion, name
+--
+-- Returns { 'deleted', promised, ... }, { 'empty' } or { 'foreign' }. `promised` is false for a value whose deletion
+--   the node holds, otherwise the ballot that it has promised.
+-- Retry: changes nothing and returns the same result.
+
+local reply = { 'deleted' }
+local marks = {}
 local time = redis.call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
 for at = 1, #KEYS / 4 do
@@ -13,8 +19,12 @@ for at = 1, #KEYS / 4 do
   local epoch, ballot, after, name = unpack(ARGV, 4 * at - 1, 4 * at + 2)
   local mark = marks[stripe] or redis.call('HMGET', stripe, 'epoch', 'members')
   marks[stripe] = mark
-  if not mark[1] then return { 'empty' } end
-  if mark[2] ~= ARGV[1] then return { 'foreign' } end
+  if not mark[1] then
+    return { 'empty' }
+  end
+  if mark[2] ~= ARGV[1] then
+    return { 'foreign' }
+  end
   local is_current = string.match(mark[1], '^[^ ]*') == epoch
   local held = redis.call('HMGET', record, 'promised', 'accepted', 'ops')
   if is_current and held[2] == ballot and held[1] <= after then

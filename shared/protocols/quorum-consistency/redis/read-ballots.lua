@@ -1,7 +1,13 @@
 #!lua flags=no-writes,allow-key-locking
--- Tells under which ballots a node holds some records.
--- KEYS    records
--- Returns their ballots in this order, '' for a record that it does not hold. Changes nothing.
+-- Reads the ballots under which a node holds several records.
+--
+-- KEYS[1..]  records
+--
+-- Returns their ballots in the same order, with '' for a missing record.
+-- Retry: safe, changes nothing.
+
 local ballots = {}
-for at, key in ipairs(KEYS) do ballots[at] = redis.call('HGET', key, 'accepted') or '' end
+for at, key in ipairs(KEYS) do
+  ballots[at] = redis.call('HGET', key, 'accepted') or ''
+end
 return ballots

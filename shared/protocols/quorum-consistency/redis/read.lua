@@ -1,12 +1,21 @@
 #!lua flags=no-writes,allow-key-locking
 -- Reads what a node holds under a name.
--- KEYS[1] record  [2] mark of its stripe
--- ARGV[1] members
--- Returns { 'holds', epoch, ballot, history, ops, type, value, now_ms }, without type and value when there is no content, and
---   without now_ms when the value does not expire; { 'empty' } or { 'foreign' }. Changes nothing.
+--
+-- KEYS[1]  record
+-- KEYS[2]  mark of its stripe
+-- ARGV[1]  members
+--
+-- Returns { 'holds', epoch, ballot, history, ops, type, value, now_ms }, { 'empty' } or { 'foreign' }. type and value
+--   are missing if there is no content, and now_ms if the value does not expire.
+-- Retry: safe, changes nothing.
+
 local mark = redis.call('HMGET', KEYS[2], 'epoch', 'members', 'floor')
-if not mark[1] then return { 'empty' } end
-if mark[2] ~= ARGV[1] then return { 'foreign' } end
+if not mark[1] then
+  return { 'empty' }
+end
+if mark[2] ~= ARGV[1] then
+  return { 'foreign' }
+end
 local held = redis.call('HMGET', KEYS[1], 'accepted', 'history', 'ops', 'type', 'value')
 local reply = { 'holds', mark[1], held[1] or '', held[2] or mark[3], held[3] or '', held[4], held[5] }
 -- The version, which is the last one in the history, ends with the time of expiry.

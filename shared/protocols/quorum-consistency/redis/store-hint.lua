@@ -1,9 +1,14 @@
 #!lua flags=allow-key-locking
--- Notes that another node has missed a record.
--- KEYS[1] hints for that node, by time
--- ARGV[1] name  [2] hints_max
--- Returns 1; or 0 when there are hints_max already. Then the empty name is noted: all records must be compared.
--- A repeat renews the time of the hint. Hints have no TTL, as they hold no value that could become old.
+-- Records a hint that another node has missed a record.
+--
+-- KEYS[1]  hints for that node, by time. They have no TTL, because they hold no value that could become stale
+-- ARGV[1]  name
+-- ARGV[2]  hints_max
+--
+-- Returns 1, or 0 if there are already hints_max hints. It then records the empty name, which means that all records
+--   must be compared.
+-- Retry: refreshes the time of the hint.
+
 local time = redis.call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
 local is_full = redis.call('ZCARD', KEYS[1]) >= tonumber(ARGV[2])
