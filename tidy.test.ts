@@ -11,6 +11,7 @@ import {
   type Rule,
   type SourceFile,
 } from "./local/testing/house-rules.ts";
+import { fragmentProblems } from "./local/testing/lua-fragments.ts";
 import { PATTERNS } from "./shared/patterns.ts";
 
 const PATTERN_IDS: readonly string[] = PATTERNS.map(({ id }) => id);
@@ -145,6 +146,12 @@ const RULES: readonly Rule[] = [
           return said.map((what) => `${path}: has no ${what}`);
         }),
     example: [{ path: "functions/leaderboard/x.lua", text: "return 1\n" }],
+  },
+  {
+    name: "a Lua fragment lists what it needs from other files and what it defines for them",
+    reason: "fragments share their top-level locals, and a reader sees one file at a time",
+    broken: (files) => fragmentProblems(files.filter(({ path }) => path.endsWith(".lua"))),
+    example: [{ path: "functions/leaderboard/x.lua", text: "return { now }\n" }],
   },
   {
     name: "a built pattern has routes, schema, README, tests, journey and a README row",

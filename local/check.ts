@@ -14,6 +14,7 @@ const AS_BUILT = { npm_config_ignore_scripts: "true" };
 
 const PARTS: readonly Part[] = [
   { name: "format and lint", command: [join(BIN, "biome"), "check", "."] },
+  { name: "format of Lua", command: ["npm", "run", "--silent", "format:lua", "--", "--check"] },
   { name: "types", command: [join(BIN, "tsc"), "-b"] },
   { name: "types of the bindings", command: ["npm", "run", "--silent", "types", "--", "--check"] },
   { name: "unused code", command: [join(BIN, "knip")] },

@@ -7,8 +7,8 @@
 import { readFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { build } from "tsdown";
-import { ROOT } from "../command/install-location.ts";
 import { stripLua } from "../../shared/redis/strip-lua.ts";
+import { ROOT } from "../command/install-location.ts";
 import { prebuiltReference, REFERENCE_SOURCE } from "../console/api-reference.ts";
 
 /** The folder of the package; default: this project. */
