@@ -1,10 +1,10 @@
 /**
  * @module
- * One round of upkeep for a topic: gives the messages of dead consumers to live ones, and trims old messages. It also finds
- * out when the next round has something to do, if nobody uses the topic until then.
+ * One round of maintenance for a topic: reassigns the messages of dead consumers, and trims old messages. It also computes when
+ * the next round will have work if nobody uses the topic until then.
  *
- * A round may run twice, late, or not at all. Messages of a dead consumer are delivered again anyway when their time is over,
- * and producers trim as well.
+ * A round may run twice, late or not at all. A dead consumer's messages are redelivered after their visibility timeout anyway,
+ * and producers trim too.
  */
 import { type Attempts, attemptRead, attemptWrite } from "../../shared/kernel/attempts.ts";
 import { isBeyondPlan } from "../../shared/kernel/errors.ts";

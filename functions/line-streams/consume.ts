@@ -1,14 +1,14 @@
 /**
  * @module
- * A poll: one look (`poll.ts`), or several until there are messages or the wait ends.
+ * A poll: one fetch (`poll.ts`), or with `waitMs` several, until there are messages or the wait ends.
  *
  * Invariants:
  *
- * 1. A waiting poll registers with the monitor before it looks. So it either finds a message or is woken by it, and no
- *    wake-up is lost, whatever the monitor has forgotten.
- * 2. A wait without messages costs two looks: the first, and one shortly before its end, which also finds out whether the
- *    store still answers. After that the consumer rests, and a wait costs one check (`idle-poll.ts`).
- * 3. A poll that ends tells the monitor, which wakes another one if there may be more messages.
+ * 1. A long poll registers with the monitor before it fetches. It therefore either finds a message or is woken by it, and no
+ *    wake-up is lost, even if the monitor restarts.
+ * 2. A wait without messages costs two fetches: the first, and one shortly before the end, which also verifies that the store
+ *    is reachable. After that the consumer is idle, and a wait costs one cheap check (`idle-poll.ts`).
+ * 3. A poll notifies the monitor when it ends, which wakes another poll if there may be more messages.
  */
 import type { Attempts } from "../../shared/kernel/attempts.ts";
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
@@ -16,7 +16,13 @@ import { isBeyondPlan, UpstreamError } from "../../shared/kernel/errors.ts";
 import type { Waiter, Wake } from "../../shared/protocols/waiting/monitor.ts";
 import { settle } from "./acknowledge.ts";
 import type { GroupName, StreamsAccess } from "./context.ts";
-import { type Delivery, type Look, type Looked, lookForMessages, lookUnlessIdle } from "./poll.ts";
+import {
+  type Delivery,
+  type FetchOptions,
+  type FetchResult,
+  lookForMessages,
+  lookUnlessIdle,
+} from "./poll.ts";
 import { withPlace } from "./reassignments.ts";
 
 /** Deadline of a look after a wake-up. */
@@ -38,7 +44,7 @@ const DUE_MS_MIN = 250;
 /** Looks of one poll. */
 const LOOKS_MAX = 200;
 
-export type Consumed = Looked | { readonly kind: "too_many_waiters" };
+export type Consumed = FetchResult | { readonly kind: "too_many_waiters" };
 
 /**
  * Receives messages, and waits up to `look.waitMs` for them. The deadline of `access` must include the wait.
@@ -47,7 +53,7 @@ export type Consumed = Looked | { readonly kind: "too_many_waiters" };
  */
 export async function consume(
   access: StreamsAccess,
-  look: Look,
+  look: FetchOptions,
   signal: AbortSignal,
 ): Promise<Consumed> {
   const found =
@@ -74,16 +80,16 @@ export function giveBack(
 
 function lookFor(
   access: StreamsAccess,
-  look: Look,
+  look: FetchOptions,
   attempts: Attempts,
   how = lookForMessages,
-): Promise<Looked> {
+): Promise<FetchResult> {
   return withPlace(access, look, attempts, () => how(access, look, attempts));
 }
 
 async function waitForMessages(
   access: StreamsAccess,
-  look: Look,
+  look: FetchOptions,
   signal: AbortSignal,
 ): Promise<Consumed> {
   const waiter = { topic: look.topic, group: look.group, waiter: access.newId() };
@@ -119,26 +125,28 @@ interface Wait {
 
 async function lookUntil(
   access: StreamsAccess,
-  look: Look,
+  look: FetchOptions,
   { waiter, endsAtMs, signal, hasWaited }: Wait,
-): Promise<Looked | "unknown"> {
+): Promise<FetchResult | "unknown"> {
   const leftMs = () => Math.max(0, endsAtMs - access.attempts.clock());
   const lastLookMs = Math.min(LAST_LOOK_MS * (1 + access.random()), look.waitMs / 2);
   let attempts = within(access, access.attempts.deadline.remainingMs() - look.waitMs);
   let isLast = false;
-  let nothing: Looked | null = null;
+  let nothing: FetchResult | null = null;
   for (let looks = 1; ; looks += 1) {
-    const options: Look = {
+    const options: FetchOptions = {
       ...look,
       waitMs: leftMs() + 1,
       mayRest: isLast && look.waitMs >= IDLE_MS_MIN,
     };
     const how = looks === 1 ? lookUnlessIdle : lookForMessages;
-    const found: Looked = await lookFor(access, options, attempts, how).catch((error: unknown) => {
-      // Others took the messages for which it was woken, too often for one request. Its caller polls again.
-      if (nothing !== null && isBeyondPlan(error)) return nothing;
-      throw error;
-    });
+    const found: FetchResult = await lookFor(access, options, attempts, how).catch(
+      (error: unknown) => {
+        // Others took the messages for which it was woken, too often for one request. Its caller polls again.
+        if (nothing !== null && isBeyondPlan(error)) return nothing;
+        throw error;
+      },
+    );
     if (found === nothing) return found;
     nothing = found;
     if (found.kind !== "messages") return found;

@@ -1,7 +1,7 @@
 /**
  * @module
- * What a call to line-streams needs: the store, the cached configuration of topics and groups, and the monitor that wakes
- * waiting polls.
+ * The dependencies of a line-streams call: the store, the cached configuration of topics and groups, and the monitor that wakes
+ * long polls.
  */
 import { type Attempts, attemptWrite, type Expired } from "../../shared/kernel/attempts.ts";
 import type { BoundedCache, BoundedCacheOptions } from "../../shared/kernel/bounded-cache.ts";

@@ -19,7 +19,7 @@ import {
   writeToGroup,
 } from "./context.ts";
 import { type Cursor, cursorOf, isCursorOf } from "./identifiers/cursor.ts";
-import { messageId, placeOf, producedAtOf } from "./message-id.ts";
+import { messageId, positionOf, producedAtOf } from "./message-id.ts";
 import {
   type DeadLetter,
   runDiscard,
@@ -64,7 +64,7 @@ export async function readLetters(
       if (after !== null && !isCursorOf(after, group)) return { kind: "bad_cursor" };
       const page = withinBytes(found.letters);
       const isWhole = page.length < limit && page.length === found.letters.length;
-      const last = isWhole ? null : placeOf(page.at(-1)?.id ?? "");
+      const last = isWhole ? null : positionOf(page.at(-1)?.id ?? "");
       return {
         kind: "letters",
         letters: page,
@@ -97,7 +97,7 @@ export async function redriveIds(
 ): Promise<Redriven> {
   const keys = keysOf(access, topic);
   const { group: groupKey, dead, letters } = keys.group(name);
-  const partitions = ids.map((id) => placeOf(id)?.partition ?? 0);
+  const partitions = ids.map((id) => positionOf(id)?.partition ?? 0);
   const touched = [...new Set(partitions)];
   const reply = await access.announced(topic, () =>
     writeToGroup(access, topic, name, (group, { operation, until, timeoutMs }) =>

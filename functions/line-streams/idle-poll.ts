@@ -1,14 +1,14 @@
 /**
  * @module
- * Makes waiting cheap. A group is calm when it has no message that is unread, unacknowledged, or due soon. A consumer that
- * has waited in vain and finds its group calm rests: for `REST_MS`, its polls only check that nothing has happened.
+ * Makes waiting cheap. A group is idle when it has no message that is unread, unacknowledged or due soon. After an empty long
+ * poll on an idle group, a consumer's polls only check that nothing has changed, for `REST_MS`.
  *
  * Invariants:
  *
- * 1. The check says "calm" only if a look would find nothing. A calm group gets something to deliver only by a new entry in
- *    a stream, a delayed message, or new settings, and the check reads all three. So it depends neither on the monitor nor on
- *    the version of the Worker that writes.
- * 2. A consumer counts as alive until its rest ends. It holds no message, and one that it receives ends the rest.
+ * 1. The check reports "idle" only if a fetch would find nothing. An idle group gets work only from a new stream entry, a
+ *    delayed message or new settings, and the check reads all three. So it depends neither on the monitor nor on the version
+ *    of the Worker that writes.
+ * 2. A consumer counts as alive until its idle period ends. It holds no message, and receiving one ends that period.
  */
 import { type Attempts, attemptRead } from "../../shared/kernel/attempts.ts";
 import { integer } from "../../shared/redis/reply.ts";

@@ -5,7 +5,7 @@ import { lineStreamsRoutes } from "./http/routes.ts";
 export type { Caller, MountOptions } from "../http/request/principal.ts";
 
 /**
- * The routes of line-streams, for your own Hono app. Polls can wait for messages where the Worker has the object `StreamMonitor`.
+ * The routes of line-streams, for your own Hono app. Long polling needs the Durable Object `StreamMonitor`.
  *
  * @example
  * app.route("/line-streams", lineStreams());

@@ -3,19 +3,19 @@
  * The id of a message: `<milliseconds>-<sequence>-<partition>`. The first two are its id in the stream of its partition,
  * where ids only grow. With the partition, it is unique in the topic.
  */
-export interface MessagePlace {
+export interface MessagePosition {
   readonly partition: number;
   readonly streamId: string;
 }
 
 const MESSAGE_ID = /^(\d{1,15}-\d{1,15})-(\d{1,2})$/;
 
-export function messageId({ partition, streamId }: MessagePlace): string {
+export function messageId({ partition, streamId }: MessagePosition): string {
   return `${streamId}-${partition}`;
 }
 
 /** Null for any text that `messageId` cannot have written. */
-export function placeOf(id: string): MessagePlace | null {
+export function positionOf(id: string): MessagePosition | null {
   const [, streamId, partition] = MESSAGE_ID.exec(id) ?? [];
   return streamId === undefined ? null : { streamId, partition: Number(partition) };
 }

@@ -16,13 +16,13 @@ import {
 } from "./context.ts";
 import { consumerOf, storedConsumer } from "./identifiers/consumer-name.ts";
 import { type Cursor, cursorOf, isCursorOf } from "./identifiers/cursor.ts";
-import type { MessagePlace } from "./message-id.ts";
+import type { MessagePosition } from "./message-id.ts";
 import { runPending } from "./redis/pending-script.ts";
 import { partitionsOf } from "./topic-config.ts";
 
 export const PENDING_PAGE_MAX = 1_000;
 
-export interface PendingMessage extends MessagePlace {
+export interface PendingMessage extends MessagePosition {
   /** Null while it has none: the last one was removed or has died. */
   readonly consumer: string | null;
   readonly deliveries: number;

@@ -1,16 +1,15 @@
 /**
  * @module
- * A look: one attempt to receive messages, without waiting. `consume.ts` makes a poll of one or several looks.
+ * A fetch ("look"): one attempt to receive messages, without waiting. `consume.ts` builds a poll from one or more fetches.
  *
  * Invariants:
  *
- * 1. A message is delivered until it is acknowledged or becomes a dead letter, and its deliveries are counted.
- * 2. A message belongs to one consumer at a time: the one that received it last. Only the receipt of that delivery
- *    is valid.
- * 3. In an ordered group, a message is not delivered while an earlier one of its partition is unacknowledged, except
- *    behind it in the same reply.
- * 4. A look that is repeated because its response was lost returns the same messages and no others. If the consumer
- *    never receives them, they are delivered again like those of a consumer that died.
+ * 1. A message is redelivered until it is acknowledged or becomes a dead letter, and its deliveries are counted.
+ * 2. A message belongs to one consumer at a time: the one that received it last. Only the receipt of that delivery is valid.
+ * 3. In an ordered group, a message is not delivered while an earlier one of its partition is unacknowledged, unless both are
+ *    in the same response.
+ * 4. A fetch that is retried after a lost response returns the same messages and no others. If the consumer never receives
+ *    them, they are redelivered like those of a dead consumer.
  */
 import {
   type Attempts,
@@ -36,7 +35,7 @@ import {
 import type { Group } from "./group-config.ts";
 import { storedConsumer } from "./identifiers/consumer-name.ts";
 import { isStillIdle, REST_MS } from "./idle-poll.ts";
-import { type DeliveredMessage, type Found, runPoll } from "./redis/poll-script.ts";
+import { type DeliveredMessage, type PollResult, runPoll } from "./redis/poll-script.ts";
 import { PARTITIONS_MAX, partitionsOf } from "./topic-config.ts";
 
 /** Messages of one poll. */
@@ -56,7 +55,7 @@ export interface Delivery extends DeliveredMessage {
   readonly nonce: string;
 }
 
-export interface Look {
+export interface FetchOptions {
   readonly topic: string;
   readonly group: string;
   readonly consumer: string;
@@ -69,7 +68,7 @@ export interface Look {
   readonly mayRest?: boolean;
 }
 
-export interface Messages extends Found {
+export interface Messages extends PollResult {
   readonly messages: readonly Delivery[];
   readonly visibilityMs: number;
   /** An earlier look of the same poll found nothing. */
@@ -78,7 +77,7 @@ export interface Messages extends Found {
   readonly rest?: "begins" | "goes_on";
 }
 
-export type Looked =
+export type FetchResult =
   | Messages
   | { readonly kind: "too_many_pending" }
   | { readonly kind: "too_many_consumers" }
@@ -87,9 +86,9 @@ export type Looked =
 /** The first look of a poll that waits. For a consumer that rests, a check takes its place. */
 export async function lookUnlessIdle(
   access: StreamsAccess,
-  look: Look,
+  look: FetchOptions,
   attempts: Attempts,
-): Promise<Looked> {
+): Promise<FetchResult> {
   const key = keysOf(access, look.topic).group(look.group).group;
   const idle = access.idle.get(key, attempts.clock());
   if (idle === undefined || (look.revision ?? idle.group.revision) !== idle.group.revision) {
@@ -109,9 +108,9 @@ export async function lookUnlessIdle(
  */
 export async function lookForMessages(
   access: StreamsAccess,
-  look: Look,
+  look: FetchOptions,
   attempts: Attempts,
-): Promise<Looked> {
+): Promise<FetchResult> {
   const nonces = new Map<number, string>();
   const first = Math.floor(access.random() * PARTITIONS_MAX);
   let isOrdered = false;
@@ -124,7 +123,7 @@ export async function lookForMessages(
       topic,
       groupName,
       attempt,
-      async (group): Promise<Looked | Stale | Expired> => {
+      async (group): Promise<FetchResult | Stale | Expired> => {
         if (look.revision !== undefined && look.revision !== group.revision) {
           return { kind: "no_such_group" };
         }
@@ -133,7 +132,7 @@ export async function lookForMessages(
         let dueInMs: number | null = null;
         let isAwaited = false;
         let claimedAtMs = 0;
-        let refused: Looked | null = null;
+        let refused: FetchResult | null = null;
         let sinceMs: number | null = null;
         let isIdle = true;
         const chunks = chunksOf(rotated(partitionsOf(group), first));
@@ -180,11 +179,11 @@ export async function lookForMessages(
 }
 
 /** With `hasMore`, it is the answer of an earlier copy of the call. */
-function isIdleBy({ messages, dueInMs, hasMore }: Found): boolean {
+function isIdleBy({ messages, dueInMs, hasMore }: PollResult): boolean {
   return messages.length === 0 && dueInMs === null && !hasMore;
 }
 
-interface LookAt extends Omit<Look, "group"> {
+interface PartitionFetch extends Omit<FetchOptions, "group"> {
   readonly group: Group;
   readonly groupName: string;
   readonly partitions: readonly number[];
@@ -193,9 +192,9 @@ interface LookAt extends Omit<Look, "group"> {
 
 async function lookAt(
   access: StreamsAccess,
-  { topic, group, groupName, consumer, max, partitions, nonce, ...wait }: LookAt,
+  { topic, group, groupName, consumer, max, partitions, nonce, ...wait }: PartitionFetch,
   { timeoutMs, expiresAtMs }: WriteAttempt,
-): Promise<Looked | Stale | Expired> {
+): Promise<FetchResult | Stale | Expired> {
   const keys = keysOf(access, topic);
   const groupKeys = keys.group(groupName);
   const waitMs = wait.mayRest ? REST_MS : Math.min(wait.waitMs, WAIT_MS_MAX);

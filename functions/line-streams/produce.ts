@@ -28,7 +28,7 @@ import {
 import { shortHash } from "../../shared/kernel/short-hash.ts";
 import type { Again, Stale } from "../../shared/redis/cached-config.ts";
 import { keysOf, type StreamsAccess, scheduleMaintenance, tell } from "./context.ts";
-import { type MessagePlace, producedAtOf } from "./message-id.ts";
+import { type MessagePosition, producedAtOf } from "./message-id.ts";
 import { type Cancelled, runCancel, runDelay } from "./redis/delayed/delay-script.ts";
 import { type Appended, runProduce } from "./redis/produce-script.ts";
 import { LENGTH_MAX, partitionOfKey, type Topic } from "./topic-config.ts";
@@ -68,7 +68,7 @@ export interface NewMessage {
 export interface Delayed {
   readonly kind: "delayed";
   /** Of each message the partition, and `<when it is due>-<its number in the topic>`. */
-  readonly places: readonly MessagePlace[];
+  readonly places: readonly MessagePosition[];
   readonly isReplay: boolean;
 }
 

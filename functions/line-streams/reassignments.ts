@@ -9,10 +9,10 @@ import { type Attempts, attemptRead } from "../../shared/kernel/attempts.ts";
 import { partitionKeys } from "../../shared/protocols/line-streams/keys.ts";
 import { CONSUMERS_MAX, PENDING_MAX } from "../../shared/protocols/line-streams/limits.ts";
 import {
+  type AfterReassign,
   type Moved,
   NOBODY,
   runReassign,
-  type Then,
   type TooManyConsumers,
 } from "../../shared/protocols/line-streams/reassign.ts";
 import {
@@ -71,7 +71,7 @@ async function move(
   access: StreamsAccess,
   { topic, group: name }: GroupName,
   { from, to, minIdleMs }: Reassignment,
-  then: Then,
+  then: AfterReassign,
   dismissed?: string,
 ): Promise<Moved | TooManyConsumers | NoSuchGroup> {
   const keys = keysOf(access, topic);

@@ -14,7 +14,7 @@ import { consumerOf } from "./identifiers/consumer-name.ts";
 import { lagOf } from "./lag.ts";
 import { producedAtOf } from "./message-id.ts";
 import { rowsOf } from "./redis/reply-rows.ts";
-import { type FoundStats, readsOf, runStats } from "./redis/stats-script.ts";
+import { readsOf, runStats, type StatsReply } from "./redis/stats-script.ts";
 import { partitionsOf } from "./topic-config.ts";
 import { readRegistered } from "./topics.ts";
 
@@ -77,7 +77,7 @@ export async function readStats(access: StreamsAccess, name: string): Promise<To
   });
 }
 
-function topicStatsOf(found: FoundStats, groups: readonly string[]): TopicStats {
+function topicStatsOf(found: StatsReply, groups: readonly string[]): TopicStats {
   const lengths = found.partitions.map(({ length }) => length);
   return {
     length: lengths.reduce((sum, length) => sum + length, 0),
@@ -90,7 +90,7 @@ function topicStatsOf(found: FoundStats, groups: readonly string[]): TopicStats 
 function groupStatsOf(
   name: string,
   row: readonly RedisReply[],
-  { nowMs, partitions, due }: FoundStats,
+  { nowMs, partitions, due }: StatsReply,
 ): GroupStats {
   const [reads, pending, oldest, dead, fields] = row;
   const stored = new Map(

@@ -97,7 +97,7 @@ export const Webhooks: Rule<readonly Webhook[]> = z
   .refine(
     (all) =>
       new Set(all.map((one) => [one.tenant, one.topic, one.group].join())).size === all.length,
-    "two are for the same group",
+    "two entries name the same group",
   );
 
 function isAddress(text: string): boolean {

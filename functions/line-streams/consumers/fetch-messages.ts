@@ -17,7 +17,7 @@ import { type Delivery, lookForMessages, SLEEPS } from "../poll.ts";
 import { withPlace } from "../reassignments.ts";
 import { readTopic } from "../topics.ts";
 import { KeyLimit } from "./key-concurrency.ts";
-import type { Declared } from "./registry.ts";
+import type { ConsumerDefinition } from "./registry.ts";
 import type { ConsumedGroup } from "./schedule-wakeup.ts";
 import { SubrequestBudget } from "./subrequest-budget.ts";
 
@@ -36,7 +36,7 @@ const ALARMS_MAX = 10;
 /** A message may be due and yet not delivered, because of an earlier one in an ordered group. Then wait a moment. */
 const BLOCKED_MS = 250;
 
-export interface Taken {
+export interface FetchedBatch {
   readonly messages: readonly Message[];
   /** Another look may find more at once. */
   readonly hasMore: boolean;
@@ -52,7 +52,7 @@ export interface SourceHost {
 }
 
 export class MessageFetcher {
-  readonly declared: Declared;
+  readonly declared: ConsumerDefinition;
   readonly budget: SubrequestBudget;
   readonly #of: ConsumedGroup;
   readonly #host: SourceHost;
@@ -65,7 +65,7 @@ export class MessageFetcher {
   #isOrdered = false;
   #limit: KeyLimit | null = null;
 
-  constructor(of: ConsumedGroup, declared: Declared, host: SourceHost) {
+  constructor(of: ConsumedGroup, declared: ConsumerDefinition, host: SourceHost) {
     const calls = "handle" in declared ? FUNCTION_CALLS : WEBHOOK_CALLS;
     this.budget = new SubrequestBudget(Math.max(calls, declared.parallel));
     this.declared = declared;
@@ -101,7 +101,10 @@ export class MessageFetcher {
     const { revision } = this.declared;
     const put = await putGroup(this.#host.access(), topic, name, this.declared, revision);
     if (put.kind === "too_many_topics") return null;
-    if (!("group" in put)) throw new NotConfigured(`${topic}.${name} is refused: ${put.kind}.`);
+    if (!("group" in put))
+      throw new NotConfigured(
+        `The group ${topic}.${name} cannot be created: ${put.kind}. Delete an unused group of the topic.`,
+      );
     // The stored revision may be equal, or higher, as after a rollback.
     if (differences(put.group, this.declared).length > 0) {
       const advice =
@@ -115,7 +118,7 @@ export class MessageFetcher {
   }
 
   /** One look, for at most `room` messages. */
-  async take(room: number, isEmptyHanded: boolean): Promise<Taken> {
+  async take(room: number, isEmptyHanded: boolean): Promise<FetchedBatch> {
     const { topic, group } = this.#of;
     const max = (await this.#limit?.prepare(room)) ?? room;
     const consumer = this.#name === 0 ? CONSUMER : `${CONSUMER}-${this.#name + 1}`;
@@ -131,7 +134,10 @@ export class MessageFetcher {
       return { messages: [], hasMore: true, dueInMs: Infinity };
     }
     this.#fullNames = 0;
-    if (found.kind !== "messages") throw new NotConfigured(`${topic}.${group}: ${found.kind}.`);
+    if (found.kind !== "messages")
+      throw new NotConfigured(
+        `The group ${topic}.${group} cannot fetch messages: ${found.kind}. It will retry.`,
+      );
     const admitted = (await this.#limit?.admit(found.messages, room)) ?? found.messages;
     // Those behind a message that is being worked on come when it is done.
     const blockedMs = this.#isOrdered && !isEmptyHanded ? Infinity : BLOCKED_MS;

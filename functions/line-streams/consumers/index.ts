@@ -8,7 +8,7 @@
 import { StreamMonitor } from "../../../durable-objects/line-streams/stream-monitor.ts";
 import { PushConsumer } from "./push-consumer.ts";
 import { declare, type Handlers } from "./registry.ts";
-import type { ConsumedGroup, ConsumerObject, Expected } from "./schedule-wakeup.ts";
+import type { ConsumedGroup, ConsumerObject, WakeupResult } from "./schedule-wakeup.ts";
 
 export type { ConsumedMessage } from "./registry.ts";
 
@@ -29,7 +29,7 @@ export function consumers<Env = object>(handlers: Handlers<Env>): typeof StreamM
 class DeliveringMonitor extends StreamMonitor implements ConsumerObject {
   readonly #pushConsumer = new PushConsumer(this.ctx, this.env);
 
-  async expect(of: ConsumedGroup, forMs: number): Promise<Expected> {
+  async expect(of: ConsumedGroup, forMs: number): Promise<WakeupResult> {
     return await this.#pushConsumer.expect(of, forMs);
   }
 

@@ -9,7 +9,7 @@
 
 import type { Settlement } from "../acknowledge.ts";
 import type { Receipt } from "../identifiers/receipt.ts";
-import { type MessagePlace, messageId } from "../message-id.ts";
+import { type MessagePosition, messageId } from "../message-id.ts";
 import { type Delivery, POLL_MAX } from "../poll.ts";
 
 const PARKED_MS = 60_000;
@@ -27,7 +27,7 @@ export class KeyLimit {
   readonly #perKey: number;
   readonly #calls = new Map<string, number>();
   /** By key and id, the oldest first. */
-  readonly #parked = new Map<string, Map<string, MessagePlace>>();
+  readonly #parked = new Map<string, Map<string, MessagePosition>>();
   #parkedCount = 0;
   /** A key for each call that has ended since the last look. */
   readonly #freed: string[] = [];
@@ -88,14 +88,14 @@ export class KeyLimit {
     return admitted;
   }
 
-  #remember(key: string, { partition, streamId }: MessagePlace): void {
+  #remember(key: string, { partition, streamId }: MessagePosition): void {
     if (this.#parkedCount >= PARKED_MAX) return;
     const place = { partition, streamId };
     this.#parked.set(key, (this.#parked.get(key) ?? new Map()).set(messageId(place), place));
     this.#parkedCount += 1;
   }
 
-  #forget(key: string, place: MessagePlace): void {
+  #forget(key: string, place: MessagePosition): void {
     const ofKey = this.#parked.get(key);
     if (ofKey?.delete(messageId(place))) this.#parkedCount -= 1;
     if (ofKey?.size === 0) this.#parked.delete(key);

@@ -1,14 +1,14 @@
 /**
  * @module
- * What the object of one group does: it runs the client's `Consumer` while there are messages, and then sleeps.
+ * The Durable Object logic of one group: runs the client's `Consumer` while there are messages, then sleeps.
  *
  * Invariants:
  *
- * 1. While a run lasts, an alarm is set. So a new object goes on when this one is killed.
- * 2. A run ends only when it holds nothing, and a look has found nothing and was not overtaken by a wake-up. It leaves an alarm
- *    for the next message that is due, and for the end of an announcement (`schedule-wakeup.ts`). Without either it leaves none.
- * 3. No alarm waits for a handler: the run goes on beside them. So a slow handler holds up no other message.
- * 4. Every wake-up is followed by an alarm, and no look begins in between. Cloudflare allows 16 nested calls between objects and
+ * 1. An alarm is set throughout a run, so a new object takes over if this one is killed.
+ * 2. A run ends only when it holds no message, and a fetch came back empty with no wake-up since. It leaves an alarm for the next
+ *    due message and for the end of a scheduled wake-up (`schedule-wakeup.ts`), and none if there is neither.
+ * 3. No alarm waits for a handler: the run continues in the background. So a slow handler blocks no other message.
+ * 4. Every wake-up is followed by an alarm, and no fetch starts in between. Cloudflare allows 16 nested calls between objects and
  *    counts from an object's newest event, so handlers that send to their own topic or to each other would otherwise go one
  *    level deeper with each message. An alarm starts at the top, and also renews the subrequests (`subrequest-budget.ts`).
  */
@@ -26,7 +26,7 @@ import { lineStreams } from "../index.ts";
 import { CONSUMER, MessageFetcher } from "./fetch-messages.ts";
 import { Handler } from "./handler.ts";
 import { consumersOf } from "./registry.ts";
-import type { ConsumedGroup, Expected } from "./schedule-wakeup.ts";
+import type { ConsumedGroup, WakeupResult } from "./schedule-wakeup.ts";
 import { WebhookPause } from "./webhook-pause.ts";
 
 interface Stored {
@@ -72,7 +72,7 @@ export class PushConsumer {
     return this.#stored() !== undefined;
   }
 
-  async expect(of: ConsumedGroup, forMs: number): Promise<Expected> {
+  async expect(of: ConsumedGroup, forMs: number): Promise<WakeupResult> {
     // First: when it fails, so does the send, and there is nothing to look for.
     try {
       if ((await this.#sourceOf(of)?.define()) === false) return "too_many_topics";

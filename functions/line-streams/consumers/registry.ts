@@ -33,7 +33,7 @@ export interface TopicName {
   readonly topic: string;
 }
 
-export type Declared =
+export type ConsumerDefinition =
   | Webhook
   | (ConsumerSettings & Handling<unknown> & { readonly group: string });
 
@@ -43,7 +43,7 @@ interface Config {
   readonly faults: { readonly webhooks: SettingFault | null };
 }
 
-const inCode = new Map<string, readonly Declared[]>();
+const inCode = new Map<string, readonly ConsumerDefinition[]>();
 
 /** @throws TypeError for a name or a setting that cannot be right, so that such a Worker does not start */
 export function declare(handlers: Handlers<unknown>): void {
@@ -66,9 +66,12 @@ export function declare(handlers: Handlers<unknown>): void {
  *
  * @throws NotConfigured when WEBHOOKS is malformed: then nobody knows who is waiting for a message
  */
-export function consumersOf(config: Config, { tenant, topic }: TopicName): readonly Declared[] {
+export function consumersOf(
+  config: Config,
+  { tenant, topic }: TopicName,
+): readonly ConsumerDefinition[] {
   if (config.faults.webhooks !== null) throw new NotConfigured(config.faults.webhooks);
   const webhooks = config.webhooks.filter((one) => one.tenant === tenant && one.topic === topic);
-  const isLeft = ({ group }: Declared) => !webhooks.some((one) => one.group === group);
+  const isLeft = ({ group }: ConsumerDefinition) => !webhooks.some((one) => one.group === group);
   return [...webhooks, ...(inCode.get(topic) ?? []).filter(isLeft)];
 }

@@ -1,9 +1,9 @@
 /**
  * @module
- * How a send reaches the objects that call consumers.
+ * How a send wakes the Durable Objects of push consumers.
  *
- * Invariant: before a write is sent to Redis, each object has stored a time after which it looks for messages, and Redis
- * refuses the write after that time. So the wake-up behind the write only makes it fast: it may be lost, and the sender may die.
+ * Invariant: before a write goes to Redis, each object has stored a time at which it will fetch messages, and Redis rejects the
+ * write after that time. The wake-up after the write is therefore only an optimization: it may be lost, and the sender may die.
  */
 import { after } from "../../../shared/kernel/time.ts";
 import { type Deps, missingStore, type Stores } from "../../runtime/deps.ts";
@@ -14,12 +14,12 @@ export interface ConsumedGroup extends TopicName {
   readonly group: string;
 }
 
-export type Expected = "expected" | "too_many_topics";
+export type WakeupResult = "expected" | "too_many_topics";
 
 /** The object of one group. */
 export interface ConsumerObject {
   /** Messages may be appended for `forMs` from now. With `expected` the group exists, and a look after that time is certain. */
-  expect(of: ConsumedGroup, forMs: number): Promise<Expected>;
+  expect(of: ConsumedGroup, forMs: number): Promise<WakeupResult>;
   /** Messages may have been appended. */
   wake(): Promise<void>;
 }
@@ -44,9 +44,9 @@ export async function withWakeup<Reply>(
   // Said here, because what an object throws does not reach the caller.
   if (deps.isolate.redis === null) throw missingStore(deps.config, "redis");
   const topic = `${deps.config.instance}/${of.tenant}/${of.topic}`;
-  const tellAll = <Told>(
+  const tellAll = <Result>(
     { traffic, attempts: { deadline } }: Stores,
-    call: (stub: ConsumerObject, group: string) => Promise<Told>,
+    call: (stub: ConsumerObject, group: string) => Promise<Result>,
   ) =>
     Promise.all(
       consumers.map(({ group }) =>

@@ -5,7 +5,7 @@
  */
 import { shortHash } from "../../../shared/kernel/short-hash.ts";
 import { warnOnce } from "../../../shared/kernel/warn-once.ts";
-import type { Declared } from "./registry.ts";
+import type { ConsumerDefinition } from "./registry.ts";
 import { GONE_ADVICE } from "./webhook.ts";
 
 const KEY = "paused";
@@ -24,7 +24,7 @@ export class WebhookPause {
   }
 
   /** A time in the past if there is no pause, and Infinity if the webhook is disabled, which is also logged. */
-  untilMs(declared: Declared): number {
+  untilMs(declared: ConsumerDefinition): number {
     if ("handle" in declared) return 0;
     const stored = this.#kv.get<Stored>(KEY);
     if (stored === undefined || stored.endpoint !== endpointOf(declared)) return 0;
@@ -34,7 +34,7 @@ export class WebhookPause {
   }
 
   /** Never shortens a pause. */
-  set(declared: Declared, untilMs: number): void {
+  set(declared: ConsumerDefinition, untilMs: number): void {
     if ("handle" in declared || untilMs <= this.untilMs(declared)) return;
     this.#kv.put<Stored>(KEY, { endpoint: endpointOf(declared), untilMs });
   }

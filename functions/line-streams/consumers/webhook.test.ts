@@ -26,7 +26,7 @@ describe("a webhook", () => {
       endTime = work;
       return { cancel() {} };
     };
-    await expect(postTo(() => endTime(), { after })).rejects.toThrow("has not answered");
+    await expect(postTo(() => endTime(), { after })).rejects.toThrow("did not respond");
   });
 
   it("is signed with both secrets during a rotation", async ({ expect }) => {

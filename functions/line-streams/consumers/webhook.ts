@@ -44,13 +44,13 @@ export class WebhookError extends Error {
   }
 }
 
-interface Posted {
+interface WebhookMessage {
   readonly id: string;
   /** JSON text. */
   readonly payload: string;
 }
 
-interface Posting {
+interface PostOptions {
   readonly clock: Clock;
   readonly after: After;
   readonly signal: AbortSignal;
@@ -61,8 +61,8 @@ type Endpoint = Omit<Webhook, keyof ConsumerSettings>;
 /** @throws WebhookError unless the response is 2xx; the runtime's error if no subrequest is left */
 export async function post(
   endpoint: Endpoint,
-  message: Posted,
-  { clock, after, signal }: Posting,
+  message: WebhookMessage,
+  { clock, after, signal }: PostOptions,
 ): Promise<void> {
   const request = signedRequest(endpoint, message, clock());
   // Not `AbortSignal.timeout`: its timer would keep the object awake, which is billed.
@@ -72,7 +72,7 @@ export async function post(
     const init = { ...request, signal: AbortSignal.any([signal, late.signal]) };
     const response = await fetch(endpoint.url, init).catch((error: unknown) => {
       if (isSubrequestLimit(error)) throw error;
-      throw new WebhookError("The webhook cannot be reached, or has not answered in 15 s.");
+      throw new WebhookError("The webhook is unreachable, or did not respond within 15 s.");
     });
     const reader = response.body?.getReader();
     const first = SAME_ZONE.includes(response.status) ? await reader?.read().catch(() => {}) : null;
@@ -85,7 +85,7 @@ export async function post(
 
 function signedRequest(
   { tenant, topic, group, secret, previousSecret }: Endpoint,
-  { payload, ...message }: Posted,
+  { payload, ...message }: WebhookMessage,
   nowMs: number,
 ): RequestInit {
   const head = JSON.stringify({ tenant, topic, group, ...message });

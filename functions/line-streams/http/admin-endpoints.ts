@@ -1,6 +1,6 @@
 /**
  * @module
- * The endpoints of operators as data, as `endpoints.ts` has those of producers and consumers.
+ * The endpoint declarations for operators. Those for producers and consumers are in `endpoints.ts`.
  */
 import type { EndpointSpec } from "../../http/endpoint.ts";
 import { STORE_PROBLEMS } from "./endpoints.ts";
@@ -30,7 +30,7 @@ const PAGE_PROBLEMS = { 400: ["bad_cursor"], ...GROUP_PROBLEMS } as const;
 
 export const LIST_TOPICS = {
   operation: "line-streams.list-topics",
-  summary: "List the topics, by name",
+  summary: "List topics in name order",
   scope: "read",
   mutates: false,
   query: TopicsQuery,
@@ -40,32 +40,32 @@ export const LIST_TOPICS = {
 
 export const DELETE_TOPIC = {
   operation: "line-streams.delete-topic",
-  summary: "Delete a topic with its groups and messages; succeeds if there is no such topic",
+  summary: "Delete a topic with its groups and messages; succeeds if it does not exist",
   scope: "admin",
   mutates: true,
   params: TopicParams,
-  replies: { 204: { description: "The topic does not exist any more" } },
+  replies: { 204: { description: "The topic no longer exists" } },
   problems: STORE_PROBLEMS,
 } as const satisfies EndpointSpec;
 
 export const STATS = {
   operation: "line-streams.stats",
-  summary: "Read the length of a topic, and the lag, pending messages and consumers of each group",
+  summary: "Get a topic's length, and each group's lag, pending messages and consumers",
   scope: "read",
   mutates: false,
   params: TopicParams,
-  replies: { 200: { description: "All numbers are of the same instant", schema: StatsReply } },
+  replies: { 200: { description: "A consistent snapshot", schema: StatsReply } },
   problems: { 404: ["no_such_topic"], ...STORE_PROBLEMS },
 } as const satisfies EndpointSpec;
 
 export const DELETE_GROUP = {
   operation: "line-streams.delete-group",
   summary:
-    "Delete a consumer group with its dead letters; the messages stay in the topic; succeeds if there is no such group",
+    "Delete a consumer group and its dead letters; the topic keeps its messages; succeeds if the group does not exist",
   scope: "admin",
   mutates: true,
   params: GroupParams,
-  replies: { 204: { description: "The group does not exist any more" } },
+  replies: { 204: { description: "The group no longer exists" } },
   problems: STORE_PROBLEMS,
 } as const satisfies EndpointSpec;
 
@@ -83,7 +83,7 @@ export const PENDING = {
 export const REASSIGN = {
   operation: "line-streams.reassign",
   summary:
-    "Give the unacknowledged messages of one consumer to another; the old receipts become stale",
+    "Reassign a consumer's unacknowledged messages to another consumer; their receipts become stale",
   scope: "write",
   mutates: true,
   params: GroupParams,
@@ -95,7 +95,7 @@ export const REASSIGN = {
 
 export const REMOVE_CONSUMER = {
   operation: "line-streams.remove-consumer",
-  summary: "Remove a consumer; its unacknowledged messages are delivered again at once",
+  summary: "Remove a consumer; its unacknowledged messages are redelivered immediately",
   scope: "write",
   mutates: true,
   params: ConsumerParams,
@@ -115,20 +115,20 @@ export const DEAD_LETTERS = {
   params: GroupParams,
   query: LettersQuery,
   replies: {
-    200: { description: "Ordered by age, the oldest message first", schema: LettersReply },
+    200: { description: "Oldest message first", schema: LettersReply },
   },
   problems: PAGE_PROBLEMS,
 } as const satisfies EndpointSpec;
 
 export const REDRIVE = {
   operation: "line-streams.redrive",
-  summary: "Send dead letters to this group again, as new messages",
+  summary: "Redrive dead letters: send them to this group again as new messages",
   scope: "write",
   mutates: true,
   params: GroupParams,
   body: RedriveBody,
   example: {},
-  replies: { 200: { description: "How many were sent", schema: RedrivenReply } },
+  replies: { 200: { description: "How many were redriven", schema: RedrivenReply } },
   problems: {
     ...GROUP_PROBLEMS,
     503: ["redis_unavailable", "durable_object_unavailable"],
@@ -138,7 +138,7 @@ export const REDRIVE = {
 
 export const DISCARD = {
   operation: "line-streams.discard",
-  summary: "Delete dead letters of this group for good, some or all",
+  summary: "Permanently delete some or all of this group's dead letters",
   scope: "write",
   mutates: true,
   params: GroupParams,
@@ -146,7 +146,7 @@ export const DISCARD = {
   example: { ids: ["1766188800000-0-0"] },
   replies: {
     200: {
-      description: "How many there were. Ids without a dead letter do not count",
+      description: "How many were deleted. Unknown ids are ignored",
       schema: DiscardedReply,
     },
   },

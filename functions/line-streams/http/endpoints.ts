@@ -1,7 +1,7 @@
 /**
  * @module
- * The endpoints of producers and consumers as data: what each accepts and what it answers. The OpenAPI document prints
- * these texts. Those of operators are in `admin-endpoints.ts`.
+ * The endpoint declarations for producers and consumers, from which the OpenAPI document is generated. Those for operators
+ * are in `admin-endpoints.ts`.
  */
 import { revisionQuery } from "../../http/definition-revision.ts";
 import type { EndpointSpec } from "../../http/endpoint.ts";
@@ -38,7 +38,7 @@ export const PUT_TOPIC = {
   body: TopicBody,
   example: { partitions: 4 },
   replies: {
-    200: { description: "The topic existed before; it has these limits", schema: TopicReply },
+    200: { description: "The topic already existed, and now has these limits", schema: TopicReply },
     201: { description: "The topic was created", schema: TopicReply },
   },
   problems: { 409: ["topic_differs", "too_many_topics"], ...STORE_PROBLEMS },
@@ -46,7 +46,7 @@ export const PUT_TOPIC = {
 
 export const GET_TOPIC = {
   operation: "line-streams.get-topic",
-  summary: "Read the configuration of a topic, and how many of its messages are delayed",
+  summary: "Get a topic's configuration and its number of delayed messages",
   scope: "read",
   mutates: false,
   params: TopicParams,
@@ -57,7 +57,7 @@ export const GET_TOPIC = {
 export const PRODUCE = {
   operation: "line-streams.produce",
   summary:
-    "Append one message or up to 100, all or none, at once or after a delay; creates the topic if there is none",
+    "Send up to 100 messages atomically, now or later; creates the topic if it does not exist",
   scope: "write",
   mutates: true,
   params: TopicParams,
@@ -70,7 +70,7 @@ export const PRODUCE = {
       schema: ProducedReply,
       headers: {
         "Idempotency-Replayed":
-          "`true` when this is the stored answer to an earlier request with the same Idempotency-Key",
+          "`true` if this is the stored response to an earlier request with the same Idempotency-Key",
       },
     },
   },
@@ -86,33 +86,36 @@ export const PRODUCE = {
 
 export const CANCEL = {
   operation: "line-streams.cancel",
-  summary: "Take back the delayed messages that were sent with this idempotency key",
+  summary: "Cancel the delayed messages that were sent with this idempotency key",
   scope: "write",
   mutates: true,
   params: TopicParams,
   body: CancelBody,
   example: { idempotencyKey: "remind-4" },
-  replies: { 200: { description: "A repeat gets the same numbers", schema: CancelledReply } },
+  replies: { 200: { description: "A retry returns the same counts", schema: CancelledReply } },
   problems: { 404: ["no_such_message"], ...STORE_PROBLEMS },
 } as const satisfies EndpointSpec;
 
 export const PUT_GROUP = {
   operation: "line-streams.put-group",
   summary:
-    "Create a consumer group, or change its settings for later deliveries; where it starts cannot change",
+    "Create a consumer group, or change its settings for future deliveries; its start position cannot change",
   scope: "write",
   mutates: true,
   params: GroupParams,
   query: revisionQuery().extend({
     createdAt: queryInteger({ min: 1, max: Number.MAX_SAFE_INTEGER }).optional().meta({
       description:
-        "Restores a group from `latest`: it gets the messages since this time, also if it exists and was created later",
+        "Restores a group from `latest`: it receives all messages sent since this time, even if it has been recreated since",
     }),
   }),
   body: GroupBody,
   example: { from: "earliest", visibilityMs: 60_000, maxDeliveries: 5 },
   replies: {
-    200: { description: "The group existed before; it has these settings", schema: GroupReply },
+    200: {
+      description: "The group already existed, and now has these settings",
+      schema: GroupReply,
+    },
     201: { description: "The group was created", schema: GroupReply },
   },
   problems: {
@@ -123,7 +126,7 @@ export const PUT_GROUP = {
 
 export const GET_GROUP = {
   operation: "line-streams.get-group",
-  summary: "Read the configuration of a consumer group",
+  summary: "Get a consumer group's configuration",
   scope: "read",
   mutates: false,
   params: GroupParams,
@@ -133,7 +136,7 @@ export const GET_GROUP = {
 
 export const POLL = {
   operation: "line-streams.poll",
-  summary: "Receive messages; with waitMs, wait until there are some",
+  summary: "Receive messages; long-polls with waitMs",
   scope: "write",
   mutates: true,
   params: GroupParams,
@@ -162,7 +165,7 @@ const SETTLE = {
   replies: {
     200: {
       description:
-        "The status of each receipt: `ok`; `stale`, the message was delivered again since; `gone`, it was acknowledged or is a dead letter",
+        "The status of each receipt: `ok`; `stale` if the message has been redelivered; `gone` if it was acknowledged or became a dead letter",
       schema: SettledReply,
     },
   },
@@ -177,7 +180,7 @@ const SETTLE = {
 export const ACK = {
   ...SETTLE,
   operation: "line-streams.ack",
-  summary: "Acknowledge messages; answers 409 when none of the receipts is valid",
+  summary: "Acknowledge messages; responds with 409 if no receipt is valid",
   body: AckBody,
   example: { receipts: ["{last.messages.0.receipt}"] },
 } as const satisfies EndpointSpec;
@@ -185,7 +188,7 @@ export const ACK = {
 export const NACK = {
   ...SETTLE,
   operation: "line-streams.nack",
-  summary: "Return messages, so that they are delivered again at once or after a delay",
+  summary: "Return messages for redelivery, immediately or after a delay",
   body: NackBody,
   example: { receipts: ["{last.messages.1.receipt}"] },
 } as const satisfies EndpointSpec;
@@ -193,14 +196,14 @@ export const NACK = {
 export const EXTEND = {
   ...SETTLE,
   operation: "line-streams.extend",
-  summary: "Keep messages longer before they are delivered again; their receipts stay valid",
+  summary: "Extend the visibility timeout of messages; their receipts stay valid",
   body: ExtendBody,
   example: { receipts: ["{last.messages.2.receipt}"], visibilityMs: 120_000 },
 } as const satisfies EndpointSpec;
 
 export const CREATE_TICKET = {
   operation: "line-streams.create-ticket",
-  summary: "Get a ticket with which a page in a browser can subscribe without an API key",
+  summary: "Create a ticket that lets a browser subscribe without an API key",
   scope: "write",
   mutates: false,
   params: GroupParams,
@@ -208,7 +211,7 @@ export const CREATE_TICKET = {
   example: { consumer: "docs-example" },
   replies: {
     200: {
-      description: "Open `…/subscribe?ticket=…` with it. It is good for this one subscription",
+      description: "Open `…/subscribe?ticket=…` with it. It is valid for this subscription only",
       schema: TicketReply,
     },
   },
@@ -227,7 +230,7 @@ export const SUBSCRIBE = {
   replies: {
     200: {
       description:
-        "Each `message` event holds one message, in the form that poll returns. A comment comes at least every 10 s. The stream ends after 5 minutes",
+        "Each `message` event holds one message, in the form that poll returns. A keep-alive comment is sent at least every 10 s. The stream ends after 5 minutes",
       contentType: "text/event-stream",
     },
   },

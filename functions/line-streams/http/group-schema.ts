@@ -38,7 +38,7 @@ export const VisibilityMs = z.int().min(VISIBILITY_MS_MIN).max(VISIBILITY_MS_MAX
 
 const definition = {
   visibilityMs: VisibilityMs.meta({
-    description: "How long a consumer has to acknowledge a message before it is delivered again",
+    description: "How long a consumer has to acknowledge a message before it is redelivered",
   }),
   maxDeliveries: z.int().min(1).max(DELIVERIES_MAX).meta({
     description:
@@ -48,7 +48,7 @@ const definition = {
 
 const Ordered = z.boolean().meta({
   description:
-    "Keeps the order of each partition: a message is not delivered while an earlier one is unacknowledged, except behind it in the same reply",
+    "Preserves order within each partition: a message is not delivered while an earlier one is unacknowledged, unless both are in the same response",
 });
 
 export const GroupBody = z.strictObject({

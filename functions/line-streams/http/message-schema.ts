@@ -21,7 +21,7 @@ export const Key = z
   });
 
 export const Payload = z.unknown().meta({
-  description: `Any JSON value of at most ${PAYLOAD_BYTES_MAX} bytes. Consumers receive the same text, character by character`,
+  description: `Any JSON value of at most ${PAYLOAD_BYTES_MAX} bytes. Consumers receive exactly the same JSON text`,
 });
 
 const hasPayload = (message: { readonly payload?: unknown }) => message.payload !== undefined;
@@ -29,7 +29,7 @@ const NEEDS_PAYLOAD = { error: "is missing", path: ["payload"] };
 
 const DelayMs = z.int().min(0).max(DELAYED_MS_MAX).meta({
   description:
-    "How long the message waits before any group receives it. It then comes behind all that was sent before. Default 0",
+    "How long the message waits before any group receives it. It is then appended after everything sent so far. Default: 0",
 });
 
 const Message = z
@@ -53,7 +53,7 @@ export const MessagesBody = z
     path: ["messages"],
   })
   .refine((body) => body.messages === undefined || !("delayMs" in body), {
-    error: "must stand in each of the messages",
+    error: "must be set on each message, not on the batch",
     path: ["delayMs"],
   })
   .meta(
@@ -75,7 +75,7 @@ export const Partition = z
 const SentMessage = z.strictObject({
   id: MessageId.meta({
     description:
-      "`<ms>-<sequence>-<partition>`, unique in the topic. A delayed message gets this id when it is due; until then it has another",
+      "`<ms>-<sequence>-<partition>`, unique in the topic. A delayed message gets this id when it is due; until then it has a temporary one",
   }),
   partition: Partition,
   deliverAt: z
@@ -93,10 +93,13 @@ export const CancelBody = z.strictObject({
   idempotencyKey: z
     .string()
     .regex(IDEMPOTENCY_KEY.pattern, "must be 1 to 128 visible ASCII characters")
-    .meta({ description: "With which the messages were sent" }),
+    .meta({ description: "The idempotency key of the send to cancel" }),
 });
 
 export const CancelledReply = z.strictObject({
   cancelled: z.int().min(0).meta({ description: "Messages that no group will receive" }),
-  tooLate: z.int().min(0).meta({ description: "Messages that are delivered, or have been" }),
+  tooLate: z
+    .int()
+    .min(0)
+    .meta({ description: "Messages that were already due, and are delivered" }),
 });

@@ -13,27 +13,27 @@ import { BACKLOG_RETRY_MS, DELAYED_MAX } from "../produce.ts";
 import { TOPICS_MAX } from "../topic-config.ts";
 import { PAYLOAD_BYTES_MAX } from "./message-schema.ts";
 
-/** The problems that only line-streams answers. */
+/** The problems specific to line-streams. */
 export const refuse = problemsOf({
   no_such_topic: {
     status: 404,
     title: "No such topic",
     detail:
-      "Create the topic first: PUT /line-streams/topics/{topic}. Sending a message to it also creates it.",
+      "The topic does not exist. Send a message to it, or create it with PUT /line-streams/topics/{topic}.",
     outcome: "not_applied",
   },
   no_such_group: {
     status: 404,
     title: "No such group",
     detail:
-      "Create the group first: PUT /line-streams/topics/{topic}/groups/{group}, or give topic.group its definition.",
+      "The consumer group does not exist. Pass a definition to topic.group(), or create it with PUT /line-streams/topics/{topic}/groups/{group}.",
     outcome: "not_applied",
   },
   no_such_message: {
     status: 404,
     title: "No such message",
     detail:
-      "No delayed message is known by this idempotency key. A key is forgotten a day after its last message was due.",
+      "No delayed message was sent with this idempotency key. A key expires a day after its last message was due.",
     outcome: "not_applied",
   },
   already_cancelled: {
@@ -47,13 +47,13 @@ export const refuse = problemsOf({
     status: 409,
     title: "Topic differs",
     detail:
-      "The topic exists with another number of partitions. This number cannot change, because it decides which partition a key belongs to. Send the existing number, or use another name.",
+      "The topic already exists with a different number of partitions. That number cannot change, because it determines the partition of each key. Use the existing number, or a new topic name.",
   },
   group_differs: {
     status: 409,
     title: "Group differs",
     detail:
-      "The group exists and starts elsewhere, and where a group starts cannot change. Nothing was changed. Send `from` as it is on the group, or use another name.",
+      "The group already exists with a different start position, which cannot change. Nothing was changed. Use the group's current `from`, or a new group name.",
   },
   same_revision: SAME_REVISION,
   too_many_topics: {
@@ -69,12 +69,12 @@ export const refuse = problemsOf({
   too_many_consumers: {
     status: 409,
     title: "Too many consumers",
-    detail: `${CONSUMERS_MAX} consumers of the group hold messages. Wait until one has acknowledged its messages, or use the name of an existing consumer.`,
+    detail: `All ${CONSUMERS_MAX} consumers of the group have unacknowledged messages. Wait until one has finished, or reuse the name of an existing consumer.`,
   },
   too_many_pending: {
     status: 429,
     title: "Too many unacknowledged messages",
-    detail: `A consumer can hold at most ${PENDING_MAX} unacknowledged messages, and ${PARTITION_PENDING_MAX} of one partition. Acknowledge some of them first.`,
+    detail: `A consumer can have at most ${PENDING_MAX} unacknowledged messages, and at most ${PARTITION_PENDING_MAX} in one partition. Acknowledge some of them first.`,
     outcome: "not_applied",
   },
   too_many_waiters: {
@@ -101,47 +101,47 @@ export const refuse = problemsOf({
     status: 409,
     title: "Partition full",
     detail:
-      "A partition holds as many bytes as its database allows in one key: 100 MB on Upstash, more on its larger plans. Nothing was appended. Set maxLength or retentionMs, or a smaller one, so that old messages are deleted, or use a topic with more partitions.",
+      "A partition has reached the database's size limit for one key (100 MB on Upstash, more on its larger plans). Nothing was appended. Set or lower maxLength or retentionMs so that old messages are deleted, or use a topic with more partitions.",
   },
   too_large: {
     status: 413,
     title: "Too large",
-    detail: `A payload must have at most ${PAYLOAD_BYTES_MAX} bytes as JSON.`,
+    detail: `A payload must be at most ${PAYLOAD_BYTES_MAX} bytes as JSON. Store larger data elsewhere, such as in R2, and send its key.`,
     outcome: "not_applied",
   },
   stale_receipt: {
     status: 409,
     title: "Stale receipt",
     detail:
-      "None of these receipts is valid any more. `stale`: the message was delivered again or moved to another consumer. `gone`: the message was acknowledged or is a dead letter.",
+      "None of these receipts is still valid. `stale`: the message was redelivered or reassigned to another consumer. `gone`: it was acknowledged or became a dead letter. Settle messages within visibilityMs, or extend them.",
   },
   bad_ticket: {
     status: 403,
     title: "Bad ticket",
     detail:
-      "The ticket is not for this topic and group, the group was deleted and created again, or this deployment did not sign the ticket. Send it exactly as you received it, or ask for another: POST /line-streams/topics/{topic}/groups/{group}/tickets.",
+      "The ticket is for another topic or group, the group was deleted and recreated, or another deployment signed it. Send it exactly as you received it, or request a new one with POST /line-streams/topics/{topic}/groups/{group}/tickets.",
   },
   ticket_expired: {
     status: 403,
     title: "Ticket expired",
     detail:
-      "The ticket has ended. Ask for another one with an API key, and open a new EventSource: POST /line-streams/topics/{topic}/groups/{group}/tickets.",
+      "The ticket has expired. Request a new one with an API key (POST /line-streams/topics/{topic}/groups/{group}/tickets), and open a new EventSource.",
   },
   bad_cursor: {
     status: 400,
     title: "Bad cursor",
     detail:
-      "Send the cursor exactly as you received it, or leave it out to start at the first page. A cursor ends with its group, also if a group with the same name is created later.",
+      "Send the cursor exactly as you received it, or omit it to start at the first page. A cursor becomes invalid when its group is deleted, even if the group is recreated.",
     errors: [{ at: "query.cursor", message: "is not a cursor of this group" }],
   },
 });
 
-/** Of `too_large`: the payload that stands `at` this place of the request. */
+/** Details of `too_large` for the payload `at` this path of the request. */
 export function largePayload(at: string): ProblemDetails {
   return { errors: [{ at, message: `must have at most ${PAYLOAD_BYTES_MAX} bytes as JSON` }] };
 }
 
-/** Of `too_large`: a batch that no partition of the topic could ever hold. */
+/** Details of `too_large` for a batch that no partition of the topic could ever hold. */
 export const LARGE_BATCH: ProblemDetails = {
   detail:
     "The request has more messages for one partition than the topic's maxLength. Send fewer messages, or raise maxLength.",
@@ -150,7 +150,7 @@ export const LARGE_BATCH: ProblemDetails = {
   ],
 };
 
-/** Of `same_revision`. */
+/** Details of `same_revision`. */
 export function otherGroup(of: GroupName, present: Group, wanted: GroupDefinition): ProblemDetails {
   return sameRevision(`group "${of.group}" of the topic "${of.topic}"`, differing(present, wanted));
 }

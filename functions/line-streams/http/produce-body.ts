@@ -2,7 +2,7 @@
  * @module
  * Turns the body of a produce request into messages, and what became of them into a reply.
  */
-import { type MessagePlace, messageId } from "../message-id.ts";
+import { type MessagePosition, messageId } from "../message-id.ts";
 import type { NewMessage } from "../produce.ts";
 import { PAYLOAD_BYTES_MAX } from "./message-schema.ts";
 import { payloadTexts } from "./raw-payloads.ts";
@@ -42,12 +42,12 @@ function isTooLarge(text: string): boolean {
   return new TextEncoder().encode(text).byteLength > PAYLOAD_BYTES_MAX;
 }
 
-export function sentReply(place: MessagePlace) {
+export function sentReply(place: MessagePosition) {
   return { id: messageId(place), partition: place.partition };
 }
 
 /** Of a message that waits until it is due. `streamId` has that time, and the message's number in the topic. */
-export function delayedReply({ partition, streamId }: MessagePlace) {
+export function delayedReply({ partition, streamId }: MessagePosition) {
   const [dueMs, number] = streamId.split("-");
   return { id: `delayed-${number}-${partition}`, partition, deliverAt: Number(dueMs) };
 }

@@ -17,7 +17,7 @@ import {
 import type { Group } from "../group-config.ts";
 import type { Topic } from "../topic-config.ts";
 
-interface Asker {
+interface Caller {
   readonly deps: Deps;
   readonly principal: Pick<Call["principal"], "tenant">;
   /** A ticket. */
@@ -25,29 +25,29 @@ interface Asker {
 }
 
 /** What a request gives to the pattern. */
-export function accessOf(call: Asker): StreamsAccess {
+export function accessOf(call: Caller): StreamsAccess {
   const { deps } = call;
   return new RequestAccess(call, deps);
 }
 
 /** The same with a deadline of its own, for work that outlives the deadline of the request. */
-export function accessFor(call: Asker, deadlineMs: number): StreamsAccess {
+export function accessFor(call: Caller, deadlineMs: number): StreamsAccess {
   const { deps } = call;
   return new RequestAccess(call, deps.storesFor(deadlineMs));
 }
 
 /** A class with getters, so that each request creates only what it uses. */
 class RequestAccess implements StreamsAccess {
-  readonly #asker: Asker;
+  readonly #caller: Caller;
   readonly #deps: Deps;
   readonly #stores: Stores;
   readonly space: StreamsAccess["space"];
 
-  constructor(asker: Asker, stores: Stores) {
-    this.#asker = asker;
-    this.#deps = asker.deps;
+  constructor(caller: Caller, stores: Stores) {
+    this.#caller = caller;
+    this.#deps = caller.deps;
     this.#stores = stores;
-    this.space = { instance: asker.deps.config.instance, tenant: asker.principal.tenant };
+    this.space = { instance: caller.deps.config.instance, tenant: caller.principal.tenant };
   }
 
   get redis(): RedisPort {
@@ -92,7 +92,7 @@ class RequestAccess implements StreamsAccess {
 
   note(topic: string, sign: TopicSign): void {
     // A page in a browser may be closed at any time. Its server acknowledges, so only polls make a group known.
-    if (this.#asker.credential) return;
+    if (this.#caller.credential) return;
     const { isolate, waitUntil } = this.#deps;
     isolate.metrics.note({ ...sign, of: `${this.space.tenant}/${topic}` });
     // A subscription or a consumer in this Worker ends no request. While it only waits, it shall not call the hub.
@@ -100,6 +100,6 @@ class RequestAccess implements StreamsAccess {
   }
 
   readonly afterReply: StreamsAccess["afterReply"] = (work, isIdle) => {
-    this.#deps.afterReply((stores) => work(new RequestAccess(this.#asker, stores)), isIdle);
+    this.#deps.afterReply((stores) => work(new RequestAccess(this.#caller, stores)), isIdle);
   };
 }

@@ -10,7 +10,7 @@ import { implicitConstraint } from "../../http/openapi/implicit-constraint.ts";
 import { ForeignId, Name, NextNames, namesPage, queryInteger } from "../../http/request/names.ts";
 import { DELAY_MS_MAX, RECEIPTS_MAX } from "../acknowledge.ts";
 import { LETTERS_PAGE_MAX } from "../dead-letters.ts";
-import { placeOf } from "../message-id.ts";
+import { positionOf } from "../message-id.ts";
 import { PENDING_PAGE_MAX } from "../pending.ts";
 import { POLL_MAX, WAIT_MS_MAX } from "../poll.ts";
 import { LENGTH_MAX, PARTITIONS_MAX, RETENTION_MS_MAX } from "../topic-config.ts";
@@ -23,14 +23,14 @@ export const ConsumerParams = z.strictObject({ topic: Name, group: Name, consume
 export const RemovalQuery = z.strictObject({
   settled: z.enum(["true", "false"]).default("false").meta({
     description:
-      "`true` from a consumer that leaves, and has acknowledged or returned all that it received. What it still has never reached it: that delivery does not count. What it has returned keeps its delay",
+      "Send `true` if the consumer is shutting down and has acknowledged or returned everything it received. Messages still assigned to it never arrived, so that delivery does not count. Returned messages keep their delay",
   }),
 });
 
 const limits = {
   maxLength: z.int().min(1).max(LENGTH_MAX).meta({
     description:
-      "The most messages that one partition holds. Beyond it the oldest are deleted, except those that a group has not yet acknowledged",
+      "The maximum number of messages per partition. Beyond it, the oldest are deleted, except those that a group has not yet acknowledged",
   }),
   retentionMs: z.int().min(1).max(RETENTION_MS_MAX).meta({
     description:
@@ -58,7 +58,7 @@ export const TopicReply = z.strictObject({
 
 const Delayed = z.int().min(0).meta({
   description:
-    "Messages sent with `delayMs` that are not in the topic yet. The first poll after they are due adds them",
+    "Delayed messages that are not in the topic yet. The first poll after they are due appends them",
 });
 
 export const StoredTopicReply = TopicReply.extend({ delayed: Delayed });
@@ -126,10 +126,10 @@ export const PendingReply = z.strictObject({
       id: MessageId,
       partition: Partition,
       consumer: ForeignId.nullable().meta({
-        description: "Null while it has no consumer: the last one was removed or has died",
+        description: "Null if its last consumer was removed or has died",
       }),
       deliveries: Count,
-      idleMs: Count.meta({ description: "Time since it was delivered or taken from a consumer" }),
+      idleMs: Count.meta({ description: "Time since it was last delivered or reassigned" }),
     }),
   ),
   cursor: NextCursor,
@@ -142,7 +142,7 @@ export const ReassignBody = z
     minIdleMs: z.int().min(0).max(VISIBILITY_MS_MAX).default(0),
   })
   .refine(({ from, to }) => from !== to, {
-    error: "must be another consumer than from",
+    error: "must differ from `from`",
     path: ["to"],
   });
 
@@ -173,17 +173,16 @@ export const LettersReply = z.strictObject({
 
 const LetterIds = z
   .array(
-    MessageId.refine((id) => placeOf(id) !== null, { error: "must be the id of a message" }).meta(
-      implicitConstraint({ pattern: "^\\d{1,15}-\\d{1,15}-\\d{1,2}$" }),
-    ),
+    MessageId.refine((id) => positionOf(id) !== null, {
+      error: "must be the id of a message",
+    }).meta(implicitConstraint({ pattern: "^\\d{1,15}-\\d{1,15}-\\d{1,2}$" })),
   )
   .min(1)
   .max(LETTERS_PAGE_MAX);
 
 export const RedriveBody = z.strictObject({
   ids: LetterIds.optional().meta({
-    description:
-      "The dead letters to send again. Without it: all of them, at most 1,000 in one call",
+    description: "The dead letters to redrive. Default: all of them, up to 1,000 per call",
   }),
 });
 
@@ -194,7 +193,7 @@ export const DiscardBody = z
   .strictObject({
     ids: LetterIds.optional().meta({ description: "The dead letters to delete" }),
     all: z.literal(true).optional().meta({
-      description: "Instead of `ids`: deletes all that the group has at this moment",
+      description: "Instead of `ids`: deletes all of the group's dead letters",
     }),
   })
   .refine(({ ids, all }) => ids !== undefined || all !== undefined, {
@@ -261,13 +260,13 @@ const TICKET_MS_MAX = 3_600_000;
 const TICKET_MS_DEFAULT = 600_000;
 
 export const TicketBody = z.strictObject({
-  consumer: ForeignId.meta({ description: "Who receives the messages. Each page needs its own" }),
+  consumer: ForeignId.meta({ description: "The consumer name. Each browser tab needs its own" }),
   ttlMs: z.int().min(TICKET_MS_MIN).max(TICKET_MS_MAX).default(TICKET_MS_DEFAULT).meta({
-    description: "How long the page can subscribe with it, and reconnect",
+    description: "How long the ticket can be used to subscribe and reconnect",
   }),
 });
 
 export const TicketReply = z.strictObject({
-  ticket: z.string().meta({ description: "Opaque. It fits into a URL as it is" }),
+  ticket: z.string().meta({ description: "Opaque and URL-safe" }),
   expiresAt: z.int(),
 });

@@ -5,13 +5,13 @@
  *
  *     1.<claimedAtMs>.<nonce>.<partition>:<stream id>,…
  */
-import type { MessagePlace } from "../message-id.ts";
+import type { MessagePosition } from "../message-id.ts";
 
 export interface EventId {
   /** By the store's clock. */
   readonly claimedAtMs: number;
   readonly nonce: string;
-  readonly unsent: readonly MessagePlace[];
+  readonly unsent: readonly MessagePosition[];
 }
 
 const EVENT_ID_CHARACTERS_MAX = 2_048;

@@ -1,10 +1,10 @@
 /**
  * @module
- * Tickets of browsers: their `EventSource` can send no header, and a page must not know an API key. A server asks for a
- * ticket, and the page subscribes with it.
+ * Subscription tickets for browsers: `EventSource` cannot send headers, and a page must not see an API key. The server requests
+ * a ticket, and the page subscribes with it.
  *
- * A ticket that has ended is refused with 403. After any answer but 200 an `EventSource` stops for good; after a stream that
- * ends it comes back (WHATWG HTML, "Server-sent events", "announce the connection").
+ * An expired ticket is rejected with 403. `EventSource` gives up after any status but 200, and reconnects after a stream that
+ * ends (WHATWG HTML, "Server-sent events", "announce the connection").
  */
 import { attemptRead } from "../../../shared/kernel/attempts.ts";
 import type { Call, GuestSpec } from "../../http/endpoint.ts";

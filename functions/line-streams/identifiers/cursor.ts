@@ -8,16 +8,16 @@
  * The first version wrote `<partition>.<stream id>` for pending messages, and the id of the message for dead letters.
  */
 import type { Group } from "../group-config.ts";
-import { type MessagePlace, placeOf } from "../message-id.ts";
+import { type MessagePosition, positionOf } from "../message-id.ts";
 
-export interface Cursor extends MessagePlace {
+export interface Cursor extends MessagePosition {
   /** Null in a cursor of the first version. */
   readonly group: string | null;
 }
 
 const CURSOR = /^(\d{1,2})\.(\d{1,15}-\d{1,15})(?:\.([A-Za-z0-9_-]{8}))?$/;
 
-export function cursorOf({ partition, streamId }: MessagePlace, group: Group): string {
+export function cursorOf({ partition, streamId }: MessagePosition, group: Group): string {
   return `${partition}.${streamId}.${beginningOf(group)}`;
 }
 
@@ -25,7 +25,7 @@ export function cursorOf({ partition, streamId }: MessagePlace, group: Group): s
 export function decodeCursor(text: string): Cursor | null {
   const [, partition, streamId, group = null] = CURSOR.exec(text) ?? [];
   if (streamId !== undefined) return { partition: Number(partition), streamId, group };
-  const place = placeOf(text);
+  const place = positionOf(text);
   return place === null ? null : { ...place, group: null };
 }
 

@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { describe, it } from "vitest";
 import { groupText, parseGroup } from "../group-config.ts";
 import { decodeEventId, encodeEventId } from "../http/sse-resume-id.ts";
-import { messageId, placeOf, producedAtOf } from "../message-id.ts";
+import { messageId, positionOf, producedAtOf } from "../message-id.ts";
 import { limitsText, parseTopic, partitionOfKey } from "../topic-config.ts";
 import { cursorOf, decodeCursor, isCursorOf } from "./cursor.ts";
 import { decodeReceipt, encodeReceipt } from "./receipt.ts";
@@ -19,7 +19,7 @@ describe("a text that others store for us", () => {
   it("can be read again: message ids, receipts, cursors, event ids", ({ expect }) => {
     fc.assert(
       fc.property(place, nonce, fc.array(place, { maxLength: 20 }), (at, nonce, unsent) => {
-        expect(placeOf(messageId(at))).toEqual(at);
+        expect(positionOf(messageId(at))).toEqual(at);
         const cursor = decodeCursor(cursorOf(at, GROUP));
         expect(cursor).toEqual({ ...at, group: "revision" });
         expect(cursor !== null && isCursorOf(cursor, GROUP)).toBe(true);
@@ -32,7 +32,7 @@ describe("a text that others store for us", () => {
 
   it("is refused if it has another format", ({ expect }) => {
     for (const text of NOT_WRITTEN) {
-      expect([placeOf(text), decodeReceipt(text), decodeEventId(text)], text).toEqual([
+      expect([positionOf(text), decodeReceipt(text), decodeEventId(text)], text).toEqual([
         null,
         null,
         null,

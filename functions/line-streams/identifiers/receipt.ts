@@ -5,9 +5,9 @@
  *
  *     1.<partition>.<stream id>.<nonce>
  */
-import type { MessagePlace } from "../message-id.ts";
+import type { MessagePosition } from "../message-id.ts";
 
-export interface Receipt extends MessagePlace {
+export interface Receipt extends MessagePosition {
   readonly nonce: string;
 }
 

@@ -4,7 +4,7 @@ import { type Stale, staleOrExpired } from "../../../shared/redis/cached-config.
 import type { RedisReply } from "../../../shared/redis/port.ts";
 import { integer, list, text } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
-import type { MessagePlace } from "../message-id.ts";
+import type { MessagePosition } from "../message-id.ts";
 import appendDueSource from "./delayed/append-due.lua";
 import pollSource from "./poll/poll.lua";
 import newSource from "./poll/poll-new.lua";
@@ -20,14 +20,14 @@ const POLL_SOURCE = withPendingLimit(
   waitSource,
 );
 
-export interface DeliveredMessage extends MessagePlace {
+export interface DeliveredMessage extends MessagePosition {
   readonly deliveries: number;
   readonly key: string | null;
   /** JSON text. */
   readonly payload: string;
 }
 
-export interface Found {
+export interface PollResult {
   readonly kind: "messages";
   readonly messages: readonly DeliveredMessage[];
   /** When the next message can be delivered. Null for none, and in a call that cannot wait. */
@@ -62,7 +62,7 @@ export const runPoll = defineScript<
     waitMsMax: number,
     ...partitions: number[],
   ],
-  Found | { readonly kind: "too_many_pending" | "too_many_consumers" } | Stale | Expired
+  PollResult | { readonly kind: "too_many_pending" | "too_many_consumers" } | Stale | Expired
 >(POLL_SOURCE, (reply) => {
   const [kind, dueInMs, isAwaited, flat, nowMs, hasMore] = list(reply);
   if (kind === "too_many_pending" || kind === "too_many_consumers") return { kind };

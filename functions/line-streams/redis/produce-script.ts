@@ -4,7 +4,7 @@ import { type Stale, staleOrExpired } from "../../../shared/redis/cached-config.
 import type { RedisReply } from "../../../shared/redis/port.ts";
 import { integer, list, MalformedReply, nullable, text } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
-import type { MessagePlace } from "../message-id.ts";
+import type { MessagePosition } from "../message-id.ts";
 import produceSource from "./produce.lua";
 import appendSource from "./produce-append.lua";
 import trimSource from "./produce-trim.lua";
@@ -14,7 +14,7 @@ const PRODUCE_SOURCE = trimmingSource(trimSource, produceSource, appendSource);
 export type Appended =
   | {
       readonly kind: "appended";
-      readonly places: readonly MessagePlace[];
+      readonly places: readonly MessagePosition[];
       /** Whether this is the stored answer to another request with the same idempotency key. */
       readonly isReplay: boolean;
       /** Whether a poll may be waiting for messages of this topic. */
@@ -81,7 +81,7 @@ function isRefusal(answer: string): answer is (typeof REFUSALS)[number] {
   return REFUSALS.some((refusal) => refusal === answer);
 }
 
-function placeIn(text: string): MessagePlace {
+function placeIn(text: string): MessagePosition {
   const [partition, streamId] = text.split(" ");
   if (!streamId) throw new MalformedReply();
   return { partition: integer(partition), streamId };

@@ -5,16 +5,16 @@ import { type PartitionRead, type Redriven, redrivenOf } from "../lag.ts";
 import { rowsOf } from "./reply-rows.ts";
 import statsSource from "./stats.lua";
 
-export interface FoundPartition {
+export interface PartitionReply {
   readonly length: number;
   /** Which entries are of one group only. */
   readonly redriven: Redriven;
 }
 
-export interface FoundStats {
+export interface StatsReply {
   readonly kind: "stats";
   readonly nowMs: number;
-  readonly partitions: readonly FoundPartition[];
+  readonly partitions: readonly PartitionReply[];
   /** One for each group: its reads (`readsOf`), pending, id of the oldest pending message or "", dead letters, fields of its hash. */
   readonly rows: readonly RedisReply[][];
   /** Messages that are in no partition yet. */
@@ -30,7 +30,7 @@ export interface FoundStats {
 export const runStats = defineScript<
   [topic: string, ...rest: string[]],
   [topic: string, partitions: number, lagCountedMax: number, ...groups: string[]],
-  FoundStats | { readonly kind: "stale" }
+  StatsReply | { readonly kind: "stale" }
 >(statsSource, (reply) => {
   const [kind, nowMs, partitions, flat, delayed, due] = list(reply);
   if (kind === "stale") return { kind };

@@ -1,6 +1,6 @@
 /**
  * @module
- * The messages that a consumer has. Their time is extended until it is done with them.
+ * A consumer's in-flight messages. Their visibility timeout is extended until they are settled.
  */
 
 import type { Operations } from "../api.ts";
@@ -21,12 +21,14 @@ export interface ConsumerGroup {
   readonly heartbeatThread?: HeartbeatThread | undefined;
 }
 
-/** The message's time is over, and somebody else may have it. */
+/** The message's visibility timeout has expired, and another consumer may have received it. */
 export class MessageLost extends Error {
   override readonly name = "MessageLost";
 
   constructor() {
-    super("The message is lost: its time is over, and it is delivered again.");
+    super(
+      "The message is lost: its visibility timeout expired, so it will be redelivered. If this recurs, raise visibilityMs.",
+    );
   }
 }
 

@@ -1,6 +1,6 @@
 /**
  * @module
- * The loop of a consumer: it polls while it has room, and works on what it gets.
+ * The consumer loop: polls while it has free slots, and runs the handler on each message.
  */
 
 import { exponentialDelayMs } from "../../kernel/backoff.ts";

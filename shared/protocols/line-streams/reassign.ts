@@ -28,7 +28,7 @@ export interface Moved {
  * What becomes of the first consumer. If it is removed, what it has returned keeps its delay. `leave`: it is removed by itself,
  * and has settled all that it received. So what it still has was never received: that delivery does not count.
  */
-export type Then = "keep" | "remove" | "leave";
+export type AfterReassign = "keep" | "remove" | "leave";
 
 /** Nothing was moved: the group has as many consumers as it may have, and the new holder is not one of them. */
 export interface TooManyConsumers {
@@ -47,7 +47,7 @@ export const runReassign = defineScript<
     to: string,
     minIdleMs: number,
     messagesMax: number,
-    then: Then,
+    then: AfterReassign,
     onlyDue: 0 | 1,
     pendingMax: number,
     consumersMax: number,

@@ -1,4 +1,4 @@
-/** @module The topics and their groups: who is behind, who has died, and what nobody could do. */
+/** @module The topics and their groups: lag, consumers and dead letters. */
 
 import type { AnswerOf } from "../../../../shared/client/index.ts";
 import type { DataProps } from "../../app/panels.ts";
@@ -15,9 +15,9 @@ const MINUTE_MS = 60_000;
 const CHARACTERS_SHOWN = 400;
 
 const MESSAGE = {
-  payload: { label: "Message, in JSON", kind: "lines" },
-  key: { label: "Key, if it has one", isOptional: true },
-  minutes: { label: "In how many minutes?", value: "0", kind: "number" },
+  payload: { label: "Message (JSON)", kind: "lines" },
+  key: { label: "Key (optional)", isOptional: true },
+  minutes: { label: "Delay in minutes", value: "0", kind: "number" },
 } as const;
 
 type OfTopic = Pick<DataProps, "kv"> & { readonly topic: string };
@@ -27,7 +27,7 @@ export function Data({ kv }: DataProps) {
   return (
     <Browser
       title="Topics"
-      about="Choose a topic to see how far its groups are, and their dead letters."
+      about="Choose a topic to see its groups' lag and dead letters."
       load={(query) => kv.request("GET /line-streams/topics", { query })}
       entries={({ topics }) => topics.map(({ topic }) => ({ name: topic }))}
     >
@@ -54,7 +54,7 @@ function Topic({ kv, topic }: OfTopic) {
         <>
           <p>
             {counted(length, "message")} in {counted(partitions.length, "partition")}.
-            {delayed > 0 && ` ${delayed} more ${delayed === 1 ? "is" : "are"} for later.`}
+            {delayed > 0 && ` ${delayed} more ${delayed === 1 ? "is" : "are"} delayed.`}
           </p>
           <div class="actions">
             <Command
@@ -64,21 +64,21 @@ function Topic({ kv, topic }: OfTopic) {
               run={send}
               done={(sent) =>
                 "deliverAt" in sent && sent.deliverAt
-                  ? `The groups get it on ${when(sent.deliverAt)}.`
-                  : "It is sent."
+                  ? `It will be delivered on ${when(sent.deliverAt)}.`
+                  : "Sent."
               }
             />
             <Command
               label={`Delete ${topic}`}
               isHarmful
-              says={`The topic ${topic} is deleted with its ${counted(length, "message")} and ${counted(groups.length, "group")}. This cannot be undone.`}
+              says={`The topic ${topic} will be deleted with its ${counted(length, "message")} and ${counted(groups.length, "group")}. This cannot be undone.`}
               run={() => kv.request(`DELETE ${TOPIC}`, { path })}
               closes
             />
           </div>
           <Browser
             title="Groups"
-            about="Each group gets every message. Choose one to see its dead letters and consumers."
+            about="Each group receives every message. Choose one to see its dead letters and consumers."
             load={stats}
             entries={(page) =>
               page.groups.map(({ group, lag, dead }) => ({
@@ -109,8 +109,8 @@ function StoredGroup({ kv, topic, group, consumers, ...stats }: OfTopic & Group)
     <>
       <Facts
         of={{
-          "Not received yet": lagIsExact ? lag : `${lag} or more`,
-          "Being worked on":
+          Lag: lagIsExact ? lag : `${lag} or more`,
+          "In flight":
             oldestPendingMs === null
               ? pending
               : `${pending}, the oldest for ${duration(oldestPendingMs)}`,
@@ -123,18 +123,18 @@ function StoredGroup({ kv, topic, group, consumers, ...stats }: OfTopic & Group)
         title={`Consumers of ${group}`}
         rows={consumers}
         keyOf={({ consumer }) => consumer}
-        empty="Nobody receives messages for this group."
+        empty="This group has no consumers."
         columns={{
           Consumer: ({ consumer }) => consumer,
-          "Works on": (one) => one.pending,
-          "Last heard of": ({ idleMs, alive }) =>
-            `${duration(idleMs)} ago${alive ? "" : ", so it counts as dead"}`,
+          "In flight": (one) => one.pending,
+          "Last seen": ({ idleMs, alive }) =>
+            `${duration(idleMs)} ago${alive ? "" : " (presumed dead)"}`,
         }}
         actions={({ consumer, pending }) => (
           <Command
             label="Remove"
             isHarmful
-            says={`Others get the ${counted(pending, "message")} of ${consumer} at once. If it still works on them, they are done twice.`}
+            says={`The ${counted(pending, "message")} of ${consumer} will be redelivered immediately. Any that it is still processing will be processed twice.`}
             run={() =>
               kv.request(`DELETE ${GROUP}/consumers/{consumer}`, {
                 path: { topic, group, consumer },
@@ -165,24 +165,24 @@ function DeadLetters({ kv, ...path }: OfTopic & Pick<Group, "group">) {
             title={`Dead letters of ${path.group}`}
             rows={rows}
             keyOf={({ id }) => id}
-            empty="None. Every message was done, or still can be."
+            empty="No dead letters."
             columns={{
               Message: ({ payload }) => <code>{shortened(payload)}</code>,
               Key: ({ key }) => key,
-              "Given up": ({ diedAt, deliveries, consumer }) =>
+              Failed: ({ diedAt, deliveries, consumer }) =>
                 `${when(diedAt)}, after ${counted(deliveries, "attempt")}, the last by ${consumer}`,
             }}
             actions={({ id, payload }) => (
               <>
                 <Command
-                  label="Send again"
+                  label="Redrive"
                   run={() => redrive({ ids: [id] })}
-                  done="The group gets it again."
+                  done="The message will be redelivered."
                 />
                 <Command
                   label="Discard"
                   isHarmful
-                  says={`This message is deleted for good: ${shortened(payload)}`}
+                  says={`This message will be permanently deleted: ${shortened(payload)}`}
                   run={() => discard({ ids: [id] })}
                 />
               </>
@@ -191,11 +191,11 @@ function DeadLetters({ kv, ...path }: OfTopic & Pick<Group, "group">) {
           {rows.length > 1 && (
             <div class="actions">
               {more}
-              <Command label="Send all again" run={() => redrive({})} />
+              <Command label="Redrive all" run={() => redrive({})} />
               <Command
                 label="Discard all"
                 isHarmful
-                says={`All dead letters of ${path.group} are deleted for good, also those on other pages.`}
+                says={`All dead letters of ${path.group} will be permanently deleted, including those on other pages.`}
                 run={() => discard({ all: true })}
               />
             </div>

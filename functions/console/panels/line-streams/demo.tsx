@@ -1,4 +1,4 @@
-/** @module The topic at work: orders, three workers whom one can kill, and an order that nobody can do. */
+/** @module The demo: a stream of orders, three workers that can be killed, and a poison message. */
 
 import { demoOf, outageOf } from "../../view/demo-layout.tsx";
 import { seconds } from "../../view/duration.ts";
@@ -10,7 +10,7 @@ import { Shop, WORKERS } from "./scenario.ts";
 export const effort =
   "It creates a topic, and sends and receives about four messages a second while it is open.";
 
-const TITLE = "Each bar is an order at work; its colour is the partition";
+const TITLE = "Each bar is an order being processed; its colour is the partition";
 
 export const Demo = demoOf(
   (stage) => new Shop(stage),
@@ -25,17 +25,17 @@ export const Demo = demoOf(
       drawing: <TopicDrawing orders={orders} dead={dead} />,
       says: shop.says.value,
       broken:
-        (lost > 0 && `${lost} accepted orders do not come any more.`) ||
-        shop.inOrder.broken("An order was done after a later one of its customer."),
+        (lost > 0 && `${lost} accepted orders were never delivered.`) ||
+        shop.inOrder.broken("An order was processed after a later one from the same customer."),
       buttons: [
         first === undefined
           ? { label: "Kill a worker", ...kill }
-          : { label: `Start ${first} again`, run: () => shop.startAgain(first) },
+          : { label: `Restart ${first}`, run: () => shop.startAgain(first) },
         first !== undefined && { label: "Kill another one", ...kill },
         letter === undefined
-          ? { label: "Send an order that nobody can do", run: () => shop.send(true), disabled }
+          ? { label: "Send an order that always fails", run: () => shop.send(true), disabled }
           : {
-              label: `Repair the workers, and send order ${letter.number} again`,
+              label: `Fix the workers and redrive order ${letter.number}`,
               run: () => shop.sendAgain(letter),
             },
         { label: "Discard it", run: () => letter && shop.discard(letter), disabled: !letter },
@@ -44,8 +44,8 @@ export const Demo = demoOf(
       figures: [
         { label: `done, of ${accepted} accepted`, value: shop.done.value },
         { label: "lost", value: lost, tone: lost > 0 ? "bad" : accepted > 0 ? "good" : undefined },
-        shop.inOrder.figure("in the wrong order", "orders"),
-        { label: "hand-over took", value: handOverMs === null ? "–" : seconds(handOverMs) },
+        shop.inOrder.figure("out of order", "orders"),
+        { label: "failover took", value: handOverMs === null ? "–" : seconds(handOverMs) },
       ],
       timeline: <Timeline title={TITLE} trace={stage.trace} lanes={WORKERS} />,
     };

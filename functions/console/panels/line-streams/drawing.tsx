@@ -46,9 +46,9 @@ export function TopicDrawing({ orders, dead }: { orders: Orders; dead: readonly 
   };
   const held = WORKERS.map((name) => `${name} holds ${heldBy(orders, name).length}`);
   return (
-    <Picture height={300} says={[`${waitingIn(orders)} orders wait`, ...held]}>
+    <Picture height={300} says={[`${waitingIn(orders)} orders are waiting`, ...held]}>
       <Label at={[0, 12]} is="soft" text="waiting, by partition" />
-      <Label at={[216, 12]} is="soft" text="at work" />
+      <Label at={[216, 12]} is="soft" text="processing" />
       {Array.from({ length: PARTITIONS }, lane)}
       {WORKERS.map(worker)}
       <Line from={[0, 256]} to={[WIDTH, 256]} colour="var(--line)" width={1} />

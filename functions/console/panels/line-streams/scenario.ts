@@ -1,7 +1,7 @@
 /**
  * @module
- * Orders are sent all the time, and three workers do them. What was accepted must be done, whoever dies, and those of one
- * customer in their order.
+ * Orders are sent continuously, and three workers process them. Every accepted order must be processed even if workers die, and
+ * each customer's orders in sequence.
  */
 import { signal } from "@preact/signals";
 import type { Stage } from "../../demo-runtime/demo-context.ts";
@@ -85,7 +85,7 @@ export class Shop {
     // A worker may have it already.
     if (this.orders.value.get(number)?.at !== WAITING) return;
     this.#change(number, { partition: data.partition, dueMs: performance.now() });
-    if (isBad) this.says.value = `**Nobody can do order ${number}.** The other orders go on …`;
+    if (isBad) this.says.value = `**Order ${number} always fails.** The other orders continue …`;
   }
 
   /** Waits until a worker has something in its hands. */
@@ -100,7 +100,7 @@ export class Shop {
     this.dead.value = [...this.dead.value, worker];
     trace.bar(worker, null);
     trace.mark(`${worker} killed`, "bad");
-    this.says.value = `**${worker} was killed with ${left.size === 1 ? "an order" : `${left.size} orders`}.** What nobody reports as done goes to others after ${VISIBILITY_MS / 1000} s. Until then the orders behind wait …`;
+    this.says.value = `**${worker} was killed with ${left.size === 1 ? "an order" : `${left.size} orders`}.** Unacknowledged orders are redelivered to other workers after ${VISIBILITY_MS / 1000} s. Until then, later orders in their partitions wait …`;
   }
 
   startAgain(worker: string): void {
@@ -115,13 +115,13 @@ export class Shop {
     // A worker may have it already.
     if (this.orders.value.get(number)?.at.kind !== "dead") return;
     this.#change(number, { at: WAITING, dueMs: performance.now() });
-    this.says.value = `Order ${number} is on its way again …`;
+    this.says.value = `Order ${number} was redriven …`;
   }
 
   async discard({ number, at }: Order): Promise<void> {
     await unwrap(this.#stage.kv.request(`POST ${GROUP}/dead-letters/discard`, this.#letter(at)));
     this.#forget(number);
-    this.says.value = `Order ${number} is deleted for good, because you wanted it.`;
+    this.says.value = `Order ${number} was discarded.`;
   }
 
   async #open(): Promise<void> {
@@ -135,7 +135,7 @@ export class Shop {
     this.vanished.value += this.#acceptedNumbers().length;
     [this.orders.value, this.#openedMs] = [new Map(), performance.now()];
     this.says.value =
-      "Customers send orders, and three workers do them. Kill a worker while it holds some: others must get them.";
+      "Customers send orders, and three workers process them. Kill a worker while it holds some: the others must take them over.";
   }
 
   /** Receives up to two orders, works on one after the other, and says when each is done. */
@@ -178,19 +178,19 @@ export class Shop {
     if (left.size > 0) return;
     this.handOverMs.value = performance.now() - atMs;
     this.#stage.trace.mark("handed over", "good");
-    this.says.value = `**${[...takers].join(" and ")} got what ${worker} held.** Nothing is lost.`;
+    this.says.value = `**${[...takers].join(" and ")} took over from ${worker}.** Nothing is lost.`;
   }
 
   #noteSettled({ number, isBad, isLate, deliveries }: Order): void {
     if (isBad) {
       this.#change(number, { at: WAITING, dueMs: performance.now() });
-      this.says.value = `**Nobody can do order ${number}.** ${deliveries} of ${DELIVERIES_MAX} attempts have failed. The other orders go on …`;
+      this.says.value = `**Order ${number} always fails.** ${deliveries} of ${DELIVERIES_MAX} attempts have failed. The other orders continue …`;
       return;
     }
     this.#forget(number);
     this.done.value += 1;
     if (isLate) {
-      this.says.value = `**Order ${number} is done.** It was a dead letter, and came back.`;
+      this.says.value = `**Order ${number} is done.** It was redriven from the dead letters.`;
       return;
     }
     this.inOrder.check(number > (this.#lastDone.get(customerOf(number)) ?? 0));
@@ -209,7 +209,7 @@ export class Shop {
       const number = numberOf(payload);
       if (!sought.some((order) => order.number === number)) continue;
       this.#change(number, { at: { kind: "dead", id } });
-      this.says.value = `**Order ${number} has failed ${DELIVERIES_MAX} times and is a dead letter.** It waits there until you send it again or discard it.`;
+      this.says.value = `**Order ${number} has failed ${DELIVERIES_MAX} times and is a dead letter.** It stays there until you redrive or discard it.`;
     }
   }
 
@@ -217,12 +217,12 @@ export class Shop {
     if (this.#stage.faults?.broken.value?.has("main")) {
       this.#beforeOutage = this.#acceptedNumbers();
       this.says.value =
-        "**Redis is down.** The service accepts no orders, and says so. Those that it accepted before wait on the disk …";
+        "**Redis is down.** New orders are rejected with an error. Those already accepted are safe on disk …";
     } else if (this.#beforeOutage !== null) {
       const left = this.#acceptedNumbers().filter((one) =>
         this.#beforeOutage?.includes(one),
       ).length;
-      this.says.value = `**Redis is back.** ${left > 0 ? `Orders from before that are still to be done: ${left} …` : "All orders that it had accepted before are done."}`;
+      this.says.value = `**Redis is back.** ${left > 0 ? `Orders left from before the outage: ${left} …` : "All orders accepted before the outage are done."}`;
       if (left === 0) this.#beforeOutage = null;
     }
   }

@@ -4,7 +4,7 @@ import type { RedisReply } from "../../../../shared/redis/port.ts";
 import { integer, list, MalformedReply, text } from "../../../../shared/redis/reply.ts";
 import { defineScript } from "../../../../shared/redis/script.ts";
 import { consumerOf } from "../../identifiers/consumer-name.ts";
-import { messageId, placeOf, producedAtOf } from "../../message-id.ts";
+import { messageId, positionOf, producedAtOf } from "../../message-id.ts";
 import { rowsOf } from "../reply-rows.ts";
 import discardSource from "./discard.lua";
 import lettersSource from "./list.lua";
@@ -38,7 +38,7 @@ export const runLetters = defineScript<
 
 function letterOf([name, letter]: readonly RedisReply[]): DeadLetter {
   const id = text(name);
-  const place = placeOf(id);
+  const place = positionOf(id);
   const parts: unknown = JSON.parse(text(letter));
   if (place === null || !Array.isArray(parts)) throw new MalformedReply();
   const [deliveries, diedAtMs, consumer, key, payload] = parts as RedisReply[];

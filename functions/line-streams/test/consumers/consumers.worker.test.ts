@@ -234,7 +234,7 @@ describe("a consumer in the Worker", () => {
     for (let n = 0; n < GROUPS_MAX; n += 1) await call("PUT", `${name}/groups/g${n}`, { body });
     expect((await call("POST", `${name}/messages`, { body: { payload: 1 } })).status).toBe(503);
     expect(await alarm()).toBeNull();
-    expect(logged.join()).toContain(`${name}.g is refused: too_many_groups`);
+    expect(logged.join()).toContain(`${name}.g cannot be created: too_many_groups`);
   });
 
   it("has a send refused as `too_many_topics` when its topic cannot be created", async ({

@@ -34,15 +34,15 @@ export async function prepare(kv: Client): Promise<void> {
 export async function useData(page: Page, kv: Client): Promise<void> {
   await page.setViewportSize(PHONE);
   await choose(page, "Topics", "reminders");
-  await command(page, "Send a message", { Message: '{"pay":7}', "In how many minutes?": "1.5" });
-  await page.getByText("in 2 partitions. 1 more is for later.").waitFor();
-  await page.getByText(/^The groups get it on /).waitFor();
+  await command(page, "Send a message", { Message: '{"pay":7}', "Delay in minutes": "1.5" });
+  await page.getByText("in 2 partitions. 1 more is delayed.").waitFor();
+  await page.getByText(/^It will be delivered on /).waitFor();
 
   await choose(page, "Groups", "mail");
   const box = await page.getByRole("button", { name: "Discard" }).boundingBox();
   expect(box && box.x + box.width).toBeLessThan(PHONE.width);
-  await press(page, "Send again");
-  await page.getByText("None. Every message was done").waitFor();
+  await press(page, "Redrive");
+  await page.getByText("No dead letters.").waitFor();
   // The focus has not gone with the button.
   await page.getByRole("region", { name: "Groups: mail" }).and(page.locator(":focus")).waitFor();
   expect(await poll(kv)).toMatchObject([{ payload: { remind: expect.any(String) } }]);
