@@ -19,6 +19,7 @@ import type { HasRoomFor } from "../http/request/body.ts";
 import { Overloaded } from "../http/request/overloaded.ts";
 import { isUtf8Within } from "../http/request/utf8-text.ts";
 import { type Deps, depsFor } from "../runtime/deps.ts";
+import { findWaitUntil } from "../runtime/wait-until.ts";
 
 export interface Place {
   /** By route, as the client names it. */
@@ -69,15 +70,6 @@ export async function outlivingRequest<Result>(work: () => Promise<Result>): Pro
 
 /** Keeps the request alive in which it is called. */
 let waitUntil: Deps["waitUntil"] | undefined;
-
-/** Imported so late because an app's tests may run in Node. There, work goes on by itself. */
-async function findWaitUntil(): Promise<Deps["waitUntil"]> {
-  try {
-    return (await import("cloudflare:workers")).waitUntil ?? (() => {});
-  } catch {
-    return () => {};
-  }
-}
 
 function answerFrom({ reply, headers }: Performed, { method }: ApiRequest): Answer {
   switch (reply.kind) {

@@ -5,6 +5,7 @@
 import type { Context, Env, MiddlewareHandler } from "hono";
 import { assert } from "../../shared/kernel/assert.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
+import { isolateWide } from "../../shared/kernel/isolate-wide.ts";
 import type { AnyEnv } from "../http/hono/any-env.ts";
 import { checkCallbacks } from "../http/hono/check-callbacks.ts";
 import { watched } from "../http/hono/monitoring-hook.ts";
@@ -195,7 +196,10 @@ function policySource<E extends Env>({
 }
 
 /** The policies that the reply to a request names already, because another limiter has run behind this one. */
-const told = new WeakMap<Context, Set<string>>();
+const told = /* @__PURE__ */ isolateWide(
+  "listed-policies@1",
+  () => new WeakMap<Context, Set<string>>(),
+);
 
 function toldTo(c: Context): Set<string> {
   const names = told.get(c) ?? new Set();

@@ -203,7 +203,9 @@ export class CurrentSession {
   }
 
   /** From now on it is another session, because the request has signed in. */
-  become(other: CurrentSession): void {
+  become(...session: ConstructorParameters<typeof CurrentSession>): void {
+    // Created here, because the caller may be another copy of the package, whose private fields this class cannot read.
+    const other = new CurrentSession(...session);
     Object.assign(this, other);
     this.#access = other.#access;
     this.#cookie = other.#cookie;

@@ -3,6 +3,7 @@
  * Sessions for the routes of any Hono app: `session()` reads and stores them, `signInOrThrow()` creates one.
  */
 import type { Context, Env, MiddlewareHandler, Next } from "hono";
+import { isolateWide } from "../../shared/kernel/isolate-wide.ts";
 import type { AnyEnv } from "../http/hono/any-env.ts";
 import { checkCallbacks } from "../http/hono/check-callbacks.ts";
 import { watched } from "../http/hono/monitoring-hook.ts";
@@ -75,7 +76,10 @@ const READ = { operation: "session-store.middleware-read", trips: 1 };
 const SAVE = { operation: "session-store.middleware-save" };
 
 /** With which stores the session of a request was read. */
-const readWith = new WeakMap<Context, unknown>();
+const readWith = /* @__PURE__ */ isolateWide(
+  "session-sources@1",
+  () => new WeakMap<Context, unknown>(),
+);
 
 /**
  * Middleware that gives every route behind it the session of the request, as `c.get("session")`.
@@ -133,6 +137,8 @@ export function session<E extends SessionEnv>(
   options: SessionOptions<E> & { readonly optional?: boolean | undefined } = {},
 ): MiddlewareHandler<E> {
   const accessOf: (c: Context<E>) => SessionAccess = options.access ?? envAccess;
+  // Not `accessOf`: each copy of the package has its own `envAccess`.
+  const source = options.access ?? "env";
   const { origins, optional } = options;
   const letPass: SessionOptions<E>["onNoSession"] = (_, next) => next();
   const onNoSession = options.onNoSession ?? (optional === true ? letPass : undefined);
@@ -141,8 +147,8 @@ export function session<E extends SessionEnv>(
     if (!isFromPageOf(c, origins)) return refuseBefore(c, "bad_origin");
     admittedOrigins.set(c, origins);
     // A `session()` around this one has read the session, and will store it. One with other stores has another session.
-    if (currentSessions.get(c) && readWith.get(c) === accessOf) return await next();
-    readWith.set(c, accessOf);
+    if (currentSessions.get(c) && readWith.get(c) === source) return await next();
+    readWith.set(c, source);
     const access = withoutLateErrors(accessOf(c));
     const cookie = presentedCookie(c, access);
     const found =
@@ -165,7 +171,7 @@ export function session<E extends SessionEnv>(
     const outer = { current: currentSessions.get(c), access: readWith.get(c) };
     await serve(c, next);
     keepFromCaches(c);
-    if (outer.current === undefined || outer.access === accessOf) return;
+    if (outer.current === undefined || outer.access === source) return;
     setCurrent(c, outer.current);
     readWith.set(c, outer.access);
   };

@@ -2,6 +2,7 @@
  * @module
  * What an operation answers instead of its data.
  */
+import { BrandedError } from "../kernel/isolate-wide.ts";
 
 export interface Problem<Code extends string = string> {
   /** Stable: branch on it. A newer service may answer further codes. */
@@ -43,7 +44,8 @@ export interface Problem<Code extends string = string> {
 export type ClientCode = "bad_path" | "no_answer" | "not_the_service";
 
 /** What the objects throw when a call was refused or has failed. It has the fields of its problem. */
-export class KvError extends Error {
+export class KvError extends BrandedError {
+  protected static override readonly brand: string = "KvError@1";
   override readonly name: string = "KvError";
   declare readonly code: string;
   declare readonly detail: string;
@@ -65,5 +67,6 @@ export class KvError extends Error {
 
 /** The `KvError` of `consume`, `cached` and `forget`. */
 export class Refused extends KvError {
+  protected static override readonly brand = "Refused@1";
   override readonly name = "Refused";
 }

@@ -3,6 +3,7 @@
  * Work under a lock, for callers of the lock service.
  */
 
+import { BrandedError } from "../kernel/isolate-wide.ts";
 import { backoffMs, type Fetch, onAbort, pause, type Timeout } from "./abortable.ts";
 import type { Operations } from "./api.ts";
 import { badPath, call, type Service, send } from "./call.ts";
@@ -194,12 +195,14 @@ export interface HeldLock {
 }
 
 /** The reason of the aborted signal: the lease has expired, somebody ended it, or `maxHoldMs` is over. */
-export class LockLost extends Error {
+export class LockLost extends BrandedError {
+  protected static override readonly brand = "LockLost@1";
   override readonly name = "LockLost";
 }
 
 /** The `KvError` of a lock that was not granted. `code` says why (`held`, `deadlock`, `bad_name`, …). */
 export class LockRefused extends KvError {
+  protected static override readonly brand = "LockRefused@1";
   override readonly name = "LockRefused";
 
   constructor(code: string, detail = "", problem?: Partial<Problem>) {

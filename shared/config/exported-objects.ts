@@ -5,8 +5,12 @@
  * Each class announces itself when its module is loaded. So the patterns do not import `cloudflare:workers`, which Node
  * cannot. And a bundle without our class has no announcement: a class of the app with the same name is not taken for it.
  */
+import { isolateWide } from "../kernel/isolate-wide.ts";
 
-const announced = new Map<string, () => unknown>();
+const announced = /* @__PURE__ */ isolateWide(
+  "exported-objects@1",
+  () => new Map<string, () => unknown>(),
+);
 
 /** @param find returns what the Worker exports under this name */
 export function announce(className: string, find: () => unknown): void {

@@ -1,3 +1,5 @@
+import { BrandedError } from "./isolate-wide.ts";
+
 /** A store or object that the Worker depends on. */
 export type Dependency = "redis" | "postgres" | "durable-object";
 
@@ -25,7 +27,8 @@ export interface UpstreamErrorInit {
  * A store or object has failed or did not answer in time. It has no command, no value and no cause, because all of these
  * would end up in logs. Only adapters throw it.
  */
-export class UpstreamError extends Error {
+export class UpstreamError extends BrandedError {
+  protected static override readonly brand = "UpstreamError@1";
   override readonly name = "UpstreamError";
   readonly dependency: Dependency;
   readonly fault: UpstreamFault;

@@ -3,6 +3,7 @@
  * Tells the alarm what middlewares meet. Only `monitoring()` listens, so a Worker without it has no code for metrics.
  */
 import type { Context } from "hono";
+import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
 
 export interface Met {
   readonly operation: string;
@@ -12,7 +13,10 @@ export interface Met {
   readonly error?: unknown;
 }
 
-export const watcher: { tell?: (c: Context, met: Met) => void } = {};
+export const watcher: { tell?: (c: Context, met: Met) => void } = /* @__PURE__ */ isolateWide(
+  "middleware-watcher@1",
+  () => ({}),
+);
 
 /** Runs work that asks a store, and tells how it has ended. */
 export async function watched<Result>(

@@ -1,5 +1,6 @@
 import { classOf } from "../../../shared/config/exported-objects.ts";
 import type { SettingFault } from "../../../shared/config/read-binding.ts";
+import { BrandedError } from "../../../shared/kernel/isolate-wide.ts";
 import { type Problem, problemParts } from "./problem-reply.ts";
 
 /**
@@ -8,7 +9,8 @@ import { type Problem, problemParts } from "./problem-reply.ts";
  *
  * Where an app has no `onError` of its own, Hono answers with `getResponse()`.
  */
-export class NotConfigured extends Error {
+export class NotConfigured extends BrandedError {
+  protected static override readonly brand = "NotConfigured@1";
   override readonly name = "NotConfigured";
 
   /** The secret or variable that is not set, if that is the cause. */

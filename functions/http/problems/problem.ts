@@ -4,12 +4,20 @@
  * `outcome`, and none shows a stack, a command or a value.
  */
 import type { Outcome } from "../../../shared/kernel/errors.ts";
+import { isInstanceOf } from "../../../shared/kernel/isolate-wide.ts";
 import type { Deps } from "../../runtime/deps.ts";
 import type { Problem } from "./problem-reply.ts";
 import { USED_UP } from "./store-limits.ts";
 
 /** The reply that is a problem. A class, so that `instanceof` tells it from any result. */
 export class Refusal {
+  static readonly brand = "Refusal@1";
+
+  /** `patternsOf` may be given a pattern from another copy of the package. */
+  static [Symbol.hasInstance](value: unknown): boolean {
+    return isInstanceOf(Refusal, value);
+  }
+
   readonly kind = "problem";
   readonly problem: Problem;
   readonly status: Problem["status"];

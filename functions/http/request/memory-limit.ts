@@ -3,6 +3,7 @@
  * What requests with large bodies or replies use of the isolate's memory. One that finds no room is refused before its body
  * is kept.
  */
+import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
 import { MemoryBudget, type MemoryClaim } from "../../../shared/kernel/memory-budget.ts";
 import type { Deps } from "../../runtime/deps.ts";
 
@@ -12,11 +13,15 @@ const MIB = 1024 * 1024;
  * The platform gives 128 MB. The rest is for the program, small requests, and what is not collected yet. Measured: an isolate
  * with this limit of its heap lives with 27 MB of bodies at once and dies with 31 MB. Here large ones get 16 MB.
  */
-const BUDGET = new MemoryBudget({
-  bytesMax: 80 * MIB,
-  reservedBytes: 16 * MIB,
-  largeBytes: MIB,
-});
+const BUDGET = /* @__PURE__ */ isolateWide(
+  "memory-budget@1",
+  () =>
+    new MemoryBudget({
+      bytesMax: 80 * MIB,
+      reservedBytes: 16 * MIB,
+      largeBytes: MIB,
+    }),
+);
 
 /**
  * How often a body is in memory while its request runs: as text, as parsed values, as arguments of a script, and as the bytes

@@ -10,6 +10,7 @@ import {
   DeclaredConsumer,
   type Webhook,
 } from "../../../shared/config/webhooks.ts";
+import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
 import { NotConfigured } from "../../http/problems/not-configured.ts";
 
 export interface ConsumedMessage<Payload = unknown> extends Omit<Message, "payload" | "receipt"> {
@@ -45,6 +46,12 @@ interface Config {
 
 const inCode = new Map<string, readonly ConsumerDefinition[]>();
 
+/** The groups of `inCode` by topic, for senders in any copy of the package. Only the copy that declared a handler calls it. */
+const groupsInCode = /* @__PURE__ */ isolateWide(
+  "consumer-groups@1",
+  () => new Map<string, readonly string[]>(),
+);
+
 /** @throws TypeError for a name or a setting that cannot be right, so that such a Worker does not start */
 export function declare(handlers: Handlers<unknown>): void {
   for (const [topic, groups] of Object.entries(handlers)) {
@@ -58,6 +65,10 @@ export function declare(handlers: Handlers<unknown>): void {
       throw wrong([...(issue?.path ?? []), issue?.message].join(": "));
     });
     inCode.set(topic, declared);
+    groupsInCode.set(
+      topic,
+      declared.map(({ group }) => group),
+    );
   }
 }
 
@@ -74,4 +85,10 @@ export function consumersOf(
   const webhooks = config.webhooks.filter((one) => one.tenant === tenant && one.topic === topic);
   const isLeft = ({ group }: ConsumerDefinition) => !webhooks.some((one) => one.group === group);
   return [...webhooks, ...(inCode.get(topic) ?? []).filter(isLeft)];
+}
+
+/** The groups that a send to this topic must wake. @throws NotConfigured like `consumersOf` */
+export function groupsToWake(config: Config, name: TopicName): readonly string[] {
+  const known = consumersOf(config, name).map(({ group }) => group);
+  return [...new Set([...known, ...(groupsInCode.get(name.topic) ?? [])])];
 }

@@ -8,7 +8,7 @@
 import { after } from "../../../shared/kernel/time.ts";
 import { type Deps, missingStore, type Stores } from "../../runtime/deps.ts";
 import { askObject, objectBinding } from "../../runtime/durable-object-call.ts";
-import { consumersOf, type TopicName } from "./registry.ts";
+import { groupsToWake, type TopicName } from "./registry.ts";
 
 export interface ConsumedGroup extends TopicName {
   readonly group: string;
@@ -39,8 +39,8 @@ export async function withWakeup<Reply>(
   of: TopicName,
   write: () => Promise<Reply>,
 ): Promise<Reply | null> {
-  const consumers = consumersOf(deps.config, of);
-  if (consumers.length === 0) return await write();
+  const groups = groupsToWake(deps.config, of);
+  if (groups.length === 0) return await write();
   // Said here, because what an object throws does not reach the caller.
   if (deps.isolate.redis === null) throw missingStore(deps.config, "redis");
   const topic = `${deps.config.instance}/${of.tenant}/${of.topic}`;
@@ -49,7 +49,7 @@ export async function withWakeup<Reply>(
     call: (stub: ConsumerObject, group: string) => Promise<Result>,
   ) =>
     Promise.all(
-      consumers.map(({ group }) =>
+      groups.map((group) =>
         askObject(
           { traffic, deadline, after },
           { of: OBJECTS, objects: deps.isolate.objects, name: `${topic}/${group}` },

@@ -1,4 +1,5 @@
 import { describe, it, vi } from "vitest";
+import { resetIsolate } from "../../../local/testing/reset-isolate.ts";
 
 const REDIS = { UPSTASH_REDIS_REST_URL: "http://127.0.0.1:1", UPSTASH_REDIS_REST_TOKEN: "token" };
 const OBJECTS = { LIMIT_COUNTER: { getByName: () => ({}) } };
@@ -13,7 +14,7 @@ describe("a Worker that could count in either store", () => {
   ] as const)("when %s, logs %i warnings", async ([, count, env], { expect, onTestFinished }) => {
     const warn = vi.spyOn(console, "warn").mockReturnValue(undefined);
     onTestFinished(() => warn.mockRestore());
-    vi.resetModules();
+    resetIsolate();
     const { createLimiter } = await import("../limiter.ts");
     createLimiter({ env });
     createLimiter({ env });

@@ -10,6 +10,8 @@
  * The first must be the same one in every isolate. Modules are loaded in one order everywhere, and requests come in any. So a
  * limiter that is made inside of a request is never the first.
  */
+
+import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
 import { isStarting } from "../../runtime/is-global-scope.ts";
 import { hasLevels, type Policy, type PolicyDefinition } from "../policy.ts";
 
@@ -20,7 +22,7 @@ interface First {
   isWarned: boolean;
 }
 
-const firsts = new Map<string, First>();
+const firsts = /* @__PURE__ */ isolateWide("first-policies@1", () => new Map<string, First>());
 
 /** Only a program that makes up names has more. They count by the name alone. */
 const FIRSTS_MAX = 1_000;

@@ -6,6 +6,7 @@
 import type { Context } from "hono";
 import { allowsLanHttp, originsIn } from "../../../shared/config/origins.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
+import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
 import type { SessionAccess } from "../context.ts";
 import {
   type CookieContext,
@@ -19,7 +20,10 @@ import { isTrusted } from "./csrf.ts";
 import { envOrigins } from "./env-origins.ts";
 
 /** The session that the routes behind `session()` have; null for none. */
-export const currentSessions = new WeakMap<Context, CurrentSession | null>();
+export const currentSessions: WeakMap<Context, CurrentSession | null> = /* @__PURE__ */ isolateWide(
+  "current-sessions@1",
+  () => new WeakMap(),
+);
 
 export function setCurrent(c: Context, current: CurrentSession | null): void {
   // Without one, routes must not see the session that a `session()` with other stores has found.
@@ -28,10 +32,16 @@ export function setCurrent(c: Context, current: CurrentSession | null): void {
 }
 
 /** The `origins` of the `session()` that has admitted a request. */
-export const admittedOrigins = new WeakMap<Context, Origins | undefined>();
+export const admittedOrigins: WeakMap<Context, Origins | undefined> = /* @__PURE__ */ isolateWide(
+  "admitted-origins@1",
+  () => new WeakMap(),
+);
 
 /** The cookie of the session that `signIn` has begun in a request, as the browser will send it. */
-export const begunSessions = new WeakMap<Context, string>();
+export const begunSessions: WeakMap<Context, string> = /* @__PURE__ */ isolateWide(
+  "created-sessions@1",
+  () => new WeakMap(),
+);
 
 type Origins = readonly string[] | string;
 

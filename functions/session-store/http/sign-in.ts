@@ -130,9 +130,8 @@ async function begin(
   if (current === undefined) return created;
   const session = freshSession(created, options) ?? (await storedSession(access, cookie));
   if (session === null) return created;
-  const next = new CurrentSession(accessOf, cookie, { session });
-  if (current) current.become(next);
-  else setCurrent(c, next);
+  if (current) current.become(accessOf, cookie, { session });
+  else setCurrent(c, new CurrentSession(accessOf, cookie, { session }));
   return created;
 }
 

@@ -3,6 +3,7 @@
  * A consumer's in-flight messages. Their visibility timeout is extended until they are settled.
  */
 
+import { BrandedError } from "../../kernel/isolate-wide.ts";
 import type { Operations } from "../api.ts";
 import type { TypedCall } from "../call-types.ts";
 import { pauseHolding } from "../event-loop-lag.ts";
@@ -22,7 +23,8 @@ export interface ConsumerGroup {
 }
 
 /** The message's visibility timeout has expired, and another consumer may have received it. */
-export class MessageLost extends Error {
+export class MessageLost extends BrandedError {
+  protected static override readonly brand = "MessageLost@1";
   override readonly name = "MessageLost";
 
   constructor() {

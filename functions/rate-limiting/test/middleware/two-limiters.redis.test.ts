@@ -5,6 +5,7 @@
  */
 import { Hono } from "hono";
 import { beforeEach, describe, it, vi } from "vitest";
+import { resetIsolate } from "../../../../local/testing/reset-isolate.ts";
 import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
 import type { InlinePolicy } from "../../inline/inline-policies.ts";
 import { createFixture, type Fixture } from "../fixture.ts";
@@ -27,7 +28,7 @@ type Numbers = Omit<InlinePolicy, "name" | "algorithm"> & Partial<InlinePolicy>;
 
 /** An isolate of a version that makes these limiters, all called `api`, in this order. Returns how to call each. */
 async function deployed(...limiters: readonly Numbers[]) {
-  vi.resetModules();
+  resetIsolate();
   const { rateLimit } = await import("../../middleware.ts");
   const isolate = fixture.another();
   const app = new Hono();

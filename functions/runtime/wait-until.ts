@@ -1,0 +1,50 @@
+/**
+ * @module
+ * The runtime's `waitUntil`, for calls that have `env` but no execution context.
+ *
+ * It comes from `cloudflare:workers`, which no bundler may see imported here. Frameworks bundle routes for Node: webpack and
+ * Vite 7 then fail the build, and Turbopack replaces the import with an error. An app's tests in Node cannot load it either.
+ */
+import { warnOnce } from "../../shared/kernel/warn-once.ts";
+
+export type WaitUntil = (work: Promise<unknown>) => void;
+
+interface WorkersModule {
+  readonly waitUntil?: WaitUntil;
+}
+
+interface NodeProcess {
+  getBuiltinModule(name: string): WorkersModule | undefined;
+}
+
+const MODULE = "cloudflare:workers";
+
+/** The result applies to whichever request calls it. Outside a Worker it does nothing: work continues by itself there. */
+export async function findWaitUntil(): Promise<WaitUntil> {
+  const waitUntil = builtin(MODULE)?.waitUntil ?? (await imported(MODULE))?.waitUntil;
+  if (waitUntil === undefined && "WebSocketPair" in globalThis) {
+    warnOnce(
+      "edge-kv-patterns cannot load waitUntil from cloudflare:workers, so work after the response may be cancelled: consumers start late, and a lock may stay held until it expires. Add the compatibility flag nodejs_compat.",
+    );
+  }
+  return waitUntil ?? (() => {});
+}
+
+/** Needs Node.js compatibility, which most frameworks turn on. */
+function builtin(name: string): WorkersModule | undefined {
+  try {
+    const process: NodeProcess | undefined = Reflect.get(globalThis, "process");
+    return process?.getBuiltinModule(name);
+  } catch {
+    // A polyfill of `process` may lack the method, or have one that throws.
+    return undefined;
+  }
+}
+
+async function imported(name: string): Promise<WorkersModule | undefined> {
+  try {
+    return await import(/* webpackIgnore: true */ /* @vite-ignore */ name);
+  } catch {
+    return undefined;
+  }
+}
