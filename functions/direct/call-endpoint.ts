@@ -36,10 +36,7 @@ export async function answerOf(
   signal: AbortSignal | undefined,
 ): Promise<Answer> {
   const endpoint = endpoints.get(request.route);
-  if (endpoint === undefined) {
-    const [, pattern] = request.route.split("/");
-    return errorOf(new NotConfigured(`Give the pattern ${pattern} to patternsOf.`).problem);
-  }
+  if (endpoint === undefined) return missingPattern(request.route);
   waitUntil ??= await findWaitUntil();
   signal?.throwIfAborted();
   const startedAtMs = performance.now();
@@ -60,6 +57,12 @@ export async function answerOf(
     });
     answer.then(resolve, reject).finally(unlisten);
   });
+}
+
+export function missingPattern(route: string): Answer {
+  const [, id] = route.split("/");
+  const advice = `Pass the pattern ${id} to patternsOf. Operations outside the ten patterns need a deployed service.`;
+  return errorOf(new NotConfigured(advice).problem);
 }
 
 /** `outliving`, for the request in which it is called. */

@@ -6,13 +6,21 @@
 
 import type { Service } from "../../shared/client/call.ts";
 import { DEADLINE_MS } from "../../shared/client/limits.ts";
-import { type Kv, kvOf, type PatternMembers } from "../../shared/client/patterns/create-kv.ts";
+import { requester } from "../../shared/client/methods/invoke.ts";
+import {
+  type Kv,
+  kvOf,
+  type PatternMembers,
+  type RequestApi,
+} from "../../shared/client/patterns/create-kv.ts";
 import { clock, fetch, random } from "../../shared/client/platform.ts";
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";
 import type { Endpoint } from "../http/endpoint.ts";
 import type { Pattern } from "../http/hono/pattern-type.ts";
 import { type Caller, principalOf } from "../http/request/principal.ts";
+import { assertEnv } from "../runtime/assert-env.ts";
 import { answerOf, outlivingRequest } from "./call-endpoint.ts";
+import { routeDispatcher } from "./request.ts";
 
 export interface PatternsOptions extends Pick<Caller, "tenant"> {
   /** How long a call may take, repeats included. Default: 10 s. At most 50 s. */
@@ -28,13 +36,17 @@ export interface PatternsOptions extends Pick<Caller, "tenant"> {
  */
 export function patternsOf<Id extends keyof PatternMembers>(
   ...given: readonly Pattern<Id>[]
-): (env: unknown, options?: PatternsOptions) => Pick<Kv, PatternMembers[Id]> {
+): (env: unknown, options?: PatternsOptions) => Pick<Kv, PatternMembers[Id]> & RequestApi<Id> {
   const serviceIn = serviceOf(given);
   return (env, options = {}) => {
-    const kv = kvOf(serviceIn(env, options));
+    assertEnv(env, "patterns(env)");
+    const service = serviceIn(env, options);
+    const kv = kvOf(service);
+    const caller = callerOf(options);
+    const request = requester(routeDispatcher(service, { patterns: given, env, caller }));
     // Else the work would stop half-way, and the lock would stay held.
     const lock: Kv["lock"] = (...given) => outlivingRequest(() => kv.lock(...given));
-    return { ...kv, lock };
+    return { ...kv, lock, request };
   };
 }
 
@@ -44,8 +56,7 @@ export function serviceOf(
 ): (env: unknown, options: PatternsOptions) => Service {
   const endpoints = new Map(given.flatMap(byRoute));
   return (env, options) => {
-    // Who has `env` has the databases anyway.
-    const principal = principalOf({ ...options, scopes: ["read", "write", "admin"] });
+    const principal = principalOf(callerOf(options));
     const place = { endpoints, env: (env ?? {}) as WorkerEnv, principal };
     return {
       // Names the data, for the definitions that were stored in it.
@@ -58,6 +69,11 @@ export function serviceOf(
       perform: (request, deadlineMs, signal) => answerOf(place, request, deadlineMs, signal),
     };
   };
+}
+
+/** Code that has `env` has full access to the databases anyway. */
+function callerOf(options: PatternsOptions): Caller {
+  return { ...options, scopes: ["read", "write", "admin"] };
 }
 
 function byRoute(pattern: Pattern<string>): [route: string, Endpoint][] {

@@ -13,6 +13,7 @@ import { storeTraffic } from "../../shared/kernel/store-call-counter.ts";
 import { after, type Clock, type Random, type Sleep } from "../../shared/kernel/time.ts";
 import { type RedisDatabase, upstashDatabase } from "../../shared/redis/upstash.ts";
 import { NotConfigured } from "../http/problems/not-configured.ts";
+import { assertEnv } from "../runtime/assert-env.ts";
 import { type ObjectLookup, objectsOf } from "../runtime/durable-object-call.ts";
 import { APP_TENANT, logged, mainDatabase, PLATFORM } from "../runtime/middleware-redis.ts";
 import { newId } from "../runtime/new-id.ts";
@@ -60,6 +61,11 @@ export interface Limiter {
  * app.use("/api/*", rateLimit({ access: () => limiter.access(), policies }));
  */
 export function createLimiter(options: LimiterOptions): Limiter {
+  if (options.env !== undefined) assertEnv(options.env, "createLimiter({ env })");
+  return newLimiter(options);
+}
+
+function newLimiter(options: LimiterOptions): Limiter {
   const { env, newId: id = newId } = options;
   const { clock = PLATFORM.clock, random = PLATFORM.random, sleep = PLATFORM.sleep } = options;
   const place: Place =
@@ -131,7 +137,7 @@ const limiters = new WeakMap<WorkerEnv, Limiter>();
  * @throws NotConfigured
  */
 export function limiterOf(env: WorkerEnv): Limiter {
-  const limiter = limiters.get(env) ?? createLimiter({ env });
+  const limiter = limiters.get(env) ?? newLimiter({ env });
   limiters.set(env, limiter);
   return limiter;
 }

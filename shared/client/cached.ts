@@ -8,6 +8,7 @@
 import type { CallOptions, TypedCall } from "./call-types.ts";
 import type { JsonOf } from "./json-of.ts";
 import { CACHED_MS, FORGOTTEN_MAX } from "./limits.ts";
+import { storedName } from "./methods/stored-name.ts";
 import { type Problem, Refused } from "./problem.ts";
 
 /** `deadlineMs` is for each request to the service, and `signal` for the first one. Only `load` knows how to stop itself. */
@@ -67,7 +68,7 @@ async function loadJson<Value>(load: () => Promise<Value>): Promise<Loaded<Value
 
 /** @throws Refused if the service has not confirmed it. Then call it again */
 export async function forget(request: TypedCall, ids: string | readonly string[]): Promise<void> {
-  const all = [ids].flat();
+  const all = await Promise.all([ids].flat().map(storedName));
   while (all.length > 0) {
     const { error } = await request("POST /cache-aside/invalidate", {
       body: { ids: all.splice(0, FORGOTTEN_MAX) },

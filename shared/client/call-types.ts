@@ -29,7 +29,7 @@ export type AnswerOf<Of extends Route> =
     };
 
 /** Calls an operation: `request("GET /leaderboard/boards/{board}/top", { path: { board: "arena" } })`. */
-export type TypedCall = <Of extends Route>(
+export type TypedCall<Routes extends Route = Route> = <Of extends Routes>(
   route: Of,
   ...input: object extends Operations[Of]["input"] ? [input?: InputOf<Of>] : [input: InputOf<Of>]
 ) => Promise<AnswerOf<Of>>;

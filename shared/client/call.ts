@@ -19,7 +19,7 @@ import {
   TRAVEL_MS,
 } from "./limits.ts";
 import type { Problem } from "./problem.ts";
-import { type ApiRequest, type Input, requestOf } from "./request.ts";
+import { type ApiRequest, type Input, requestOf, unusableParameter } from "./request.ts";
 import { type Answer, noAnswer, readAnswer } from "./response.ts";
 import { isRead, isRepeatable, isStream, type Route } from "./routes.ts";
 
@@ -46,7 +46,7 @@ export async function call(service: Service, route: Route, input: Input): Promis
   const { signal } = input;
   const deadlineMs = input.deadlineMs ?? service.deadlineMs;
   const request = requestOf(service, route, input);
-  if (!request) return badPath(route);
+  if (!request) return badPath(route, input);
   signal?.throwIfAborted();
   if (!(deadlineMs > 0)) return { error: withoutTime(request, deadlineMs) };
   const endsAtMs = service.clock() + request.waitMs + Math.min(deadlineMs, DEADLINE_MS_MAX);
@@ -143,7 +143,9 @@ function toldOf(
   };
 }
 
-export function badPath(route: Route): Answer {
-  const detail = `A value for the path of "${route}" is missing, or is "." or "..".`;
+/** For input of which `requestOf` cannot make a URL. */
+export function badPath(route: Route, { path }: Input): Answer {
+  const name = unusableParameter(route, path);
+  const detail = `${name} must be a non-empty, well-formed string other than "." and "..".`;
   return { error: { code: "bad_path", status: 0, retryable: false, detail } };
 }

@@ -4,12 +4,14 @@
  */
 
 import type { Fetch } from "./abortable.ts";
+import { call } from "./call.ts";
 import type { TypedCall } from "./call-types.ts";
 import { type ConsumeOptions, consume } from "./consumer/consume.ts";
 import type { Work } from "./consumer/poll-loop.ts";
 import type { newHeartbeatThread } from "./heartbeat-thread.ts";
 import { DEADLINE_MS } from "./limits.ts";
 import { dispatcher, requester } from "./methods/invoke.ts";
+import { roundDurations } from "./methods/options.ts";
 import { type Kv, kvOf } from "./patterns/create-kv.ts";
 import { clock, fetch as globalFetch, random } from "./platform.ts";
 import { type ClientLockOptions, type HeldLock, withLock } from "./with-lock.ts";
@@ -26,7 +28,7 @@ export interface ClientOptions {
 }
 
 export interface Client extends Kv {
-  /** Calls an operation. Never throws for an answer: a problem is a value. */
+  /** Calls any HTTP operation of the service, and returns its `data` or its `error` instead of throwing. */
   readonly request: TypedCall;
   /** Runs `work` while holding a lock. See `withLock`. */
   withLock<Result>(
@@ -50,12 +52,17 @@ export function clientOf(
   // Another thread cannot call the caller's own `fetch`.
   const heartbeatThread = options.fetch ? undefined : heartbeatThreadOf?.({ url, key });
   const service = { url, key, deadlineMs, fetch, clock, random, heartbeatThread };
-  const request = requester(dispatcher(service));
+  const request = requester((route, input) => call(service, route, input));
   return {
     ...kvOf(service),
     request,
     withLock: (params, work) => withLock(service, params, work),
-    consume: (params, work) => consume({ ...service, request }, params, work),
+    consume: (params, work) =>
+      consume(
+        { ...service, request: requester(dispatcher(service)) },
+        roundDurations(params),
+        work,
+      ),
   };
 }
 

@@ -3,6 +3,7 @@
  * What an operation answers instead of its data.
  */
 import { BrandedError } from "../kernel/isolate-wide.ts";
+import { argumentDetail } from "./methods/argument-errors.ts";
 
 export interface Problem<Code extends string = string> {
   /** Stable: branch on it. A newer service may answer further codes. */
@@ -60,8 +61,9 @@ export class KvError extends BrandedError {
   declare readonly problem: Problem;
 
   constructor(problem: Problem) {
-    super(`${problem.code}: ${problem.detail}`);
-    Object.assign(this, problem, { problem });
+    const detail = argumentDetail(problem);
+    super(`${problem.code}: ${detail}`);
+    Object.assign(this, problem, { detail, problem });
   }
 }
 

@@ -34,7 +34,17 @@ export interface ApiRequest {
 /** Begins a key that the service forgets after a minute: by then the client has sent its last repeat. */
 const MINUTE_KEY = "kv-minute-";
 
-/** Null if the path cannot be made: a part of it is missing. */
+const PARAMETER = /{(\w+)}/g;
+/** URL parsers remove such a segment, which would leave the path of something else, or cannot encode it. */
+const UNUSABLE_SEGMENT = /^\.{0,2}$|[\ud800-\udfff]/u;
+
+/** The name of the first path parameter that is missing, or that no URL can carry. */
+export function unusableParameter(route: Route, path: Values = {}): string | undefined {
+  const names = Array.from(route.matchAll(PARAMETER), ([, name = ""]) => name);
+  return names.find((name) => UNUSABLE_SEGMENT.test(`${path[name] ?? ""}`));
+}
+
+/** Null if the path has an unusable parameter. */
 export function requestOf(
   { url, key }: { readonly url: string; readonly key: string | undefined },
   route: Route,
@@ -42,14 +52,8 @@ export function requestOf(
 ): ApiRequest | null {
   const { path = {}, query = {}, headers = {}, body } = input;
   const [method = "", template = ""] = route.split(" ");
-  let isWhole = true;
-  const place = template.replace(/{(\w+)}/g, (_, name) => {
-    const part = `${path[name] ?? ""}`;
-    // URL parsers remove such a part of a path, and then it is the path of something else.
-    isWhole &&= !/^\.{0,2}$|[\ud800-\udfff]/u.test(part);
-    return isWhole ? encodeURIComponent(part) : "";
-  });
-  if (!isWhole) return null;
+  if (unusableParameter(route, path) !== undefined) return null;
+  const pathname = template.replace(PARAMETER, (_, name) => encodeURIComponent(`${path[name]}`));
   const search = new URLSearchParams(given(query)).toString().replaceAll("+", "%20");
   const isJson = body !== undefined && !isRaw(route.replace("PUT", "GET"));
   const idempotencyKey = takesKey(route)
@@ -58,7 +62,7 @@ export function requestOf(
   return {
     route,
     input,
-    url: `${url.replace(/\/+$/, "")}${place}${search && `?${search}`}`,
+    url: `${url.replace(/\/+$/, "")}${pathname}${search && `?${search}`}`,
     method,
     headers: given({
       Authorization: key ? `Bearer ${key}` : undefined,

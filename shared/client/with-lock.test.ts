@@ -170,8 +170,8 @@ describe("`withLock`", () => {
   it("puts any space and name into one segment of the path", async ({ expect }) => {
     const { service, asked } = serviceWith({ acquire: [() => json(GRANT)] });
     await withLock(service, { ...OPTIONS, space: "a/b", name: "c?d#e" }, async () => {});
-    const root = "http://x/distributed-lock/a%2Fb";
-    const urls = [`${root}/acquire`, `${root}/locks/c%3Fd%23e/release`];
+    const root = "http://x/distributed-lock/a%3D2Fb";
+    const urls = [`${root}/acquire`, `${root}/locks/c%3D3Fd%3D23e/release`];
     expect(asked.map(({ url }) => url)).toEqual(urls);
   });
 

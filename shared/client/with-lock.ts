@@ -18,6 +18,8 @@ import {
   LOCK_WAIT_MS,
   REQUEST_TIMEOUT_MS,
 } from "./limits.ts";
+import { isEmptyList, roundDurations } from "./methods/options.ts";
+import { storedName } from "./methods/stored-name.ts";
 import { newId } from "./new-id.ts";
 import { KvError, type Problem } from "./problem.ts";
 import { type Input, requestOf } from "./request.ts";
@@ -68,10 +70,19 @@ async function hold<Result>(
   work: (held: HeldLock) => Result | Promise<Result>,
   { limitMs, workSignal }: Holding,
 ): Promise<Result> {
-  const { owner = newId(), ttlMs = LEASE_MS } = params;
-  const granted = await take(service, { ...params, owner, ttlMs }, limitMs);
+  const { owner = newId(), ttlMs = LEASE_MS, ...options } = roundDurations(params);
+  const lockWithin = (signal: AbortSignal) =>
+    nestedLock(service, { space: params.space, owner, signal });
+  if (isEmptyList(params.name)) {
+    params.signal?.throwIfAborted();
+    const signal = workSignal ?? new AbortController().signal;
+    return await work({ fence: 0, proof: "", redisKey: "", signal, lock: lockWithin(signal) });
+  }
+  const space = await storedName(params.space);
+  const names = await Promise.all([params.name].flat().map(storedName));
+  const granted = await take(service, { ...options, space, name: names, owner, ttlMs }, limitMs);
   const { lease, fence, redisKeys } = granted.data;
-  const path = { space: params.space, name: [params.name].flat()[0] };
+  const path = { space, name: names[0] };
   const over = new AbortController();
   /** Its signal is that of the work. */
   const stop = new AbortController();
@@ -83,7 +94,7 @@ async function hold<Result>(
   try {
     const proof = `${path.space}/${path.name}/${fence}`;
     const { signal } = stop;
-    const lock = nestedLock(service, { space: params.space, owner, signal });
+    const lock = lockWithin(signal);
     return await work({ fence, proof, redisKey: `${redisKeys[0]}`, signal, lock });
   } finally {
     over.abort();
@@ -319,7 +330,7 @@ async function ask(
   const request = requestOf(service, route, input);
   const { data, error } = request
     ? await send(service, request, { timeoutMs: request.waitMs + timeoutMs, signal })
-    : badPath(route);
+    : badPath(route, input);
   const { waitedMs = 0, expiresInMs = 0 } = Object(data);
   return { data: Object(data), error, endsAtMs: sentAtMs + waitedMs + expiresInMs };
 }

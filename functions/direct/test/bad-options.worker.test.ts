@@ -46,7 +46,7 @@ describe.for(Object.entries(TRANSPORTS))("an option that cannot be sent, %s", ([
   });
 });
 
-it.for([Number.NaN, Number.POSITIVE_INFINITY, -60_000])(
+it.for([Number.NaN, Number.POSITIVE_INFINITY, -1e12])(
   "a wait of %d is rejected as such",
   async (waitMs, { expect }) => {
     const client = clientOf();

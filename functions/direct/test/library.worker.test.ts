@@ -97,7 +97,7 @@ describe("`patternsOf`", () => {
     expect(await few.leaderboard(newName(), BOARD).submit("ada", 1)).toMatchObject({ rank: 1 });
     // @ts-expect-error it has no topics
     await expect(few.topic("a").send(1)).rejects.toThrow(
-      "Give the pattern line-streams to patternsOf.",
+      "Pass the pattern line-streams to patternsOf.",
     );
     expect(() => patternsOf(leaderboard() as never)).toThrow(/without a call/);
   });

@@ -49,7 +49,6 @@ const leaderboard: Story = async (kv, name) => {
   await refused(board.top({ limit: 0 }), { code: "bad_query", errors: [{ at: "query.limit" }] });
   await refused(all(board.top({ window: "daily" })), { code: "no_such_window" });
   await refused(board.rank(""), { code: "bad_path" });
-  await refused(kv.leaderboard("a/b").top(), { code: "bad_name" });
   await refused(kv.leaderboard(name, BOARD).top(), { code: "board_differs" });
 };
 
@@ -100,7 +99,7 @@ const lock: Story = async (kv, name) => {
   const two = { holders: 2, waitMs: 0 };
   expect(await kv.lock(name, () => kv.lock(name, () => "both", two), two)).toBe("both");
   await refused(
-    kv.lock("a b", () => 1),
+    kv.lock("", () => 1),
     { code: "bad_name" },
   );
 };
@@ -156,8 +155,8 @@ const cached: Story = async (kv, id) => {
   await kv.forget(id);
   expect(await read()).toBe(2);
   await refused(
-    kv.cached("x".repeat(600), async () => 1),
-    { code: "bad_name" },
+    kv.cached("", async () => 1),
+    { code: "bad_path" },
   );
 };
 
@@ -216,6 +215,22 @@ const batch: Story = async (kv, name) => {
   });
 };
 
+const request: Story = async (kv, name) => {
+  const path = { store: name, key: "logo" };
+  const bytes = Uint8Array.of(0, 255, 128);
+  const headers = { "Content-Type": "image/png" };
+  await kv.request("PUT /bloom-sstable/stores/{store}/keys/{key}", { path, headers, body: bytes });
+  const { data } = await kv.request("GET /bloom-sstable/stores/{store}/keys/{key}", { path });
+  expect(data?.headers.get("Content-Type")).toBe("image/png");
+  expect(new Uint8Array((await data?.arrayBuffer()) ?? [])).toEqual(bytes);
+  await kv.leaderboard(name, BOARD).submit("ada", 1);
+  const board = { path: { board: name } };
+  const reset = await kv.request("POST /leaderboard/boards/{board}/reset", board);
+  expect([reset.data, reset.response?.status]).toEqual([{ removed: 1 }, 200]);
+  const { error } = await kv.request("GET /leaderboard/boards/{board}", { path: { board: "a b" } });
+  expect(error).toMatchObject({ code: "bad_name", errors: [{ at: "path.board" }] });
+};
+
 const STORIES = {
   leaderboard,
   schoolBoard,
@@ -225,6 +240,7 @@ const STORIES = {
   sessions,
   cached,
   batch,
+  request,
   items: values((kv) => kv.items),
   ring: watched((kv) => kv.ring),
   quorum: watched((kv) => kv.quorum),

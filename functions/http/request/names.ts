@@ -19,7 +19,8 @@ export const Name = z
     params: { [BAD_NAME]: true },
   })
   .meta({
-    description: "1 to 128 characters of `A-Z a-z 0-9 . _ ~ : @ -`, not `.` or `..`",
+    description:
+      "1 to 128 characters of `A-Z a-z 0-9 . _ ~ : @ -`, not `.` or `..`. Write any other byte as `=XX`, as the library does: `auth0=7C62c1`",
     pattern: NAME.source,
     ...EXAMPLE,
   });

@@ -10,6 +10,7 @@ import { KvError } from "../problem.ts";
 import type { Input } from "../request.ts";
 import type { Answer } from "../response.ts";
 import type { Route } from "../routes.ts";
+import { needsEscaping, storedName } from "./stored-name.ts";
 
 /** Calls an operation, with retries, and returns its data or its error. Untyped, so that it can be wrapped. */
 export type Dispatch = (route: Route, input: Input) => Promise<Answer>;
@@ -27,8 +28,20 @@ type NoUnknownFields<Given, Known> = {
     : never;
 };
 
+/** The path parameters that take any string. Keys, members and user ids have wider rules of their own. */
+const NAME_PARAMETERS = /\{(board|topic|group|store|policy)\}|\/loaded\/\{(id)\}/g;
+
+/** Dispatches the calls of methods: it replaces the names in their paths with the stored ones. */
 export function dispatcher(service: Service): Dispatch {
-  return (route, input) => call(service, route, input);
+  return async (route, input) => {
+    const path = { ...input.path };
+    for (const [, resource, id] of route.matchAll(NAME_PARAMETERS)) {
+      const parameter = `${resource ?? id}`;
+      const name = path[parameter];
+      if (needsEscaping(name)) path[parameter] = await storedName(name);
+    }
+    return await call(service, route, { ...input, path });
+  };
 }
 
 export function invoker(dispatch: Dispatch): Invoke {

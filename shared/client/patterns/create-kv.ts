@@ -3,6 +3,8 @@
  * The library: the methods of all ten patterns. They are the same inside a Worker and over HTTP; only `service` differs.
  */
 import type { Service } from "../call.ts";
+import type { TypedCall } from "../call-types.ts";
+import type { Route } from "../routes.ts";
 import type { LockService } from "../with-lock.ts";
 import { type BloomSstableApi, bloomSstableApi } from "./bloom-sstable.ts";
 import { type CacheAsideApi, cacheAsideApi } from "./cache-aside.ts";
@@ -31,7 +33,19 @@ export interface Kv
     QuorumConsistencyApi,
     RateLimitingApi,
     SessionStoreApi,
-    ShardingReplicaApi {}
+    ShardingReplicaApi,
+    RequestApi<keyof PatternMembers> {}
+
+export interface RequestApi<Id extends string> {
+  /**
+   * Calls any HTTP operation of the patterns, for what has no method. It returns `data` or `error` instead of throwing, and
+   * sends names as they are, without escaping.
+   *
+   * @example
+   * const { error } = await kv.request("POST /leaderboard/boards/{board}/reset", { path: { board: "arena" } });
+   */
+  readonly request: TypedCall<Extract<Route, `${string} /${Id}/${string}`>>;
+}
 
 /** The members of `Kv` that each pattern contributes. */
 export interface PatternMembers {
@@ -47,7 +61,7 @@ export interface PatternMembers {
   "sharding-replica": keyof ShardingReplicaApi;
 }
 
-export function kvOf(service: Service & LockService): Kv {
+export function kvOf(service: Service & LockService): Omit<Kv, "request"> {
   return {
     ...bloomSstableApi(service),
     ...cacheAsideApi(service),

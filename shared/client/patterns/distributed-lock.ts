@@ -6,8 +6,8 @@ import { type HeldLock, type LockOptions, type LockService, withLock } from "../
 
 export interface DistributedLockApi {
   /**
-   * Waits for a lock, runs `work` while renewing the lease, releases the lock, and returns the result of `work`. With a list of up
-   * to 8 names, it acquires all of them or none. Inside `work`, take further locks with `held.lock`.
+   * Waits for a lock, runs `work` while renewing the lease, releases the lock, and returns the result of `work`. A name can be
+   * any string. With a list of up to 8 names, it acquires all of them or none. Inside `work`, take further locks with `held.lock`.
    *
    * @example
    * await kv.lock(`checkout:${user.id}`, async (held) => {

@@ -81,7 +81,8 @@ export interface SetOptions extends WriteOptions {
 
 /** The header `Kv-Fence`. A `held` without `proof`, such as a bare number, gives an invalid one: the write must not go unfenced. */
 export function fenceOf({ held }: Pick<KeyOptions, "held"> = {}): string | undefined {
-  return held ? `${held.proof}` : undefined;
+  // `kv.lock([], …)` holds nothing, so there is no token to check.
+  return held && held.proof !== "" ? `${held.proof}` : undefined;
 }
 
 type AnyOptions = KeyOptions & SetOptions & ReplicaOptions;

@@ -1,0 +1,50 @@
+import { createExecutionContext } from "cloudflare:test";
+import { env } from "cloudflare:workers";
+import { Context } from "hono";
+import { describe, it } from "vitest";
+import { leaderboard } from "../../leaderboard/index.ts";
+import { createLimiter } from "../../rate-limiting/index.ts";
+import { patterns, patternsOf } from "../index.ts";
+
+const request = new Request("https://example.com");
+
+describe("what is passed instead of env", () => {
+  it.for<[what: string, value: unknown, got: string]>([
+    ["Hono's context", new Context(request, { env }), "a request context"],
+    ["SvelteKit's platform", { env, ctx: createExecutionContext() }, "a request context"],
+    ["SvelteKit's event", { request, platform: { env } }, "a request context"],
+    ["React Router's context", { cloudflare: { env } }, "a request context"],
+    ["a request", request, "an instance of Request"],
+    ["an execution context", createExecutionContext(), "an execution context"],
+    ["a promise", Promise.resolve(env), "an instance of Promise"],
+    ["the options", { tenant: "shop" }, "the options"],
+    ["a tenant", "shop", "a string"],
+    ["null", null, "null"],
+  ])("throws: %s", ([, value, got], { expect }) => {
+    const message = `needs the Worker's env, but got ${got}.`;
+    expect(() => patterns(value)).toThrow(`patterns(env) ${message}`);
+    expect(() => patternsOf(leaderboard)(value)).toThrow(message);
+    expect(() => createLimiter({ env: value as never })).toThrow(message);
+  });
+
+  it("is not an env without settings, or with a variable named env", ({ expect }) => {
+    for (const value of [env, {}, new Proxy({}, {}), { env: "production" }, { ...env, env: {} }]) {
+      expect(() => patterns(value)).not.toThrow();
+    }
+  });
+});
+
+it("`request` reaches only the given patterns, in the given tenant", async ({ expect }) => {
+  const kv = patternsOf(leaderboard)(env, { tenant: crypto.randomUUID() });
+  await kv.leaderboard("arena", { mode: "best" }).submit("ada", 1);
+  const boards = await kv.request("GET /leaderboard/boards/{board}/top", {
+    path: { board: "arena" },
+  });
+  expect(boards.data?.total).toBe(1);
+  // @ts-expect-error: this pattern was not given
+  const topics = await kv.request("GET /line-streams/topics");
+  expect(topics.error?.detail).toContain("Pass the pattern line-streams to patternsOf.");
+  // @ts-expect-error: only a deployed service has it
+  const health = await patterns(env).request("GET /health/live");
+  expect(health.error?.detail).toContain("need a deployed service.");
+});

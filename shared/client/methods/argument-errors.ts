@@ -1,0 +1,37 @@
+/**
+ * @module
+ * Restates a validation error for the caller of a method, who passed arguments and never saw a request.
+ */
+
+interface Invalid {
+  readonly detail: string;
+  readonly errors?: readonly { readonly at: string }[];
+}
+
+/** The parts of a request that are not named like the argument that they come from. */
+const ARGUMENTS: Readonly<Record<string, string>> = {
+  body: "options",
+  query: "options",
+  "body.locks": "name",
+  "header.Idempotency-Key": "idempotencyKey",
+};
+
+/** The service describes these headers in terms of HTTP. */
+const HEADER_DETAILS: Readonly<Record<string, string>> = {
+  "header.If-Match": "ifVersion must be a version that entry or set returned.",
+  "header.If-None-Match": "ifAbsent cannot be combined with ifVersion.",
+  "header.Kv-Fence":
+    "held must be the argument that kv.lock passed to your callback, and kv.items does not accept it.",
+};
+
+/** Turns `body.messages.0.delayMs must be…` into `messages[0].delayMs must be…`. Any other detail stays as it is. */
+export function argumentDetail({ detail, errors }: Invalid): string {
+  const at = errors?.[0]?.at;
+  if (at === undefined || !detail.startsWith(`${at} `)) return detail;
+  return HEADER_DETAILS[at] ?? argumentAt(at) + detail.slice(at.length);
+}
+
+function argumentAt(at: string): string {
+  const renamed = ARGUMENTS[at.replace(/\.\d+$/, "")];
+  return renamed ?? at.replace(/^(body|query|path)\./, "").replace(/\.(\d+)(?=\.|$)/g, "[$1]");
+}
