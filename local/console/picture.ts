@@ -50,7 +50,7 @@ while (!isOver) {
 }
 await killed;
 await page.getByRole("button", { name: "Repair everything" }).click();
-await page.getByText("All stores work").waitFor();
+await page.getByText("All stores are up").waitFor();
 await browser.close();
 
 let gif = await filmOf(frames);

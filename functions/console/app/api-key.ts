@@ -1,7 +1,7 @@
 /**
  * @module
- * The API key that the console calls with. It comes with the link that `npm start` prints, from the form, or from another
- * tab, and is gone with the last tab.
+ * The console's API key. It comes from the link that `npm start` prints, from the sign-in form or from another tab, and
+ * is forgotten when the last tab closes.
  */
 import { effect, signal } from "@preact/signals";
 import { createClient } from "../../../shared/client/index.ts";
@@ -51,7 +51,8 @@ export async function isKnown(given: string): Promise<boolean> {
     const { error } = await createClient({ url: location.origin, key: given }).request(
       "GET /metrics",
     );
-    problem.value = error?.code === "unauthorized" ? "The service does not know this key." : null;
+    problem.value =
+      error?.code === "unauthorized" ? "This API key is not valid. Check it and try again." : null;
   } catch (error) {
     problem.value = error instanceof Error ? error.message : String(error);
   }

@@ -1,7 +1,7 @@
 /**
  * @module
- * Where the user is. It stands behind the `#` of the address: links can be shared, and names of boards or users reach no
- * server and no log.
+ * The current route. It lives in the URL fragment, so links can be shared and names of boards or users never reach a
+ * server or a log.
  */
 import { signal } from "@preact/signals";
 

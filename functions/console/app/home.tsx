@@ -1,4 +1,7 @@
-/** @module The first page: on the local stack the first act, and the ten patterns, each with its promise and its traffic. */
+/**
+ * @module
+ * The home page: the ten patterns with their guarantees and traffic, and on the local stack the opening demo.
+ */
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useRef } from "preact/hooks";
@@ -22,7 +25,7 @@ export function Home({ kv, apiKey }: { readonly kv: Client; readonly apiKey: str
         <section class="first-act">
           <h1>Try to lose a write.</h1>
           <p class="lead">
-            This page writes to real Redis servers on your machine, and checks each write.
+            This page writes to real Redis servers on your machine and verifies every write.
           </p>
           <OnStage apiKey={apiKey}>{({ stage }) => <FirstAct stage={stage} />}</OnStage>
         </section>
@@ -34,10 +37,10 @@ export function Home({ kv, apiKey }: { readonly kv: Client; readonly apiKey: str
       )}
       <p class="lead">
         {LOCAL_STACK
-          ? "The ring above is the first stop of a tour of five minutes. Or open any of them."
-          : "Each with its promise, its traffic and its data. Nothing is written until you ask for it."}
+          ? "The ring above is the first stop on a five-minute tour. You can also open any pattern directly."
+          : "Each with its guarantee, traffic and data. Nothing is written until you request it."}
       </p>
-      {refusal !== null && <p class="soft">The traffic is hidden. {refusal}</p>}
+      {refusal !== null && <p class="soft">Traffic is not shown. {refusal}</p>}
       <Cards
         below={(id) =>
           refusal === null && (
@@ -79,7 +82,7 @@ function TrafficLine({ traffic }: { readonly traffic: Traffic | undefined }) {
     <>
       {perSecond < 1 ? "under 1" : Math.round(perSecond)} requests/s
       {p95Ms !== null &&
-        (p95Ms < Number.POSITIVE_INFINITY ? `, 95 % within ${p95Ms} ms` : ", some very slow")}
+        (p95Ms < Number.POSITIVE_INFINITY ? `, p95 under ${p95Ms} ms` : ", some very slow")}
       {errorsPerSecond > 0 && <b class="bad">, errors</b>}
     </>
   );

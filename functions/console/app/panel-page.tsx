@@ -30,7 +30,7 @@ export function PanelPage({ pattern: { id, title, promise }, at, kv, apiKey }: P
       <h1>{title}</h1>
       <p class="lead">{promise}.</p>
       <nav class="tabs" aria-label={title}>
-        {tab("demo", "See it work")}
+        {tab("demo", "Demo")}
         {tab("data", "Data")}
       </nav>
       {view === "data" ? (
@@ -55,9 +55,9 @@ function Demonstration({ id, apiKey }: { readonly id: PatternId; readonly apiKey
   if (!isWanted.value) {
     return (
       <div class="ask">
-        <p>The demonstration works on this deployment. {module.effort}</p>
+        <p>The demo runs against this deployment. {module.effort}</p>
         <button type="button" class="action main" onClick={() => (isWanted.value = true)}>
-          Start it
+          Start the demo
         </button>
       </div>
     );

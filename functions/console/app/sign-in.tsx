@@ -14,8 +14,8 @@ export function SignIn() {
       <h1>edge-kv-patterns</h1>
       <p class="lead">
         Locks, rate limits, sessions, queues, leaderboards, caches and replicated keys, as a service
-        on Cloudflare Workers. This is its console: see each pattern at work, and look at its data.
-        The <a href="/docs">API reference</a> needs no key.
+        on Cloudflare Workers. This is its console: watch each pattern in action and browse its
+        data. The <a href="/docs">API reference</a> needs no key.
       </p>
       <form onSubmit={submit}>
         <label>
@@ -32,8 +32,8 @@ export function SignIn() {
       )}
       <p class="soft">
         {LOCAL_STACK
-          ? "npm start has printed the key, and a link that signs in by itself."
-          : "Whoever runs this deployment can give you one. The browser forgets it with its last tab."}
+          ? "npm start prints the key, and a link that signs you in."
+          : "Ask the operator of this deployment for a key. The browser forgets it when you close the last tab."}
       </p>
       <Cards />
     </main>

@@ -1,7 +1,7 @@
 /**
  * @module
- * The line above everything: do all stores work, and if not, what is broken and how to repair it. The local stack knows it
- * from its fault endpoint, a deployment from its own readiness.
+ * The status bar: which stores are down, and how to repair them. The local stack reads this from its fault endpoint, a
+ * deployment from its readiness check.
  */
 import { computed, type ReadonlySignal, signal, useSignal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
@@ -31,13 +31,13 @@ export function StoreStatusBar({ apiKey }: { readonly apiKey: string }) {
   // A stack that was started anew may have another key.
   useEffect(() => void checkKey(), [apiKey, isAnswered]);
   const silence = LOCAL_STACK
-    ? "The stack does not answer. Does npm start still run?"
-    : "No answer";
+    ? "The stack is not responding. Is npm start still running?"
+    : "No response";
   const trouble = !isAnswered ? silence : faults === null ? whatIsNotReady() : whatIsBroken(faults);
   return (
     <div class={trouble === "" ? "stores good" : "stores bad"}>
       <span role="status">
-        {trouble === "" ? `All stores ${faults === null ? "answer" : "work"}` : trouble}
+        {trouble === "" ? `All stores are ${faults === null ? "reachable" : "up"}` : trouble}
       </span>
       {LOCAL_STACK && faults !== null && isAnswered && !!trouble && (
         <Action run={() => faults.repairAll().then(keepFocus)}>Repair everything</Action>
@@ -60,7 +60,7 @@ function whatIsNotReady(): string | null {
   if (status === "ready") return "";
   const down = [...downStores.value];
   const said = [
-    ...(down.length > 0 ? [`No answer from ${down.join(", ")}`] : []),
+    ...(down.length > 0 ? [`No response from ${down.join(", ")}`] : []),
     ...configuration,
     ...alarms.flatMap(({ cause, detail }) =>
       cause === "wrong_secret" ? [] : `${cause}: ${detail}`,

@@ -1,7 +1,7 @@
 /**
  * @module
- * The tour of the local stack: the first act on the first page, then from panel to panel. It has no state: each panel is a
- * stop, and whoever goes elsewhere has left it.
+ * The tour of the local stack: the opening demo on the home page, then each panel in turn. It has no state: each panel
+ * is a stop, and navigating elsewhere leaves the tour.
  */
 
 import { useMemo } from "preact/hooks";
@@ -18,7 +18,7 @@ import type { DemoProps } from "./panels.ts";
 const STOPS: Readonly<Record<PatternId, string>> = {
   "coordinator-ring": "kill a database",
   "distributed-lock": "freeze a lock holder",
-  "cache-aside": "storm a cache",
+  "cache-aside": "stampede a cache",
   "line-streams": "kill a queue worker",
   "quorum-consistency": "test a quorum",
   "rate-limiting": "flood a limiter",
@@ -54,7 +54,7 @@ export function TourBar({ at }: { readonly at: PatternId }) {
       <a href={linkTo()} aria-label="Leave the tour">
         Leave
       </a>
-      <progress aria-label="Stops of the tour" value={stop} max={ids.length} />
+      <progress aria-label="Tour progress" value={stop} max={ids.length} />
       <span>
         {stop} of {ids.length}
       </span>

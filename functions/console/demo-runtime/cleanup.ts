@@ -1,7 +1,7 @@
 /**
  * @module
- * Deletes what demonstrations have stored. A page that is closed may have no time for that, and a store may be down. So the
- * browser keeps the requests until they are answered, and the next page sends what is left.
+ * Cleans up demo data. A closing page may have no time to do so, and a store may be down. So the browser keeps the
+ * cleanup requests until they get a response, and the next page sends any that remain.
  */
 import type { Route } from "../../../shared/client/index.ts";
 import type { Input } from "../../../shared/client/request.ts";

@@ -12,7 +12,7 @@ it("a write without an answer is not sent again when the panel was closed and ha
   vi.stubGlobal("location", { origin: "http://console.test" });
   vi.stubGlobal("fetch", async (_url: string, { method }: RequestInit) => {
     sent.push(method);
-    if (method === "PUT") throw new Error("no answer");
+    if (method === "PUT") throw new Error("no response");
     return new Response(null, { status: 204 });
   });
   const { stage, close } = openStage("key");

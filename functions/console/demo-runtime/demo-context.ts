@@ -1,6 +1,6 @@
 /**
  * @module
- * What a panel works with: the service, the stores that it may break, and time that stands still while nobody looks.
+ * A panel's environment: the client, fault injection, and loops that pause while the page is hidden.
  */
 import { type ReadonlySignal, signal } from "@preact/signals";
 import { type Client, createClient, type Route } from "../../../shared/client/index.ts";

@@ -1,4 +1,4 @@
-/** @module Something that a demonstration claims, and how often it has checked it. */
+/** @module An invariant that a demo checks, and how often it has checked it. */
 import { signal } from "@preact/signals";
 import type { Figure } from "../view/demo-layout.tsx";
 
@@ -17,7 +17,7 @@ export class InvariantCheck {
     return this.wrong.value > 0 && how;
   }
 
-  /** "late writes refused: 2 of 2". */
+  /** "late writes rejected: 2 of 2". */
   share(label: string): Figure {
     const [checked, wrong] = [this.checked.value, this.wrong.value];
     if (checked === 0) return { label, value: "–" };

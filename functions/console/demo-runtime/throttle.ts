@@ -1,6 +1,6 @@
 /**
  * @module
- * Keeps what the console sends within bounds, whatever its panels ask for.
+ * Throttles the console's requests, however many its panels make.
  */
 
 export interface Bounds {

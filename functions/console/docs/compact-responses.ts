@@ -1,8 +1,8 @@
 /**
  * @module
- * The OpenAPI document as the page shows it. It tells for each operation what every reply has: the headers, and the fields of
- * a problem. Here a refusal is one line with its codes. Then the document has no references either, so Swagger UI need not
- * resolve them, which takes it seconds.
+ * Condenses the OpenAPI document for display. The full document repeats the common headers and problem fields for every
+ * operation. Here each error is one line with its codes. That also removes all references, which take Swagger UI
+ * seconds to resolve.
  */
 
 interface Reply {

@@ -1,7 +1,7 @@
 /**
  * @module
- * Some examples need what an earlier reply has said, such as the lease of a lock. In them `{last.lease}` stands for the
- * `lease` of the latest reply that has one, and `{last.messages.0.receipt}` for the receipt of its first message.
+ * Some examples need a value from an earlier response, such as a lock's lease. `{last.lease}` stands for the `lease` of
+ * the latest response that has one, and `{last.messages.0.receipt}` for the receipt of its first message.
  */
 
 const REPLIES_MAX = 50;

@@ -50,7 +50,7 @@ const STATES: Readonly<Record<string, string>> = {
 const KINDS: Readonly<Record<string, string>> = {
   refuse: "cut off",
   lag: "lagging",
-  "drop-response": "losing answers",
+  "drop-response": "dropping responses",
 };
 
 /** All panels of a page show the same state. */

@@ -35,7 +35,7 @@ describe.runIf(HAS_BROWSER)("the console", () => {
     // The stack answers a moment before it says so.
     await expect.poll(() => started.output()).toContain(`${url}/#key=${key}`);
     const page = await open();
-    await page.getByText("All stores work").waitFor();
+    await page.getByText("All stores are up").waitFor();
     expect(page.url()).toBe(`${url}/`);
     expect(await page.getByRole("listitem").count()).toBe(PATTERNS.length);
     expect(await violations(page)).toEqual([]);
@@ -138,7 +138,7 @@ describe.runIf(HAS_BROWSER)("the console", () => {
     for (let stop = 1; stop <= PATTERNS.length; stop += 1) {
       if (stop > 1)
         await page.getByText(`${stop} of ${PATTERNS.length}`, { exact: true }).waitFor();
-      if (stop === 2) await page.getByText("All stores work").waitFor();
+      if (stop === 2) await page.getByText("All stores are up").waitFor();
       await page.locator(".drawing svg:not([aria-label=''])").first().waitFor();
       const at = page.url();
       await main.waitFor();
@@ -168,7 +168,7 @@ describe.runIf(HAS_BROWSER)("the console", () => {
   it("asks for a key when the one in the link or in the form is wrong", async ({ expect }) => {
     const page = await newPage();
     await page.goto(`${started.stack.url}/#key=wrong`);
-    await page.getByRole("alert").getByText("does not know this key").waitFor();
+    await page.getByRole("alert").getByText("API key is not valid").waitFor();
     const field = page.getByLabel("API key");
     await field.fill("wrong-too");
     await Promise.all([page.waitForResponse(/metrics/), field.press("Enter")]);
@@ -196,13 +196,13 @@ describe.runIf(HAS_BROWSER)("the console", () => {
       const methods = new Set<string>();
       page.on("request", (request) => methods.add(request.method()));
       await page.goto(`${deployed.url}/#key=${started.stack.key}`);
-      await page.getByText("All stores answer").waitFor();
+      await page.getByText("All stores are reachable").waitFor();
       await page.getByRole("link", { name: "Coordinator ring" }).click();
-      await page.getByText("Search with an empty field to list all.").waitFor();
-      await page.getByRole("link", { name: "See it work" }).click();
+      await page.getByText("Leave the search empty to list everything.").waitFor();
+      await page.getByRole("link", { name: "Demo" }).click();
       await page.getByText("It writes and reads six keys").waitFor();
       expect([...methods]).not.toContain("PUT");
-      await page.getByRole("button", { name: "Start it" }).click();
+      await page.getByRole("button", { name: "Start the demo" }).click();
       await page.locator("dd.good", { hasText: /^0$/ }).waitFor();
       expect(await page.getByRole("button", { name: /Kill|Freeze/ }).count()).toBe(0);
       expect(await violations(page)).toEqual([]);
@@ -214,7 +214,7 @@ describe.runIf(HAS_BROWSER)("the console", () => {
       await page.goto(deployed.url);
       await page.getByLabel("API key").fill("key-of-a-tenant");
       await page.getByRole("button", { name: "Sign in" }).click();
-      await page.getByText("The traffic is hidden. This call needs an API key with").waitFor();
+      await page.getByText("Traffic is not shown. This call needs an API key with").waitFor();
       await page.getByRole("link", { name: "Quorum consistency" }).click();
       await page.getByText("Nodes", { exact: true }).click();
       await page.getByRole("alert").getByText('the scope "operator:read"').waitFor();
@@ -287,14 +287,14 @@ describe.runIf(HAS_BROWSER)("the console", () => {
       first.waitForEvent("popup"),
       first.keyboard.press("Enter"),
     ]);
-    await second.getByText("This window has the lock, and another one waits in line.").waitFor();
-    await first.getByText("Another window has the lock, and this one waits in line.").waitFor();
+    await second.getByText("This window has the lock, and another one is waiting.").waitFor();
+    await first.getByText("Another window has the lock, and this one is waiting.").waitFor();
     expect(await violations(second)).toEqual([]);
     await second.getByRole("button", { name: "Close this window" }).focus();
     // The window may be gone before the key is up.
     await Promise.allSettled([second.keyboard.press("Enter")]);
     await first
-      .getByText("This window has got the lock. The other one never released it.")
+      .getByText("This window now has the lock. The other one never released it.")
       .waitFor();
     await first.locator("dd.good", { hasText: /^(\d+) of \1$/ }).waitFor();
     await first.close();
@@ -309,7 +309,7 @@ describe.runIf(HAS_BROWSER)("the console", () => {
     const shop = async () => {
       const page = await open("line-streams/data");
       const made = page.waitForResponse(/topics\/console-\d+$/);
-      await page.getByRole("link", { name: "See it work" }).click();
+      await page.getByRole("link", { name: "Demo" }).click();
       return { page, topic: (await made).url().split("/").at(-1) ?? "" };
     };
     const [closed, stays] = [await shop(), await shop()];

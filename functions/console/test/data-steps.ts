@@ -66,7 +66,7 @@ export async function useKeys(page: Page, kv: Client, of: Keys, lives: RegExp): 
 
   await put('{"pin":2}');
   await command(page, "Edit", { Value: '{"pin":3}' });
-  await seeRefusal(page, "Somebody has changed or deleted it");
+  await seeRefusal(page, "Someone else has changed or deleted this value");
   await page.getByText('{ "pin": 2 }').waitFor();
   await command(page, "Edit", { Value: '{ "pin": 12345678901234567890 }' });
   await page.getByText("code/7 is saved.").waitFor();
@@ -79,7 +79,7 @@ export async function useKeys(page: Page, kv: Client, of: Keys, lives: RegExp): 
 
   // Nobody replaces the value of another one by mistake.
   await command(page, "New key", { Key: path.key, Value: "1" });
-  await seeRefusal(page, "code/7 exists already, and keeps its value.");
+  await seeRefusal(page, "code/7 already exists and was not changed.");
   await command(page, "Delete");
   await page.getByText("None begins with “code/”.").waitFor();
   await command(page, "New key", { Key: "code/8", Value: "red", Seconds: "180" });

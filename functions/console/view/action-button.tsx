@@ -1,4 +1,4 @@
-/** @module A button that does something on a server: it waits for it, and says what went wrong. */
+/** @module A button for an async action: it waits for the result and shows any error. */
 import type { ComponentChildren } from "preact";
 import { useAttempts } from "./use-action.tsx";
 

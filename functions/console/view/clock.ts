@@ -1,4 +1,4 @@
-/** @module The time of the drawings. It goes on while somebody looks at the page. */
+/** @module The animation clock. It runs while the page is visible. */
 import { signal } from "@preact/signals";
 
 /** For people who want less motion, a timeline moves in steps. */

@@ -54,7 +54,7 @@ function Scene(props: SceneProps) {
   return (
     <div class="scene">
       <p class={broken ? "says bad" : "says"} role="status">
-        {broken ? `${broken} The promise is broken.` : withBold(says)}
+        {broken ? `${broken} The guarantee was violated.` : withBold(says)}
       </p>
       <div class="actions">
         {main && actionOf(main, "main")}

@@ -6,7 +6,7 @@ export function Requests({ sent }: { readonly sent: ReadonlySignal<readonly Sent
   const isOpen = useSignal(false);
   return (
     <details class="requests" onToggle={(event) => (isOpen.value = event.currentTarget.open)}>
-      <summary>The last requests, as curl and as code</summary>
+      <summary>Recent requests, as curl and as code</summary>
       {isOpen.value && <RequestList sent={sent} />}
     </details>
   );
@@ -29,8 +29,8 @@ function OneRequest({ route, input: whole, status, tookMs }: Sent) {
   return (
     <>
       <span>
-        {status === 0 ? "no answer" : status} after {Math.round(tookMs)} ms
-        {entries !== null && `, for ${entries} entries. This is the beginning of the first:`}
+        {status === 0 ? "no response" : status} after {Math.round(tookMs)} ms
+        {entries !== null && `, for ${entries} entries. The first one starts with:`}
       </span>
       <pre>
         {asCurl({ route, input })}

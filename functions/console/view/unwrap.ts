@@ -1,4 +1,4 @@
-/** @module For buttons, which show what is thrown. */
+/** @module Unwraps a result or throws, for buttons, which display what is thrown. */
 import type { Problem } from "../../../shared/client/index.ts";
 
 interface Answer {

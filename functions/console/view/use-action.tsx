@@ -1,4 +1,4 @@
-/** @module For buttons: runs something on a server, and keeps what went wrong for the user. */
+/** @module Runs a button's async action, and keeps its error for display. */
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 

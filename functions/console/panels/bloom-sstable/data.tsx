@@ -28,7 +28,7 @@ export function Data({ kv }: DataProps) {
   return (
     <Browser
       title="Stores"
-      about="Choose a store to see its keys. A store is there as soon as your application writes to its name."
+      about="Choose a store to see its keys. A store is created when your application first writes to it."
       load={(query) => kv.request("GET /bloom-sstable/stores", { query })}
       entries={({ stores }) => stores.map(({ store }) => ({ name: store }))}
       opensAnyName
@@ -41,7 +41,7 @@ export function Data({ kv }: DataProps) {
             store={store}
             lives={() => `in the Durable Object of ${store}.`}
           />
-          <Fold title="Sizes, merging and damage">
+          <Fold title="Size, compaction and corruption">
             <Health kv={kv} store={store} />
           </Fold>
         </>
@@ -60,22 +60,22 @@ function Health({ kv, store }: OfStore) {
       <Loaded load={() => kv.request(`GET ${STORE}/stats`, { path })}>{numbers}</Loaded>
       <div class="actions">
         <Command
-          label="Write memory into a table"
+          label="Flush the memtable"
           run={() => kv.request(`POST ${STORE}/flush`, { path })}
         />
         <Command
-          label="Merge all tables"
-          says={`All tables of ${store} are read and written anew. This frees the space of deleted and replaced values, and loses nothing. Requests go on, but may be slower until it is done.`}
+          label="Compact all tables"
+          says={`All tables of ${store} are rewritten. This reclaims the space of deleted and overwritten values, and loses nothing. Requests are still served, but may be slower until it finishes.`}
           run={() => compact(false)}
-          done="It has begun."
+          done="Started."
         />
       </div>
       <Verify kv={kv} store={store} />
-      <Fold title="When data is damaged, and you cannot write it again">
+      <Fold title="If data is corrupt and you cannot rewrite it">
         <Command
-          label="Continue without the damaged data"
+          label="Drop the corrupt data"
           isHarmful
-          says={`${store} continues without what is damaged. The keys stored there get their previous values, or none, and deleted keys may come back. This cannot be undone.`}
+          says={`${store} continues without the corrupt data. Affected keys revert to their previous value or disappear, and deleted keys may reappear. This cannot be undone.`}
           run={() => compact(true)}
         />
       </Fold>
@@ -95,29 +95,35 @@ function numbers(stats: Stats) {
     <>
       {damage !== null && (
         <p class="problem">
-          Stored data is damaged, and merging has stopped: {damage.detail} ({damage.table}). Writes
-          will be refused once too many tables wait to be merged.
+          Stored data is corrupt, and compaction has stopped: {damage.detail} ({damage.table}).
+          Writes will be rejected once too many tables are waiting for compaction.
         </p>
       )}
       {ledgerBytes > ledgerLimitBytes * SCARCE && (
-        <p class="problem">Memory is scarce. Writes are slowed down, or refused for a moment.</p>
+        <p class="problem">Memory is low. Writes are throttled or briefly rejected.</p>
       )}
       <Facts
         of={{
-          "In memory": `${sizeText(stats.memtableBytes + stats.immutableBytes)}: the latest writes. They are in the log on the disk, too.`,
-          "In tables": `${sizeText(sum("bytes"))} in ${counted(sum("tables"), "sorted table")} on the disk.`,
-          "Memory of all stores": `${sizeText(ledgerBytes)} of ${sizeText(ledgerLimitBytes)}, which stores that run in one place share.`,
-          "Slowed down": `${counted(stalls, "write")} since the store was last started.`,
-          "Written to disk": ratio(stats.writeAmplification, "bytes for each byte of the callers."),
+          "In memory": `${sizeText(stats.memtableBytes + stats.immutableBytes)}: the latest writes, which are also in the write-ahead log.`,
+          "In tables": `${sizeText(sum("bytes"))} in ${counted(sum("tables"), "sorted table")} on disk.`,
+          "Memory of all stores": `${sizeText(ledgerBytes)} of ${sizeText(ledgerLimitBytes)}, shared by the stores in one isolate.`,
+          "Write stalls": `${counted(stalls, "write")} since the store was last started.`,
+          "Write amplification": ratio(
+            stats.writeAmplification,
+            "bytes written to disk per byte stored.",
+          ),
           Space: ratio(
             stats.spaceAmplification,
-            "times the last level. Above 2, merge all tables.",
+            "times the last level. Above 2, compact all tables.",
           ),
-          "A read takes": ratio(stats.readAmplification, "blocks, if its key is not in memory."),
+          "Read amplification": ratio(
+            stats.readAmplification,
+            "blocks per read of a key that is not in memory.",
+          ),
           Filters: share(
             bloom.negatives,
             bloom.falsePositives,
-            "of the tables without the wanted key were skipped unread.",
+            "of the tables without the requested key were skipped.",
           ),
           Cache: share(cache.l1.hits, cache.l1.misses, "of the needed blocks were in memory."),
         }}
@@ -144,15 +150,15 @@ function Verify({ kv, store }: OfStore) {
   return (
     <>
       <div class="actions">
-        <Action run={run}>Check everything for damage</Action>
+        <Action run={run}>Check for corruption</Action>
       </div>
       <p class={corrupt.length > 0 ? "bad" : undefined} role="status">
         {cursor !== undefined &&
-          `${counted(blocks, "block")} and the log were read${cursor === null ? "" : " so far"}. Damaged: ${corrupt.length || "nothing"}.`}
+          `${counted(blocks, "block")} and the log were read${cursor === null ? "" : " so far"}. Corrupt: ${corrupt.length || "nothing"}.`}
       </p>
       {corrupt.length > 0 && (
         <Table
-          title="Damage"
+          title="Corruption"
           rows={corrupt}
           columns={{
             Table: ({ table }) => table,

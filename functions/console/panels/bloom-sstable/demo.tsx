@@ -10,11 +10,14 @@ import { BATCH, Orders, type StoreStats } from "./scenario.ts";
 export const effort =
   "It writes 10,000 keys of 1 KB in 100 requests, and reads them back. They expire after ten minutes.";
 
-const TITLE = `Each stroke is ${BATCH} confirmed orders, a new table, or a merge`;
+const TITLE = `Each tick is ${BATCH} confirmed orders, a new table, or a compaction`;
 /** A full memtable becomes a table. */
 const FULL_BYTES = 2 * 1_024 * 1_024;
 /** 10,000 orders reach no deeper level. */
-const LEVELS = ["Full memory becomes a sorted table", "Four tables are merged into one order"];
+const LEVELS = [
+  "A full memtable becomes a sorted table",
+  "Four tables are merged into one sorted run",
+];
 
 export const Demo = demoOf(
   (stage) => new Orders(stage),
@@ -38,12 +41,12 @@ export const Demo = demoOf(
 
 function whatHappens({ phase, wasKilled }: Orders, isDown: boolean): string {
   if (isDown) {
-    return "**The Worker is killed, and its memory is gone.** It restarts, and reads the log on its disk …";
+    return "**The Worker is killed, and its memory is gone.** It restarts and replays its write-ahead log …";
   }
   return {
-    stopped: "The demonstration has stopped. Press a button to start it again.",
+    stopped: "The demo has stopped. Press a button to restart it.",
     writing: "A shop is writing 10,000 orders into the store …",
-    checking: "All 10,000 orders are confirmed. Each one is read back …",
+    checking: "All 10,000 orders are confirmed. Reading each one back …",
     checked: wasKilled.value
       ? "**All 10,000 confirmed orders are there,** although the Worker was killed while it wrote them."
       : `All 10,000 confirmed orders are there.${LOCAL_STACK ? " Kill the Worker while it writes: none may be missing." : ""}`,
@@ -60,7 +63,7 @@ function figuresOf(story: Orders): readonly Figure[] {
       : { label: "lost (10,000 read back)", value: lost, tone: lost === 0 ? "good" : "bad" },
     { label: "until the Worker was back", value: silenceMs === null ? "–" : seconds(silenceMs) },
     {
-      label: limitBytes ? `most memory (limit ${sizeText(limitBytes)})` : "most memory",
+      label: limitBytes ? `peak memory (limit ${sizeText(limitBytes)})` : "peak memory",
       value: sizeText(mostBytes),
       tone: limitBytes && mostBytes > limitBytes ? "bad" : undefined,
     },

@@ -28,7 +28,7 @@ export class Orders {
   /** From the last acknowledgement before the Worker was killed to the first one after it. */
   readonly silenceMs = signal<number | null>(null);
   readonly stats = signal<StoreStats | null>(null);
-  /** The most memory that all stores of the isolate had together. */
+  /** The peak memory that all stores of the isolate had together. */
   readonly memoryBytesMax = signal(0);
   readonly #stage: Stage;
   #runs = 0;

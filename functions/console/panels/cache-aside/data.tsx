@@ -12,10 +12,7 @@ const ITEM = "/cache-aside/items/{id}";
 export function Data({ kv }: DataProps) {
   const create = (id: string, json: string) => {
     const input = { path: { id }, headers: { "If-None-Match": "*" }, body: jsonIn(json) };
-    return unless412(
-      `${id} exists already, and keeps its value.`,
-      kv.request(`PUT ${ITEM}`, input),
-    );
+    return unless412(`${id} already exists and was not changed.`, kv.request(`PUT ${ITEM}`, input));
   };
   return (
     <>
@@ -30,31 +27,31 @@ export function Data({ kv }: DataProps) {
         tools={
           <Command
             label="New item"
-            fields={{ id: { label: "Id" }, json: { label: "Value, in JSON", kind: "lines" } }}
+            fields={{ id: { label: "Id" }, json: { label: "Value (JSON)", kind: "lines" } }}
             button="Store"
             run={(text) => create(text("id"), text("json"))}
-            done="It is stored."
+            done="Stored."
             opens="id"
           />
         }
       >
         {(id) => <Item kv={kv} id={id} />}
       </Browser>
-      <Fold title="What the cache does">
+      <Fold title="Cache statistics">
         <Loaded load={() => kv.request("GET /cache-aside/stats")}>
           {({ hits, misses, stale, coalesced, databaseQueries, outboxPending, breaker }) => (
             <Facts
               of={{
-                "Reads answered from the cache": hits,
-                "Reads answered with a value that was due for renewal": stale,
-                "Reads that loaded the item from Postgres": misses,
-                "Reads that waited for another one to load the item": coalesced,
-                "Queries to Postgres for items": databaseQueries,
+                "Cache hits": hits,
+                "Hits on a value that was due for a refresh": stale,
+                "Misses, loaded from Postgres": misses,
+                "Misses that waited for another reader's load": coalesced,
+                "Postgres queries for items": databaseQueries,
                 "Changed items whose old value may still be cached": outboxPending ?? (
-                  <b class="bad">Postgres does not answer.</b>
+                  <b class="bad">Postgres is unavailable.</b>
                 ),
                 Redis: breaker !== "closed" && (
-                  <b class="bad">does not answer. Reads go to Postgres, and writes fail.</b>
+                  <b class="bad">is unavailable. Reads go to Postgres, and writes fail.</b>
                 ),
               }}
             />
@@ -79,12 +76,12 @@ function Item({ kv, id }: Pick<DataProps, "kv"> & { readonly id: string }) {
         <ValueEditor
           name={id}
           value={value}
-          lives={`in Postgres. This copy was read from there ${age ?? 0} s ago.`}
+          lives={`in Postgres. This copy was cached ${age ?? 0} s ago.`}
           put={(text, headers) => kv.request(`PUT ${ITEM}`, { path, headers, body: jsonIn(text) })}
           remove={(headers) => kv.request(`DELETE ${ITEM}`, { path, headers })}
         >
           <Command
-            label="Read it from Postgres again"
+            label="Reload from Postgres"
             run={() => kv.request("POST /cache-aside/invalidate", { body: { ids: [id] } })}
           />
         </ValueEditor>

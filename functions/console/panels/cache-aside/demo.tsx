@@ -9,7 +9,7 @@ import { countOf, READERS, type Rush, verdictOn } from "./stampede.ts";
 export const effort =
   "It changes a price every two seconds, reads it five times a second, and sends 200 readers when you press the button.";
 
-const TITLE = "Each stroke is a reader of the changing price, and who answered";
+const TITLE = "Each tick is a read of the changing price, by the store that served it";
 const LANES = ["cache", "database", "nobody", "changes"];
 
 export const Demo = demoOf(shopWithAPrice, (story, stage) => {
@@ -22,8 +22,8 @@ export const Demo = demoOf(shopWithAPrice, (story, stage) => {
     drawing: <Readers asked={asked} cached={rush === null ? 0 : countOf(rush, "cached")} />,
     says: outage(down, story.isServed.value) ?? whatHappens(rush, asked),
     broken:
-      story.fresh.broken("A reader saw an outdated price.") ||
-      (verdict === "broken" && `${asked} readers asked the database, and one may.`),
+      story.fresh.broken("A reader saw a stale price.") ||
+      (verdict === "broken" && `${asked} readers queried the database, but only one should.`),
     buttons: [
       { label: `Send ${READERS} readers`, run: story.sendReaders, disabled: down.database },
       outageOf(stage, "main", "the cache"),
@@ -35,7 +35,7 @@ export const Demo = demoOf(shopWithAPrice, (story, stage) => {
         value: rush === null ? "–" : asked,
         tone: verdict === "one" ? "good" : verdict === "broken" ? "bad" : undefined,
       },
-      story.fresh.figure("outdated prices", "reads"),
+      story.fresh.figure("stale prices", "reads"),
       { label: "the last confirmed price", value: story.price.value },
     ],
     timeline: <Timeline title={TITLE} trace={stage.trace} lanes={LANES} />,
@@ -48,31 +48,31 @@ function outage(down: Record<"cache" | "database", boolean>, isServed: boolean):
   const lead = `**The ${down.cache ? "cache" : "database"} is down.**`;
   if (!isServed) return `${lead} Readers get no price at the moment.`;
   return down.cache
-    ? `${lead} Each reader asks the database, and gets the right price. A change is confirmed when the cache is back.`
+    ? `${lead} Each reader queries the database and gets the right price. A change is confirmed when the cache is back.`
     : `${lead} Readers still get the price from the cache. Nobody can change it.`;
 }
 
 function whatHappens(rush: Rush | null, asked: number): string {
   if (rush === null) {
-    return `Readers get the price from the cache, not from the database. Send ${READERS} of them to a price that is not there yet.`;
+    return `Readers get the price from the cache, not from the database. Send ${READERS} of them to a price that is not cached yet.`;
   }
   switch (verdictOn(rush)) {
     case "one":
-      return `**One reader asked the database.** The other ${READERS - 1} got the price that it brought into the cache.`;
+      return `**One reader queried the database.** The other ${READERS - 1} got the price that it cached.`;
     case "slow":
-      return `The database needed more than a second, so ${asked} readers asked it.`;
+      return `The database took more than a second, so ${asked} readers queried it.`;
     case "no_price":
-      return `${countOf(rush, "failed")} readers got no price, because a store did not answer.`;
+      return `${countOf(rush, "failed")} readers got no price, because a store was unavailable.`;
     case "no_cache":
-      return `The cache did not answer, so ${asked} readers asked the database themselves.`;
+      return `The cache was unavailable, so ${asked} readers queried the database directly.`;
     default:
-      return `${READERS} readers ask for a price that is not in the cache …`;
+      return `${READERS} readers request a price that is not in the cache …`;
   }
 }
 
 /** Each reader is a dot: first those that asked the database, then those that the cache answered. */
 function Readers({ asked, cached }: Readonly<Record<"asked" | "cached", number>>) {
-  const says = [`${asked} asked the database`, `${cached} answered by the cache`] as const;
+  const says = [`${asked} queried the database`, `${cached} served by the cache`] as const;
   const runs = [
     [asked, "var(--c2)"],
     [cached, "var(--c1)"],

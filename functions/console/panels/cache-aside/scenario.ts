@@ -51,7 +51,7 @@ export function shopWithAPrice(stage: Stage) {
     if (isServed.value || found.isGone) fresh.check(found.price >= atLeast);
   });
 
-  /** Lets many readers ask for a price that is not in the cache, because it was just changed. */
+  /** Lets many readers request a price that is not in the cache, because it was just changed. */
   const sendReaders = async () => {
     const { error } = await write(offer, Math.random());
     // Without the cache the price is stored all the same, and the readers find it.

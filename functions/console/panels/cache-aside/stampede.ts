@@ -1,4 +1,4 @@
-/** @module Many readers of one price that is not in the cache: who of them asked the database, and whether that was right. */
+/** @module A stampede on one uncached price: which readers queried the database, and whether that was correct. */
 
 /**
  * - `cached`: from the cache, perhaps after a moment because another reader was loading it.
@@ -15,13 +15,13 @@ export function sourceOf(cacheStatus: string | null): Source {
   return /fwd=miss(?!; collapsed)/.test(cacheStatus) ? "loaded" : "cached";
 }
 
-export interface Answered {
+export interface ReaderResult {
   readonly source: Source;
   readonly tookMs: number;
 }
 
 export interface Rush {
-  readonly answers: readonly Answered[];
+  readonly answers: readonly ReaderResult[];
 }
 
 export const READERS = 200;
@@ -40,10 +40,10 @@ export function countOf({ answers }: Rush, ...sources: readonly Source[]): numbe
  * - `slow`: the database needed so long that more readers asked it.
  * - `broken`: more readers than promised asked it.
  */
-export type Verdict = "one" | "no_price" | "no_cache" | "slow" | "broken";
+export type StampedeOutcome = "one" | "no_price" | "no_cache" | "slow" | "broken";
 
 /** Null until all readers have their answer. */
-export function verdictOn(rush: Rush): Verdict | null {
+export function verdictOn(rush: Rush): StampedeOutcome | null {
   if (rush.answers.length < READERS) return null;
   if (countOf(rush, "failed") > 0) return "no_price";
   if (countOf(rush, "direct") > 0) return "no_cache";

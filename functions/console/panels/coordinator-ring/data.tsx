@@ -29,7 +29,7 @@ export function Data({ kv }: DataProps) {
         <Loaded load={events}>
           {(rows) => (
             <Table
-              title="What happened"
+              title="Events"
               rows={rows}
               columns={{
                 When: ({ at }) => when(at),
@@ -60,7 +60,7 @@ function Nodes({ kv }: Pick<DataProps, "kv">) {
             title="Nodes"
             rows={nodes}
             keyOf={({ id }) => id}
-            empty="The ring has no nodes yet. The first write makes it."
+            empty="The ring has no nodes yet. The first write creates it."
             columns={{
               Node: ({ id }) => id,
               State: ({ state }) => state,
@@ -71,7 +71,7 @@ function Nodes({ kv }: Pick<DataProps, "kv">) {
               <Command
                 label={`Remove ${id}`}
                 isHarmful
-                says={`The ring copies all data of ${id} to other nodes and then uses it no more. Reads and writes go on.`}
+                says={`The ring copies all data of ${id} to other nodes and then stops using it. Reads and writes continue.`}
                 run={() => kv.request("DELETE /coordinator-ring/nodes/{id}", { path: { id } })}
               />
             )}
@@ -86,9 +86,9 @@ function Nodes({ kv }: Pick<DataProps, "kv">) {
             />
             {lost > 0 && (
               <Command
-                label="Continue with what is left"
+                label="Accept the data loss"
                 isHarmful
-                says={`${lost} partitions have lost their data on two nodes. Their keys work again with what the third node has. What it does not have is lost.`}
+                says={`${lost} partitions have lost their data on two nodes. They will be served again from the third node. Anything missing there is lost.`}
                 run={() =>
                   kv.request("POST /coordinator-ring/recover", { body: { acceptLoss: true } })
                 }

@@ -54,7 +54,7 @@ export function sceneOf(story: RingStory, { faults, trace }: Stage, hasMore = tr
     ],
     timeline: (
       <Timeline
-        title="Each stroke is a confirmed write, in the colour of its leader"
+        title="Each tick is a confirmed write, in the colour of its leader"
         trace={trace}
         lanes={keys.map(({ name }) => `key ${name}`)}
       />
@@ -82,13 +82,14 @@ function whatHappens(
     </>
   );
   if (story.isResting.value) {
-    return ["The page has stopped writing.", "Touch it, move the mouse or press a key to go on."];
+    return ["The page has stopped writing.", "Tap, move the mouse or press a key to continue."];
   }
   if (ring !== null && ring.lost > 0) {
-    const detail = "Keys that were on both wait until you continue with what is left, under Data.";
+    const detail = "Keys that were on both are unavailable until you accept the loss, under Data.";
     return ["Two databases have lost their data.", detail];
   }
-  if (broken.size > 1) return ["Several databases are out.", "A key needs two of its three."];
+  if (broken.size > 1)
+    return ["Several databases are down.", "A key needs two of its three replicas."];
   if (ring === null || checked === 0) return ["The first writes are on their way …", ""];
   for (const [node, what] of broken) {
     return keys.some(({ leader, readFrom }) => leader === node || readFrom !== leader)
@@ -97,17 +98,17 @@ function whatHappens(
   }
   if (act?.what === "emptied") {
     if (act.filledAfterMs === undefined) {
-      return [`${act.node} has lost all its data.`, "Its keys get new leaders, copies flow back …"];
+      return [
+        `${act.node} has lost all its data.`,
+        "Its keys get new leaders and are copied back …",
+      ];
     }
     const detail = `After ${seconds(act.filledAfterMs)} it had all its data back from the others.`;
     return [counted(`${act.node} was emptied.`), detail];
   }
   if (act?.what === "repaired") {
     const next = "Now something worse: a database loses all its data.";
-    return [
-      counted(`${act.node} is back.`),
-      ring.copying > 0 ? "It gets what it has missed …" : next,
-    ];
+    return [counted(`${act.node} is back.`), ring.copying > 0 ? "It is catching up …" : next];
   }
   return [
     counted(`${ring.nodes.length} databases,`),

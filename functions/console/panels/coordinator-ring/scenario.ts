@@ -1,7 +1,7 @@
 /**
  * @module
- * Counts up in a few keys all the time and reads them back: what was confirmed must still be there, whatever happens to the
- * nodes meanwhile.
+ * Keeps incrementing a few keys and reading them back. Every acknowledged write must survive, whatever happens to the
+ * nodes.
  */
 import { computed, type ReadonlySignal, type Signal, signal } from "@preact/signals";
 import type { AnswerOf } from "../../../../shared/client/index.ts";

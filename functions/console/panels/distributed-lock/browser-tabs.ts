@@ -18,7 +18,7 @@ const UNSEEN_MAX_MS = 120_000;
 /** The local stack keeps a closed window in line until its request ends. */
 const WAIT_MS = 8_000;
 
-interface Seen {
+interface ObservedLock {
   readonly holder: { readonly isMe: boolean; readonly fence: number } | null;
   /** When the lease ends without a further heartbeat. */
   readonly untilMs: number;
@@ -27,7 +27,7 @@ interface Seen {
 }
 
 export class Windows {
-  readonly seen = signal<Seen>({ holder: null, untilMs: 0, line: [] });
+  readonly seen = signal<ObservedLock>({ holder: null, untilMs: 0, line: [] });
   /** The lease of this window. */
   readonly mine = signal<{ lease: string; fence: number; isInherited: boolean } | null>(null);
   /** Each lease of this window has a higher token than all that it has seen before. */
@@ -56,7 +56,7 @@ export class Windows {
       if (!isShown()) return void (await this.#lock.release(data.lease));
       const isInherited = this.#other.untilMs < performance.now();
       if (this.#other.fence > 0) this.rising.check(data.fence > this.#other.fence);
-      if (isInherited) this.trace.mark("lease ran out", "good");
+      if (isInherited) this.trace.mark("lease expired", "good");
       this.#other.untilMs = Number.POSITIVE_INFINITY;
       this.mine.value = { lease: data.lease, fence: data.fence, isInherited };
     });
@@ -73,7 +73,8 @@ export class Windows {
     const left = screenX + outerWidth - 480;
     // It gets a copy of this tab's storage, and with it the API key.
     const opened = open(location.href, "_blank", `popup,width=480,height=860,left=${left}`);
-    if (opened === null) throw new Error("The browser did not open it. Allow pop-ups here.");
+    if (opened === null)
+      throw new Error("The browser blocked the window. Allow pop-ups for this site.");
     this.#isPolite = true;
   }
 

@@ -20,7 +20,7 @@ export function Data({ kv }: DataProps) {
   return (
     <Browser
       title="Spaces"
-      about="Locks are in spaces, whose names your programs choose. Choose one to see which of its locks are held."
+      about="Locks are grouped into spaces, which your application names. Choose one to see its held locks."
       load={(query) => kv.request("GET /distributed-lock/spaces", { query })}
       entries={({ spaces }) => spaces.map(({ space }) => ({ name: space }))}
       opensAnyName
@@ -29,7 +29,7 @@ export function Data({ kv }: DataProps) {
         <>
           <Browser
             title="Held locks"
-            about="Choose a lock to see who holds it and who waits."
+            about="Choose a lock to see its holders and waiters."
             load={(query) => kv.request(`GET ${SPACE}/locks`, { path: { space }, query })}
             entries={({ locks }) =>
               locks.map(({ lock, waiting }) => ({
@@ -42,17 +42,17 @@ export function Data({ kv }: DataProps) {
           >
             {(name) => <Lock kv={kv} space={space} name={name} />}
           </Browser>
-          <Fold title="Leases that were ended by force">
+          <Fold title="Forced releases">
             <Loaded load={() => forced(space)}>
               {(rows) => (
                 <Table
-                  title="Leases that were ended by force"
+                  title="Forced releases"
                   rows={rows}
                   columns={{
                     When: ({ at }) => when(at),
                     Lock: ({ lock }) => lock,
                     Holder: ({ holder }) => holder ?? FOREIGN,
-                    "By the API key": ({ byKey }) => byKey,
+                    "API key": ({ byKey }) => byKey,
                   }}
                 />
               )}
@@ -71,7 +71,7 @@ function Lock({ kv, ...path }: Pick<DataProps, "kv"> & Readonly<Record<"space" |
     const { state, fence } = await unwrap(read());
     if (state === "free" || fence === shownFence)
       return kv.request(`DELETE ${SPACE}/locks/{name}`, { path });
-    throw new Error("Somebody else has the lock by now, and keeps it. Cancel to see who.");
+    throw new Error("The lock has a new holder and was not released. Cancel to see who holds it.");
   };
   // The list has a row for each holder, and this name before all longer ones.
   const holders = () =>
@@ -82,39 +82,39 @@ function Lock({ kv, ...path }: Pick<DataProps, "kv"> & Readonly<Record<"space" |
         <>
           {state === "free" && <p>Nobody holds it.</p>}
           {state === "delayed" && (
-            <p>Its last lease has expired. It opens in {duration(expiresInMs)}.</p>
+            <p>Its last lease has expired. It becomes available in {duration(expiresInMs)}.</p>
           )}
           {state === "held" && (
             <Loaded load={holders}>
               {({ locks }) => (
                 <Table
-                  title={`Who holds ${name}`}
+                  title={`Holders of ${name}`}
                   rows={locks.filter(({ lock }) => lock === name)}
                   empty={`It is held by ${holder ?? FOREIGN} for another ${duration(expiresInMs)}.`}
                   columns={{
                     Holder: (one) => one.holder,
                     "Fencing token": (one) => one.fence,
-                    "Ends in": (one) => duration(one.expiresInMs),
+                    "Expires in": (one) => duration(one.expiresInMs),
                   }}
                 />
               )}
             </Loaded>
           )}
           <Table
-            title={`Who waits for ${name}`}
+            title={`Waiters for ${name}`}
             rows={waiters}
-            empty="Nobody waits for it."
+            empty="Nobody is waiting."
             columns={{
               "Next in line": ({ owner }) => owner,
-              "Has waited": ({ waitedMs }) => duration(waitedMs),
+              "Waiting for": ({ waitedMs }) => duration(waitedMs),
             }}
           />
           {waiting > waiters.length && <p>And {counted(waiting - waiters.length, "other")}.</p>}
           {state !== "free" && (
             <Command
-              label="End by force"
+              label="Force release"
               isHarmful
-              says={`Whoever holds ${name} loses it at once, and learns of it only from the next heartbeat. Until then nothing but the fencing token keeps it from writing. ${waiters[0]?.owner ?? "The next one who asks"} gets the lock. This cannot be undone.`}
+              says={`The holder of ${name} loses it immediately, but finds out only at its next heartbeat. Until then, only the fencing token stops it from writing. ${waiters[0]?.owner ?? "The next caller"} gets the lock. This cannot be undone.`}
               run={() => end(fence)}
             />
           )}

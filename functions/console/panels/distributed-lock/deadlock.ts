@@ -1,7 +1,7 @@
 /**
  * @module
- * Two workers who each have what the other one needs. The service refuses the request that would let them wait for each
- * other for ever. If each asks for both things at once, none of them ever has what the other one waits for.
+ * Two workers each hold what the other needs. The service rejects the request that would deadlock them. If each
+ * requests both locks at once, there is no deadlock.
  */
 import { signal } from "@preact/signals";
 import type { Stage } from "../../demo-runtime/demo-context.ts";
@@ -48,25 +48,27 @@ export function penAndPaper(stage: Stage) {
     await show(1, WAITS, "eva waits for the paper, which fin has.");
     const { error } = await pen.acquire("fin", OPTIONS);
     refused.check(error?.code === "deadlock");
-    const says = "fin asks for the pen: **refused at once**. Otherwise both would wait for ever.";
+    const says =
+      "fin asks for the pen: **rejected immediately**. Otherwise both would wait forever.";
     await show(3, [...WAITS, "fin cannot get the pen"], says);
     await paper.release(finsPaper.lease);
     const { lease } = await evasPaper;
-    await show(2, EVA, "fin has put the paper back. eva has both, and can go on.");
+    await show(2, EVA, "fin has put the paper back. eva has both and can continue.");
     await Promise.all([paper.release(lease), pen.release(evasPen.lease)]);
   };
   const avoid = async () => {
     const evas = await acquireBoth("eva");
-    await show(2, EVA, "eva has asked for pen and paper with one request, and got them.");
+    await show(2, EVA, "eva asked for pen and paper in one request and got both.");
     const asked = acquireBoth("fin");
     await untilInLine(asked);
-    const says = "fin asks for both too, and **waits with empty hands**: there is no deadlock.";
+    const says =
+      "fin asks for both too, and **waits without holding either**: there is no deadlock.";
     await show(3, [...EVA, "fin wants the pen", "fin wants the paper"], says);
     // One release counts for all locks of the request.
     await pen.release(evas.lease);
     const fins = await asked;
     const ties = ["fin has the pen", "fin has the paper"] as const;
-    await show(2, ties, "eva is done, and fin has got both at once.");
+    await show(2, ties, "eva is done, and fin gets both at once.");
     await pen.release(fins.lease);
   };
   const play = (act: () => Promise<void>) => () => {

@@ -11,7 +11,7 @@ import { WORKERS, Workers } from "./scenario.ts";
 export const effort =
   "Four workers take turns with one lock and write one key, about 10 requests a second while it is open.";
 
-const TITLE = "Each bar is the time in which one of them had the lock";
+const TITLE = "Each bar shows when a worker held the lock";
 
 /** The workers rest meanwhile: all windows of a browser together have six connections to the service. */
 const showsWindows = () => place.value[2] === "windows";
@@ -35,7 +35,7 @@ export const Demo = demoOf(start, ({ workers, pair, windows }, stage) => {
     says: shown?.says ?? workers.says.value,
     broken:
       workers.alone.broken("Two workers had the lock at once.") ||
-      workers.fenced.broken("A late write has replaced a later one.") ||
+      workers.fenced.broken("A late write overwrote a newer one.") ||
       pair.refused.broken("Two workers waited for each other."),
     buttons: [
       { label: "Freeze the holder", run: () => workers.freeze(), disabled: !!(shown ?? frozen) },
@@ -45,8 +45,8 @@ export const Demo = demoOf(start, ({ workers, pair, windows }, stage) => {
     ],
     figures: [
       workers.alone.figure("two holders at once", "turns"),
-      workers.fenced.share("late writes refused"),
-      pair.refused.share("deadlocks refused"),
+      workers.fenced.share("late writes rejected"),
+      pair.refused.share("deadlocks prevented"),
     ],
     timeline: <Timeline title={TITLE} trace={stage.trace} lanes={WORKERS} />,
   };
@@ -62,7 +62,7 @@ function ofWindows(windows: Windows): SceneProps {
   return {
     drawing: <WindowsDrawing story={windows} />,
     says: whoHasIt(windows),
-    broken: windows.rising.broken("This window got no higher token than the one before it."),
+    broken: windows.rising.broken("This window's token is not higher than the previous holder's."),
     buttons: [
       window.opener === null
         ? { label: `Open ${another} window`, run: () => windows.openAnother() }
@@ -76,7 +76,7 @@ function ofWindows(windows: Windows): SceneProps {
         label: "token of this window",
         value: mine === null ? "–" : `…${String(mine.fence).slice(-3)}`,
       },
-      windows.rising.share("hand-overs with a higher token"),
+      windows.rising.share("handovers with a higher token"),
     ],
     timeline: <Timeline title={TITLE} trace={windows.trace} lanes={SIDES} />,
   };
@@ -85,14 +85,14 @@ function ofWindows(windows: Windows): SceneProps {
 function whoHasIt({ seen, mine }: Windows): string {
   const { holder, untilMs, line } = seen.value;
   if (mine.value !== null && line.includes(false)) {
-    return "**This window has the lock,** and another one waits in line. Close this window, and watch the other one.";
+    return "**This window has the lock,** and another one is waiting. Close this window, and watch the other one.";
   }
   if (mine.value?.isInherited) {
-    return "**This window has got the lock.** The other one never released it. Its heartbeats stopped, and its lease ran out.";
+    return "**This window now has the lock.** The other one never released it. Its heartbeats stopped, and its lease expired.";
   }
   if (mine.value !== null) return "**This window has the lock.** A second one will have to wait.";
-  if (holder === null || holder.isMe) return "This window asks for the lock …";
+  if (holder === null || holder.isMe) return "This window is requesting the lock …";
   return untilMs - performance.now() < WINDOW_TTL_MS / 2
-    ? "**The other window sends no more heartbeats.** Its lease runs out …"
-    : "**Another window has the lock,** and this one waits in line. Close the other window.";
+    ? "**The other window has stopped sending heartbeats.** Its lease is about to expire …"
+    : "**Another window has the lock,** and this one is waiting. Close the other window.";
 }

@@ -64,7 +64,7 @@ export function WindowsDrawing({ story }: { readonly story: Windows }) {
   return (
     <Picture height={250} says={[says, `${line.length} wait in line`]}>
       <Lock left={left} colour={look(holder?.isMe).colour} fence={holder?.fence} />
-      <Label at={[190, 240]} is="middle soft" text={line.length > 0 ? "in line" : "nobody waits"} />
+      <Label at={[190, 240]} is="middle soft" text={line.length > 0 ? "in line" : "no waiters"} />
       {places.map(({ isMe, at }, place) => (
         <Shape
           key={`${isMe}${places.slice(0, place).filter((one) => one.isMe === isMe).length}`}

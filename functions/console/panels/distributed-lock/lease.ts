@@ -1,4 +1,4 @@
-/** @module What the demonstration knows of each lease, and whether two of them break the promise. */
+/** @module What the demo knows about each lease, and whether two leases violate mutual exclusion. */
 
 export interface Lease {
   readonly owner: string;

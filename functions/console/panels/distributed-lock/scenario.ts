@@ -20,7 +20,7 @@ const READING_MS = 1_500;
 
 export class Workers {
   readonly says = signal(
-    "Four workers write to one file. The lock lets them do so one after the other. What if its holder freezes, and wakes up too late?",
+    "Four workers write to one file. The lock makes them take turns. What if its holder freezes and wakes up too late?",
   );
   /** The latest lease. */
   readonly lease = signal<Lease | null>(null);
@@ -94,20 +94,20 @@ export class Workers {
     const { owner, fence } = lease;
     trace.mark(`${owner} frozen`, "bad");
     this.frozen.value = { lease, does: "frozen" };
-    this.says.value = `**${owner} is frozen.** Its lease ends by itself after two seconds. Then the next in line gets the lock, with a higher token.`;
+    this.says.value = `**${owner} is frozen.** Its lease expires after two seconds. Then the next in line gets the lock, with a higher token.`;
     while (this.file.value === null || this.file.value.fence <= fence) await pause(STEP_MS);
     const later = this.file.value;
     this.frozen.value = { lease, does: "awake" };
-    this.says.value = `**${later.owner} has written to the file** with ${token(later.fence)}. ${owner} wakes up, knows nothing of that, and writes with ${token(fence)} …`;
+    this.says.value = `**${later.owner} has written to the file** with ${token(later.fence)}. ${owner} wakes up, unaware, and writes with ${token(fence)} …`;
     await pause(READING_MS);
     if ((await answered(() => this.#write(lease))).isRefused) {
       const path = this.#path;
       const read = await answered(() => kv.request("GET /quorum-consistency/keys/{key}", { path }));
       const [by, kept] = (await read.data?.text())?.split(" ") ?? [];
       if (!(Number(kept) >= later.fence)) this.fenced.check(false);
-      trace.mark("late write refused", "good");
+      trace.mark("late write rejected", "good");
       this.frozen.value = { lease, does: "refused" };
-      this.says.value = `**The late write of ${owner} was refused**: its ${token(fence)} is outdated. The file has kept what ${by} wrote with ${token(Number(kept))}.`;
+      this.says.value = `**The late write of ${owner} was rejected**: its ${token(fence)} is stale. The file still has what ${by} wrote with ${token(Number(kept))}.`;
       await pause(2 * READING_MS);
     }
     this.frozen.value = null;

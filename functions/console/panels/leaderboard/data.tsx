@@ -19,9 +19,9 @@ const RANKINGS = {
   monthly: "This month",
 } as const;
 const MODES = {
-  set: "A submit replaces the score.",
-  best: "The better score stays.",
-  increment: "A submit adds to the score.",
+  set: "A submission replaces the score.",
+  best: "The best score is kept.",
+  increment: "A submission adds to the score.",
 } as const;
 
 type Board = NonNullable<AnswerOf<`GET ${typeof BOARD}`>["data"]>;
@@ -89,7 +89,7 @@ function StoredBoard({
       </Loaded>
       <Browser
         title="Members"
-        about="The best come first. Choose a member to see its neighbours."
+        about="Best first. Choose a member to see its neighbours."
         opensAnyName
         under={shown}
         order={shown}
@@ -102,7 +102,7 @@ function StoredBoard({
       >
         {(member) => <Member {...{ kv, path, query, member }} />}
       </Browser>
-      <Fold title="Rank friends among themselves">
+      <Fold title="Rank friends against each other">
         <Friends key={shown} {...{ kv, path, query }} />
       </Fold>
       <Fold title="Empty or delete the board">
@@ -110,13 +110,13 @@ function StoredBoard({
           <Command
             label="Remove all entries"
             isHarmful
-            says={`Everybody on ${board} loses the score, in all rankings. This cannot be undone. The board stays, and new scores count.`}
+            says={`All scores on ${board} are removed from all rankings. This cannot be undone. The board remains and accepts new scores.`}
             run={() => kv.request(`POST ${BOARD}/reset`, { path })}
           />
           <Command
             label={`Delete ${board}`}
             isHarmful
-            says={`The board ${board} is deleted with all its entries. This cannot be undone. Submits to it are refused until somebody creates it again.`}
+            says={`The board ${board} is deleted with all its entries. This cannot be undone. Submissions are rejected until it is created again.`}
             run={() => kv.request(`DELETE ${BOARD}`, { path })}
             closes
           />
@@ -142,7 +142,7 @@ function Member({ kv, path: { board }, query, member }: Ranking & { readonly mem
               label="Change the metadata"
               fields={{
                 json: {
-                  label: `Metadata of ${member}, in JSON`,
+                  label: `Metadata of ${member} (JSON)`,
                   value: JSON.stringify(entries.find((one) => one.member === member)?.metadata),
                 },
               }}
@@ -156,7 +156,7 @@ function Member({ kv, path: { board }, query, member }: Ranking & { readonly mem
             <Command
               label="Remove"
               isHarmful
-              says={`${member} loses the score in all rankings of ${board}. This cannot be undone. A new submit puts the member on the board again.`}
+              says={`${member} is removed from all rankings of ${board}. This cannot be undone. A new submission puts the member back on the board.`}
               run={() => kv.request(`DELETE ${BOARD}/members/{member}`, { path })}
               closes
             />
@@ -174,7 +174,7 @@ function Friends({ kv, path, query }: Ranking) {
     <>
       <p>
         <label>
-          Members, with commas between them{" "}
+          Members, separated by commas{" "}
           <input onChange={({ currentTarget }) => (names.value = currentTarget.value)} />
         </label>
       </p>
@@ -186,7 +186,7 @@ function Friends({ kv, path, query }: Ranking) {
           {({ entries, unknown }) => (
             <>
               {ranks("Friends only", entries)}
-              {unknown.length > 0 && <p>Without a score here: {unknown.join(", ")}.</p>}
+              {unknown.length > 0 && <p>No score on this board: {unknown.join(", ")}.</p>}
             </>
           )}
         </Loaded>

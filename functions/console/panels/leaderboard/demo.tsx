@@ -17,8 +17,8 @@ export const Demo = demoOf(
       drawing: <Board entries={entries} myPlace={story.myPlace ?? 0} />,
       says: story.says.value,
       broken:
-        (story.isLost.value && "The board was gone, as if somebody had emptied its Redis.") ||
-        (wrong > 0 && `${wrong} places are not what the results add up to.`),
+        (story.isLost.value && "The board disappeared, as if its Redis had been flushed.") ||
+        (wrong > 0 && `${wrong} ranks do not match the submitted results.`),
       buttons: [
         { label: `Let ${PLAYERS.length} players play`, run: () => story.playAll() },
         { label: "Win, and send the result 5 times", run: () => story.playMine() },
@@ -26,8 +26,8 @@ export const Demo = demoOf(
       figures: [
         { label: "results", value: story.results.value },
         { label: "requests sent", value: story.requests.value },
-        { label: "wrong places", ...(entries.length > 0 ? checked : { value: "–" }) },
-        { label: "your place", value: story.myPlace ?? "–" },
+        { label: "wrong ranks", ...(entries.length > 0 ? checked : { value: "–" }) },
+        { label: "your rank", value: story.myPlace ?? "–" },
       ],
     };
   },

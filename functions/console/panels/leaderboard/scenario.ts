@@ -23,7 +23,7 @@ const allWin = (max: number) => PLAYERS.map((member) => ({ member, score: upTo(m
 const someResult = () => ({ member: PLAYERS[upTo(PLAYERS.length) - 1] ?? ME, score: upTo(100) });
 
 export class Players {
-  readonly says = signal("The players come to the board …");
+  readonly says = signal("The players are joining the board …");
   /** The best first. Empty until everybody has a first result. */
   readonly entries = signal<readonly Entry[]>([]);
   /** How many places are not as the results say. */
@@ -52,13 +52,13 @@ export class Players {
 
   playAll(): Promise<void> {
     this.says.value = "50 players play, and each sends its result twice …";
-    return this.#show(allWin(100), 2, "50 results came twice, and each counted once.");
+    return this.#show(allWin(100), 2, "50 results arrived twice, and each counted once.");
   }
 
   playMine(): Promise<void> {
     this.says.value = "You have won, and your phone sends the result 5 times …";
     const results = [{ member: ME, score: 200 }];
-    return this.#show(results, 5, "Your result came 5 times, and counted once.");
+    return this.#show(results, 5, "Your result arrived 5 times and counted once.");
   }
 
   #show(results: readonly Result[], times: number, claim: string): Promise<void> {
@@ -66,7 +66,7 @@ export class Players {
       const from = this.myPlace;
       await this.#play(results, times);
       const to = this.myPlace;
-      const moved = from === to ? `stayed number ${to}` : `went from place ${from} to place ${to}`;
+      const moved = from === to ? `stayed at rank ${to}` : `went from rank ${from} to rank ${to}`;
       this.says.value = `**${claim}** You ${moved}.`;
     });
   }
@@ -81,7 +81,7 @@ export class Players {
     await unwrap(answered(() => kv.request("PUT /leaderboard/boards/{board}", board)));
     await this.#play(allWin(1_000), 1);
     this.says.value =
-      "50 players collect points, and you are one of them. Phones send a result again when they hear no answer. It must count once.";
+      "50 players collect points, and you are one of them. Phones resend a result when they get no response. It must count only once.";
   }
 
   /** Sends each result `times` times at once, and then compares the board. */

@@ -8,10 +8,10 @@ import { Keys } from "../../view/data/keys.tsx";
 import { Fold, Table, when } from "../../view/data/layout-parts.tsx";
 
 const STATES = {
-  ok: "has it",
+  ok: "is up to date",
   behind: "has an older version",
-  unreachable: "does not answer",
-  recovering: "has lost its data, and gets it again",
+  unreachable: "is unreachable",
+  recovering: "is recovering its lost data",
 } as const;
 
 export function Data({ kv }: DataProps) {
@@ -54,19 +54,18 @@ function Nodes({ kv }: Pick<DataProps, "kv">) {
             keyOf={({ node }) => node}
             columns={{
               Node: ({ node }) => node,
-              "Keys that it has missed": ({ pending, overflowed }) =>
-                overflowed ? "very many" : pending,
+              "Missed keys": ({ pending, overflowed }) => (overflowed ? "very many" : pending),
               Since: ({ oldestAt }) => oldestAt !== null && when(oldestAt),
             }}
             actions={({ node, pending }) =>
               pending > 0 && (
                 <Command
-                  label={`Send ${node} what it has missed`}
-                  says={`${node} gets the newest version of ${pending} keys at once, instead of soon. Reads and writes go on.`}
+                  label={`Catch up ${node} now`}
+                  says={`${node} gets the newest version of ${pending} keys now, instead of in the background. Reads and writes continue.`}
                   run={() =>
                     follow(kv.request("POST /quorum-consistency/hints/replay", { body: { node } }))
                   }
-                  done="It has begun."
+                  done="Started."
                 />
               )
             }
@@ -92,15 +91,15 @@ function Nodes({ kv }: Pick<DataProps, "kv">) {
       <div class="actions">
         <Command
           label="Compare all records"
-          says="Every record is read on all three nodes, and each node gets what it lacks. Reads and writes go on. It costs some Redis commands for each record."
+          says="Every record is read on all three nodes and repaired where it is missing or stale. Reads and writes continue. This costs a few Redis commands per record."
           run={() => follow(kv.request("POST /quorum-consistency/repair", { body: {} }))}
-          done="It has begun."
+          done="Started."
         />
       </div>
-      <Fold title="When two nodes have lost their data">
+      <Fold title="If two nodes have lost their data">
         <p>
-          Nobody can tell which writes were acknowledged, so reads and writes are refused. If no
-          node can be restored, begin again with empty nodes.
+          There is no way to tell which writes were acknowledged, so reads and writes are rejected.
+          If neither node can be restored, start over with empty nodes.
         </p>
         <Command
           label="Delete all keys"
@@ -109,7 +108,7 @@ function Nodes({ kv }: Pick<DataProps, "kv">) {
           run={() =>
             follow(kv.request("POST /quorum-consistency/bootstrap", { body: { discard: true } }))
           }
-          done="It has begun."
+          done="Started."
         />
       </Fold>
     </>

@@ -9,7 +9,7 @@ import { KEYS, Quorum } from "./scenario.ts";
 export const effort = "It writes and reads four keys, about 30 requests a second while it is open.";
 
 const TITLE =
-  "Each stroke is an acknowledged write. A bar: the node has the newest value of every key";
+  "Each tick is an acknowledged write. A bar means that the node has the newest value of every key";
 /** So many writes show that they go on. */
 const ENOUGH = 12;
 
@@ -23,8 +23,8 @@ export const Demo = demoOf(
       drawing: <Nodes story={story} />,
       says: whatHappens(story),
       broken:
-        story.kept.broken("A read returned less than what was acknowledged.") ||
-        story.served.broken("A write failed while two nodes worked."),
+        story.kept.broken("A read missed an acknowledged write.") ||
+        story.served.broken("A write failed while two nodes were up."),
       actions: LOCAL_STACK && faults !== null && (
         <BreakNode
           faults={faults}
@@ -41,7 +41,7 @@ export const Demo = demoOf(
         { label: "acknowledged writes", value: story.writes.value },
         story.kept.figure("lost", "reads"),
         { label: `slowest write${before}`, value: `${Math.round(slowestMs)} ms` },
-        { label: "keys that a node still has to get", value: story.missed.value },
+        { label: "keys still to catch up", value: story.missed.value },
       ],
       timeline: <Timeline title={TITLE} trace={trace} lanes={[...KEYS, ...nodes]} />,
     };
@@ -52,17 +52,17 @@ function whatHappens(story: Quorum): string {
   const { writes, beforeMs } = story.recent.value;
   const [node, second] = story.nodes.value.filter((one) => story.harmOf(one));
   if (second !== undefined)
-    return "Two nodes are down. One alone cannot agree, so all writes wait.";
+    return "Two nodes are down. One node is not a majority, so all writes wait.";
   if (beforeMs === null) {
     return "Two of three Redis nodes must agree on each write, and none of them leads. Kill one: does anybody have to wait?";
   }
   if (node !== undefined) {
-    const goOn = `Writes go on: the two others agree on each, and note what ${node} misses.`;
-    return `**${node} is ${story.harmOf(node)}.** ${writes < ENOUGH ? "Do writes go on?" : goOn}`;
+    const goOn = `Writes continue: the other two form a majority and record what ${node} misses.`;
+    return `**${node} is ${story.harmOf(node)}.** ${writes < ENOUGH ? "Do writes continue?" : goOn}`;
   }
   return writes >= ENOUGH && story.nodes.value.every((one) => story.hasAll(one))
     ? "**All three nodes have every key again.** Nothing was lost."
-    : "The node is back, and gets what it has missed …";
+    : "The node is back and catching up …";
 }
 
 /** The three nodes, and what each of them has of each key. */
@@ -80,7 +80,7 @@ function Nodes({ story }: { readonly story: Quorum }) {
       <g key={node} transform={`translate(${2 + 130 * place} 2)`}>
         <Frame box={[0, 0, 116, 310]} colour={own} />
         <Label at={[58, 25]} is="middle strong" text={node} />
-        <Label at={[58, 44]} is={harm ? "middle bad" : "middle soft"} text={harm ?? "works"} />
+        <Label at={[58, 44]} is={harm ? "middle bad" : "middle soft"} text={harm ?? "up"} />
         {KEYS.map(cell)}
       </g>
     );

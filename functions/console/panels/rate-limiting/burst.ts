@@ -11,7 +11,7 @@ export const POLICY = { algorithm: "gcra", limit: LIMIT, windowMs: LIMIT * UNIT_
 /** What the policy does, in words. */
 export const RULE = `Each customer may send ${LIMIT} requests at once, and then one more every ${UNIT_MS / 1000} seconds.`;
 
-export interface Answered {
+export interface RequestResult {
   readonly atMs: number;
   /** Null: the service did not say. The request may be counted all the same. */
   readonly passed: boolean | null;
@@ -20,14 +20,14 @@ export interface Answered {
 export interface Flood {
   readonly customer: string;
   readonly startedAtMs: number;
-  readonly answers: readonly Answered[];
+  readonly answers: readonly RequestResult[];
   /** When the next request may pass, as the service says after the last answer. */
   readonly nextAtMs?: number;
   /** What became of the request that was sent at that moment. */
-  readonly next?: Answered;
+  readonly next?: RequestResult;
 }
 
-export function countOf(answers: readonly Answered[]) {
+export function countOf(answers: readonly RequestResult[]) {
   const passed = answers.filter((one) => one.passed === true).length;
   const refused = answers.filter((one) => one.passed === false).length;
   return { passed, refused, unanswered: answers.length - passed - refused };

@@ -19,7 +19,7 @@ export function Data({ kv }: DataProps) {
   return (
     <Browser
       title="Policies"
-      about="Choose a policy to see who is limited now, and what a key has used."
+      about="Choose a policy to see which keys are limited, and the usage of any key."
       load={() => kv.request("GET /rate-limiting/policies")}
       entries={({ policies }) =>
         policies.map((one) => ({ name: one.policy, preview: `${one.limit} ${spanOf(one)}` }))
@@ -40,7 +40,7 @@ function StoredPolicy({ kv, stored }: Kv & { readonly stored: Policy }) {
   const changeLimit = async (limit: number) => {
     const current = await unwrap(kv.request(`GET ${POLICY}`, { path }));
     if (current.revision !== revision)
-      throw new Error("Somebody has changed the policy meanwhile. Cancel to see it.");
+      throw new Error("Someone else has changed the policy. Cancel to see the current version.");
     const span = period === undefined ? { windowMs } : { period };
     // Without a burst the policy gets that of the new limit.
     const body = { ...rest, ...span, limit, ...(burst !== rest.limit && { burst }) };
@@ -50,8 +50,8 @@ function StoredPolicy({ kv, stored }: Kv & { readonly stored: Policy }) {
     <>
       <Facts
         of={{
-          "Each key may send": `${rest.limit} ${spanOf(stored)}`,
-          "At once": burst !== rest.limit && burst,
+          "Limit per key": `${rest.limit} ${spanOf(stored)}`,
+          Burst: burst !== rest.limit && burst,
           Algorithm: rest.algorithm,
           "While Redis is down": rest.onError === "open" ? "all pass" : "all get 503",
         }}
@@ -61,7 +61,7 @@ function StoredPolicy({ kv, stored }: Kv & { readonly stored: Policy }) {
           label="Change the limit"
           fields={{
             limit: {
-              label: `How many may each key send ${spanOf(stored)}?`,
+              label: `How many requests may each key send ${spanOf(stored)}?`,
               value: `${rest.limit}`,
               kind: "number",
             },
@@ -71,14 +71,14 @@ function StoredPolicy({ kv, stored }: Kv & { readonly stored: Policy }) {
         <Command
           label={`Delete ${policy}`}
           isHarmful
-          says={`The policy ${policy} is deleted, with what all keys have used. Programs that ask for it get 404 until somebody creates it again.`}
+          says={`The policy ${policy} and the usage of all its keys are deleted. Checks against it return 404 until it is created again.`}
           run={() => kv.request(`DELETE ${POLICY}`, { path })}
           closes
         />
       </div>
       <Browser
         title="Limited keys"
-        about="These keys have nothing left now. Search for any other key to see what it has used."
+        about="These keys have reached the limit. Search for any other key to see its usage."
         load={({ prefix: _, ...query }) => kv.request(`GET ${POLICY}/limited`, { path, query })}
         entries={({ keys }) =>
           keys.map(({ key, retryAfterMs }) => ({
@@ -108,17 +108,17 @@ function KeyUse({
           <p>
             {allowed
               ? `It may send ${remaining} more now.`
-              : `It is refused. Its next request may pass in ${duration(retryAfterMs)}.`}{" "}
+              : `It is limited. Its next request is allowed in ${duration(retryAfterMs)}.`}{" "}
             {period === undefined
               ? resetMs > 0 &&
-                `Everything it has used is back in ${duration(resetMs)}, if it sends nothing until then.`
+                `Its full limit is restored in ${duration(resetMs)} if it sends nothing until then.`
               : `The next ${period} begins in ${duration(resetMs)}.`}
           </p>
           <div class="actions">
             <Command
-              label="Give back"
+              label="Refund"
               fields={{
-                units: { label: `How many requests shall ${key} get back?`, kind: "number" },
+                units: { label: `Requests to refund to ${key}`, kind: "number" },
               }}
               run={(text) =>
                 kv.request(`POST ${POLICY}/settle`, {
@@ -130,7 +130,7 @@ function KeyUse({
             <Command
               label="Reset"
               isHarmful
-              says={`The service forgets what ${key} has used of ${policy}. Its next requests pass as if they were the first.`}
+              says={`The usage of ${key} under ${policy} is cleared, which restores its full limit.`}
               run={() => kv.request(`DELETE ${POLICY}/keys/{key}`, { path })}
             />
           </div>

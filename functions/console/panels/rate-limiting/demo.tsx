@@ -10,7 +10,7 @@ import { CUSTOMERS, customersWithALimit } from "./scenario.ts";
 export const effort =
   "It creates a policy, sends a request every second while it is open, and 200 when you press the button.";
 
-const TITLE = "Each stroke is a request: blue passed, orange was refused";
+const TITLE = "Each tick is a request: blue was allowed, orange was rejected";
 
 export const Demo = demoOf(customersWithALimit, (story, { trace }) => {
   const flood = story.flood.value;
@@ -24,14 +24,15 @@ export const Demo = demoOf(customersWithALimit, (story, { trace }) => {
     drawing: <Gate passed={passed} refused={refused} flood={flood} />,
     says: whatHappens(flood),
     broken:
-      (isWrong && `${passed} requests of ${flood.customer} passed, and ${LIMIT} may.`) ||
-      (flood?.next?.passed === false && "The next request was refused at the time it was given."),
+      (isWrong && `${passed} requests of ${flood.customer} passed, but the limit is ${LIMIT}.`) ||
+      (flood?.next?.passed === false &&
+        "The next request was rejected although it waited as long as it was told to."),
     buttons: [{ label: `Let ${story.nextCustomer()} send ${REQUESTS} requests`, run: story.send }],
     figures: [
-      { label: `passed (${LIMIT} may at once)`, value: passed, tone },
+      { label: `passed (burst of ${LIMIT})`, value: passed, tone },
       { label: "refused", value: refused },
       nextOf(flood),
-      story.others.share("requests of others that passed"),
+      story.others.share("other customers' requests that passed"),
     ],
     timeline: <Timeline title={TITLE} trace={trace} lanes={lanes} />,
   };
@@ -45,9 +46,9 @@ function whatHappens(flood: Flood | null): string {
   return [
     passed === LIMIT && unanswered === 0 ? `**Exactly ${LIMIT} passed.**` : `**${passed} passed.**`,
     passed > LIMIT ? `The requests took so long that ${passed - LIMIT} more may pass.` : "",
-    unanswered > 0 ? `${unanswered} got no answer and may be counted.` : "",
-    `${customer} was told when the next one may pass,`,
-    next?.passed ? "sent it then, and it passed." : "and waits for that moment.",
+    unanswered > 0 ? `${unanswered} got no response and may have been counted.` : "",
+    `${customer} was told when to retry,`,
+    next?.passed ? "retried then, and got through." : "and is waiting until then.",
   ].join(" ");
 }
 
@@ -70,7 +71,7 @@ function Gate({ passed, refused, flood }: GateProps) {
   const through = [passed, "var(--c1)"] as const;
   const next = [1, flood?.next?.passed ? "var(--c1)" : "var(--line)"] as const;
   return (
-    <Picture height={250} says={[`${passed} requests passed`, `${refused} were refused`]}>
+    <Picture height={250} says={[`${passed} requests passed`, `${refused} were rejected`]}>
       <Label at={[2, 24]} is="large" text={`${passed} passed`} />
       <Label at={[202, 24]} is="large" text={`${refused} refused`} />
       <Dots at={[9, 48]} {...grid} runs={[through, [LIMIT - passed, "var(--line)"]]} />

@@ -7,7 +7,7 @@ import { signal } from "@preact/signals";
 import type { Stage } from "../../demo-runtime/demo-context.ts";
 import { InvariantCheck } from "../../demo-runtime/invariant-check.ts";
 import { unwrap } from "../../view/unwrap.ts";
-import { type Answered, type Flood, POLICY, REQUESTS } from "./burst.ts";
+import { type RequestResult, type Flood, POLICY, REQUESTS } from "./burst.ts";
 
 export const CUSTOMERS = ["Ben", "Cleo", "Dan"] as const;
 /** They take turns, so that each of them keeps to the limit. */
@@ -23,7 +23,7 @@ export function customersWithALimit(stage: Stage) {
   const others = new InvariantCheck();
   const body = { ...POLICY, onError: "closed" } as const;
   const create = () => kv.request("PUT /rate-limiting/policies/{policy}", { path, body });
-  const ask = async (customer: string, key: string): Promise<Answered> => {
+  const ask = async (customer: string, key: string): Promise<RequestResult> => {
     const check = { path, body: { key } };
     const { data } = await kv.request("POST /rate-limiting/policies/{policy}/check", check);
     trace.tick(customer, data ? `var(--c${data.allowed ? 1 : 2})` : "var(--soft)");

@@ -11,7 +11,7 @@ export function Data({ kv }: DataProps) {
   return (
     <Browser
       title="Users"
-      about="Those who are signed in, by the userId that your backend has sent. Choose one to see the devices."
+      about="Signed-in users, by the userId that your backend sent. Choose one to see their devices."
       load={({ prefix: _, ...query }) => kv.request("GET /session-store/users", { query })}
       entries={({ users }) =>
         users.map(({ userId, guest, sessions }) => ({
@@ -47,25 +47,24 @@ function Sessions({ kv, userId }: Pick<DataProps, "kv"> & { readonly userId: str
                 label="End"
                 button="End the session"
                 isHarmful
-                says={`${userId} is signed out on ${device ?? "this device"} with the next request. The fields and the cart of this session are deleted.`}
+                says={`${userId} is signed out on ${device ?? "this device"} from the next request on. The fields and the cart of this session are deleted.`}
                 run={() =>
                   kv.request(`DELETE ${SESSIONS}/{publicId}`, { path: { userId, publicId } })
                 }
-                done="The session is ended."
+                done="Session ended."
               />
             )}
           />
           <p class="soft">
-            A user may have been here up to 15 minutes after “last seen”, and up to a day in a
-            session that stays signed in for long.
+            “Last seen” can lag by up to 15 minutes, or by up to a day for long-lived sessions.
           </p>
           {sessions.length > 1 && (
             <Command
               label="End all sessions"
               isHarmful
-              says={`${userId} is signed out on every device with the next request. The fields and carts of these sessions are deleted.`}
+              says={`${userId} is signed out on every device from the next request on. The fields and carts of these sessions are deleted.`}
               run={() => kv.request(`DELETE ${SESSIONS}`, { path: { userId } })}
-              done="All sessions are ended."
+              done="All sessions ended."
             />
           )}
         </>

@@ -8,9 +8,9 @@ import type { Device } from "./device.ts";
 import { Shopper } from "./scenario.ts";
 
 export const effort =
-  "It signs in a user of its own on two devices, and sends about 20 requests a second while it is open. It replaces the session cookie that this browser has for this address.";
+  "It signs in a demo user on two devices, and sends about 20 requests a second while it is open. It replaces the session cookie that this browser has for this address.";
 
-const TITLE = "Each stroke is a pen put into the cart, or in grey a request that was refused";
+const TITLE = "Each tick is a pen added to the cart. Grey ticks are rejected requests";
 const LANES = ["phone 1", "phone 2", "laptop 1", "laptop 2"];
 const LOSS = { target: "main", kind: "drop-response", probability: 0.3 };
 
@@ -33,7 +33,7 @@ export const Demo = demoOf(
           ? { label: "Sign in again", run: () => story.signInAgain() }
           : { label: "Sign out everywhere", run: () => story.signOutEverywhere(), disabled },
         { label: "Fill a cart, and then sign in", run: () => story.signInWithCart(), disabled },
-        LOCAL_STACK && { label: "Lose every third answer of Redis", run: lose, disabled: !!redis },
+        LOCAL_STACK && { label: "Drop every third Redis response", run: lose, disabled: !!redis },
         outageOf(stage, "main", "Redis"),
       ],
       figures: [
@@ -41,7 +41,7 @@ export const Demo = demoOf(
         story.counted.figure("wrong carts", "reads"),
         story.out.figure("let in after signing out", "requests"),
         {
-          label: `an unused session ends after${atMost}`,
+          label: `an idle session expires after${atMost}`,
           value: life ? duration(life.idleMs) : "–",
         },
       ],
@@ -53,10 +53,10 @@ export const Demo = demoOf(
 /** @param redis what is wrong with it */
 function whatHappens({ phone, laptop, visit }: Shopper, redis: string | undefined): string {
   if (phone.value.state === "signed out") {
-    return "**Ann has signed out everywhere.** Both devices were out at once: whatever they send is refused.";
+    return "**Ann has signed out everywhere.** Both devices were signed out at once, and their requests are rejected.";
   }
-  if (redis === "losing answers") {
-    return "**Redis loses every third answer.** The service sends those edits again, and still each pen counts once.";
+  if (redis === "dropping responses") {
+    return "**Every third Redis response is dropped.** The service retries those edits, and each pen still counts once.";
   }
   if (redis !== undefined) {
     return `**Redis is ${redis}.** Nobody can shop meanwhile, but nobody is signed out: repair it, and the carts are as they were.`;

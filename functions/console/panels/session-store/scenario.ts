@@ -82,7 +82,7 @@ export class Shopper {
       await unwrap(kv.request("DELETE /session-store/session"));
       this.counted.check(session.userId === userId && session.cart["pen"] === 3);
       this.visit.value =
-        "**The cart has come with her:** the 3 pens that Ann chose before she signed in are still there.";
+        "**The cart carried over:** the 3 pens that Ann chose before she signed in are still there.";
     };
     // The pause is for reading.
     const shown = this.#withCookie(come).then(() => pause(6_000));

@@ -9,18 +9,18 @@ import { isMoving, lagInWords, lossInWords, type Migration, type Shard } from ".
 type Kv = Pick<DataProps, "kv">;
 
 const PHASES: Readonly<Record<Migration["phase"], string>> = {
-  dual: "The new owners get ready.",
+  dual: "The new owners are getting ready.",
   copying: "The records are being copied.",
   verifying: "Both copies are being compared.",
   switching:
-    "The slots get their new owner. The old copies stay for some seconds, so that it can be undone.",
+    "The slots are switching to their new owner. The old copies are kept for a few seconds, so that it can be undone.",
   cleaning: "The old copies are being deleted.",
   done: "The last migration is done.",
   rolling_back: "The slots are moving back.",
   rolled_back: "The last migration was undone.",
 };
 const CAN_BE_UNDONE: ReadonlySet<string> = new Set(["dual", "copying", "verifying", "switching"]);
-const MEANWHILE = "Reads and writes go on. You can undo it until the old copies are deleted.";
+const MEANWHILE = "Reads and writes continue. You can undo it until the old copies are deleted.";
 /** The service waits until no Worker uses the old primary any more. */
 const FAIL_OVER_MS = 20_000;
 
@@ -38,10 +38,10 @@ export function Data({ kv }: DataProps) {
       <Fold title="Shards">
         <Shards kv={kv} />
         <Moving kv={kv} />
-        <Fold title="When keys answer 503 data_lost">
+        <Fold title="If reads or writes return 503 data_lost">
           <p>
-            Then a Redis came back without its data. Restore its backup, or let a replica take over.
-            If neither is possible, accept the loss.
+            A Redis came back without its data. Restore its backup, or fail over to a replica. If
+            neither is possible, accept the loss.
           </p>
           <Command
             label="Accept the loss"
@@ -89,7 +89,7 @@ function Shards({ kv }: Kv) {
                     isHarmful
                     says={`All slots of ${id} move to the other shards, with all their keys. ${MEANWHILE}`}
                     run={() => kv.request("DELETE /sharding-replica/shards/{id}", { path: { id } })}
-                    done="The slots begin to move."
+                    done="The migration has started."
                   />
                 )}
               </>
@@ -108,7 +108,7 @@ function Shards({ kv }: Kv) {
               run={(text) =>
                 kv.request("POST /sharding-replica/shards", { body: { id: text("id").trim() } })
               }
-              done="The slots begin to move."
+              done="The migration has started."
             />
           </div>
         </>
@@ -120,13 +120,13 @@ function Shards({ kv }: Kv) {
 function FailOver({ kv, id, primary }: Kv & Pick<Shard, "id" | "primary">) {
   const risk =
     primary.state === "up"
-      ? `answers, so nothing gets lost. Writes to ${id} wait for up to 2 seconds.`
-      : "does not answer, so its last writes can be lost for good. This takes up to 15 seconds.";
+      ? `is reachable, so nothing is lost. Writes to ${id} wait for up to 2 seconds.`
+      : "is unreachable, so its last writes may be lost permanently. This takes up to 15 seconds.";
   return (
     <Command
       label={`Fail over ${id}`}
       isHarmful
-      says={`The most advanced replica of ${id} becomes its primary. The old primary ${risk}`}
+      says={`The most up-to-date replica of ${id} becomes its primary. The old primary ${risk}`}
       run={() =>
         kv.request("POST /sharding-replica/shards/{id}/failover", {
           path: { id },
@@ -138,7 +138,7 @@ function FailOver({ kv, id, primary }: Kv & Pick<Shard, "id" | "primary">) {
           `${promoted} is the primary of ${id}.`,
           writes === 0 && slots === 0 ? "No write is lost." : lossInWords(sinceMs),
           slots > 0 ? `${slots} slots that had just moved here are lost.` : "",
-          "Write the new primary into REDIS_SHARDS and deploy. Empty the old one before it comes back.",
+          "Put the new primary in REDIS_SHARDS and deploy. Flush the old one before it rejoins.",
         ].join(" ")
       }
     />
@@ -169,9 +169,9 @@ function Moving({ kv }: Kv) {
           <>
             <p>
               {PHASES[phase]} {movedSlots} of {totalSlots} slots have moved, with {copiedKeys} keys.
-              The longest time that a slot took no writes was {longestPauseMs} ms.
+              The longest write pause of a slot was {longestPauseMs} ms.
             </p>
-            {trouble !== null && <p class="problem">It does not continue: {trouble}</p>}
+            {trouble !== null && <p class="problem">The migration is stuck: {trouble}</p>}
             {CAN_BE_UNDONE.has(phase) && (
               <Command
                 label="Undo the migration"

@@ -9,7 +9,7 @@ import { isBehind, isMoving, type Shard, SPARE } from "./shards.ts";
 
 export const effort = "It writes and reads ten keys, about 25 requests a second while it is open.";
 
-const TITLE = "Each stroke is a look at a cart. A pink one missed the latest change";
+const TITLE = "Each tick is a read of a cart. Pink ones missed the latest change";
 
 export const Demo = demoOf(
   (stage) => new Shop(stage),
@@ -21,12 +21,15 @@ export const Demo = demoOf(
     return {
       drawing: <ShardsDrawing shards={shards} carts={story.carts} />,
       says: whatHappens(shards),
-      broken: story.own.broken("A customer did not see a change of their own."),
+      broken: story.own.broken("A customer did not see their own change."),
       buttons: LOCAL_STACK ? [lagOfCopies(stage, shards), moveOfSpare(stage, shards)] : [],
       figures: [
-        story.own.figure("own changes not seen", "looks"),
-        { label: "older carts that others saw", value: story.older.value },
-        { label: "customers answered by a copy", value: looks.length > 0 ? `${percent} %` : "–" },
+        story.own.figure("own changes not seen", "reads"),
+        { label: "stale carts that others saw", value: story.older.value },
+        {
+          label: "customer reads served by a replica",
+          value: looks.length > 0 ? `${percent} %` : "–",
+        },
         {
           label: `slots moved${longest}`,
           value: totalSlots ? `${movedSlots} of ${totalSlots}` : "–",
@@ -42,14 +45,14 @@ function whatHappens(shards: readonly Shard[]): string {
   const moving = shards.find(isMoving);
   if (moving !== undefined) {
     const does = moving.state === "joining" ? "takes its share" : "gives its share back";
-    return `**${moving.id} ${does}.** Slots move with their carts, and the customers go on.`;
+    return `**${moving.id} ${does}.** Slots move with their carts, and the customers keep shopping.`;
   }
   if (shards.some(isBehind)) {
-    return "**The copies are behind.** Customers still see each change of their own: the database itself answers them. Others see older carts.";
+    return "**The replicas are lagging.** Customers still see their own changes, because the primary serves them. Others see stale carts.";
   }
   const databases = shards.filter(({ slots }) => slots > 0);
   const hasCopies = databases.some(({ replicas }) => replicas.length > 0);
-  return `Ten customers fill their carts. The carts are spread over ${databases.length} databases.${hasCopies ? " Each has a copy, which answers whoever looks at a cart." : ""}`;
+  return `Ten customers fill their carts. The carts are spread over ${databases.length} databases.${hasCopies ? " Each has a replica, which serves reads." : ""}`;
 }
 
 function lagOfCopies({ faults, trace }: Stage, shards: readonly Shard[]): Button | false {
@@ -57,10 +60,10 @@ function lagOfCopies({ faults, trace }: Stage, shards: readonly Shard[]): Button
   if (faults === null || (shards.length > 0 && copies.length === 0)) return false;
   const doLag = copies.some((copy) => faults.broken.value?.has(copy));
   return {
-    label: doLag ? "Repair the copies" : "Let the copies lag by 3 seconds",
+    label: doLag ? "Repair the replicas" : "Let the replicas lag by 3 seconds",
     disabled: copies.length === 0,
     async run() {
-      trace.mark(doLag ? "copies repaired" : "copies lag", doLag ? "good" : "bad");
+      trace.mark(doLag ? "replicas repaired" : "replicas lag", doLag ? "good" : "bad");
       for (const target of copies) {
         await (doLag ? faults.repair(target) : faults.add({ target, kind: "lag", delayMs: 3_000 }));
       }

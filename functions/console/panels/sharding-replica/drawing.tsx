@@ -23,7 +23,7 @@ export function ShardsDrawing({ shards, carts }: ShardsDrawingProps) {
     const colour = isUsed ? colourOf(names, id) : "var(--line)";
     const runs = [[Math.round(slots / SLOTS_A_DOT), colour]] as const;
     const lag = isBehind(shard) ? lagInWords(lagOf(shard)) : null;
-    const copy = { colour: lag ? null : colour, text: "copy", small: lag ?? "keeps up" };
+    const copy = { colour: lag ? null : colour, text: "replica", small: lag ?? "in sync" };
     return (
       <g key={id} transform={`translate(${place * step} 2)`}>
         <Frame box={[4, 0, width, 190]} colour={colour} />
@@ -50,14 +50,16 @@ export function ShardsDrawing({ shards, carts }: ShardsDrawingProps) {
       <Shape key={cart.key} at={[x, 104 + 24 * Math.floor(place / perRow)]} size={11} {...look} />
     );
   };
-  const says = shards.map((one) => `${one.id}: ${one.slots} slots, copy ${lagInWords(lagOf(one))}`);
+  const says = shards.map(
+    (one) => `${one.id}: ${one.slots} slots, replica ${lagInWords(lagOf(one))}`,
+  );
   return (
     <>
       <Picture height={262} says={["The shards", ...says]}>
         {shards.map(column)}
         {placed.map(disc)}
       </Picture>
-      <small>A letter is a cart. A dot is 8 of the 1,024 slots that all keys are in.</small>
+      <small>A letter is a cart. A dot is 8 of the 1,024 hash slots.</small>
     </>
   );
 }

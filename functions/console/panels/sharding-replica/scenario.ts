@@ -1,7 +1,7 @@
 /**
  * @module
- * Customers change their carts all the time and look at them at once, each with a session. Somebody else looks at all
- * carts without one.
+ * Customers keep changing their carts and read them back immediately, each with a read-your-writes session. Another
+ * reader reads all carts without one.
  */
 import { signal } from "@preact/signals";
 import type { Stage } from "../../demo-runtime/demo-context.ts";

@@ -46,6 +46,6 @@ export function lagInWords(lagMs: number | null): string {
 
 /** What a promotion can have lost, when the old primary did not answer. */
 export function lossInWords(sinceMs: number): string {
-  if (sinceMs > EMPTY_MS) return "Every write can be lost: the replica had none.";
-  return `Writes of the last ${(sinceMs / 1_000).toFixed(1)} s can be lost.`;
+  if (sinceMs > EMPTY_MS) return "All writes may be lost: the replica was empty.";
+  return `Writes from the last ${(sinceMs / 1_000).toFixed(1)} s may be lost.`;
 }

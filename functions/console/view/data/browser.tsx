@@ -100,7 +100,7 @@ export function Browser<Page extends object>(props: BrowserProps<Page>) {
           <input
             name="prefix"
             type="search"
-            placeholder="Begins with"
+            placeholder="Prefix"
             aria-label={`Search ${title.toLowerCase()}`}
             autocapitalize="off"
             spellcheck={false}
@@ -110,7 +110,7 @@ export function Browser<Page extends object>(props: BrowserProps<Page>) {
           </button>
         </form>
         {prefix === null ? (
-          <footer>Search with an empty field to list all.</footer>
+          <footer>Leave the search empty to list everything.</footer>
         ) : (
           <Paged
             key={`${order} ${prefix}`}
@@ -159,7 +159,7 @@ export function Browser<Page extends object>(props: BrowserProps<Page>) {
 /** A search that has not come to the end must not look like one that has. */
 function howFar({ rows, requests, cursor }: Pages<Entry>, found: number, prefix: string): string {
   const begin = prefix === "" ? "" : ` ${found > 1 ? "begin" : "begins"} with “${prefix}”`;
-  if (cursor === null) return `${found || "None"}${begin || (found > 0 ? " in all" : "")}.`;
+  if (cursor === null) return `${found || "None"}${begin || (found > 0 ? " in total" : "")}.`;
   const pages = requests === 1 ? "page" : `${requests} pages`;
   const looked = rows.some(({ name }) => !name.startsWith(prefix))
     ? rows.length.toLocaleString("en")

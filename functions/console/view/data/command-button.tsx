@@ -1,4 +1,4 @@
-/** @module A button that changes data. Where it needs texts or cannot be undone, it asks in a dialog first. */
+/** @module A button that changes data. It opens a dialog first if it needs input or cannot be undone. */
 import { signal, useSignal } from "@preact/signals";
 import { type ComponentChildren, createContext } from "preact";
 import { useContext, useEffect, useLayoutEffect, useRef } from "preact/hooks";

@@ -1,7 +1,7 @@
 /**
  * @module
- * Shows what the service answers. Everything on the page is read again after each change, so no part has to tell another one.
- * A part that is to show something else gets another `key`.
+ * Loads and displays data from the service. The whole page reloads its data after each change, so components never
+ * notify each other. To show different data, give a component another `key`.
  */
 import { signal, useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
@@ -115,7 +115,7 @@ export function Paged<Page extends object, Row>(props: PagedProps<Page, Row>) {
           if (data === undefined) throw new Error(error?.detail);
           later.value = { first, all: data };
         };
-        return children(pages, pages.cursor !== null && <Action run={readOn}>Look further</Action>);
+        return children(pages, pages.cursor !== null && <Action run={readOn}>Load more</Action>);
       }}
     </Loaded>
   );

@@ -25,7 +25,7 @@ describe("a value", () => {
   });
 
   it("stays JSON if its type says so, and keeps the ends of its lines", ({ expect }) => {
-    expect(() => edited("red", bytes("{}"), JSON_TYPE)).toThrow("This is no JSON.");
+    expect(() => edited("red", bytes("{}"), JSON_TYPE)).toThrow("This is not valid JSON.");
     expect(edited("red", bytes("{}"), "text/plain")).toBe("red");
     expect(edited("a\nc", bytes("a\r\nb"), "text/csv")).toBe("a\r\nc");
   });

@@ -1,4 +1,4 @@
-/** @module A stored value as what it is: JSON, text or bytes. Nothing here changes a digit or the order of fields. */
+/** @module Formats a stored value as JSON, text or bytes, preserving every digit and the order of fields. */
 import { parseExactly } from "../../../../shared/kernel/json/lossless-numbers.ts";
 
 export interface Readable {
@@ -52,7 +52,9 @@ export function previewOf(base64: string): string {
 /** The JSON value that a user has written, to be sent with all its digits. @throws Error that says how to write one */
 export function jsonIn(text: string): unknown {
   if (isJson(text)) return parseExactly(text);
-  throw new Error('This is no JSON. Write a text as "red", and several fields as {"car":"red"}.');
+  throw new Error(
+    'This is not valid JSON. Write a string as "red", and an object as {"car":"red"}.',
+  );
 }
 
 export function isJson(text: string): boolean {

@@ -28,7 +28,7 @@ const SECOND_MS = 1_000;
 const NEW_KEY = {
   key: { label: "Key" },
   value: { label: "Value, as JSON or text", kind: "lines", isOptional: true },
-  seconds: { label: "Seconds until it expires, or nothing", kind: "number", isOptional: true },
+  seconds: { label: "Seconds until it expires (optional)", kind: "number", isOptional: true },
 } as const;
 
 export function Keys(props: KeysProps) {
@@ -46,12 +46,12 @@ export function Keys(props: KeysProps) {
       headers,
       body,
     });
-    return unless412(`${key} exists already, and keeps its value.`, write);
+    return unless412(`${key} already exists and was not changed.`, write);
   };
   return (
     <Browser
       title="Keys"
-      about="Choose a key to see its value, change it, and learn where it lives."
+      about="Choose a key to see its value, change it, and find out where it is stored."
       load={(from) =>
         kv.request(`GET ${of}/keys`, {
           path: { store },
@@ -79,7 +79,7 @@ export function Keys(props: KeysProps) {
               aria-pressed={isReversed.value}
               onClick={() => (isReversed.value = !isReversed.value)}
             >
-              Last first
+              Reverse order
             </button>
           )}
           <Command
@@ -87,7 +87,7 @@ export function Keys(props: KeysProps) {
             fields={NEW_KEY}
             button="Store"
             run={create}
-            done="It is stored."
+            done="Stored."
             opens="key"
           />
         </>

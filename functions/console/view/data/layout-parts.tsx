@@ -1,4 +1,4 @@
-/** @module What stands in a data view beside lists and buttons: facts, tables, and parts that are folded away. */
+/** @module Components of data views: definition lists, tables and collapsible sections. */
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 

@@ -1,4 +1,4 @@
-/** @module The latest entries of a log that the service gives from its beginning. */
+/** @module Finds the latest entries of a log that the service pages from its start. */
 import type { Answer } from "./data-loader.tsx";
 
 const PAGE = 1_000;

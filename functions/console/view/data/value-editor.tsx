@@ -1,4 +1,4 @@
-/** @module One value, with what one can do about it. A change counts only if the value is still the one that is shown. */
+/** @module One value and its actions. A change applies only if the stored value is still the one shown. */
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { duration } from "../duration.ts";
@@ -45,7 +45,7 @@ export interface ShownValueProps {
 
 const CHARACTERS_SHOWN = 20_000;
 const CHANGED =
-  "Somebody has changed or deleted it since it was shown, and that stays. Cancel to see it.";
+  "Someone else has changed or deleted this value, so your change was not applied. Cancel to see the current value.";
 
 export function ValueEditor({ name, value, lives, put, remove, children }: ShownValueProps) {
   const { bytes, type, version, expiresAtMs } = value;
@@ -76,7 +76,7 @@ export function ValueEditor({ name, value, lives, put, remove, children }: Shown
         {kind !== "bytes" && (
           <Command
             label="Edit"
-            says={`${name} keeps its type${ttlMs === undefined ? "" : ", and expires when it would have"}.`}
+            says={`${name} keeps its type${ttlMs === undefined ? "" : " and its expiry"}.`}
             fields={{ text: { label: "Value", value: text, kind: "lines", isOptional: true } }}
             button="Save"
             run={(texts) =>

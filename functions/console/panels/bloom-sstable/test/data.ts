@@ -18,7 +18,7 @@ export async function useData(page: Page, kv: Client): Promise<void> {
   await page.getByRole("link", { name: "a (bytes)" }).press("Enter");
   await page.getByText("ff 01").waitFor();
   await useKeys(page, kv, "/bloom-sstable/stores/{store}", /in the Durable Object of codes/);
-  await page.getByText("Sizes, merging and damage").press("Enter");
-  await press(page, "Check everything for damage");
-  await page.getByText("were read. Damaged: nothing.").waitFor();
+  await page.getByText("Size, compaction and corruption").press("Enter");
+  await press(page, "Check for corruption");
+  await page.getByText("were read. Corrupt: nothing.").waitFor();
 }

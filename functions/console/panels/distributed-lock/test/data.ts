@@ -15,6 +15,6 @@ export async function useData(page: Page): Promise<void> {
   await choose(page, "Spaces", "garden");
   await choose(page, "Held locks", "hose");
   for (const name of ["ann", "bob"]) await page.getByRole("cell", { name }).waitFor();
-  await command(page, "End by force");
+  await command(page, "Force release");
   await page.getByText("None begins with “hos”.").waitFor();
 }

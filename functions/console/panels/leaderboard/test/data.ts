@@ -21,20 +21,20 @@ export async function useData(page: Page): Promise<void> {
 
   await search(page, "Members", "p");
   await page.getByText("97 in the first 100 begin with “p”. There may be more.").waitFor();
-  await press(page, "Look further");
+  await press(page, "Load more");
   await page.getByText("98 begin with “p”.").waitFor();
 
   await page.getByText("Rank friends").press("Enter");
-  await page.getByLabel("Members, with commas").fill("cid, dan, bob");
+  await page.getByLabel("Members, separated by commas").fill("cid, dan, bob");
   await page.keyboard.press("Enter");
   const friends = page.getByRole("region", { name: "Friends only" });
   await friends.getByRole("row", { name: "1 bob 129" }).waitFor();
   await friends.getByRole("row", { name: "2 cid 128" }).waitFor();
-  await page.getByText("Without a score here: dan.").waitFor();
+  await page.getByText("No score on this board: dan.").waitFor();
 
   await choose(page, "Members", "bob");
   await command(page, "Change the metadata", { Metadata: "red" });
-  await seeRefusal(page, "This is no JSON.");
+  await seeRefusal(page, "This is not valid JSON.");
   await command(page, "Change the metadata", { Metadata: '{"car":"red"}' });
   // Among the friends and the neighbours.
   await page.getByRole("row", { name: 'bob 129 {"car":"red"}' }).nth(1).waitFor();

@@ -20,10 +20,10 @@ export async function useData(page: Page): Promise<void> {
   await choose(page, "Policies", "included");
   await page.getByRole("definition").getByText("10 a week (Asia/Tokyo)").waitFor();
   await choose(page, "Limited keys", "bob");
-  await page.getByText(/^It is refused\..* The next week begins in [\d.]+ \w+\.$/).waitFor();
+  await page.getByText(/^It is limited\..* The next week begins in [\d.]+ \w+\.$/).waitFor();
   await search(page, "Limited keys", "ann");
   await page.getByRole("link", { name: "Open exactly “ann”" }).press("Enter");
   await page.getByText("It may send 2 more now.").waitFor();
-  await command(page, "Give back", { "How many requests shall ann get back?": "5" });
+  await command(page, "Refund", { "Requests to refund to ann": "5" });
   await page.getByText("It may send 7 more now.").waitFor();
 }

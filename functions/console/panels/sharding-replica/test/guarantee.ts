@@ -1,11 +1,11 @@
 import type { Page } from "playwright-core";
 
 export async function seePromise(page: Page): Promise<void> {
-  await page.getByRole("button", { name: "Let the copies lag by 3 seconds" }).click();
-  await page.getByText("Others see older carts").waitFor();
+  await page.getByRole("button", { name: "Let the replicas lag by 3 seconds" }).click();
+  await page.getByText("Others see stale carts").waitFor();
   await page.getByRole("button", { name: /^(Add|Remove) shard-4$/ }).click();
-  await page.getByRole("button", { name: "Repair the copies" }).click();
+  await page.getByRole("button", { name: "Repair the replicas" }).click();
   await page.getByText("Slots move with their carts").waitFor();
-  await page.getByText("All stores work").waitFor();
+  await page.getByText("All stores are up").waitFor();
   await page.locator("dd.good", { hasText: /^0$/ }).waitFor();
 }
