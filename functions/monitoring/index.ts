@@ -1,7 +1,7 @@
 import type { Context, Hono } from "hono";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { executionContextOf } from "../http/hono/execution-context.ts";
-import { type Met, watcher } from "../http/hono/monitoring-hook.ts";
+import { type MiddlewareOutcome, watcher } from "../http/hono/monitoring-hook.ts";
 import { honoOf } from "../http/hono-routes.ts";
 import { mounted } from "../http/mountable-routes.ts";
 import { account } from "../http/perform.ts";
@@ -27,7 +27,10 @@ export function monitoring(options?: MountOptions): Hono {
 }
 
 /** Successes count too: the alarm judges the share of failures. Other errors than those of stores and secrets are the app's. */
-function count(c: Context, { operation, trips = 0, durationMs = 0, error }: Met): void {
+function count(
+  c: Context,
+  { operation, trips = 0, durationMs = 0, error }: MiddlewareOutcome,
+): void {
   if (c.env?.METRICS_HUB === undefined) return;
   const waitUntil = (work: Promise<unknown>) => executionContextOf(c).waitUntil(work);
   const deps = depsFor(c.env, { deadlineMs: DEADLINE_MS_DEFAULT, waitUntil });

@@ -1,10 +1,10 @@
 /**
  * @module
- * Composition root: makes from `env` what handlers work with. Only this file and the constructors of Durable Objects read
- * `env`.
+ * Composition root: builds the dependencies of handlers from `env`. Only this file and the constructors of Durable
+ * Objects read `env`.
  *
- * Clients, breakers, verified keys, counts and small caches live as long as the isolate (`isolate-state.ts`). The deadline, the
- * count of store calls and the ports belong to one request.
+ * Clients, circuit breakers, verified keys, metrics and small caches live as long as the isolate (`isolate.ts`). The
+ * deadline, the count of store calls and the ports belong to one request.
  */
 
 import type { Config } from "../../shared/config/config.ts";

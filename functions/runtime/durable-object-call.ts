@@ -1,7 +1,8 @@
 /**
  * @module
- * Finds Durable Objects by their binding, else among the Worker's exports, and calls them like any other dependency: the
- * call is timed, ends with the deadline, and fails with an UpstreamError that holds nothing of what the object has thrown.
+ * Finds Durable Objects by their binding, or else among the Worker's exports, and calls them like any other dependency.
+ * A call is timed, is bounded by the deadline, and fails with an UpstreamError that reveals nothing of what the object
+ * threw.
  */
 import { exportedNamespace } from "../../shared/config/exported-objects.ts";
 import { readLocationHint } from "../../shared/config/location-hint.ts";

@@ -1,7 +1,7 @@
 /**
  * @module
- * What an isolate keeps from request to request. All of it is bounded. None of it is a promise: the platform cancels a
- * promise together with the request that made it.
+ * The state that an isolate keeps between requests. All of it is bounded. None of it is a promise, because the runtime
+ * cancels a promise along with the request that created it.
  */
 
 import { type Config, readConfig } from "../../shared/config/config.ts";

@@ -1,7 +1,7 @@
 /**
  * @module
- * The main Redis, for a middleware in anybody's Worker. Its `env` is all that it needs. What only routes use is left out:
- * Postgres, validation, metrics. So a Worker with a middleware stays small.
+ * The main Redis, for middleware in any Worker. It needs only `env`, and leaves out what only routes use (Postgres,
+ * validation, metrics), so a Worker with just a middleware stays small.
  */
 import { readMainRedis } from "../../shared/config/main-redis.ts";
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";

@@ -1,6 +1,7 @@
 /**
  * @module
- * The Postgres of an isolate. It is not in `isolate-state.ts`, so that only a Worker that uses it has its driver (48 KB gzipped).
+ * The isolate's Postgres client. It is separate from `isolate.ts`, so that only a Worker that uses Postgres bundles its
+ * driver (48 KB gzipped).
  */
 import { neonDatabase, type PostgresDatabase } from "../../shared/postgres/neon.ts";
 import type { PostgresPort } from "../../shared/postgres/port.ts";

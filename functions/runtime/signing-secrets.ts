@@ -9,5 +9,8 @@ export function signingSecretsOf({
 }: Config): readonly [SessionSecret, ...SessionSecret[]] {
   if (faults.instance !== null) throw new NotConfigured(faults.instance);
   if (sessionSecrets !== null) return sessionSecrets;
-  throw new NotConfigured(faults.sessionSecrets ?? "SESSION_SECRETS is not usable.");
+  throw new NotConfigured(
+    faults.sessionSecrets ??
+      "SESSION_SECRETS is invalid. Set it to a JSON object of secrets by key id.",
+  );
 }

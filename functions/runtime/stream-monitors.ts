@@ -1,7 +1,7 @@
 /**
  * @module
- * The monitor as Durable Objects, one for each topic. A poll waits on a WebSocket and keeps its own timer, so that the
- * object can hibernate: its time is billed while a call of it waits.
+ * The stream monitor, backed by one Durable Object per topic. A poll waits on a WebSocket and keeps its own timer, so
+ * that the object can hibernate: it would be billed for as long as an RPC call waits.
  */
 import type { Timer } from "../../shared/kernel/time.ts";
 import {

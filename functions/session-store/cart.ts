@@ -7,25 +7,25 @@ import { QUANTITY_MAX } from "./lifetime-policy.ts";
 import { articleName, type Session } from "./record.ts";
 import type { Updated, UpdateOptions } from "./update.ts";
 
-/** The quantity of each article, by its SKU. */
+/** The quantity of each item, by SKU. */
 type Items = Readonly<Record<string, number>>;
 
 /**
- * The cart of a session, as `c.get("session").cart`. A change is stored at once, in one round trip, and counts once also when a
- * response of Redis is lost. It returns the whole cart.
+ * The cart of a session, as `c.get("session").cart`. Each change is stored immediately, in one round trip, and applies
+ * once even if a response from Redis is lost. It returns the whole cart.
  *
- * A change that is refused throws an `HTTPException` of Hono, with the status and the `code` that the HTTP routes of the cart
- * answer: 400 `bad_name`, `bad_body` or `bad_header`, 401 `no_session`, 409 `cart_full`, 413 `too_large`, 422 `quantity_range` or
+ * A rejected change throws Hono's `HTTPException`, with the same status and `code` that the cart's HTTP routes would
+ * return: 400 `bad_name`, `bad_body` or `bad_header`, 401 `no_session`, 409 `cart_full`, 413 `too_large`, 422 `quantity_range` or
  * `idempotency_mismatch`.
  */
 export interface Cart {
-  /** As the request has read it, or as its last change has left it. Takes no round trip. */
+  /** The cart as this request last read or changed it. Needs no round trip. */
   readonly items: Items;
-  /** The SKUs of `items`, in the order of adding. An object cannot keep the order of keys that are numbers. */
+  /** The SKUs of `items`, in the order they were added. An object cannot preserve the order of numeric keys. */
   readonly skus: readonly string[];
   /**
-   * Adds 1 to 999 (default 1), or takes away with a minus. At zero the article leaves the cart. A repeat with the same
-   * `idempotencyKey` adds nothing, and returns the first answer.
+   * Adds 1 to 999 (default 1). A negative quantity subtracts, and the item is removed at zero. A retry with the same
+   * `idempotencyKey` adds nothing and returns the first result.
    */
   add(
     sku: string,
@@ -35,7 +35,7 @@ export interface Cart {
   /** Sets the quantity, 1 to 999. */
   set(sku: string, quantity: number): Promise<Items>;
   remove(sku: string): Promise<Items>;
-  /** Takes out all that `items` has. What another tab has added meanwhile stays, because it is not in your order. */
+  /** Removes everything in `items`. Anything that another tab has added since then stays, because it is not in your order. */
   clear(): Promise<Items>;
 }
 
@@ -97,7 +97,8 @@ export class SessionCart implements Cart {
 
   async #change(changes: readonly Change[], caller: CallerOperation | null = null): Promise<Items> {
     const updated = await this.#update({ changes, caller, needsCart: true });
-    if (updated.kind === "version") throw new TypeError("a change of the cart asks for no version");
+    if (updated.kind === "version")
+      throw new TypeError("unexpected version conflict in an unconditional cart update");
     if (updated.kind !== "done") throw refusalError(updated.kind);
     // The answer to a repeat is an old one, and answers to parallel changes come in any order.
     if (Number(updated.version) > Number(this.#known.version)) this.#known = updated;

@@ -1,7 +1,7 @@
 /**
  * @module
- * What every operation needs for one request: the stores, the signing secrets and the policy. Also what several
- * operations answer: that there is no session, or the successor of a cookie that has been rotated.
+ * What every operation needs for one request: the stores, the signing secrets and the policy. Also the results that
+ * several operations share: no session, and the successor of a rotated cookie.
  */
 import type { SessionSecret } from "../../shared/config/session-secrets.ts";
 import { secretOf } from "../../shared/config/signatures.ts";
@@ -19,7 +19,7 @@ export interface SessionStores {
 }
 
 export interface SessionAccess extends SessionStores {
-  /** Names the deployment: other instances neither accept its cookies nor see its sessions. */
+  /** Identifies the deployment. Other instances neither accept its cookies nor see its sessions. */
   readonly instance: string;
   readonly policy: SessionPolicy;
   /** The first one signs new cookies; cookies of the others stay valid. */
@@ -27,7 +27,7 @@ export interface SessionAccess extends SessionStores {
   /** Returns 22 random characters of base64url. */
   readonly newId: () => string;
   /**
-   * Runs work after the reply has left, with stores of its own: the request's deadline may be over. In a Worker it calls
+   * Runs work after the response is sent, with its own deadline, since the request's may have passed. In a Worker it calls
    * `executionCtx.waitUntil(work(stores))`, in Node `work(stores)`.
    */
   readonly afterReply: (work: (stores: SessionStores) => Promise<unknown>) => void;
@@ -82,7 +82,7 @@ export type Successor =
   | { readonly cookie: string; readonly lifeMs: number };
 
 /** What a script says of the successor of a token. */
-export interface SuccessorFacts {
+export interface SuccessorInfo {
   /** Names the secret that the successor is derived from; "" for the current token, which has none. */
   readonly kid: string;
   readonly lifeMs: number;
@@ -95,7 +95,7 @@ export interface SuccessorFacts {
 export function successorCookie(
   access: SessionAccess,
   cookie: SessionCookie,
-  { kid, lifeMs }: SuccessorFacts,
+  { kid, lifeMs }: SuccessorInfo,
 ): Successor {
   const secret = kid === "" ? null : secretOf(access.secrets, kid);
   if (secret === null) return { cookie: null };

@@ -5,7 +5,7 @@
  *     1+<kid>+<tenant>+<user hash>+<public id>+<token>+<mac>
  *
  * `1` is the version of the format. The MAC is HMAC-SHA-256 with the secret named `kid`, over the instance and
- * everything before the MAC. So a Worker refuses a forged cookie without a call to Redis, and finds the keys of the
+ * everything before the MAC. So a Worker rejects a forged cookie without a call to Redis, and finds the keys of the
  * session and of its user in the cookie itself. Only the token is secret.
  */
 import type { SessionSecret } from "../../shared/config/session-secrets.ts";

@@ -2,13 +2,13 @@
  * @module
  * Creates a session.
  *
- * A caller who repeats the request with the same idempotency key gets the same cookie. Nobody stores its token:
- * the token is derived from the key, a signing secret, and a nonce that the store keeps with the answer.
+ * A retry with the same idempotency key gets the same cookie. The token is never stored: it is derived from the key, a
+ * signing secret, and a nonce that the store keeps with the result.
  *
- * At a sign-in the session can adopt that of the guest before it: the cart and the fields go on under a new id and a new
- * token, and the old session ends in the same step. So a cookie that somebody planted before opens nothing, and an edit is
- * either taken over or refused. A session is adopted once: who signs in again with its cookie, because the response was lost
- * or a button was clicked twice, gets the same new session, with or without an idempotency key.
+ * At sign-in, the new session can adopt the guest's. The cart and fields move to a new id and token, and the old
+ * session ends in the same step. This prevents session fixation, and a concurrent edit is either carried over or
+ * rejected. A session is adopted once: signing in again with its cookie, after a lost response or a double click,
+ * returns the same new session, with or without an idempotency key.
  */
 import { secretOf } from "../../shared/config/signatures.ts";
 import { attemptWrite } from "../../shared/kernel/attempts.ts";
@@ -18,7 +18,7 @@ import { type Fields, sizeBytes } from "./changes.ts";
 import { newToken, type SessionAccess, sealed, type UnknownSecret } from "./context.ts";
 import type { SessionCookie } from "./cookie.ts";
 import { roundedFields } from "./fields.ts";
-import { type ChosenLife, FIELDS_MAX, SESSION_BYTES_MAX } from "./lifetime-policy.ts";
+import { type SessionTimeouts, FIELDS_MAX, SESSION_BYTES_MAX } from "./lifetime-policy.ts";
 import type { Lifetime } from "./record.ts";
 import { sendCreation } from "./redis/create-script.ts";
 import { userHashOf } from "./redis/keys.ts";
@@ -32,7 +32,7 @@ const DEPLOYMENT_MS = 10 * 60_000;
 /** For so long a session that has been adopted leads to the one that has adopted it. */
 const ADOPTED_AGAIN_MS = 10 * 60_000;
 
-export interface CreateSessionOptions extends ChosenLife {
+export interface CreateSessionOptions extends SessionTimeouts {
   readonly tenant: string;
   readonly userId: string;
   readonly data: Fields;

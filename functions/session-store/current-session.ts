@@ -20,8 +20,8 @@ export type Unsaved = "no_session" | "too_large" | "too_many_fields";
 
 /**
  * The session of the current request, as `c.get("session")` returns it. `set` and `unset` change fields in memory;
- * the middleware stores all changes together after the route. `rotate`, `end` and changes of the `cart` take effect at
- * once, with one round trip each.
+ * the middleware stores all changes together after the route. `rotate`, `end` and changes to the `cart` take effect
+ * immediately, with one round trip each.
  */
 export class CurrentSession {
   readonly publicId: string;
@@ -65,8 +65,8 @@ export class CurrentSession {
   }
 
   /**
-   * Returns a copy of the value, or undefined when there is no such field. Numbers are JavaScript's: of an id with 17 digits,
-   * which another program has stored, the last ones differ. Keep such ids as texts.
+   * Returns a copy of the value, or undefined when there is no such field. Numbers are parsed as doubles, so a 17-digit
+   * id stored by another program loses its last digits. Store such ids as strings.
    */
   get(field: string): unknown {
     const json = this.#fields.get(field);
@@ -90,8 +90,8 @@ export class CurrentSession {
   }
 
   /**
-   * Gives the session a new cookie, which the reply sends. Use `login` whenever privileges change: the old cookie then
-   * ends at once. With `periodic` it stays valid for 30 seconds.
+   * Gives the session a new cookie, which is sent with the response. Use `login` whenever privileges change: it
+   * invalidates the old cookie immediately. With `periodic` it stays valid for 30 seconds.
    *
    * @throws HTTPException 401 `no_session` if the session has ended, or 503 `signing_secret_unknown`
    */
@@ -171,7 +171,7 @@ export class CurrentSession {
     });
   }
 
-  /** Stores them, all or none. Returns null, or why they are not stored, which is also logged. */
+  /** Stores the changed fields atomically. Returns null, or the reason why it failed, which is also logged. */
   async save(): Promise<Unsaved | null> {
     const changes = this.changes();
     this.#changed.clear();
@@ -186,7 +186,7 @@ export class CurrentSession {
         logReturned("save()", kind, "The changed fields were not stored.");
         return kind;
       default:
-        throw new TypeError(`a change of fields got the impossible answer ${kind}`);
+        throw new TypeError(`unexpected result of a field update: ${kind}`);
     }
   }
 
@@ -202,7 +202,7 @@ export class CurrentSession {
     return this.#lost === this.#cookie;
   }
 
-  /** From now on it is another session, because the request has signed in. */
+  /** Switches to the session that a sign-in has created in this request. */
   become(...session: ConstructorParameters<typeof CurrentSession>): void {
     // Created here, because the caller may be another copy of the package, whose private fields this class cannot read.
     const other = new CurrentSession(...session);

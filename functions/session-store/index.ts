@@ -18,7 +18,7 @@ export type { SignIn } from "./http/sign-in-options.ts";
 export { type SessionOptions, type SessionVariables, session } from "./middleware.ts";
 
 /**
- * The routes that create, read and change sessions. Browsers call most of them with their cookie, your backend the others.
+ * The routes that create, read and update sessions. Browsers call most of them with their cookie, and your backend calls the rest.
  *
  * @example
  * app.route("/session-store", sessionStore());

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { LIFE_MS_MAX, LIFE_MS_MIN, lifeFault } from "./lifetime-policy.ts";
+import { LIFE_MS_MAX, LIFE_MS_MIN, validateTimeouts } from "./lifetime-policy.ts";
 
 const HOUR_MS = 3_600_000;
 const policy = { absoluteMs: 12 * HOUR_MS };
@@ -13,16 +13,19 @@ describe("the life that the creator of a session chooses", () => {
       { absoluteMs: LIFE_MS_MIN },
       { idleMs: LIFE_MS_MAX, absoluteMs: LIFE_MS_MAX },
     ];
-    for (const life of allowed) expect(lifeFault(life, policy), JSON.stringify(life)).toBeNull();
+    for (const life of allowed)
+      expect(validateTimeouts(life, policy), JSON.stringify(life)).toBeNull();
     for (const ms of [0, -1, LIFE_MS_MIN - 1, LIFE_MS_MAX + 1, 60_000.5, Number.NaN]) {
-      expect(lifeFault({ idleMs: ms }, policy)).toMatch(/^idleMs must be between 60000 and /);
-      expect(lifeFault({ absoluteMs: ms }, policy)).toMatch(/^absoluteMs must be between /);
+      expect(validateTimeouts({ idleMs: ms }, policy)).toMatch(
+        /^idleMs must be between 60000 and /,
+      );
+      expect(validateTimeouts({ absoluteMs: ms }, policy)).toMatch(/^absoluteMs must be between /);
     }
   });
 
   it("has no idle limit beyond the absolute one, which would never count", ({ expect }) => {
-    const rule = /^idleMs must not be above absoluteMs, which is 43200000 unless/;
-    expect(lifeFault({ idleMs: 12 * HOUR_MS + 1 }, policy)).toMatch(rule);
-    expect(lifeFault({ idleMs: 2 * HOUR_MS, absoluteMs: HOUR_MS }, policy)).toMatch(rule);
+    const rule = /^idleMs must not exceed absoluteMs, which defaults to 43200000$/;
+    expect(validateTimeouts({ idleMs: 12 * HOUR_MS + 1 }, policy)).toMatch(rule);
+    expect(validateTimeouts({ idleMs: 2 * HOUR_MS, absoluteMs: HOUR_MS }, policy)).toMatch(rule);
   });
 });

@@ -1,11 +1,11 @@
 /** How long sessions live. */
 export interface SessionPolicy {
   /**
-   * A session ends when it was not used for this long. Use is recorded only past half of this time, but after a day at the
-   * latest. So a session can end that much earlier.
+   * Idle timeout: a session expires after this long without use. Activity is recorded only after half of this time, or
+   * after a day if that is sooner, so a session can expire that much earlier.
    */
   readonly idleMs: number;
-  /** A session ends this long after it began, however much it is used. */
+  /** Absolute timeout: a session expires this long after creation, regardless of use. */
   readonly absoluteMs: number;
   /** How long the old cookie stays valid after a periodic rotation. */
   readonly graceMs: number;
@@ -37,21 +37,21 @@ export const SESSIONS_MAX = 100;
 export const PREDECESSORS_MAX = 8;
 
 /**
- * What the creator of one session wants instead of the policy: "stay signed in", or a short session on a shared computer. It
- * holds for the whole life of the session, also after a rotation. What is left out is as the policy says.
+ * Overrides the policy for one session: "stay signed in", or a short session on a shared computer. It applies for the
+ * session's whole life, across rotations. Omitted values come from the policy.
  */
-export interface ChosenLife {
-  /** The session ends when it was not used for this long. */
+export interface SessionTimeouts {
+  /** Idle timeout: the session expires after this long without use. */
   readonly idleMs?: number | undefined;
-  /** The session ends this long after it began, however much it is used. */
+  /** Absolute timeout: the session expires this long after creation, regardless of use. */
   readonly absoluteMs?: number | undefined;
 }
 
 export const LIFE_RULE: string = `must be between ${LIFE_MS_MIN} and ${LIFE_MS_MAX}`;
 
 /** Why it cannot be, as `idleMs must …`; null when it can. */
-export function lifeFault(
-  life: ChosenLife,
+export function validateTimeouts(
+  life: SessionTimeouts,
   policy: Pick<SessionPolicy, "absoluteMs">,
 ): string | null {
   for (const field of ["idleMs", "absoluteMs"] as const) {
@@ -65,12 +65,12 @@ export function lifeFault(
 
 /** An idle limit beyond the absolute one would never count: who asks for it expects a longer session than they would get. */
 export function isIdleReachable(
-  { idleMs = 0, absoluteMs }: ChosenLife,
+  { idleMs = 0, absoluteMs }: SessionTimeouts,
   policy: Pick<SessionPolicy, "absoluteMs">,
 ): boolean {
   return idleMs <= (absoluteMs ?? policy.absoluteMs);
 }
 
 export function idleRule({ absoluteMs }: Pick<SessionPolicy, "absoluteMs">): string {
-  return `must not be above absoluteMs, which is ${absoluteMs} unless you choose it too`;
+  return `must not exceed absoluteMs, which defaults to ${absoluteMs}`;
 }

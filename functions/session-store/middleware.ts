@@ -31,20 +31,21 @@ import { lifeMsOf } from "./record.ts";
 
 export interface SessionOptions<E extends SessionEnv> {
   /**
-   * The stores, the secrets and the policy for this request. Default: what `env` names with `UPSTASH_REDIS_REST_URL`,
-   * `UPSTASH_REDIS_REST_TOKEN` and `SESSION_SECRETS`. It is called again for each write, which so gets its own deadline.
+   * The stores, secrets and policy for this request. By default they come from `UPSTASH_REDIS_REST_URL`,
+   * `UPSTASH_REDIS_REST_TOKEN` and `SESSION_SECRETS` in `env`. It is called again for each write, so that each has its
+   * own deadline.
    */
   readonly access?: ((c: Context<E>) => SessionAccess) | undefined;
   /**
-   * Origins whose pages may send requests that change something, besides the app's own. They may also sign in with `adopt`
-   * in the routes behind this middleware. Default: `SESSION_ORIGINS` in `env`. In Node behind a proxy that ends TLS, name the
+   * Origins whose pages may send state-changing requests, besides the app's own. They may also sign in with `adopt`
+   * in the routes behind this middleware. Default: `SESSION_ORIGINS` in `env`. In Node behind a proxy that terminates TLS, list the
    * app's own origin too, for browsers without `Sec-Fetch-Site` (Safari before 16.4): there the URLs of its requests begin with
    * `http:`.
    */
   readonly origins?: readonly string[] | undefined;
   /**
-   * Answers a request without a session, for example with a redirect to the sign-in page. Default: 401. With `next` the routes
-   * run all the same, and `c.get("session")` is undefined until a sign-in creates one.
+   * Handles a request without a session, for example by redirecting to the sign-in page. Default: 401. If it calls
+   * `next`, the routes still run, and `c.get("session")` is undefined until a sign-in creates one.
    *
    * @example
    * // Every visitor has a cart.
@@ -68,7 +69,7 @@ export interface SessionVariables {
 /** Partial, for apps where some routes have no session. */
 type SessionEnv = Env & { Variables: Partial<SessionVariables> };
 /** The types of the app, if the compiler knows them, and else those of the session for the routes behind it. */
-type Known<E extends Env, Variables extends object> = 0 extends 1 & E
+type InferredEnv<E extends Env, Variables extends object> = 0 extends 1 & E
   ? Env & { Variables: Variables }
   : E;
 
@@ -85,27 +86,27 @@ const readWith = /* @__PURE__ */ isolateWide(
  * Middleware that gives every route behind it the session of the request, as `c.get("session")`.
  *
  * - It reads the session before the route runs, in one round trip.
- * - It stores the fields that the route changed after the route has run and before the reply leaves, in one more
- *   round trip. So the next request finds what this reply says. Without a change it writes nothing.
- * - When the route throws, no field changes. What a stream does after its reply has begun comes too late, too.
- * - Caches do not keep the reply (`Cache-Control: no-store`), unless the route sets that header itself.
- * - Put `cors()` before it, so that pages of other origins can read its answers. Put `etag()` behind it: else a 304 loses the
+ * - It stores the fields that the route changed after the route has run and before the response is sent, in one more
+ * round trip, so the next request sees them. If nothing changed, it writes nothing.
+ * - If the route throws, no fields are stored. Neither are changes made after a streamed response has started.
+ * - The response gets `Cache-Control: no-store`, unless the route sets that header itself.
+ * - Put `cors()` before it, so that pages of other origins can read its errors. Put `etag()` after it, or a 304 loses the
  *   session's new cookie.
  *
- * It answers instead of the route in these cases. The headers of other middleware stay. `outcome` is `not_applied` if the
+ * It responds in place of the route in the cases below, keeping the headers of other middleware. `outcome` is `not_applied` if the
  * route has not run, and `unknown` if it has: it may have changed more than the session.
  *
  * | status, `code` | when |
  * |---|---|
  * | 401 `no_session` | there is no valid session (but see `optional` and `onNoSession`), or it ended while the route ran |
- * | 403 `bad_origin` | the request may change something, and its `Origin` is not one of this app |
+ * | 403 `bad_origin` | the request may change state, and its `Origin` is not allowed |
  * | 409 `too_many_fields`, 413 `too_large` | the changes exceed a limit of `lifetime-policy.ts`; none is stored |
- * | 503 `store_unavailable` | Redis does not answer; nobody is signed out by that |
+ * | 503 `store_unavailable` | Redis is unavailable; this signs nobody out |
  *
  * @example
  * const app = new Hono()
  *   .post("/sign-in", session({ optional: true }), async (c) => {
- *     // Check here who it is.
+ *     // Verify the credentials here.
  *     await signInOrThrow(c, { userId: "ann" });
  *     return c.text("welcome");
  *   })
@@ -118,12 +119,12 @@ const readWith = /* @__PURE__ */ isolateWide(
  */
 export function session<E extends SessionEnv = AnyEnv>(
   options?: SessionOptions<E> & { readonly optional?: false | undefined },
-): MiddlewareHandler<Known<E, SessionVariables>>;
+): MiddlewareHandler<InferredEnv<E, SessionVariables>>;
 /**
  * With `optional: true` the routes also run for a visitor without a valid session. `c.get("session")` is then undefined, until
  * a sign-in creates one. An app that declares its own types says `Variables: Partial<SessionVariables>`.
  *
- * While Redis does not answer, a request with a cookie still gets 503, so that nobody is taken for signed out.
+ * While Redis is unavailable, a request with a cookie still gets 503, so that nobody is mistaken for signed out.
  *
  * @example
  * const app = new Hono()
@@ -132,7 +133,7 @@ export function session<E extends SessionEnv = AnyEnv>(
  */
 export function session<E extends SessionEnv = AnyEnv>(
   options: SessionOptions<E> & { readonly optional?: boolean | undefined },
-): MiddlewareHandler<Known<E, Partial<SessionVariables>>>;
+): MiddlewareHandler<InferredEnv<E, Partial<SessionVariables>>>;
 export function session<E extends SessionEnv>(
   options: SessionOptions<E> & { readonly optional?: boolean | undefined } = {},
 ): MiddlewareHandler<E> {

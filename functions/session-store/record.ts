@@ -14,7 +14,7 @@
  *     m:idle                                     idle limit in ms, if the creator of the session chose it
  *     m:guest                                    1 for a visitor who has not signed in
  *     m:version                                  counts changes of fields and cart
- *     m:bytes m:fields m:skus                    size and number of the fields, number of articles
+ *     m:bytes m:fields m:skus                    size and number of the fields, number of cart items
  *
  * All times are milliseconds since 1970.
  */

@@ -5,10 +5,10 @@
  * Invariants:
  *
  * 1. A session ends with all its tokens, whichever of them the caller sends.
- * 2. Ending all others raises the user's epoch. A request that is under way for one of them finds an epoch above
- *    its own and changes nothing.
+ * 2. Ending all others raises the user's epoch. An in-flight request for one of them sees a higher epoch than its own
+ * and changes nothing.
  * 3. After ending all others, the caller's session has one valid token. So if somebody else has a copy of an older or
- *    newer cookie of this session, that copy opens nothing either.
+ *    newer cookie of this session, that copy stops working too.
  */
 import { attemptWrite } from "../../shared/kernel/attempts.ts";
 import { workerOperationId } from "../../shared/kernel/idempotency.ts";

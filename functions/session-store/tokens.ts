@@ -2,9 +2,9 @@
  * @module
  * Tokens: the secret part of a cookie, 256 bits.
  *
- * The store keeps only the hash of a token. Two callers must get a token again: one who repeats a creation, and one
- * who still sends the token before it. Such a token is derived from a signing secret and from what the caller sent,
- * so nobody has to store it.
+ * The store keeps only a token's hash. Two callers need a token to be issued again: one that retries a creation, and
+ * one that still sends the token's predecessor. Such a token is derived from a signing secret and from what the caller
+ * sent, so it need not be stored.
  */
 import { sha256 } from "@noble/hashes/sha2.js";
 import { bytesToHex } from "@noble/hashes/utils.js";

@@ -4,11 +4,10 @@
  *
  * Invariants:
  *
- * 1. A write changes only the fields and articles that it names. So concurrent writes of different ones are all
- *    kept.
- * 2. A write changes only an open session. A late write never brings back a session that has ended.
+ * 1. A write changes only the fields and cart items that it names, so concurrent writes to different ones all survive.
+ * 2. A write changes only an active session. A late write never brings back a session that has ended.
  * 3. A write takes effect at most once, however often and however late the network delivers it. Every copy gets the
- *    first answer, also when that was a refusal.
+ * first result, even if that was a rejection.
  */
 import { attemptWrite } from "../../shared/kernel/attempts.ts";
 import { type CallerOperation, operationOf } from "../../shared/kernel/idempotency.ts";

@@ -1,7 +1,7 @@
 /**
  * @module
- * What your backend can do with the sessions of a user without their cookie: list them, and end them after a ban or a new
- * password. Each call for one user takes one round trip.
+ * Backend operations on a user's sessions, without their cookie: list them, and end them after a ban or a password
+ * change. Each call for one user takes one round trip.
  */
 import { attemptRead, attemptWrite } from "../../shared/kernel/attempts.ts";
 import { workerOperationId } from "../../shared/kernel/idempotency.ts";
@@ -71,13 +71,13 @@ export async function endUserSession(
 export interface ListedUser {
   readonly userId: string;
   readonly isGuest: boolean;
-  /** How many are open. */
+  /** The number of active sessions. */
   readonly sessions: number;
   readonly lastSeenAtMs: number;
 }
 
 /** Where a list of users goes on. */
-export interface UsersPlace {
+export interface UsersCursor {
   /** An index into the tenants. */
   readonly which: number;
   /** The cursor of Redis. */
@@ -94,9 +94,9 @@ const REQUESTS_PER_STEP = 3;
 export function listUsers(
   { redis, attempts, instance }: SessionAccess,
   tenants: readonly string[],
-  start: UsersPlace,
-): Promise<ScanResult<ListedUser, UsersPlace>> {
-  const look = async (place: UsersPlace | null) => {
+  start: UsersCursor,
+): Promise<ScanResult<ListedUser, UsersCursor>> {
+  const look = async (place: UsersCursor | null) => {
     const { which, from } = place ?? start;
     const tenant = tenants[which];
     if (tenant === undefined) return { items: [], next: null };

@@ -1,6 +1,6 @@
 /**
- * The types of an app that the compiler cannot tell: it does not hand those of `app` to a middleware that is made inside of
- * `app.use(…)`. Its callbacks then take a context of any app, as Hono's own `Context` is one.
+ * The fallback when an app's types cannot be inferred: TypeScript does not pass them to a middleware created inside
+ * `app.use(…)`. Its callbacks then accept any app's context, like Hono's own `Context`.
  */
 // biome-ignore lint/suspicious/noExplicitAny: with another type, callbacks could not read variables of the app
 export type AnyEnv = any;

@@ -1,5 +1,5 @@
 /**
- * For apps in JavaScript: whoever gives something else is told at the start, and not by each request.
+ * Checks that these options are functions, so that a JavaScript app fails at start-up instead of on every request.
  *
  * @throws TypeError
  */

@@ -1,6 +1,6 @@
 import type { Context } from "hono";
 
-/** Outside of a Worker there is none, and work after the reply runs by itself. */
+/** Returns a no-op context outside a Worker, where background work continues by itself. */
 export function executionContextOf(c: Context): Context["executionCtx"] {
   try {
     return c.executionCtx;

@@ -1,27 +1,26 @@
 /**
  * @module
- * Tells the alarm what middlewares meet. Only `monitoring()` listens, so a Worker without it has no code for metrics.
+ * Reports the outcomes of middleware to monitoring. Only `monitoring()` listens, so a Worker without it bundles no
+ * metrics code.
  */
 import type { Context } from "hono";
 import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
 
-export interface Met {
+export interface MiddlewareOutcome {
   readonly operation: string;
-  /** Round trips to Redis, where they are known. */
+  /** Round trips to Redis, if known. */
   readonly trips?: number;
   readonly durationMs?: number;
   readonly error?: unknown;
 }
 
-export const watcher: { tell?: (c: Context, met: Met) => void } = /* @__PURE__ */ isolateWide(
-  "middleware-watcher@1",
-  () => ({}),
-);
+export const watcher: { tell?: (c: Context, outcome: MiddlewareOutcome) => void } =
+  /* @__PURE__ */ isolateWide("middleware-watcher@1", () => ({}));
 
-/** Runs work that asks a store, and tells how it has ended. */
+/** Runs work that calls a store, and reports its outcome. */
 export async function watched<Result>(
   c: Context,
-  what: Pick<Met, "operation" | "trips">,
+  what: Pick<MiddlewareOutcome, "operation" | "trips">,
   work: () => Promise<Result>,
 ): Promise<Result> {
   const startedAtMs = Date.now();

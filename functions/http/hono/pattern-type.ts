@@ -1,10 +1,10 @@
 import type { Hono } from "hono";
 import type { MountOptions } from "../request/principal.ts";
 
-/** One of the ten. Call it for its routes, or give it to `patternsOf`. */
+/** One of the ten patterns. Call it to get its routes, or pass it to `patternsOf`. */
 export interface Pattern<Id extends string> {
   (options?: MountOptions): Hono;
   readonly id: Id;
-  /** For `patternsOf` alone. Without their type, which your compiler would have to read. */
+  /** Used only by `patternsOf`. Untyped, so that your compiler need not load their types. */
   readonly endpoints: readonly unknown[];
 }

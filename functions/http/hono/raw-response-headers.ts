@@ -1,12 +1,12 @@
 /**
  * @module
- * Replies that Hono has not made: a route returns `Response.json(…)`, or what an auth library has returned. Hono then drops
- * headers (honojs/hono#4992): all that `c.header` has set if nobody has read `c.res` before, and otherwise the cookies of the
- * Response if `c` has some.
+ * Preserves headers when a route returns a raw Response, such as `Response.json(…)` or one from an auth library. Hono
+ * then drops headers (honojs/hono#4992): all those set with `c.header` if `c.res` was never read, and otherwise the
+ * Response's cookies if `c` has any.
  */
 import type { Context } from "hono";
 
-/** From here on a Response that replaces `c.res` leaves with the headers of `c`, and with the cookies of both. */
+/** After this call, a Response that replaces `c.res` keeps the headers of `c` and the cookies of both. */
 export function joinHeaders(c: Context): void {
   void c.res;
   if (Object.hasOwn(c, "res")) return;

@@ -20,9 +20,9 @@ const ROUTERS: readonly { readonly prototype: Router<unknown> }[] = [
 ];
 
 /**
- * Gives every Hono app that gets its routes from now on a first middleware that does nothing. Hono sends the Response of a route
- * without any middleware as it is, and `c` has no say: its headers are lost (honojs/hono#1526). Nothing that a route can reach
- * changes that. The middleware is not in `app.routes`, but `matchedRoutes(c)` begins with it, as with any other.
+ * Patches Hono's routers to prepend a no-op middleware to every app whose routes are added later. Without any
+ * middleware, Hono sends a route's own Response as it is and drops the headers set on `c` (honojs/hono#1526). A route
+ * has no way to prevent that. The middleware is not in `app.routes`, but `matchedRoutes(c)` begins with it, as with any other.
  */
 export function beginWithMiddleware(): void {
   for (const { prototype } of ROUTERS) {

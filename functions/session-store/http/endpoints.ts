@@ -22,16 +22,16 @@ import { SESSION_COOKIE } from "./verify-cookie.ts";
 const BODY_BYTES_MAX = 256 * 1024;
 
 const SET_COOKIE = {
-  "Set-Cookie": "The cookie of the session: `__Host-sid`, HttpOnly, SameSite=Lax",
+  "Set-Cookie": "The session cookie: `__Host-sid`, HttpOnly, SameSite=Lax",
 };
 const SUCCESSOR = {
   "Set-Cookie": "The new cookie, if the one that was sent has been rotated",
 };
 const REPLAYED = {
   "Idempotency-Replayed":
-    "`true` when this is the answer to an earlier request with the same Idempotency-Key",
+    "`true` when this replays the response to an earlier request with the same Idempotency-Key",
 };
-const ETAG = { ETag: "Belongs to this version of this session; for If-Match" };
+const ETAG = { ETag: "Identifies this version of this session. Send it as If-Match" };
 
 const STORE_PROBLEMS = { 503: ["redis_unavailable"], 504: ["deadline"] } as const;
 const READ_PROBLEMS = { 401: ["no_session"], ...STORE_PROBLEMS } as const;
@@ -42,7 +42,8 @@ const BY_COOKIE = { scope: null, credential: SESSION_COOKIE } as const;
 
 export const CREATE = {
   operation: "session-store.create",
-  summary: "Begin a session. The caller, a backend, passes the cookie on to the user's browser",
+  summary:
+    "Create a session. Call it from your backend, and forward the cookie to the user's browser",
   scope: "write",
   mutates: true,
   body: CreateBody,
@@ -52,7 +53,7 @@ export const CREATE = {
   replies: {
     201: {
       description:
-        "The session has begun. A repeat with the same Idempotency-Key gets the same cookie",
+        "The session was created. A retry with the same Idempotency-Key returns the same cookie",
       schema: CreateReply,
       headers: { ...SET_COOKIE, ...REPLAYED },
     },
@@ -80,7 +81,7 @@ export const READ = {
 
 export const PATCH = {
   operation: "session-store.patch",
-  summary: "Change some fields of the session. Other fields stay as they are",
+  summary: "Update some fields of the session, leaving the others unchanged",
   ...BY_COOKIE,
   mutates: true,
   body: PatchBody,
@@ -89,7 +90,7 @@ export const PATCH = {
   headers: [IF_MATCH],
   replies: {
     200: {
-      description: "The session is changed",
+      description: "The session was updated",
       schema: VersionReply,
       headers: { ...ETAG, ...SUCCESSOR },
     },
@@ -109,7 +110,7 @@ export const END = {
   mutates: true,
   replies: {
     204: {
-      description: "The session has ended, by this request or before",
+      description: "The session was ended, or had already ended",
       headers: { "Set-Cookie": "Deletes the cookie in the browser" },
     },
   },
@@ -118,7 +119,7 @@ export const END = {
 
 export const ROTATE = {
   operation: "session-store.rotate",
-  summary: "Replace the cookie of the session with a new one",
+  summary: "Rotate the session cookie",
   ...BY_COOKIE,
   mutates: true,
   body: RotateBody,
@@ -151,7 +152,7 @@ const CART_PROBLEMS = {
 
 export const PUT_ARTICLE = {
   operation: "session-store.put-article",
-  summary: "Set the quantity of an article in the cart",
+  summary: "Set the quantity of an item in the cart",
   ...BY_COOKIE,
   mutates: true,
   params: SkuParams,
@@ -164,7 +165,7 @@ export const PUT_ARTICLE = {
 
 export const ADD_ARTICLE = {
   operation: "session-store.add-article",
-  summary: "Add to the quantity of an article in the cart, or take away from it",
+  summary: "Increase or decrease the quantity of an item in the cart",
   ...BY_COOKIE,
   mutates: true,
   params: SkuParams,
@@ -179,14 +180,14 @@ export const ADD_ARTICLE = {
 
 export const REMOVE_ARTICLE = {
   operation: "session-store.remove-article",
-  summary: "Remove an article from the cart",
+  summary: "Remove an item from the cart",
   ...BY_COOKIE,
   mutates: true,
   params: SkuParams,
   headers: [IF_MATCH],
   replies: {
     204: {
-      description: "The article is not in the cart, also if it never was",
+      description: "The item was removed, or was not in the cart",
       headers: { ...ETAG, ...SUCCESSOR },
     },
   },
@@ -206,14 +207,16 @@ export const LIST = {
 
 export const END_ONE = {
   operation: "session-store.end-one",
-  summary: "End one session of the user",
+  summary: "End one of the user's sessions",
   ...BY_COOKIE,
   mutates: true,
   params: SessionParams,
   replies: {
     204: {
-      description: "The session has ended, also if the user never had it",
-      headers: { "Set-Cookie": "Deletes the cookie in the browser, if this session has ended" },
+      description: "The session was ended, or did not exist",
+      headers: {
+        "Set-Cookie": "Deletes the cookie in the browser, if the current session was ended",
+      },
     },
   },
   problems: WRITE_PROBLEMS,
@@ -221,7 +224,7 @@ export const END_ONE = {
 
 export const END_OTHERS = {
   operation: "session-store.end-others",
-  summary: "End all other sessions of the user",
+  summary: "End all of the user's other sessions",
   ...BY_COOKIE,
   mutates: true,
   replies: {

@@ -1,7 +1,7 @@
 /**
  * @module
- * The problems that the middleware answers in any Hono app. It knows nothing of this project's context, so it uses
- * `problemReply` and not the table of `problems.ts`.
+ * The error responses of the middleware. It runs in any Hono app, without this project's context, so it uses
+ * `problemReply` instead of the table in `problems.ts`.
  */
 import type { Context } from "hono";
 import { HTTPException } from "hono/http-exception";
@@ -24,18 +24,18 @@ export const REFUSALS = {
     status: 401,
     title: "No session",
     detail:
-      "The session cookie is missing or not valid, a newer one has replaced it, or the session has ended. Sign in again.",
+      "The session cookie is missing, invalid or superseded, or the session has ended. Sign in again.",
   },
   bad_origin: {
     status: 403,
     title: "Bad origin",
     detail:
-      "A request that can change something must have an Origin header with an origin that this app allows: its own, or one in the option `origins` or in SESSION_ORIGINS. Browsers send it by themselves.",
+      "A state-changing request needs an Origin header with this app's origin, or one listed in the `origins` option or in SESSION_ORIGINS. Browsers send the header automatically.",
   },
   too_large: {
     status: 413,
     title: "Session too large",
-    detail: `All fields and the cart of a session together can have at most ${SESSION_BYTES_MAX} bytes, names included. Store large data elsewhere, and only its id in the session.`,
+    detail: `A session's fields and cart are limited to ${SESSION_BYTES_MAX} bytes in total, including names. Store large data elsewhere and keep only its id in the session.`,
   },
   too_many_fields: {
     status: 409,
@@ -45,48 +45,48 @@ export const REFUSALS = {
   cart_full: {
     status: 409,
     title: "Cart full",
-    detail: `A cart can have at most ${SKUS_MAX} different articles. Remove one first.`,
+    detail: `A cart can have at most ${SKUS_MAX} different items. Remove one first.`,
   },
   quantity_range: {
     status: 422,
     title: "Quantity out of range",
-    detail: `The cart can have at most ${QUANTITY_MAX} of one article. Add fewer.`,
+    detail: `The cart can hold at most ${QUANTITY_MAX} of one item. Add fewer.`,
   },
   idempotency_mismatch: {
     status: 422,
     title: "Idempotency key reused",
     detail:
-      "This idempotency key was used before with another quantity. Use a new key for each new request.",
+      "This idempotency key was already used with a different quantity. Use a new key for each new request.",
   },
   other_user: {
     status: 409,
-    title: "Session of another user",
+    title: "Session belongs to another user",
     detail:
-      "The cookie of this request belongs to another user who has signed in, and nobody else gets their cart and fields. Sign that user out first (DELETE /session-store/session), or leave `adopt` out.",
+      "The request's cookie belongs to another signed-in user, whose cart and fields cannot be adopted. Sign that user out first (DELETE /session-store/session), or omit `adopt`.",
   },
   too_many_sessions: {
     status: 409,
     title: "Too many sessions",
-    detail: `The user had ${SESSIONS_MAX} open sessions. Try again: the session that was used least lately then ends.`,
+    detail: `The user had ${SESSIONS_MAX} active sessions. Retry, and the least recently used one will be ended.`,
     retryable: true,
   },
   session_ended: {
     status: 409,
     title: "Session ended",
     detail:
-      "An earlier request with this Idempotency-Key began a session, and that has ended. Use a new key to begin another one.",
+      "An earlier request with this Idempotency-Key created a session that has since ended. Use a new key to create another.",
   },
   signing_secret_unknown: {
     status: 503,
     title: "Signing secret unknown",
     detail:
-      "The new cookie needs a signing secret that this Worker does not have yet. Try again: every Worker has it when the deployment is complete.",
+      "The new cookie needs a signing secret that this Worker does not have yet. Retry once the deployment has finished.",
   },
   store_unavailable: {
     status: 503,
     title: "Sessions unavailable",
     detail:
-      "The session store does not answer. The changes of this request may not be saved. Try again later.",
+      "The session store is unavailable, so this request's changes may not have been saved. Try again later.",
   },
 } as const;
 

@@ -11,7 +11,7 @@ export const refuse = problemsOf({
     status: 403,
     title: "Bad origin",
     detail:
-      "A request that changes a session must have an Origin header: the origin of this service, or one of SESSION_ORIGINS. Browsers send it by themselves.",
+      "A request that changes a session needs an Origin header with this service's origin or one listed in SESSION_ORIGINS. Browsers send the header automatically.",
     outcome: "not_applied",
   },
   too_large: { ...REFUSALS.too_large, outcome: "not_applied" },
@@ -36,6 +36,6 @@ export const refuse = problemsOf({
 /** What `signing_secret_unknown` says of a secret that does not come back by itself. */
 export const SECRET_REMOVED: ProblemDetails = {
   detail:
-    "The cookie of this session was made with a signing secret that SESSION_SECRETS does not contain any more. Send the request with a new Idempotency-Key: that begins another session.",
+    "This session's cookie was signed with a secret that has been removed from SESSION_SECRETS. Retry with a new Idempotency-Key to create another session.",
   retryable: false,
 };

@@ -1,7 +1,7 @@
 /**
  * @module
- * What `session()` and `signIn()` share of one request: who may use its cookie, which session is its own from now on, and
- * what the reply tells the browser.
+ * The per-request state that `session()` and `signIn()` share: which origins may use the cookie, the current session,
+ * and the cookie and cache headers of the response.
  */
 import type { Context } from "hono";
 import { allowsLanHttp, originsIn } from "../../../shared/config/origins.ts";

@@ -48,7 +48,7 @@ const GivenFields = z
       maxProperties: FIELDS_MAX,
     }),
     additionalProperties: true,
-    description: `The fields and their JSON values. All fields and the cart of a session can have at most ${SESSION_BYTES_MAX} bytes, names included`,
+    description: `The fields and their JSON values. A session's fields and cart are limited to ${SESSION_BYTES_MAX} bytes in total, including names`,
   });
 
 const Device = z
@@ -67,18 +67,18 @@ export const CreateBody = z
     data: GivenFields.optional(),
     device: Device.optional(),
     idleMs: LifeMs.optional().meta({
-      description: `The session ends when nobody has used it for this long, also after a rotation. Not above \`absoluteMs\`. Default: ${SESSION_POLICY.idleMs}, 30 minutes`,
+      description: `Idle timeout: the session expires after this long without use. A rotation keeps the setting. At most \`absoluteMs\`. Default: ${SESSION_POLICY.idleMs}, 30 minutes`,
     }),
     absoluteMs: LifeMs.optional().meta({
-      description: `The session ends this long after it began, however much it is used. The cookie lives as long. Default: ${SESSION_POLICY.absoluteMs}, 12 hours`,
+      description: `Absolute timeout: the session and its cookie expire this long after creation, regardless of use. Default: ${SESSION_POLICY.absoluteMs}, 12 hours`,
     }),
     guest: z.boolean().optional().meta({
       description:
-        "Whether it is the session of a visitor who has not signed in. `userId` is then an id that no other visitor has, such as a random one",
+        "Marks the session of a visitor who has not signed in. `userId` must then be unique to the visitor, such as a random id",
     }),
     adopt: z.boolean().optional().meta({
       description:
-        "For a sign-in: continues the cart and the fields of the session whose cookie this request has, and ends that session. It must be a guest's or of the same user. The request needs an `Origin` header, as every call that changes a session by its cookie. A field in `data` replaces the adopted one. Without such a session the new one begins empty",
+        "For a sign-in: takes over the cart and fields of the session in the request's cookie, and ends that session. It must belong to a guest or to the same user. The request needs an `Origin` header, like every call that changes a session by its cookie. Fields in `data` override adopted ones. If there is no such session, the new one starts empty",
     }),
   })
   .refine((life) => isIdleReachable(life, SESSION_POLICY), {
@@ -94,20 +94,20 @@ export const PatchBody = z
       .max(FIELDS_MAX)
       .optional()
       .meta({
-        description: "Fields to remove: each once, and none that is in `set`",
+        description: "Fields to remove. They must be unique and must not appear in `set`",
         ...implicitConstraint({ uniqueItems: true }),
       }),
   })
   .refine(
     ({ set = [], unset = [] }) =>
       new Set([...set.map(([field]) => field), ...unset]).size === set.length + unset.length,
-    { error: "must not repeat a field, nor name one that is in set", path: ["unset"] },
+    { error: "must not repeat a field or name one that is in set", path: ["unset"] },
   );
 
 export const RotateBody = z.strictObject({
   reason: z.enum(ROTATION_REASONS).default("periodic").meta({
     description:
-      "`login`: use this when privileges change; the old cookie ends at once. `periodic`: the old cookie stays valid for 30 s",
+      "`login`: use this when privileges change; the old cookie is invalidated immediately. `periodic`: the old cookie stays valid for 30 s",
   }),
 });
 
@@ -127,7 +127,7 @@ export const AddBody = z.strictObject({
     .meta({
       not: { const: 0 },
       description:
-        "How many to add, or with a minus to take away. At zero the article leaves the cart; there is no less than that",
+        "How many to add. A negative number subtracts. The item is removed when its quantity reaches zero or less",
     }),
 });
 
@@ -153,20 +153,20 @@ export const UserQuery = z.strictObject({
 });
 
 const PublicId = z.string().meta({
-  description: "Identifies the session. It is no secret: nobody can use the session with it",
+  description: "Identifies the session. It is not a secret and grants no access",
 });
-const Instant = z.int().meta({ description: "Milliseconds since 1970 UTC" });
+const Instant = z.int().meta({ description: "Unix time in milliseconds" });
 
 const LastSeen = Instant.meta({
   description:
-    "Up to 15 minutes too early: use is recorded only past half of the idle limit. With an `idleMs` of its own up to half of that, and no more than a day",
+    "Can lag by up to 15 minutes, because activity is recorded only after half the idle timeout has passed. With a custom `idleMs`, by up to half of that, and at most a day",
 });
 
 const lifetime = {
   publicId: PublicId,
   createdAt: Instant,
-  idleExpiresAt: Instant.meta({ description: "When the session ends if nobody uses it before" }),
-  absoluteExpiresAt: Instant.meta({ description: "When the session ends in any case" }),
+  idleExpiresAt: Instant.meta({ description: "When the session expires unless it is used again" }),
+  absoluteExpiresAt: Instant.meta({ description: "When the session expires regardless of use" }),
 };
 
 export const LifetimeReply = z.strictObject(lifetime);
@@ -174,19 +174,21 @@ export const LifetimeReply = z.strictObject(lifetime);
 export const CreateReply = z.strictObject({
   ...lifetime,
   adopted: z.boolean().optional().meta({
-    description: "Only after a request with `adopt`: whether there was a session to adopt",
+    description: "Present if the request had `adopt`: whether there was a session to adopt",
   }),
 });
 
 const Cart = z
   .record(z.string(), Quantity)
-  .meta({ description: `Each article (SKU) and its quantity; at most ${SKUS_MAX} articles` });
+  .meta({ description: `The quantity of each item, by SKU. At most ${SKUS_MAX} items` });
 
-const Skus = z.array(z.string()).meta({ description: "Those of `cart`, in the order of adding" });
+const Skus = z
+  .array(z.string())
+  .meta({ description: "The SKUs of `cart`, in the order they were added" });
 
 const Version = z.string().meta({
   description:
-    "Counts the changes of fields and cart. An edit that changes nothing and a rotation keep it. Two sessions can have the same version: send the ETag as If-Match, not this",
+    "Increases with each change to the fields or the cart, but not with a no-op edit or a rotation. Two sessions can have the same version, so use the ETag for If-Match",
 });
 
 export const SessionReply = z.strictObject({
@@ -195,7 +197,7 @@ export const SessionReply = z.strictObject({
   guest: z
     .boolean()
     .optional()
-    .meta({ description: "True for a visitor who has not signed in, else left out" }),
+    .meta({ description: "True for a visitor who has not signed in, otherwise omitted" }),
   data: z.record(z.string(), z.unknown()),
   cart: Cart,
   skus: Skus,
@@ -214,9 +216,9 @@ const listed = {
   lastSeenAt: LastSeen,
 };
 
-const Current = z.boolean().meta({ description: "Whether this is the session of the request" });
+const Current = z.boolean().meta({ description: "Whether this is the request's own session" });
 
-const OLDEST_FIRST = { description: "The oldest first" };
+const OLDEST_FIRST = { description: "Oldest first" };
 
 export const SessionsReply = z.strictObject({
   sessions: z.array(z.strictObject({ ...listed, current: Current })).meta(OLDEST_FIRST),
@@ -236,7 +238,7 @@ export const UsersReply = z.strictObject({
     z.strictObject({
       userId: z.string(),
       guest: z.boolean(),
-      sessions: z.int().min(1).meta({ description: "How many are open" }),
+      sessions: z.int().min(1).meta({ description: "The number of active sessions" }),
       lastSeenAt: LastSeen,
     }),
   ),

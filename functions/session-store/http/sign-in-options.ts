@@ -10,22 +10,22 @@ import { FOREIGN_ID_RULE, isForeignId } from "../../http/request/utf8-text.ts";
 import type { CreateSessionOptions } from "../create.ts";
 import { fieldJson } from "../fields.ts";
 import {
-  type ChosenLife,
+  type SessionTimeouts,
   DEVICE,
   DEVICE_RULE,
-  lifeFault,
+  validateTimeouts,
   type SessionPolicy,
 } from "../lifetime-policy.ts";
 import { invalidError } from "./middleware-problems.ts";
 
-/** What becomes of the session that the visitor had before. */
+/** What happens to the visitor's previous session. */
 export interface Adoption {
   /**
-   * Continues the cart and the fields of the request's session under the new id, and ends that session. It must be a guest's,
-   * or of the same user. Without one, or if somebody else is still signed in, the new session begins empty.
+   * Takes over the cart and fields of the request's session under the new id, and ends that session. It must belong to
+   * a guest or to the same user. If there is none, or another user is still signed in, the new session starts empty.
    *
    * In a GET route, such as the one that an identity provider redirects to, check its `state` first: browsers send no `Origin`
-   * there, so another site could send a visitor of yours into its own account, with the cart.
+   * there, so another site could sign your visitor, and their cart, into an account that it controls.
    */
   readonly adopt?: boolean | undefined;
   /**
@@ -35,17 +35,17 @@ export interface Adoption {
   readonly origins?: readonly string[] | undefined;
 }
 
-/** Who signs in, where the stores are those of the Worker's `env`. */
-export interface SignIn extends ChosenLife, Adoption {
+/** The options of a sign-in that uses the stores in the Worker's `env`. */
+export interface SignIn extends SessionTimeouts, Adoption {
   /** 1 to 256 bytes of UTF-8 without control characters, and not `.` or `..`. */
   readonly userId: string;
-  /** Whether it is a visitor who has not signed in; `userId` is then an id that no other visitor has. */
+  /** Marks a visitor who has not signed in. `userId` must then be unique to the visitor. */
   readonly guest?: boolean | undefined;
-  /** The first fields of the session, as JSON values. One that is `undefined` is left out. */
+  /** The session's initial fields, as JSON values. Fields that are `undefined` are omitted. */
   readonly data?: Readonly<Record<string, unknown>> | undefined;
   /** A name for the device, shown in the list of the user's sessions: 1 to 128 characters without control characters. */
   readonly device?: string | undefined;
-  /** Whose user it is. Only callers of this tenant can list and end the user's sessions. Default `main`, as for API keys. */
+  /** The user's tenant. Only callers of this tenant can list and end the user's sessions. Default `main`, as for API keys. */
   readonly tenant?: string | undefined;
 }
 
@@ -85,14 +85,14 @@ export function checkOptions(options: ParsedSignInOptions, policy: SessionPolicy
   }
   // Ids of a database are often numbers, and whoever has none would share the sessions of all others without one.
   if (typeof userId !== "string" || userId === "") {
-    throw new TypeError(`\`userId\` must be a text, and not ${JSON.stringify(userId)}`);
+    throw new TypeError(`\`userId\` must be a non-empty string, not ${JSON.stringify(userId)}`);
   }
   // The string "false" from a form would make a guest session, which anybody's sign-in can adopt.
   for (const [name, flag] of Object.entries({ guest: options.isGuest, adopt: options.adopt })) {
     if (typeof (flag ?? false) !== "boolean")
       throw new TypeError(`\`${name}\` must be true or false`);
   }
-  const fault = lifeFault(options, policy);
+  const fault = validateTimeouts(options, policy);
   if (fault !== null) throw new TypeError(fault);
   if (!isForeignId(userId)) throw invalidError("bad_name", `userId ${FOREIGN_ID_RULE}`);
   if (!isNullOr(DEVICE, device)) throw invalidError("bad_body", `device ${DEVICE_RULE}`);

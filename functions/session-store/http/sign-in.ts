@@ -1,6 +1,6 @@
 /**
  * @module
- * Begins a session in a route of any Hono app.
+ * Creates a session in a route of any Hono app.
  */
 import type { Context } from "hono";
 import { watched } from "../../http/hono/monitoring-hook.ts";
@@ -42,7 +42,7 @@ export type SignInArguments = readonly [SignIn] | readonly [SessionAccess, Parse
 
 /**
  * Creates a session and sends its cookie with the response, whatever the route returns. Call it after you have checked who the
- * user is. The new session takes over nothing from an earlier one, unless you set `adopt`. Behind `session()`,
+ * user is. The new session inherits nothing from an earlier one, unless you set `adopt`. Behind `session()`,
  * `c.get("session")` is the new session from here on.
  *
  * The route needs a middleware in front of it: `session({ optional: true })`, or any other. Without one, Hono drops the cookie
@@ -59,7 +59,7 @@ export type SignInArguments = readonly [SignIn] | readonly [SessionAccess, Parse
  *   return c.redirect("/");
  * });
  * @example
- * // "Stay signed in": until nobody has used the session for 30 days, and for a year at most.
+ * // "Stay signed in": expires after 30 idle days, or after a year at most.
  * const dayMs = 86_400_000;
  * await signInOrThrow(c, { userId: "ann", idleMs: 30 * dayMs, absoluteMs: 365 * dayMs });
  * @example
@@ -94,9 +94,9 @@ export async function trySignIn(
 ): Promise<SignedIn> {
   const accessOf = () => withoutLateErrors(given.length === 2 ? given[0] : envAccess(c));
   const access = accessOf();
-  const asked = adjust(given.length === 2 ? checkEncoded(given[1]) : optionsOf(given[0]));
-  checkOptions(asked, access.policy);
-  const { adopt = false, origins = admittedOrigins.get(c), ...options } = asked;
+  const requested = adjust(given.length === 2 ? checkEncoded(given[1]) : optionsOf(given[0]));
+  checkOptions(requested, access.policy);
+  const { adopt = false, origins = admittedOrigins.get(c), ...options } = requested;
   // Browsers send no cookie with the form of an identity provider, and then there is nothing to adopt.
   const isRisky = adopt && presentedCookie(c, access) !== null;
   if (isRisky && !isFromPageOf(c, origins)) return { kind: "bad_origin" };

@@ -14,7 +14,7 @@ const STORE_PROBLEMS = { 503: ["redis_unavailable"], 504: ["deadline"] } as cons
 
 export const LIST_USERS = {
   operation: "session-store.list-users",
-  summary: "List the users who have open sessions. For your backend",
+  summary: "List the users who have active sessions. For your backend",
   scope: "read",
   mutates: false,
   query: UsersQuery,
@@ -24,14 +24,14 @@ export const LIST_USERS = {
 
 export const LIST_OF_USER = {
   operation: "session-store.list-of-user",
-  summary: "List the open sessions of any user. For your backend",
+  summary: "List any user's active sessions. For your backend",
   scope: "read",
   mutates: false,
   params: UserParams,
   query: UserQuery,
   replies: {
     200: {
-      description: "The user's sessions; none for a user who is not known",
+      description: "The user's sessions. Empty for an unknown user",
       schema: UserSessionsReply,
     },
   },
@@ -40,7 +40,8 @@ export const LIST_OF_USER = {
 
 export const END_ALL_OF_USER = {
   operation: "session-store.end-all-of-user",
-  summary: "End all sessions of any user, after a ban or a new password. For your backend",
+  summary:
+    "End all of a user's sessions, for example after a ban or a password change. For your backend",
   scope: "write",
   mutates: true,
   params: UserParams,
@@ -59,7 +60,7 @@ export const END_ONE_OF_USER = {
   params: UserSessionParams,
   query: UserQuery,
   replies: {
-    204: { description: "The session has ended, also if the user never had it" },
+    204: { description: "The session was ended, or did not exist" },
   },
   problems: STORE_PROBLEMS,
 } as const satisfies EndpointSpec;

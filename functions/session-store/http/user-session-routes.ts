@@ -1,6 +1,6 @@
 /**
  * @module
- * What a backend does with its API key to the sessions of a user.
+ * The routes with which a backend manages a user's sessions, using its API key.
  */
 import { SCAN_START } from "../../../shared/redis/scan.ts";
 import { type Call, endpoint } from "../../http/endpoint.ts";

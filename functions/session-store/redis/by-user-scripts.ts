@@ -1,6 +1,6 @@
 /**
  * @module
- * The scripts for a caller who has no cookie of the user.
+ * The scripts for callers that do not have the user's cookie.
  */
 import type { Expired, WriteAttempt } from "../../../shared/kernel/attempts.ts";
 import { ANSWER_MARGIN_MS } from "../../../shared/kernel/idempotency.ts";

@@ -6,7 +6,7 @@ import type { Fields } from "../changes.ts";
 import type { SessionAccess } from "../context.ts";
 import type { SessionCookie } from "../cookie.ts";
 import {
-  type ChosenLife,
+  type SessionTimeouts,
   FIELDS_MAX,
   SESSION_BYTES_MAX,
   SESSIONS_MAX,
@@ -16,7 +16,7 @@ import { tokenHash } from "../tokens.ts";
 import createSource from "./create.lua";
 import { creationKey, sessionKeys, userHashOf } from "./keys.ts";
 
-export interface Creation extends ChosenLife {
+export interface Creation extends SessionTimeouts {
   readonly tenant: string;
   readonly userId: string;
   readonly data: Fields;

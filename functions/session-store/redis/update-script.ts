@@ -10,7 +10,7 @@ import {
 } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
 import { type Change, changeArguments } from "../changes.ts";
-import { keysOf, type NoSession, type SessionAccess, type SuccessorFacts } from "../context.ts";
+import { keysOf, type NoSession, type SessionAccess, type SuccessorInfo } from "../context.ts";
 import type { SessionCookie } from "../cookie.ts";
 import { FIELDS_MAX, QUANTITY_MAX, SESSION_BYTES_MAX, SKUS_MAX } from "../lifetime-policy.ts";
 import { type CartLine, cartOf } from "../record.ts";
@@ -39,7 +39,7 @@ export interface Update {
 }
 
 export type UpdateReply =
-  | (SuccessorFacts & {
+  | (SuccessorInfo & {
       readonly kind: "answer";
       readonly answer: UpdateAnswer;
       readonly isReplay: boolean;

@@ -6,7 +6,7 @@ import type { Change, Fields } from "../changes.ts";
 import { openCookie, type SessionCookie } from "../cookie.ts";
 import { createSession } from "../create.ts";
 import { listSessions } from "../devices.ts";
-import type { ChosenLife } from "../lifetime-policy.ts";
+import type { SessionTimeouts } from "../lifetime-policy.ts";
 import { readSession } from "../read.ts";
 import { userHashOf } from "../redis/keys.ts";
 import { endOtherSessions, endSession } from "../revoke.ts";
@@ -15,7 +15,7 @@ import { type UpdateOptions, updateSession } from "../update.ts";
 import { endUserSession, endUserSessions, listUserSessions } from "../user-sessions.ts";
 import { type Fixture, NEW_SECRET, OLD_SECRET } from "./fixture.ts";
 
-export interface BeginOptions extends ChosenLife {
+export interface BeginOptions extends SessionTimeouts {
   readonly userId?: string;
   readonly data?: Fields;
   readonly device?: string | null;

@@ -69,7 +69,7 @@ describe("a user who wants to stay signed in", () => {
       [
         { idleMs: 30 * DAY_MS },
         "body.idleMs",
-        "must not be above absoluteMs, which is 43200000 unless you choose it too",
+        "must not exceed absoluteMs, which defaults to 43200000",
       ],
     ] as const;
     for (const [life, at, message] of faults) {

@@ -3,7 +3,7 @@ import { withStoreClock } from "../../../../local/testing/store-clock.ts";
 import { tripsOf } from "../../../../local/testing/store-costs.ts";
 import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
 import { createSession } from "../../create.ts";
-import { type ListedUser, listUsers, type UsersPlace } from "../../user-sessions.ts";
+import { type ListedUser, listUsers, type UsersCursor } from "../../user-sessions.ts";
 import { createCalls } from "../calls.ts";
 import { createFixture, type Fixture } from "../fixture.ts";
 
@@ -11,7 +11,7 @@ const { redis } = useTestStores("redis");
 
 async function usersOf(fixture: Fixture, tenants = ["test"]): Promise<ListedUser[]> {
   const users: ListedUser[] = [];
-  for (let place: UsersPlace | null = { which: 0, from: "0" }; place !== null; ) {
+  for (let place: UsersCursor | null = { which: 0, from: "0" }; place !== null; ) {
     const page = await listUsers(fixture.request(), tenants, place);
     users.push(...page.items);
     place = page.next;

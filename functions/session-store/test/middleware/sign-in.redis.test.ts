@@ -70,7 +70,7 @@ describe("signIn", () => {
       );
       own.onError((error, c) => c.text(error.message, 500));
       const said = await (await own.request(ORIGIN)).text();
-      expect(said).toBe(`\`userId\` must be a text, and not ${JSON.stringify(userId)}`);
+      expect(said).toBe(`\`userId\` must be a non-empty string, not ${JSON.stringify(userId)}`);
     }
     const lost = signIn({} as never, fixture.request(), { ...options, tenant: null as never });
     await expect(lost).rejects.toThrow('the tenant "null" must be');
