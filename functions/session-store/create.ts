@@ -18,7 +18,7 @@ import { type Fields, sizeBytes } from "./changes.ts";
 import { newToken, type SessionAccess, sealed, type UnknownSecret } from "./context.ts";
 import type { SessionCookie } from "./cookie.ts";
 import { roundedFields } from "./fields.ts";
-import { type SessionTimeouts, FIELDS_MAX, SESSION_BYTES_MAX } from "./lifetime-policy.ts";
+import { FIELDS_MAX, SESSION_BYTES_MAX, type SessionTimeouts } from "./lifetime-policy.ts";
 import type { Lifetime } from "./record.ts";
 import { sendCreation } from "./redis/create-script.ts";
 import { userHashOf } from "./redis/keys.ts";

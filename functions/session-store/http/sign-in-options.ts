@@ -10,11 +10,11 @@ import { FOREIGN_ID_RULE, isForeignId } from "../../http/request/utf8-text.ts";
 import type { CreateSessionOptions } from "../create.ts";
 import { fieldJson } from "../fields.ts";
 import {
-  type SessionTimeouts,
   DEVICE,
   DEVICE_RULE,
-  validateTimeouts,
   type SessionPolicy,
+  type SessionTimeouts,
+  validateTimeouts,
 } from "../lifetime-policy.ts";
 import { invalidError } from "./middleware-problems.ts";
 

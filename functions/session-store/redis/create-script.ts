@@ -6,10 +6,10 @@ import type { Fields } from "../changes.ts";
 import type { SessionAccess } from "../context.ts";
 import type { SessionCookie } from "../cookie.ts";
 import {
-  type SessionTimeouts,
   FIELDS_MAX,
   SESSION_BYTES_MAX,
   SESSIONS_MAX,
+  type SessionTimeouts,
 } from "../lifetime-policy.ts";
 import type { Lifetime } from "../record.ts";
 import { tokenHash } from "../tokens.ts";

@@ -7,7 +7,7 @@ import { signal } from "@preact/signals";
 import type { Stage } from "../../demo-runtime/demo-context.ts";
 import { InvariantCheck } from "../../demo-runtime/invariant-check.ts";
 import { unwrap } from "../../view/unwrap.ts";
-import { type RequestResult, type Flood, POLICY, REQUESTS } from "./burst.ts";
+import { type Flood, POLICY, REQUESTS, type RequestResult } from "./burst.ts";
 
 export const CUSTOMERS = ["Ben", "Cleo", "Dan"] as const;
 /** They take turns, so that each of them keeps to the limit. */

@@ -5,9 +5,9 @@ import { session, signInOrThrow } from "../../../session-store/index.ts";
 
 export { UpstreamError } from "../../../../shared/kernel/errors.ts";
 export { warnOnce } from "../../../../shared/kernel/warn-once.ts";
-export { LockLost, LockRefused, MessageLost, patterns, Refused } from "../../../direct/index.ts";
 export { RequestMemory } from "../../../http/request/memory-limit.ts";
 export { leaderboard } from "../../../leaderboard/index.ts";
+export { LockLost, LockRefused, MessageLost, patterns, Refused } from "../../index.ts";
 
 const limited = (name: string, limit: number) =>
   rateLimit({ policies: [{ name, algorithm: "fixed-window", limit, windowMs: 86_400_000 }] });

@@ -2,13 +2,13 @@
 import { Hono } from "hono";
 import { UpstreamError } from "../../../../shared/kernel/errors.ts";
 import { warnOnce } from "../../../../shared/kernel/warn-once.ts";
-import * as own from "../../../direct/index.ts";
 import { RequestMemory } from "../../../http/request/memory-limit.ts";
 import { consumers } from "../../../line-streams/consumers/index.ts";
 import { monitoring } from "../../../monitoring/index.ts";
 import { rateLimit } from "../../../rate-limiting/index.ts";
+import { depsFor } from "../../../runtime/deps.ts";
 import { type SessionVariables, session } from "../../../session-store/index.ts";
-import { depsFor } from "../../deps.ts";
+import * as own from "../../index.ts";
 import * as site from "./site.ts";
 
 export { LockServer, MetricsHub } from "../../../../durable-objects/index.ts";
