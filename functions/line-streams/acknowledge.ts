@@ -8,6 +8,8 @@
  * 2. An `ack` or `nack` that is repeated with the same receipts gets the first answer for `SETTLED_ANSWER_MS`, whoever
  *    sends it, unless the group was created anew. This is safe, because these receipts can never be valid again.
  */
+
+import { deadLetterNotice, type Failure } from "../../shared/client/consumer/failure.ts";
 import { attemptWrite } from "../../shared/kernel/attempts.ts";
 import { ANSWER_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
 import { shortHash } from "../../shared/kernel/short-hash.ts";
@@ -20,8 +22,11 @@ import {
   tell,
   withGroup,
 } from "./context.ts";
+import type { Group } from "./group-config.ts";
 import { encodeReceipt, type Receipt, type ReceiptStatus } from "./identifiers/receipt.ts";
+import { LETTERS_MAX } from "./poll.ts";
 import { runSettle } from "./redis/acknowledge-script.ts";
+import { countAcks } from "./retention-warning.ts";
 
 /** Receipts of one call. */
 export const RECEIPTS_MAX = 100;
@@ -31,13 +36,19 @@ const SETTLED_ANSWER_MS = 30_000;
 
 export type Settlement =
   | { readonly kind: "ack" }
-  | { readonly kind: "nack"; readonly delayMs: number }
+  /** With `failure`, a message that may not be delivered again becomes a dead letter at once. */
+  | { readonly kind: "nack"; readonly delayMs: number; readonly failure?: Failure | undefined }
   /** The consumer never received them: they are due at once or after `delayMs`, and the delivery does not count. */
   | { readonly kind: "return"; readonly delayMs?: number }
   | { readonly kind: "extend"; readonly visibilityMs: number };
 
 export type Settled =
-  | { readonly kind: "settled"; readonly statuses: readonly ReceiptStatus[] }
+  | {
+      readonly kind: "settled";
+      readonly statuses: readonly ReceiptStatus[];
+      /** The ids of the messages that this call made dead letters. */
+      readonly deadLetters: readonly string[];
+    }
   | NoSuchGroup;
 
 /** Settles 1 to 100 receipts; each has its own status. One round trip while the group is cached. */
@@ -53,16 +64,18 @@ export async function settle(
   const once = workerOperationId(access.newId());
   const operationIn = (group: string) =>
     keys.operation(settlement.kind === "extend" ? once : operationId(group, receipts, settlement));
-  let isOrdered = false;
+  const failure = settlement.kind === "nack" ? settlement.failure : undefined;
+  let known: Group | undefined;
   const { reply } = await attemptWrite("redis", access.attempts, (attempt) =>
     withGroup(access, topic, groupName, attempt, (group) => {
-      isOrdered = group.ordered;
+      known = group;
       return runSettle(
         access.redis,
         [
           operationIn(group.revision),
           groupKeys.group,
           ...partitionKeys(keys, groupKeys, touched),
+          ...(failure ? [groupKeys.dead, groupKeys.letters] : []),
           // The first version did not tell a group from an earlier one with its name.
           operationIn(groupName),
         ],
@@ -74,6 +87,10 @@ export async function settle(
           durationOf(settlement),
           group.ordered ? 1 : 0,
           groupName,
+          failure ? (failure.permanent ? "permanent" : "failed") : "",
+          failure?.error ?? "",
+          group.maxDeliveries,
+          LETTERS_MAX,
           ...receipts.flatMap(({ partition, streamId, nonce }) => [
             touched.indexOf(partition) + 1,
             streamId,
@@ -87,11 +104,17 @@ export async function settle(
   if (reply.kind === "no_such_group") return reply;
   const silentMs = settlement.kind === "extend" ? settlement.visibilityMs : 0;
   access.note(topic, { kind: "settled", group: groupName, silentMs });
-  const dueInMs = dueAfter(settlement, isOrdered);
-  if (reply.isAwaited && dueInMs !== null && reply.statuses.includes("ok")) {
+  const { statuses, deadLetters } = reply;
+  for (const id of deadLetters) console.warn(deadLetterNotice({ topic, group: groupName }, id));
+  if (known && settlement.kind === "ack")
+    countAcks(access, { topic, group: known, count: receipts.length });
+  const isOrdered = known?.ordered ?? false;
+  // A dead letter no longer blocks its partition.
+  const dueInMs = isOrdered && deadLetters.length > 0 ? 0 : dueAfter(settlement, isOrdered);
+  if (reply.isAwaited && dueInMs !== null && statuses.includes("ok")) {
     await tell(access, (monitor) => monitor.due(topic, groupName, dueInMs));
   }
-  return { kind: "settled", statuses: reply.statuses };
+  return { kind: "settled", statuses, deadLetters };
 }
 
 function durationOf(settlement: Settlement): number {
@@ -126,7 +149,8 @@ function dueAfter(settlement: Settlement, isOrdered: boolean): number | null {
 /** For all but `extend`, which counts anew each time: the others count once, however often they are sent. */
 function operationId(group: string, receipts: readonly Receipt[], settlement: Settlement): string {
   const asked = receipts.map(encodeReceipt).join(" ");
-  const what = `${group} ${settlement.kind} ${durationOf(settlement)} ${asked}`;
+  const isPermanent = settlement.kind === "nack" && settlement.failure?.permanent;
+  const what = `${group} ${isPermanent ? "permanent" : settlement.kind} ${durationOf(settlement)} ${asked}`;
   // The id is part of a key that the store keeps for a while, so a long one is hashed.
   return `settle-${receipts.length === 1 ? what : shortHash(what)}`;
 }

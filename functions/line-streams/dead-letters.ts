@@ -1,6 +1,6 @@
 /**
  * @module
- * Dead letters: messages that were delivered `maxDeliveries` times and never acknowledged.
+ * Dead letters: messages that were delivered `maxDeliveries` times and never acknowledged, or that failed permanently.
  *
  * To redrive a letter is to append its message again, for its group only. The message gets a new id and new deliveries, and
  * comes behind what was produced since.
@@ -76,8 +76,8 @@ export async function readLetters(
 
 function withinBytes(letters: readonly DeadLetter[]): readonly DeadLetter[] {
   let bytes = 0;
-  const end = letters.findIndex(({ payload }, which) => {
-    bytes += new TextEncoder().encode(payload).byteLength;
+  const end = letters.findIndex(({ payload, lastError = "" }, which) => {
+    bytes += new TextEncoder().encode(payload + JSON.stringify(lastError)).byteLength;
     return which > 0 && bytes > PAGE_BYTES_MAX;
   });
   return end < 0 ? letters : letters.slice(0, end);
@@ -95,6 +95,7 @@ export async function redriveIds(
   { topic, group: name }: GroupName,
   ids: readonly string[],
 ): Promise<Redriven> {
+  if (ids.length === 0) return { kind: "redriven", redriven: 0 };
   const keys = keysOf(access, topic);
   const { group: groupKey, dead, letters } = keys.group(name);
   const partitions = ids.map((id) => positionOf(id)?.partition ?? 0);
@@ -153,12 +154,13 @@ export async function redriveAll(access: StreamsAccess, of: GroupName): Promise<
 export type Discarded = { readonly kind: "discarded"; readonly discarded: number } | NoSuchGroup;
 
 /** Deletes the letters with these ids for good, and ignores ids without a letter. One round trip. */
-export function discardIds(
+export async function discardIds(
   access: StreamsAccess,
   of: GroupName,
   ids: readonly string[],
 ): Promise<Discarded> {
-  return discard(access, of, ["some", ...ids]);
+  if (ids.length === 0) return { kind: "discarded", discarded: 0 };
+  return await discard(access, of, ["some", ...ids]);
 }
 
 /** Deletes all letters of a group for good. One round trip, however many there are. */

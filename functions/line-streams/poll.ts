@@ -11,6 +11,8 @@
  * 4. A fetch that is retried after a lost response returns the same messages and no others. If the consumer never receives
  *    them, they are redelivered like those of a dead consumer.
  */
+
+import { deadLetterNotice } from "../../shared/client/consumer/failure.ts";
 import {
   type Attempts,
   attemptWrite,
@@ -199,7 +201,7 @@ async function lookAt(
   const groupKeys = keys.group(groupName);
   const waitMs = wait.mayRest ? REST_MS : Math.min(wait.waitMs, WAIT_MS_MAX);
   const marks = waitMs > 0 ? partitionsOf(group).map(keys.mark) : [];
-  const reply = await runPoll(
+  const { result: reply, deadLetters } = await runPoll(
     access.redis,
     [
       keys.operation(workerOperationId(nonce)),
@@ -232,6 +234,7 @@ async function lookAt(
     ],
     { timeoutMs },
   );
+  for (const id of deadLetters) console.warn(deadLetterNotice({ topic, group: groupName }, id));
   if (reply.kind !== "messages") return reply;
   const messages = reply.messages.map((message) => ({ ...message, nonce }));
   return { ...reply, messages, visibilityMs: group.visibilityMs };

@@ -15,6 +15,7 @@
  * 6. The stored answer to a call is what finds its delayed messages again. Cancelling and appending each take a message from
  *    the same set, in one step: so exactly one of the two happens to it.
  * 7. A send that succeeds will be delivered. So once one of its messages is cancelled, a replay of that send is rejected.
+ * 8. A retry whose computed delay has shrunk is a replay too (`delayed-retry.ts`).
  */
 import { attemptWrite, type Expired, type WriteAttempt } from "../../shared/kernel/attempts.ts";
 import {
@@ -25,9 +26,9 @@ import {
   operationOf,
   workerOperationId,
 } from "../../shared/kernel/idempotency.ts";
-import { shortHash } from "../../shared/kernel/short-hash.ts";
 import type { Again, Stale } from "../../shared/redis/cached-config.ts";
 import { keysOf, type StreamsAccess, scheduleMaintenance, tell } from "./context.ts";
+import { fingerprintOf, isDelayed, isRetryOf, type NewMessage } from "./delayed-retry.ts";
 import { type MessagePosition, producedAtOf } from "./message-id.ts";
 import { type Cancelled, runCancel, runDelay } from "./redis/delayed/delay-script.ts";
 import { type Appended, runProduce } from "./redis/produce-script.ts";
@@ -57,13 +58,7 @@ const idleUntilMs = new WeakMap<Topic, Map<number, number>>();
 /** The groups of a cached topic, as the script for delayed messages has named them. */
 const groupNames = new WeakMap<Topic, string>();
 
-export interface NewMessage {
-  readonly key: string | null;
-  /** JSON text. */
-  readonly payload: string;
-  /** How long it waits before any group receives it. Default 0. */
-  readonly delayMs?: number;
-}
+export type { NewMessage };
 
 export interface Delayed {
   readonly kind: "delayed";
@@ -87,35 +82,36 @@ export async function produce(
   idempotencyKey: string | null,
 ): Promise<Produced> {
   const caller = idempotencyKey === null ? null : { idempotencyKey, scope: SCOPE };
-  const isDelayed = messages.some(({ delayMs = 0 }) => delayMs > 0);
-  const operation = operationOf(access.newId(), caller, () =>
-    shortHash(
-      JSON.stringify(
-        messages.map(({ key, payload, delayMs = 0 }) =>
-          isDelayed ? [key, payload, delayMs] : [key, payload],
-        ),
-      ),
-    ),
-  );
+  const hasDelays = isDelayed(messages);
+  const operation = operationOf(access.newId(), caller, () => fingerprintOf(messages));
   const keyless = Math.floor(access.random() * SPREAD);
-  const send = isDelayed ? delay : append;
+  const send = hasDelays ? delay : append;
+  const startedAtMs = access.attempts.clock();
   const written = await access.announced(name, () =>
     attemptWrite("redis", access.attempts, (attempt) =>
       withTopic(access, name, attempt, (topic) =>
-        send(access, { name, topic, messages, operation, keyless }, attempt),
+        send(access, { name, topic, messages, operation, keyless, startedAtMs }, attempt),
       ),
     ),
   );
   if (written === null) return { kind: "too_many_topics" };
   const { reply } = written;
+  if (reply.kind === "idempotency_mismatch") {
+    const { kind, earlier } = reply;
+    if (earlier === undefined || !isRetryOf(earlier, messages)) return { kind };
+    if (earlier.isCancelled) return { kind: "already_cancelled" };
+    // The first send may have died before it could wake them.
+    await tell(access, (monitor) => monitor.appended(name));
+    return { kind: "delayed", places: earlier.places, isReplay: true };
+  }
   if (reply.kind !== "appended") return reply;
   // Polls that wait look again. For a delayed message they find out when it is due.
   if (reply.isAwaited) await tell(access, (monitor) => monitor.appended(name));
   const { places, isReplay } = reply;
-  if (!isDelayed && !isReplay) {
+  if (!hasDelays && !isReplay) {
     access.note(name, { kind: "sent", atMs: producedAtOf(places[0]?.streamId ?? "0-0") });
   }
-  return isDelayed ? { kind: "delayed", places, isReplay } : reply;
+  return hasDelays ? { kind: "delayed", places, isReplay } : reply;
 }
 
 /**
@@ -148,6 +144,7 @@ interface Append {
   readonly operation: Operation;
   /** Chooses one partition for all messages without a key. */
   readonly keyless: number;
+  readonly startedAtMs: number;
 }
 
 async function append(
@@ -194,7 +191,7 @@ async function append(
 
 async function delay(
   access: StreamsAccess,
-  { name, topic, messages, operation, keyless }: Append,
+  { name, topic, messages, operation, keyless, startedAtMs }: Append,
   { timeoutMs, expiresAtMs }: WriteAttempt,
 ): Promise<Appended | Stale | Expired | Again> {
   const keys = keysOf(access, name);
@@ -207,7 +204,9 @@ async function delay(
   const groups = groupNames.get(topic) ?? "";
   // A key of the user's own can cancel the messages, so its answer is kept for as much longer as they wait.
   const isOwn = operation.answerMs === CALLER_ANSWER_MS;
-  const waitsMs = isOwn ? Math.max(...messages.map(({ delayMs = 0 }) => delayMs)) : 0;
+  const longestDelayMs = Math.max(...messages.map(({ delayMs = 0 }) => delayMs));
+  const lastAtMs = Math.max(...messages.map(({ deliverAtMs = 0 }) => deliverAtMs));
+  const waitsMs = isOwn ? Math.max(longestDelayMs, Math.ceil(lastAtMs - startedAtMs)) : 0;
   const reply = await runDelay(
     access.redis,
     [
@@ -226,12 +225,13 @@ async function delay(
       expiresAtMs + ANSWER_MARGIN_MS,
       operation.fingerprint,
       // By this cancel.lua knows the answer: that for appended messages has the same form.
-      `delayed:${waitsMs}:${operation.nonce}`,
+      `delayed:${waitsMs}:${longestDelayMs}:${operation.nonce}`,
       DELAYED_MAX,
       groups,
-      ...messages.flatMap(({ key, payload, delayMs = 0 }, which) => {
+      ...messages.flatMap(({ key, payload, delayMs = 0, deliverAtMs }, which) => {
         const partition = partitions[which] ?? 0;
-        return [touched.indexOf(partition) + 1, partition, delayMs, key ?? "", payload];
+        const when = deliverAtMs === undefined ? delayMs : `@${deliverAtMs}`;
+        return [touched.indexOf(partition) + 1, partition, when, key ?? "", payload];
       }),
     ],
     { timeoutMs },

@@ -10,21 +10,26 @@
 import { hash32 } from "../../shared/kernel/hash32.ts";
 import { integer, MalformedReply } from "../../shared/redis/reply.ts";
 
-export const PARTITIONS_MAX = 64;
+export {
+  LENGTH_MAX,
+  PARTITIONS_MAX,
+  RETENTION_MS_MAX,
+} from "../../shared/protocols/line-streams/limits.ts";
+
 /** Of a topic that is created by its first message. */
 export const PARTITIONS_DEFAULT = 4;
 /** Topics of one tenant. */
 export const TOPICS_MAX = 10_000;
-/** The default and the maximum of `maxLength`. */
-export const LENGTH_MAX = 10_000_000;
-export const RETENTION_MS_MAX = 365 * 86_400_000;
 
-/** What the caller decides. */
-export interface TopicDefinition {
-  readonly partitions: number;
+export interface TopicLimits {
   /** Messages of one partition. */
   readonly maxLength: number | null;
   readonly retentionMs: number | null;
+}
+
+/** What the caller decides. */
+export interface TopicDefinition extends TopicLimits {
+  readonly partitions: number;
 }
 
 export interface Topic extends TopicDefinition {
@@ -35,11 +40,16 @@ export interface Topic extends TopicDefinition {
   readonly text: string;
 }
 
+export interface StoredTopic extends Topic {
+  /** The highest revision that a caller gave with a definition. It is not in the text, which older versions must still parse. */
+  readonly definitionRevision?: number;
+}
+
 const FORMAT = "1";
 const NONE = "-";
 
 /** The part of the text that may change. */
-export function limitsText({ maxLength, retentionMs }: TopicDefinition): string {
+export function limitsText({ maxLength, retentionMs }: TopicLimits): string {
   return `${maxLength ?? NONE} ${retentionMs ?? NONE}`;
 }
 
@@ -55,6 +65,19 @@ export function parseTopic(text: string): Topic {
     retentionMs: retentionMs === NONE ? null : integer(retentionMs),
     text,
   };
+}
+
+/** @param definitionRevision 0 if there is none */
+export function storedTopic(topic: Topic, definitionRevision: number): StoredTopic {
+  return { ...topic, ...(definitionRevision > 0 && { definitionRevision }) };
+}
+
+export function hasLimits({ maxLength, retentionMs }: TopicLimits): boolean {
+  return maxLength !== null || retentionMs !== null;
+}
+
+export function limitDifferences(one: TopicLimits, other: TopicLimits): (keyof TopicLimits)[] {
+  return (["maxLength", "retentionMs"] as const).filter((field) => one[field] !== other[field]);
 }
 
 export function partitionsOf({ partitions }: Pick<TopicDefinition, "partitions">): number[] {

@@ -12,7 +12,7 @@ import {
   type Stale,
   withConfig,
 } from "../../shared/redis/cached-config.ts";
-import type { RedisCallOptions } from "../../shared/redis/port.ts";
+import type { RedisCallOptions, RedisReply } from "../../shared/redis/port.ts";
 import { decodedRead, integer, list, text } from "../../shared/redis/reply.ts";
 import { keysOf, type StreamsAccess, tell, topicConfig } from "./context.ts";
 import { rowsOf } from "./redis/reply-rows.ts";
@@ -23,21 +23,42 @@ import {
   type TopicPut,
 } from "./redis/topics/topic-scripts.ts";
 import {
+  hasLimits,
   limitsText,
   PARTITIONS_DEFAULT,
   partitionsOf,
+  type StoredTopic,
+  storedTopic,
   TOPICS_MAX,
   type Topic,
   type TopicDefinition,
+  type TopicLimits,
 } from "./topic-config.ts";
 
-/** Creates a topic, or changes its limits. `differs` when it has another number of partitions. One round trip. */
-export function putTopic(
+export interface TopicSettings extends TopicLimits {
+  /** Default: those of the existing topic, or `PARTITIONS_DEFAULT` for a new one. */
+  readonly partitions?: number | undefined;
+}
+
+/**
+ * Creates a topic, or changes its limits. `differs` when it has another number of partitions: then nothing has changed. One
+ * round trip, or two if the number of partitions is omitted, unusual and not cached.
+ *
+ * @param definitionRevision from 1. With it, only a definition with a lower one or with none is replaced: a topic with a higher
+ * one is `unchanged`, and other limits with an equal one are `same_revision`. Without it, the stored one stays
+ */
+export async function putTopic(
   access: StreamsAccess,
   name: string,
-  definition: TopicDefinition,
+  settings: TopicSettings,
+  definitionRevision = 0,
 ): Promise<TopicPut> {
-  return put(access, name, definition, "change");
+  const putWith = (partitions: number) =>
+    put(access, name, { ...settings, partitions }, { mode: "change", definitionRevision });
+  if (settings.partitions !== undefined) return await putWith(settings.partitions);
+  const cached = access.topics.get(keysOf(access, name).topic, access.attempts.clock());
+  const first = await putWith(cached?.partitions ?? PARTITIONS_DEFAULT);
+  return first.kind === "differs" ? await putWith(first.topic.partitions) : first;
 }
 
 /** How often one call may find no topic and create it. */
@@ -62,14 +83,14 @@ export async function withTopic<Reply extends { readonly kind: string }>(
 /** Creates a topic with default limits unless there is one. */
 function ensureTopic(access: StreamsAccess, name: string): Promise<TopicPut> {
   const definition = { partitions: PARTITIONS_DEFAULT, maxLength: null, retentionMs: null };
-  return put(access, name, definition, "keep");
+  return put(access, name, definition, { mode: "keep", definitionRevision: 0 });
 }
 
 async function put(
   access: StreamsAccess,
   name: string,
   definition: TopicDefinition,
-  mode: "change" | "keep",
+  { mode, definitionRevision }: { mode: "change" | "keep"; definitionRevision: number },
 ): Promise<TopicPut> {
   const keys = keysOf(access, name);
   const operation = keys.operation(workerOperationId(access.newId()));
@@ -95,34 +116,37 @@ async function put(
         expiresAtMs + ANSWER_MARGIN_MS,
         TOPICS_MAX,
         mode,
+        definitionRevision,
       ],
       { timeoutMs },
     ),
   );
   if (!("topic" in reply)) return reply;
   rememberConfig(access, topicConfig(access, name), reply.topic.text);
-  const { maxLength, retentionMs } = reply.topic;
-  // Also when nothing has changed: perhaps the call that changed it could not tell the monitor.
-  if (reply.kind !== "created" && (maxLength !== null || retentionMs !== null)) {
-    await tell(access, (monitor) => monitor.watch(name, 0));
-  }
+  if (reply.kind === "created" || !hasLimits(reply.topic)) return reply;
+  // Also when nothing has changed: perhaps the call that changed it could not tell the monitor. A program stores its
+  // definition again every minute, and does not wait for that.
+  if (reply.kind !== "changed" && definitionRevision > 0) {
+    access.afterReply(({ monitor }) => monitor.watch(name, 0));
+  } else await tell(access, (monitor) => monitor.watch(name, 0));
   return reply;
 }
 
-/** Reads a topic, and how many of its messages are delayed; null when there is none. Two commands side by side. */
+/** Reads a topic, and how many of its messages are delayed; null when there is none. Three commands in parallel. */
 export async function readTopic(
   access: StreamsAccess,
   name: string,
-): Promise<{ readonly topic: Topic; readonly delayed: number } | null> {
-  const count = ["ZCARD", keysOf(access, name).delayed] as const;
+): Promise<{ readonly topic: StoredTopic; readonly delayed: number } | null> {
+  const keys = keysOf(access, name);
   return await attemptRead(access.attempts, async (timeoutMs) => {
-    const [topic, delayed] = await Promise.all([
+    const numberOf = (reply: Promise<RedisReply>) =>
+      decodedRead(async () => integer((await reply) ?? 0));
+    const [topic, delayed, defined] = await Promise.all([
       readConfig(access, topicConfig(access, name), { timeoutMs }),
-      decodedRead(async () =>
-        integer(await access.redis.command(count, { timeoutMs, mayBeBehind: true })),
-      ),
+      numberOf(access.redis.command(["ZCARD", keys.delayed], { timeoutMs, mayBeBehind: true })),
+      numberOf(access.redis.command(["HGET", keys.mark(0), "defined"], { timeoutMs })),
     ]);
-    return topic === null ? null : { topic, delayed };
+    return topic === null ? null : { topic: storedTopic(topic, defined), delayed };
   });
 }
 

@@ -405,6 +405,16 @@ describe("a copy of", () => {
     expect(await restoredLine("line-streams", line)).toContain("has a higher revision");
   });
 
+  it("a topic keeps the retention of a higher revision", async ({ expect }) => {
+    await client.topic("retained", { retentionMs: 60_000, revision: 2 }).stats();
+    const line = { topic: "retained", partitions: 4, retentionMs: 1, definitionRevision: 1 };
+    expect(await restoredLine("line-streams", line)).toContain("has a higher revision");
+    const { data } = await client.request("GET /line-streams/topics/{topic}", {
+      path: { topic: "retained" },
+    });
+    expect(data?.retentionMs).toBe(60_000);
+  });
+
   it("a group from earliest gets what it has skipped since it was made from latest", async ({
     expect,
   }) => {
@@ -455,7 +465,7 @@ describe("a copy of", () => {
     });
     expect(first).toMatch(/"limit":5,.*"definitionRevision":3/);
     const topics = [
-      '{"topic":"copied","partitions":2,"retentionMs":3600000}',
+      '{"topic":"copied","partitions":2,"retentionMs":3600000,"definitionRevision":4}',
       '{"topic":"copied","group":"mails","from":"earliest","visibilityMs":1000,"maxDeliveries":3,"ordered":true,"definitionRevision":2}',
     ];
     await imported("line-streams", topics);

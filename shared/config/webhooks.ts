@@ -6,6 +6,11 @@ import * as z from "zod";
 import { NAME } from "../kernel/name-rule.ts";
 import {
   DELIVERIES_MAX,
+  GROUP_DEFAULTS,
+  LENGTH_MAX,
+  PARTITIONS_MAX,
+  RETENTION_MS_MAX,
+  TIMEOUT_MS_MAX,
   VISIBILITY_MS_MAX,
   VISIBILITY_MS_MIN,
 } from "../protocols/line-streams/limits.ts";
@@ -14,25 +19,36 @@ import type { Rule } from "./read-binding.ts";
 import { Instance } from "./redis-stores.ts";
 
 export interface ConsumerSettings {
-  /** Calls at the same time, from 1 to 100. Default: 5. */
+  /** Concurrent calls, from 1 to 100. Default: 5. */
   readonly parallel: number;
-  /** Calls for one key at the same time. Messages of other keys pass those that wait. Default: no limit. */
+  /** Concurrent calls for one key. Messages of other keys overtake those that wait. Default: no limit. */
   readonly perKey?: number | undefined;
-  /** Messages of one partition come one after the other, and so do those of one key. Default: false. */
+  /** Processes the messages of each partition, and so of each key, in order. Default: false. */
   readonly ordered: boolean;
-  /** When a message that failed comes again. The time doubles with each delivery, up to 1 h. Default: 1 s. */
+  /** The delay before a failed message is redelivered. It doubles with each delivery, up to 1 h. Default: 1 s. */
   readonly retryMs: number;
-  /** Then a message becomes a dead letter. Default: 10. */
+  /** After this long, a call is aborted and counts as failed. At most a day. Default: no limit, or 15 s for a webhook. */
+  readonly timeoutMs?: number | undefined;
+  /** After this many deliveries, a message becomes a dead letter. Default: 10. */
   readonly maxDeliveries: number;
-  /** When a message comes again whose consumer has died. Default: 30 s. */
+  /** When a message is redelivered if its consumer has died. Default: 30 s. */
   readonly visibilityMs: number;
-  /** Whether a new group gets the messages that the topic has already. Default: `earliest`, it does. */
+  /** Whether a new group receives the messages that the topic already has. Default: `earliest`, it does. */
   readonly from: "earliest" | "latest";
   /** Raise it with each change of `ordered`, `maxDeliveries` or `visibilityMs`. Default: 1. */
   readonly revision: number;
 }
 
-export interface Webhook extends ConsumerSettings {
+/** The definition of a consumer's topic. */
+export interface TopicOptions {
+  readonly retentionMs?: number | undefined;
+  readonly maxLength?: number | undefined;
+  readonly partitions?: number | undefined;
+  readonly revision: number;
+}
+
+/** Its `revision` counts for both its group and its topic. */
+export interface Webhook extends ConsumerSettings, TopicOptions {
   readonly tenant: string;
   readonly topic: string;
   readonly group: string;
@@ -46,6 +62,12 @@ export interface Webhook extends ConsumerSettings {
 function between(min: number, max: number) {
   const rule = `it must be an integer between ${min} and ${max}`;
   return z.int(rule).min(min, rule).max(max, rule);
+}
+
+/** Rounded up to a whole millisecond. */
+function duration(min: number, max: number) {
+  const rule = `it must be a number of milliseconds between ${min} and ${max}`;
+  return z.number(rule).min(min, rule).max(max, rule).overwrite(Math.ceil);
 }
 
 /** So many receipts fit into one call. */
@@ -63,15 +85,28 @@ const consumer = {
   parallel: between(1, PARALLEL_MAX).default(PARALLEL),
   perKey: between(1, PARALLEL_MAX).optional(),
   ordered: z.boolean("it must be true or false").default(false),
-  retryMs: between(0, 3_600_000).default(1_000),
-  maxDeliveries: between(1, DELIVERIES_MAX).default(10),
-  visibilityMs: between(VISIBILITY_MS_MIN, VISIBILITY_MS_MAX).default(30_000),
-  from: z.enum(["earliest", "latest"], "it must be earliest or latest").default("earliest"),
+  retryMs: duration(0, 3_600_000).default(1_000),
+  timeoutMs: duration(1, TIMEOUT_MS_MAX).optional(),
+  maxDeliveries: between(1, DELIVERIES_MAX).default(GROUP_DEFAULTS.maxDeliveries),
+  visibilityMs: duration(VISIBILITY_MS_MIN, VISIBILITY_MS_MAX).default(GROUP_DEFAULTS.visibilityMs),
+  from: z
+    .enum(["earliest", "latest"], "it must be earliest or latest")
+    .default(GROUP_DEFAULTS.from),
   revision: between(1, 1_000_000_000).default(1),
 };
 
 /** A consumer in the code, without its handler. */
 export const DeclaredConsumer: Rule<ConsumerSettings> = z.strictObject(consumer);
+
+const topicOptions = {
+  retentionMs: duration(1, RETENTION_MS_MAX).optional(),
+  maxLength: between(1, LENGTH_MAX).optional(),
+  partitions: between(1, PARTITIONS_MAX).optional(),
+  revision: consumer.revision,
+};
+
+/** The definition of a topic in `consumers()`. */
+export const DeclaredTopic: Rule<TopicOptions> = z.strictObject(topicOptions);
 
 const Secret = z
   .string("it must be text")
@@ -82,6 +117,7 @@ const Secret = z
 
 const webhook = {
   ...consumer,
+  ...topicOptions,
   tenant: Instance,
   url: z
     .string("it must be text")

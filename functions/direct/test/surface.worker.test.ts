@@ -105,7 +105,7 @@ const lock: Story = async (kv, name) => {
 };
 
 const topic: Story = async (kv, name) => {
-  const orders = kv.topic<{ order: number }>(name);
+  const orders = kv.topic<{ order: number }>(name, { retentionMs: 86_400_000 });
   await refused(
     orders.group("mails").consume(() => {}),
     { code: "no_such_group" },
@@ -127,6 +127,9 @@ const topic: Story = async (kv, name) => {
   expect(dead.map(({ payload }) => payload.order)).toEqual([1, 2]);
   expect(await mails.redrive({ ids: [`${dead[0]?.id}`] })).toEqual({ redriven: 1 });
   expect((await orders.stats()).groups).toMatchObject([{ group: "mails", dead: 1 }]);
+  expect(dead[1]?.lastError).toBe("Error: cannot");
+  expect(await mails.discard({ ids: [] })).toEqual({ discarded: 0 });
+  expect(await mails.discard({ all: true })).toEqual({ discarded: 1 });
   await orders.send({ order: 4 }, { key: "a", delayMs: 86_400_000, idempotencyKey: "remind/4" });
   expect(await orders.cancel("remind/4")).toEqual({ cancelled: 1, tooLate: 0 });
   expect(await orders.cancel("remind/5")).toBeNull();

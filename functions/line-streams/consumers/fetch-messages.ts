@@ -16,8 +16,9 @@ import type { Receipt } from "../identifiers/receipt.ts";
 import { type Delivery, lookForMessages, SLEEPS } from "../poll.ts";
 import { withPlace } from "../reassignments.ts";
 import { readTopic } from "../topics.ts";
+import { defineTopic } from "./define-topic.ts";
 import { KeyLimit } from "./key-concurrency.ts";
-import type { ConsumerDefinition } from "./registry.ts";
+import { type ConsumerDefinition, topicOptionsOf } from "./registry.ts";
 import type { ConsumedGroup } from "./schedule-wakeup.ts";
 import { SubrequestBudget } from "./subrequest-budget.ts";
 
@@ -75,10 +76,14 @@ export class MessageFetcher {
 
   /**
    * Stores the definition of the group, unless this object has done so. One from `latest` is always stored: if it was deleted,
-   * and were made anew only after the send, it would skip the message. False when there is no topic, and no place for one.
+   * and were made anew only after the send, it would skip the message. So is a topic's number of partitions, which the
+   * send would otherwise decide. False when there is no topic, and no place for one.
    */
   async define(): Promise<boolean> {
-    return (this.#isDefined && this.declared.from !== "latest") || (await this.#put()) !== null;
+    const { from } = this.declared;
+    const mustPrecedeSend =
+      from === "latest" || topicOptionsOf(this.declared)?.partitions !== undefined;
+    return (this.#isDefined && !mustPrecedeSend) || (await this.#put()) !== null;
   }
 
   /** Begins a run. Returns the group as it is stored: somebody may have changed it, or deleted it. Null without a topic. */
@@ -99,6 +104,8 @@ export class MessageFetcher {
   async #put(): Promise<Group | null> {
     const { topic, group: name } = this.#of;
     const { revision } = this.declared;
+    const options = topicOptionsOf(this.declared);
+    if (options && !(await defineTopic(this.#host.access(), topic, options))) return null;
     const put = await putGroup(this.#host.access(), topic, name, this.declared, revision);
     if (put.kind === "too_many_topics") return null;
     if (!("group" in put))

@@ -5,12 +5,17 @@
  * Invariant: running out of subrequests costs a message no delivery, unless its call ran alone. No retry can help such a
  * call, so it must become a dead letter in the end.
  */
+
+import { failureOf } from "../../../shared/client/consumer/failure.ts";
 import { type Message, retryDelayMs } from "../../../shared/client/consumer/poll-loop.ts";
+import { Watchdog } from "../../../shared/client/consumer/watchdog.ts";
 import { isBeyondPlan } from "../../../shared/kernel/errors.ts";
 import { after, type Clock, type Random } from "../../../shared/kernel/time.ts";
 import { warnOnce } from "../../../shared/kernel/warn-once.ts";
 import type { Settlement } from "../acknowledge.ts";
 import type { MessageFetcher } from "./fetch-messages.ts";
+import { loggable } from "./loggable-error.ts";
+import type { ConsumedMessage } from "./registry.ts";
 import type { ConsumedGroup } from "./schedule-wakeup.ts";
 import { type BudgetedCall, reportsSubrequestLimit } from "./subrequest-budget.ts";
 import { post, WebhookError } from "./webhook.ts";
@@ -22,6 +27,7 @@ export interface HandlerHost {
   readonly env: object;
   readonly clock: Clock;
   readonly random: Random;
+  readonly visibilityMs: number;
   /** Starts no further call for this long. */
   pause(forMs: number): void;
 }
@@ -30,12 +36,20 @@ export class Handler {
   readonly #of: ConsumedGroup;
   readonly #source: MessageFetcher;
   readonly #host: HandlerHost;
+  readonly #watchdog: Watchdog;
   readonly #calls = new WeakMap<Message, BudgetedCall>();
 
   constructor(of: ConsumedGroup, source: MessageFetcher, host: HandlerHost) {
     this.#of = of;
     this.#source = source;
     this.#host = host;
+    const { timeoutMs } = source.declared;
+    this.#watchdog = new Watchdog({
+      ...of,
+      timeoutMs,
+      stalledMs: host.visibilityMs,
+      clock: host.clock,
+    });
   }
 
   async handle(message: Message, signal: AbortSignal): Promise<void> {
@@ -47,7 +61,8 @@ export class Handler {
     this.#calls.set(message, call);
     try {
       if ("handle" in declared) {
-        await declared.handle({ ...fields, tenant: this.#of.tenant }, env, signal);
+        const consumed = this.#consumed(message);
+        await this.#watchdog.run((aborted) => declared.handle(consumed, env, aborted), signal);
       } else {
         // The stored text: a large number would not survive parsing.
         const { payload } = this.#source.deliveryOf(message);
@@ -69,20 +84,39 @@ export class Handler {
     }
   }
 
+  /** Logs an error of our own. These contain no user data. */
   report(error: unknown, message?: Message, advice = ""): void {
     const { topic, group } = this.#of;
     console.error(`${topic}.${group}: message ${message?.id} has failed.${advice}`, error);
   }
 
+  /** Reports what the handler threw. */
+  #reportThrown(error: unknown, message: Message, advice = ""): void {
+    const { declared } = this.#source;
+    const onError = "handle" in declared ? declared.onError : undefined;
+    if (onError === undefined || advice !== "") this.report(loggable(error), message, advice);
+    // Also if it is asynchronous, its own failure must not keep the message from being returned.
+    void (async () => onError?.(error, this.#consumed(message)))().catch((thrown: unknown) =>
+      this.report(loggable(thrown), message, " Its onError has thrown too."),
+    );
+  }
+
+  #consumed({ receipt: _, ...fields }: Message): ConsumedMessage {
+    return { ...fields, tenant: this.#of.tenant };
+  }
+
   async #retryWebhook(message: Message, error: WebhookError): Promise<void> {
-    const { retryAfterMs, pauseMs } = error;
+    const { retryAfterMs, pauseMs, isPermanent } = error;
+    const failure = { ...failureOf(error), permanent: isPermanent };
     this.report(error, message);
     if (pauseMs > 0) this.#host.pause(pauseMs);
     const backoffMs = retryDelayMs(this.#source.declared.retryMs, message.deliveries);
     const delayMs = Math.max(backoffMs, retryAfterMs) * (1 + JITTER * this.#host.random());
     // A disabled webhook keeps the message, and all its deliveries, for when it is enabled again.
     const settlement: Settlement =
-      pauseMs === Infinity ? { kind: "return" } : { kind: "nack", delayMs: Math.round(delayMs) };
+      pauseMs === Infinity
+        ? { kind: "return" }
+        : { kind: "nack", delayMs: Math.round(delayMs), failure };
     await this.#source.settle(message, settlement);
   }
 
@@ -90,16 +124,16 @@ export class Handler {
     const source = this.#source;
     const call = this.#calls.get(message);
     const delayMs = retryDelayMs(source.declared.retryMs, message.deliveries);
-    const nack: Settlement = { kind: "nack", delayMs };
+    const nack: Settlement = { kind: "nack", delayMs, failure: failureOf(error) };
     if (call === undefined) return await source.settle(message, nack);
     if (!reportsSubrequestLimit(error) && !source.budget.wasLoweredDuring(call)) {
       // A handler may hide the limit behind an error of its own. Then this request is rejected too.
       try {
         await source.settleOnce(message, nack);
-        return this.report(error, message);
+        return this.#reportThrown(error, message);
       } catch (failure) {
         if (!isBeyondPlan(failure)) {
-          this.report(error, message);
+          this.#reportThrown(error, message);
           throw failure;
         }
       }
@@ -108,7 +142,7 @@ export class Handler {
     if (call.callsPerAlarm === 1) {
       const advice =
         " It needs more subrequests than the Workers plan allows. Split the work, or change to the Paid plan.";
-      this.report(error, message, advice);
+      this.#reportThrown(error, message, advice);
       return await source.settle(message, nack);
     }
     warnOnce(

@@ -10,16 +10,17 @@ import { PushConsumer } from "./push-consumer.ts";
 import { declare, type Handlers } from "./registry.ts";
 import type { ConsumedGroup, ConsumerObject, WakeupResult } from "./schedule-wakeup.ts";
 
+export { PermanentError } from "../../../shared/client/consumer/permanent-error.ts";
 export type { ConsumedMessage } from "./registry.ts";
 
 /**
- * Makes the class `StreamMonitor` that calls your functions with messages. Export it under that name, instead of the one of
- * `edge-kv-patterns/durable-objects`. A message is acknowledged when its function returns, and comes again when it throws.
+ * Creates the class `StreamMonitor` that calls your functions with messages. Export it under that name, instead of the one of
+ * `edge-kv-patterns/durable-objects`. A message is acknowledged when its function returns, and redelivered if it throws.
  *
  * @throws TypeError for a name or a setting that cannot be right
  *
  * @example
- * export const StreamMonitor = consumers({ orders: { mails: (message) => sendMail(message.payload) } });
+ * export const StreamMonitor = consumers({ orders: { retentionMs: 86_400_000, mails: (message) => sendMail(message.payload) } });
  */
 export function consumers<Env = object>(handlers: Handlers<Env>): typeof StreamMonitor {
   declare(handlers);

@@ -137,13 +137,20 @@ export class PushConsumer {
       const path = { topic: of.topic, group: of.group };
       const { clock, random } = this.#deps();
       const pause = (forMs: number) => this.#pause.set(source.declared, clock() + forMs);
-      const handler = new Handler(of, source, { env: this.#env, clock, random, pause });
+      const handler = new Handler(of, source, {
+        env: this.#env,
+        clock,
+        random,
+        pause,
+        visibilityMs,
+      });
       await new Consumer(
         { request: requester(dispatch), clock: service.clock, path, visibilityMs },
         {
           consumer: CONSUMER,
           leaves: false,
           isOrdered,
+          isOnePerPartition: true,
           parallel: source.declared.parallel,
           retryMs: source.declared.retryMs,
           work: (message, signal) => handler.handle(message, signal),

@@ -4,10 +4,13 @@
  * nothing about it is stored.
  */
 import type { Message } from "../../../shared/client/consumer/poll-loop.ts";
-import type { SettingFault } from "../../../shared/config/read-binding.ts";
+import type { TopicDefinition } from "../../../shared/client/patterns/topic-definition.ts";
+import type { Rule, SettingFault } from "../../../shared/config/read-binding.ts";
 import {
   type ConsumerSettings,
   DeclaredConsumer,
+  DeclaredTopic,
+  type TopicOptions,
   type Webhook,
 } from "../../../shared/config/webhooks.ts";
 import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
@@ -15,18 +18,34 @@ import { NotConfigured } from "../../http/problems/not-configured.ts";
 
 export interface ConsumedMessage<Payload = unknown> extends Omit<Message, "payload" | "receipt"> {
   readonly payload: Payload;
-  /** Whose topic it is. */
+  /** The tenant that owns the topic. */
   readonly tenant: string;
 }
 
-export interface Handling<Env> extends Partial<ConsumerSettings> {
-  /** @param signal aborted when the message is lost, and will be delivered again */
+interface HandlerFunctions<Env> {
+  /** @param signal aborted after `timeoutMs`, and when the message is lost and will be redelivered */
   handle(message: ConsumedMessage, env: Env, signal: AbortSignal): unknown;
+  /**
+   * Receives what `handle` throws, and timeouts. Default: logs the error's class and stack, but not its message, which may
+   * contain user data. Pass `console.error` to log everything.
+   */
+  onError?(error: unknown, message: ConsumedMessage): void;
 }
 
-/** By topic and group: a function, or settings with the function `handle`. */
+export interface Handling<Env> extends Partial<ConsumerSettings>, HandlerFunctions<Env> {}
+
+type GroupHandler<Env> = Handling<Env> | Handling<Env>["handle"];
+
+/**
+ * By topic and group: a function, or settings with the function `handle`. The topic's definition stands beside its groups:
+ * `retentionMs`, `maxLength`, `partitions` and `revision`.
+ */
 export type Handlers<Env> = Readonly<
-  Record<string, Readonly<Record<string, Handling<Env> | Handling<Env>["handle"]>>>
+  Record<
+    string,
+    | Readonly<Record<string, GroupHandler<Env>>>
+    | (TopicDefinition & Readonly<Record<string, GroupHandler<Env> | number | undefined>>)
+  >
 >;
 
 export interface TopicName {
@@ -36,13 +55,16 @@ export interface TopicName {
 
 export type ConsumerDefinition =
   | Webhook
-  | (ConsumerSettings & Handling<unknown> & { readonly group: string });
+  | (ConsumerSettings &
+      HandlerFunctions<unknown> & { readonly group: string; readonly topicOptions: TopicOptions });
 
 /** The part of `Config`, whose own type cannot be in the package. */
 interface Config {
   readonly webhooks: readonly Webhook[];
   readonly faults: { readonly webhooks: SettingFault | null };
 }
+
+const TOPIC_SETTINGS = ["retentionMs", "maxLength", "partitions", "revision"];
 
 const inCode = new Map<string, readonly ConsumerDefinition[]>();
 
@@ -55,21 +77,65 @@ const groupsInCode = /* @__PURE__ */ isolateWide(
 /** @throws TypeError for a name or a setting that cannot be right, so that such a Worker does not start */
 export function declare(handlers: Handlers<unknown>): void {
   for (const [topic, groups] of Object.entries(handlers)) {
-    const declared = Object.entries(groups).map(([group, given]) => {
-      const { handle, ...rest } = typeof given === "function" ? { handle: given } : { ...given };
-      const wrong = (what: string) => new TypeError(`The consumer ${topic}.${group}: ${what}.`);
-      if (typeof handle !== "function") throw wrong("it must be a function, or have one as handle");
-      const settings = DeclaredConsumer.safeParse({ ...rest, topic, group });
-      if (settings.success) return { ...settings.data, group, handle };
-      const [issue] = settings.error.issues;
-      throw wrong([...(issue?.path ?? []), issue?.message].join(": "));
-    });
+    const declared = parseTopic(topic, groups);
     inCode.set(topic, declared);
     groupsInCode.set(
       topic,
       declared.map(({ group }) => group),
     );
   }
+}
+
+function parseTopic(topic: string, entries: Handlers<unknown>[string]): ConsumerDefinition[] {
+  const settings: Record<string, unknown> = {};
+  const groups: [name: string, handler: GroupHandler<unknown>][] = [];
+  for (const [name, value] of Object.entries(entries)) {
+    // A group may have the name of a setting.
+    const isGroup = typeof value === "function" || typeof value === "object";
+    if (isGroup) groups.push([name, value]);
+    else if (TOPIC_SETTINGS.includes(name)) settings[name] = value;
+    else
+      throw new TypeError(
+        `The consumer ${topic}.${name}: it must be a function, or have one as handle. A topic's settings are ${TOPIC_SETTINGS.join(", ")}.`,
+      );
+  }
+  const topicOptions = parse(DeclaredTopic, settings, `The topic ${topic}`);
+  if (groups.length === 0 && definesTopic(topicOptions)) {
+    throw new TypeError(
+      `The topic ${topic} has a definition but no consumer. Add one, or pass the definition to kv.topic().`,
+    );
+  }
+  return groups.map(([group, given]) => {
+    const { handle, onError, ...rest }: Handling<unknown> =
+      typeof given === "function" ? { handle: given } : { ...given };
+    const what = `The consumer ${topic}.${group}`;
+    if (typeof handle !== "function")
+      throw new TypeError(`${what}: it must be a function, or have one as handle.`);
+    if (definesTopic(rest)) {
+      throw new TypeError(
+        `${what}: retentionMs, maxLength and partitions belong to the topic. Put them beside its groups.`,
+      );
+    }
+    const parsed = parse(DeclaredConsumer, { ...rest, topic, group }, what);
+    return { ...parsed, group, handle, ...(onError && { onError }), topicOptions };
+  });
+}
+
+function parse<Value>(rule: Rule<Value>, given: object, what: string): Value {
+  const parsed = rule.safeParse(given);
+  if (parsed.success) return parsed.data;
+  const [issue] = parsed.error.issues;
+  throw new TypeError(`${[what, ...(issue?.path ?? []), issue?.message].join(": ")}.`);
+}
+
+function definesTopic({ retentionMs, maxLength, partitions }: Partial<TopicOptions>): boolean {
+  return (retentionMs ?? maxLength ?? partitions) !== undefined;
+}
+
+/** Undefined if the consumer leaves its topic as it is. */
+export function topicOptionsOf(consumer: ConsumerDefinition): TopicOptions | undefined {
+  const options = "handle" in consumer ? consumer.topicOptions : consumer;
+  return definesTopic(options) ? options : undefined;
 }
 
 /**

@@ -13,7 +13,7 @@ import { isSameZoneError, SAME_ZONE_ADVICE } from "../../../shared/kernel/same-z
 import { shortHash } from "../../../shared/kernel/short-hash.ts";
 import type { After, Clock } from "../../../shared/kernel/time.ts";
 
-/** Until the headers of the response. */
+/** The default time until the headers of the response. */
 const TIMEOUT_MS = 15_000;
 /** Workers send none by default, and common firewall rules block a request without one. */
 const USER_AGENT = "edge-kv-patterns-webhooks/1";
@@ -29,6 +29,9 @@ export const GONE_ADVICE =
   "The webhook responded with 410 Gone and is disabled. Its messages wait in the topic. " +
   "To resume, change its url or raise its revision in WEBHOOKS. To drop them, remove the entry and delete the group.";
 
+/** With this header, a response other than 2xx makes the message a dead letter. */
+const PERMANENT = "Kv-Permanent-Failure";
+
 /** A delivery that the receiver did not accept. The message never names the address, which may hold a token. */
 export class WebhookError extends Error {
   override readonly name = "WebhookError";
@@ -36,11 +39,13 @@ export class WebhookError extends Error {
   readonly retryAfterMs: number;
   /** For how long the receiver gets no message at all. Infinity disables the webhook. */
   readonly pauseMs: number;
+  readonly isPermanent: boolean;
 
-  constructor(message: string, { retryAfterMs = 0, pauseMs = 0 } = {}) {
+  constructor(message: string, { retryAfterMs = 0, pauseMs = 0, isPermanent = false } = {}) {
     super(message);
     this.retryAfterMs = retryAfterMs;
     this.pauseMs = pauseMs;
+    this.isPermanent = isPermanent;
   }
 }
 
@@ -56,7 +61,7 @@ interface PostOptions {
   readonly signal: AbortSignal;
 }
 
-type Endpoint = Omit<Webhook, keyof ConsumerSettings>;
+type Endpoint = Omit<Webhook, keyof ConsumerSettings> & Pick<Webhook, "timeoutMs">;
 
 /** @throws WebhookError unless the response is 2xx; the runtime's error if no subrequest is left */
 export async function post(
@@ -67,12 +72,15 @@ export async function post(
   const request = signedRequest(endpoint, message, clock());
   // Not `AbortSignal.timeout`: its timer would keep the object awake, which is billed.
   const late = new AbortController();
-  const timer = after(TIMEOUT_MS, () => late.abort());
+  const { timeoutMs = TIMEOUT_MS } = endpoint;
+  const timer = after(timeoutMs, () => late.abort());
   try {
     const init = { ...request, signal: AbortSignal.any([signal, late.signal]) };
     const response = await fetch(endpoint.url, init).catch((error: unknown) => {
       if (isSubrequestLimit(error)) throw error;
-      throw new WebhookError("The webhook is unreachable, or did not respond within 15 s.");
+      throw new WebhookError(
+        `The webhook is unreachable, or did not respond within ${timeoutMs} ms.`,
+      );
     });
     const reader = response.body?.getReader();
     const first = SAME_ZONE.includes(response.status) ? await reader?.read().catch(() => {}) : null;
@@ -109,6 +117,11 @@ function signedRequest(
 }
 
 function errorOf({ status, headers }: Response, bodyStart: string, nowMs: number): WebhookError {
+  if (headers.get(PERMANENT)?.toLowerCase() === "true") {
+    return new WebhookError(`The webhook responded with ${status} and ${PERMANENT}.`, {
+      isPermanent: true,
+    });
+  }
   if (status === 410) return new WebhookError(GONE_ADVICE, { pauseMs: Infinity });
   const retryAfterMs = retryAfterMsOf(headers.get("retry-after") ?? "", nowMs);
   const throttleMs = OVERLOADED.includes(status) ? retryAfterMs || THROTTLE_MS : 0;

@@ -109,7 +109,7 @@ export const REMOVE_CONSUMER = {
 export const DEAD_LETTERS = {
   operation: "line-streams.dead-letters",
   summary:
-    "List dead letters: messages that were delivered maxDeliveries times and never acknowledged",
+    "List dead letters: messages that used up maxDeliveries or failed permanently, each with its last error",
   scope: "read",
   mutates: false,
   params: GroupParams,

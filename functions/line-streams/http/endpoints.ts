@@ -35,13 +35,14 @@ export const PUT_TOPIC = {
   scope: "write",
   mutates: true,
   params: TopicParams,
+  query: revisionQuery(),
   body: TopicBody,
-  example: { partitions: 4 },
+  example: { partitions: 4, retentionMs: 604_800_000 },
   replies: {
     200: { description: "The topic already existed, and now has these limits", schema: TopicReply },
     201: { description: "The topic was created", schema: TopicReply },
   },
-  problems: { 409: ["topic_differs", "too_many_topics"], ...STORE_PROBLEMS },
+  problems: { 409: ["topic_differs", "same_revision", "too_many_topics"], ...STORE_PROBLEMS },
 } as const satisfies EndpointSpec;
 
 export const GET_TOPIC = {
@@ -188,7 +189,8 @@ export const ACK = {
 export const NACK = {
   ...SETTLE,
   operation: "line-streams.nack",
-  summary: "Return messages for redelivery, immediately or after a delay",
+  summary:
+    "Return messages for redelivery, immediately or after a delay, or report that they failed permanently",
   body: NackBody,
   example: { receipts: ["{last.messages.1.receipt}"] },
 } as const satisfies EndpointSpec;

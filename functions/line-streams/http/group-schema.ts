@@ -5,12 +5,14 @@
 import * as z from "zod";
 import {
   DELIVERIES_MAX,
+  GROUP_DEFAULTS,
   VISIBILITY_MS_MAX,
   VISIBILITY_MS_MIN,
 } from "../../../shared/protocols/line-streams/limits.ts";
 import { DefinitionRevision } from "../../http/definition-revision.ts";
 import { Name } from "../../http/request/names.ts";
 import { isStart, START_PATTERN } from "../identifiers/start-position.ts";
+import { duration } from "./durations.ts";
 
 const FROM =
   "Where the group starts: `earliest`; `latest`; the id of a message, for those that were produced after it, on every partition; or a time, for those that were produced since: `2026-12-24` (in UTC), `2026-12-24T18:00:00+01:00`, or milliseconds since 1970";
@@ -22,7 +24,7 @@ const START = {
 
 const From = z
   .union([z.string(), z.number()], START)
-  .transform(String)
+  .transform((from) => (typeof from === "number" ? String(Math.floor(from)) : from))
   .refine(isStart, START)
   .meta({
     description: FROM,
@@ -34,17 +36,15 @@ const From = z
     },
   });
 
-export const VisibilityMs = z.int().min(VISIBILITY_MS_MIN).max(VISIBILITY_MS_MAX);
+export const VisibilityMs = duration({ min: VISIBILITY_MS_MIN, max: VISIBILITY_MS_MAX });
 
-const definition = {
-  visibilityMs: VisibilityMs.meta({
-    description: "How long a consumer has to acknowledge a message before it is redelivered",
-  }),
-  maxDeliveries: z.int().min(1).max(DELIVERIES_MAX).meta({
-    description:
-      "A message that was delivered this many times and not acknowledged becomes a dead letter",
-  }),
+const VISIBILITY = {
+  description: "How long a consumer has to acknowledge a message before it is redelivered",
 };
+const MaxDeliveries = z.int().min(1).max(DELIVERIES_MAX).meta({
+  description:
+    "A message that was delivered this many times and not acknowledged becomes a dead letter",
+});
 
 const Ordered = z.boolean().meta({
   description:
@@ -52,8 +52,9 @@ const Ordered = z.boolean().meta({
 });
 
 export const GroupBody = z.strictObject({
-  from: From,
-  ...definition,
+  from: From.prefault(GROUP_DEFAULTS.from),
+  visibilityMs: VisibilityMs.meta(VISIBILITY).default(GROUP_DEFAULTS.visibilityMs),
+  maxDeliveries: MaxDeliveries.default(GROUP_DEFAULTS.maxDeliveries),
   ordered: Ordered.default(false),
 });
 
@@ -61,7 +62,8 @@ export const GroupReply = z.strictObject({
   topic: Name,
   group: Name,
   from: z.string().meta({ description: FROM }),
-  ...definition,
+  visibilityMs: z.int().min(VISIBILITY_MS_MIN).max(VISIBILITY_MS_MAX).meta(VISIBILITY),
+  maxDeliveries: MaxDeliveries,
   ordered: Ordered,
   createdAt: z.int(),
   definitionRevision: DefinitionRevision,

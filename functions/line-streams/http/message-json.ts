@@ -29,6 +29,8 @@ export function letterText(letter: DeadLetter): string {
     deliveries,
     consumer,
     cause: "max_deliveries",
+    lastError: letter.lastError,
+    permanent: letter.isPermanent || undefined,
     ...times,
   });
 }

@@ -7,6 +7,7 @@ import { implicitConstraint } from "../../http/openapi/implicit-constraint.ts";
 import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
 import { BATCH_MAX, DELAYED_MS_MAX } from "../produce.ts";
 import { PARTITIONS_MAX } from "../topic-config.ts";
+import { delay } from "./durations.ts";
 
 const KEY_CHARACTERS_MAX = 512;
 export const PAYLOAD_BYTES_MAX = 64 * 1024;
@@ -27,22 +28,46 @@ export const Payload = z.unknown().meta({
 const hasPayload = (message: { readonly payload?: unknown }) => message.payload !== undefined;
 const NEEDS_PAYLOAD = { error: "is missing", path: ["payload"] };
 
-const DelayMs = z.int().min(0).max(DELAYED_MS_MAX).meta({
+const DelayMs = delay(DELAYED_MS_MAX).meta({
   description:
-    "How long the message waits before any group receives it. It is then appended after everything sent so far. Default: 0",
+    "How long the message waits before any group receives it. It is then appended after everything sent so far. A negative delay counts as 0. Default: 0",
 });
 
-const Message = z
-  .strictObject({ key: Key.optional(), payload: Payload, delayMs: DelayMs.optional() })
-  .refine(hasPayload, NEEDS_PAYLOAD);
+const TIME = {
+  error: "must be a time in Unix milliseconds, or in ISO 8601 with a zone: 2026-12-24T18:00:00Z",
+};
+/** The year 2001. Anything lower is most likely in seconds, and would be delivered at once by mistake. */
+const TIME_MS_MIN = 1e12;
 
-/** One message (`key`, `payload`, `delayMs`), or several (`messages`). */
+const DeliverAt = z
+  .union([z.number(TIME).min(TIME_MS_MIN, TIME), z.iso.datetime({ offset: true, ...TIME })], TIME)
+  .meta({
+    description:
+      "Instead of `delayMs`: when the message is due, in Unix milliseconds or ISO 8601. At most 7 days ahead. A time in the past means now",
+  });
+
+const hasOneTime = (message: { readonly delayMs?: unknown; readonly deliverAt?: unknown }) =>
+  message.delayMs === undefined || message.deliverAt === undefined;
+const NEEDS_ONE_TIME = { error: "cannot be combined with delayMs", path: ["deliverAt"] };
+
+const Message = z
+  .strictObject({
+    key: Key.optional(),
+    payload: Payload,
+    delayMs: DelayMs.optional(),
+    deliverAt: DeliverAt.optional(),
+  })
+  .refine(hasPayload, NEEDS_PAYLOAD)
+  .refine(hasOneTime, NEEDS_ONE_TIME);
+
+/** One message (`key`, `payload`, and `delayMs` or `deliverAt`), or several (`messages`). */
 export const MessagesBody = z
   .strictObject({
     key: Key.optional(),
     payload: Payload.optional(),
     delayMs: DelayMs.optional(),
-    messages: z.array(Message).min(1).max(BATCH_MAX).optional().meta({
+    deliverAt: DeliverAt.optional(),
+    messages: z.array(Message).max(BATCH_MAX).optional().meta({
       description:
         "Several messages, instead of the other fields. Either all of them are appended or none",
     }),
@@ -56,11 +81,16 @@ export const MessagesBody = z
     error: "must be set on each message, not on the batch",
     path: ["delayMs"],
   })
+  .refine((body) => body.messages === undefined || !("deliverAt" in body), {
+    error: "must be set on each message, not on the batch",
+    path: ["deliverAt"],
+  })
+  .refine(hasOneTime, NEEDS_ONE_TIME)
   .meta(
     implicitConstraint({
       if: { required: ["messages"] },
       // biome-ignore lint/suspicious/noThenProperty: a keyword of JSON Schema
-      then: { properties: { key: false, payload: false, delayMs: false } },
+      then: { properties: { key: false, payload: false, delayMs: false, deliverAt: false } },
       else: { required: ["payload"] },
     }),
   );

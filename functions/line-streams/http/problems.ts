@@ -10,7 +10,7 @@ import type { FieldError } from "../../http/problems/problem-reply.ts";
 import type { GroupName } from "../context.ts";
 import { differences, GROUPS_MAX, type Group, type GroupDefinition } from "../group-config.ts";
 import { BACKLOG_RETRY_MS, DELAYED_MAX } from "../produce.ts";
-import { TOPICS_MAX } from "../topic-config.ts";
+import { limitDifferences, TOPICS_MAX, type Topic, type TopicLimits } from "../topic-config.ts";
 import { PAYLOAD_BYTES_MAX } from "./message-schema.ts";
 
 /** The problems specific to line-streams. */
@@ -26,7 +26,7 @@ export const refuse = problemsOf({
     status: 404,
     title: "No such group",
     detail:
-      "The consumer group does not exist. Pass a definition to topic.group(), or create it with PUT /line-streams/topics/{topic}/groups/{group}.",
+      "The consumer group does not exist. Pass a definition to topic.group(), such as {} for the defaults, or create it with PUT /line-streams/topics/{topic}/groups/{group}.",
     outcome: "not_applied",
   },
   no_such_message: {
@@ -153,6 +153,15 @@ export const LARGE_BATCH: ProblemDetails = {
 /** Details of `same_revision`. */
 export function otherGroup(of: GroupName, present: Group, wanted: GroupDefinition): ProblemDetails {
   return sameRevision(`group "${of.group}" of the topic "${of.topic}"`, differing(present, wanted));
+}
+
+/** Details of `same_revision`. */
+export function otherTopic(topic: string, present: Topic, wanted: TopicLimits): ProblemDetails {
+  const errors = limitDifferences(present, wanted).map((field) => ({
+    at: `body.${field}`,
+    message: `is ${present[field]} on the topic`,
+  }));
+  return sameRevision(`topic "${topic}"`, errors);
 }
 
 /** Each field in which the group differs from the wanted one. */

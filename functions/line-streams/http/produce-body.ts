@@ -3,36 +3,49 @@
  * Turns the body of a produce request into messages, and what became of them into a reply.
  */
 import { type MessagePosition, messageId } from "../message-id.ts";
-import type { NewMessage } from "../produce.ts";
+import { DELAYED_MS_MAX, type NewMessage } from "../produce.ts";
 import { PAYLOAD_BYTES_MAX } from "./message-schema.ts";
 import { payloadTexts } from "./raw-payloads.ts";
+
+/** "In exactly seven days" must pass even if the caller's clock is ahead. */
+const CLOCK_SKEW_MS = 60_000;
 
 interface GivenMessage {
   readonly key?: string | undefined;
   readonly delayMs?: number | undefined;
+  readonly deliverAt?: number | string | undefined;
 }
 
 export type ReadMessages =
   | { readonly kind: "messages"; readonly messages: readonly NewMessage[] }
-  /** `at` is the place of the first payload that is too large. */
-  | { readonly kind: "too_large"; readonly at: string };
+  /** `at` is the path of the first payload that is too large, or of the first `deliverAt` that is too far ahead. */
+  | { readonly kind: "too_large" | "too_late"; readonly at: string };
 
 /** `json` is the text from which `body` was parsed. */
 export function newMessages(
   body: GivenMessage & { readonly messages?: readonly GivenMessage[] | undefined },
   json: string,
+  nowMs: number,
 ): ReadMessages {
   const given = body.messages ?? [body];
   const payloads = payloadTexts(json);
-  const messages = given.map(({ key, delayMs = 0 }, which) => ({
+  const messages = given.map(({ key, delayMs = 0, deliverAt }, which) => ({
     key: key ?? null,
     payload: payloads[which] ?? "null",
     delayMs,
+    deliverAtMs: deliverAt === undefined ? undefined : timeOf(deliverAt),
   }));
+  const pathOf = (which: number) => (body.messages ? `body.messages.${which}` : "body");
   const large = messages.findIndex(({ payload }) => isTooLarge(payload));
-  if (large < 0) return { kind: "messages", messages };
-  const at = body.messages === undefined ? "body.payload" : `body.messages.${large}.payload`;
-  return { kind: "too_large", at };
+  if (large >= 0) return { kind: "too_large", at: `${pathOf(large)}.payload` };
+  const latestMs = nowMs + DELAYED_MS_MAX + CLOCK_SKEW_MS;
+  const late = messages.findIndex(({ deliverAtMs = 0 }) => deliverAtMs > latestMs);
+  if (late >= 0) return { kind: "too_late", at: `${pathOf(late)}.deliverAt` };
+  return { kind: "messages", messages };
+}
+
+function timeOf(time: number | string): number {
+  return typeof time === "string" ? Date.parse(time) : Math.ceil(time);
 }
 
 function isTooLarge(text: string): boolean {

@@ -18,8 +18,9 @@ import type { StoredGroup } from "../group-config.ts";
 import { putGroup, readGroup } from "../groups.ts";
 import { decodeReceipt, type Receipt } from "../identifiers/receipt.ts";
 import { isTicketFor } from "../identifiers/ticket.ts";
+import { messageId } from "../message-id.ts";
 import { cancel, produce } from "../produce.ts";
-import type { Topic } from "../topic-config.ts";
+import type { StoredTopic } from "../topic-config.ts";
 import { putTopic, readTopic } from "../topics.ts";
 import { manageRoutes } from "./admin-routes.ts";
 import {
@@ -37,7 +38,14 @@ import {
   SUBSCRIBE,
 } from "./endpoints.ts";
 import { messagesText } from "./message-json.ts";
-import { differing, LARGE_BATCH, largePayload, otherGroup, refuse } from "./problems.ts";
+import {
+  differing,
+  LARGE_BATCH,
+  largePayload,
+  otherGroup,
+  otherTopic,
+  refuse,
+} from "./problems.ts";
 import { delayedReply, newMessages, sentReply } from "./produce-body.ts";
 import { accessFor, accessOf } from "./request-context.ts";
 import { decodeEventId } from "./sse-resume-id.ts";
@@ -48,7 +56,8 @@ export const lineStreamsRoutes = [
   endpoint("PUT /topics/{topic}", PUT_TOPIC, async (call) => {
     const { topic } = call.params;
     const { partitions, maxLength = null, retentionMs = null } = call.body;
-    const put = await putTopic(accessOf(call), topic, { partitions, maxLength, retentionMs });
+    const wanted = { partitions, maxLength, retentionMs };
+    const put = await putTopic(accessOf(call), topic, wanted, call.query.revision);
     switch (put.kind) {
       case "created":
         return json(topicReply(topic, put.topic), 201);
@@ -59,6 +68,8 @@ export const lineStreamsRoutes = [
         return refuse("topic_differs", {
           errors: [{ at: "body.partitions", message: `is ${put.topic.partitions} on the topic` }],
         });
+      case "same_revision":
+        return refuse(put.kind, otherTopic(topic, put.topic, wanted));
       case "too_many_topics":
         return refuse(put.kind);
     }
@@ -72,8 +83,12 @@ export const lineStreamsRoutes = [
   endpoint("POST /topics/{topic}/messages", PRODUCE, async (call) => {
     const { topic } = call.params;
     const { body } = call;
-    const read = newMessages(body, call.bodyText);
-    if (read.kind === "too_large") return refuse("too_large", largePayload(read.at));
+    if (body.messages?.length === 0) return json({ results: [] }, 201);
+    const read = newMessages(body, call.bodyText, call.deps.clock());
+    if (read.kind !== "messages") {
+      if (read.kind === "too_large") return refuse("too_large", largePayload(read.at));
+      return invalid("bad_body", [{ at: read.at, message: "must be at most 7 days ahead" }]);
+    }
     const idempotencyKey = call.header(IDEMPOTENCY_KEY.name) ?? null;
     const produced = await produce(accessOf(call), topic, read.messages, idempotencyKey);
     switch (produced.kind) {
@@ -150,8 +165,9 @@ export const lineStreamsRoutes = [
     settled(call, call.params, call.body.receipts, { kind: "ack" }),
   ),
   endpoint("POST /topics/{topic}/groups/{group}/nack", NACK, (call) => {
-    const { receipts, delayMs } = call.body;
-    return settled(call, call.params, receipts, { kind: "nack", delayMs });
+    const { receipts, delayMs, error, permanent } = call.body;
+    const failure = error === undefined && !permanent ? undefined : { error, permanent };
+    return settled(call, call.params, receipts, { kind: "nack", delayMs, failure });
   }),
   endpoint("POST /topics/{topic}/groups/{group}/extend", EXTEND, (call) => {
     const { receipts, visibilityMs } = call.body;
@@ -192,6 +208,7 @@ async function settled(
   given: readonly string[],
   settlement: Settlement,
 ) {
+  if (given.length === 0) return json({ results: [] }, 200);
   const receipts: Receipt[] = [];
   for (const [which, text] of given.entries()) {
     const receipt = decodeReceipt(text);
@@ -206,7 +223,7 @@ async function settled(
   }
   const reply = await settle(accessOf(call), of, receipts, settlement);
   if (reply.kind === "no_such_group") return refuse("no_such_group");
-  const { statuses } = reply;
+  const { statuses, deadLetters } = reply;
   if (!statuses.includes("ok")) {
     const errors = statuses.map((status, which) => ({
       at: `body.receipts.${which}`,
@@ -214,13 +231,17 @@ async function settled(
     }));
     return refuse("stale_receipt", { errors });
   }
-  const results = statuses.map((status, which) => ({ receipt: given[which] ?? "", status }));
+  const results = statuses.map((status, which) => {
+    const receipt = receipts[which];
+    const isDead = status === "ok" && receipt && deadLetters.includes(messageId(receipt));
+    return { receipt: given[which] ?? "", status, ...(isDead && { dead: true as const }) };
+  });
   return json({ results }, 200);
 }
 
-function topicReply(topic: string, stored: Topic) {
-  const { partitions, maxLength, retentionMs, createdAtMs } = stored;
-  return { topic, partitions, maxLength, retentionMs, createdAt: createdAtMs };
+function topicReply(topic: string, stored: StoredTopic) {
+  const { partitions, maxLength, retentionMs, createdAtMs, definitionRevision } = stored;
+  return { topic, partitions, maxLength, retentionMs, createdAt: createdAtMs, definitionRevision };
 }
 
 function groupReply(topic: string, group: string, stored: StoredGroup) {

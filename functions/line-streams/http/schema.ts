@@ -4,8 +4,10 @@
  * `group-schema.ts`.
  */
 import * as z from "zod";
+import { ERROR_CHARACTERS_MAX, truncateError } from "../../../shared/client/consumer/failure.ts";
 import { NAME } from "../../../shared/kernel/name-rule.ts";
 import { VISIBILITY_MS_MAX } from "../../../shared/protocols/line-streams/limits.ts";
+import { DefinitionRevision } from "../../http/definition-revision.ts";
 import { implicitConstraint } from "../../http/openapi/implicit-constraint.ts";
 import { ForeignId, Name, NextNames, namesPage, queryInteger } from "../../http/request/names.ts";
 import { DELAY_MS_MAX, RECEIPTS_MAX } from "../acknowledge.ts";
@@ -14,6 +16,7 @@ import { positionOf } from "../message-id.ts";
 import { PENDING_PAGE_MAX } from "../pending.ts";
 import { POLL_MAX, WAIT_MS_MAX } from "../poll.ts";
 import { LENGTH_MAX, PARTITIONS_MAX, RETENTION_MS_MAX } from "../topic-config.ts";
+import { delay, duration } from "./durations.ts";
 import { VisibilityMs } from "./group-schema.ts";
 import { Key, MessageId, Partition, Payload } from "./message-schema.ts";
 
@@ -27,33 +30,32 @@ export const RemovalQuery = z.strictObject({
   }),
 });
 
-const limits = {
-  maxLength: z.int().min(1).max(LENGTH_MAX).meta({
-    description:
-      "The maximum number of messages per partition. Beyond it, the oldest are deleted, except those that a group has not yet acknowledged",
-  }),
-  retentionMs: z.int().min(1).max(RETENTION_MS_MAX).meta({
-    description:
-      "Messages older than this are deleted, except those that a group has not yet acknowledged",
-  }),
+const MaxLength = z.int().min(1).max(LENGTH_MAX).meta({
+  description:
+    "The maximum number of messages per partition. Beyond it, the oldest are deleted, except those that a group has not yet acknowledged",
+});
+const RETENTION = {
+  description:
+    "Messages older than this are deleted, except those that a group has not yet acknowledged. Without a limit, acknowledged messages stay until the database is full",
 };
-
 const Partitions = z.int().min(1).max(PARTITIONS_MAX);
 
 export const TopicBody = z.strictObject({
-  partitions: Partitions.meta({
-    description: "Cannot change, because it decides which partition a key belongs to",
+  partitions: Partitions.optional().meta({
+    description:
+      "Cannot change, because it determines the partition of each key. Default: 4 for a new topic, and unchanged for an existing one",
   }),
-  maxLength: limits.maxLength.optional(),
-  retentionMs: limits.retentionMs.optional(),
+  maxLength: MaxLength.optional(),
+  retentionMs: duration({ min: 1, max: RETENTION_MS_MAX }).optional().meta(RETENTION),
 });
 
 export const TopicReply = z.strictObject({
   topic: Name,
   partitions: Partitions,
-  maxLength: limits.maxLength.nullable(),
-  retentionMs: limits.retentionMs.nullable(),
+  maxLength: MaxLength.nullable(),
+  retentionMs: z.int().min(1).max(RETENTION_MS_MAX).meta(RETENTION).nullable(),
   createdAt: z.int(),
+  definitionRevision: DefinitionRevision,
 });
 
 const Delayed = z.int().min(0).meta({
@@ -73,7 +75,7 @@ export const TopicsReply = z.strictObject({
 export const PollBody = z.strictObject({
   consumer: ForeignId,
   max: z.int().min(1).max(POLL_MAX),
-  waitMs: z.int().min(0).max(WAIT_MS_MAX),
+  waitMs: delay(WAIT_MS_MAX),
 });
 
 const Receipt = z.string().meta({ description: "Opaque. Valid for this delivery only" });
@@ -92,17 +94,36 @@ export const PollReply = z.strictObject({
   ),
 });
 
-const Receipts = z.array(Receipt).min(1).max(RECEIPTS_MAX);
+const Receipts = z.array(Receipt).max(RECEIPTS_MAX);
 
 export const AckBody = z.strictObject({ receipts: Receipts });
 export const NackBody = z.strictObject({
   receipts: Receipts,
-  delayMs: z.int().min(0).max(DELAY_MS_MAX).default(0),
+  delayMs: delay(DELAY_MS_MAX).default(0),
+  error: z
+    .string()
+    .overwrite(truncateError)
+    .optional()
+    .meta({
+      description: `Why the messages failed. The first ${ERROR_CHARACTERS_MAX} characters become the \`lastError\` of their dead letters, and are never logged. With it, a message that has used up \`maxDeliveries\` becomes a dead letter at once, not after \`delayMs\``,
+    }),
+  permanent: z.boolean().default(false).meta({
+    description: "Makes the messages dead letters at once, without further deliveries",
+  }),
 });
 export const ExtendBody = z.strictObject({ receipts: Receipts, visibilityMs: VisibilityMs });
 
 export const SettledReply = z.strictObject({
-  results: z.array(z.strictObject({ receipt: Receipt, status: z.enum(["ok", "stale", "gone"]) })),
+  results: z.array(
+    z.strictObject({
+      receipt: Receipt,
+      status: z.enum(["ok", "stale", "gone"]),
+      dead: z
+        .literal(true)
+        .optional()
+        .meta({ description: "Present if this `nack` made the message a dead letter" }),
+    }),
+  ),
 });
 
 const CURSOR_CHARACTERS_MAX = 64;
@@ -139,7 +160,7 @@ export const ReassignBody = z
   .strictObject({
     from: ForeignId,
     to: ForeignId,
-    minIdleMs: z.int().min(0).max(VISIBILITY_MS_MAX).default(0),
+    minIdleMs: duration({ min: 0, max: VISIBILITY_MS_MAX }).default(0),
   })
   .refine(({ from, to }) => from !== to, {
     error: "must differ from `from`",
@@ -164,6 +185,13 @@ export const LettersReply = z.strictObject({
       deliveries: z.int().min(1),
       consumer: z.string().meta({ description: "The consumer that received it last" }),
       cause: z.literal("max_deliveries"),
+      lastError: z.string().optional().meta({
+        description:
+          "The last error that a consumer reported. Absent if none did, as after crashes",
+      }),
+      permanent: z.literal(true).optional().meta({
+        description: "Present if a consumer declared the failure permanent",
+      }),
       producedAt: z.int(),
       diedAt: z.int(),
     }),
@@ -177,7 +205,6 @@ const LetterIds = z
       error: "must be the id of a message",
     }).meta(implicitConstraint({ pattern: "^\\d{1,15}-\\d{1,15}-\\d{1,2}$" })),
   )
-  .min(1)
   .max(LETTERS_PAGE_MAX);
 
 export const RedriveBody = z.strictObject({
@@ -261,7 +288,7 @@ const TICKET_MS_DEFAULT = 600_000;
 
 export const TicketBody = z.strictObject({
   consumer: ForeignId.meta({ description: "The consumer name. Each browser tab needs its own" }),
-  ttlMs: z.int().min(TICKET_MS_MIN).max(TICKET_MS_MAX).default(TICKET_MS_DEFAULT).meta({
+  ttlMs: duration({ min: TICKET_MS_MIN, max: TICKET_MS_MAX }).default(TICKET_MS_DEFAULT).meta({
     description: "How long the ticket can be used to subscribe and reconnect",
   }),
 });

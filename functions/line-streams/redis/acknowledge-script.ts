@@ -1,9 +1,10 @@
 import type { Expired } from "../../../shared/kernel/attempts.ts";
 import { type Stale, staleOrExpired } from "../../../shared/redis/cached-config.ts";
 import { integer, list, MalformedReply, text } from "../../../shared/redis/reply.ts";
-import { defineScript } from "../../../shared/redis/script.ts";
+import { defineScript, joinedSource } from "../../../shared/redis/script.ts";
 import type { ReceiptStatus } from "../identifiers/receipt.ts";
 import settleSource from "./acknowledge.lua";
+import addLetterSource from "./dead-letters/add.lua";
 
 const STATUSES = new Map<string, ReceiptStatus>([
   ["o", "ok"],
@@ -22,6 +23,10 @@ export const runSettle = defineScript<
     ms: number,
     ordered: number,
     groupName: string,
+    failure: "" | "failed" | "permanent",
+    error: string,
+    deliveriesMax: number,
+    lettersMax: number,
     ...receipts: (string | number)[],
   ],
   | {
@@ -30,14 +35,21 @@ export const runSettle = defineScript<
       readonly statuses: readonly ReceiptStatus[];
       /** Whether a poll may be waiting for messages of this group. */
       readonly isAwaited: boolean;
+      /** Message ids. */
+      readonly deadLetters: readonly string[];
     }
   | Stale
   | Expired
->(settleSource, (reply) => {
-  const [kind, letters, isAwaited] = list(reply);
+>(joinedSource(addLetterSource, settleSource), (reply) => {
+  const [kind, letters, isAwaited, dead] = list(reply);
   if (kind !== "settled") return staleOrExpired(reply);
   const statuses = [...text(letters)].map((letter) => STATUSES.get(letter) ?? malformed());
-  return { kind, statuses, isAwaited: integer(isAwaited) === 1 };
+  return {
+    kind,
+    statuses,
+    isAwaited: integer(isAwaited) === 1,
+    deadLetters: list(dead ?? []).map(text),
+  };
 });
 
 function malformed(): never {

@@ -5,6 +5,7 @@ import type { RedisReply } from "../../../shared/redis/port.ts";
 import { integer, list, text } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
 import type { MessagePosition } from "../message-id.ts";
+import addLetterSource from "./dead-letters/add.lua";
 import appendDueSource from "./delayed/append-due.lua";
 import pollSource from "./poll/poll.lua";
 import newSource from "./poll/poll-new.lua";
@@ -13,6 +14,7 @@ import waitSource from "./poll/poll-wait.lua";
 import { rowsOf } from "./reply-rows.ts";
 
 const POLL_SOURCE = withPendingLimit(
+  addLetterSource,
   appendDueSource,
   pollSource,
   againSource,
@@ -40,7 +42,13 @@ export interface PollResult {
   readonly hasMore: boolean;
 }
 
-/** Delivers messages of some partitions to a consumer. */
+type PollReply =
+  | PollResult
+  | { readonly kind: "too_many_pending" | "too_many_consumers" }
+  | Stale
+  | Expired;
+
+/** Delivers messages of some partitions to a consumer. Also returns the ids of the dead letters that it made. */
 export const runPoll = defineScript<
   [operation: string, group: string, dead: string, letters: string, ...rest: string[]],
   [
@@ -62,8 +70,14 @@ export const runPoll = defineScript<
     waitMsMax: number,
     ...partitions: number[],
   ],
-  PollResult | { readonly kind: "too_many_pending" | "too_many_consumers" } | Stale | Expired
+  { readonly result: PollReply; readonly deadLetters: readonly string[] }
 >(POLL_SOURCE, (reply) => {
+  const result = resultOf(reply);
+  const hasLetters = result.kind === "messages" || result.kind === "too_many_pending";
+  return { result, deadLetters: hasLetters ? list(list(reply).at(-1)).map(text) : [] };
+});
+
+function resultOf(reply: RedisReply): PollReply {
   const [kind, dueInMs, isAwaited, flat, nowMs, hasMore] = list(reply);
   if (kind === "too_many_pending" || kind === "too_many_consumers") return { kind };
   if (kind !== "messages") return staleOrExpired(reply);
@@ -75,7 +89,7 @@ export const runPoll = defineScript<
     hasMore: integer(hasMore) === 1,
     messages: rowsOf(list(flat), 5).map(messageOf),
   };
-});
+}
 
 function messageOf(row: readonly RedisReply[]): DeliveredMessage {
   const [partition, id, deliveries, key, payload] = row;

@@ -4,6 +4,7 @@ import { type Stale, staleOrExpired } from "../../../shared/redis/cached-config.
 import type { RedisReply } from "../../../shared/redis/port.ts";
 import { integer, list, MalformedReply, nullable, text } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
+import type { EarlierSend } from "../delayed-retry.ts";
 import type { MessagePosition } from "../message-id.ts";
 import produceSource from "./produce.lua";
 import appendSource from "./produce-append.lua";
@@ -29,7 +30,8 @@ export type Appended =
   | { readonly kind: "delayed_full" }
   /** The idempotency key belongs to a send of which at least one message was cancelled. */
   | { readonly kind: "already_cancelled" }
-  | { readonly kind: "idempotency_mismatch" };
+  /** With `earlier` if the idempotency key belongs to a delayed send. */
+  | { readonly kind: "idempotency_mismatch"; readonly earlier?: EarlierSend | undefined };
 
 interface IdleState {
   /** For how long the partitions have nothing to trim. Null when the script did not look. */
@@ -62,7 +64,7 @@ export const runProduce = defineScript<
 /** Reads what `produce.lua` says that its scripts return. */
 export function producedOf(reply: RedisReply): Appended | Stale | Expired {
   const [kind, answer, isReplay, isAwaited] = list(reply);
-  if (kind === "mismatch") return { kind: "idempotency_mismatch" };
+  if (kind === "mismatch") return { kind: "idempotency_mismatch", earlier: earlierSendOf(reply) };
   if (kind === "already_cancelled") return { kind };
   if (kind !== "answer") return staleOrExpired(reply);
   const answered = text(answer);
@@ -72,6 +74,23 @@ export function producedOf(reply: RedisReply): Appended | Stale | Expired {
     places: answered.split(";").map(placeIn),
     isReplay: integer(isReplay) === 1,
     isAwaited: integer(isAwaited) === 1,
+  };
+}
+
+/** `fingerprint delayed:kept_ms:longest_delay_ms:nonce,cancelled places`. Older versions wrote no delay: it equals `kept_ms`. */
+const DELAYED_RESULT = /^(\S+) delayed:(\d+):(?:(\d+):)?[^, ]+(,\d+)? (.+)$/;
+
+function earlierSendOf(reply: RedisReply): EarlierSend | undefined {
+  const [, stored, nowMs] = list(reply);
+  const [, fingerprint, keptMs, delayMs, cancelled, places] =
+    DELAYED_RESULT.exec(text(stored)) ?? [];
+  if (fingerprint === undefined || places === undefined) return undefined;
+  return {
+    fingerprint,
+    places: places.split(";").map(placeIn),
+    longestDelayMs: integer(delayMs ?? keptMs),
+    isCancelled: cancelled !== undefined,
+    nowMs: integer(nowMs),
   };
 }
 

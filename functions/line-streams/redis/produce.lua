@@ -13,7 +13,7 @@
 --
 -- Returns { 'answer', text, replayed, whether a poll may be waiting, ms during which there is nothing to trim }. The
 --   text is `<partition> <id>;... <revision of the topic>` or the name of a rejection. Without any change, it returns
---   { 'mismatch' }, { 'already_cancelled' }, { 'stale', topic } or { 'expired', now }.
+--   { 'mismatch', the stored operation, now }, { 'already_cancelled' }, { 'stale', topic } or { 'expired', now }.
 -- Retry: returns the stored result, unless the topic has been recreated since.
 --
 -- Defines: calm_ms, finish, full, is_expired, now, revision
@@ -43,8 +43,9 @@ if kept_ms and redis.call('PTTL', KEYS[1]) <= tonumber(kept_ms) then
   known = nil
 end
 if known and appended_to == revision then
-  if fingerprint ~= ARGV[5] then
-    return { 'mismatch' }
+  -- A rejected send does not hold its key: its retry may have a shorter delay.
+  if appended_ms and fingerprint ~= ARGV[5] then
+    return { 'mismatch', known, redis.call('TIME')[1] * 1000 }
   end
   -- cancel.lua has noted how many messages it removed. The first result would promise that they still arrive.
   if appended_ms and string.find(nonce, ',%d+$') then

@@ -210,7 +210,7 @@ describe("dead letters that are discarded", () => {
     await wait(1_050);
     await poll(topic);
     const path = `${topic}/groups/g/dead-letters`;
-    for (const body of [{}, { ids: [] }, { ids: ["x"] }]) {
+    for (const body of [{}, { ids: null }, { ids: ["x"] }]) {
       const refused = await call("POST", `${path}/discard`, { body });
       expect(refused).toMatchObject({ status: 400, body: { code: "bad_body" } });
     }

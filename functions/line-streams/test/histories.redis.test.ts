@@ -122,9 +122,9 @@ const PLANTED: Readonly<Record<string, Planted>> = {
     caught: /delivered twice as delivery/,
   },
   "loses dead letters": {
-    script: "poll/poll-redeliver.lua",
-    right: "type(redis.pcall('HSET', KEYS[4], name, letter)) == 'number'",
-    wrong: "true",
+    script: "dead-letters/add.lua",
+    right: "type(redis.pcall('HSET', keys.letters, name, cjson.encode(letter))) ~= 'number'",
+    wrong: "false",
     options: { dies: 0.5 },
     caught: /is no dead letter/,
   },

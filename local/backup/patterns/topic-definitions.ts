@@ -2,7 +2,7 @@
  * @module
  * The topics of line-streams, each followed by its groups. Messages are not copied: let the consumers finish them.
  *
- *     {"topic":"orders","partitions":4}
+ *     {"topic":"orders","partitions":4,"retentionMs":604800000,"definitionRevision":1}
  *     {"topic":"orders","group":"mails","from":"earliest","visibilityMs":60000,"maxDeliveries":5}
  *
  * A group from `latest` also has its `createdAt`, because it is owed every message since then.
@@ -56,8 +56,8 @@ export const topicsAt = (client: Client, part: Part): Copied<Entry> => ({
     return parsed.success ? parsed.data : faultOf(parsed.error);
   },
   async check(line) {
-    const { topic, group, definitionRevision, createdAt, ...rest } = line.entry;
-    const body = group === undefined ? { ...rest, definitionRevision, createdAt } : rest;
+    const { topic, group, definitionRevision: _, createdAt, ...rest } = line.entry;
+    const body = group === undefined ? { ...rest, createdAt } : rest;
     const operation = group === undefined ? "line-streams.put-topic" : "line-streams.put-group";
     await validate(client, line, { operation, body });
     if (group === undefined || part.isBackup) return;
@@ -86,9 +86,9 @@ async function linesOf(client: Client, topic: string, { say }: Part): Promise<st
   if (refusalOf(stored.error ?? stats.error) !== null) return [];
   const unfinished = stats.data && unfinishedIn(stats.data);
   if (unfinished) say?.(`The messages of the topic ${topic} are not copied: ${unfinished}.`);
-  const { partitions, maxLength, retentionMs } = stored.data ?? {};
+  const { partitions, maxLength, retentionMs, definitionRevision } = stored.data ?? {};
   const limits = { maxLength: maxLength ?? undefined, retentionMs: retentionMs ?? undefined };
-  const lines = [JSON.stringify({ topic, partitions, ...limits })];
+  const lines = [JSON.stringify({ topic, partitions, ...limits, definitionRevision })];
   for (const { group } of stats.data?.groups ?? []) {
     const route = "GET /line-streams/topics/{topic}/groups/{group}";
     const { data, error } = await client.request(route, { path: { topic, group } });
@@ -113,21 +113,26 @@ function unfinishedIn({ length, delayed, groups }: Stats): string {
     .join(", ");
 }
 
-async function putTopic(client: Client, { topic, ...settings }: Entry, part: Part) {
-  const { say } = part;
+async function putTopic(client: Client, line: Entry, part: Part) {
+  const { isBackup, say } = part;
+  const { topic, definitionRevision, ...settings } = line;
   const path = { topic };
-  const body = settings as unknown as TopicBody;
-  const put = (partitions: number) =>
-    client.request("PUT /line-streams/topics/{topic}", { path, body: { ...body, partitions } });
-  const { error } = await put(body.partitions);
-  if (error?.code !== "topic_differs") return refusalOf(error);
-  // A message has created it. Other partitions would change the order of its messages.
+  const wanted = settings as TopicBody;
   const stored = storedIn(await client.request("GET /line-streams/topics/{topic}", { path }), part);
-  const { partitions } = stored ?? body;
-  say?.(
-    `The topic ${topic} exists with ${partitions} partitions instead of ${body.partitions}, and keeps them.`,
+  if (isBackup && isRaised(stored, line)) {
+    say?.(`The topic ${topic} has a higher revision than in the backup, and keeps its settings.`);
+    return null;
+  }
+  // A message has created it. Other partitions would change the order of its messages.
+  if (stored !== null && (wanted.partitions ?? stored.partitions) !== stored.partitions) {
+    say?.(
+      `The topic ${topic} exists with ${stored.partitions} partitions instead of ${wanted.partitions}, and keeps them.`,
+    );
+  }
+  const body = { ...wanted, ...(stored && { partitions: stored.partitions }) };
+  return await putDefinition(definitionRevision, (query) =>
+    client.request("PUT /line-streams/topics/{topic}", { path, body, query }),
   );
-  return refusalOf((await put(partitions)).error);
 }
 
 const storedGroup = async (client: Client, { topic, group = "" }: Entry, part: Part) =>

@@ -207,6 +207,24 @@ describe("`consume`", () => {
     expect(new Set(heartbeatThread.mock.calls.map(([id]) => id)).size).toBe(2);
   });
 
+  it("logs once that all its handlers hang", async ({ expect }) => {
+    const warn = vi.spyOn(console, "warn").mockReturnValue(undefined);
+    const stop = new AbortController();
+    const work = () => new Promise((resolve) => stop.signal.addEventListener("abort", resolve));
+    const consumed = consume(
+      groupWith(2).service,
+      { ...GROUP, parallel: 2, signal: stop.signal },
+      work,
+    );
+    await vi.advanceTimersByTimeAsync(999);
+    expect(warn).not.toHaveBeenCalled();
+    await vi.advanceTimersByTimeAsync(10_000);
+    expect(warn.mock.calls).toEqual([[expect.stringContaining("t.g: every running handler (2)")]]);
+    stop.abort();
+    await vi.runAllTimersAsync();
+    await consumed;
+  });
+
   it("says which `parallel` it takes", async ({ expect }) => {
     for (const parallel of [0, 101, Number.NaN]) {
       const consumed = consume(groupWith(0).service, { ...GROUP, parallel }, async () => {});

@@ -1,25 +1,36 @@
 /**
  * @module
- * Works on the messages of a consumer group of line-streams.
+ * Processes the messages of a line-streams consumer group.
  */
 
+import { TIMEOUT_MS_MAX } from "../../protocols/line-streams/limits.ts";
+import type { Service } from "../call.ts";
 import { PARALLEL_MAX, RETRY_MS } from "../limits.ts";
 import { newId } from "../new-id.ts";
 import type { ConsumerGroup } from "./held-messages.ts";
-import { Consumer, type Message, untilAnswered, type Work } from "./poll-loop.ts";
+import {
+  Consumer,
+  type ConsumerOptions,
+  type Message,
+  untilAnswered,
+  type Work,
+} from "./poll-loop.ts";
+import { Watchdog } from "./watchdog.ts";
 
 export interface ConsumeOptions {
   readonly topic: string;
   readonly group: string;
-  /** How many messages it has at the same time, from 1 to 100. Default: 1. */
+  /** How many messages are processed at the same time, from 1 to 100. In an ordered group, one per partition. Default: 1. */
   readonly parallel?: number | undefined;
-  /** A name that no other consumer has. Default: a new one, which is removed at the end. */
+  /** A name that no other consumer of the group has. Default: a new one, which is removed at the end. */
   readonly consumer?: string | undefined;
-  /** When a message that failed is delivered again. The time doubles with each delivery, up to 1 h. Default: 1 s. */
+  /** The delay before a failed message is redelivered. It doubles with each delivery, up to 1 h. Default: 1 s. */
   readonly retryMs?: number | undefined;
-  /** Abort it to stop: it takes no more messages, and finishes those that it has. */
+  /** After this long, the signal of `work` is aborted and the delivery counts as failed. At most a day. Default: no limit. */
+  readonly timeoutMs?: number | undefined;
+  /** Abort it to stop: the consumer takes no more messages, and finishes those that it has. */
   readonly signal?: AbortSignal | undefined;
-  /** Is told what `work` throws, and each `Refused` call that it survives. What it throws ends `consume`. Default: `console.error`. */
+  /** Receives what `work` throws, and each failed request that the consumer survives. If it throws, `consume` ends. Default: `console.error`. */
   readonly onError?: ((error: unknown, message?: Message) => void) | undefined;
 }
 
@@ -27,17 +38,17 @@ export interface ConsumeOptions {
 export type ConsumeWish = ConsumeOptions;
 
 /**
- * Works on messages until `params.signal` is aborted. A message is acknowledged when `work` returns. If `work` throws, it is
- * delivered again after a pause, or becomes a dead letter after the group's `maxDeliveries`.
+ * Processes messages until `params.signal` is aborted. A message is acknowledged when `work` returns. If `work` throws, it is
+ * redelivered after a delay, or becomes a dead letter after the group's `maxDeliveries` or a `PermanentError`.
  *
- * - An ordered group gives each partition's messages to `work` one after the other, the others side by side.
- * - The time of a message is extended while `work` runs. The signal that `work` gets is aborted when somebody else may have
- *   the message all the same: after a long pause of this process, or of the network.
+ * - An ordered group passes each partition's messages to `work` in sequence, and different partitions concurrently.
+ * - A message's visibility timeout is extended while `work` runs. The signal of `work` is aborted after `timeoutMs`, and if
+ *   another consumer may have the message anyway: after a long pause of this process or of the network.
  *
- * @throws Refused when no message will ever come: there is no such group, the key is wrong, …
+ * @throws Refused if no message can ever arrive: the group does not exist, the API key is wrong, …
  */
 export async function consume(
-  service: Pick<ConsumerGroup, "request" | "clock" | "heartbeatThread">,
+  service: Pick<ConsumerGroup, "request" | "clock" | "heartbeatThread"> & Pick<Service, "perform">,
   params: ConsumeOptions,
   work: Work,
 ): Promise<void> {
@@ -47,24 +58,31 @@ export async function consume(
     signal,
     parallel = 1,
     retryMs = RETRY_MS,
+    timeoutMs,
     onError = console.error,
   } = params;
   if (!(parallel >= 1 && parallel <= PARALLEL_MAX)) {
     throw new Error(`parallel must be between 1 and ${PARALLEL_MAX}. It is ${parallel}.`);
+  }
+  if (timeoutMs !== undefined && !(timeoutMs > 0 && timeoutMs <= TIMEOUT_MS_MAX)) {
+    throw new Error(`timeoutMs must be between 1 and ${TIMEOUT_MS_MAX}. It is ${timeoutMs}.`);
   }
   const path = { topic, group };
   const read = () =>
     service.request("GET /line-streams/topics/{topic}/groups/{group}", { path, signal });
   const known = await untilAnswered(read, onError, signal);
   if (!known) return;
-  const options = {
+  const { clock, perform } = service;
+  const watchdog = new Watchdog({ ...path, timeoutMs, stalledMs: known.visibilityMs, clock });
+  const options: ConsumerOptions = {
     consumer: params.consumer ?? newId(),
     leaves: params.consumer === undefined,
     isOrdered: known.ordered,
+    isRemote: perform === undefined,
     parallel,
     retryMs,
     onError,
-    work,
+    work: (message, lost) => watchdog.run((signal) => work(message, signal), lost),
   };
   await new Consumer({ ...service, path, visibilityMs: known.visibilityMs }, options).run(signal);
 }

@@ -4,11 +4,13 @@
  */
 
 import { exponentialDelayMs } from "../../kernel/backoff.ts";
+import { PARTITIONS_MAX } from "../../protocols/line-streams/limits.ts";
 import { backoffMs, onAbort, pause } from "../abortable.ts";
 import type { Operations } from "../api.ts";
-import { POLL_WAIT_MS, RETRY_MS_MAX, SERVED_MS } from "../limits.ts";
+import { PARALLEL_MAX, POLL_WAIT_MS, RETRY_MS_MAX, SERVED_MS } from "../limits.ts";
 import { type Problem, Refused } from "../problem.ts";
 import { type Acknowledge, acknowledger } from "./acknowledge.ts";
+import { deadLetterNotice, failureOf } from "./failure.ts";
 import { type ConsumerGroup, HeldMessages } from "./held-messages.ts";
 
 type Polled = Operations["POST /line-streams/topics/{topic}/groups/{group}/poll"]["data"];
@@ -20,6 +22,10 @@ export interface ConsumerOptions {
   readonly parallel: number;
   readonly retryMs: number;
   readonly isOrdered: boolean;
+  /** Its polls return one message per partition of an ordered group, so none waits behind another. */
+  readonly isOnePerPartition?: boolean;
+  /** The service runs elsewhere, so this program does not see its log. */
+  readonly isRemote?: boolean;
   readonly work: Work;
   /** Whether it is removed from the group at the end. */
   readonly leaves: boolean;
@@ -87,7 +93,7 @@ export class Consumer {
     const keeping = this.#held.keep(over.signal).catch((error) => this.#fail(error));
     try {
       while (!this.#stop.signal.aborted) {
-        const room = this.#options.parallel - this.#held.size;
+        const room = this.#room();
         if (room > 0) await this.#poll(room);
         else await Promise.race(this.#lanes);
       }
@@ -101,6 +107,16 @@ export class Consumer {
       if (this.#options.leaves) await this.#leave();
     }
     if (this.#thrown.length > 0) throw this.#thrown[0];
+  }
+
+  /** How many messages the next poll may take. */
+  #room(): number {
+    const { parallel, isOrdered, isOnePerPartition } = this.#options;
+    if (!isOrdered || isOnePerPartition) return parallel - this.#held.size;
+    // Messages that wait behind a slow one occupy no slot, so other partitions go on. All held messages must fit into one
+    // `extend`, with a place left for each free slot.
+    const free = Math.min(parallel, PARTITIONS_MAX) - this.#lanes.size;
+    return Math.min(free, PARALLEL_MAX - this.#held.size - (free - 1));
   }
 
   /** @throws Refused, what `onError` throws, and the reason of `#hangUp` */
@@ -171,12 +187,18 @@ export class Consumer {
   /** Has the message delivered again after a pause. */
   async #return(message: Message, failure: unknown): Promise<void> {
     const { request, path } = this.#group;
-    const { retryMs, onError } = this.#options;
+    const { retryMs, onError, isRemote } = this.#options;
     onError(failure, message);
-    const { error } = await request("POST /line-streams/topics/{topic}/groups/{group}/nack", {
-      path,
-      body: { receipts: [message.receipt], delayMs: retryDelayMs(retryMs, message.deliveries) },
-    });
+    const delayMs = retryDelayMs(retryMs, message.deliveries);
+    const nack = (reported: object) =>
+      request("POST /line-streams/topics/{topic}/groups/{group}/nack", {
+        path,
+        body: { receipts: [message.receipt], delayMs, ...reported },
+      });
+    const first = await nack(failureOf(failure));
+    // An older service rejects the fields that report the failure.
+    const { data, error } = first.error?.code === "bad_body" ? await nack({}) : first;
+    if (isRemote && data?.results[0]?.dead) console.warn(deadLetterNotice(path, message.id));
     if (!error) return;
     this.#hasSettled = false;
     onError(new Refused(error), message);

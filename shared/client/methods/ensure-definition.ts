@@ -1,6 +1,6 @@
 /**
  * @module
- * Stores the definition of a board, policy or group that is written in the caller's code: on its first use in this process,
+ * Stores the definition of a board, policy, topic or group that is written in the caller's code: on its first use in this process,
  * once a minute while it is in use, and after it was deleted. The service decides by `revision` whether to replace the stored one.
  */
 
@@ -58,7 +58,7 @@ export function ensureDefinition(
   return async (route, input) => {
     const isTrusted = service.clock() < (stored.get(id) ?? 0);
     const result = (!isTrusted && (await store(input))) || (await dispatch(route, input));
-    const isMissing = /no_such_(board|policy|group)/.test(`${result.error?.code}`);
+    const isMissing = /no_such_(board|policy|topic|group)/.test(`${result.error?.code}`);
     return isMissing ? ((await store(input)) ?? dispatch(route, input)) : result;
   };
 }

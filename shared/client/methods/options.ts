@@ -48,6 +48,9 @@ export function isEmptyList(list: unknown): boolean {
 }
 
 /** Maps an array, and leaves anything else for the service to reject. */
-export function mapList<Item>(list: readonly Item[], map: (item: Item) => Item): readonly Item[] {
-  return Array.isArray(list) ? list.map(map) : list;
+export function mapList<Item, Mapped>(
+  list: readonly Item[],
+  map: (item: Item) => Mapped,
+): readonly Mapped[] {
+  return Array.isArray(list) ? list.map(map) : (list as never);
 }

@@ -8,7 +8,7 @@ import { type ConsumeOptions, consume } from "../consumer/consume.ts";
 import type { Message, Work } from "../consumer/poll-loop.ts";
 import type { JsonOf } from "../json-of.ts";
 import { type Definition, ensureDefinition } from "../methods/ensure-definition.ts";
-import { dispatcher, invoker, nullOn, requester } from "../methods/invoke.ts";
+import { type Dispatch, invoker, nullOn, requester } from "../methods/invoke.ts";
 import {
   type IdempotentOptions,
   isEmptyList,
@@ -17,16 +17,18 @@ import {
   splitOptions,
 } from "../methods/options.ts";
 import { type PageOptions, type Pages, paginate } from "../methods/pages.ts";
+import { type TopicDefinition, topicDispatcher } from "./topic-definition.ts";
 
 export interface LineStreamsApi {
   /**
-   * Returns a topic. Its first message or consumer group creates it.
+   * Returns a topic. Its first message or consumer group creates it. Give it a `retentionMs`: without one, acknowledged
+   * messages are never deleted.
    *
    * @example
-   * const orders = kv.topic<Order>("orders");
+   * const orders = kv.topic<Order>("orders", { retentionMs: 86_400_000 });
    * await orders.send(order);
    */
-  topic<Payload = unknown>(topic: string): Topic<Payload>;
+  topic<Payload = unknown>(topic: string, definition?: TopicDefinition): Topic<Payload>;
 }
 
 export interface Topic<Payload = unknown> {
@@ -35,6 +37,7 @@ export interface Topic<Payload = unknown> {
    *
    * @example
    * await orders.send(order, { key: order.customerId, idempotencyKey: order.id });
+   * await reminders.send(booking, { deliverAt: booking.startsAt });
    */
   send(payload: Payload, options?: SendOptions): Promise<SentMessage>;
   /**
@@ -59,9 +62,10 @@ export interface Topic<Payload = unknown> {
   stats(options?: CallOptions): Promise<TopicStats>;
   /**
    * Returns a consumer group. Each group receives every message. With a `definition`, the group is created on first use.
+   * Pass `{}` for the default settings.
    *
    * @example
-   * const mails = orders.group("mails", { from: "earliest", visibilityMs: 30_000, maxDeliveries: 5 });
+   * const mails = orders.group("mails", { maxDeliveries: 5 });
    */
   group(group: string, definition?: GroupDefinition): Group<Payload>;
 }
@@ -69,32 +73,44 @@ export interface Topic<Payload = unknown> {
 export interface Group<Payload = unknown> {
   /**
    * Processes messages until `signal` is aborted. A message is acknowledged when `work` returns, and redelivered if it throws.
+   * Throw a `PermanentError` to make it a dead letter at once.
    *
    * @example
-   * await mails.consume(({ payload }) => sendMail(payload), { parallel: 10, signal });
+   * await mails.consume(({ payload }) => sendMail(payload), { parallel: 10, timeoutMs: 60_000, signal });
    */
   consume(
     work: (message: Message & { payload: JsonOf<Payload> }, signal: AbortSignal) => unknown,
     options?: GroupConsumeOptions,
   ): Promise<void>;
   /**
-   * Lists the messages that were delivered `maxDeliveries` times and never acknowledged.
+   * Lists the messages that used up `maxDeliveries` or failed permanently.
    *
    * @example
-   * for await (const { id, payload } of mails.deadLetters()) console.log(id, payload);
+   * for await (const { id, lastError } of mails.deadLetters()) console.log(id, lastError);
    */
   deadLetters(options?: DeadLetterOptions): Pages<DeadLetterPage<Payload>, DeadLetter<Payload>>;
   /** Sends dead letters to this group again, as new messages. */
   redrive(options?: RedriveOptions): Promise<{ redriven: number }>;
+  /**
+   * Permanently deletes dead letters: those with these `ids`, or all of them.
+   *
+   * @example
+   * await mails.discard({ ids: [letter.id] });
+   * await mails.discard({ all: true });
+   */
+  discard(options: DiscardOptions): Promise<{ discarded: number }>;
 }
 
+// biome-ignore lint/style/noRestrictedGlobals: a type, which does not read the clock
+type Time = Date | string | number;
+
 export interface GroupDefinition extends Definition {
-  /** Where a new group starts: `earliest`, `latest`, after a message id, or at a time (ISO 8601 or Unix milliseconds). */
-  from: string | number;
-  /** How long a consumer has to acknowledge a message before it is redelivered. */
-  visibilityMs: number;
-  /** After this many deliveries without an acknowledgement, a message becomes a dead letter. */
-  maxDeliveries: number;
+  /** Where a new group starts: `earliest` (the default), `latest`, after a message id, or at a time (a `Date`, ISO 8601 or Unix milliseconds). */
+  from?: Time | undefined;
+  /** How long a consumer has to acknowledge a message before it is redelivered. Default: 30 s. */
+  visibilityMs?: number | undefined;
+  /** After this many deliveries without an acknowledgement, a message becomes a dead letter. Default: 10. */
+  maxDeliveries?: number | undefined;
   /** Processes each partition's messages in order. Default: false. */
   ordered?: boolean | undefined;
 }
@@ -103,8 +119,10 @@ export interface OutgoingMessage<Payload = unknown> {
   payload: Payload;
   /** Messages with the same key go to the same partition, in order. */
   key?: string | undefined;
-  /** How long to wait before groups receive the message. Default: 0. */
+  /** How long to wait before groups receive the message. At most 7 days. Default: 0. */
   delayMs?: number | undefined;
+  /** Instead of `delayMs`: when groups receive it, as a `Date`, ISO 8601 or Unix milliseconds. A past time means now. */
+  deliverAt?: Time | undefined;
 }
 
 export interface SendOptions extends IdempotentOptions, Omit<OutgoingMessage, "payload"> {}
@@ -120,6 +138,12 @@ export interface RedriveOptions extends CallOptions {
   /** The dead letters to send again. Default: all of them, up to 1,000 per call. */
   readonly ids?: readonly string[] | undefined;
 }
+
+export type DiscardOptions = CallOptions &
+  (
+    | { readonly ids: readonly string[]; readonly all?: undefined }
+    | { readonly all: true; readonly ids?: undefined }
+  );
 
 export type SentMessage = {
   /** Unique in the topic. A delayed message gets a new id when it is due. */
@@ -170,6 +194,10 @@ export type DeadLetter<Payload = unknown> = {
   /** The consumer that received it last. */
   consumer: string;
   cause: "max_deliveries";
+  /** The last error that a handler threw, up to 1,000 characters. Absent if there was none, as after crashes. */
+  lastError?: string;
+  /** Present if the handler declared the failure permanent. */
+  permanent?: true;
   producedAt: number;
   diedAt: number;
 };
@@ -181,19 +209,23 @@ export type DeadLetterPage<Payload = unknown> = {
 
 export function lineStreamsApi(service: Service): LineStreamsApi {
   // The type of the payload is the caller's claim: nothing checks it at run time.
-  return { topic: <Payload>(name: string) => topicOf(service, name) as Topic<Payload> };
+  return {
+    topic: <Payload>(name: string, definition?: TopicDefinition) =>
+      topicOf(service, name, definition) as Topic<Payload>,
+  };
 }
 
 const TOPIC = "/line-streams/topics/{topic}";
 const GROUP = "/line-streams/topics/{topic}/groups/{group}";
 
-function topicOf(service: Service, topic: string): Topic {
+function topicOf(service: Service, topic: string, definition: TopicDefinition | undefined): Topic {
   const path = { topic };
-  const invoke = invoker(dispatcher(service));
+  const dispatch = topicDispatcher(service, topic, definition);
+  const invoke = invoker(dispatch);
   return {
     async send(payload, options) {
       const [call, fields] = splitOptions(options);
-      const body = { ...fields, payload };
+      const body = toWire({ ...fields, payload });
       const sent = await invoke(`POST ${TOPIC}/messages`, { ...call, path, body });
       // The operation returns `results` only for a list of messages.
       return sent as Exclude<typeof sent, { results: unknown }>;
@@ -202,7 +234,7 @@ function topicOf(service: Service, topic: string): Topic {
     async sendAll(messages, options) {
       if (isEmptyList(messages)) return [];
       const [call, fields] = splitOptions(options);
-      const body = { ...fields, messages: mapList(messages, roundDurations) };
+      const body = { ...fields, messages: mapList(messages, toWire) };
       const sent = await invoke(`POST ${TOPIC}/messages`, { ...call, path, body });
       return "results" in sent ? sent.results : [sent];
     },
@@ -216,22 +248,35 @@ function topicOf(service: Service, topic: string): Topic {
       return invoke(`GET ${TOPIC}/stats`, { ...options, path });
     },
 
-    group(group, definition) {
-      return groupOf(service, { topic, group }, definition);
+    group(group, groupDefinition) {
+      return groupOf(service, dispatch, { topic, group }, groupDefinition);
     },
   };
 }
 
+function toWire({ deliverAt, ...message }: OutgoingMessage) {
+  const time = typeof deliverAt === "object" ? Number(deliverAt) : deliverAt;
+  return { ...roundDurations(message), deliverAt: time };
+}
+
 function groupOf(
   service: Service,
+  topicDispatch: Dispatch,
   path: { readonly topic: string; readonly group: string },
   definition: GroupDefinition | undefined,
 ): Group {
-  const dispatch = ensureDefinition(service, { route: `PUT ${GROUP}`, path, definition });
+  const dispatch = ensureDefinition(
+    service,
+    { route: `PUT ${GROUP}`, path, definition },
+    topicDispatch,
+  );
   const invoke = invoker(dispatch);
   return {
     consume(work, options) {
-      const consuming = { ...service, request: requester(dispatch) };
+      const consuming = {
+        ...service,
+        request: requester(dispatch),
+      };
       return consume(consuming, { ...roundDurations(options), ...path }, work as Work);
     },
 
@@ -249,6 +294,12 @@ function groupOf(
       const [call, body] = splitOptions(options);
       if (isEmptyList(body.ids)) return { redriven: 0 };
       return await invoke(`POST ${GROUP}/dead-letters/redrive`, { ...call, path, body });
+    },
+
+    async discard(options) {
+      const [call, body] = splitOptions(options);
+      if (isEmptyList(body.ids) && !body.all) return { discarded: 0 };
+      return await invoke(`POST ${GROUP}/dead-letters/discard`, { ...call, path, body });
     },
   };
 }

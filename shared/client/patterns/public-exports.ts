@@ -6,6 +6,7 @@ export type { CachedOptions } from "../cached.ts";
 export type { CallOptions } from "../call-types.ts";
 export type { ConsumeOptions, ConsumeWish } from "../consumer/consume.ts";
 export { MessageLost } from "../consumer/held-messages.ts";
+export { PermanentError } from "../consumer/permanent-error.ts";
 export type { Message } from "../consumer/poll-loop.ts";
 export type { JsonOf } from "../json-of.ts";
 export type { IdempotentOptions } from "../methods/options.ts";
@@ -51,6 +52,7 @@ export type {
   DeadLetter,
   DeadLetterOptions,
   DeadLetterPage,
+  DiscardOptions,
   Group,
   GroupConsumeOptions,
   GroupDefinition,
@@ -81,4 +83,5 @@ export type {
   SessionUser,
   SessionUserPage,
 } from "./session-store.ts";
+export type { TopicDefinition } from "./topic-definition.ts";
 export type { Watching, WatchOptions } from "./watch.ts";

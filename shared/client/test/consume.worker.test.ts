@@ -1,6 +1,12 @@
 import { exports } from "cloudflare:workers";
-import { describe, inject, it } from "vitest";
-import { type ConsumeOptions, createClient, type Message, Refused } from "../index.ts";
+import { describe, inject, it, vi } from "vitest";
+import {
+  type ConsumeOptions,
+  createClient,
+  type Message,
+  PermanentError,
+  Refused,
+} from "../index.ts";
 
 const SERVICE = {
   url: "http://x",
@@ -84,6 +90,53 @@ describe("a consumer", () => {
     }
     expect(overlaps).toBe(0);
     expect(most).toBeGreaterThan(1);
+  });
+
+  it.for([3, 100])(
+    "goes on with other partitions while one is slow and has a backlog, with parallel %i",
+    async (parallel, { expect }) => {
+      const { path } = await groupWith({ payloads: Array(100).fill("slow"), ordered: true });
+      let release = () => {};
+      const quick = new Promise<void>((resolve) => {
+        release = resolve;
+      });
+      const seen: unknown[] = [];
+      await consumeUntil({ ...path, parallel }, async ({ payload }) => {
+        if (seen.push(payload) === 1) {
+          await kv.topic(path.topic).sendAll([..."abcd"].map((key) => ({ key, payload: "quick" })));
+          await quick;
+        } else release();
+        return true;
+      });
+      expect(seen.slice(0, 2)).toEqual(["slow", "quick"]);
+    },
+  );
+
+  it("leaves why a message failed in its dead letter: a timeout, or a permanent error", async ({
+    expect,
+  }) => {
+    const { path } = await groupWith({
+      payloads: ["hangs", "bad", "last"],
+      ordered: true,
+      maxDeliveries: 2,
+    });
+    const warn = vi.spyOn(console, "warn").mockReturnValue();
+    const reasons: unknown[] = [];
+    await consumeUntil({ ...path, retryMs: 0, timeoutMs: 20 }, async ({ payload }, signal) => {
+      if (payload === "bad") throw new PermanentError("no such user");
+      if (payload === "last") return true;
+      await new Promise((resolve) => signal.addEventListener("abort", resolve));
+      reasons.push(signal.reason.name);
+      return false;
+    });
+    expect(reasons).toEqual(["TimeoutError", "TimeoutError"]);
+    expect((await kv.topic(path.topic).group(path.group).deadLetters()).deadLetters).toMatchObject([
+      { deliveries: 2, lastError: expect.stringContaining("timeoutMs") },
+      { deliveries: 1, lastError: "PermanentError: no such user", permanent: true },
+    ]);
+    // Each by the service, and by the consumer.
+    expect(warn.mock.calls.join().match(/became a dead letter/g)).toHaveLength(4);
+    warn.mockRestore();
   });
 
   it("gets a failed message again, before those behind it in its partition", async ({ expect }) => {

@@ -39,7 +39,8 @@ export interface TopicKeys {
   /**
    * hash: a copy of `config` for each partition, so that producers of one partition do not lock another. `redriven` tells which
    * entries are of one group only: `last count` of those that are listed no more, then `;first last count group revision` for
-   * each call.
+   * each call. The mark of partition 0 also has `defined`: the revision of the topic's definition. Scripts count the fields of
+   * `topic` to count its groups, so it cannot be there.
    */
   mark(partition: number): string;
   /** sorted set: the ids of delayed messages, by when they are due, then as they were sent. An id ends with its partition. */
@@ -60,7 +61,7 @@ export interface GroupKeys {
   readonly letters: string;
   /** sorted set: ids of unacknowledged messages, by the time when they can be delivered again. */
   due(partition: number): string;
-  /** hash: id of an unacknowledged message to `nonce deliveries consumer`. */
+  /** hash: id of an unacknowledged message to `nonce deliveries consumer`, and `e <id>` to its last reported error. */
   held(partition: number): string;
 }
 

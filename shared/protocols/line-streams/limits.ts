@@ -8,6 +8,20 @@ export const PARTITION_PENDING_MAX = 900;
 export const VISIBILITY_MS_MIN = 1_000;
 export const VISIBILITY_MS_MAX = 3_600_000;
 export const DELIVERIES_MAX = 100;
+/** Of one call of a handler. */
+export const TIMEOUT_MS_MAX = 86_400_000;
+
+/** The settings of a group whose definition omits them, however it is defined. */
+export const GROUP_DEFAULTS = {
+  from: "earliest",
+  visibilityMs: 30_000,
+  maxDeliveries: 10,
+} as const;
+
+export const PARTITIONS_MAX = 64;
+/** The default and the maximum of `maxLength`. */
+export const LENGTH_MAX = 10_000_000;
+export const RETENTION_MS_MAX: number = 365 * 86_400_000;
 
 /** In visibility times of its group. */
 const SILENCE_MAX = 3;

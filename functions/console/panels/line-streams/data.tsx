@@ -169,8 +169,10 @@ function DeadLetters({ kv, ...path }: OfTopic & Pick<Group, "group">) {
             columns={{
               Message: ({ payload }) => <code>{shortened(payload)}</code>,
               Key: ({ key }) => key,
-              Failed: ({ diedAt, deliveries, consumer }) =>
-                `${when(diedAt)}, after ${counted(deliveries, "attempt")}, the last by ${consumer}`,
+              "Last error": ({ lastError }) =>
+                lastError === undefined ? "None reported" : <code>{lastError}</code>,
+              Failed: ({ diedAt, deliveries, consumer, permanent }) =>
+                `${when(diedAt)}${permanent ? ", permanently" : ""}, after ${counted(deliveries, "attempt")}, the last by ${consumer}`,
             }}
             actions={({ id, payload }) => (
               <>

@@ -21,6 +21,8 @@ export interface DeadLetter {
   readonly consumer: string;
   readonly producedAtMs: number;
   readonly diedAtMs: number;
+  readonly lastError: string | undefined;
+  readonly isPermanent: boolean;
 }
 
 /** Reads dead letters, the oldest message first. */
@@ -41,7 +43,8 @@ function letterOf([name, letter]: readonly RedisReply[]): DeadLetter {
   const place = positionOf(id);
   const parts: unknown = JSON.parse(text(letter));
   if (place === null || !Array.isArray(parts)) throw new MalformedReply();
-  const [deliveries, diedAtMs, consumer, key, payload] = parts as RedisReply[];
+  const [deliveries, diedAtMs, consumer, key, payload, error = "", permanent = 0] =
+    parts as RedisReply[];
   return {
     id: messageId(place),
     partition: place.partition,
@@ -51,6 +54,8 @@ function letterOf([name, letter]: readonly RedisReply[]): DeadLetter {
     consumer: consumerOf(text(consumer)),
     producedAtMs: producedAtOf(place.streamId),
     diedAtMs: integer(diedAtMs),
+    lastError: text(error) === "" ? undefined : text(error),
+    isPermanent: integer(permanent) === 1,
   };
 }
 

@@ -1,6 +1,7 @@
 #!lua flags=allow-key-locking
 -- Fragment, step 3 of poll.lua: delivers new messages and records all deliveries.
 --
+-- Needs from add.lua: new_letters
 -- Needs from poll.lua: consumer, deliveries_max, due_of, failure, free, hand, held_by, held_of, is_ordered, next_due,
 --   now, out, parts, repeated, revision, room, skipped, stream_of, told
 -- Needs from poll-redeliver.lua: give, open
@@ -98,7 +99,7 @@ end
 
 if free <= 0 and #out == 0 then
   local known = redis.call('GET', KEYS[1])
-  return known and repeated(known) or { 'too_many_pending' }
+  return known and repeated(known) or { 'too_many_pending', new_letters }
 end
 if redis.pcall('SET', KEYS[1], told .. '-', 'NX', 'PXAT', ARGV[3]) == false then
   -- Another copy of this call came first. Nobody receives what this one has taken: it is due at once, and the delivery

@@ -1,6 +1,7 @@
 #!lua flags=allow-key-locking
 -- Fragment, step 2 of poll.lua: redelivers messages, and dead-letters those that have no deliveries left.
 --
+-- Needs from add.lua: add_letter
 -- Needs from poll.lua: bytes, consumer, deliveries_max, due_of, free, held_by, held_of, is_ordered, now, parts, room,
 --   stream_of
 -- Defines: give, open
@@ -9,21 +10,16 @@ local function forget(i, id, holder)
   held_by[holder] = held_by[holder] - 1
   redis.call('XACK', stream_of(i), ARGV[15], id)
   redis.call('ZREM', due_of(i), id)
-  redis.call('HDEL', held_of(i), id)
+  redis.call('HDEL', held_of(i), id, 'e ' .. id)
 end
 
 -- Returns false when the group or the store has no room for more dead letters: then the message stays pending.
 local function bury(i, id, deliveries, holder)
-  local entry = redis.call('XRANGE', stream_of(i), id, id)[1]
-  local name = id .. '-' .. ARGV[16 + i]
-  local letter = entry and cjson.encode({ tonumber(deliveries), now, holder, entry[2][4], entry[2][2] })
-  local is_kept = redis.call('HLEN', KEYS[4]) < tonumber(ARGV[14])
-    and (not letter or type(redis.pcall('HSET', KEYS[4], name, letter)) == 'number')
-  if not is_kept then
-    return redis.call('ZADD', due_of(i), now + ARGV[8], id) < 0
-  end
-  if letter then
-    redis.call('ZADD', KEYS[3], string.match(id, '^%d+'), name)
+  local keys = { stream = stream_of(i), held = held_of(i), dead = KEYS[3], letters = KEYS[4] }
+  local message = { id = id, partition = ARGV[16 + i], deliveries = tonumber(deliveries), holder = holder }
+  if not add_letter(keys, message, tonumber(ARGV[14]), now) then
+    redis.call('ZADD', due_of(i), now + ARGV[8], id)
+    return false
   end
   forget(i, id, holder)
   return true

@@ -1,13 +1,14 @@
 #!lua flags=allow-key-locking
 -- Fragment, step 4 of poll.lua: builds the reply, and tells producers about a consumer that is going to wait.
 --
+-- Needs from add.lua: new_letters
 -- Needs from poll.lua: consumer, delayed_ms, due_of, free, group, is_ordered, next_due, now, out, parts, room, skipped
 -- Needs from poll-new.lua: sleeps
 
 local until_ms = tonumber(group[5] or 0)
 local marks = 3 * #parts + 7
 if #out > 0 or ARGV[7] == '0' then
-  return { 'messages', -1, until_ms > now and 1 or 0, out, now, math.min(room, free) <= 0 and 1 or 0 }
+  return { 'messages', -1, until_ms > now and 1 or 0, out, now, math.min(room, free) <= 0 and 1 or 0, new_letters }
 end
 if is_ordered or next_due <= now then
   next_due = math.huge
@@ -45,4 +46,5 @@ return {
   out,
   now,
   0,
+  new_letters,
 }

@@ -26,11 +26,13 @@
 -- ARGV[17..]    partitions
 --
 -- Returns { 'messages', ms until the next one is due or -1, whether a poll may be waiting,
---   { partition, id, deliveries, key, payload, ... }, now, whether there may be more }; or, without delivering
---   anything, { 'too_many_pending' | 'too_many_consumers' }, { 'stale', group } or { 'expired', now }.
+--   { partition, id, deliveries, key, payload, ... }, now, whether there may be more, ids of new dead letters }; or,
+--   without delivering anything, { 'too_many_pending', ids of new dead letters }, { 'too_many_consumers' },
+--   { 'stale', group } or { 'expired', now }.
 -- Retry: returns the same messages, as far as its consumer still holds them, and no others.
 --
 -- Needs from pending-limit.lua: PARTITION_PENDING_MAX, pending_counts
+-- Needs from add.lua: new_letters
 -- Needs from append-due.lua: ASIDE, append_due
 -- Defines: bytes, consumer, delayed_ms, deliveries_max, due_of, failure, free, group, hand, held_by, held_of,
 --   is_ordered, next_due, now, out, parts, repeated, revision, room, skipped, stream_of, told
@@ -88,7 +90,7 @@ local function repeated(known)
       hand(ARGV[16 + i], id, deliveries, entry[2][4], entry[2][2])
     end
   end
-  return { 'messages', -1, tonumber(group[5] or 0) > now and 1 or 0, out, now, 1 }
+  return { 'messages', -1, tonumber(group[5] or 0) > now and 1 or 0, out, now, 1, new_letters }
 end
 
 if now > tonumber(ARGV[2]) then

@@ -7,7 +7,7 @@
 -- KEYS[4..5]  delayed, messages; see ../delayed/append-due.lua. An earlier release leaves them behind when it deletes a
 --             topic
 -- KEYS[6]     topic (hash, no TTL): `config`, and `g <group>` for each group
--- KEYS[7..]   marks (hashes, no TTL), one per partition: a copy of `config` for producers
+-- KEYS[7..]   marks (hashes, no TTL), one per partition: a copy of `config` for producers. The first also has `defined`
 -- ARGV[1]     topic name
 -- ARGV[2]     revision, chosen by the caller
 -- ARGV[3]     partitions
@@ -16,14 +16,15 @@
 -- ARGV[6]     answer_until_ms
 -- ARGV[7]     topics_max
 -- ARGV[8]     'keep' to leave an existing topic unchanged
+-- ARGV[9]     revision of the definition, or 0: then the stored one is not compared, and stays
 --
--- Returns { 'created' | 'changed' | 'unchanged' | 'differs', config } or { 'too_many' }; or, without any change,
---   { 'expired', now }.
+-- Returns { 'created' | 'changed' | 'unchanged' | 'differs' | 'same_revision', revision of its definition or 0,
+--   config } or { 'too_many' }; or, without any change, { 'expired', now }.
 -- Retry: returns the stored result, so a late duplicate does not undo a later change.
 
 local known = redis.call('GET', KEYS[1])
 if known then
-  return { string.match(known, '^(%S+) (.*)$') }
+  return { string.match(known, '^(%S+) (%d+) (.*)$') }
 end
 local time = redis.call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
@@ -32,12 +33,19 @@ if now > tonumber(ARGV[5]) then
 end
 
 local config = redis.call('HGET', KEYS[6], 'config')
+local defined = config and redis.call('HGET', KEYS[7], 'defined') or '0'
+local wanted = tonumber(ARGV[9])
+local is_newer = wanted > tonumber(defined)
 local answer = 'unchanged'
 if config then
   local head, partitions, limits = string.match(config, '^(1 %S+ %S+) (%S+) (.*)$')
-  if ARGV[8] ~= 'keep' and partitions ~= ARGV[3] then
+  if ARGV[8] == 'keep' or wanted > 0 and wanted < tonumber(defined) then
+    answer = 'unchanged'
+  elseif partitions ~= ARGV[3] then
     answer = 'differs'
-  elseif ARGV[8] ~= 'keep' and limits ~= ARGV[4] then
+  elseif limits ~= ARGV[4] and wanted > 0 and not is_newer then
+    answer = 'same_revision'
+  elseif limits ~= ARGV[4] then
     answer, config = 'changed', table.concat({ head, partitions, ARGV[4] }, ' ')
   end
 elseif redis.call('SCARD', KEYS[2]) >= tonumber(ARGV[7]) then
@@ -58,5 +66,10 @@ if answer == 'created' then
   redis.pcall('SADD', KEYS[2], ARGV[1])
   redis.pcall('ZADD', KEYS[3], 0, ARGV[1])
 end
-redis.pcall('SET', KEYS[1], answer .. ' ' .. config, 'PXAT', ARGV[6])
-return { answer, config }
+-- After the limits: with the revision stored and the limits not, a retry would be rejected.
+if is_newer and answer ~= 'differs' then
+  redis.call('HSET', KEYS[7], 'defined', ARGV[9])
+  defined = ARGV[9]
+end
+redis.pcall('SET', KEYS[1], answer .. ' ' .. defined .. ' ' .. config, 'PXAT', ARGV[6])
+return { answer, defined, config }

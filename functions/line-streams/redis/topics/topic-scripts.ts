@@ -1,15 +1,18 @@
 import type { Expired } from "../../../../shared/kernel/attempts.ts";
 import { type Stale, staleOrExpired } from "../../../../shared/redis/cached-config.ts";
-import { expired, list, MalformedReply, text } from "../../../../shared/redis/reply.ts";
+import { expired, integer, list, MalformedReply, text } from "../../../../shared/redis/reply.ts";
 import { defineScript } from "../../../../shared/redis/script.ts";
-import { parseTopic, type Topic } from "../../topic-config.ts";
+import { parseTopic, type StoredTopic, storedTopic } from "../../topic-config.ts";
 import deleteSource from "./delete-topic.lua";
 import indexSource from "./index-topics.lua";
 import listSource from "./list-topics.lua";
 import putSource from "./put-topic.lua";
 
 export type TopicPut =
-  | { readonly kind: "created" | "changed" | "unchanged" | "differs"; readonly topic: Topic }
+  | {
+      readonly kind: "created" | "changed" | "unchanged" | "differs" | "same_revision";
+      readonly topic: StoredTopic;
+    }
   | { readonly kind: "too_many_topics" };
 
 /** Creates a topic, or changes its limits. */
@@ -32,10 +35,11 @@ export const runPutTopic = defineScript<
     answerUntilMs: number,
     topicsMax: number,
     mode: "change" | "keep",
+    definitionRevision: number,
   ],
   TopicPut | Expired
 >(putSource, (reply) => {
-  const [kind, config] = list(reply);
+  const [kind, defined, config] = list(reply);
   switch (kind) {
     case "too_many":
       return { kind: "too_many_topics" };
@@ -43,7 +47,8 @@ export const runPutTopic = defineScript<
     case "changed":
     case "unchanged":
     case "differs":
-      return { kind, topic: parseTopic(text(config)) };
+    case "same_revision":
+      return { kind, topic: storedTopic(parseTopic(text(config)), integer(defined)) };
     default:
       return expired(reply);
   }

@@ -47,6 +47,9 @@ const server = createServer(async (request, response) => {
     const status = url === "/busy" ? 429 : goneStatus;
     return void response.writeHead(status, { "retry-after": "600" }).end();
   }
+  if (url === "/hangs") return;
+  if (url === "/rejects")
+    return void response.writeHead(422, { "Kv-Permanent-Failure": "true" }).end();
   if (url !== "/") {
     const status = [307, 500][posts.push({ url, headers, body: await text(request) }) - 1] ?? 204;
     return void response.writeHead(status, { location: "/elsewhere" }).end();
@@ -84,6 +87,23 @@ async function start(revision = 1): Promise<void> {
       })),
       WEBHOOKS: [
         { tenant: "ann", topic: "paid", group: "shop", url: `${url}/hook`, secret, retryMs: 1 },
+        {
+          tenant: "ann",
+          topic: "rejects",
+          group: "shop",
+          url: `${url}/rejects`,
+          secret,
+          retentionMs: 60_000,
+        },
+        {
+          tenant: "ann",
+          topic: "hangs",
+          group: "shop",
+          url: `${url}/hangs`,
+          secret,
+          timeoutMs: 50,
+          maxDeliveries: 1,
+        },
         ...["busy", "gone"].map((topic) => ({
           tenant: "ann",
           topic,
@@ -246,6 +266,22 @@ describe("a webhook", () => {
       expect(body).toContain('"payload":12345678901234567890}');
       expect(headers).toMatchObject({ "user-agent": "edge-kv-patterns-webhooks/1", accept: "*/*" });
     }
+  });
+
+  it("can fail permanently or time out, and defines its topic", async ({ expect }) => {
+    const read = async (path: string) => Object(await (await callTopic("ann", path)).json());
+    const letterOf = async (topic: string) => {
+      await callTopic("ann", `${topic}/messages`, '{"payload":1}');
+      await vi.waitUntil(async () => (await groupOf(topic)).dead === 1, PATIENT);
+      return (await read(`${topic}/groups/shop/dead-letters`)).deadLetters[0];
+    };
+    expect(await letterOf("rejects")).toMatchObject({
+      deliveries: 1,
+      permanent: true,
+      lastError: expect.stringContaining("422"),
+    });
+    expect((await letterOf("hangs")).lastError).toContain("within 50 ms");
+    expect(await read("rejects")).toMatchObject({ retentionMs: 60_000 });
   });
 
   it("gets no message at all for as long as its Retry-After says", async ({ expect }) => {

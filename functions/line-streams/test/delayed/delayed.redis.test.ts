@@ -118,7 +118,7 @@ describe("a delayed message", () => {
     const once = { idempotencyKey: "k", of: tapped };
     const first = await send(topic, { a: 1_000 }, once);
     expect(await send(topic, { a: 1_000 }, once)).toEqual({ ...first, isReplay: true });
-    for (const other of [{ a: 2_000 }, { a: 0 }]) {
+    for (const other of [{ a: 2_000 }, { b: 1_000 }]) {
       expect(await send(topic, other, once)).toEqual({ kind: "idempotency_mismatch" });
     }
     storeAheadMs += MINUTE_MS;

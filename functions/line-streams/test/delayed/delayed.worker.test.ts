@@ -70,10 +70,10 @@ describe("a message for later", () => {
     const topic = newName();
     const wrong: readonly [object, at: string][] = [
       [{ payload: 1, delayMs: DELAYED_MS_MAX + 1 }, "body.delayMs"],
-      [{ payload: 1, delayMs: -1 }, "body.delayMs"],
+      [{ payload: 1, delayMs: -Date.now() }, "body.delayMs"],
       [{ payload: 1, delayMs: "1" }, "body.delayMs"],
       [{ messages: [{ payload: 1 }], delayMs: 1 }, "body.delayMs"],
-      [{ messages: [{ payload: 1, delayMs: 0.5 }] }, "body.messages.0.delayMs"],
+      [{ messages: [{ payload: 1, delayMs: null }] }, "body.messages.0.delayMs"],
     ];
     for (const [body, at] of wrong) {
       expect(await call("POST", `${topic}/messages`, { body })).toMatchObject({

@@ -27,7 +27,9 @@ export async function prepare(kv: Client): Promise<void> {
   const body = { payload: { remind: "x".repeat(200) } };
   await unwrap(kv.request("POST /line-streams/topics/{topic}/messages", { path, body }));
   const receipts = (await poll(kv)).map(({ receipt }) => receipt);
-  await unwrap(kv.request(`POST ${GROUP}/nack`, { path, body: { receipts, delayMs: 0 } }));
+  await unwrap(
+    kv.request(`POST ${GROUP}/nack`, { path, body: { receipts, error: "Mailbox is full" } }),
+  );
   await poll(kv);
 }
 
@@ -39,6 +41,7 @@ export async function useData(page: Page, kv: Client): Promise<void> {
   await page.getByText(/^It will be delivered on /).waitFor();
 
   await choose(page, "Groups", "mail");
+  await page.getByText("Mailbox is full").waitFor();
   const box = await page.getByRole("button", { name: "Discard" }).boundingBox();
   expect(box && box.x + box.width).toBeLessThan(PHONE.width);
   await press(page, "Redrive");

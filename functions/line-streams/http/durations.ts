@@ -1,0 +1,18 @@
+/**
+ * @module
+ * Durations as programs compute them: with fractions, or from a time that has just passed.
+ */
+import * as z from "zod";
+
+/** A time further in the past is a mistake, such as seconds instead of milliseconds. */
+const ELAPSED_MS_MAX = 365 * 86_400_000;
+
+/** Rounded up to a whole millisecond. */
+export function duration({ min, max }: { readonly min: number; readonly max: number }) {
+  return z.number().min(min).max(max).overwrite(Math.ceil);
+}
+
+/** A duration for which a negative value means "now". */
+export function delay(maxMs: number) {
+  return duration({ min: -ELAPSED_MS_MAX, max: maxMs }).overwrite((ms) => Math.max(0, ms));
+}

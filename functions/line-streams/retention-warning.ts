@@ -1,0 +1,50 @@
+/**
+ * @module
+ * Warns when a topic without limits accumulates acknowledged messages. Nothing deletes them, so they fill the database in the
+ * end, and no default may change that.
+ *
+ * The check reads the topic's stats, so it runs only once per `ACKS_PER_CHECK` acknowledgements, after the response.
+ */
+import { attemptRead } from "../../shared/kernel/attempts.ts";
+import { warnOnce } from "../../shared/kernel/warn-once.ts";
+import { readConfig } from "../../shared/redis/cached-config.ts";
+import { type StreamsAccess, topicConfig } from "./context.ts";
+import type { Group } from "./group-config.ts";
+import { readStats } from "./stats.ts";
+import { hasLimits } from "./topic-config.ts";
+
+/** At the largest payload, this is a quarter of Upstash's free database. */
+const RETAINED_MAX = 1_000;
+const ACKS_PER_CHECK = 1_000;
+/** An older group has probably been served by other isolates, whose counts are lost. */
+const NEW_GROUP_MS = 3_600_000;
+
+/** This isolate's acknowledgements since the last check. Forgotten with the cached group. */
+const acks = new WeakMap<Group, number>();
+
+export function countAcks(
+  access: StreamsAccess,
+  { topic, group, count }: { topic: string; group: Group; count: number },
+): void {
+  const total = (acks.get(group) ?? initialCount(access, group)) + count;
+  acks.set(group, total % ACKS_PER_CHECK);
+  if (total >= ACKS_PER_CHECK) access.afterReply((later) => warnIfRetaining(later, topic));
+}
+
+/** A random start gives short-lived isolates the same rate of checks as one that lives long. */
+function initialCount({ attempts, random }: StreamsAccess, { createdAtMs }: Group): number {
+  return attempts.clock() - createdAtMs < NEW_GROUP_MS ? 0 : Math.floor(random() * ACKS_PER_CHECK);
+}
+
+async function warnIfRetaining(access: StreamsAccess, name: string): Promise<void> {
+  const topic = await attemptRead(access.attempts, (timeoutMs) =>
+    readConfig(access, topicConfig(access, name), { timeoutMs }),
+  );
+  if (topic === null || hasLimits(topic)) return;
+  const { length = 0, groups = [] } = (await readStats(access, name)) ?? {};
+  const needed = Math.max(0, ...groups.map(({ lag, pending }) => lag + pending));
+  if (length - needed < RETAINED_MAX) return;
+  warnOnce(
+    `The topic "${name}" retains at least ${RETAINED_MAX} acknowledged messages and has no retention, so it will grow until Redis is full. Set one: kv.topic("${name}", { retentionMs }).`,
+  );
+}

@@ -1,0 +1,91 @@
+import { env } from "cloudflare:workers";
+import { afterEach, beforeEach, describe, it, vi } from "vitest";
+import { patterns } from "../../../direct/patterns.ts";
+import { consumers, PermanentError } from "../../consumers/index.ts";
+import { call, consumed, gate, until } from "./fixture.ts";
+
+let logged: string[];
+beforeEach(() => {
+  logged = [];
+  for (const level of ["error", "warn"] as const) {
+    vi.spyOn(console, level).mockImplementation((...parts) => logged.push(parts.join(" ")));
+  }
+});
+afterEach(() => void vi.restoreAllMocks());
+
+describe("a handler in `consumers`", () => {
+  it("leaves its error in the dead letter, and only the error's class in the log", async ({
+    expect,
+  }) => {
+    const cause = new TypeError("no mailbox\n    at secret");
+    const handle = () => Promise.reject(new PermanentError("secret", { cause }));
+    const { topic, seen, stats } = consumed({ handle });
+    await topic.send(1);
+    await until(async () => (await stats()).dead === 1 && logged.length === 2);
+    expect((await topic.group("g").deadLetters()).deadLetters).toMatchObject([
+      { lastError: `PermanentError: secret, caused by ${cause}`, permanent: true },
+    ]);
+    expect(seen).toHaveLength(1);
+    expect(logged.join()).toMatch(/became a dead letter.*threw PermanentError.*failures.worker/s);
+    expect(logged.join()).not.toContain("secret");
+  });
+
+  it("is aborted after `timeoutMs`, which frees its slot and its key", async ({ expect }) => {
+    const signals: AbortSignal[] = [];
+    const errors: unknown[] = [];
+    const { topic, stats } = consumed({
+      timeoutMs: 20.5,
+      parallel: 1,
+      perKey: 1,
+      maxDeliveries: 2,
+      handle: (_message, _env, signal) => new Promise(() => signals.push(signal)),
+      onError: (error) => errors.push(error),
+    });
+    await topic.send(1, { key: "ada" });
+    await until(async () => (await stats()).dead === 1 && errors.length === 2);
+    expect(errors).toMatchObject(Array(2).fill({ name: "TimeoutError" }));
+    expect(signals).toHaveLength(2);
+    const [letter] = (await topic.group("g").deadLetters()).deadLetters;
+    expect(letter?.lastError).toContain("timeoutMs (21 ms)");
+  });
+
+  it("that hangs without `timeoutMs` is logged", async () => {
+    const { open, pass } = gate();
+    const { topic } = consumed({ visibilityMs: 1_000, handle: pass });
+    await topic.send(1);
+    await until(() => logged.join().includes("may be hanging"));
+    open();
+  });
+});
+
+describe("a topic's definition in `consumers`", () => {
+  const kv = patterns(env, { tenant: "test" });
+
+  it("is stored before the first send", async ({ expect }) => {
+    const name = `defined-${crypto.randomUUID()}`;
+    const definition = { retentionMs: 60_000, partitions: 2 };
+    consumers({ [name]: { ...definition, revision: 3, g() {} } });
+    await kv.topic(name).send(1);
+    expect((await call("GET", name)).body).toMatchObject({ ...definition, definitionRevision: 3 });
+  });
+
+  it("limits a topic that exists with other partitions", async ({ expect }) => {
+    const name = `defined-${crypto.randomUUID()}`;
+    await kv.topic(name).send(1);
+    consumers({ [name]: { retentionMs: 60_000, partitions: 2, g: ({ id }) => id } });
+    await kv.topic(name).send(2);
+    expect((await call("GET", name)).body).toMatchObject({ retentionMs: 60_000, partitions: 4 });
+    expect(logged.join()).toContain("partitions: 2 does not apply");
+  });
+
+  it("is rejected where it would have no effect, but a group may have a setting's name", ({
+    expect,
+  }) => {
+    expect(() => consumers({ t: { retentionMs: 1 } })).toThrow("no consumer");
+    expect(() => consumers({ t: { retention: 1, g() {} } })).toThrow("A topic's settings are");
+    expect(() => consumers({ t: { g: Object({ retentionMs: 1, handle() {} }) } })).toThrow(
+      "belong to the topic",
+    );
+    expect(() => consumers({ t: { revision() {} } })).not.toThrow();
+  });
+});

@@ -1,0 +1,107 @@
+import { env } from "cloudflare:workers";
+import { afterEach, beforeEach, describe, it, vi } from "vitest";
+import { patterns } from "../../direct/patterns.ts";
+import { call } from "./consumers/fixture.ts";
+
+const DAY_MS = 86_400_000;
+const kv = patterns(env, { tenant: "test" });
+const stored = async (name: string) => (await call("GET", name)).body;
+let name: string;
+let warned: string[];
+
+beforeEach(() => {
+  name = `defined-${crypto.randomUUID()}`;
+  warned = [];
+  vi.spyOn(console, "warn").mockImplementation((line) => warned.push(line));
+});
+afterEach(() => void vi.restoreAllMocks());
+
+describe("the definition of a topic", () => {
+  it("is stored before its group creates the topic", async ({ expect }) => {
+    const definition = { retentionMs: DAY_MS - 0.5, maxLength: 50, partitions: 8 };
+    await kv.topic(name, definition).group("g", {}).deadLetters();
+    expect(await stored(name)).toMatchObject({
+      ...definition,
+      retentionMs: DAY_MS,
+      definitionRevision: 1,
+    });
+  });
+
+  it("gives an existing topic its limits, and leaves its partitions and messages", async ({
+    expect,
+  }) => {
+    await call("PUT", name, { body: { partitions: 6 } });
+    await kv.topic(name).send(1);
+    await patterns({ ...env }, { tenant: "test" })
+      .topic(name, { retentionMs: DAY_MS })
+      .send(2);
+    expect(await stored(name)).toMatchObject({ partitions: 6, retentionMs: DAY_MS });
+    expect(warned).toEqual([]);
+    const topic = kv.topic(name, { retentionMs: 2 * DAY_MS, partitions: 8, revision: 2 });
+    expect(await topic.stats()).toMatchObject({ length: 2 });
+    expect(await stored(name)).toMatchObject({ partitions: 6, retentionMs: 2 * DAY_MS });
+    expect(warned).toEqual([expect.stringContaining("partitions: 8 does not apply")]);
+  });
+
+  it("is replaced only by a higher revision, or by a PUT without one", async ({ expect }) => {
+    const retentionAfter = async (days: number, revision: number) => {
+      await kv.topic(name, { retentionMs: days * DAY_MS, revision }).send(1);
+      return (await stored(name)).retentionMs / DAY_MS;
+    };
+    expect([await retentionAfter(1, 9), await retentionAfter(2, 9)]).toEqual([1, 1]);
+    expect(warned).toEqual([expect.stringContaining("differs in retentionMs")]);
+    expect([await retentionAfter(3, 10), await retentionAfter(4, 2)]).toEqual([3, 3]);
+    await kv.topic(name, {}).send(1);
+    expect((await stored(name)).retentionMs).toBe(3 * DAY_MS);
+    const { body } = await call("PUT", name, { body: {} });
+    expect(body).toMatchObject({ retentionMs: null, definitionRevision: 10 });
+    await call("DELETE", name);
+    expect(await retentionAfter(5, 1)).toBe(5);
+  });
+});
+
+describe("computed values and defaults", () => {
+  it("work in the library", async ({ expect }) => {
+    const deliverAt = new Date(Date.now() + DAY_MS);
+    const topic = kv.topic(name);
+    expect(await topic.send(1, { deliverAt })).toMatchObject({ deliverAt: deliverAt.getTime() });
+    expect(await topic.sendAll([{ payload: 1, deliverAt }])).toMatchObject([
+      { deliverAt: deliverAt.getTime() },
+    ]);
+    for (const wrong of [new Date(Number.NaN), Date.now() / 1_000, Date.now() + 8 * DAY_MS]) {
+      await expect(topic.send(1, { deliverAt: wrong })).rejects.toThrow(/deliverAt must/);
+    }
+    await expect(topic.send(1, { deliverAt, delayMs: 1 })).rejects.toThrow("cannot be combined");
+    await topic.group("g", { from: deliverAt }).deadLetters();
+    expect((await stored(`${name}/groups/g`)).from).toBe(deliverAt.toISOString());
+  });
+
+  it("work over HTTP", async ({ expect }) => {
+    const post = async (path: string, body: object) =>
+      (await call("POST", `${name}/${path}`, { body })).body;
+    const { body: group } = await call("PUT", `${name}/groups/g`, { body: {} });
+    expect(group).toMatchObject({ from: "earliest", visibilityMs: 30_000, maxDeliveries: 10 });
+    const deliverAt = new Date(Date.now() + DAY_MS);
+    expect(await post("messages", { payload: 1, deliverAt })).toMatchObject({
+      deliverAt: deliverAt.getTime(),
+    });
+    expect(await post("messages", { payload: 2, delayMs: DAY_MS + 0.3 })).toHaveProperty(
+      "deliverAt",
+    );
+    await post("messages", { payload: 3, delayMs: -2.5 });
+    const { messages } = await post("groups/g/poll", { consumer: "ann", max: 9, waitMs: 0 });
+    expect(messages).toMatchObject([{ payload: 3 }]);
+    const failure = { receipts: [messages[0].receipt], error: "😀".repeat(5_000), permanent: true };
+    expect((await post("groups/g/nack", failure)).results).toMatchObject([
+      { status: "ok", dead: true },
+    ]);
+
+    expect(await post("messages", { messages: [] })).toEqual({ results: [] });
+    expect(await post("groups/g/ack", { receipts: [] })).toEqual({ results: [] });
+    expect(await post("groups/g/dead-letters/redrive", { ids: [] })).toEqual({ redriven: 0 });
+    expect(await post("groups/g/dead-letters/discard", { ids: [] })).toEqual({ discarded: 0 });
+    expect((await stored(`${name}/groups/g/dead-letters`)).deadLetters).toMatchObject([
+      { cause: "max_deliveries", permanent: true, lastError: `${"😀".repeat(499)}\uFFFD…` },
+    ]);
+  });
+});

@@ -1,0 +1,52 @@
+/**
+ * @module
+ * Turns what a handler threw into the failure that is stored with its message.
+ */
+import { PermanentError } from "./permanent-error.ts";
+
+export const ERROR_CHARACTERS_MAX = 1_000;
+/** How deep to follow `error.cause`. */
+const CAUSES_MAX = 3;
+
+export interface Failure {
+  /** May contain user data: it is stored, and never logged. */
+  readonly error?: string | undefined;
+  /** The message becomes a dead letter without further deliveries. */
+  readonly permanent: boolean;
+}
+
+export function failureOf(thrown: unknown): Failure {
+  const parts = [describe(thrown)];
+  let { cause } = Object(thrown);
+  for (; cause !== undefined && parts.length <= CAUSES_MAX; { cause } = Object(cause)) {
+    parts.push(describe(cause));
+  }
+  return {
+    error: truncateError(parts.join(", caused by ")),
+    permanent: thrown instanceof PermanentError,
+  };
+}
+
+/** The log line for a new dead letter. It contains neither the payload nor the error. */
+export function deadLetterNotice(
+  { topic, group }: { readonly topic: string; readonly group: string },
+  id: string,
+): string {
+  return `${topic}.${group}: message ${id} became a dead letter. See its lastError with deadLetters() or in the console, then redrive or discard it.`;
+}
+
+/** At most `ERROR_CHARACTERS_MAX` characters of well-formed Unicode. */
+export function truncateError(text: string): string {
+  const isLong = text.length > ERROR_CHARACTERS_MAX;
+  const short = isLong ? `${text.slice(0, ERROR_CHARACTERS_MAX - 1)}…` : text;
+  return short.replace(/\p{Surrogate}/gu, "\uFFFD");
+}
+
+function describe(thrown: unknown): string {
+  try {
+    const text = String(thrown);
+    return text === "[object Object]" ? JSON.stringify(thrown) : text;
+  } catch {
+    return "(an error that cannot be converted to a string)";
+  }
+}

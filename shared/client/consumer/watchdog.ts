@@ -1,0 +1,88 @@
+/**
+ * @module
+ * Deals with handlers that hang. A message is extended for as long as its handler runs, so a hung handler would hold its slot
+ * forever and in silence. With `timeoutMs` the call is aborted and fails. Without it, the log says when all calls are stuck.
+ */
+import { onAbort } from "../abortable.ts";
+
+/** A group whose handlers are merely slow must not flood the log. */
+const WARNING_INTERVAL_MS = 600_000;
+
+/** A handler has run for longer than its `timeoutMs`. */
+export class HandlerTimeout extends Error {
+  override readonly name = "TimeoutError";
+
+  constructor(timeoutMs: number) {
+    super(`The handler did not finish within timeoutMs (${timeoutMs} ms).`);
+  }
+}
+
+export interface WatchdogOptions {
+  readonly topic: string;
+  readonly group: string;
+  readonly timeoutMs: number | undefined;
+  /** Without `timeoutMs`: how long every running call must have taken before that is logged. */
+  readonly stalledMs: number;
+  readonly clock: () => number;
+}
+
+type Call = (signal: AbortSignal) => unknown;
+
+export class Watchdog {
+  readonly #options: WatchdogOptions;
+  #running = 0;
+  #stalled: ReturnType<typeof setTimeout> | undefined;
+  #silentUntilMs = -Infinity;
+
+  constructor(options: WatchdogOptions) {
+    this.#options = options;
+  }
+
+  /** @throws HandlerTimeout after `timeoutMs`, even if the call ignores its signal; whatever the call throws */
+  run(call: Call, signal: AbortSignal): Promise<void> {
+    const { timeoutMs } = this.#options;
+    return timeoutMs === undefined ? this.#watch(call, signal) : limit(call, signal, timeoutMs);
+  }
+
+  async #watch(call: Call, signal: AbortSignal): Promise<void> {
+    // One timer, for the youngest call: when it fires, all the others are older still.
+    if (this.#stalled !== undefined) clearTimeout(this.#stalled);
+    this.#stalled = setTimeout(() => this.#warn(), this.#options.stalledMs);
+    this.#running += 1;
+    try {
+      await call(signal);
+    } finally {
+      this.#running -= 1;
+      if (this.#running === 0) clearTimeout(this.#stalled);
+    }
+  }
+
+  #warn(): void {
+    const { topic, group, stalledMs, clock } = this.#options;
+    if (clock() < this.#silentUntilMs) return;
+    this.#silentUntilMs = clock() + WARNING_INTERVAL_MS;
+    console.warn(
+      `${topic}.${group}: every running handler (${this.#running}) has taken more than ${stalledMs} ms and may be hanging. Set timeoutMs to abort such calls and retry their messages.`,
+    );
+  }
+}
+
+async function limit(call: Call, lost: AbortSignal, timeoutMs: number): Promise<void> {
+  const controller = new AbortController();
+  const unlisten = onAbort(lost, () => controller.abort(lost.reason));
+  let timer: ReturnType<typeof setTimeout> | undefined;
+  const timeout = new Promise<never>((_, reject) => {
+    timer = setTimeout(() => {
+      const error = new HandlerTimeout(timeoutMs);
+      // First, so that a handler which returns on the abort is not acknowledged.
+      reject(error);
+      controller.abort(error);
+    }, timeoutMs);
+  });
+  try {
+    await Promise.race([timeout, call(controller.signal)]);
+  } finally {
+    if (timer !== undefined) clearTimeout(timer);
+    unlisten();
+  }
+}

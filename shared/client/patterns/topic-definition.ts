@@ -1,0 +1,49 @@
+/**
+ * @module
+ * Stores the definition that `kv.topic` was given. An earlier send may already have created the topic with another number of
+ * partitions. That cannot change, and must not stop the topic from getting its retention, so it is logged.
+ */
+import { warnOnce } from "../../kernel/warn-once.ts";
+import type { Service } from "../call.ts";
+import { type Definition, ensureDefinition } from "../methods/ensure-definition.ts";
+import { type Dispatch, dispatcher } from "../methods/invoke.ts";
+
+export interface TopicDefinition extends Definition {
+  /**
+   * Deletes messages older than this, except those that a group has not acknowledged. At most a year. Default: no limit, so
+   * acknowledged messages stay until Redis is full.
+   */
+  retentionMs?: number | undefined;
+  /** Messages per partition. Beyond it, the oldest acknowledged ones are deleted, or sends fail with `backlog_full`. */
+  maxLength?: number | undefined;
+  /** From 1 to 64, fixed when the topic is created. An ordered group processes one message per partition at a time. Default: 4. */
+  partitions?: number | undefined;
+}
+
+export function partitionsWarning(topic: string, partitions: number | undefined): string {
+  return `The topic "${topic}" already exists and keeps its number of partitions, so partitions: ${partitions} does not apply. Its limits do. Remove the setting, or use a new topic name.`;
+}
+
+export function topicDispatcher(
+  service: Service,
+  topic: string,
+  definition: TopicDefinition | undefined,
+): Dispatch {
+  const dispatch = dispatcher(service);
+  // An empty definition must not remove the limits that someone else has set.
+  if (Object.values(definition ?? {}).every((value) => value === undefined)) return dispatch;
+  const resource = {
+    route: "PUT /line-streams/topics/{topic}",
+    path: { topic },
+    definition,
+  } as const;
+  return ensureDefinition(service, resource, async (route, input) => {
+    const result = await dispatch(route, input);
+    if (result.error?.code !== "topic_differs") return result;
+    warnOnce(partitionsWarning(topic, definition?.partitions));
+    return await dispatch(route, {
+      ...input,
+      body: { ...Object(input.body), partitions: undefined },
+    });
+  });
+}
