@@ -14,23 +14,30 @@ const inFolder = (folder: string, ...names: readonly string[]) =>
 
 export const NOT_REACHED: readonly string[] = [
   // They set up nodes and shards, so `smoke` runs them only on a new deployment.
-  ...inFolder(RING, "identify", "admit", "promise", "complete", "settle"),
-  ...inFolder(QUORUM, "join", "admit"),
-  ...inFolder(SHARDS, "mark", "state"),
+  ...inFolder(RING, "assign-identity", "admit-node", "promise", "mark-recovered", "recover-key"),
+  ...inFolder(QUORUM, "join-as-candidate", "admit-voter"),
+  ...inFolder(SHARDS, "set-slot-marks", "read-shard-state"),
   // Alarms run them in the background, during a run or long after it. No response shows their results.
-  ...inFolder(RING, "probe", "told", "collect"),
-  ...inFolder(QUORUM, "look", "deleted", "delete-expired", "ballots", "collect"),
+  ...inFolder(RING, "probe", "partition-status", "collect-tombstones"),
+  ...inFolder(
+    QUORUM,
+    "probe",
+    "list-tombstones",
+    "delete-expired",
+    "read-ballots",
+    "collect-tombstone",
+  ),
   "shared/redis/members.lua",
   "durable-objects/line-streams/trim.lua",
   // They need a node that fails, or an operator who changes nodes or shards.
-  ...inFolder(RING, "forget"),
-  ...inFolder(QUORUM, "hint", "begin"),
-  ...inFolder(SHARDS, "changes", "digest", "export", "import", "leftovers", "remove"),
+  ...inFolder(RING, "drop-partition"),
+  ...inFolder(QUORUM, "store-hint", "begin-epoch"),
+  ...inFolder(SHARDS, "list-changes", "digest", "export", "import", "clean-expiry-index", "remove"),
   // They repair data that an earlier version wrote.
-  ...inFolder(QUORUM, "relist"),
+  ...inFolder(QUORUM, "repair-indexes"),
   ...inFolder(STREAMS, "topics/index-topics"),
   // It needs a group with 1,000 consumers.
-  ...inFolder(STREAMS, "remove-idle"),
+  ...inFolder(STREAMS, "remove-idle-consumers"),
 ];
 
 /** Paths of the `.lua` files that are part of none of these scripts. A file is recognised by its code. */
