@@ -49,6 +49,7 @@ const ofConsume: LeftOut<ConsumeOptions> = {
   parallel: none,
   consumer: none,
   retryMs: none,
+  timeoutMs: none,
   signal: none,
   onError: none,
 };
