@@ -31,10 +31,19 @@ import { flush } from "./write/flush.ts";
 import { IdempotencyCache } from "./write/idempotency-cache.ts";
 import type { Account } from "./write/isolate-memory.ts";
 import { WriteGroup } from "./write/write-group.ts";
-import type { BatchOperation, StoreBatch, StoreWrite, StoreWritten } from "./write-types.ts";
+import type {
+  BatchOperation,
+  StoreBatch,
+  StoreIncrement,
+  StoreWrite,
+  StoreWritten,
+} from "./write-types.ts";
 
 /** The shortest time between two calls of `onWork` by writes that were slowed down. */
 const CALL_MS = 1_000;
+
+/** What an increment weighs for backpressure: no sum is longer. */
+const COUNTER = { type: "application/json", value: new Uint8Array(25) };
 
 export interface LsmParts {
   readonly sql: Sql;
@@ -126,11 +135,12 @@ export class LsmStore {
     return (await this.#state.look(key)).entry !== null;
   }
 
-  /** Replaces damaged data. @throws Corrupt when the write has a condition that depends on damaged data */
-  async write(write: StoreWrite): Promise<StoreWritten> {
+  /** Replaces damaged data. @throws Corrupt when a condition or an increment depends on damaged data */
+  async write(write: StoreWrite | StoreIncrement): Promise<StoreWritten> {
     const replayed = this.#committer.replayOf(write);
     if (replayed !== null) return replayed;
-    return await this.#backpressure.during([write], async () => {
+    const content = "by" in write ? COUNTER : write.content;
+    return await this.#backpressure.during([{ key: write.key, content }], async () => {
       for (;;) {
         const lookup = await this.#lookFor(write);
         const answer = await this.#commit({ kind: "write", write, lookup });
@@ -257,11 +267,12 @@ export class LsmStore {
     return lookup;
   }
 
-  async #lookFor({ key, condition }: StoreWrite): Promise<KeyLookup> {
+  async #lookFor(write: StoreWrite | StoreIncrement): Promise<KeyLookup> {
     try {
-      return await this.#state.look(key);
+      return await this.#state.look(write.key);
     } catch (error) {
-      if (!(error instanceof Corrupt) || condition.kind !== "none") throw error;
+      const needsEntry = "by" in write || write.condition.kind !== "none";
+      if (!(error instanceof Corrupt) || needsEntry) throw error;
       return { entry: { sequence: 0, content: LOST }, generation: this.#state.generation };
     }
   }

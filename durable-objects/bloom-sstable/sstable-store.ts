@@ -31,7 +31,7 @@ import { byteKey, endOfPrefix, textOfKey } from "./table/byte-key.ts";
 import { ownEntry } from "./table/entry.ts";
 import type { Verified } from "./verify.ts";
 import { IsolateMemory } from "./write/isolate-memory.ts";
-import type { StoreBatch, StoreWrite, StoreWritten } from "./write-types.ts";
+import type { StoreBatch, StoreIncrement, StoreWrite, StoreWritten } from "./write-types.ts";
 
 /** Shared by all stores in this isolate, because they share its memory. */
 const LEDGER = new IsolateMemory();
@@ -117,6 +117,11 @@ export class SstableStore extends DurableObject<WorkerEnv> {
       const found = await store.getMany(keys.map(byteKey), PAGE_BYTES_MAX);
       return found.map((read) => readValue(read, store.nowMs));
     });
+  }
+
+  /** Adds to the number under a key, atomically. An object of an earlier version does not have this method. */
+  increment(write: StoreIncrement): Promise<OrDamaged<StoreWritten>> {
+    return this.#answer((store) => store.write({ ...write, key: byteKey(write.key) }), "write");
   }
 
   write(write: StoreWrite): Promise<OrDamaged<StoreWritten>> {

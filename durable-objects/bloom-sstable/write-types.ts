@@ -28,6 +28,16 @@ export interface StoreWrite {
   readonly expiresAtMs: number;
 }
 
+/**
+ * Adds to the number under a key. In its result, `version` is the new value, so that a retry gets that value again. It is
+ * `refused` if the key holds no number.
+ */
+export interface StoreIncrement extends Omit<StoreWrite, "content"> {
+  readonly by: number;
+  /** Applies only if the key has no expiry yet. */
+  readonly ttlMs?: number | undefined;
+}
+
 export interface BatchOperation extends Pick<StoreWrite, "key" | "content"> {
   /** Judged by what is stored before the batch. Default: none. */
   readonly condition?: Precondition;

@@ -21,6 +21,7 @@ export type SstableStoreStub = Pick<
   SstableStore,
   | "get"
   | "mget"
+  | "increment"
   | "write"
   | "writeExpiring"
   | "writeBatch"

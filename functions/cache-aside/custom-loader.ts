@@ -1,95 +1,134 @@
 /**
  * @module
- * Values that callers load from wherever they like, such as tables of their own. Only Redis keeps them.
+ * Caches values that callers load themselves, for example from their own tables. Only Redis stores them.
  *
  * Invariants:
  *
- * 1. A value is stored only with a grant, which its caller got before the load began. An invalidation deletes the value and
- *    all grants (`redis/cache.ts`). So nothing that was loaded before an invalidation is read after it.
- * 2. A value expires so long after its grant. So it is never older than its expiry, however long the load took.
+ * 1. A value is stored only with a grant that its caller got before the load began. An invalidation deletes the value and
+ *    all grants (`redis/cache.ts`), so nothing that was loaded before an invalidation is read after it.
+ * 2. While the holder of a grant renews its lease, nobody else gets a grant, unless there is an invalidation.
+ * 3. A value expires `ttlMs` after its grant: no call that starts later gets it. Callers that were waiting for a slow load
+ *    still do, or each of them would repeat the load. For them the entry stays in Redis a little longer. Such an entry has
+ *    a `loadMs`, and only its `freshUntilMs` tells whether it has expired.
  */
 import { attemptRead } from "../../shared/kernel/attempts.ts";
 import { POLLS_MAX, type Reading, waitForOther } from "./read.ts";
-import {
-  dropEntry,
-  fillItem,
-  type Grant,
-  getEntry,
-  leaseItem,
-  releaseItem,
-} from "./redis/cache.ts";
+import { dropEntry, fillItem, type Grant, getEntry, releaseItem } from "./redis/cache.ts";
 import type { ItemRef } from "./redis/keys.ts";
+import { acquireLoaderLease } from "./redis/loader-lease.ts";
 
 /** An entry of a loaded value has no version. This one keeps it from looking like an item that does not exist. */
 const VERSION = "0";
 
-export type LoadedFound =
-  /** JSON text, as the caller who loaded it has sent it. */
+/** A waiting client pauses for a fifth of the time that it has waited, so it polls again within this time after a fill. */
+const handoverMs = (loadMs: number) => Math.ceil(loadMs / 4) + 2_000;
+
+export type LoadedResult =
+  /** JSON text, exactly as the caller that loaded it sent it. */
   | { readonly kind: "value"; readonly text: string }
-  /** This caller is to load it. */
+  /** This caller must load it. */
   | { readonly kind: "granted"; readonly grant: Grant }
-  /** Nothing is there, and this caller may not store anything. */
+  /** Nothing is cached, and this caller may not store anything. */
   | { readonly kind: "none" }
-  /** Another caller is loading it, and this one ran out of time. */
-  | { readonly kind: "waited" };
+  /** Another caller is loading it. Pass `cursor` to the next poll. */
+  | { readonly kind: "loading"; readonly cursor: number };
 
 type Loading = Pick<Reading, "redis" | "attempts" | "random" | "newId" | "count">;
 
-/** Reads the value, or grants the load to one of many callers; the others wait. A hit is one command. */
-export async function readLoaded(
-  { redis, attempts, random, newId, count }: Loading,
+export interface LoadedPoll {
+  readonly mayStore: boolean;
+  /** Identifies the caller across its polls. */
+  readonly token: string;
+  /** From the previous poll: `loadedAtMs` of the expired entry that the first poll saw, or 0. */
+  readonly cursor?: number | undefined;
+}
+
+/** Reads the value, or grants the load to one of many callers. Never waits. A hit is one command, a later poll one request. */
+export async function pollLoaded(
+  loading: Loading,
   item: ItemRef,
-  { mayStore }: { readonly mayStore: boolean },
-): Promise<LoadedFound> {
-  const cached = await attemptRead(attempts, (timeoutMs) => getEntry(redis, item, timeoutMs));
-  if (typeof cached !== "string") {
-    count("hits");
-    return { kind: "value", text: cached.value };
-  }
+  { mayStore, token, cursor }: LoadedPoll,
+): Promise<LoadedResult> {
+  const { redis, attempts, count } = loading;
+  const expired = cursor ?? (await readCached(loading, item));
+  if (typeof expired !== "number") return expired;
   if (!mayStore) return { kind: "none" };
-  if (cached === "unusable") {
-    await attemptRead(attempts, (timeoutMs) => dropEntry(redis, item, timeoutMs));
+  const leased = await attemptRead(attempts, (timeoutMs) =>
+    acquireLoaderLease(redis, item, { token, expired, timeoutMs }),
+  );
+  if (leased.kind === "granted") {
+    count("misses");
+    return { kind: "granted", grant: { token, grant: leased.grant } };
   }
-  const token = newId();
-  for (let poll = 0; poll < POLLS_MAX; poll += 1) {
-    const leased = await attemptRead(attempts, (timeoutMs) =>
-      leaseItem(redis, item, { token, mode: "absent", timeoutMs }),
-    );
-    if (leased.kind === "granted") {
-      count("misses");
-      return { kind: "granted", grant: { token, grant: leased.grant } };
-    }
-    if (leased.kind === "entry" && leased.entry !== null) {
+  if (leased.kind === "entry") {
+    if (leased.entry !== null) {
       count("coalesced");
       return { kind: "value", text: leased.entry.value };
     }
-    if (!(await waitForOther({ attempts, random }, poll))) break;
+    await attemptRead(attempts, (timeoutMs) => dropEntry(redis, item, timeoutMs));
   }
-  return { kind: "waited" };
+  return { kind: "loading", cursor: expired };
+}
+
+/** Returns the value, or on a miss the cursor for its polls. */
+async function readCached(
+  { redis, attempts, count }: Loading,
+  item: ItemRef,
+): Promise<LoadedResult | number> {
+  const cached = await attemptRead(attempts, (timeoutMs) => getEntry(redis, item, timeoutMs));
+  if (typeof cached === "string") return 0;
+  if (cached.loadMs > 0 && cached.freshUntilMs <= attempts.clock()) return cached.loadedAtMs;
+  count("hits");
+  return { kind: "value", text: cached.value };
+}
+
+/** Polls until the request's deadline, for callers that do not poll themselves. */
+export async function waitForLoaded(
+  loading: Loading,
+  item: ItemRef,
+  { mayStore }: Pick<LoadedPoll, "mayStore">,
+): Promise<LoadedResult> {
+  const token = loading.newId();
+  let result = await pollLoaded(loading, item, { mayStore, token });
+  for (let poll = 0; result.kind === "loading" && poll < POLLS_MAX; poll += 1) {
+    if (!(await waitForOther(loading, poll))) break;
+    result = await pollLoaded(loading, item, { mayStore, token, cursor: result.cursor });
+  }
+  return result;
 }
 
 export interface LoadedValue {
   readonly grant: Grant;
   readonly text: string;
-  /** From the grant on. 0 stores nothing, and lets the next caller load. */
+  /** Counted from the grant. 0 stores nothing, and lets the next caller load. */
   readonly ttlMs: number;
+  /** How long the load took. */
+  readonly loadMs: number;
 }
 
-/** Stores a value. Returns false if something was forgotten since the load began, or a newer value is there. */
+/** Stores a value. Returns false if the id was invalidated since the load began, or another caller has stored a value. */
 export async function storeLoaded(
   { redis, attempts, count }: Pick<Loading, "redis" | "attempts" | "count">,
   item: ItemRef,
-  { grant, text, ttlMs }: LoadedValue,
+  { grant, text, ttlMs, loadMs }: LoadedValue,
 ): Promise<boolean> {
   if (ttlMs === 0) {
     await attemptRead(attempts, () => releaseItem(redis, item, grant));
     return false;
   }
   const loadedAtMs = Math.floor(Number(grant.grant) / 1_000);
-  const times = { loadedAtMs, freshUntilMs: loadedAtMs + ttlMs, loadMs: 0 };
-  const entry = { version: VERSION, value: text, ...times };
+  // With more than half of the TTL left, every waiter polls before the value expires.
+  const keptMs = 2 * loadMs > ttlMs ? Math.max(ttlMs, loadMs + handoverMs(loadMs)) : ttlMs;
+  const entry = {
+    version: VERSION,
+    value: text,
+    loadedAtMs,
+    // A value that has already expired must count as expired on a Worker whose clock is behind, too.
+    freshUntilMs: loadMs < ttlMs ? loadedAtMs + ttlMs : 0,
+    loadMs: keptMs > ttlMs ? loadMs : 0,
+  };
   const isStored = await attemptRead(attempts, () =>
-    fillItem(redis, item, { ...grant, entry, keptMs: ttlMs }),
+    fillItem(redis, item, { ...grant, entry, keptMs }),
   );
   if (isStored) count("fills");
   return isStored;

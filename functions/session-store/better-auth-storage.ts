@@ -1,26 +1,36 @@
 /**
  * @module
- * Lets better-auth keep its sessions, one-time tokens and rate limits in one of the key-value patterns.
+ * Lets better-auth store its sessions, one-time tokens and rate limits in one of the key-value patterns.
  */
+import type { Store } from "../../shared/client/patterns/bloom-sstable.ts";
 import type { Values } from "../../shared/client/patterns/key-value.ts";
 import { shortHash } from "../../shared/kernel/short-hash.ts";
 import type { Clock } from "../../shared/kernel/time.ts";
 import { PLATFORM } from "../runtime/middleware-redis.ts";
 
-/** What better-auth asks of its option `secondaryStorage`. Times are in seconds. */
+/** The interface of better-auth's `secondaryStorage` option. Times are in seconds. */
 export interface SecondaryStorage {
   get(key: string): Promise<unknown>;
   set(key: string, value: string, ttl?: number): Promise<void>;
   delete(key: string): Promise<void>;
-  /** Of several callers, one gets the value. */
+  /** Of several concurrent callers, only one gets the value. */
   getAndDelete(key: string): Promise<unknown>;
-  /** Counts from 1, and begins again `ttl` after the first call. */
+  /** Counts from 1, in a fixed window that ends `ttl` after the first call. */
   increment(key: string, ttl: number): Promise<number>;
 }
 
 /** The longest `ttlMs` of a key. What should live longer stays until it is deleted: better-auth checks the expiry itself. */
 const TTL_S_MAX = 366 * 24 * 60 * 60;
 
+/** The errors of a Durable Object or a service that is too old to have `increment`. */
+const OUTDATED = ["outdated_object", "no_such_endpoint"];
+/** The second attempt follows the deletion of a `Counter` whose window has ended. */
+const INCREMENTS_MAX = 2;
+
+type Storage = Pick<Values, "get" | "entry" | "set" | "update" | "delete"> &
+  Partial<Pick<Store, "increment">>;
+
+/** How a count is stored without `increment`, which stores a plain number. */
 interface Counter {
   readonly count: number;
   readonly untilMs: number;
@@ -31,11 +41,11 @@ interface Counter {
  * unless better-auth's `cookieCache` is on. Keys are stored as hashes, because they can have any characters.
  * Values are not hidden, and contain session tokens.
  *
- * @param values `kv.store(name)`, which needs no Redis; or `kv.quorum`, `kv.ring` or `kv.shards`
+ * @param values `kv.store(name)`, which needs no Redis and counts atomically; or `kv.quorum`, `kv.ring` or `kv.shards`
  */
-export function secondaryStorage(values: Values, clock: Clock = PLATFORM.clock): SecondaryStorage {
+export function secondaryStorage(values: Storage, clock: Clock = PLATFORM.clock): SecondaryStorage {
   const nameOf = (key: string) => `better-auth:${shortHash(key)}`;
-  const expiry = (ttl = 0) =>
+  const expiry = (ttl = 0): { ttlMs?: number } =>
     ttl > 0 && ttl <= TTL_S_MAX ? { ttlMs: Math.ceil(ttl * 1_000) } : {};
   return {
     get: (key) => values.get(nameOf(key)),
@@ -44,20 +54,48 @@ export function secondaryStorage(values: Values, clock: Clock = PLATFORM.clock):
     async getAndDelete(key) {
       const found = await values.entry(nameOf(key));
       if (found === null) return null;
-      try {
-        await values.delete(nameOf(key), { ifVersion: found.version });
-        return found.value;
-      } catch (error) {
-        if (Object(error).code === "precondition_failed") return null;
-        throw error;
-      }
+      return (await deleteIfUnchanged(values, nameOf(key), found.version)) ? found.value : null;
     },
     async increment(key, ttl) {
-      const counted = (old: Counter | null): Counter =>
-        old !== null && old.untilMs > clock()
-          ? { ...old, count: old.count + 1 }
-          : { count: 1, untilMs: clock() + ttl * 1_000 };
-      return (await values.update(nameOf(key), counted, expiry(ttl))).count;
+      const name = nameOf(key);
+      const { ttlMs } = expiry(ttl);
+      /** Counts by compare-and-swap, which is slow under contention. */
+      const update = async (options = expiry(ttl)) => {
+        const counted = (old: Counter | number | null): Counter => {
+          const isRunning = typeof old === "object" && old !== null && old.untilMs > clock();
+          if (isRunning) return { ...old, count: old.count + 1 };
+          const count = typeof old === "number" ? old + 1 : 1;
+          return { count, untilMs: clock() + ttl * 1_000 };
+        };
+        return (await values.update(name, counted, options)).count;
+      };
+      if (values.increment === undefined || ttlMs === undefined) return await update();
+      for (let attempt = 0; attempt < INCREMENTS_MAX; attempt += 1) {
+        try {
+          return await values.increment(name, { ttlMs });
+        } catch (error) {
+          const { code, outcome } = Object(error);
+          if (OUTDATED.includes(code) && outcome !== "unknown") break;
+          if (code !== "not_a_number") throw error;
+        }
+        // A `Counter` keeps its format until its window ends, because Workers of an earlier version may still share it.
+        const stored = await values.entry<Counter | number>(name);
+        if (stored === null || typeof stored.value === "number") continue;
+        const leftMs = stored.value.untilMs - clock();
+        if (leftMs > 0) return await update({ ttlMs: leftMs });
+        await deleteIfUnchanged(values, name, stored.version);
+      }
+      return await update();
     },
   };
+}
+
+async function deleteIfUnchanged(values: Storage, key: string, version: string): Promise<boolean> {
+  try {
+    await values.delete(key, { ifVersion: version });
+    return true;
+  } catch (error) {
+    if (Object(error).code === "precondition_failed") return false;
+    throw error;
+  }
 }

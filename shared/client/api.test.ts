@@ -69,6 +69,7 @@ describe("what the client knows of the service", () => {
     const others = posts.filter(({ route }) => !isRead(route) && !takesKey(route));
     const repeated = others.filter(({ route }) => isRepeatable(route, {}));
     expect(repeated.map(({ route }) => route.replace(/^POST /, ""))).toEqual([
+      "/cache-aside/loaded/{id}/heartbeat",
       "/cache-aside/invalidate",
       "/distributed-lock/{space}/locks/{name}/heartbeat",
       "/distributed-lock/{space}/fences/{resource}/check",

@@ -17,7 +17,9 @@ function answering(...answers: readonly Answer[]) {
   const sent: string[] = [];
   const request = (async (route: string, { query = {}, body }: Sent) => {
     sent.push(
-      [route.split(" ")[0], ...Object.values(query), JSON.stringify(body)].join(" ").trim(),
+      route.startsWith("GET")
+        ? "GET"
+        : [route.split(" ")[0], ...Object.values(query), JSON.stringify(body)].join(" ").trim(),
     );
     return left.shift() ?? { error: { retryable: true } };
   }) as unknown as TypedCall;
@@ -89,7 +91,7 @@ describe("`cached`", () => {
 
   it("says when the service refuses how long to keep it", async ({ expect }) => {
     const { request } = answering(GRANTED, refusal("bad_query"), refusal("bad_query"));
-    const reading = cached(request, "a", async () => 1, { ttlMs: 0.5 });
+    const reading = cached(request, "a", async () => 1, { ttlMs: 1e15 });
     await expect(reading).rejects.toBeInstanceOf(Refused);
   });
 });

@@ -1,58 +1,77 @@
 /**
  * @module
- * Keeps what the caller's own function returns, in the cache of the service.
+ * `kv.cached` and `kv.forget`: caches the result of the caller's own function.
  *
- * The callers of one process do not share a load by themselves: only the service knows what was forgotten since it began.
+ * Callers in one process do not share a load directly, because only the service knows whether the id was invalidated since
+ * the load began.
  */
 
+import { storedCacheId } from "./cache-id.ts";
+import { awaitValueOrGrant, holdLease, LOAD_MS_MAX } from "./cache-lease.ts";
 import type { CallOptions, TypedCall } from "./call-types.ts";
 import type { JsonOf } from "./json-of.ts";
 import { CACHED_MS, FORGOTTEN_MAX } from "./limits.ts";
-import { storedName } from "./methods/stored-name.ts";
+import { clock } from "./platform.ts";
 import { type Problem, Refused } from "./problem.ts";
 
-/** `deadlineMs` is for each request to the service, and `signal` for the first one. Only `load` knows how to stop itself. */
 export interface CachedOptions extends CallOptions {
-  /** How long others get the value, from the beginning of its load on. Default: a minute. */
+  /** How long the value is cached, counted from the start of its load. Default: a minute. */
   readonly ttlMs?: number | undefined;
+  /**
+   * Limits each request to the cache, and the wait for another caller's load, after which this caller loads too. By default it
+   * waits for as long as that load runs, at most five minutes.
+   */
+  readonly deadlineMs?: number | undefined;
+  /** Ends the wait for the cache or for another caller's load. To cancel your own load, use the signal inside `load`. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 /**
- * Returns what is cached, or what `load` returns, which is then cached.
+ * Returns the cached value. On a miss, calls `load` and caches its result.
  *
- * @throws Refused if the service refuses the id, the key or `ttlMs`, and whatever `load` throws
+ * @throws Refused if the service rejects the id, the API key or `ttlMs`, and whatever `load` throws
  */
 export async function cached<Value>(
   request: TypedCall,
-  id: string,
-  load: () => Promise<Value>,
+  givenId: string,
+  load: () => Value | PromiseLike<Value>,
   { ttlMs = CACHED_MS, ...options }: CachedOptions = {},
 ): Promise<JsonOf<Value>> {
-  const path = { id };
-  const { data, error } = await request("GET /cache-aside/loaded/{id}", { path, ...options });
+  const id = await storedCacheId(givenId);
+  const { data, error } = await awaitValueOrGrant(request, id, options);
   throwRefusal(error);
-  const isCached = data && data.grant === undefined;
+  const isCached = data && data.grant === undefined && data.cursor === undefined;
   if (isCached) return data.value as JsonOf<Value>;
   const grant = data?.grant;
-  // The service is away, or this caller may not store anything.
+  // The cache is unavailable, the wait is over, or this caller may not store anything.
   if (!grant) return (await loadJson(load)).value;
-  const store = (body: Partial<Loaded<Value>> & { grant?: null }, keptMs: number) =>
-    request("PUT /cache-aside/loaded/{id}", {
-      path,
-      query: { grant, ttlMs: keptMs },
-      body,
-      deadlineMs: options.deadlineMs,
-    });
+  const startedAtMs = clock();
+  const store = async (body: Partial<Loaded<Value>> & { grant?: null }, keptMs: number) => {
+    const put = (loadMs?: number) =>
+      request("PUT /cache-aside/loaded/{id}", {
+        path: { id },
+        query: { grant, ttlMs: keptMs, ...(loadMs && { loadMs }) },
+        body,
+        deadlineMs: options.deadlineMs,
+      });
+    const loadMs = Math.min(Math.ceil(clock() - startedAtMs), LOAD_MS_MAX);
+    // Only a load that uses up much of the TTL can expire before its waiters poll.
+    if (keptMs === 0 || 2 * loadMs <= keptMs) return await put();
+    const result = await put(loadMs);
+    // An older service takes no `loadMs`.
+    return result.error?.code === "bad_query" ? await put() : result;
+  };
+  const stopHeartbeats = holdLease(request, id, grant);
   let loaded: Loaded<Value>;
   try {
-    loaded = await loadJson(load);
+    loaded = await loadJson(load).finally(stopHeartbeats);
   } catch (reason) {
-    // Lets the next caller load. Whatever becomes of that, this caller must learn why its own load has failed.
+    // Lets the next caller load. Even if that fails, this caller must get its loader's error.
     await store({}, 0).catch(() => undefined);
     throw reason;
   }
   const stored = await store(loaded, ttlMs);
-  // The value is too large, for example. Then others are told not to wait for it.
+  // For example, the value is too large. Then others are told not to wait for it.
   if (stored.error?.retryable === false) throwRefusal((await store({ grant: null }, ttlMs)).error);
   return loaded.value;
 }
@@ -61,14 +80,14 @@ interface Loaded<Value> {
   readonly value: JsonOf<Value>;
 }
 
-/** Everybody gets what JSON makes of the value, also who has loaded it. `undefined` is left out, and comes back as such. */
-async function loadJson<Value>(load: () => Promise<Value>): Promise<Loaded<Value>> {
+/** Every caller, including the loader, gets the value after a JSON round trip. `undefined` is omitted, and so preserved. */
+async function loadJson<Value>(load: () => Value | PromiseLike<Value>): Promise<Loaded<Value>> {
   return JSON.parse(JSON.stringify({ value: await load() }));
 }
 
-/** @throws Refused if the service has not confirmed it. Then call it again */
+/** @throws Refused if the service did not confirm the invalidation. Retry the call */
 export async function forget(request: TypedCall, ids: string | readonly string[]): Promise<void> {
-  const all = await Promise.all([ids].flat().map(storedName));
+  const all = await Promise.all([ids].flat().map(storedCacheId));
   while (all.length > 0) {
     const { error } = await request("POST /cache-aside/invalidate", {
       body: { ids: all.splice(0, FORGOTTEN_MAX) },

@@ -12,6 +12,7 @@ export type Route = keyof Operations;
 const TAKES_KEY: ReadonlySet<string> = new Set<Route>([
   "PUT /bloom-sstable/stores/{store}/keys/{key}",
   "DELETE /bloom-sstable/stores/{store}/keys/{key}",
+  "POST /bloom-sstable/stores/{store}/keys/{key}/increment",
   "POST /bloom-sstable/stores/{store}/batch",
   "PUT /cache-aside/items/{id}",
   "DELETE /cache-aside/items/{id}",
@@ -44,6 +45,7 @@ const READING_POSTS: ReadonlySet<string> = new Set<Route>([
 /** Writes that are safe to retry without a key: a lease or receipt identifies them, or they set a state. */
 const IDEMPOTENT_POSTS: ReadonlySet<string> = new Set<Route>([
   "POST /cache-aside/invalidate",
+  "POST /cache-aside/loaded/{id}/heartbeat",
   "POST /distributed-lock/{space}/fences/{resource}/check",
   "POST /distributed-lock/{space}/locks/{name}/heartbeat",
   "POST /distributed-lock/{space}/locks/{name}/release",

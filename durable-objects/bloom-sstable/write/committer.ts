@@ -19,8 +19,15 @@ import type { StoreRows } from "../rows/store-rows.ts";
 import { type LogRow, logRow } from "../rows/wal-row.ts";
 import type { KeyLookup, StoreState } from "../store-state.ts";
 import { type Entry, type EntryContent, isLive, type KeyedEntry } from "../table/entry.ts";
-import type { NewContent, StoreBatch, StoreWrite, StoreWritten } from "../write-types.ts";
+import type {
+  NewContent,
+  StoreBatch,
+  StoreIncrement,
+  StoreWrite,
+  StoreWritten,
+} from "../write-types.ts";
 import type { IdempotencyCache } from "./idempotency-cache.ts";
+import { incremented } from "./increment.ts";
 import { sizeOfEntry } from "./memtable.ts";
 
 /** A new row of the log begins after so many bytes. A row of a Durable Object can have 2 MB, and one batch 1.5 MB. */
@@ -29,7 +36,11 @@ const ROW_BYTES = 500_000;
 const TIDY_MS = 10_000;
 
 export type PendingWrite =
-  | { readonly kind: "write"; readonly write: StoreWrite; readonly lookup: KeyLookup }
+  | {
+      readonly kind: "write";
+      readonly write: StoreWrite | StoreIncrement;
+      readonly lookup: KeyLookup;
+    }
   | {
       readonly kind: "batch";
       readonly batch: StoreBatch;
@@ -110,7 +121,7 @@ export class Committer {
   /**
    * The result of a write that came before, whatever has happened to its key since then. Null when the write is new.
    */
-  replayOf(write: StoreWrite): RecordWritten | null {
+  replayOf(write: StoreWrite | StoreIncrement): RecordWritten | null {
     const known = this.#recent.get(write.op);
     if (known === undefined) return null;
     const verdict = judge({ version: null, ops: [known] }, write, this.#clock());
@@ -165,7 +176,7 @@ export class Committer {
     staged: Staged,
     nowMs: number,
   ): Committed {
-    const { key, content, op } = write;
+    const { key, op } = write;
     const known = staged.ops.find((one) => isAnswered(one, op)) ?? this.#recent.get(op);
     const found = this.#entryOf(key, lookup, staged);
     if (found === null) return { kind: "look_again" };
@@ -183,12 +194,26 @@ export class Committer {
       staged.ops.push(knownOp(write, "refused", version));
       return { kind: "refused", version, isReplayed: false };
     }
-    if (isFenced) staged.fences.set(key, fencesIn(verdict.ops));
-    const written = staged.add([{ key, content }]);
-    const effect = content === null ? "deleted" : version === null ? "created" : "updated";
-    staged.ops.push(knownOp(write, effect, content === null ? null : written));
-    if (content === null) return { kind: "deleted", isReplayed: false };
-    return { kind: "written", version: written, isCreated: version === null, isReplayed: false };
+    const written =
+      "by" in write
+        ? this.#stageIncrement(write, found.entry, staged)
+        : stageWrite(write, version, staged);
+    if (isFenced && written.kind !== "refused") staged.fences.set(key, fencesIn(verdict.ops));
+    return written;
+  }
+
+  #stageIncrement(write: StoreIncrement, entry: Entry | null, staged: Staged): RecordWritten {
+    const current = this.#expiry.existing(entry, staged.nowMs)?.content ?? null;
+    const result = incremented(current, write, staged.nowMs);
+    if (result === null) {
+      // Remembered, so that a late copy cannot take effect after the caller was told that it failed.
+      staged.ops.push(knownOp(write, "refused", null));
+      return { kind: "refused", version: null, isReplayed: false };
+    }
+    const isCreated = current === null;
+    staged.add([{ key: write.key, content: result.content }]);
+    staged.ops.push(knownOp(write, isCreated ? "created" : "updated", result.sum));
+    return { kind: "written", version: result.sum, isCreated, isReplayed: false };
   }
 
   #judgeBatch(pending: PendingBatch, staged: Staged, nowMs: number): Committed {
@@ -261,6 +286,16 @@ export class Committer {
 
 /** How long a batch with an Idempotency-Key is remembered, unless it is brief. */
 const BATCHES_KEPT_MS = 24 * 60 * 60 * 1_000;
+
+/** @param version of the key before the write; null if it does not exist */
+function stageWrite(write: StoreWrite, version: string | null, staged: Staged): RecordWritten {
+  const { key, content } = write;
+  const written = staged.add([{ key, content }]);
+  const effect = content === null ? "deleted" : version === null ? "created" : "updated";
+  staged.ops.push(knownOp(write, effect, content === null ? null : written));
+  if (content === null) return { kind: "deleted", isReplayed: false };
+  return { kind: "written", version: written, isCreated: version === null, isReplayed: false };
+}
 
 function versionOf(entry: Entry | null, nowMs: number): string | null {
   return entry === null || !isLive(entry, nowMs) ? null : String(entry.sequence);

@@ -29,7 +29,10 @@ export function ask<Answer>(
 }
 
 /** Replies that say that this attempt of a write was not applied. */
-const TURNED_AWAY: ReadonlySet<string> = new Set(["stalled", "full", "too_many_ops"]);
+const TURNED_AWAY: ReadonlySet<string> = new Set(["stalled", "full", "too_many_ops", "outdated"]);
+
+/** `outdated`: the object runs an earlier version, which does not have the method. */
+type WriteResult = StoreWritten | { readonly kind: "outdated" };
 
 /**
  * Sends a write until the store says whether it was applied. When the store rejects the first attempt, the caller hears
@@ -38,7 +41,7 @@ const TURNED_AWAY: ReadonlySet<string> = new Set(["stalled", "full", "too_many_o
  */
 export async function writeUntilKnown(
   call: StoreCall,
-  send: (stub: SstableStoreStub, expiresAtMs: number) => Promise<OrDamaged<StoreWritten>>,
+  send: (stub: SstableStoreStub, expiresAtMs: number) => Promise<OrDamaged<WriteResult>>,
 ): Promise<WriteOutcome | Refusal> {
   const dependency = "durable-object";
   let sent = 0;
@@ -58,6 +61,7 @@ export async function writeUntilKnown(
     },
   );
   if (reply.kind === "stalled") return stalled(reply);
+  if (reply.kind === "outdated") return refuse("outdated_object");
   if (reply.kind === "full") return refuse("store_full");
   if (reply.kind === "too_many_ops") return refuse("too_many_ops");
   return reply.kind === "refused" && wasAmbiguous ? { kind: "ambiguous" } : reply;

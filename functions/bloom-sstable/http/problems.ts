@@ -19,6 +19,21 @@ export const refuse = problemsOf({
     retryable: false,
     outcome: "not_applied",
   },
+  not_a_number: {
+    status: 409,
+    title: "Value cannot be incremented",
+    detail: `The key holds a value that is not a number, or the result would exceed ±${Number.MAX_SAFE_INTEGER}. Set the key to a number, or delete it.`,
+    retryable: false,
+    outcome: "not_applied",
+  },
+  outdated_object: {
+    status: 409,
+    title: "Durable Object is outdated",
+    detail:
+      "The store's Durable Object still runs a version without this operation. Finish deploying the Worker that exports SstableStore, then try again.",
+    retryable: false,
+    outcome: "not_applied",
+  },
   precondition_failed: {
     status: 412,
     title: "Precondition failed",

@@ -10,10 +10,22 @@ import { json } from "../../http/reply.ts";
 import { listStores } from "../store-calls.ts";
 import { writeBatch } from "./batch.ts";
 import { ask, writeUntilKnown } from "./call-store.ts";
+import { incrementKey } from "./increment.ts";
 import { listKeys } from "./list.ts";
 import { readKeys } from "./mget.ts";
 import { explainCorruptStore, refuse } from "./problems.ts";
-import { BATCH, COMPACT, FLUSH, KEYS, LIST, MGET, STATS, STORES, VERIFY } from "./schema.ts";
+import {
+  BATCH,
+  COMPACT,
+  FLUSH,
+  INCREMENT,
+  KEYS,
+  LIST,
+  MGET,
+  STATS,
+  STORES,
+  VERIFY,
+} from "./schema.ts";
 
 const keyRoutes = keyValueRoutes(KEYS, {
   async read(call, key) {
@@ -46,6 +58,9 @@ export const bloomSstableRoutes = explaining(explainCorruptStore, [
     return json({ stores, cursor: next?.slice(own.length) ?? null }, 200);
   }),
   ...below("/stores/{store}", keyRoutes),
+  endpoint("POST /stores/{store}/keys/{key}/increment", INCREMENT, (call) =>
+    incrementKey(call, call.body),
+  ),
   endpoint("GET /stores/{store}/keys", LIST, (call) => listKeys(call, call.query)),
   endpoint("POST /stores/{store}/mget", MGET, (call) => readKeys(call, call.body.keys)),
   endpoint("POST /stores/{store}/batch", BATCH, (call) => writeBatch(call, call.body)),

@@ -15,6 +15,7 @@ import {
 import {
   ContentType,
   KEY_RULE,
+  Key,
   keyValueSpecs,
   NO_QUERY,
   PlainKey,
@@ -62,6 +63,38 @@ export const MGET = {
   problems: {
     ...OBJECT_PROBLEMS,
     503: ["durable_object_unavailable", "overloaded"],
+  },
+} as const satisfies EndpointSpec;
+
+export const INCREMENT = {
+  operation: "bloom-sstable.increment",
+  summary: "Add to the number under a key, atomically. A missing or expired key counts as 0",
+  scope: "write",
+  mutates: true,
+  params: StoreParams.extend({ key: Key }),
+  headers: [IDEMPOTENCY_KEY, KV_FENCE],
+  isBodyOptional: true,
+  body: z.strictObject({
+    by: z.number().min(Number.MIN_SAFE_INTEGER).max(Number.MAX_SAFE_INTEGER).default(1).meta({
+      description: "The amount to add. A negative amount subtracts",
+    }),
+    ttlMs: TtlMs.meta({
+      description:
+        "The key's time to live, unless it already has one. Later increments do not extend it, so the counter covers a fixed window",
+    }),
+  }),
+  example: { by: 1, ttlMs: 60_000 },
+  replies: {
+    200: {
+      description: "The value after this increment. A retry returns the same value",
+      schema: z.object({ value: z.number() }),
+    },
+  },
+  problems: {
+    409: ["not_a_number", "outdated_object", "store_full", "stale_fence", "too_many_fences"],
+    422: ["idempotency_mismatch"],
+    ...OBJECT_PROBLEMS,
+    503: ["durable_object_unavailable", "stalled", "too_many_ops"],
   },
 } as const satisfies EndpointSpec;
 

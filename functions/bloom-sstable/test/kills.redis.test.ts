@@ -136,6 +136,31 @@ class Mover {
   }
 }
 
+/** Increments `count` again and again. An increment without a response is retried, also after a kill. */
+class Counter {
+  readonly values: number[] = [];
+  #openKey: string | null = null;
+
+  async writeUntil(stop: AbortSignal): Promise<void> {
+    while (!stop.aborted) {
+      this.#openKey = crypto.randomUUID();
+      await this.settle(stop);
+    }
+  }
+
+  async settle(stop?: AbortSignal): Promise<void> {
+    while (this.#openKey !== null && !stop?.aborted) {
+      const headers = { "Idempotency-Key": this.#openKey };
+      const reply = await call("POST", "keys/count/increment", undefined, headers).catch(
+        () => null,
+      );
+      if (reply?.status === 200) this.values.push(JSON.parse(reply.text).value);
+      if (reply !== null && reply.status < 500) this.#openKey = null;
+      else await sleep(20);
+    }
+  }
+}
+
 async function added(key: string, more: number) {
   const { status, text, version: ifVersion } = await read(`keys/${key}`);
   const ifAbsent = status === 404;
@@ -157,17 +182,18 @@ const writesOf = (writers: Writer[]): number =>
   writers.reduce((sum, { writes }) => sum + writes, 0);
 
 describe("a store whose runtime is killed under load", () => {
-  it(`has every acknowledged write after each of ${KILLS} kills, no expired value, and each transfer once`, async ({
+  it(`has every acknowledged write after each of ${KILLS} kills, no expired value, and each transfer and increment once`, async ({
     expect,
   }) => {
     const writers = Array.from({ length: WRITERS }, (_, at) => new Writer(`w${at}`));
     const brief = new BriefWriter();
     const movers = [new Mover(), new Mover()];
+    const counters = [new Counter(), new Counter()];
     const moved = () => movers.reduce((sum, mover) => sum + mover.moved, 0);
     for (let kill = 0; kill < KILLS; kill += 1) {
       const stop = new AbortController();
       const enough = writesOf(writers) + WRITES_A_LIFE;
-      const writing = [...writers, brief, ...movers].map((writer) =>
+      const writing = [...writers, brief, ...movers, ...counters].map((writer) =>
         writer.writeUntil(stop.signal),
       );
       await sleep(300 + ((kill * 137) % 400));
@@ -183,6 +209,10 @@ describe("a store whose runtime is killed under load", () => {
       for (const mover of movers) await mover.settle();
       const sums = [(await read("keys/from")).text, (await read("keys/to")).text];
       expect(sums.map(Number), `kill ${kill}`).toEqual([-moved(), moved()]);
+      for (const counter of counters) await counter.settle();
+      const counts = counters.flatMap(({ values }) => values).sort((a, b) => a - b);
+      expect(counts, `kill ${kill}`).toEqual(counts.map((_, at) => at + 1));
+      expect((await read("keys/count")).text, `kill ${kill}`).toBe(`${counts.length}`);
       await brief.expired();
       const keys = await listed("false");
       expect(await listed("true"), `kill ${kill}`).toEqual(keys.toReversed());

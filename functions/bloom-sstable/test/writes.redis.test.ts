@@ -1,10 +1,18 @@
 import { Hono } from "hono";
+import { expect } from "vitest";
 import * as z from "zod";
 import { SHAPE } from "../../../durable-objects/bloom-sstable/size-settings.ts";
 import { TestStore } from "../../../durable-objects/bloom-sstable/test/store.ts";
-import type { StoreWrite } from "../../../durable-objects/bloom-sstable/write-types.ts";
+import type {
+  StoreIncrement,
+  StoreWrite,
+} from "../../../durable-objects/bloom-sstable/write-types.ts";
 import { nodeSql } from "../../../local/testing/node-sql.ts";
-import { describeWrites, firstWrite } from "../../../local/testing/write-contract.ts";
+import {
+  describeWrites,
+  firstWrite,
+  type WriteDriver,
+} from "../../../local/testing/write-contract.ts";
 import type { AppEnv } from "../../http/app-env.ts";
 import { honoOf } from "../../http/hono-routes.ts";
 import { mounted } from "../../http/mountable-routes.ts";
@@ -12,20 +20,22 @@ import { bloomSstableRoutes } from "../http/routes.ts";
 
 const Reply = z.object({
   version: z.string().nullable().default(null),
+  value: z.number().optional(),
   outcome: z.enum(["not_applied", "unknown"]).optional(),
 });
 
 // The store is no Redis but the engine of the Durable Object, on SQLite. Faults hit the calls to it.
-describeWrites("a write of a key", {
+const driverOf = (kind: "put" | "increment"): WriteDriver => ({
   cost: { roundTrips: 1, requests: 1 },
   async open(link) {
     const shape = { ...SHAPE };
-    const { lsm } = new TestStore({ sql: nodeSql(), shape });
-    const write = async (asked: StoreWrite) => ({
+    const store = new TestStore({ sql: nodeSql(), shape });
+    const { lsm } = store;
+    const write = async (asked: StoreWrite | StoreIncrement) => ({
       kind: "answered",
       answer: await link.carry("durable-object", () => lsm.write(asked)),
     });
-    const env = { SSTABLE_STORE: { getByName: () => ({ write }) } };
+    const env = { SSTABLE_STORE: { getByName: () => ({ write, increment: write }) } };
     let attempts = link.attempts(0);
     // The route would take its deadline from the machine's clock.
     const routes = new Hono<AppEnv>()
@@ -35,7 +45,24 @@ describeWrites("a write of a key", {
       })
       .route("/", honoOf(bloomSstableRoutes));
     const app = mounted(routes, { caller: () => ({ tenant: "test" }) });
-    const next = async () => {
+    const increment = async () => {
+      const key = crypto.randomUUID();
+      return {
+        async send(deadlineMs: number) {
+          attempts = link.attempts(deadlineMs);
+          const reply = await app.request(
+            `/stores/s/keys/${key}/increment`,
+            { method: "POST" },
+            env,
+          );
+          const { outcome, value } = Reply.parse(await reply.json());
+          if (outcome === undefined) expect(value).toBe(1);
+          return outcome ?? "applied";
+        },
+        timesApplied: async () => Number(await store.get(key)),
+      };
+    };
+    const put = async () => {
       const key = crypto.randomUUID();
       return firstWrite({
         async put(deadlineMs) {
@@ -57,6 +84,9 @@ describeWrites("a write of a key", {
     const setFull = async (isFull: boolean) => {
       shape.storeBytes = isFull ? 0 : SHAPE.storeBytes;
     };
-    return { next, setFull };
+    return { next: { put, increment }[kind], setFull };
   },
 });
+
+describeWrites("a write of a key", driverOf("put"));
+describeWrites("an increment", driverOf("increment"));

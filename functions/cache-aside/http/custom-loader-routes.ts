@@ -1,112 +1,176 @@
 /**
  * @module
- * The routes for values that callers load from somewhere else. Postgres has no part in them.
+ * The routes behind `kv.cached`: values that callers load themselves. They do not use Postgres.
  */
 import * as z from "zod";
 import { hasScope } from "../../../shared/config/scopes-and-tenants.ts";
+import { attemptRead } from "../../../shared/kernel/attempts.ts";
 import { type Call, type EndpointSpec, endpoint } from "../../http/endpoint.ts";
 import { TTL_MS_MAX } from "../../http/key-value/expiry.ts";
 import { json, jsonText } from "../../http/reply.ts";
 import { VALUE_BYTES_MAX } from "../../http/request/body.ts";
-import { ForeignId, queryInteger } from "../../http/request/names.ts";
-import { readLoaded, storeLoaded } from "../custom-loader.ts";
-import type { Grant } from "../redis/cache.ts";
+import { queryInteger } from "../../http/request/names.ts";
+import { pollLoaded, storeLoaded, waitForLoaded } from "../custom-loader.ts";
+import { type Grant, LEASE_KEPT_MS } from "../redis/cache.ts";
 import type { ItemRef } from "../redis/keys.ts";
+import { LOADER_LEASE_MS, LOADER_LEASE_MS_MAX, renewLoaderLease } from "../redis/loader-lease.ts";
+import { CacheId } from "./cache-id.ts";
 import { refuse } from "./problems.ts";
 import { readingOf } from "./request-context.ts";
 
 const TTL_MS_DEFAULT = 60_000;
 
+const TOKEN = /^[\w-]{1,64}$/;
 const GRANT = /^([\w-]{1,64})\.(\d{16})$/;
 
-const Id = z.strictObject({ id: ForeignId });
+const Id = z.strictObject({ id: CacheId });
 const Value = z.unknown().optional().meta({
-  description: "What was loaded, as JSON. Missing if that is nothing: `undefined` in JavaScript",
+  description: "The loaded value as JSON. Omitted for `undefined`",
 });
+const GrantText = z
+  .string()
+  .regex(GRANT, "must be the `grant` of `GET /cache-aside/loaded/{id}`")
+  .meta({
+    description: "From `GET /cache-aside/loaded/{id}`",
+    examples: ["docs-example.1767225600000000"],
+  });
+
+const PROBLEMS = { 503: ["redis_unavailable"], 504: ["deadline"] } as const;
 
 const GET_LOADED = {
   operation: "cache-aside.get-loaded",
   summary:
-    "Read a value that callers load from somewhere else, or get the right to load it. Waits while another caller loads it",
+    "Read a value that callers load themselves, or get a grant to load it. Without `token`, waits while another caller loads it",
   scope: "read",
   mutates: false,
   params: Id,
+  query: z.strictObject({
+    token: z
+      .string()
+      .regex(TOKEN, "must be 1 to 64 characters of A-Z a-z 0-9 _ -")
+      .optional()
+      .meta({
+        description:
+          "A random id, the same for all polls of one read. With it, the request returns `cursor` instead of waiting, and a retry gets the same grant",
+      }),
+    cursor: queryInteger({ min: 0, max: Number.MAX_SAFE_INTEGER })
+      .optional()
+      .meta({ description: "The `cursor` of the previous poll with this `token`" }),
+  }),
   replies: {
     200: {
-      description: "The value, or a `grant`: then load it",
+      description: "The value; or a `grant`: load the value; or a `cursor`: poll again",
       schema: z.object({
         value: Value,
         grant: z.string().nullable().optional().meta({
           description:
-            "Begin to load, then send the value with it. Null: the value cannot be stored, because it is too large or the API key may not write",
+            "Load the value, then store it with this grant. Null: it cannot be cached, because it is too large or the API key may not write",
+        }),
+        cursor: z.int().optional().meta({
+          description: "Another caller is loading the value. Pause, then poll again with this",
         }),
       }),
     },
   },
-  problems: { 503: ["redis_unavailable"], 504: ["deadline"] },
+  problems: PROBLEMS,
 } as const satisfies EndpointSpec;
 
-const PUT_LOADED = {
-  operation: "cache-aside.put-loaded",
-  summary:
-    "Store what was loaded with a grant, unless `POST /cache-aside/invalidate` came since the load began",
+const HEARTBEAT_LOADED = {
+  operation: "cache-aside.heartbeat-loaded",
+  summary: `Keep other callers waiting for a slow load. Without a heartbeat, the next one loads after ${LOADER_LEASE_MS} ms`,
   scope: "write",
   mutates: true,
   params: Id,
   query: z.strictObject({
-    grant: z
-      .string()
-      .regex(GRANT, "must be the `grant` of `GET /cache-aside/loaded/{id}`")
-      .meta({
-        description: "Of `GET /cache-aside/loaded/{id}`",
-        examples: ["docs-example.1767225600000000"],
+    grant: GrantText,
+    leaseMs: queryInteger({ min: LOADER_LEASE_MS, max: LOADER_LEASE_MS_MAX })
+      .default(LOADER_LEASE_MS)
+      .meta({ description: "How long other callers wait from now on" }),
+  }),
+  replies: {
+    200: {
+      description: "Whether the lease was renewed",
+      schema: z.object({
+        renewed: z.boolean().meta({
+          description: "False if the grant is no longer valid. Send no further heartbeats",
+        }),
       }),
+    },
+  },
+  problems: PROBLEMS,
+} as const satisfies EndpointSpec;
+
+const PUT_LOADED = {
+  operation: "cache-aside.put-loaded",
+  summary: "Store a value that was loaded with a grant, unless its id was invalidated since then",
+  scope: "write",
+  mutates: true,
+  params: Id,
+  query: z.strictObject({
+    grant: GrantText,
     ttlMs: queryInteger({ min: 0, max: TTL_MS_MAX }).default(TTL_MS_DEFAULT).meta({
       description:
-        "When the value expires, counted from the grant. 0 stores nothing, and lets the next caller load: send it when the load has failed",
+        "The value's time to live, counted from the grant. Send 0 if the load failed: that stores nothing, and lets the next caller load",
+    }),
+    loadMs: queryInteger({ min: 0, max: LEASE_KEPT_MS }).default(0).meta({
+      description:
+        "How long the load took. With it, callers that are already waiting get the value even if the load used up `ttlMs`",
     }),
   }),
   body: z.strictObject({
     value: Value,
     grant: z.null().optional().meta({
-      description: "Instead of a value that is too large: nobody waits for it then",
+      description: "Send it instead of a value that is too large, so that nobody waits for one",
     }),
   }),
   example: { value: { price: 42 } },
   bodyBytesMax: VALUE_BYTES_MAX,
   replies: {
     200: {
-      description: "Done",
+      description: "Whether the value was stored",
       schema: z.object({
         stored: z.boolean().meta({
-          description: "False if the value was forgotten or loaded by another caller meanwhile",
+          description: "False if the id was invalidated, or another caller stored a value first",
         }),
       }),
     },
   },
-  problems: { 503: ["redis_unavailable"], 504: ["deadline"] },
+  problems: PROBLEMS,
 } as const satisfies EndpointSpec;
 
 export const loadedRoutes = [
   endpoint("GET /{id}", GET_LOADED, async (call) => {
     const item = loadedOf(call, call.params.id);
+    const { token, cursor } = call.query;
     const mayStore = hasScope(call.principal.scopes, "write", call.spec.operation);
-    const found = await readLoaded(readingOf(call.deps), item, { mayStore });
-    switch (found.kind) {
+    const result =
+      token === undefined
+        ? await waitForLoaded(readingOf(call.deps), item, { mayStore })
+        : await pollLoaded(readingOf(call.deps), item, { mayStore, token, cursor });
+    switch (result.kind) {
       case "value":
-        return jsonText(found.text);
+        return jsonText(result.text);
       case "granted":
-        return json({ grant: `${found.grant.token}.${found.grant.grant}` }, 200);
+        return json({ grant: `${result.grant.token}.${result.grant.grant}` }, 200);
       case "none":
         return json({ grant: null }, 200);
-      case "waited":
-        return refuse("deadline");
+      case "loading":
+        return token === undefined ? refuse("deadline") : json({ cursor: result.cursor }, 200);
     }
+  }),
+  endpoint("POST /{id}/heartbeat", HEARTBEAT_LOADED, async (call) => {
+    const item = loadedOf(call, call.params.id);
+    const { redis, attempts } = call.deps;
+    const { grant, leaseMs } = call.query;
+    const renewed = await attemptRead(attempts, (timeoutMs) =>
+      renewLoaderLease(redis, item, { ...grantOf(grant), leaseMs, timeoutMs }),
+    );
+    return json({ renewed }, 200);
   }),
   endpoint("PUT /{id}", PUT_LOADED, async (call) => {
     const item = loadedOf(call, call.params.id);
-    const { grant, ttlMs } = call.query;
-    const value = { grant: grantOf(grant), text: call.bodyText, ttlMs };
+    const { grant, ...times } = call.query;
+    const value = { grant: grantOf(grant), text: call.bodyText, ...times };
     return json({ stored: await storeLoaded(readingOf(call.deps), item, value) }, 200);
   }),
 ];

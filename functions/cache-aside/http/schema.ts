@@ -9,8 +9,9 @@ import {
   IF_NONE_MATCH_ANY,
 } from "../../http/request/headers.ts";
 import { JSON_DEPTH_MAX } from "../../http/request/json-depth.ts";
-import { ForeignId, Name, NextNames, namesPage } from "../../http/request/names.ts";
+import { Name, NextNames, namesPage } from "../../http/request/names.ts";
 import { PAGE_BYTES_MAX } from "../postgres/item-list.ts";
+import { CacheId } from "./cache-id.ts";
 
 export const INVALIDATE_IDS_MAX = 1_000;
 export const MGET_IDS_MAX = 100;
@@ -186,7 +187,7 @@ export const INVALIDATE = {
   scope: "write",
   mutates: true,
   body: z.strictObject({
-    ids: z.array(ForeignId).max(INVALIDATE_IDS_MAX),
+    ids: z.array(CacheId).max(INVALIDATE_IDS_MAX),
   }),
   example: { ids: ["docs-example"] },
   replies: {

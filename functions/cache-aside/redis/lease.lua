@@ -8,6 +8,8 @@
 -- ARGV[2]  wait_ms: how long other reads wait after a grant before the next one gets a grant too
 -- ARGV[3]  kept_ms: how long a grant is valid
 -- ARGV[4]  mode: 'absent' returns the entry if there is one, 'refresh' loads a replacement
+-- ARGV[5]  max_wait_ms (optional): the longest wait after a renewal, which moves `<newest>` ahead (renew.lua)
+-- ARGV[6]  expired (optional): an entry with this load time counts as missing
 --
 -- Returns { 'entry', entry }, { 'granted', grant }, or { 'held' } while another read is loading. A grant is its time of
 --   issue in microseconds.
@@ -18,7 +20,7 @@
 local lease
 if ARGV[4] == 'absent' then
   local found = redis.call('MGET', KEYS[1], KEYS[2])
-  if found[1] then
+  if found[1] and (string.match(found[1], '^1 %S+ (%d+) ') or '') ~= ARGV[6] then
     return { 'entry', found[1] }
   end
   lease = found[2]
@@ -32,12 +34,12 @@ if known then
   return { 'granted', string.match(grants, '%d+', known + 1) }
 end
 
--- More time left than wait_ms means that the clock was set back: then nobody waits.
+-- More time left than the longest wait means that the clock was set back: then nobody waits.
 local time = redis.call('TIME')
 local now_us = time[1] * 1000000 + time[2]
 local wait_us = ARGV[2] * 1000
 local left_us = newest + wait_us - now_us
-if left_us > 0 and left_us <= wait_us then
+if left_us > 0 and left_us <= tonumber(ARGV[5] or ARGV[2]) * 1000 then
   return { 'held' }
 end
 

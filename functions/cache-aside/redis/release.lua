@@ -18,7 +18,8 @@ local newest, others = string.match(string.sub(lease, 1, first - 1) .. string.su
 if others == '' then
   redis.call('DEL', KEYS[1])
 else
-  if newest == ARGV[2] then
+  -- The newest grant is the last one.
+  if last > #lease then
     newest = '0'
   end
   redis.call('SET', KEYS[1], newest .. others, 'KEEPTTL')

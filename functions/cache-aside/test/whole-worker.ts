@@ -4,7 +4,7 @@ import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
 import { createApp } from "../../app.ts";
 import { createDepsFor } from "../../runtime/deps.ts";
 
-const KEY = "key-of-this-test";
+export const KEY = "key-of-this-test";
 const READING_KEY = "key-that-may-only-read";
 /** Headers of a caller who may only read. */
 export const READER = { Authorization: `Bearer ${READING_KEY}` };

@@ -175,6 +175,8 @@ function values(of: (kv: Kv) => Values<object>): Story {
     expect(await keys.update<number>(key, (count) => (count ?? -5) + 1)).toBe(1);
     await keys.set(key, "1");
     expect(await keys.get(key)).toBe("1");
+    expect(await keys.getMany([key, `${key}-missing`, key])).toEqual(["1", null, "1"]);
+    expect(await all(keys.list({ prefix: key }))).toMatchObject([{ key, value: "1" }]);
     expect(await keys.delete(key)).toBeUndefined();
     expect(await keys.get(key)).toBeNull();
     await refused(keys.set(key, "ä".repeat(200_000)), { code: "too_large" });
@@ -183,7 +185,7 @@ function values(of: (kv: Kv) => Values<object>): Story {
 
 function watched(of: (kv: Kv) => Kv["ring"]): Story {
   return async (kv, name) => {
-    await values(of)(kv, name);
+    await values((own) => of(own).typed())(kv, name);
     const [keys, key, stop] = [of(kv), `watched:${name}`, new AbortController()];
     const seen: unknown[] = [];
     const listener = async (value: unknown) => {
@@ -211,6 +213,14 @@ const batch: Story = async (kv, name) => {
   expect(await bank.batch(close, once)).toEqual(await bank.batch(close, once));
   const left = [await bank.get("ann"), await bank.get("bob"), await bank.get("cid")];
   expect(left).toEqual([{ sum: "200 €" }, null, null]);
+  expect([
+    await bank.increment("n"),
+    await bank.increment("n", { by: 2, ttlMs: 60_000.5 }),
+  ]).toEqual([1, 3]);
+  expect([await bank.increment("n", once), await bank.increment("n", once)]).toEqual([4, 4]);
+  expect([await bank.increment("other", once), await bank.get("n")]).toEqual([1, 4]);
+  await refused(bank.increment("n", { ...once, by: 2 }), { code: "idempotency_mismatch" });
+  await refused(bank.increment("ann"), { code: "not_a_number", outcome: "not_applied" });
   const earlier = await kv.lock(name, (held) => held);
   await kv.lock(name, async (held) => void (await bank.batch([open("cid")], { held })));
   await refused(bank.batch([{ delete: { key: "cid" } }], { held: earlier }), {
@@ -244,7 +254,7 @@ const STORIES = {
   cached,
   batch,
   request,
-  items: values((kv) => kv.items),
+  items: values((kv) => kv.items.typed()),
   ring: watched((kv) => kv.ring),
   quorum: watched((kv) => kv.quorum),
   shards: watched((kv) => kv.shards),
@@ -273,7 +283,8 @@ async function heard(story: Story, kv: Kv) {
         const method = (...given: unknown[]) => {
           called.add(place + key);
           const result = member(...given);
-          if (!(result instanceof Promise)) return watched(result, `${key}.`);
+          if (!(result instanceof Promise))
+            return watched(result, key === "typed" ? place : `${key}.`);
           result.then(
             (data) => tell(place + key, data),
             (error) => tell(place + key, { isOurs: error instanceof KvError, ...error }),

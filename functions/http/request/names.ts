@@ -3,7 +3,7 @@ import { NAME, NAME_CHARACTERS, NAME_RULE } from "../../../shared/kernel/name-ru
 import { isTimeZone } from "../../../shared/kernel/time-zone.ts";
 import { FOREIGN_ID_BYTES_MAX, FOREIGN_ID_RULE, isForeignId } from "./utf8-text.ts";
 
-const BAD_NAME = "isBadName";
+export const BAD_NAME = "isBadName";
 
 /** What the examples of the OpenAPI document make has this name, so that whoever tries them out changes nobody's data. */
 export const EXAMPLE = { examples: ["docs-example"] } as const;

@@ -20,7 +20,15 @@ export const CACHE_CHECKS: readonly Check[] = [
       // A failed load gives up its grant, so the next miss gets one.
       await fill(await miss(), 0);
       const outdated = await miss();
+      const renew = async () => {
+        const query = { grant: outdated, leaseMs: 30_000 };
+        return (await dataOf(kv.request(`POST ${LOADED}/heartbeat`, { path, query }))).renewed;
+      };
+      expectEqual("result of a heartbeat", await renew(), true);
+      const poll = kv.request(`GET ${LOADED}`, { path, query: { token: "waiter" } });
+      expectEqual("result of a poll during a load", await dataOf(poll), { cursor: 0 });
       await kv.forget(path.id);
+      expectEqual("result of a heartbeat after an invalidation", await renew(), false);
       expectEqual("result of a fill after an invalidation", await fill(outdated, TTL_MS), false);
       expectEqual("result of a fill", await fill(await miss(), TTL_MS), true);
       expectEqual("cached value", await read(), { value: AWKWARD_JSON });

@@ -28,15 +28,14 @@ type NoUnknownFields<Given, Known> = {
     : never;
 };
 
-/** The path parameters that take any string. Keys, members and user ids have wider rules of their own. */
-const NAME_PARAMETERS = /\{(board|topic|group|store|policy)\}|\/loaded\/\{(id)\}/g;
+/** The path parameters that take any string. Keys, members, user ids and cache ids have wider rules of their own. */
+const NAME_PARAMETERS = /\{(board|topic|group|store|policy)\}/g;
 
 /** Dispatches the calls of methods: it replaces the names in their paths with the stored ones. */
 export function dispatcher(service: Service): Dispatch {
   return async (route, input) => {
     const path = { ...input.path };
-    for (const [, resource, id] of route.matchAll(NAME_PARAMETERS)) {
-      const parameter = `${resource ?? id}`;
+    for (const [, parameter = ""] of route.matchAll(NAME_PARAMETERS)) {
       const name = path[parameter];
       if (needsEscaping(name)) path[parameter] = await storedName(name);
     }

@@ -7,19 +7,19 @@ import type { Service } from "../call.ts";
 import type { JsonOf } from "../json-of.ts";
 import { dispatcher, requester } from "../methods/invoke.ts";
 import { roundDurations } from "../methods/options.ts";
-import { type Values, valuesOf } from "./key-value.ts";
+import { type Values, valuesOf, withTyped } from "./key-value.ts";
 
 export interface CacheAsideApi {
   /**
-   * Returns the value cached under `id`. On a miss it calls `load`, and caches the result for a minute or for `ttlMs`. The
-   * value passes through JSON, so a `Date` comes back as a string.
+   * Returns the value cached under `id`. On a miss it calls `load`, and caches the result for a minute or for `ttlMs`.
+   * Concurrent callers, in any isolate, wait for one load. The value passes through JSON, so a `Date` comes back as a string.
    *
    * @example
    * const user = await kv.cached(`user:${id}`, () => db.findUser(id), { ttlMs: 300_000 });
    */
   cached<Value>(
     id: string,
-    load: () => Promise<Value>,
+    load: () => Value | PromiseLike<Value>,
     options?: CachedOptions,
   ): Promise<JsonOf<Value>>;
   /**
@@ -31,7 +31,17 @@ export interface CacheAsideApi {
    */
   forget(ids: string | readonly string[]): Promise<void>;
   /** JSON values stored in Postgres and read through the cache. */
-  readonly items: Values<object>;
+  readonly items: Items;
+}
+
+export interface Items<Stored = unknown> extends Values<object, object, Stored> {
+  /**
+   * Returns the same items, with a type for their values. The type is not checked at run time.
+   *
+   * @example
+   * const books = kv.items.typed<Book>();
+   */
+  typed<Value>(): Items<Value>;
 }
 
 export function cacheAsideApi(service: Service): CacheAsideApi {
@@ -40,6 +50,6 @@ export function cacheAsideApi(service: Service): CacheAsideApi {
   return {
     cached: (id, load, options) => cached(request, id, load, roundDurations(options)),
     forget: (ids) => forget(request, ids),
-    items: valuesOf(dispatch, "/cache-aside/items/{id}"),
+    items: withTyped(valuesOf(dispatch, "/cache-aside/items/{id}")),
   };
 }

@@ -5,25 +5,59 @@
 
 import { pause } from "../abortable.ts";
 import type { CallOptions } from "../call-types.ts";
+import type { JsonOf } from "../json-of.ts";
 import { PAUSE_MS, UPDATES_MAX } from "../limits.ts";
 import { type Dispatch, unwrap } from "../methods/invoke.ts";
 import { roundDurations } from "../methods/options.ts";
+import type { Pages } from "../methods/pages.ts";
 import { random } from "../platform.ts";
 import { parsed } from "../response.ts";
 import { isRaw } from "../routes.ts";
 import type { HeldLock } from "../with-lock.ts";
-import type { WatchablePath } from "./watch.ts";
+import {
+  getMany,
+  type KeyPath,
+  type ListEntry,
+  type ListOptions,
+  type ListPage,
+  list,
+} from "./many-keys.ts";
 
-export interface Values<Options = KeyOptions, ReadOptions = object> {
+/** `Stored` is the type of the values. Reads return it as JSON does, so a `Date` comes back as a string. */
+export interface Values<Options = KeyOptions, ReadOptions = object, Stored = unknown> {
   /**
    * Returns the value, or `null` if there is none. A value that is not JSON is returned as a string.
    *
    * @example
    * const settings = await kv.ring.get<Settings>("settings");
    */
-  get<Value = unknown>(key: string, options?: ReadOptions & CallOptions): Promise<Value | null>;
+  get<Value extends JsonOf<Stored> = JsonOf<Stored>>(
+    key: string,
+    options?: ReadOptions & CallOptions,
+  ): Promise<Value | null>;
+  /**
+   * Returns the values of any number of keys, in their order, with `null` for each missing one. It sends one request per 100
+   * keys, and `deadlineMs` applies to each.
+   *
+   * @example
+   * const [ann, bob] = await kv.store<Profile>("profiles").getMany(["ann", "bob"]);
+   */
+  getMany<Value extends JsonOf<Stored> = JsonOf<Stored>>(
+    keys: readonly string[],
+    options?: ReadOptions & CallOptions,
+  ): Promise<(Value | null)[]>;
+  /**
+   * Lists keys with their values. `await` it for one page, or use `for await` for all entries. `kv.store` and `kv.items` are
+   * sorted by key; `kv.ring`, `kv.quorum` and `kv.shards` have no order.
+   *
+   * @example
+   * for await (const { key, value } of kv.ring.list({ prefix: "flag:" })) console.log(key, value);
+   */
+  list<Value extends JsonOf<Stored> = JsonOf<Stored>>(
+    options?: ReadOptions & ListOptions,
+  ): Pages<ListPage<Value>, ListEntry<Value>>;
   /** Returns the value with its version, for use with `ifVersion`, or `null` if there is none. */
-  entry<Value = unknown>(
+  entry<Value extends JsonOf<Stored> = JsonOf<Stored>>(
     key: string,
     options?: ReadOptions & CallOptions,
   ): Promise<Entry<Value> | null>;
@@ -33,7 +67,11 @@ export interface Values<Options = KeyOptions, ReadOptions = object> {
    * @example
    * await kv.ring.set("settings", { theme: "dark" }, { ttlMs: 60_000 });
    */
-  set(key: string, value: unknown, options?: Options & SetOptions): Promise<{ version: string }>;
+  set(
+    key: string,
+    value: Stored | JsonOf<Stored>,
+    options?: Options & SetOptions,
+  ): Promise<{ version: string }>;
   /**
    * Atomically replaces the value with the result of `change`, and returns it. `change` runs again after a concurrent write. If
    * the error's `outcome` is `unknown`, read the key instead of retrying.
@@ -41,7 +79,7 @@ export interface Values<Options = KeyOptions, ReadOptions = object> {
    * @example
    * const visits = await kv.ring.update<number>("visits", (count) => (count ?? 0) + 1);
    */
-  update<Value>(
+  update<Value extends JsonOf<Stored> = JsonOf<Stored>>(
     key: string,
     change: (value: Value | null) => Value | Promise<Value>,
     options?: Options & CallOptions,
@@ -87,10 +125,11 @@ export function fenceOf({ held }: Pick<KeyOptions, "held"> = {}): string | undef
 
 type AnyOptions = KeyOptions & SetOptions & ReplicaOptions;
 
-type KeyPath =
-  | WatchablePath
-  | "/bloom-sstable/stores/{store}/keys/{key}"
-  | "/cache-aside/items/{id}";
+/** Adds `typed`, which changes only the type. */
+export function withTyped<Methods extends object>(methods: Methods): Methods & { typed(): never } {
+  const all = { ...methods, typed: () => all as never };
+  return all;
+}
 
 export function valuesOf(
   dispatch: Dispatch,
@@ -144,8 +183,13 @@ export function valuesOf(
       await pause(random() * PAUSE_MS * attempt, options?.signal);
     }
   };
+  const get = async (key: string, options?: AnyOptions) =>
+    (await entry(key, options))?.value ?? null;
+  const space = { dispatch, keyPath, store, read: readDefaults?.read, get };
   return {
-    get: async (key: string, options?: AnyOptions) => (await entry(key, options))?.value ?? null,
+    get,
+    getMany: (keys: readonly string[], options?: AnyOptions) => getMany(space, keys, options),
+    list: (options?: ListOptions) => list(space, options),
     entry,
     set,
     update,

@@ -21,7 +21,16 @@ export {
   type LockWish,
   type WithLockOptions,
 } from "../with-lock.ts";
-export type { BatchKey, BatchOperation, BatchOptions, BatchPut, Store } from "./bloom-sstable.ts";
+export type {
+  BatchKey,
+  BatchOperation,
+  BatchOptions,
+  BatchPut,
+  IncrementOptions,
+  RangeOptions,
+  Store,
+} from "./bloom-sstable.ts";
+export type { Items } from "./cache-aside.ts";
 export type { Kv } from "./create-kv.ts";
 export type {
   Entry,
@@ -64,6 +73,7 @@ export type {
   Topic,
   TopicStats,
 } from "./line-streams.ts";
+export type { ListEntry, ListOptions, ListPage } from "./many-keys.ts";
 export type {
   CheckOptions,
   LimitedKey,
@@ -76,6 +86,7 @@ export type {
   SettleOptions,
   SettleResult,
 } from "./rate-limiting.ts";
+export type { ReplicatedKeys } from "./replicated-keys.ts";
 export type {
   SessionInfo,
   Sessions,

@@ -4,22 +4,40 @@
  */
 import type { Service } from "../call.ts";
 import { dispatcher } from "../methods/invoke.ts";
-import { type KeyOptions, type ReplicaOptions, type Values, valuesOf } from "./key-value.ts";
+import {
+  type KeyOptions,
+  type ReplicaOptions,
+  type Values,
+  valuesOf,
+  withTyped,
+} from "./key-value.ts";
 import { type WatchablePath, type Watching, watchOf } from "./watch.ts";
+
+export interface ReplicatedKeys<Stored = unknown, ReadOptions = object>
+  extends Values<KeyOptions, ReadOptions, Stored>,
+    Watching<Stored> {
+  /**
+   * Returns the same keys, with a type for their values. The type is not checked at run time.
+   *
+   * @example
+   * const flags = kv.ring.typed<Flag>();
+   */
+  typed<Value>(): ReplicatedKeys<Value, ReadOptions>;
+}
 
 export interface CoordinatorRingApi {
   /** Replicated keys that survive the loss of a database (coordinator-ring). */
-  readonly ring: Values & Watching;
+  readonly ring: ReplicatedKeys;
 }
 
 export interface QuorumConsistencyApi {
   /** Replicated keys that stay available, with no failover pause, when a database is lost (quorum-consistency). */
-  readonly quorum: Values & Watching;
+  readonly quorum: ReplicatedKeys;
 }
 
 export interface ShardingReplicaApi {
   /** Keys sharded over several databases, with optional reads from replicas (sharding-replica). */
-  readonly shards: Values<KeyOptions, ReplicaOptions> & Watching;
+  readonly shards: ReplicatedKeys<unknown, ReplicaOptions>;
 }
 
 export function coordinatorRingApi(service: Service): CoordinatorRingApi {
@@ -36,5 +54,6 @@ export function shardingReplicaApi(service: Service): ShardingReplicaApi {
 
 function keysAt(service: Service, keyPath: WatchablePath, readDefaults?: ReplicaOptions) {
   const dispatch = dispatcher(service);
-  return { ...valuesOf(dispatch, keyPath, { readDefaults }), watch: watchOf(dispatch, keyPath) };
+  const values = valuesOf(dispatch, keyPath, { readDefaults });
+  return withTyped({ ...values, watch: watchOf(dispatch, keyPath) });
 }

@@ -5,11 +5,12 @@
 
 import { pause } from "../abortable.ts";
 import { untilAnswered } from "../consumer/poll-loop.ts";
+import type { JsonOf } from "../json-of.ts";
 import { WATCH_PAUSE_MS, WATCH_WAIT_MS } from "../limits.ts";
 import type { Dispatch } from "../methods/invoke.ts";
 import { parsed } from "../response.ts";
 
-export interface Watching {
+export interface Watching<Stored = unknown> {
   /**
    * Calls `listener` with the value, or `null`, and again after each change, until `signal` is aborted. The key must start with
    * `watched:`.
@@ -17,7 +18,7 @@ export interface Watching {
    * @example
    * await kv.ring.watch("watched:flags", (flags) => apply(flags), { signal });
    */
-  watch<Value = unknown>(
+  watch<Value extends JsonOf<Stored> = JsonOf<Stored>>(
     key: string,
     listener: (value: Value | null) => unknown,
     options?: WatchOptions,

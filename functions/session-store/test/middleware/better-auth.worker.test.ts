@@ -2,7 +2,7 @@ import { env } from "cloudflare:workers";
 import { memoryAdapter } from "better-auth/adapters/memory";
 import { betterAuth } from "better-auth/minimal";
 import { describe, it, vi } from "vitest";
-import { patterns } from "../../../direct/index.ts";
+import { patterns, type Values } from "../../../direct/index.ts";
 import { secondaryStorage } from "../../index.ts";
 
 const ORIGIN = "https://shop.example";
@@ -45,6 +45,15 @@ function deployment() {
   return [worker(), worker()] as const;
 }
 
+/** Counts by `update`, as earlier versions did. */
+const withoutIncrement = ({ get, entry, set, update, delete: remove }: Values) => ({
+  get,
+  entry,
+  set,
+  update,
+  delete: remove,
+});
+
 const cookieOf = (reply: Response) => `${reply.headers.get("Set-Cookie")}`.replace(/;.*/, "");
 
 describe("better-auth with secondaryStorage", () => {
@@ -67,37 +76,96 @@ describe("better-auth with secondaryStorage", () => {
   });
 });
 
-describe.for(["store", "quorum"] as const)("secondaryStorage on kv.%s", (pattern) => {
-  const open = () => {
-    const kv = patterns(env);
-    const values = pattern === "store" ? kv.store("better-auth") : kv.quorum;
-    return { values, key: `203.0.113.1|/a b/${crypto.randomUUID()}`.repeat(20) };
-  };
+describe.for(["store", "quorum", "ring", "shards"] as const)(
+  "secondaryStorage on kv.%s",
+  (pattern) => {
+    const open = () => {
+      const kv = patterns(env);
+      const values = pattern === "store" ? kv.store("better-auth") : kv[pattern];
+      return { values, key: `203.0.113.1|/a b/${crypto.randomUUID()}`.repeat(20) };
+    };
 
-  it("gives a one-time token to one of two callers who have both read it", async ({ expect }) => {
-    const { values, key } = open();
-    const storage = secondaryStorage(values);
-    await storage.set(key, '{"token":1}', 400 * 86_400);
-    const overtaken = secondaryStorage({
-      ...values,
-      async delete(...given) {
-        expect(await storage.getAndDelete(key)).toBe('{"token":1}');
-        return await values.delete(...given);
-      },
+    it("gives a one-time token to one of two callers who have both read it", async ({ expect }) => {
+      const { values, key } = open();
+      const storage = secondaryStorage(values);
+      await storage.set(key, '{"token":1}', 400 * 86_400);
+      const overtaken = secondaryStorage({
+        ...values,
+        async delete(...given) {
+          expect(await storage.getAndDelete(key)).toBe('{"token":1}');
+          return await values.delete(...given);
+        },
+      });
+      expect([await overtaken.getAndDelete(key), await storage.get(key)]).toEqual([null, null]);
     });
-    expect([await overtaken.getAndDelete(key), await storage.get(key)]).toEqual([null, null]);
+
+    it("lets values expire, and a counter a fixed time after its first use", async ({ expect }) => {
+      const { values, key } = open();
+      const set = vi.spyOn(values, "set");
+      const storage = secondaryStorage(values);
+      await storage.set(`${key}.`, "1", 60);
+      expect(set.mock.lastCall?.[2]).toEqual({ ttlMs: 60_000 });
+      const counts = [];
+      for (const nowMs of [0, 500_000, 1_200_000]) {
+        counts.push(
+          await secondaryStorage(withoutIncrement(values), () => nowMs).increment(key, 1_000),
+        );
+      }
+      expect(counts).toEqual([1, 2, 1]);
+    });
+  },
+);
+
+describe("the counters of secondaryStorage on kv.store", () => {
+  const newStore = () => patterns(env).store(`counters-${crypto.randomUUID()}`);
+
+  it("count a burst without conflicts, in a window that does not move", async ({ expect }) => {
+    const store = newStore();
+    const update = vi.spyOn(store, "update");
+    const { increment } = secondaryStorage(store);
+    await increment("a", 600);
+    const counts = await Promise.all(Array.from({ length: 30 }, () => increment("a", 6_000)));
+    expect(counts.sort((a, b) => a - b)).toEqual(counts.map((_, at) => at + 2));
+    expect(update).not.toHaveBeenCalled();
+    expect((await store.list()).items[0]?.expiresInMs).toBeLessThanOrEqual(600_000);
   });
 
-  it("lets values expire, and a counter a fixed time after its first use", async ({ expect }) => {
-    const { values, key } = open();
-    const set = vi.spyOn(values, "set");
-    const storage = secondaryStorage(values);
-    await storage.set(`${key}.`, "1", 60);
-    expect(set.mock.lastCall?.[2]).toEqual({ ttlMs: 60_000 });
+  it("continue what an earlier version stored, and share it until its window ends", async ({
+    expect,
+  }) => {
+    const store = newStore();
+    const at = (nowMs: number) => secondaryStorage(store, () => nowMs).increment("a", 1_000);
+    const earlier = () => secondaryStorage(withoutIncrement(store), () => 0).increment("a", 1_000);
+    expect([await earlier(), await at(1), await earlier(), await at(2)]).toEqual([1, 2, 3, 4]);
+    expect((await store.list()).items).toMatchObject([{ value: { count: 4, untilMs: 1_000_000 } }]);
+    expect([await at(1_000_000), await at(1_000_001)]).toEqual([1, 2]);
+    expect((await store.list()).items).toMatchObject([{ value: 2 }]);
+  });
+
+  it("keep counting while the Durable Object has no `increment`", async ({ expect }) => {
+    const name = `counters-${crypto.randomUUID()}`;
+    const getByName = (id: string) => {
+      const stub = env.SSTABLE_STORE.getByName(id);
+      // The runtime itself reports the missing method.
+      return new Proxy(
+        {},
+        { get: (_, method) => Reflect.get(stub, method === "increment" ? "missing" : method) },
+      );
+    };
+    const outdated = patterns({ ...env, SSTABLE_STORE: { getByName } }).store(name);
+    await expect(outdated.increment("n")).rejects.toMatchObject({
+      code: "outdated_object",
+      outcome: "not_applied",
+    });
     const counts = [];
-    for (const nowMs of [0, 500_000, 1_200_000]) {
-      counts.push(await secondaryStorage(values, () => nowMs).increment(key, 1_000));
+    for (const store of [
+      patterns(env).store(name),
+      outdated,
+      outdated,
+      patterns(env).store(name),
+    ]) {
+      counts.push(await secondaryStorage(store).increment("a", 600));
     }
-    expect(counts).toEqual([1, 2, 1]);
+    expect(counts).toEqual([1, 2, 3, 4]);
   });
 });

@@ -1,0 +1,70 @@
+import { describe, it } from "vitest";
+import { nodeSql } from "../../../local/testing/node-sql.ts";
+import type { StoreIncrement } from "../write-types.ts";
+import { TestStore } from "./store.ts";
+
+function open() {
+  const time = { nowMs: 1_000_000 };
+  let store = new TestStore({ sql: nodeSql(), clock: () => time.nowMs });
+  /** Returns the new value, or why there is none. */
+  const add = async (options: Partial<StoreIncrement> & { id?: string } = {}) => {
+    const op = { id: options.id ?? crypto.randomUUID(), body: "b", nonce: "" };
+    const defaults = { key: "n", by: 1, op, condition: { kind: "none" } } as const;
+    const result = await store.lsm.write({ ...defaults, expiresAtMs: time.nowMs + 1, ...options });
+    return result.kind === "written" ? Number(result.version) : result.kind;
+  };
+  const restart = () => {
+    store = store.restarted();
+  };
+  return { time, add, restart, store: () => store };
+}
+
+describe("an increment", () => {
+  it("gives each of many concurrent callers its own value", async ({ expect }) => {
+    const { add } = open();
+    const values = await Promise.all(Array.from({ length: 100 }, () => add()));
+    expect(values).toEqual(values.map((_, at) => at + 1));
+  });
+
+  it.for(["log", "tables"])(
+    "returns its first result to a retry, after a restart from the %s",
+    async (from, { expect }) => {
+      const { add, restart, store } = open();
+      expect([await add({ id: "first", by: 2.5 }), await add({ by: -10 })]).toEqual([2.5, -7.5]);
+      if (from === "tables") await store().lsm.flush();
+      restart();
+      expect([await add({ id: "first", by: 2.5 }), await add()]).toEqual([2.5, -6.5]);
+    },
+  );
+
+  it("sets a TTL only on a key that has none, and starts again when it ends", async ({
+    expect,
+  }) => {
+    const { add, time, store } = open();
+    await store().put("n", "40");
+    const values = [];
+    for (const passedMs of [0, 999, 1, 999, 1]) {
+      time.nowMs += passedMs;
+      values.push(await add({ ttlMs: 1_000 }));
+    }
+    expect(values).toEqual([41, 42, 1, 2, 1]);
+  });
+
+  it.for(['"1"', "", "null", "0x10", '{"count":1}', "9007199254740991", "1e999"])(
+    "leaves the value %j unchanged, also when a late copy arrives",
+    async (text, { expect }) => {
+      const { add, store } = open();
+      await store().put("n", text);
+      expect([await add({ id: "late" }), await store().get("n")]).toEqual(["refused", text]);
+      await store().put("n", "0");
+      expect([await add({ id: "late" }), await store().get("n")]).toEqual(["refused", "0"]);
+    },
+  );
+
+  it("is rejected under an older fencing token", async ({ expect }) => {
+    const { add } = open();
+    const under = (number: number) =>
+      add({ condition: { kind: "none", fence: { lock: "a/b", number } } });
+    expect([await under(2), await under(1), await under(2)]).toEqual([1, "stale_fence", 2]);
+  });
+});

@@ -1,0 +1,62 @@
+/** @module Adds to a counter with one call to the store's Durable Object. */
+import type * as z from "zod";
+import type { StoreIncrement } from "../../../durable-objects/bloom-sstable/write-types.ts";
+import { shortHash } from "../../../shared/kernel/short-hash.ts";
+import type { Call } from "../../http/endpoint.ts";
+import { refuseKey } from "../../http/key-value/problems.ts";
+import { idempotencyMismatch, staleFence } from "../../http/problems/common-problems.ts";
+import { Refusal } from "../../http/problems/problem.ts";
+import { json } from "../../http/reply.ts";
+import { opOf } from "../../http/request/idempotency-key.ts";
+import { fenceOf } from "../../http/request/precondition.ts";
+import type { SstableStoreStub } from "../store-calls.ts";
+import { writeUntilKnown } from "./call-store.ts";
+import { refuse } from "./problems.ts";
+import type { INCREMENT } from "./schema.ts";
+
+/** What workerd throws for a method that the object's class does not have. */
+const MISSING_METHOD = /RPC receiver does not implement/;
+
+export async function incrementKey(
+  call: Call<z.output<typeof INCREMENT.params>>,
+  { by, ttlMs }: z.output<typeof INCREMENT.body>,
+) {
+  const { key } = call.params;
+  const idempotencyKey = call.header("Idempotency-Key");
+  // Without `ttlMs`: a caller who computes it from the end of a window sends a smaller one in a retry.
+  const op = opOf({ method: "POST", idempotencyKey, body: String(by) }, call.deps.newId);
+  // An Idempotency-Key counts per key, and the store has one list for all its keys.
+  const id = idempotencyKey === undefined ? op.id : shortHash(`${op.id} ${key}`);
+  const fence = fenceOf(call);
+  const condition = { kind: "none", ...(fence !== null && { fence }) } as const;
+  const written = await writeUntilKnown(call, (stub, expiresAtMs) =>
+    send(stub, { key, by, ttlMs, op: { ...op, id }, condition, expiresAtMs }),
+  );
+  if (written instanceof Refusal) return written;
+  if ("isReplayed" in written && written.isReplayed) call.setHeader("Idempotency-Replayed", "true");
+  switch (written.kind) {
+    case "written":
+      return json({ value: Number(written.version) }, 200);
+    // The store remembers applied increments, so no earlier attempt of a rejected one has taken effect.
+    case "refused":
+    case "ambiguous":
+    case "deleted":
+      return refuse("not_a_number");
+    case "mismatch":
+      return idempotencyMismatch();
+    case "stale_fence":
+      return staleFence(written.highest);
+    case "too_many_fences":
+    case "too_many_ops":
+      return refuseKey(written.kind);
+  }
+}
+
+async function send(stub: SstableStoreStub, increment: StoreIncrement) {
+  try {
+    return await stub.increment(increment);
+  } catch (error) {
+    if (!(error instanceof Error && MISSING_METHOD.test(error.message))) throw error;
+    return { kind: "answered", answer: { kind: "outdated" } } as const;
+  }
+}

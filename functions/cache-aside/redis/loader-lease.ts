@@ -1,0 +1,66 @@
+/**
+ * @module
+ * The lease on a value that a caller loads. Unlike the lease on an item (`cache.ts`), its holder can renew it.
+ */
+import type { RedisPort } from "../../../shared/redis/port.ts";
+import { integer } from "../../../shared/redis/reply.ts";
+import { defineScript } from "../../../shared/redis/script.ts";
+import { type Grant, LEASE_KEPT_MS, type Leased, leasedOf } from "./cache.ts";
+import { dataKey, type ItemRef, leaseKey } from "./keys.ts";
+import leaseSource from "./lease.lua";
+import renewSource from "./renew.lua";
+
+/** How long others wait for a loader that sends no heartbeat. */
+export const LOADER_LEASE_MS = 3_000;
+/** The longest lease that a heartbeat can request. */
+export const LOADER_LEASE_MS_MAX = 30_000;
+
+export interface LoaderLeaseRequest {
+  /** Identifies the caller. A retry with the same token gets the same grant. */
+  readonly token: string;
+  /** `loadedAtMs` of an entry that counts as missing, because the caller saw that it has expired. 0 for none. */
+  readonly expired: number;
+  readonly timeoutMs: number;
+}
+
+/** Returns the entry, or the right to load it, or that another caller is loading. Safe to retry. */
+export function acquireLoaderLease(
+  redis: RedisPort,
+  item: ItemRef,
+  { token, expired, timeoutMs }: LoaderLeaseRequest,
+): Promise<Leased> {
+  return runLease(
+    redis,
+    [dataKey(item), leaseKey(item)],
+    [token, LOADER_LEASE_MS, LEASE_KEPT_MS, "absent", LOADER_LEASE_MS_MAX, expired],
+    { timeoutMs },
+  );
+}
+
+const runLease = defineScript<
+  [data: string, lease: string],
+  [token: string, waitMs: number, keptMs: number, mode: string, waitMsMax: number, expired: number],
+  Leased
+>(leaseSource, leasedOf);
+
+export interface Renewal extends Grant {
+  /** How long others wait from now on. */
+  readonly leaseMs: number;
+  readonly timeoutMs: number;
+}
+
+/** Returns false if the grant is no longer valid. Safe to retry. */
+export async function renewLoaderLease(
+  redis: RedisPort,
+  item: ItemRef,
+  { token, grant, leaseMs, timeoutMs }: Renewal,
+): Promise<boolean> {
+  const extraMs = leaseMs - LOADER_LEASE_MS;
+  return (await runRenew(redis, [leaseKey(item)], [token, grant, extraMs], { timeoutMs })) === 1;
+}
+
+const runRenew = defineScript<
+  [lease: string],
+  [token: string, grant: string, extraMs: number],
+  number
+>(renewSource, integer);

@@ -1,0 +1,22 @@
+#!lua flags=allow-key-locking
+-- Renews a lease, so that other reads keep waiting for a load that is still running.
+--
+-- KEYS[1]  lease (string): the grants, see lease.lua; its TTL does not change
+-- ARGV[1]  token: identifies the read
+-- ARGV[2]  grant of that read
+-- ARGV[3]  extra_ms: how much longer the others wait than after a new grant
+--
+-- Returns 1, or 0 if the grant is no longer valid.
+-- Retry: safe, even when late: it never shortens a lease, and never restores a grant that was used or invalidated.
+
+local lease = redis.call('MGET', KEYS[1])[1] or ''
+if not string.find(lease .. ' ', ' ' .. ARGV[1] .. ' ' .. ARGV[2] .. ' ', 1, true) then
+  return 0
+end
+local newest, grants = string.match(lease, '^(%d+)(.*)$')
+local time = redis.call('TIME')
+local renewed_us = tonumber(time[1]) * 1000000 + tonumber(time[2]) + tonumber(ARGV[3]) * 1000
+if renewed_us > tonumber(newest) then
+  redis.call('SET', KEYS[1], string.format('%.0f', renewed_us) .. grants, 'KEEPTTL')
+end
+return 1

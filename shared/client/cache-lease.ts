@@ -1,0 +1,101 @@
+/**
+ * @module
+ * Both sides of the lease on a cache load: callers wait for the loader, and the loader sends heartbeats.
+ *
+ * Both slow down as the load goes on. A load of five minutes, the longest that is cached, takes each of them fewer than 40
+ * requests, of the 50 that a Worker may make on the Free plan.
+ */
+import { exponentialDelayMs } from "../kernel/backoff.ts";
+import { pause } from "./abortable.ts";
+import type { AnswerOf, CallOptions, TypedCall } from "./call-types.ts";
+import { newId } from "./new-id.ts";
+import { clock } from "./platform.ts";
+
+/** A grant is valid for this long. */
+export const LOAD_MS_MAX = 300_000;
+
+/** The pauses in the first second. After that, a pause is a fifth of the time waited so far. */
+const EARLY_POLLS = { firstMs: 40, maxMs: 200 };
+/** Consecutive failed polls after which a waiter gives up on the cache, and loads. */
+const POLL_FAILURES_MAX = 3;
+/** A first request that got no response is retried only if that delays the load very little. */
+const QUICK_FAILURE_MS = 500;
+
+const HEARTBEAT_MS_MIN = 1_000;
+const HEARTBEAT_MS_MAX = 15_000;
+/** How long a lease outlasts the next heartbeat: enough for that one to time out, and for its retry. */
+const LEASE_MARGIN_MS = 3_000;
+const HEARTBEAT_TIMEOUT_MS = 1_500;
+
+type Lookup = AnswerOf<"GET /cache-aside/loaded/{id}">;
+
+/**
+ * Polls until the value is cached or this caller may load it. Returns the last response, which is a failure or still has a
+ * `cursor` if the caller must load without a grant.
+ */
+export async function awaitValueOrGrant(
+  request: TypedCall,
+  id: string,
+  { deadlineMs, signal }: CallOptions,
+): Promise<Lookup> {
+  const startedAtMs = clock();
+  const token = newId();
+  let cursor: number | undefined;
+  let failures = 0;
+  for (let poll = 0; ; poll += 1) {
+    const input = { path: { id }, deadlineMs, signal };
+    const result = await request("GET /cache-aside/loaded/{id}", {
+      ...input,
+      query: { token, cursor },
+    });
+    // An older service takes no token, and waits within the request.
+    if (result.error?.code === "bad_query")
+      return await request("GET /cache-aside/loaded/{id}", input);
+    const waitedMs = clock() - startedAtMs;
+    if (result.error) {
+      failures += 1;
+      // The lost response may have had the grant, for which all other callers now wait.
+      const mayHaveGrant =
+        result.error.code === "no_answer" && poll === 0 && waitedMs < QUICK_FAILURE_MS;
+      const isWaiting = cursor !== undefined && failures < POLL_FAILURES_MAX;
+      if (!result.error.retryable || !(mayHaveGrant || isWaiting)) return result;
+    } else {
+      failures = 0;
+      cursor = result.data.cursor;
+      if (cursor === undefined) return result;
+    }
+    const leftMs = (deadlineMs ?? LOAD_MS_MAX) - waitedMs;
+    if (leftMs <= 0) return result;
+    const earlyMs = exponentialDelayMs(poll, EARLY_POLLS);
+    await pause(Math.min(leftMs, Math.max(earlyMs, waitedMs / 5)), signal);
+  }
+}
+
+/** Renews the lease until the returned function is called. A load of less than a second sends nothing. */
+export function holdLease(request: TypedCall, id: string, grant: string): () => void {
+  const startedAtMs = clock();
+  let isStopped = false;
+  const heartbeat = async (isRetry: boolean): Promise<void> => {
+    const loadMs = clock() - startedAtMs;
+    const intervalMs = Math.ceil(
+      Math.min(Math.max(loadMs / 4, HEARTBEAT_MS_MIN), HEARTBEAT_MS_MAX),
+    );
+    const { data, error } = await request("POST /cache-aside/loaded/{id}/heartbeat", {
+      path: { id },
+      query: { grant, leaseMs: intervalMs + LEASE_MARGIN_MS },
+      deadlineMs: HEARTBEAT_TIMEOUT_MS,
+    });
+    const mayContinue = error ? error.retryable : data.renewed;
+    if (isStopped || !mayContinue || loadMs >= LOAD_MS_MAX) return;
+    if (error && !isRetry) return await heartbeat(true);
+    timer = schedule(startedAtMs + loadMs + intervalMs - clock());
+  };
+  // If the lease is lost, another caller loads too. That is no reason to fail this one.
+  const schedule = (delayMs: number) =>
+    setTimeout(() => heartbeat(false).catch(() => {}), Math.max(0, delayMs));
+  let timer = schedule(HEARTBEAT_MS_MIN);
+  return () => {
+    isStopped = true;
+    clearTimeout(timer);
+  };
+}
