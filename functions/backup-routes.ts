@@ -39,7 +39,8 @@ const TENANTS = {
   query: z.strictObject({ cursor: Cursor.default("0") }),
   replies: {
     200: {
-      description: "One page. It can be empty, and a tenant can be in several",
+      description:
+        "One page of tenants. A page can be empty, and a tenant can appear on several pages",
       schema: z.object({
         tenants: z.array(z.string()),
         cursor: NextNames,
@@ -55,7 +56,7 @@ const TENANTS = {
 
 const VALIDATE = {
   operation: "service.validate",
-  summary: "Check the form of a JSON body for an operation. Nothing is stored",
+  summary: "Validate a JSON body against an operation's schema, without storing anything",
   scope: "write",
   onBehalfOf: ({ query }: Arrival) => (query instanceof Refusal ? undefined : query["operation"]),
   mutates: false,
@@ -63,7 +64,7 @@ const VALIDATE = {
     operation: z.string().meta({ examples: ["line-streams.put-topic"] }),
     body: z.string().meta({ examples: ['{"partitions":4}'] }),
   }),
-  replies: { 204: { description: "It is well-formed" } },
+  replies: { 204: { description: "The body is valid" } },
   problems: { 400: ["bad_body"] },
 } as const;
 
@@ -82,7 +83,8 @@ export const backupRoutes = (routes: () => readonly RouterRoute[]) => [
       .find((one) => one?.operation === query.operation);
     const parsed = parseJson(query.body);
     if (!spec?.body || parsed.kind !== "json") {
-      const message = "must name an operation with a JSON body, and such a body";
+      const message =
+        "must have `operation`, the name of an operation that takes a JSON body, and `body`, the JSON to validate";
       return invalid("bad_query", [{ at: "query", message }]);
     }
     const { error } = spec.body.safeParse(parsed.value, PLAIN);

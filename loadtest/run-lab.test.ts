@@ -65,7 +65,7 @@ describe("a run whose registers are not linearizable", () => {
     );
     expect(result?.run.verdict.valid).toBe(false);
     const page = readFileSync(join(result?.folder ?? "", file), "utf8");
-    expect(page).toContain("these answers contradict each other");
+    expect(page).toContain("these results contradict each other");
     expect(page).toContain("request 0");
   });
 });

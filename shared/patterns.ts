@@ -11,25 +11,25 @@ export const PATTERNS = [
     id: "coordinator-ring",
     title: "Coordinator ring",
     promise:
-      "Linearizable keys on several Redis databases, with a leader for each part of the keys. The loss of one database loses no acknowledged write",
+      "Linearizable keys on several Redis databases, with a leader for each partition. Losing one database loses no acknowledged write",
   },
   {
     id: "quorum-consistency",
     title: "Quorum consistency",
     promise:
-      "Linearizable keys with compare-and-set on three Redis databases. One of them may fail at any time, and nobody waits",
+      "Linearizable keys with compare-and-set on three Redis databases. Any one of them can fail without a failover pause",
   },
   {
     id: "sharding-replica",
     title: "Sharding with replicas",
     promise:
-      "Keys spread over several Redis databases with replicas. A client always sees its own writes. Databases can be added and removed while it serves",
+      "Keys sharded across several Redis databases with replicas. A client always reads its own writes. Shards can be added and removed without downtime",
   },
   {
     id: "distributed-lock",
     title: "Distributed lock",
     promise:
-      "Locks with fencing tokens. Waiting clients get the lock in their order, and deadlocks are detected",
+      "Locks with fencing tokens. Waiting clients acquire the lock in arrival order, and deadlocks are detected",
   },
   {
     id: "cache-aside",
@@ -45,24 +45,24 @@ export const PATTERNS = [
   {
     id: "rate-limiting",
     title: "Rate limiting",
-    promise: "Never lets more calls pass than the policy allows",
+    promise: "Rate limits that never allow more calls than the policy permits",
   },
   {
     id: "session-store",
     title: "Session store",
-    promise: "Sessions on the server. No edit gets lost, and a session that has ended stays ended",
+    promise:
+      "Server-side sessions. Concurrent updates are never lost, and a revoked session stays revoked",
   },
   {
     id: "leaderboard",
     title: "Leaderboard",
     promise:
-      "Rankings that are always equal to a sorted list of all scores. A repeated submit counts once",
+      "Exact rankings that always match a sorted list of all scores. A retried submission counts once",
   },
   {
     id: "line-streams",
     title: "Line streams",
-    promise:
-      "Messages that are delivered at least once and in order for each key, with dead letters",
+    promise: "Message queues with at-least-once delivery, per-key ordering and dead letters",
   },
 ] as const satisfies readonly Pattern[];
 

@@ -191,7 +191,7 @@ export class Coordinator {
    */
   async discard(): Promise<string> {
     const { rows, newId } = this.#parts;
-    this.#cancel("Cancelled, because an operator deletes all keys.");
+    this.#cancel("Cancelled by a request to delete all keys.");
     this.#soonMs = 0;
     const id = newId();
     const detail = "Deleting all keys.";
@@ -248,7 +248,7 @@ export class Coordinator {
     const { rows, clock, newId } = this.#parts;
     const before = rows.facts.assignment;
     const total = assignment.filter((nodes, at) => nodes.join() !== before[at]?.join()).length;
-    this.#cancel(`Cancelled, because ${node} is to ${kind} the ring.`);
+    this.#cancel(`Cancelled by a request for ${node} to ${kind} the ring.`);
     this.#soonMs = 0;
     const id = newId();
     rows.setFacts({ assignment, stuckSinceMs: null });
@@ -261,7 +261,13 @@ export class Coordinator {
       total,
       detail: "Copying data.",
     });
-    rows.log({ at: clock(), kind, node, partition: null, detail: `${total} partitions change` });
+    rows.log({
+      at: clock(),
+      kind,
+      node,
+      partition: null,
+      detail: `${total} partitions are reassigned`,
+    });
     return { kind: "begun", operation: id };
   }
 

@@ -75,8 +75,8 @@ async function recoverOrCreate(parts: CoordinatorParts, statuses: NodeStatuses):
 
 function waitingFor(silent: readonly string[]): string {
   return silent.length > 0
-    ? `these nodes do not answer: ${silent.join(", ")}`
-    : "no node has the data of some keys: restore a node from a backup, or delete all keys with POST /coordinator-ring/bootstrap";
+    ? `these nodes are not responding: ${silent.join(", ")}`
+    : "the data of some keys is missing on all nodes: restore a node from a backup, or delete all keys with POST /coordinator-ring/bootstrap";
 }
 
 function recover(parts: CoordinatorParts, { rows: known, epoch }: Beginning & { kind: "recover" }) {
@@ -152,7 +152,7 @@ const silentIn = ({ configured }: CoordinatorParts, statuses: NodeStatuses) =>
 function waitFor({ rows }: CoordinatorParts, silent: readonly string[]): void {
   const operation = rows.operations.last();
   if (operation?.state !== "running") return;
-  const detail = `These nodes do not answer: ${silent.join(", ")}. Start them, or remove them from REDIS_NODES.`;
+  const detail = `These nodes are not responding: ${silent.join(", ")}. Start them, or remove them from REDIS_NODES.`;
   if (operation.detail !== detail) rows.operations.save({ ...operation, detail });
 }
 

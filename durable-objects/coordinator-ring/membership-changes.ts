@@ -46,13 +46,17 @@ export interface RingMembers {
 export function refuseJoin(node: string, ring: RingMembers): Refused | null {
   const { isReady, configured, members, down } = ring;
   if (!configured.includes(node)) {
-    const detail = `REDIS_NODES has no node "${node}". Its nodes are ${configured.join(", ")}.`;
+    const detail = `REDIS_NODES has no node "${node}". Add it there, or use one of ${configured.join(", ")}.`;
     return refused("unknown_node", detail);
   }
   if (!isReady) return refuseWhileRunning(ring, null) ?? notStarted();
-  if (members.includes(node)) return refused("already_member", `${node} is already in the ring.`);
+  if (members.includes(node))
+    return refused(
+      "already_member",
+      `${node} is already in the ring, so there is no need to add it.`,
+    );
   if (down.includes(node)) {
-    const detail = `${node} does not answer, so no data can be copied to it. Start it first.`;
+    const detail = `${node} is not responding, so no data can be copied to it. Start it first.`;
     return refused("would_lose_quorum", detail);
   }
   return refuseWhileRunning(ring, { kind: "leave", node });
@@ -62,7 +66,7 @@ export function refuseLeave(node: string, ring: RingMembers): Refused | null {
   const { isReady, members, down } = ring;
   if (!isReady) return refuseWhileRunning(ring, null) ?? notStarted();
   if (!members.includes(node)) {
-    const detail = `The ring has no node "${node}". Its nodes are ${members.join(", ")}.`;
+    const detail = `The ring has no node "${node}". Use one of ${members.join(", ")}.`;
     return refused("unknown_node", detail);
   }
   const left = members.filter((one) => one !== node);
@@ -72,7 +76,7 @@ export function refuseLeave(node: string, ring: RingMembers): Refused | null {
   }
   const silent = left.filter((one) => down.includes(one));
   if (silent.length > 0) {
-    const detail = `These nodes do not answer: ${silent.join(", ")}. Without ${node}, some keys would have a single working copy. Start them first, or remove them instead.`;
+    const detail = `These nodes are not responding: ${silent.join(", ")}. Removing ${node} would leave some keys with a single working replica. Start those nodes first, or remove them instead.`;
     return refused("would_lose_quorum", detail);
   }
   return refuseWhileRunning(ring, { kind: "join", node });
@@ -86,13 +90,13 @@ function refuseWhileRunning(
   if (running === null) return null;
   if (running.kind === opposite?.kind && running.node === opposite.node) return null;
   const what = running.node === null ? running.kind : `${running.kind} of ${running.node}`;
-  const detail = `The ${what} is still running. See GET /coordinator-ring/operations/${running.id}.`;
+  const detail = `The ${what} is still running. Wait until GET /coordinator-ring/operations/${running.id} shows that it is done.`;
   return refused("operation_running", detail);
 }
 
 /** These nodes may have data that no other node has. */
 export function refuseRecovery(silent: readonly string[]): Refused {
-  const detail = `These nodes do not answer: ${silent.join(", ")}. Start them, give them an empty database, or remove them from REDIS_NODES.`;
+  const detail = `These nodes are not responding: ${silent.join(", ")}. Start them, give them an empty database, or remove them from REDIS_NODES.`;
   return refused("would_lose_quorum", detail);
 }
 

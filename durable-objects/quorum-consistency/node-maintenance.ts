@@ -95,7 +95,7 @@ export class NodeMaintenance {
     const { awaited } = rows.facts;
     const operation = rows.operations.find(id);
     if (operation?.state !== "running" || awaited.length === 0) return operation;
-    return { ...operation, detail: `Waiting for ${awaited.join(" and ")} to answer.` };
+    return { ...operation, detail: `Waiting for ${awaited.join(" and ")} to respond.` };
   }
 
   /** Does what is due. */
@@ -211,7 +211,8 @@ export class NodeMaintenance {
         });
       }
     }
-    if (isAllReplayed) for (const { id } of replay) this.#end(id, "All missed writes were sent.");
+    if (isAllReplayed)
+      for (const { id } of replay) this.#end(id, "All missed writes were replayed.");
     let isRepairing = await this.#repair(quorum);
     while (isRepairing && clock() < untilMs) isRepairing = await this.#repair(quorum);
     if (isRepairing) return AT_ONCE;

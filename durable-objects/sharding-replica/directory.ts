@@ -264,7 +264,11 @@ export class Directory {
       () => redisNamed(database),
       (error) => {
         if (error === null) this.#troubles.delete(database);
-        else this.#troubles.set(database, `The Redis database ${database} fails: ${error.fault}.`);
+        else
+          this.#troubles.set(
+            database,
+            `The Redis database ${database} is failing (${error.fault}). Check that it is running and reachable.`,
+          );
       },
     );
     return { redis, keys: shardKeys(instance, shard) };

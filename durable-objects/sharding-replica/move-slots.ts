@@ -64,7 +64,7 @@ export class SourceLost extends Error {
   readonly shard: string;
 
   constructor(shard: string) {
-    super(`shard ${shard} has no mark that it owns some of its slots`);
+    super(`shard ${shard} has no ownership mark for some of its slots`);
     this.shard = shard;
   }
 }

@@ -10,7 +10,7 @@ import { queryInteger } from "./request/names.ts";
 
 /** @param description what the number does at this endpoint */
 export function revisionQuery(
-  description = "The number of this definition in your code. It replaces only a definition with a lower number, or without one. If the stored number is higher, nothing changes. Without this parameter the definition is replaced, and the stored number stays",
+  description = "The revision number of this definition in your code. The stored definition is replaced only if its revision is lower or absent; if it is higher, nothing changes. Without this parameter the definition is always replaced and keeps its stored revision",
 ) {
   const revision = queryInteger({ min: 1, max: Number.MAX_SAFE_INTEGER });
   return z.strictObject({ revision: revision.optional().meta({ description }) });
@@ -18,13 +18,14 @@ export function revisionQuery(
 
 /** The field `definitionRevision` of a reply. */
 export const DefinitionRevision = z.int().min(1).optional().meta({
-  description: "The highest `?revision` that was stored. Absent if there was none",
+  description: "The highest `?revision` stored so far. Absent if none was ever sent",
 });
 
 export const SAME_REVISION: ProblemEntry = {
   status: 409,
   title: "Same revision",
-  detail: "Another definition is stored with this revision. Raise `revision` to replace it.",
+  detail:
+    "A different definition is already stored with this revision. Raise `revision` to replace it.",
   retryable: false,
 };
 

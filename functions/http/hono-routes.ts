@@ -77,7 +77,8 @@ function performOver(c: Context<AppEnv>, endpoint: Performable): Performed | Pro
   if (!c.req.path.includes("%") || isDecodable(new URL(c.get("url")).pathname)) {
     return perform(endpoint, new HttpArrival(c, endpoint.spec));
   }
-  const message = "has a % that does not encode UTF-8. Write a literal % as %25";
+  const message =
+    "has invalid percent-encoding (it must decode to UTF-8). Write a literal % as %25";
   return refused(c, badPath(c.req.param(), [{ at: "path", message }]));
 }
 
@@ -151,5 +152,9 @@ function inTenant(principal: Principal, tenant: string): Principal | Refusal {
 }
 
 function refusalOf({ faults }: Config): SettingFault | string {
-  return faults.instance ?? faults.apiKeys ?? "API_KEYS is not usable.";
+  return (
+    faults.instance ??
+    faults.apiKeys ??
+    "API_KEYS is invalid. Set it to a JSON list of API keys, as docs/deploying.md describes."
+  );
 }

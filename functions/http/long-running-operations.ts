@@ -33,7 +33,7 @@ export function operationSpecs({ pattern, counted, problems }: OperationSpecs) {
     bootstrap: {
       ...begin,
       operation: `${pattern}.bootstrap`,
-      summary: "Delete all keys and start empty. Only for a loss that nothing else repairs",
+      summary: "Delete all keys and start empty. A last resort after unrecoverable data loss",
       body: z.strictObject({ discard: z.literal(true) }),
       // Is refused: whoever only tries it out must not delete anything.
       example: { discard: false },
@@ -61,7 +61,8 @@ const Progress = z.object({
 /** @param found null when no operation has the id */
 export function operationReply(found: z.output<typeof Progress> | null) {
   if (found === null) {
-    const detail = "There is no operation with this id. Only the last 100 are kept.";
+    const detail =
+      "There is no operation with this id. Check the id: only the last 100 operations are retained.";
     const title = "No such operation";
     return new Refusal({ status: 404, code: "no_such_operation", title, detail });
   }

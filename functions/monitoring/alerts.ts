@@ -34,12 +34,13 @@ export function alarmsOf(
       .filter((one) => one.isAlarm || isConfirmed(one))
       .map(({ pattern, cause }) => ({
         cause,
-        detail: `Requests to ${pattern} fail. The log has their errors.`,
+        detail: `Requests to ${pattern} are failing. See the Worker's log for the errors.`,
         labels: { pattern },
       })),
     ...stopped.map(({ of, group }) => ({
       cause: "consumer_stopped",
-      detail: "Messages wait for a group whose consumers are silent. /metrics names the group.",
+      detail:
+        "A consumer group has a backlog, but its consumers have stopped polling. Find the group in /metrics, and restart its consumers.",
       labels: { ...labelsOf(of, "topic"), group },
     })),
   ];
@@ -71,7 +72,7 @@ export function markerOf({ instance }: Config): string {
 }
 
 function emptied(config: Config): Alarm {
-  const detail = `The main Redis has lost its data. Restore it. Then end this alarm with the Redis command SET ${markerOf(config)} 1`;
+  const detail = `The main Redis database has lost its data. Restore it from a backup, then clear this alert with the Redis command SET ${markerOf(config)} 1`;
   return { cause: "redis_empty", detail, labels: {} };
 }
 

@@ -99,12 +99,12 @@ const GUARDS: readonly Guard[] = [
     name: "ring-coordinator",
     of: objectBinding("RING_COORDINATOR"),
     said: (lost) =>
-      `${lost} partitions of coordinator-ring have lost their data on two of their three nodes`,
+      `${lost} coordinator-ring partitions have lost their data on two of their three nodes`,
   },
   {
     name: "quorum-keeper",
     of: objectBinding("QUORUM_KEEPER"),
-    said: (lost) => `${lost} of the 3 nodes of quorum-consistency have lost their data`,
+    said: (lost) => `${lost} of the 3 quorum-consistency nodes have lost their data`,
   },
 ];
 
@@ -119,7 +119,7 @@ async function probeGuard(
     lostNow = await callObject({ ...scope, after }, options, () => stub.lost());
   });
   if (lostNow === 0) return state;
-  const detail = `${said(lostNow)}. docs/operations.md, "Lost nodes", says what to do`;
+  const detail = `${said(lostNow)}. Follow "Lost nodes" in docs/operations.md`;
   return { ...state, state: "down", detail };
 }
 

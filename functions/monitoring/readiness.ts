@@ -118,7 +118,7 @@ function notPromisedBy(config: Config): string[] {
   const ofLocks = locksUseRedis
     ? []
     : [
-        `distributed-lock keeps its locks in Durable Objects alone, because ${reason}. It does not keep other Redlock clients out.`,
+        `distributed-lock stores its locks only in Durable Objects, because ${reason}. It does not exclude other Redlock clients.`,
       ];
   if (config.isWithoutRedis || config.durability === "replicated") return ofLocks;
   const replicating = locksUseRedis
@@ -127,7 +127,7 @@ function notPromisedBy(config: Config): string[] {
   return [
     `${replicating} have all their nodes in one Redis database. They are consistent, but they do not survive the loss of that database.`,
     "sharding-replica has all its shards in the same database. It does not spread the load, and it has no replicas.",
-    "To get what these patterns promise, set REDIS_NODES and REDIS_SHARDS: see docs/deploying.md.",
+    "For these patterns' full guarantees, set REDIS_NODES and REDIS_SHARDS: see docs/deploying.md.",
     ...ofLocks,
   ];
 }

@@ -11,10 +11,12 @@ import { type Needs, recentReadiness } from "./readiness.ts";
 
 const LIVE = {
   operation: "service.live",
-  summary: "Is the Worker running?",
+  summary: "Check that the Worker is running (liveness)",
   scope: null,
   mutates: false,
-  replies: { 200: { description: "It is", schema: z.object({ status: z.literal("live") }) } },
+  replies: {
+    200: { description: "The Worker is running", schema: z.object({ status: z.literal("live") }) },
+  },
 } as const;
 
 const ReadinessSchema = z.object({
@@ -22,14 +24,17 @@ const ReadinessSchema = z.object({
   checkedAt: z.int(),
   alarms: z
     .array(z.object({ cause: z.string(), detail: z.string() }))
-    .meta({ description: "Why a person must act. docs/operations.md has a row for each cause" }),
+    .meta({
+      description: "Active alerts, which need an operator. docs/operations.md explains each cause",
+    }),
   durability: z.enum(["replicated", "single-database"]),
   notPromised: z.array(z.string()).meta({
-    description: "What the patterns promise and this deployment does not keep, in plain words",
+    description:
+      "Guarantees of the patterns that this deployment does not provide, as readable text",
   }),
   configuration: z
     .array(z.string())
-    .meta({ description: "Bindings that are missing or malformed, in plain words" }),
+    .meta({ description: "Missing or malformed bindings, as readable text" }),
   dependencies: z.array(
     z.object({
       name: z.string(),
@@ -44,13 +49,18 @@ const RETRY_AFTER_MS = 1_000;
 
 const READY = {
   operation: "service.ready",
-  summary: "Is there no alarm, and do all dependencies answer? At most one second old",
+  summary:
+    "Check that no alert is active and all dependencies respond (readiness). Cached for up to one second",
   scope: null,
   mutates: false,
   replies: {
-    200: { description: "No alarm, and all dependencies answer", schema: ReadinessSchema },
+    200: {
+      description: "No alert is active, and all dependencies respond",
+      schema: ReadinessSchema,
+    },
     503: {
-      description: "An alarm, or a dependency that does not answer. The body says which",
+      description:
+        "An alert is active, or a dependency is not responding. The body has the details",
       schema: ReadinessSchema.extend({ retryAfterMs: z.int() }),
       headers: { "Retry-After": "Whole seconds, at least 1" },
     },
@@ -60,7 +70,7 @@ const READY = {
 const METRICS = {
   operation: "service.metrics",
   summary:
-    "The alarm, counts and latencies of the whole deployment as Prometheus text. A few seconds old",
+    "Get the alerts, counters and latencies of the whole deployment in Prometheus text format. Lags by a few seconds",
   scope: "operator:read",
   mutates: false,
   replies: {

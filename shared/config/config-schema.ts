@@ -8,7 +8,7 @@ import { Instance, isUniqueBy } from "./redis-stores.ts";
 import { isKeyScope, isMixed, type KeyScope, SCOPES } from "./scopes-and-tenants.ts";
 
 const Sha256 = z
-  .string("it must be text")
+  .string("it must be a string")
   .regex(/^[0-9a-f]{64}$/, "it must be 64 lower-case hexadecimal digits");
 
 const Scopes = z
@@ -19,7 +19,7 @@ const Scopes = z
     ),
   )
   .min(1)
-  .refine((scopes) => !isMixed(scopes), "either all scopes of a key name a pattern, or none does");
+  .refine((scopes) => !isMixed(scopes), "either all scopes of a key must name a pattern, or none");
 
 /** Other unknown fields are ignored. Whoever writes this one believes that it limits the key. */
 const NoPatterns = z
@@ -39,11 +39,11 @@ export const ApiKeys = z
     "it must be a list",
   )
   .min(1, "it must list at least one key")
-  .refine(isUniqueBy("sha256"), "two keys are the same")
-  .refine(isUniqueBy("id"), "two keys have the same id");
+  .refine(isUniqueBy("sha256"), "each key must be unique")
+  .refine(isUniqueBy("id"), "each key must have a unique id");
 
 export const DatabaseUrl = z
-  .string("it must be text")
+  .string("it must be a string")
   .refine(
     isPostgresUrl,
     "it must look like postgresql://user:password@host/database, with # / ? in the password written as %23 %2F %3F",
@@ -51,7 +51,7 @@ export const DatabaseUrl = z
 
 /** Origins, separated by commas or spaces. */
 export const Origins = z
-  .string("it must be text")
+  .string("it must be a string")
   .transform(originsIn)
   .refine(
     (origins) => origins.every((origin) => origin === "*" || isOrigin(origin)),

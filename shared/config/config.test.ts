@@ -100,9 +100,13 @@ describe("the configuration", () => {
     ["INSTANCE", "a b", "INSTANCE is malformed: it must be 1 to 128 characters of A-Z"],
     ["INSTANCE", "x".repeat(129), "INSTANCE is malformed"],
     ["SESSION_SECRETS", "{", "SESSION_SECRETS is not valid JSON at line 1, column 2: "],
-    ["SESSION_SECRETS", "[]", "SESSION_SECRETS is malformed: it must be an object of secrets"],
+    [
+      "SESSION_SECRETS",
+      "[]",
+      "SESSION_SECRETS is malformed: it must be an object that maps key ids",
+    ],
     ["SESSION_SECRETS", "{}", "SESSION_SECRETS is malformed: it must hold at least one secret"],
-    ["SESSION_SECRETS", '{"k1":1}', "SESSION_SECRETS.k1 is malformed: it must be text."],
+    ["SESSION_SECRETS", '{"k1":1}', "SESSION_SECRETS.k1 is malformed: it must be a string."],
     [
       "SESSION_SECRETS",
       JSON.stringify({ k1: "x".repeat(31) }),
@@ -131,15 +135,15 @@ describe("the configuration", () => {
     ],
     ["API_KEYS", JSON.stringify([{ ...KEY, scopes: [] }]), "API_KEYS.0.scopes is malformed"],
     ["API_KEYS", JSON.stringify([{ ...KEY, tenant: undefined }]), "API_KEYS.0.tenant is malformed"],
-    ["API_KEYS", JSON.stringify([KEY, { ...KEY, id: "k2" }]), "two keys are the same"],
+    ["API_KEYS", JSON.stringify([KEY, { ...KEY, id: "k2" }]), "each key must be unique"],
     [
       "API_KEYS",
       JSON.stringify([KEY, { ...KEY, sha256: "f".repeat(64) }]),
-      "two keys have the same id",
+      "each key must have a unique id",
     ],
     ["UPSTASH_REDIS_REST_URL", "redis://x", "UPSTASH_REDIS_REST_URL is malformed"],
     ["UPSTASH_REDIS_REST_TOKEN", "a b", "UPSTASH_REDIS_REST_TOKEN is malformed"],
-    ["REDIS_NODES", JSON.stringify([NODE, NODE]), "two nodes have the same id"],
+    ["REDIS_NODES", JSON.stringify([NODE, NODE]), "each node must have a unique id"],
     ["REDIS_NODES", JSON.stringify([{ ...NODE, role: "boss" }]), "REDIS_NODES.0.role is malformed"],
     ["REDIS_SHARDS", JSON.stringify([{ ...SHARD, replicas: 1 }]), "REDIS_SHARDS.0.replicas"],
     ["DATABASE_URL", "mysql://u:p@h/d", "DATABASE_URL is malformed: it must look like postgresql:"],
@@ -280,7 +284,7 @@ describe("a list that continues in further variables", () => {
       API_KEYS: listed(key("a")),
       API_KEYS_2: listed(key("b"), key("b")),
     });
-    expect(twice.faults.apiKeys?.sentence).toBe("API_KEYS is malformed: two keys are the same.");
+    expect(twice.faults.apiKeys?.sentence).toBe("API_KEYS is malformed: each key must be unique.");
   });
 
   it("is malformed as a whole when one variable is, which is named", ({ expect }) => {

@@ -16,7 +16,7 @@ import {
 } from "./read-binding.ts";
 
 const text = ({ form, message }: TextForm): z.ZodString =>
-  z.string("it must be text").regex(form, message);
+  z.string("it must be a string").regex(form, message);
 
 export const Instance: z.ZodString = text(NAME_FORM);
 
@@ -34,7 +34,7 @@ const RedisNodes = z
     "it must be a list",
   )
   .min(1, "it must list at least one node")
-  .refine(isUniqueBy("id"), "two nodes have the same id");
+  .refine(isUniqueBy("id"), "each node must have a unique id");
 
 const RedisShards = z
   .array(
@@ -42,7 +42,7 @@ const RedisShards = z
     "it must be a list",
   )
   .min(1, "it must list at least one shard")
-  .refine(isUniqueBy("id"), "two shards have the same id");
+  .refine(isUniqueBy("id"), "each shard must have a unique id");
 
 export interface StoresConfig {
   /** Prefix of every store key. */

@@ -15,18 +15,20 @@ const SECRETS_MAX = 8;
 export const SESSION_SECRETS: Rule<readonly [SessionSecret, ...SessionSecret[]]> = ruleOf(
   (value) => {
     if (typeof value !== "object" || value === null || Array.isArray(value)) {
-      return { message: "it must be an object of secrets by key id" };
+      return { message: "it must be an object that maps key ids to secrets" };
     }
     const secrets: SessionSecret[] = [];
     for (const [kid, secret] of Object.entries(value)) {
-      if (typeof secret !== "string") return { path: [kid], message: "it must be text" };
+      if (typeof secret !== "string") return { path: [kid], message: "it must be a string" };
       if (!SECRET.test(secret)) {
         return { path: [kid], message: "it must be 32 to 256 characters without spaces" };
       }
       secrets.push({ kid, secret });
     }
     if (!secrets.every(({ kid }) => KID.test(kid))) {
-      return { message: "a key id must be a letter and at most 31 more of A-Z a-z 0-9 _ -" };
+      return {
+        message: "a key id must be a letter followed by at most 31 characters of A-Z a-z 0-9 _ -",
+      };
     }
     if (secrets.length > SECRETS_MAX) {
       return { message: `it must hold at most ${SECRETS_MAX} secrets` };

@@ -55,8 +55,8 @@ export function checkLinearizable<State, Call, Answer>(
 
 const reasonFor = (calls: number): string =>
   calls === 1
-    ? "nothing that a client wrote explains this answer"
-    : `these ${calls} calls cannot all have been answered like this, in whatever order they took effect`;
+    ? "no write by any client explains this result"
+    : `no order of these ${calls} calls explains their results`;
 
 function fewestOf<State, Call, Answer>(
   model: Model<State, Call, Answer>,

@@ -133,7 +133,7 @@ function clustersOf(operations: readonly RegisterOperation[]): readonly Cluster[
     if (call.kind === "write") {
       assert(
         cluster.write === null,
-        `key ${operation.key}: two writes have the value ${call.value}, so a read of it cannot be judged`,
+        `key ${operation.key}: two writes have the value ${call.value}, so reads of it are ambiguous. Write a unique value each time`,
       );
       cluster.write = operation;
     }

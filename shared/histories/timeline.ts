@@ -41,21 +41,21 @@ export function timelinePage<Call, Answer>(
     const row = clients.indexOf(operation.client) + 2;
     return bar(operation, { row, times, isMarked: marked.has(operation) }, wording);
   });
-  const title = `Key ${key}: these answers contradict each other`;
+  const title = `Key ${key}: these results contradict each other`;
   return `<!doctype html>
 <html lang="en"><head><meta charset="utf-8">
 <meta name="viewport" content="width=device-width, initial-scale=1">
 <title>${escaped(title)}</title><style>${CSS}</style></head>
 <body><h1>${escaped(title)}</h1>
 <p>${escaped(reason)}.</p>
-<p>At least one of the red answers is wrong. Each row is a client, each box a call: it begins where the call was sent and
-ends where its answer arrived. Calls that share a column ran at the same time, so they may have taken effect in either order.</p>
+<p>At least one of the red results is wrong. Each row is a client, each box a call: it begins where the call was sent and
+ends where its response arrived. Calls that share a column ran at the same time, so they may have taken effect in either order.</p>
 <div class="scroll" tabindex="0"><div class="chart" style="--columns:${times.length};--rows:${clients.length + 1}">
 ${times.map((time, place) => instant(time - (times[0] ?? time), place, wording.unit)).join("\n")}
 ${clients.map((client, place) => `<div class="client" style="grid-row:${place + 2}">${escaped(client)}</div>`).join("\n")}
 ${bars.join("\n")}
 </div></div>
-<p class="legend"><span class="call marked">answers that contradict each other</span>
+<p class="legend"><span class="call marked">results that contradict each other</span>
 <span class="call">other calls at that time</span>
 <span class="call open">outcome unknown: the call may take effect at any later time, or never</span></p>
 <p class="legend">Times count from the first call shown. Columns are in order of time; their width does not show duration.</p>

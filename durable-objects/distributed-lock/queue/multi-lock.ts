@@ -119,7 +119,9 @@ export class MultiLock {
         return answer;
       }
     }
-    throw new Error("a request for several locks got one in turn too often, and never all of them");
+    throw new Error(
+      "A request for several locks ran out of attempts without holding all of them at once. Retry it, and report this as a bug in edge-kv-patterns.",
+    );
   }
 
   /** Whether the lock is reserved for the request: still, or from now on. */

@@ -12,27 +12,27 @@ const refuse = problemsOf({
     status: 503,
     title: "No leader",
     detail:
-      "The node that leads this key does not answer. Another node takes over within seconds: send the request again.",
+      "The leader node for this key is not responding. Another node takes over within seconds, so retry the request.",
     outcome: "not_applied",
   },
   too_few_replicas: {
     status: 503,
     title: "Too few replicas",
     detail:
-      "Fewer than two of the three nodes that store this key answer. GET /coordinator-ring/ring shows the state of each node.",
+      "Fewer than two of this key's three replicas are responding. Find the failed nodes with GET /coordinator-ring/ring, bring them back, and retry.",
   },
   stale_epoch: {
     status: 421,
     title: "Stale epoch",
     detail:
-      "Another node leads this key now, and the Worker could not find out in time which one. Send the request again.",
+      "The leader for this key has changed, and the Worker could not find the new one before the deadline. Retry the request.",
     retryable: true,
   },
   too_many_ops: {
     status: 503,
     title: "Too many writes to one key",
     detail:
-      "The response to this write was lost, and the write could not be repeated because the key had too many other writes. Read the key to see whether the write took effect.",
+      "The response to this write was lost, and the key has had too many other writes since to retry it safely. Read the key to see whether the write took effect.",
   },
 });
 
@@ -53,7 +53,7 @@ export function explainRingFault(error: unknown): Refusal | null {
 export function noRingYet(): Refusal {
   return refuse("no_leader", {
     detail:
-      "The ring is being created. Try again in a moment. If this lasts, GET /coordinator-ring/ring/events says what the ring waits for.",
+      "The ring is being created. Try again in a moment. If this persists, GET /coordinator-ring/ring/events shows what the ring is waiting for.",
   });
 }
 

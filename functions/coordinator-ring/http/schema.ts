@@ -19,7 +19,7 @@ export const KEYS = keyValueSpecs({
   readQuery: NO_QUERY,
   replyHeaders: {
     "Kv-Epoch": "Epoch of the configuration that served the key",
-    "Kv-Node": "The node that answered: the leader of the key, or another node that stores it",
+    "Kv-Node": "The node that served the request: the key's leader, or another of its replicas",
   },
   readProblems: RING_PROBLEMS,
   writeProblems: RING_PROBLEMS,
@@ -37,22 +37,20 @@ const OBJECT_PROBLEMS = {
   504: ["deadline"],
 } as const;
 
-const Epoch = z
-  .int()
-  .meta({ description: "Grows whenever other nodes or another leader take over" });
+const Epoch = z.int().meta({ description: "Increases whenever the replicas or the leader change" });
 const Instant = z.int().meta({ description: "Milliseconds since 1970 UTC" });
 
 const RingReply = z.object({
   epoch: Epoch,
   checksum: z
     .string()
-    .meta({ description: "Changes whenever another node leads or stores a partition" }),
+    .meta({ description: "Changes whenever the leader or the replicas of any partition change" }),
   partitions: z.int(),
   virtualNodes: z.int(),
   copying: z.int().meta({ description: "Partitions whose data is being copied between nodes" }),
   lost: z.int().meta({
     description:
-      "Partitions that have lost their data on two nodes. Their keys cannot be used until an operator continues with what is left (`POST /coordinator-ring/recover`)",
+      "Partitions that have lost their data on two nodes. Their keys are unavailable until an operator accepts the loss (`POST /coordinator-ring/recover`)",
   }),
   nodes: z.array(
     z.object({
@@ -103,15 +101,15 @@ export const PARTITION_LEADERS = {
   replies: {
     200: {
       description:
-        "All partitions, in the order of their numbers. No node is asked: a failure shows as soon as a read or write has met it",
+        "All partitions, sorted by number. The nodes are not probed: a failure appears as soon as a read or write has run into it",
       schema: z.object({
         epoch: Epoch,
         partitions: z.array(
           z.object({
-            leader: z.string().nullable().meta({ description: "`null` while no node leads" }),
+            leader: z.string().nullable().meta({ description: "`null` while there is no leader" }),
             state: z.enum(["ok", "degraded", "no_leader", "too_few_replicas", "lost"]).meta({
               description:
-                "`degraded`: works, while a node is down or still gets data. `no_leader`: keys wait for the next leader. `too_few_replicas`: fewer than two nodes work. `lost`: see `POST /coordinator-ring/recover`",
+                "`degraded`: available, but a node is down or still catching up. `no_leader`: requests wait for a leader to be elected. `too_few_replicas`: fewer than two nodes are healthy. `lost`: see `POST /coordinator-ring/recover`",
             }),
           }),
         ),
@@ -151,7 +149,7 @@ export const EVENTS = {
 
 const OPERATIONS = operationSpecs({
   pattern: "coordinator-ring",
-  counted: "`moved` counts the partitions that are done, `total` all that change",
+  counted: "`moved` is the number of finished partitions, `total` the number being reassigned",
   problems: OBJECT_PROBLEMS,
 });
 
@@ -159,21 +157,24 @@ export const { bootstrap: BOOTSTRAP, operation: OPERATION } = OPERATIONS;
 
 export const RECOVER = {
   operation: "coordinator-ring.recover",
-  summary: "Continue with what is left of the partitions that have lost their data on two nodes",
+  summary:
+    "Recover the partitions that have lost their data on two nodes, from the data that remains",
   scope: "operator",
   mutates: true,
   body: z.strictObject({
-    acceptLoss: z.literal(true).meta({ description: "What no node has any more is lost" }),
+    acceptLoss: z
+      .literal(true)
+      .meta({ description: "Confirms that data which is no longer on any node is lost" }),
   }),
   example: { acceptLoss: false },
   replies: {
     200: {
       description: "Repeat the call while `lost` is above 0",
       schema: z.object({
-        recovered: z.int().meta({ description: "Partitions that work again" }),
+        recovered: z.int().meta({ description: "Partitions that are available again" }),
         lost: z.int().meta({
           description:
-            "Partitions that are still closed: no node has their data, or one has failed",
+            "Partitions that are still unavailable: no node has their data, or a node has failed",
         }),
       }),
     },

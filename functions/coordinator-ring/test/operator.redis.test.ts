@@ -107,7 +107,7 @@ describe("deleting all keys", () => {
     await fixture.coordinator.round();
     expect(fixture.rows.operations.find(first)).toMatchObject({ state: "failed" });
     expect(fixture.rows.operations.find(second)?.detail).toContain(
-      "These nodes do not answer: node-3",
+      "These nodes are not responding: node-3",
     );
   });
 

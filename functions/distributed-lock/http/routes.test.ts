@@ -85,7 +85,7 @@ describe("too few nodes", () => {
       await call("POST", "/s/locks/a/heartbeat", { lease: "l" }),
       await call("DELETE", "/s/locks/a"),
     ]) {
-      const detail = expect.stringContaining("Change the plan in the Upstash console");
+      const detail = expect.stringContaining("Upgrade the plan in the Upstash console");
       expect(answer.body).toMatchObject({ code: "too_few_nodes", retryable: false, detail });
     }
   });

@@ -21,40 +21,40 @@ interface Family {
 const COUNTERS: readonly Family[] = [
   {
     name: "edge_kv_requests_total",
-    help: "Requests answered, by HTTP status.",
+    help: "Requests served, by HTTP status.",
     kind: "status",
     label: "status",
   },
   {
     name: "edge_kv_errors_total",
-    help: "Requests answered with a problem, by its code.",
+    help: "Error responses, by problem code.",
     kind: "code",
     label: "code",
   },
   {
     name: "edge_kv_store_round_trips_total",
-    help: "Sequential round trips to stores before the reply.",
+    help: "Sequential round trips to stores before the response.",
     kind: "trips",
   },
   {
     name: "edge_kv_store_requests_total",
-    help: "Requests to stores before the reply.",
+    help: "Requests to stores before the response.",
     kind: "requests",
   },
   {
     name: "edge_kv_background_runs_total",
-    help: "Work after a reply or by the clock, by outcome.",
+    help: "Background and scheduled tasks, by outcome.",
     kind: "background",
     label: "outcome",
   },
   {
     name: "edge_kv_background_store_requests_total",
-    help: "Requests to stores made after a reply or by the clock.",
+    help: "Requests to stores made by background and scheduled tasks.",
     kind: "backgroundRequests",
   },
   {
     name: "edge_kv_events_total",
-    help: "Events of a pattern's own, such as cache hits.",
+    help: "Pattern-specific events, such as cache hits.",
     kind: "event",
     label: "event",
   },
@@ -66,16 +66,16 @@ const FAILURES = "edge_kv_failures_total";
 
 /** Without `edge_kv_`. All but the alarm are up to 5 minutes old. */
 const GAUGES = {
-  alarm: "1 for each cause for which a person must act, else 0.",
+  alarm: "1 for each alert cause that needs an operator, else 0.",
   redis_memory_bytes: "Size of the data in a Redis database.",
-  redis_memory_max_bytes: "The size at which it takes no writes.",
+  redis_memory_max_bytes: "Size at which a Redis database rejects writes.",
   group_lag: "Messages that a consumer group has not received.",
-  group_dead: "Dead letters of a group.",
-  group_oldest_pending_seconds: "Age of its oldest unacknowledged message.",
-  hints_overflowed: "1 if a node of quorum-consistency has missed too many writes for hints.",
+  group_dead: "Dead letters of a consumer group.",
+  group_oldest_pending_seconds: "Age of a consumer group's oldest unacknowledged message.",
+  hints_overflowed: "1 if a quorum-consistency node has missed too many writes for hinted handoff.",
   replica_lag_seconds: "How far a replica is behind its primary (lagMs).",
-  migration_trouble: "1 if the running migration of slots does not continue.",
-  store_damage: "1 if damage has stopped the compactions of a store of bloom-sstable.",
+  migration_trouble: "1 if the running slot migration is stalled.",
+  store_damage: "1 if corruption has stopped compaction in a bloom-sstable store.",
 } as const;
 
 export type GaugeName = keyof typeof GAUGES;
@@ -83,7 +83,7 @@ export type GaugeName = keyof typeof GAUGES;
 /** The gauges of `/metrics`, and the failures of each pattern. */
 export function healthText(totals: Totals, gauges: readonly Gauge[]): string {
   const lines = [
-    `# HELP ${FAILURES} Requests that the service has failed.`,
+    `# HELP ${FAILURES} Requests that failed on the service's side.`,
     `# TYPE ${FAILURES} counter`,
     // Also those with none: Prometheus sees no increase in the first sample of a series.
     ...PATTERNS.map(({ id }) => `${FAILURES}{pattern="${id}"} ${failuresOf(totals, id)}`),
@@ -114,7 +114,7 @@ export function prometheusText(totals: Totals): string {
     ...subjects.flatMap(([subject, counters]) => samples(family, subject, counters)),
   ]);
   lines.push(
-    `# HELP ${DURATION} Time from a request's arrival to its reply.`,
+    `# HELP ${DURATION} Time from a request's arrival to its response.`,
     `# TYPE ${DURATION} histogram`,
     ...subjects.flatMap(([subject, counters]) => histogram(subject, counters)),
   );

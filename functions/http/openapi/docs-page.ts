@@ -31,7 +31,7 @@ export function docsPage({ info, paths, tags }: OpenApiDocument) {
 <title>${info.title} ${info.version}</title>
 <style>${raw(DOCS_STYLE)}</style>
 <h1>${info.title} ${info.version}</h1>
-<p><a href="/openapi.json">/openapi.json</a> has the scopes, parameters, bodies and replies of these endpoints. Any viewer for OpenAPI shows it.</p>
+<p><a href="/openapi.json">/openapi.json</a> has the scopes, parameters, bodies and responses of these endpoints. Open it in any OpenAPI viewer.</p>
 ${tags.map(({ name, description }) => html`<h2 id="${name}">${name}</h2><p>${description}</p><dl>${listOf(name)}</dl>`)}
 </html>`;
 }

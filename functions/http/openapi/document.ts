@@ -19,7 +19,7 @@ const SERVICE_TAG = "service";
 const DESCRIPTION = `Ten key-value design patterns over HTTP.
 
 Send your API key with each call: \`Authorization: Bearer <key>\`. Fields that end with \`Ms\` are durations in milliseconds.
-Fields that end with \`At\` are times in milliseconds since 1970 UTC. Unknown request fields are refused. Every error is a
+Fields that end with \`At\` are times in milliseconds since 1970 UTC. Unknown request fields are rejected. Every error is a
 problem document (RFC 9457) with a stable \`code\`. For a failed write, its \`outcome\` says whether the write took effect.
 Bodies may be compressed: \`Content-Encoding: gzip\` or \`deflate\`.`;
 
@@ -71,14 +71,14 @@ export function openApiDocument(endpoints: readonly MountedEndpoint[]): OpenApiD
           type: "http",
           scheme: "bearer",
           description:
-            "An API key of this deployment, with one of the scopes that the operation names. A scope such as `leaderboard:read` counts only for the operations of that pattern. `admin` instead of `operator`, and `read` instead of `operator:read`, are enough only while all keys have one tenant. A key that lists `operator` uses its other scopes in the tenant that the header `Kv-Tenant` names",
+            "An API key of this deployment with one of the scopes that the operation lists. A scope such as `leaderboard:read` applies only to that pattern's operations. `admin` can replace `operator`, and `read` can replace `operator:read`, only while all keys belong to one tenant. A key with the `operator` scope can use its other scopes in any tenant by sending the `Kv-Tenant` header",
         },
         ticket: {
           type: "apiKey",
           in: "query",
           name: "ticket",
           description:
-            "A ticket from `POST /line-streams/topics/{topic}/groups/{group}/tickets`, for an `EventSource`: it can send no header",
+            "A ticket from `POST /line-streams/topics/{topic}/groups/{group}/tickets`, for an `EventSource`, which cannot send headers",
         },
         sessionCookie: {
           type: "apiKey",

@@ -13,13 +13,15 @@ export const ProblemSchema = z
     type: z.string().meta({ format: "uri" }),
     title: z.string(),
     status: z.int().min(400).max(599),
-    code: z.string().meta({ description: "Stable, snake_case: what a program branches on" }),
+    code: z
+      .string()
+      .meta({ description: "A stable, snake_case error code for programs to branch on" }),
     detail: z.string().meta({ description: "What is wrong and what to do" }),
     retryable: z.boolean().meta({ description: "Whether the same request may succeed later" }),
     outcome: z
       .enum(["not_applied", "applied", "unknown"])
       .optional()
-      .meta({ description: "Of a failed write: whether it took effect" }),
+      .meta({ description: "For a failed write: whether it took effect" }),
     retryAfterMs: z
       .int()
       .optional()
@@ -32,11 +34,11 @@ export const ProblemSchema = z
 export const COMMON_HEADERS = headerObjects({
   "Kv-Request-Id": "The id of this request in the service's log",
   "Kv-Cost":
-    "`trips=N, requests=N`: round trips to stores one after another, and requests to stores in all",
+    "`trips=N, requests=N`: sequential round trips to stores, and total requests to stores",
   "Server-Timing":
     "How long the request waited for Redis (`redis`), Postgres (`db`) and Durable Objects (`do`), in milliseconds",
   "Kv-Durability":
-    "`single-database` if all data is in one Redis database and nothing survives its loss",
+    "`single-database` if all data is in one Redis database, so losing it loses everything",
   "Retry-After": "Whole seconds, at least 1",
 });
 
@@ -53,11 +55,11 @@ const STATUS_TEXT: Readonly<Record<number, string>> = {
   414: "URL too long",
   415: "Unsupported media type",
   421: "The owner of the data has changed",
-  422: "The request cannot be fulfilled as it is",
+  422: "Unprocessable request",
   423: "Locked",
   429: "Too many requests",
-  500: "A bug of the service",
-  503: "A dependency is not available, or there is too much load",
+  500: "Internal error: a bug in the service",
+  503: "A dependency is unavailable, or the service is overloaded",
   504: "Deadline exceeded",
 };
 

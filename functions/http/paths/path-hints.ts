@@ -22,7 +22,7 @@ export function pathHints(path: string, routes: readonly RouterRoute[]): string 
 /** An app that has mounted the routes of a pattern does not have the page of the service. */
 function otherwise(routes: readonly RouterRoute[]): string {
   const hasDocs = routes.some(({ path }) => path === DOCS);
-  return `${hasDocs ? `GET ${DOCS}` : "The page of the pattern"} shows all of them.`;
+  return `${hasDocs ? `GET ${DOCS}` : "The pattern's documentation"} lists all endpoints.`;
 }
 
 type Advise = (given: readonly string[], route: RouterRoute) => string | null;
@@ -63,7 +63,7 @@ const slashInParameter: Advise = (given, route) => {
     isParameter(segments[last]) &&
     segments.slice(0, last).every((segment, at) => isParameter(segment) || segment === given[at]);
   if (!isLonger || !mayHaveSlash(route, name)) return null;
-  return `In ${shown(route)}, write a slash that belongs to {${name}} as %2F.`;
+  return `In ${shown(route)}, encode a slash inside {${name}} as %2F.`;
 };
 
 function mayHaveSlash(route: RouterRoute, name: string): boolean {

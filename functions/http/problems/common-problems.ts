@@ -47,12 +47,12 @@ export function tooLarge({
   readonly what: string;
   readonly bytesMax: number;
 }): Refusal {
-  const detail = `The ${what} must have at most ${bytesMax} bytes.`;
+  const detail = `The ${what} must be at most ${bytesMax} bytes.`;
   return new Refusal({ status: 413, code: "too_large", title: "Too large", detail });
 }
 
 export function uriTooLong(charactersMax: number): Refusal {
-  const detail = `The URL must have at most ${charactersMax} characters.`;
+  const detail = `The URL must be at most ${charactersMax} characters long.`;
   return new Refusal({ status: 414, code: "uri_too_long", title: "URL too long", detail });
 }
 
@@ -68,18 +68,18 @@ export function unsupportedEncoding(): Refusal {
     code: "unsupported_encoding",
     title: "Unsupported content encoding",
     detail:
-      "The body may be compressed with gzip or deflate, once. Use one of these, or send it as it is, without Content-Encoding.",
+      "Content-Encoding must be either gzip or deflate, applied once. Use one of them, or send the body uncompressed without the header.",
     headers: { "Accept-Encoding": ACCEPT_ENCODING },
   });
 }
 
 function brokenEncoding(): Refusal {
   const detail =
-    "The body is not what its Content-Encoding says, or its end is missing. Compress it again, or send it as it is, without this header.";
+    "The body does not match its Content-Encoding, or is truncated. Compress it again, or send it uncompressed without the header.";
   return new Refusal({
     status: 400,
     code: "bad_encoding",
-    title: "Broken content encoding",
+    title: "Invalid content encoding",
     detail,
   });
 }
@@ -92,8 +92,8 @@ export function unauthorized(
     missing: "Send an API key: `Authorization: Bearer <key>`.",
     malformed: `The Authorization header must be \`Bearer <key>\`. ${credentialFault(authorization)}`,
     unknown:
-      "This deployment does not know this API key. Check the URL and the key; the local stack prints both when it starts.",
-    stranger: "This app does not know who calls. Sign in first.",
+      "This API key is not valid for this deployment. Check the URL and the key; the local stack prints both when it starts.",
+    stranger: "You are not authenticated. Sign in first.",
   }[kind];
   const headers = { "WWW-Authenticate": 'Bearer realm="edge-kv-patterns"' };
   return new Refusal({ status: 401, code: "unauthorized", title: "Unauthorized", detail, headers });
@@ -102,11 +102,13 @@ export function unauthorized(
 export function missingScope(scope: Scope, { isByKey }: Pick<Arrival, "isByKey">): Refusal {
   const isMounted = !isByKey;
   const toDo = isMounted
-    ? "The app around these routes can give it to you: `caller` returns the scopes."
-    : "Add it to the entry of your key in API_KEYS, or use another key.";
+    ? "To grant it, return it in the scopes from the `caller` option of the app that mounts these routes."
+    : "Add it to your key's entry in API_KEYS, or use another key.";
   const needed = isMounted ? "the scope" : "an API key with the scope";
   const enough = ENOUGH_FOR_ONE_TENANT.get(scope);
-  const why = enough && `It concerns all tenants: "${enough}" is enough only while there is one. `;
+  const why =
+    enough &&
+    `The call affects all tenants, so "${enough}" is enough only while there is a single tenant. `;
   const detail = `This call needs ${needed} "${scope}". ${why ?? ""}${toDo}`;
   return new Refusal({ status: 403, code: "missing_scope", title: "Missing scope", detail });
 }
@@ -126,7 +128,7 @@ export function otherTenant(): Refusal {
 
 /** @param advice what to change, or where to look */
 export function notFound(advice: string): Refusal {
-  const detail = `No endpoint has this path. ${advice}`;
+  const detail = `No endpoint matches this path. ${advice}`;
   return new Refusal({ status: 404, code: "no_such_endpoint", title: "Not found", detail });
 }
 
@@ -136,7 +138,7 @@ export function methodNotAllowed(allowed: readonly string[]): Refusal {
     status: 405,
     code: "method_not_allowed",
     title: "Method not allowed",
-    detail: `This path takes these methods: ${allow}.`,
+    detail: `This path does not support this method. Use one of: ${allow}.`,
     headers: { Allow: allow },
   });
 }
@@ -147,15 +149,16 @@ export function preconditionFailed(
   thing: "item" | "key" | "session",
   version: string | null,
 ): Refusal {
-  const present = call.header("If-None-Match") === "*" ? "exists already" : "has another version";
+  const present =
+    call.header("If-None-Match") === "*" ? "already exists" : "has a different version";
   return new Refusal({
     status: 412,
     code: "precondition_failed",
     title: "Precondition failed",
     detail:
       version === null
-        ? `There is no such ${thing}.`
-        : `The ${thing} ${present}. Its version is in the ETag header: read it, and decide again.`,
+        ? `The ${thing} does not exist, so the precondition cannot be met. Create it first, or drop the condition.`
+        : `The ${thing} ${present}. The ETag header has its current version: read it again, and retry if your change still applies.`,
     headers: version === null ? {} : { ETag: `"${version}"` },
   });
 }
@@ -167,7 +170,7 @@ export function staleFence(highest: number): Refusal {
     code: "stale_fence",
     title: "Stale fencing token",
     detail:
-      "A higher fencing token was used before: somebody else has the lock. Stop your work on this resource.",
+      "A higher fencing token has already been used, so another client has acquired the lock. Stop working on this resource.",
     members: { highest },
   });
 }
@@ -178,7 +181,7 @@ export function idempotencyMismatch(): Refusal {
     code: "idempotency_mismatch",
     title: "Idempotency key reused",
     detail:
-      "This Idempotency-Key was used before with another body. Use a new key for each new request.",
+      "This Idempotency-Key was already used with a different body. Use a new key for each new request.",
     retryable: false,
     outcome: "not_applied",
   });
@@ -194,7 +197,7 @@ function overloaded(): Refusal {
     code: "overloaded",
     title: "Too many large requests",
     detail:
-      "Other large requests use all the memory of this isolate. Wait as Retry-After says, and send fewer of them at the same time, or smaller ones.",
+      "Other large requests are using all the memory of this Worker isolate. Retry after the delay in Retry-After, and send smaller requests or fewer at a time.",
     outcome: "not_applied",
   });
 }
@@ -206,7 +209,7 @@ function upstreamProblem(error: UpstreamError, { attempts }: Deps): Refusal {
   const { outcome } = error;
   const leftMs = attempts.deadline.remainingMs();
   if (error.fault === "timeout" && leftMs <= RETRY_TIME_MIN_MS) {
-    const detail = `${error.dependency} did not answer before the deadline. Allow more time with the header Kv-Deadline-Ms.`;
+    const detail = `${error.dependency} did not respond before the deadline. Retry, or allow more time with the Kv-Deadline-Ms header.`;
     return new Refusal({
       status: 504,
       code: "deadline",
@@ -232,6 +235,6 @@ export function problemOf(error: unknown, deps: Deps): Refusal {
   if (error instanceof Overloaded) return overloaded();
   if (error instanceof BrokenEncoding) return brokenEncoding();
   const detail =
-    "This is a bug of the service. Please report it with the Kv-Request-Id of this response.";
+    "This is a bug in the service. Please report it with the Kv-Request-Id of this response.";
   return new Refusal({ status: 500, code: "internal", title: "Internal error", detail });
 }

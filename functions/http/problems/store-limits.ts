@@ -10,7 +10,7 @@ type StoreLimit = Pick<Problem, "detail" | "retryable" | "retryAfterMs">;
 
 export const USED_UP: StoreLimit = {
   detail:
-    "The plan or the budget of the Redis database allows no further commands until next month. Change the plan in the Upstash console, or raise the budget.",
+    "The Redis database has reached the monthly limit of its plan or budget, and rejects commands until next month. Upgrade the plan in the Upstash console, or raise the budget.",
   retryable: false,
   retryAfterMs: 60_000,
 };
@@ -19,7 +19,7 @@ export const USED_UP: StoreLimit = {
 const closed = (detail: string): StoreLimit => ({ detail, retryable: false, retryAfterMs: 60_000 });
 
 const WRONG_DATABASE_URL = closed(
-  "Neon does not know the database, the user or the password in DATABASE_URL. Copy the connection string from the Neon console, and set the secret again.",
+  "Neon rejected the database name, user or password in DATABASE_URL. Copy the connection string from the Neon console, and set the secret again.",
 );
 
 /** By the `storeCode` of an UpstreamError (`classify-error.ts` of each store). */
@@ -27,26 +27,28 @@ export const STORE_LIMITS: ReadonlyMap<string | null, StoreLimit> = new Map([
   [
     "QUOTA",
     closed(
-      "The Neon project has used up an amount of its plan, such as compute time or data transfer, until next month. Change the plan in the Neon console.",
+      "The Neon project has exceeded a monthly quota of its plan, such as compute time or data transfer. Upgrade the plan in the Neon console, or wait until next month.",
     ),
   ],
   [
     "FREE_TIER",
     closed(
-      "The Cloudflare account has used up what the Free plan allows Durable Objects, until midnight UTC. Change to the Workers Paid plan.",
+      "The Cloudflare account has exceeded the Free plan's daily limit for Durable Objects. Upgrade to the Workers Paid plan, or wait until midnight UTC.",
     ),
   ],
   [
     SUBREQUESTS,
     {
       detail:
-        "One request has made more subrequests than the Workers plan allows, which is 50 on the Free plan. Ask for less at once, or change to the Workers Paid plan.",
+        "This request exceeded the subrequest limit of the Workers plan (50 on the Free plan). Split it into smaller requests, or upgrade to the Workers Paid plan.",
     },
   ],
   ["DISABLED", closed("The Neon endpoint is disabled. Enable it in the Neon console.")],
   [
     "NOT_ALLOWED",
-    closed("Neon allows only some addresses. Remove the IP allow list in the Neon console."),
+    closed(
+      "Neon's IP allow list blocks the Worker's address. Remove the IP allow list in the Neon console.",
+    ),
   ],
   ["NO_ENDPOINT", WRONG_DATABASE_URL],
   ["28P01", WRONG_DATABASE_URL],
@@ -55,20 +57,21 @@ export const STORE_LIMITS: ReadonlyMap<string | null, StoreLimit> = new Map([
     "53100",
     {
       detail:
-        "The Postgres database is full and takes no writes. Delete data, or change to a plan with more capacity.",
+        "The Postgres database is full and rejects writes. Delete data, or upgrade to a plan with more storage.",
     },
   ],
   [
     "WRONGPASS",
     closed(
-      "The Redis database does not know its token. Copy it from the Upstash console, and set the secret again.",
+      "The Redis database rejected the token. Copy it from the Upstash console, and set the secret again.",
     ),
   ],
   [MAX_REQUESTS, USED_UP],
   [
     "MAX_REQUEST_SIZE",
     {
-      detail: "The Redis database takes no request of this size. Send less at once.",
+      detail:
+        "The request exceeds the maximum request size of the Redis database. Send smaller values, or fewer per request.",
       retryable: false,
     },
   ],
@@ -76,7 +79,7 @@ export const STORE_LIMITS: ReadonlyMap<string | null, StoreLimit> = new Map([
     "OOM",
     {
       detail:
-        "The Redis database is full and takes no writes. Delete data, or change to a plan with more capacity.",
+        "The Redis database is full and rejects writes. Delete data, or upgrade to a plan with more storage.",
     },
   ],
 ]);

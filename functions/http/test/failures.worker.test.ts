@@ -69,12 +69,12 @@ describe("a failure", () => {
       return answer.json();
     };
     expect(await told("MAX_REQUESTS")).toMatchObject({
-      detail: expect.stringContaining("Change the plan in the Upstash console"),
+      detail: expect.stringContaining("Upgrade the plan in the Upstash console"),
       retryable: false,
       retryAfterMs: 60_000,
     });
     expect(await told("QUOTA", "pg-refused")).toMatchObject({
-      detail: expect.stringContaining("Change the plan in the Neon console"),
+      detail: expect.stringContaining("Upgrade the plan in the Neon console"),
       retryable: false,
       retryAfterMs: 60_000,
     });

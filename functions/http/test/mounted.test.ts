@@ -64,7 +64,7 @@ describe("mounted routes", () => {
     expect(await empty({ tenant: "shop", scopes: ["operator"] })).toEqual([200, "shop"]);
     const [status, problem] = await empty({ tenant: "shop", scopes: ["admin"] });
     expect(status).toBe(403);
-    expect(problem).toContain("`caller` returns the scopes");
+    expect(problem).toContain("the scopes from the `caller` option");
   });
 
   it("send their headers beside those of the app around them", async ({ expect }) => {

@@ -27,8 +27,8 @@ describe("a path with a slash too many", () => {
     for (const [method, path, detail] of [
       ["GET", "/leaderboard/boards//top", "{board} is missing in /leaderboard/boards/{board}/top."],
       ["DELETE", "/session-store/sessions/", "{publicId} is missing in"],
-      ["PUT", "/coordinator-ring/keys/a/", "write a slash that belongs to {key} as %2F"],
-      ["PUT", "/coordinator-ring/keys//a", "write a slash that belongs to {key} as %2F"],
+      ["PUT", "/coordinator-ring/keys/a/", "encode a slash inside {key} as %2F"],
+      ["PUT", "/coordinator-ring/keys//a", "encode a slash inside {key} as %2F"],
       ["GET", "/leaderboard//boards/arena/top", "GET /docs"],
     ] as const) {
       expect([path, await detailOf(path, method)]).toEqual([path, expect.stringContaining(detail)]);

@@ -93,7 +93,7 @@ describe("/health/ready", () => {
       ["node/node-1", "up", undefined],
       ["node/node-2", "down", "unreachable"],
       ["shard/shard-1/primary", "up", undefined],
-      ["shard/shard-1/replica/r1", "down", expect.stringContaining("does not know its token")],
+      ["shard/shard-1/replica/r1", "down", expect.stringContaining("rejected the token")],
       ["postgres", "up", undefined],
       ["metrics-hub", "up", undefined],
       ["ring-coordinator", "up", undefined],

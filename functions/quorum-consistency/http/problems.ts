@@ -7,28 +7,29 @@ export const refuse = problemsOf({
   contended: {
     status: 409,
     title: "Too much contention",
-    detail: "Other calls kept changing this key until the deadline. Try again.",
+    detail:
+      "Concurrent writes to this key kept conflicting with this request until its deadline. Try again.",
     retryable: true,
   },
   deadline: {
     status: 504,
     title: "Deadline exceeded",
     detail:
-      "There was not enough time for two nodes to agree. Allow more with the header Kv-Deadline-Ms.",
+      "The deadline passed before a quorum of two nodes agreed. Retry, or allow more time with the Kv-Deadline-Ms header.",
     retryable: true,
   },
   too_few_nodes: {
     status: 503,
     title: "Too few nodes",
     detail:
-      "Two of the three nodes must answer and have their data, and fewer did. GET /quorum-consistency/keys/{key}/replicas shows the state of each node.",
+      "No quorum: fewer than two of the three nodes are responding with their data intact. Find the failed nodes with GET /quorum-consistency/keys/{key}/replicas, bring them back, and retry.",
     retryable: true,
   },
   other_members: {
     status: 503,
-    title: "Nodes belong to other voters",
+    title: "Voters do not match the stored data",
     detail:
-      "The nodes hold the data of other voters than REDIS_NODES names. Name the former voters again, or delete all keys and start over: POST /quorum-consistency/bootstrap.",
+      "The data on the nodes was written with a different set of voters than REDIS_NODES lists now. Restore the previous voters in REDIS_NODES, or delete all keys and start over with POST /quorum-consistency/bootstrap.",
     retryable: false,
   },
   unknown_node: {

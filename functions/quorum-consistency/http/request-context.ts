@@ -50,7 +50,7 @@ function keptFor(config: Config): Kept {
   if (nodes === null) throw new NotConfigured(config.faults.redisNodes ?? "");
   if (nodes.filter(({ role }) => role === "voter").length < VOTERS) {
     throw new NotConfigured(
-      `REDIS_NODES must name at least ${VOTERS} nodes with the role "voter".`,
+      `REDIS_NODES must list at least ${VOTERS} nodes with the role "voter".`,
     );
   }
   const makeVoters = votersOf(config.instance, nodes);

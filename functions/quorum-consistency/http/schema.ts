@@ -15,7 +15,7 @@ const READ_PROBLEMS = { 503: ["contended", ...NO_QUORUM] } as const;
 
 const ReadQuery = z.strictObject({
   level: z.literal("one").optional().meta({
-    description: "`one` returns what the first node to answer holds, which may be an older value",
+    description: "`one` returns the value of the first node to respond, which may be stale",
   }),
 });
 
@@ -28,8 +28,9 @@ export const KEYS = keyValueSpecs({
   readQuery: ReadQuery,
   replyHeaders: {
     "Kv-Acks": "`n/3`: how many nodes are known to hold the record",
-    "Kv-Hinted": "How many nodes had failed when the reply was sent. They get the record later",
-    "Kv-Repaired": "How many nodes this read brought up to date",
+    "Kv-Hinted":
+      "How many nodes had failed when the response was sent. They receive the record later",
+    "Kv-Repaired": "How many stale nodes this read repaired",
     ...CONSISTENCY,
   },
   readProblems: READ_PROBLEMS,
@@ -82,13 +83,18 @@ export const HINTS = {
         nodes: z.array(
           z.object({
             node: z.string(),
-            pending: z.int().meta({ description: "Keys that the node still has to get" }),
+            pending: z
+              .int()
+              .meta({ description: "Keys that still have to be replayed to the node" }),
             oldestAt: z
               .int()
               .nullable()
-              .meta({ description: "When the oldest was missed, in milliseconds since 1970 UTC" }),
+              .meta({
+                description: "When the oldest write was missed, in milliseconds since 1970 UTC",
+              }),
             overflowed: z.boolean().meta({
-              description: "Too many were missed to list them: all records are compared instead",
+              description:
+                "The node missed too many writes to track, so all records are compared instead",
             }),
           }),
         ),
@@ -103,7 +109,7 @@ const OBJECT_PROBLEMS = { 503: ["durable_object_unavailable"], 504: ["deadline"]
 const OPERATIONS = operationSpecs({
   pattern: "quorum-consistency",
   counted:
-    "How far it is. `moved` and `total` count records; for a repair they count parts of the key space, 64 in all",
+    "The progress of the operation. `moved` and `total` count records; for a repair they count the 64 stripes of the key space",
   problems: OBJECT_PROBLEMS,
 });
 
@@ -120,7 +126,7 @@ const ADMIN = {
 export const REPLAY = {
   ...ADMIN,
   operation: "quorum-consistency.replay",
-  summary: "Send missed writes to one node or to all",
+  summary: "Replay missed writes to one node or to all (hinted handoff)",
 } as const satisfies EndpointSpec;
 
 export const REPAIR = {

@@ -158,7 +158,7 @@ describe("the whole Worker on three nodes", () => {
     expect(await service.get("first", 1_000)).toMatchObject({ status: 503, code: "too_few_nodes" });
     const ready = async () => await (await fetch(`${workers.urls[0]}/health/ready`)).text();
     await until(async () =>
-      (await ready()).includes("2 of the 3 nodes of quorum-consistency have lost their data"),
+      (await ready()).includes("2 of the 3 quorum-consistency nodes have lost their data"),
     );
     expect((await service.put("first", "4", 1_000)).code).toBe("too_few_nodes");
     refuse("node-3");

@@ -29,15 +29,15 @@ import {
 const SESSION: RequestHeader = {
   name: "Kv-Session",
   pattern: /^/,
-  rule: "must be the Kv-Session header of the latest reply, unchanged",
+  rule: "must be the Kv-Session header of the latest response, unchanged",
   description:
-    "What this caller has already written and read. Reads never return anything older than that.",
+    "A consistency token that records what this caller has written and read. Reads never return older data.",
 };
 
 const SESSION_REPLIES = {
   "Kv-Session":
-    "Send it back with the next request. You can also hand it to another caller, who then sees at least what you have seen",
-  "Kv-Served-By": "Which store answered: `<shard>/primary` or `<shard>/replica`",
+    "The consistency token to send with the next request. Another caller who uses it sees at least what you have seen",
+  "Kv-Served-By": "The database that served the request: `<shard>/primary` or `<shard>/replica`",
 } as const;
 
 const READ_REPLIES = {
@@ -67,7 +67,7 @@ export const LIST = {
   headers: [SESSION],
   replies: {
     200: {
-      description: `One page. ${PAGE_END}. A page can have fewer keys than \`limit\` although more follow. The pages do not show one instant: a key that exists all the time is listed exactly once, and one that is created or deleted meanwhile may be missing`,
+      description: `One page. ${PAGE_END}. A page can have fewer keys than \`limit\` even if more follow. The listing is not a snapshot: a key that exists throughout is listed exactly once, and one that is created or deleted in the meantime may be missing`,
       schema: ListReply,
       headers: READ_REPLIES,
     },
@@ -101,7 +101,7 @@ export const MGET = {
 
 export const MSET = {
   operation: "sharding-replica.mset",
-  summary: "Write up to 100 keys; each write succeeds or fails by itself",
+  summary: "Write up to 100 keys; each write succeeds or fails independently",
   scope: "write",
   mutates: true,
   headers: [SESSION, IDEMPOTENCY_KEY],
@@ -121,7 +121,7 @@ export const MSET = {
 
 export const GET_SHARDS = {
   operation: "sharding-replica.get-shards",
-  summary: "List the shards with their slots, and how far their replicas are behind",
+  summary: "List the shards with their slots and replication lag",
   scope: "read",
   mutates: false,
   replies: { 200: { description: "All shards that have or had slots", schema: ShardsReply } },
@@ -134,7 +134,9 @@ export const LOCATE = {
   scope: "read",
   mutates: false,
   query: LocateQuery,
-  replies: { 200: { description: "Also for a key that does not exist", schema: LocateReply } },
+  replies: {
+    200: { description: "The key's shard, whether or not the key exists", schema: LocateReply },
+  },
   problems: STORE_PROBLEMS,
 } as const satisfies EndpointSpec;
 
@@ -144,7 +146,7 @@ const STARTED = {
 
 export const ADD_SHARD = {
   operation: "sharding-replica.add-shard",
-  summary: "Add a shard of REDIS_SHARDS: it takes its share of the slots from the others",
+  summary: "Add a shard from REDIS_SHARDS, and migrate its share of the slots to it",
   scope: "operator",
   mutates: true,
   body: ShardBody,
@@ -179,7 +181,7 @@ export const GET_MIGRATION = {
 
 export const ROLL_BACK = {
   operation: "sharding-replica.roll-back",
-  summary: "Undo a migration; everything that was written since then is kept",
+  summary: "Roll back a migration, preserving all writes made since it started",
   scope: "operator",
   mutates: true,
   params: MigrationParams,
@@ -193,7 +195,12 @@ export const FAIL_OVER = {
   scope: "operator",
   mutates: true,
   params: ShardParams,
-  replies: { 202: { description: "The replica takes writes", schema: FailoverReply } },
+  replies: {
+    202: {
+      description: "The replica is now the primary and accepts writes",
+      schema: FailoverReply,
+    },
+  },
   problems: { 422: ["unknown_shard", "no_candidate"], ...STORE_PROBLEMS },
 } as const satisfies EndpointSpec;
 

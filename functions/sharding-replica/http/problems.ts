@@ -7,26 +7,28 @@ export const refuse = problemsOf({
     status: 400,
     title: "Invalid session",
     detail:
-      "Send the Kv-Session header exactly as the latest reply returned it, or leave it out to start a new session.",
+      "The Kv-Session header is invalid. Send it exactly as the latest response returned it, or omit it to start a new session.",
     errors: [{ at: "header.Kv-Session", message: "must be sent exactly as it was received" }],
   },
   no_such_migration: {
     status: 404,
     title: "No such migration",
-    detail: "The last 100 migrations are kept. The id `latest` stands for the newest one.",
+    detail:
+      "There is no migration with this id; only the last 100 are retained. Check the id, or use `latest` for the newest one.",
     outcome: "not_applied",
   },
   already_member: {
     status: 409,
     title: "Already a member",
-    detail: "This shard already has slots.",
+    detail:
+      "This shard already owns slots, so there is no need to add it. GET /sharding-replica/shards lists the shards.",
     outcome: "not_applied",
   },
   migration_running: {
     status: 409,
     title: "Migration running",
     detail:
-      "Wait until the running migration is done, or undo it: POST /sharding-replica/migrations/latest/rollback.",
+      "Another migration is running. Wait until it is done, or roll it back with POST /sharding-replica/migrations/latest/rollback.",
     outcome: "not_applied",
   },
   too_late: {
@@ -46,27 +48,29 @@ export const refuse = problemsOf({
   last_shard: {
     status: 422,
     title: "Last shard",
-    detail: "This is the only shard that has slots. Add another shard first.",
+    detail:
+      "This is the only shard that owns slots, so it cannot be removed. Add another shard first.",
     outcome: "not_applied",
   },
   no_candidate: {
     status: 422,
     title: "No replica can take over",
     detail:
-      "A replica must answer, take writes, and have all data of a primary that still answers. Where the provider does not allow REPLICAOF (Upstash does not), promote the replica there first.",
+      "No replica can be promoted: it must be reachable, accept writes and, if the primary is still reachable, have all its data. Check the replicas with GET /sharding-replica/shards. If the provider does not allow REPLICAOF (Upstash does not), promote the replica at the provider first.",
     outcome: "not_applied",
   },
   stale_epoch: {
     status: 421,
-    title: "The key is moving",
-    detail: "The key was between two shards until the deadline. Send the request again.",
+    title: "Key is being migrated",
+    detail:
+      "The key is being migrated to another shard, and the move did not finish before the request's deadline. Retry the request.",
     retryable: true,
   },
   data_lost: {
     status: 503,
     title: "Shards have lost data",
     detail:
-      'A Redis database came back without its data. Restore it, or accept the loss: POST /sharding-replica/bootstrap with {"discard":true}.',
+      'A shard\'s Redis database has lost its data. Restore it from a backup, or accept the loss: POST /sharding-replica/bootstrap with {"discard":true}.',
     retryable: false,
     retryAfterMs: 60_000,
   },

@@ -14,7 +14,7 @@ const BATCH_MAX = 100;
 export const ReadQuery = z.strictObject({
   read: z.enum(["primary", "replica", "any"]).default("replica").meta({
     description:
-      "`replica` reads from a replica, or from the primary when the replica lacks something that the session has seen. `primary` always reads from the primary. `any` treats the primary like one of the replicas.",
+      "`replica` reads from a replica, and falls back to the primary if the replica is behind the session. `primary` always reads from the primary. `any` treats the primary like one of the replicas.",
   }),
 });
 
@@ -54,7 +54,7 @@ const StoreState = z.object({
   state: z.enum(["up", "down"]),
   lagMs: z.int().nullable().meta({
     description:
-      "The store has every write that is older than this. Null when a store does not answer, so that nobody can tell",
+      "Replication lag: the database has every write older than this. Null if it is unknown because a database is not responding",
   }),
 });
 
@@ -105,10 +105,12 @@ export const MigrationReply = z.object({
   movedSlots: z.int(),
   totalSlots: z.int(),
   copiedKeys: z.int(),
-  longestPauseMs: z.int().meta({ description: "The longest time that a slot took no writes" }),
+  longestPauseMs: z
+    .int()
+    .meta({ description: "The longest time for which a slot rejected writes" }),
   trouble: z.string().nullable().meta({
     description:
-      "Why the migration does not continue; it tries again every second. Null when nothing is wrong",
+      "Why the migration is stalled; it retries every second. Null when it is not stalled",
   }),
 });
 
@@ -117,22 +119,22 @@ export const FailoverReply = z.object({
   lostAtMost: z.object({
     writes: z.int().nullable().meta({
       description:
-        "How many acknowledged writes may be lost. Null when the old primary does not answer: then nobody can count them",
+        "How many acknowledged writes may be lost. Null if they cannot be counted because the old primary is not responding",
     }),
     sinceMs: z.int().meta({
       description: "Only writes that were acknowledged in the last `sinceMs` ms may be lost",
     }),
     slots: z.int().meta({
       description:
-        "Slots that had just moved to this shard and are lost as a whole: their keys answer `data_lost`",
+        "Slots that had just moved to this shard and are lost entirely: requests for their keys fail with `data_lost`",
     }),
   }),
 });
 
 export const BootstrapBody = z.strictObject({
   discard: z
-    .literal(true, "must be true: it confirms that the lost data is given up")
-    .meta({ description: "Confirms that the data which the shards have lost is given up" }),
+    .literal(true, "must be true, to confirm that you accept the data loss")
+    .meta({ description: "Confirms that you accept the loss of the shards' data" }),
 });
 export const BootstrapReply = z.object({
   emptySlots: z.int().meta({ description: "How many slots are served as empty" }),

@@ -145,7 +145,7 @@ describe("a migration", () => {
     await redis.command(["DEL", ...members.map(({ member }) => target.record(member))]);
     await redis.command(["DEL", ...members.map(({ slot }) => target.live(slot))]);
     nowMs += waitMs ?? 0;
-    await expect(fixture.directory.work()).rejects.toThrow("shard d has no mark");
+    await expect(fixture.directory.work()).rejects.toThrow("shard d has no ownership mark");
     expect(fixture.directory.migration("latest")?.trouble).toContain("Shard d has lost");
     expect(await fixture.directory.acceptLoss()).toBe(0);
     expect(await finish()).toBe("done");

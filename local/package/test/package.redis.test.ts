@@ -226,7 +226,10 @@ describe("a Worker with the installed package", () => {
     const cookie = signedIn.headers.getSetCookie()[0]?.split(";")[0] ?? "";
     expect(await put("/game/boards/boards/a")).toEqual([401, "Sign in first."]);
     expect(await put("/game/boards/boards/a", cookie)).toEqual([201, expect.any(String)]);
-    expect(await put("/closed/boards/a")).toEqual([401, expect.stringContaining("who calls")]);
+    expect(await put("/closed/boards/a")).toEqual([
+      401,
+      expect.stringContaining("not authenticated"),
+    ]);
   });
 
   it("calls a pattern from a route of its own", async ({ expect }) => {

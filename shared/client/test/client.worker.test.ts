@@ -62,7 +62,7 @@ describe("the client of a real service", () => {
     expect((await stranger.request(top, { path })).error).toMatchObject({
       code: "unauthorized",
       status: 401,
-      detail: expect.stringContaining("does not know this API key"),
+      detail: expect.stringContaining("API key is not valid"),
     });
     const body = { member: "", score: 1 };
     const refused = await kv.request("POST /leaderboard/boards/{board}/scores", { path, body });

@@ -39,7 +39,7 @@ function faultOf(text: string, message: string, isSingleLine: boolean): string {
   const faultAt = (at: number, what: string) =>
     `is not valid JSON at ${positionOf(text, at, isSingleLine)}: ${what}`;
   if (text.trim() === "") return "is empty. It must be one JSON value";
-  if (message === ENDS_EARLY) return faultAt(text.length, "the text ends too early");
+  if (message === ENDS_EARLY) return faultAt(text.length, "the input ends unexpectedly");
   const [, said, position] = WITH_PLACE.exec(message) ?? [];
   if (said !== undefined) {
     const at = Number(position);
@@ -108,8 +108,8 @@ const HINTS: Readonly<Record<string, string>> = {
   "\0": "a zero byte. The text is in UTF-16: save it as UTF-8",
   "'": 'a single quote. Write double quotes (")',
   "/": "a comment. JSON has none: remove it",
-  "\\": "a backslash before a quote. Remove the backslashes: the quotes were escaped once too often",
-  $: "a variable that was not replaced. In single quotes a shell replaces none",
+  "\\": "a backslash before a quote. The quotes are double-escaped: remove the backslashes",
+  $: "an unexpanded variable. A shell does not expand variables inside single quotes",
 };
 
 /** What V8 does not tell and the writer does not see: the text looks right, or a shell or a tool has changed it. */
@@ -119,7 +119,7 @@ function hintAt(text: string, at: number): string | null {
     return `a typographic quote (${char}). Write a straight one (")`;
   }
   if (/^'\s*[{[]/.test(text)) {
-    return "a single quote around the JSON. This shell knows only double quotes: put the JSON into a file";
+    return "a single quote around the JSON. This shell supports only double quotes: put the JSON into a file";
   }
   if (HINTS[char] !== undefined) return HINTS[char];
   if (INVISIBLE.test(char)) {
@@ -133,7 +133,7 @@ function hintAt(text: string, at: number): string | null {
     return "this is the name of a file, not its content. With curl, use --data-binary @file";
   }
   if (text.startsWith("[object ")) {
-    return "this is a program's name for an object. Turn the object into JSON first, with JSON.stringify";
+    return "this is an object that was converted to a string. Serialize it with JSON.stringify instead";
   }
   if (/\p{L}/u.test(char) && /^\s*[{[]/.test(text) && !text.includes('"')) {
     return "text without quotes. A shell may have removed them: put the JSON in single quotes, or into a file";

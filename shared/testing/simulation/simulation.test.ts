@@ -57,7 +57,7 @@ describe("a simulation", () => {
 
   it("reports code that waits for something that never happens", async ({ expect }) => {
     const world = new Simulation(1, setImmediate);
-    await expect(world.run(new Promise(() => {}))).rejects.toThrow("nobody planned");
+    await expect(world.run(new Promise(() => {}))).rejects.toThrow("no event is scheduled");
   });
 });
 

@@ -73,8 +73,14 @@ export class Simulation {
       await new Promise<void>((resolve) => this.#atRest(() => resolve()));
       if (isSettled) return await work;
       const event = this.#pop();
-      assert(event !== undefined, "the simulated code waits for an event that nobody planned");
-      assert(events < EVENTS_MAX, "the simulated code did not end within a million events");
+      assert(
+        event !== undefined,
+        "Simulation deadlocked: the code is waiting, but no event is scheduled. Await only the simulation's sleep and network.",
+      );
+      assert(
+        events < EVENTS_MAX,
+        "The simulation did not finish within a million events. Look for an endless retry or polling loop.",
+      );
       this.#nowMs = event.atMs;
       event.happen();
     }
