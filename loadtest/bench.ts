@@ -23,28 +23,28 @@ import { resolveTarget } from "./runner/target.ts";
 
 const COMMAND = {
   usage: "npm run bench",
-  summary: "Measures the operations of two commits in turns, and names those that differ.",
+  summary: "Benchmarks the operations of two commits, interleaved, and reports those that differ.",
   options: {
     against: {
       kind: "text",
       value: "COMMIT",
-      help: "the old version; without it, HEAD if the working tree has changes, else the commit before",
+      help: "the old version (default: HEAD if the working tree has changes, else the previous commit)",
     },
     commit: {
       kind: "text",
       value: "COMMIT",
-      help: "the new version; without it, the working tree",
+      help: "the new version (default: the working tree)",
     },
-    only: { kind: "text", value: "a,b", help: "patterns or rows to measure; without it, all" },
-    pairs: { kind: "number", value: "N", help: "pairs of processes to measure in", default: 5 },
-    seconds: { kind: "number", value: "S", help: "duration of a first measurement", default: 1 },
+    only: { kind: "text", value: "a,b", help: "patterns or rows to measure (default: all)" },
+    pairs: { kind: "number", value: "N", help: "number of process pairs to measure", default: 5 },
+    seconds: { kind: "number", value: "S", help: "duration of the first measurement", default: 1 },
     steady: {
       kind: "flag",
-      help: "measure instead whether speed and memory stay the same over 50,000 requests",
+      help: "instead, check that speed and memory stay steady over 50,000 requests",
     },
     "slow-node": {
       kind: "flag",
-      help: "measure instead how much a slow voter slows down quorum-consistency",
+      help: "instead, measure how much a slow voter slows down quorum-consistency",
     },
     runs: {
       kind: "number",
@@ -59,7 +59,7 @@ const COMMAND = {
       default: ".local",
     },
   },
-  more: "Exit codes: 0 nothing is slower and every bound is met, 1 otherwise, 2 wrong arguments.",
+  more: "Exit codes: 0 nothing is slower and every bound is met, 1 otherwise, 2 invalid arguments.",
 } as const satisfies CommandSpec<Record<string, OptionSpec>>;
 
 const PAIRS_MIN = 4;

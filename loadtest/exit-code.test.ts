@@ -14,7 +14,7 @@ describe("the bounds of the user", () => {
     const given = { ...none, isLimitGiven: true };
     expect(brokenBound(guide, given)).toEqual({
       exitCode: 3,
-      reason: "With one caller, these patterns do not keep P50 under 4 ms: leaderboard.",
+      reason: "With one caller, these patterns miss P50 under 4 ms: leaderboard.",
     });
     expect(brokenBound(guide, none)).toBeNull();
     expect(brokenBound(guideOfRun(run), given)).toBeNull();
@@ -42,6 +42,8 @@ describe("the bounds of the user", () => {
     const fingerprint = { ...earlier.fingerprint, calibrationMs: 10 };
     const guide = guideOfRun(run, { ...earlier, fingerprint });
     const broken = brokenBound(guide, { ...none, failOnWorse: true });
-    expect(broken?.reason).toMatch(/^Worse than in the run .* The machines differ in speed/);
+    expect(broken?.reason).toMatch(
+      /^Metrics that are worse than in run .* The machines differ in speed/,
+    );
   });
 });

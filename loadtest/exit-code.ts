@@ -62,15 +62,15 @@ export function brokenBound(
   const slow = patterns.filter(({ capacity }) => capacity !== null && capacity.perSecond === null);
   if (isLimitGiven && slow.length > 0) {
     const names = slow.map(({ pattern }) => pattern.id).join(", ");
-    const reason = `With one caller, these patterns do not keep ${limitText(limit)}: ${names}.`;
+    const reason = `With one caller, these patterns miss ${limitText(limit)}: ${names}.`;
     return { exitCode: EXIT_LIMIT, reason };
   }
   if (failOnWorse && comparison !== null && comparison.worse > 0) {
-    const worse = `Worse than in the run ${comparison.baselineId}: ${comparison.worse} of its numbers.`;
+    const worse = `Metrics that are worse than in run ${comparison.baselineId}: ${comparison.worse}.`;
     return { exitCode: EXIT_WORSE, reason: [worse, ...comparison.caveats].join(" ") };
   }
   if (failOnWorse && comparison !== null && !comparison.isTrusted) {
-    const unknown = "Nobody can say whether something is worse.";
+    const unknown = "The comparison is inconclusive.";
     return { exitCode: EXIT_FAILED, reason: [unknown, ...comparison.caveats].join(" ") };
   }
   return null;

@@ -87,7 +87,7 @@ describe("the lab's exit code", () => {
     const args = ["--pattern", "leaderboard", "--out", out, ...SMALL];
     const { code, said } = await start("lab.ts", args, "wrong").ended;
     expect(code).toBe(1);
-    expect(said).toMatch(/errors and wrong answers: \d+ of [\d,]+ \(wrong_score\)/);
+    expect(said).toMatch(/errors and wrong responses: \d+ of [\d,]+ \(wrong_score\)/);
     expect(runIn(out).verdict.valid).toBe(false);
   });
 
@@ -98,7 +98,7 @@ describe("the lab's exit code", () => {
     const { code, said } = await start("lab.ts", args, "goes-back").ended;
     expect(code).toBe(1);
     expect(said).toMatch(
-      /this does not hold: .* \(key k: a read returned version 1 after version 2 had been read or acknowledged\)/,
+      /check failed: .* \(key k: a read returned version 1 after version 2 had been read or acknowledged\)/,
     );
   });
 
@@ -195,6 +195,6 @@ describe("a target that does not answer", () => {
     gone.close();
     const { code, complained } = await start("lab.ts", ["--target", gone.url, "--key", "k"]).ended;
     expect(code).toBe(2);
-    expect(complained).toMatch(/^http:\S+ does not answer: .*ECONNREFUSED.*\.\n$/);
+    expect(complained).toMatch(/^http:\S+ does not respond: .*ECONNREFUSED.*\.\n$/);
   });
 });

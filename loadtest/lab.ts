@@ -1,6 +1,6 @@
 /**
  * @module
- * `npm run lab`: measures patterns under load, checks every answer, and says which pattern to take for which job.
+ * `npm run lab`: load tests the patterns, checks every response, and recommends a pattern for each use case.
  * `exit-code.ts` lists the exit codes.
  */
 import { relative } from "node:path";

@@ -15,17 +15,17 @@ import { BASELINE_FILE, RunFileError, readRun } from "./run-file/store.ts";
 
 const COMMAND = {
   usage: commandText("report"),
-  summary: "Writes the report and the charts of a run again, from its run.json alone.",
+  summary: "Regenerates a run's report and charts from its run.json.",
   options: {
     compare: {
       kind: "text",
       value: "RUN.JSON",
-      help: "run to compare with; without it, the baseline.json in the folder of the run, if any",
+      help: "run to compare with (default: baseline.json in the run's folder, if any)",
     },
     out: {
       kind: "text",
       value: "DIR",
-      help: "folder to write to; without it, the folder of the run",
+      help: "output folder (default: the run's folder)",
     },
   },
   operands: { name: "run.json", help: "the file that the lab wrote" },
@@ -42,7 +42,7 @@ function main(): number {
   }
   if (path === undefined) {
     process.stderr.write(
-      `The run.json is missing. Example: ${commandText("report")} loadtest/results/example/run.json\n`,
+      `Pass the path of a run.json. Example: ${commandText("report")} loadtest/results/example/run.json\n`,
     );
     return EXIT_USAGE;
   }

@@ -61,7 +61,7 @@ describe("a run whose registers are not linearizable", () => {
     );
     const file = "history-quorum-consistency-1.html";
     expect(said.join("\n")).toMatch(
-      /this does not hold: all requests together are linearizable .*; see the timeline history-/,
+      /check failed: all requests together are linearizable .*; see the timeline history-/,
     );
     expect(result?.run.verdict.valid).toBe(false);
     const page = readFileSync(join(result?.folder ?? "", file), "utf8");

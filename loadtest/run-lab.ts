@@ -1,7 +1,7 @@
 /**
  * @module
- * One run of the lab: selects the journeys, asks before a run that costs money, measures every pattern in every repeat, judges
- * and stores.
+ * One lab run: selects the journeys, requires confirmation if it costs money, measures every pattern in every repeat,
+ * then validates and stores the results.
  */
 import { randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";
@@ -63,7 +63,7 @@ export async function runLab(
     const unfinished =
       stopped === null
         ? null
-        : `the run ${stopped instanceof RunStoppedError ? "was stopped" : "broke off"} after ${sessions.length} of ${plan.length} sessions`;
+        : `the run ${stopped instanceof RunStoppedError ? "was stopped" : "failed"} after ${sessions.length} of ${plan.length} sessions`;
     const run: Run = {
       format: RUN_FORMAT,
       version: RUN_VERSION,
@@ -81,7 +81,7 @@ export async function runLab(
     if (sessions.length > 0) await store(folder, run, baseline);
     if (stopped === null) return { run, baseline, folder };
     if (sessions.length > 0)
-      say(`The sessions measured before that are stored as an invalid run: ${folder}`);
+      say(`The sessions measured so far are stored as an invalid run: ${folder}`);
     throw stopped;
   } finally {
     await target.close();

@@ -1,6 +1,6 @@
 /**
  * @module
- * `npm run torture`: tests whether a pattern keeps its promise while its Redis nodes fail.
+ * `npm run torture`: tests whether a pattern keeps its guarantees while its Redis nodes fail.
  * Exit code 0: it did. 1: it did not, or that could not be proved. 2: wrong arguments.
  *
  * The Worker runs in two isolates by default, because a deployment has many, and each must notice a change by itself.
@@ -66,7 +66,7 @@ async function main(): Promise<number> {
     if (json !== null) writeFileSync(json, `${JSON.stringify(report, null, 2)}\n`);
     const outage = writeOutage(RESULTS_DIR, report, new Date());
     if (outage !== null)
-      say(`The next report of the lab shows this outage: ${relative(".", outage)}`);
+      say(`The lab's next report will show this outage: ${relative(".", outage)}`);
     return report.failures.length === 0 ? 0 : EXIT_FAILED;
   } finally {
     await own.stop();
@@ -77,7 +77,7 @@ function runningStack(data: string): OwnStack {
   const found = readStack(resolve(data));
   if (found === null)
     throw new TargetError(
-      `No local stack is running with the data folder ${data}. Leave --data out to test on a new stack.`,
+      `No local stack is running with the data folder ${data}. Omit --data to test on a new stack.`,
     );
   return { stack: () => readStack(resolve(data)) ?? found, stop: async () => undefined };
 }

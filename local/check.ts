@@ -16,11 +16,11 @@ const PARTS: readonly Part[] = [
   { name: "format and lint", command: [join(BIN, "biome"), "check", "."] },
   { name: "format of Lua", command: ["npm", "run", "--silent", "format:lua", "--", "--check"] },
   { name: "types", command: [join(BIN, "tsc"), "-b"] },
-  { name: "types of the bindings", command: ["npm", "run", "--silent", "types", "--", "--check"] },
+  { name: "binding types", command: ["npm", "run", "--silent", "types", "--", "--check"] },
   { name: "unused code", command: [join(BIN, "knip")] },
   { name: "package", command: ["npm", "run", "--silent", "build"] },
   {
-    name: "types of the package",
+    name: "package types",
     command: [
       join(BIN, "attw"),
       "--pack",
@@ -32,7 +32,7 @@ const PARTS: readonly Part[] = [
     ],
     env: AS_BUILT,
   },
-  { name: "manifest of the package", command: [join(BIN, "publint"), "--strict"], env: AS_BUILT },
+  { name: "package manifest", command: [join(BIN, "publint"), "--strict"], env: AS_BUILT },
 ];
 const TESTS: Part = { name: "tests", command: [process.execPath, join(ROOT, "local", "test.ts")] };
 

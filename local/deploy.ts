@@ -50,7 +50,7 @@ const { options, given, passedOn } = readCommandLine({
     name: {
       kind: "text",
       value: "NAME",
-      help: `name of the Worker to create or replace${IS_PACKAGE ? "; required" : " (default: that in wrangler.toml)"}`,
+      help: `name of the Worker to create or replace${IS_PACKAGE ? "; required" : " (default: the name in wrangler.toml)"}`,
     },
     region: {
       kind: "text",
@@ -61,7 +61,7 @@ const { options, given, passedOn } = readCommandLine({
           ? null
           : "must be aws, gcp or azure with a region, such as aws:eu-central-1",
     },
-    "dry-run": { kind: "flag", help: "check what can be checked without network, upload nothing" },
+    "dry-run": { kind: "flag", help: "run the offline checks only, and upload nothing" },
     temporary: {
       kind: "flag",
       help: "deploy without signing in, to an account that Cloudflare deletes after an hour",
@@ -69,21 +69,20 @@ const { options, given, passedOn } = readCommandLine({
     "secrets-file": {
       kind: "text",
       value: "FILE",
-      help: "secrets to upload with the Worker after a check: JSON, or lines as in .dev.vars",
+      help: "secrets to validate and upload with the Worker: JSON, or the .dev.vars format",
     },
-    "apply-schema": { kind: "flag", help: "create the tables in DATABASE_URL of this shell" },
+    "apply-schema": { kind: "flag", help: "create the tables in this shell's DATABASE_URL" },
   },
-  passedOn: "for wrangler deploy",
-  more: `Values in the file are uploaded as they are written: $ is a character like any other. Variables of the shell never
-replace them.
+  passedOn: "passed to wrangler deploy",
+  more: `Values in the file are uploaded verbatim: $ is not expanded, and shell variables never override them.
 
-Cloudflare does not show the values of secrets. To have the values checked, too, put them into the file of
---secrets-file or into the environment (UPSTASH_REDIS_REST_URL, DATABASE_URL, REDIS_NODES, …).
+Cloudflare does not reveal the values of secrets. To have them validated, put them in the --secrets-file
+or in the environment (UPSTASH_REDIS_REST_URL, DATABASE_URL, REDIS_NODES, …).
 
-The tables are created in DATABASE_URL of the secrets file, or with --apply-schema in DATABASE_URL of this shell.
-Without either, the Worker creates them at its first use.
+Tables are created in the secrets file's DATABASE_URL, or with --apply-schema in this shell's DATABASE_URL.
+Without either, the Worker creates them on first use.
 
-With UPSTASH_EMAIL and UPSTASH_API_KEY in the environment, the Redis databases are checked for read regions.`,
+If UPSTASH_EMAIL and UPSTASH_API_KEY are set, the Redis databases are checked for read regions.`,
 });
 // They have the same effect after `--`, so the checks must know.
 const isDryRun = options["dry-run"] || passedOn.includes("--dry-run");
@@ -109,12 +108,12 @@ async function deploy(): Promise<number> {
   if (IS_PACKAGE && name === null) {
     const example = withArguments(USAGE, "--name my-key-values");
     throw new Error(
-      `Name the Worker of your account that is created or replaced. Example: ${example}`,
+      `Pass --name: the Worker to create or replace in your account. Example: ${example}`,
     );
   }
   // As wrangler chooses it.
   const env = options.env ?? process.env["CLOUDFLARE_ENV"] ?? null;
-  if (options.env === null && env) say(`note: CLOUDFLARE_ENV of this shell chooses [env.${env}].`);
+  if (options.env === null && env) say(`note: this shell's CLOUDFLARE_ENV selects [env.${env}].`);
   const file = path === null ? null : await readSecretsFile(path);
   for (const note of file?.notes ?? []) say(`note: ${note}`);
   const deployment = await gather(env || null, file?.values ?? null);
@@ -151,7 +150,7 @@ async function deploy(): Promise<number> {
       `\nNot checked: ${unchecked.join(", ")}.\n${
         isTemporary
           ? "A new temporary account has no secrets, and the service needs at least API_KEYS. Deploy again with --secrets-file FILE."
-          : "A dry run does not ask Cloudflare for secrets, and a real deploy stops if a required one is missing. To check them here, add --secrets-file FILE."
+          : "A dry run does not query Cloudflare for secrets, and a real deploy stops if a required one is missing. To check them here, add --secrets-file FILE."
       }`,
     );
   if (code === 0 && !isDryRun) {
@@ -159,7 +158,7 @@ async function deploy(): Promise<number> {
     const usable = usablePatterns(deployment);
     const only = usable === null ? "" : ` --pattern ${usable.join()}`;
     const smoke = withArguments(commandText("smoke"), `--target URL --key KEY${only}`);
-    say(`\nNext, try every pattern at the address above: ${smoke}`);
+    say(`\nNext, test every pattern at the URL above: ${smoke}`);
   }
   return code;
 }
@@ -184,7 +183,7 @@ async function gather(
   const set = isDryRun || isTemporary ? null : await listSecrets(ROOT, { env, name: options.name });
   if (set?.kind === "failed") {
     process.stderr.write(
-      `${set.said}\nThe secrets of the Worker could not be listed. Are you signed in?\n\n${neededText()}`,
+      `${set.said}\nThe Worker's secrets could not be listed. Check that you are signed in.\n\n${neededText()}`,
     );
     return null;
   }
@@ -226,7 +225,7 @@ function configFaults(values: Readonly<Record<string, string>>): readonly Settin
 function schemaProblems({ kind }: SchemaTarget): readonly Problem[] {
   if (kind !== "unknown") return [];
   const what = "--apply-schema needs DATABASE_URL, which is not set";
-  return [{ what, fix: "set it in the environment or in the file of --secrets-file" }];
+  return [{ what, fix: "set it in the environment or in the --secrets-file" }];
 }
 
 async function applySchema(databaseUrl: string): Promise<void> {

@@ -18,19 +18,19 @@ const PORT_DEFAULT = 8787;
 const { options, given, passedOn } = readCommandLine({
   usage: "npm run dev",
   summary:
-    "Runs the Worker with wrangler dev, which reloads it after every change, over the local Redis and Postgres.",
+    "Runs the Worker in wrangler dev, which reloads on every change, against the local Redis and Postgres.",
   options: {
     port: {
       kind: "number",
       value: "N",
       help: `port of the Worker (default ${PORT_DEFAULT}, or the next port if a stack is running)`,
     },
-    "redis-port": { kind: "number", value: "N", default: 7400, help: "as for npm start" },
-    data: { kind: "text", value: "DIR", help: "as for npm start (default .local)" },
-    "single-database": { kind: "flag", help: "as for npm start" },
+    "redis-port": { kind: "number", value: "N", default: 7400, help: "same as in npm start" },
+    data: { kind: "text", value: "DIR", help: "same as in npm start (default .local)" },
+    "single-database": { kind: "flag", help: "same as in npm start" },
     cors: CORS_OPTION,
   },
-  passedOn: "for wrangler dev",
+  passedOn: "passed to wrangler dev",
 });
 const dataDir = resolve(options.data ?? DATA_DIR);
 const running = readStack(dataDir);
@@ -47,9 +47,11 @@ if (running === null) {
   });
 } else {
   const port = options.port ?? devPort(Number(new URL(running.url).port));
-  process.stdout.write(`Using Redis and Postgres of the running stack (pid ${running.pid}).\n`);
+  process.stdout.write(`Using the running stack's Redis and Postgres (pid ${running.pid}).\n`);
   for (const name of ["redis-port", "single-database", "cors"].filter((one) => given.has(one)))
-    process.stderr.write(`note: --${name} is ignored, because the running stack decides that.\n`);
+    process.stderr.write(
+      `note: --${name} is ignored, because the running stack's setting applies.\n`,
+    );
   const { url: faultsUrl } = running.faults;
   process.exitCode = await runWranglerDev({ root: ROOT, dataDir, port, faultsUrl, passedOn });
 }

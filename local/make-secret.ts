@@ -22,14 +22,14 @@ const PATTERN_IDS: readonly string[] = PATTERNS.map(({ id }) => id);
 
 const { options, operands, given } = readCommandLine({
   usage: commandText("make-secret"),
-  summary: "Prints a new value for a secret of the Worker, to be piped into wrangler secret put.",
+  summary: "Generates a value for one of the Worker's secrets. Pipe it into wrangler secret put.",
   options: {
-    id: { kind: "text", value: "ID", default: "first", help: "name of the API key in logs" },
+    id: { kind: "text", value: "ID", default: "first", help: "the API key's name in logs" },
     tenant: {
       kind: "text",
       value: "TENANT",
       default: MAIN_TENANT,
-      help: "tenant whose data the API key can use",
+      help: "tenant whose data the API key can access",
     },
     scopes: {
       kind: "text",
@@ -41,11 +41,11 @@ const { options, operands, given } = readCommandLine({
       kind: "text",
       value: "A,B",
       isList: true,
-      help: "limit the API key to these patterns, as a key in a web page should be; without it, all",
+      help: "restrict the API key to these patterns, for example for use in a browser (default: all)",
       problem: (list) =>
         list.split(",").every((id) => PATTERN_IDS.includes(id))
           ? null
-          : `must name some of ${PATTERN_IDS.join(", ")}`,
+          : `must be one or more of ${PATTERN_IDS.join(", ")}`,
     },
   },
   operands: { name: "NAME", help: NAMES.join(" or ") },
@@ -62,7 +62,7 @@ if (problem !== null) {
   const key = `ekv_${randomBytes(SECRET_BYTES).toString("base64url")}`;
   const sha256 = createHash("sha256").update(key).digest("hex");
   const { id, tenant } = options;
-  process.stderr.write(`Your API key (keep it: it is not shown again): ${key}\n`);
+  process.stderr.write(`Your API key (save it now: it is not shown again): ${key}\n`);
   process.stdout.write(`${JSON.stringify([{ id, sha256, tenant, scopes }])}\n`);
 } else if (name === "SESSION_SECRETS") {
   for (const option of given) process.stderr.write(`--${option} only applies to API_KEYS.\n`);
@@ -71,7 +71,7 @@ if (problem !== null) {
     `${JSON.stringify({ [kid]: randomBytes(SECRET_BYTES).toString("base64url") })}\n`,
   );
 } else {
-  process.stderr.write(`Name one secret to make: ${NAMES.join(" or ")}\n`);
+  process.stderr.write(`Specify one secret to generate: ${NAMES.join(" or ")}\n`);
   process.exitCode = 2;
 }
 
@@ -83,5 +83,7 @@ function scopesProblem(): string | null {
   if (!scopes.every(isKeyScope)) {
     return `With --patterns, choose the scopes from ${TENANT_SCOPES.join(", ")}.`;
   }
-  return isMixed(scopes) ? "Either all scopes of a key name a pattern, or none does." : null;
+  return isMixed(scopes)
+    ? "Either all of a key's scopes name a pattern, or none does. Do not mix the two forms."
+    : null;
 }

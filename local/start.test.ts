@@ -65,11 +65,11 @@ describe("npx node local/make-secret.ts", () => {
   });
 
   it.for([
-    ["--patterns=leaderbord", "must name some of"],
-    ["SESSION_SECRETS", "Name one secret"],
+    ["--patterns=leaderbord", "must be one or more of"],
+    ["SESSION_SECRETS", "Specify one secret"],
     ["--patterns=", "--patterns"],
     ["--patterns=leaderboard --scopes=read,operator", "choose the scopes from read, write, admin"],
-    ["--scopes=read,leaderboard:read", "Either all scopes of a key name a pattern"],
+    ["--scopes=read,leaderboard:read", "Either all of a key's scopes name a pattern"],
   ] as const)("makes no key with %s", async ([options, message], { expect }) => {
     const { code, stdout, stderr } = await run("make-secret.ts", "API_KEYS", ...options.split(" "));
     expect([code, stdout]).toEqual([2, ""]);

@@ -25,13 +25,13 @@ const OPTIONS = {
     kind: "number",
     value: "N",
     default: 8787,
-    help: "port of the Worker; the next 3 are used, too",
+    help: "port of the Worker; the next 3 are also used",
   },
   "redis-port": {
     kind: "number",
     value: "N",
     default: 7400,
-    help: "first of 32 ports for Redis, Postgres and faults",
+    help: "first of 32 ports for Redis, Postgres and fault injection",
   },
   data: {
     kind: "text",
@@ -40,7 +40,7 @@ const OPTIONS = {
   },
   "single-database": {
     kind: "flag",
-    help: "start one Redis only, like a deployment with one Upstash database",
+    help: "start a single Redis, like a deployment with one Upstash database",
   },
   host: HOST_OPTION,
   cors: CORS_OPTION,
@@ -60,7 +60,7 @@ const OPTIONS = {
   "dev-vars": {
     kind: "text",
     value: "FILE",
-    help: "add the variables for your own Worker to this file, such as .dev.vars, while the stack runs",
+    help: "add your own Worker's variables to this file, such as .dev.vars, while the stack is running",
   },
   only: {
     kind: "text",
@@ -82,7 +82,7 @@ async function startStack(): Promise<void> {
       usage: USAGE,
       summary: "Runs the Worker, Redis and Postgres on this machine until Ctrl-C.",
       options: OPTIONS,
-      more: "Set LOCAL_POSTGRES_URL=postgres://… to use a Postgres server of yours instead of the built-in one.",
+      more: "Set LOCAL_POSTGRES_URL=postgres://… to use your own Postgres server instead of the built-in one.",
     },
     argv,
   );

@@ -19,7 +19,7 @@ const COMPILE_CACHE = join(ROOT, ".local", "compile-cache");
 const { options, operands, passedOn } = readCommandLine({
   usage: "npm test",
   summary:
-    "Runs the tests. If redis-server is missing, it is installed first, or the command for it is printed.",
+    "Runs the tests. If redis-server is missing, installs it first or prints the install command.",
   options: {
     project: {
       kind: "text",
@@ -33,7 +33,7 @@ const { options, operands, passedOn } = readCommandLine({
       help: "only tests whose name matches this regular expression",
     },
   },
-  operands: { name: "files", help: "only test files whose path contains one of these texts" },
+  operands: { name: "files", help: "only test files whose path contains one of these strings" },
   passedOn: "for vitest",
 });
 

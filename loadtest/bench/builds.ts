@@ -38,7 +38,9 @@ export function versionsOf(
       const found = git("rev-parse", "--verify", "--end-of-options", `${name}^{commit}`);
       return { commit: found, title: git("log", "-1", "--format=%h %s", found) };
     } catch {
-      throw new OptionError(`git knows no commit "${name}" here. Name one with --against.`);
+      throw new OptionError(
+        `git cannot find the commit "${name}". Pass an existing one with --against.`,
+      );
     }
   };
   const last = find(commit ?? "HEAD");

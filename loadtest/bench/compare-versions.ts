@@ -23,7 +23,12 @@ export interface Row {
   readonly pattern: PatternId;
 }
 
-const sendNothing: Send = () => Promise.reject(new Error("Only the ids are wanted."));
+const sendNothing: Send = () =>
+  Promise.reject(
+    new Error(
+      "This placeholder only lists operation ids and must not be called. Use a real client to run an operation.",
+    ),
+  );
 
 export const ROWS: readonly Row[] = PATTERNS.flatMap(({ id: pattern }) =>
   OPERATIONS[pattern](sendNothing, "").map(({ id }) => ({ id, pattern })),

@@ -1,7 +1,7 @@
 /**
  * @module
- * Times one operation on two Workers in turns of one call. Whatever slows the machine meets both, so their ratio is
- * free of it. Both also get the same number of calls, so V8 has optimized both equally far.
+ * Times one operation on two Workers, alternating call by call. Machine noise affects both, so it cancels out of their
+ * ratio. Both also get the same number of calls, so V8 optimizes them equally.
  */
 import { throwIfStopped } from "../../local/command/stop-signals.ts";
 import type { Operation } from "../../local/costs/operations.ts";

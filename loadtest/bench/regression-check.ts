@@ -1,7 +1,7 @@
 /**
  * @module
- * Says whether an operation is slower, from its timings in several pairs of processes. One pair is not enough: two processes of
- * the same bundle differ by a few percent for as long as they run.
+ * Decides whether an operation has regressed, from its timings in several pairs of processes. One pair is not enough:
+ * two processes of the same bundle differ by a few percent for as long as they run.
  */
 import { median } from "../statistics/quantile.ts";
 import type { Timing } from "./interleaved-timing.ts";

@@ -55,7 +55,7 @@ async function steadyPattern(
   const verdict = judgeSteadiness(results);
   const { pace, growthMib, growthWorstMib, isPaceKept, isSizeKept } = verdict;
   say(
-    `${pattern}: ${isPaceKept ? "speed ok" : "GETS SLOWER"}: late throughput is ${pace.toFixed(3)} of the early one (median; at least ${PACE_MIN})`,
+    `${pattern}: ${isPaceKept ? "speed ok" : "GETS SLOWER"}: late throughput is ${pace.toFixed(3)} of early throughput (median; at least ${PACE_MIN})`,
   );
   say(
     `${pattern}: ${isSizeKept ? "memory ok" : "MEMORY GROWS"}: the Worker grew by ${growthMib.toFixed(1)} MiB (median; at most ${GROWTH_MAX_MIB}; highest ${growthWorstMib.toFixed(1)})`,
@@ -64,7 +64,7 @@ async function steadyPattern(
 }
 
 const text = ({ pace, growthMib }: SteadyRun): string =>
-  `throughput of the last 10,000 requests ${pace.toFixed(3)} of that of the second 10,000; memory of the Worker ${growthMib >= 0 ? "+" : ""}${growthMib.toFixed(1)} MiB`;
+  `throughput of the last 10,000 requests is ${pace.toFixed(3)} of that of the second 10,000; Worker memory ${growthMib >= 0 ? "+" : ""}${growthMib.toFixed(1)} MiB`;
 
 interface Judged {
   readonly load: LongLoad;
@@ -94,7 +94,10 @@ async function heavyLoad(
     });
     const { loads, resources, failures, doubts } = session;
     const [load] = loads;
-    if (load === undefined) throw new LoadFailedError("k6 sent no load.");
+    if (load === undefined)
+      throw new LoadFailedError(
+        "k6 sent no load. Check that the stack is running, then run the bench again.",
+      );
     return { load: { requests: load.requests, resources }, reasons: [...failures, ...doubts] };
   } finally {
     progress.end();

@@ -1,4 +1,4 @@
-/** @module Judges the whole history of a session by the consistency that the pattern promises. */
+/** @module Checks a session's whole history against the consistency model that the pattern guarantees. */
 import type { JourneyMeta } from "../protocol/journey-meta.ts";
 import type { Finding, Observed, RequestRecord } from "../protocol/k6-output.ts";
 import { checkRegisters } from "./register-history.ts";

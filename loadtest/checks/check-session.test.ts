@@ -57,8 +57,8 @@ describe("the failures of a pattern", () => {
     const records = [record(null), record("wrong_score"), record("wrong_score"), record(null)];
     expect(judged(records, lost)).toEqual({
       failures: [
-        "errors and wrong answers: 2 of 4 (wrong_score)",
-        "this does not hold: nothing is lost (m-1 is missing)",
+        "errors and wrong responses: 2 of 4 (wrong_score)",
+        "check failed: nothing is lost (m-1 is missing)",
       ],
       unjudged: [],
     });
@@ -72,13 +72,15 @@ describe("the failures of a pattern", () => {
     expect(judged([record(null), refused], lost)).toEqual({
       failures: [],
       unjudged: [
-        expect.stringMatching(/^1 requests were refused, so nobody knows .*nothing is lost/),
+        expect.stringMatching(
+          /^1 requests were rejected, so this check is inconclusive.*nothing is lost/,
+        ),
       ],
     });
     const history = [{ name: "no read is stale", checked: 1, violations: ["key k"] }];
     const { loads } = good;
     const both = judgeAnswers({ records: [refused], loads, findings: lost, history, operations });
-    expect(both.failures).toEqual(["this does not hold: no read is stale (key k)"]);
+    expect(both.failures).toEqual(["check failed: no read is stale (key k)"]);
   });
 
   it("are lost data if only reads were refused, and wrong answers of whatever status", ({
@@ -86,10 +88,12 @@ describe("the failures of a pattern", () => {
   }) => {
     const read = { ...record("deadline"), status: 504, operation: 1 };
     expect(judged([read], lost).failures).toEqual([
-      "this does not hold: nothing is lost (m-1 is missing)",
+      "check failed: nothing is lost (m-1 is missing)",
     ]);
     const early = { ...record("refused_early"), status: 429 };
-    expect(judged([early]).failures).toEqual(["errors and wrong answers: 1 of 1 (refused_early)"]);
+    expect(judged([early]).failures).toEqual([
+      "errors and wrong responses: 1 of 1 (refused_early)",
+    ]);
   });
 
   it("are requests that are refused although there is only one caller", ({ expect }) => {
@@ -107,7 +111,7 @@ describe("the failures of a pattern", () => {
       history: [],
       operations,
     });
-    expect(failures).toEqual(["refused with a single caller: 1,000 of 1,000 (deadline)"]);
+    expect(failures).toEqual(["rejected with a single caller: 1,000 of 1,000 (deadline)"]);
   });
 });
 
@@ -128,7 +132,7 @@ describe("doubts about a measurement", () => {
 
   it("arise if k6 did not finish, or the data was not verified", ({ expect }) => {
     expect(doubts({ isComplete: false })).toEqual(["k6 did not finish"]);
-    expect(doubts({ findings: [] })).toEqual(["the stored data was not verified after the loads"]);
+    expect(doubts({ findings: [] })).toEqual(["the stored data was not verified after the load"]);
   });
 
   it("arise if k6 had no CPU left for a single caller, also by a limit of its own", ({
@@ -142,7 +146,7 @@ describe("doubts about a measurement", () => {
 
   it("arise if k6 was stopped, throttled, or limited to busy CPUs", ({ expect }) => {
     expect(doubts(withGenerator({ stoppedSamples: 2 }))).toEqual([
-      "k6 was slowed down: a signal had stopped it in 2 samples",
+      "k6 was slowed down: it was suspended by a signal in 2 samples",
     ]);
     expect(doubts(withGenerator({ throttledMs: 2_000 }))).toEqual([
       "k6 was slowed down: a cgroup quota throttled it for 2000 ms",
@@ -178,7 +182,7 @@ describe("doubts about a measurement", () => {
       resources: { ...good.resources, timesMs: good.resources.timesMs.map(change) },
     });
     const early = doubts(moved((timeMs) => (timeMs < 0 ? timeMs : timeMs / 2)));
-    expect(early).toContain("CPU and memory were not sampled over all loads");
+    expect(early).toContain("CPU and memory were not sampled for every load");
     const gap = doubts(moved((timeMs) => (timeMs > 3_000 ? timeMs + 1_500 : timeMs)));
     expect(gap.join()).toMatch(/CPU and memory were not sampled for \d{4} ms/);
     expect(doubts({ resources: { ...good.resources, processes: [] } })).toContain(

@@ -1,12 +1,12 @@
 /**
  * @module
- * Judges a session: what the pattern did wrong (`failures`), and why the numbers cannot be trusted (`doubts`).
+ * Validates a session: what the pattern did wrong (`failures`), and why the numbers cannot be trusted (`doubts`).
  *
- * Most doubts are about k6, the load generator: it must not be what limits the answers of a single caller. Three signs are
+ * Most doubts are about k6, the load generator: it must not be what limits the throughput of a single caller. Three signs are
  * checked, because each cause shows in another one:
  *
  * 1. the CPU time of k6, compared with what it may use (CPU affinity, cgroup quota, GOMAXPROCS);
- * 2. the time that the caller spent between an answer and the next request;
+ * 2. the time that the caller spent between a response and the next request;
  * 3. whether the system stopped or throttled k6, or kept it on CPUs that were fully busy.
  *
  * With many callers k6 may well be the limit. The report then names it as such.
@@ -77,15 +77,15 @@ export function judgeAnswers({ records, loads, findings, history, operations }: 
   const isUnjudged = refusedWrites > 0 && wrong.length === 0;
   return {
     failures: [
-      ...(wrong.length > 0 ? [`errors and wrong answers: ${shareText(wrong, records)}`] : []),
-      ...(isRefusing ? [`refused with a single caller: ${shareText(refusedAlone, alone)}`] : []),
+      ...(wrong.length > 0 ? [`errors and wrong responses: ${shareText(wrong, records)}`] : []),
+      ...(isRefusing ? [`rejected with a single caller: ${shareText(refusedAlone, alone)}`] : []),
       ...violationsOf(isUnjudged ? history : [...findings, ...history]).map(
-        (violation) => `this does not hold: ${violation}`,
+        (violation) => `check failed: ${violation}`,
       ),
     ],
     unjudged: violationsOf(isUnjudged ? findings : []).map(
       (violation) =>
-        `${refusedWrites} requests were refused, so nobody knows whether this holds: ${violation}`,
+        `${refusedWrites} requests were rejected, so this check is inconclusive: ${violation}`,
     ),
   };
 }
@@ -119,7 +119,7 @@ export function doubtsOf({ loads, findings, resources, isComplete, gaps }: Judge
     ...gaps,
     ...loads.map(loadDoubt),
     !isComplete && "k6 did not finish",
-    findings.length === 0 && "the stored data was not verified after the loads",
+    findings.length === 0 && "the stored data was not verified after the load",
     ...(resources === null
       ? ["CPU and memory were not sampled"]
       : resourceDoubts(loads, resources)),
@@ -172,13 +172,13 @@ function resourceDoubts(loads: readonly Load[], resources: Resources): (string |
     share >= GENERATOR_BUSY_MAX &&
       `k6 was the bottleneck for a single caller: it used ${percent(share)} of the ${allowedCpus} CPUs that it may use${limit}`,
     stoppedSamples > 0 &&
-      `k6 was slowed down: a signal had stopped it in ${stoppedSamples} samples`,
+      `k6 was slowed down: it was suspended by a signal in ${stoppedSamples} samples`,
     throttledMs > sumOf(spans, ({ fromMs, toMs }) => toMs - fromMs) * THROTTLED_SHARE_MAX &&
       `k6 was slowed down: a cgroup quota throttled it for ${Math.round(throttledMs)} ms`,
     pinnedBusy > PINNED_BUSY_MAX &&
       `k6 was slowed down: it may use only ${allowedCpus} of ${machineCpus} CPUs${limit}, and these were ${percent(pinnedBusy)} busy`,
     ((timesMs[0] ?? 1) > 0 || (timesMs.at(-1) ?? 0) < endMs) &&
-      "CPU and memory were not sampled over all loads",
+      "CPU and memory were not sampled for every load",
     gapMs > SAMPLE_GAP_MAX_MS &&
       `the machine was overloaded: CPU and memory were not sampled for ${Math.round(gapMs)} ms`,
   ];

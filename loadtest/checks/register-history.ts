@@ -1,7 +1,7 @@
 /**
  * @module
- * Judges whether the history of a load is linearizable, for patterns whose versions cannot be compared. Each write of a key
- * has a token of its own, and `shared/histories/register-check.ts` judges the tokens.
+ * Checks whether the history of a load is linearizable, for patterns whose versions cannot be compared. Each write of a key
+ * has a token of its own, and `shared/histories/register-check.ts` checks the tokens.
  *
  * 1. Times are whole milliseconds of one clock, rounded down. A request counts as earlier than another only if it ended in an
  *    earlier millisecond than the other began. So rounding may hide a violation, but never invents one.

@@ -1,7 +1,7 @@
 /**
  * @module
- * Judges the whole history of a load, for all virtual users together and key by key, by the consistency that the pattern
- * promises. It needs versions that are numbers and only grow (`register-history.ts` judges the others).
+ * Checks the whole history of a load, for all virtual users together and key by key, by the consistency that the pattern
+ * guarantees. It needs versions that are numbers and only grow (`register-history.ts` checks the others).
  *
  * 1. `fresh` and `linearizable`: a read is stale if a higher version had been acknowledged before the read was sent. A write
  *    that is still in progress may be visible or not.
@@ -36,12 +36,12 @@ interface Promised {
 
 const PROMISED: Readonly<Record<ConsistencyLevel, Promised>> = {
   linearizable: {
-    name: "no request saw or wrote an older version than one that was read or acknowledged before it began",
+    name: "no request saw or wrote an older version than one that was read or acknowledged before it started",
     raisedBy: ["write", "read"],
     seen: "had been read or acknowledged",
   },
   fresh: {
-    name: "no read returned an older version than the last one acknowledged before it began",
+    name: "no read returned an older version than the last one acknowledged before it started",
     raisedBy: ["write"],
     seen: "had been acknowledged",
   },

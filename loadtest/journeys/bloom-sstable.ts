@@ -1,4 +1,4 @@
-/** @module One store of sorted tables under load. */
+/** @module The k6 scenario for bloom-sstable: reads and writes on one store. */
 import { storeKeyCalls } from "../../shared/client/plain-requests.ts";
 import type { JourneyMeta } from "../protocol/journey-meta.ts";
 import { defineJourney } from "./lib/journey.ts";

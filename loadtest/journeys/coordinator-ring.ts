@@ -1,4 +1,4 @@
-/** @module The ring under load. */
+/** @module The k6 scenario for coordinator-ring: reads and writes of keys. */
 import { keyCalls } from "../../shared/client/plain-requests.ts";
 import type { JourneyMeta } from "../protocol/journey-meta.ts";
 import { defineJourney } from "./lib/journey.ts";

@@ -35,7 +35,7 @@ import {
 export const meta = {
   pattern: "leaderboard",
   workload:
-    "50 % submits, 25 % reads of the top ten, 15 % of one rank, 10 % of the eleven places around a member; 1,000 members chosen by Zipf 0.99; two boards, one for the best score and one for the sum",
+    "50 % submits, 25 % reads of the top ten, 15 % of one rank, 10 % of the eleven ranks around a member; 1,000 members chosen by Zipf 0.99; two boards, one for the best score and one for the sum",
   verifies:
     "both boards equal the sorted result of all submits, ties included; no submit is lost or counted twice, and no read shows an older score than one that was read or acknowledged before",
   consistency: "linearizable",
@@ -125,7 +125,7 @@ function judgeSubmit({ board, member, score }: Step, body: Fields): Judged {
 function judgeRank({ board, member }: Step, body: Fields): Judged {
   const { member: name, score, rank, total } = body;
   if (name !== memberName(member))
-    return { wrong: "wrong_member: the answer is about another member" };
+    return { wrong: "wrong_member: the response is about another member" };
   if (typeof score !== "number") return { wrong: "wrong_answer: the score is missing" };
   return {
     wrong: wrongPlace(rank, total),
@@ -145,7 +145,7 @@ function judgePage({ operation, board, member }: Step, body: Fields): Judged {
     return { wrong: `wrong_page: ${entries.length} entries`, history };
   }
   if (operation === TOP && first.rank !== 1)
-    return { wrong: "wrong_page: it does not begin with rank 1", history };
+    return { wrong: "wrong_page: it does not start with rank 1", history };
   const broken = disorder(entries, first.rank);
   if (broken !== null) return { wrong: `wrong_order: ${broken}`, history };
   if (operation === AROUND && !entries.some((entry) => entry.member === memberName(member))) {
@@ -204,7 +204,7 @@ function rankViolations(
       .filter((entry) => entry.rank !== places.get(entry.member))
       .map(
         ({ member, rank }) =>
-          `${member} has rank ${rank} by name, but is on place ${places.get(member)} of the board`,
+          `${member} has rank ${rank} by name, but is at position ${places.get(member)} on the board`,
       );
   });
 }

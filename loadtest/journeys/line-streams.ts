@@ -129,7 +129,7 @@ function acknowledge(service: Client, run: Run) {
     if (settled.length === receipts.length && settled.every((status) => status === "ok")) {
       return { wrong: null };
     }
-    return { wrong: `wrong_answer: acknowledgements were answered ${settled.join(" ")}` };
+    return { wrong: `wrong_answer: acknowledgements returned ${settled.join(" ")}` };
   });
 }
 

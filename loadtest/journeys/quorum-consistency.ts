@@ -1,4 +1,4 @@
-/** @module The register on three voters under load. */
+/** @module The k6 scenario for quorum-consistency: reads and writes of keys on three voters. */
 import { keyCalls } from "../../shared/client/plain-requests.ts";
 import type { JourneyMeta } from "../protocol/journey-meta.ts";
 import { defineJourney } from "./lib/journey.ts";

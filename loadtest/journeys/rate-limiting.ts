@@ -23,9 +23,9 @@ import { type CheckKind, finalUse, KEYS, LIMIT, type Step, step } from "./models
 export const meta = {
   pattern: "rate-limiting",
   workload:
-    "50 % checks by gcra, 20 % by two gcra policies together, 10 % by a fixed window, 20 % reads of the current use; 400, 200 and 200 callers chosen by Zipf 0.99, each with a limit of 20",
+    "50 % checks by gcra, 20 % by two gcra policies together, 10 % by a fixed window, 20 % reads of current usage; 400, 200 and 200 callers chosen by Zipf 0.99, each with a limit of 20",
   verifies:
-    "every caller was allowed each request up to its limit and none above it, and a check of two policies counted on both or on none",
+    "every caller was allowed each request up to its limit and none above it, and a check of two policies counted on both or neither",
   consistency: "linearizable",
   operations: [
     { id: "check", label: "Check", kind: "write", share: 0.5, storeCommands: 4 },
@@ -37,7 +37,7 @@ export const meta = {
       storeCommands: 5,
     },
     { id: "fixed", label: "Check a fixed window", kind: "write", share: 0.1, storeCommands: 3 },
-    { id: "look", label: "Read the current use", kind: "read", share: 0.2, storeCommands: 3 },
+    { id: "look", label: "Read current usage", kind: "read", share: 0.2, storeCommands: 3 },
   ],
   sideRequests: 2_100,
   sideCommands: 7_000,
@@ -143,12 +143,12 @@ function verify(service: Client, run: FinishedRun) {
   const findings = KINDS.map((kind) => {
     const used = usedOf(service, run, kind, KEYS[kind]);
     for (const [key, units] of used.entries()) final.push(observation("read", kind, key, units));
-    const name = `the use of every caller of the ${kind} policy equals its requests, up to the limit`;
+    const name = `every caller's usage of the ${kind} policy equals its requests, up to the limit`;
     return compared(name, used, expected[kind]);
   });
   const charged = usedOf(service, run, "pair", KEYS.joint);
   findings.push(
-    compared("a check of two policies counted on both or on none", charged, expected.joint),
+    compared("a check of two policies counted on both or neither", charged, expected.joint),
   );
   return { findings, final };
 }

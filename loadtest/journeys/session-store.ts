@@ -25,13 +25,13 @@ export const meta = {
   workload:
     "50 % reads of a session, 30 % edits of one of its 100 fields, 10 % additions to its cart, 5 % sign-ins, 5 % forged cookies; 300 sessions chosen by Zipf 0.6",
   verifies:
-    "each session contains its edits and each addition to its cart once, and its version equals the number of changes; a forged cookie was refused without a store request",
+    "each session contains its edits and each addition to its cart once, and its version equals the number of changes; a forged cookie was rejected without a store request",
   consistency: "linearizable",
   operations: [
     { id: "read", label: "Read a session", kind: "read", share: 0.5, storeCommands: 4 },
     { id: "edit", label: "Edit a field", kind: "write", share: 0.3, storeCommands: 7 },
     { id: "add", label: "Add to the cart", kind: "write", share: 0.1, storeCommands: 7 },
-    { id: "sign-in", label: "Begin a session", kind: "write", share: 0.05, storeCommands: 9 },
+    { id: "sign-in", label: "Create a session", kind: "write", share: 0.05, storeCommands: 9 },
     {
       id: "forged",
       label: "Read with a forged cookie",
@@ -65,7 +65,7 @@ export const { options, setup, run, teardown } = defineJourney({
 function begin(service: Client, run: Run): string[] {
   const calls = range(SESSIONS).map((session) => signIn(userOf(run, session)));
   return service.sendAll(calls).map((reply) => {
-    require(reply, [201], "beginning a session");
+    require(reply, [201], "creating a session");
     return cookieOf(reply) ?? "";
   });
 }
@@ -116,7 +116,7 @@ function forged(cookie: string, index: number): string {
 
 function judgeSession(run: Run, { session }: Step, body: Fields): Judged {
   if (body["userId"] !== userOf(run, session)) {
-    return { wrong: "wrong_session: the answer is about another session" };
+    return { wrong: "wrong_session: the response is about another session" };
   }
   if (!isObject(body["data"]) || !isObject(body["cart"])) {
     return { wrong: "wrong_answer: data or cart is missing" };
@@ -129,7 +129,7 @@ function judgeChange({ operation, session, article }: Step, reply: Reply, body: 
   if (operation === EDIT) return seen("write", session, version);
   const quantity = isObject(cart) ? cart[`article-${article}`] : null;
   if (typeof quantity !== "number" || quantity < 1) {
-    return { wrong: "wrong_cart: the added article is missing" };
+    return { wrong: "wrong_cart: the added item is missing" };
   }
   return seen("write", session, /\.(\d+)"$/.exec(reply.header("Etag") ?? "")?.[1]);
 }

@@ -71,7 +71,7 @@ function checked(meta: unknown, file: string): JourneyMeta {
   const parsed = metaSchema.safeParse(meta);
   if (parsed.success) return parsed.data;
   throw new Error(
-    `The journey ${file} does not export a valid \`meta\`:\n${z.prettifyError(parsed.error)}`,
+    `The scenario ${file} does not export a valid \`meta\`. Fix these fields:\n${z.prettifyError(parsed.error)}`,
   );
 }
 

@@ -47,32 +47,32 @@ const USAGE = commandText("lab");
 const COMMAND = {
   usage: USAGE,
   summary:
-    "Measures patterns under load with k6, checks every answer, and writes a report and the selection guide.",
+    "Load tests the patterns with k6, checks every response, and writes a report with a selection guide.",
   options: {
     tier: {
       kind: "text",
       value: "light|medium|heavy|all",
-      help: "requests for the response time: 1,000, 10,000 or 50,000",
+      help: "number of requests for measuring response time: 1,000, 10,000 or 50,000",
       default: "light",
     },
     pattern: {
       kind: "text",
       value: "a,b",
-      help: "patterns to measure; without it, all",
+      help: "patterns to measure (default: all)",
     },
     target: {
       kind: "text",
       value: "URL",
-      help: "deployment to measure; without it, the local stack (started if none is running)",
+      help: "deployment to measure (default: the local stack, started if needed)",
     },
     key: {
       kind: "text",
       value: "K",
-      help: `API key of the deployment; without it, the environment variable ${KEY_VARIABLE}`,
+      help: `the deployment's API key (default: the environment variable ${KEY_VARIABLE})`,
     },
     yes: {
       kind: "flag",
-      help: "start the run against a deployment, which costs money",
+      help: "confirm a run against a deployment, which costs money",
       short: "y",
     },
     seed: { kind: "number", value: "N", help: "the same seed sends the same requests", default: 1 },
@@ -80,18 +80,18 @@ const COMMAND = {
       kind: "number",
       value: "N",
       range: [1, REPEATS_MAX],
-      help: `how often each pattern is measured; more give narrower intervals (default ${REPEATS}, locally ${REPEATS_OF_FEW} for at most ${FEW_PATTERNS} patterns)`,
+      help: `measurements per pattern; more give narrower intervals (default ${REPEATS}, locally ${REPEATS_OF_FEW} for at most ${FEW_PATTERNS} patterns)`,
     },
     vus: {
       kind: "number",
       value: "N",
-      help: "most concurrent callers when the capacity is measured",
+      help: "maximum concurrent callers when measuring capacity",
       default: VUS_DEFAULT,
     },
     slo: {
       kind: "text",
       value: `"${LIMIT_EXAMPLE}"`,
-      help: `response time that defines the capacity (default ${LIMIT_EXAMPLE}); if given, exit code 3 when a pattern breaks it with one caller`,
+      help: `response time limit that defines capacity (default ${LIMIT_EXAMPLE}); if given, exit with 3 when a pattern misses it with one caller`,
     },
     out: {
       kind: "text",
@@ -106,7 +106,7 @@ const COMMAND = {
     },
     "fail-on-worse": {
       kind: "flag",
-      help: "exit code 4 if something is worse than in the run of --compare",
+      help: "exit with 4 if anything is worse than in the --compare run",
     },
     data: {
       kind: "text",
@@ -125,9 +125,9 @@ const COMMAND = {
 Exit codes:
   0  the run is valid
   1  the run is invalid, a pattern failed, or the lab could not finish. With
-     --fail-on-worse also: the numbers of the earlier run cannot be trusted
-  2  wrong arguments, a target that does not answer or refuses the key, or --yes is missing
-  3  --slo was given, and a pattern breaks it with one caller
+     --fail-on-worse also: the earlier run's numbers cannot be trusted
+  2  invalid arguments, a target that is unreachable or rejects the key, or --yes is missing
+  3  --slo was given, and a pattern misses it with one caller
   4  --fail-on-worse was given, and something is worse`,
 } as const satisfies CommandSpec<Record<string, OptionSpec>>;
 

@@ -1,7 +1,7 @@
 /**
  * @module
- * What the lab asks of k6. Each task is one `k6 run`, which finds it as JSON in the file `KV_LAB_TASK`. So the lab can choose a
- * load when it has seen the answers of the one before.
+ * The tasks that the lab gives k6. Each is one `k6 run`, which reads it as JSON from the file `KV_LAB_TASK`, so the lab
+ * can choose each load from the results of the previous one.
  */
 
 /** `obtained`: what the setup got from the service, such as cookies. */

@@ -1,4 +1,4 @@
-/** @module Which pattern to take for which job. Measured numbers choose between patterns that do the same one. */
+/** @module Recommends a pattern for each use case. Measurements decide between patterns that serve the same one. */
 
 import { costRange } from "../../local/costs/docs-table.ts";
 import { pinnedCounts } from "../../local/costs/recorded-counts.ts";
@@ -35,7 +35,9 @@ export const adviceOf = (results: readonly PatternResult[]): Advice[] =>
       const words = differences(other, take).map(({ word }) => word);
       // What both need has been said.
       const own = other.reason.split(/(?<=\.) /).filter((one) => !take.reason.includes(one));
-      const difference = [`${words.join(", ") || "alike"} in this run.`, ...own].join(" ");
+      const difference = [`${words.join(", ") || "no clear difference"} in this run.`, ...own].join(
+        " ",
+      );
       return { pattern: other.id, difference };
     });
     return [{ ...job, take: take.id, reason: take.reason, figures: figuresOf(take), instead }];

@@ -1,6 +1,7 @@
 /**
  * @module
- * The alarm values that a run against a deployment gives. Those that hold for every deployment are in `docs/operations.md`.
+ * Alert thresholds derived from a run against a deployment. Those that hold for every deployment are in
+ * `docs/operations.md`.
  */
 import type { PatternId } from "../../shared/patterns.ts";
 import { rateText, timeText } from "../statistics/format.ts";
@@ -22,14 +23,14 @@ export function watchOf(result: PatternResult): { metric: string; alarm: string 
   const { id } = result.pattern;
   const rate = {
     metric: `rate of edge_kv_requests_total{pattern="${id}"}`,
-    alarm: `above ${rateText(steady.perSecond)} for 5 minutes: 70 % of the capacity`,
+    alarm: `above ${rateText(steady.perSecond)} for 5 minutes: 70 % of capacity`,
   };
   if (steady.p99Ms === null) return [rate];
   const waiting = WAITING[id];
   const without = waiting === undefined ? "" : `,operation!~"${waiting.join("|")}"`;
   const p99 = {
     metric: `P99 of edge_kv_request_duration_seconds{pattern="${id}"${without}}`,
-    alarm: `above ${timeText(ALARM_FACTOR * steady.p99Ms.value)} for 5 minutes: twice that of this run`,
+    alarm: `above ${timeText(ALARM_FACTOR * steady.p99Ms.value)} for 5 minutes: twice this run's value`,
   };
   return [rate, p99];
 }

@@ -129,7 +129,7 @@ describe("a pattern that failed", () => {
       errors: [{ load: "", operation: "", code: "deadline", status: 503, count: 4 }],
     }));
     expect(guideOf({ ...results, patterns: failed }).avoid).toMatchObject([
-      { when: "from 16 callers on", reason: "0.4 % of the requests failed (deadline)" },
+      { when: "with 16 or more callers", reason: "0.4 % of the requests failed (deadline)" },
     ]);
   });
 
@@ -171,7 +171,7 @@ describe("the patterns to avoid at a load", () => {
     expect(avoid(0, 0.5)).toMatchObject([
       {
         when: "above 640/s in this test",
-        reason: "with 64 callers its rate falls to 50 % of the highest",
+        reason: "with 64 callers its rate falls to 50 % of its peak",
       },
     ]);
     expect(avoid(0.4, 0.5)).toMatchObject([
@@ -223,7 +223,7 @@ describe("what to watch in production", () => {
     const ofBoard = ({ watch }: Guide) =>
       watch.filter(({ metric }) => metric.includes("leaderboard"));
     expect(ofBoard(guideOf(results))[0]?.alarm).toBe(
-      `above ${Math.round(steady?.perSecond ?? 0)}/s for 5 minutes: 70 % of the capacity`,
+      `above ${Math.round(steady?.perSecond ?? 0)}/s for 5 minutes: 70 % of capacity`,
     );
     expect(ofBoard(guideOf(whole))).toEqual([]);
   });

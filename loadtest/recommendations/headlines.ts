@@ -1,4 +1,7 @@
-/** @module What frames the advice, in one line each: whether to trust the run, what its numbers mean, and what changed. */
+/**
+ * @module
+ * The one-line notes around the recommendations: whether to trust the run, what its numbers mean, and what changed.
+ */
 import { commandText } from "../../local/command/install-location.ts";
 import type { Compared, ComparedMetric, Comparison } from "../statistics/compare.ts";
 import { limitText, percentText, rateText, timeText, whole } from "../statistics/format.ts";
@@ -12,8 +15,10 @@ export function trustText(trust: Trust): string {
   return [
     isTrustworthy ? "Trustworthy" : "NOT TRUSTWORTHY",
     `${repeats} ${repeats === 1 ? "repeat" : "repeats"}`,
-    ...(othersPart === null ? [] : [`${percentText(othersPart)} of the CPU used by others`]),
-    `${whole(wrongAnswers)} wrong answers of ${whole(answers)}`,
+    ...(othersPart === null
+      ? []
+      : [`${percentText(othersPart)} of the CPU used by other programs`]),
+    `${whole(wrongAnswers)} wrong responses out of ${whole(answers)}`,
     ...(violations === 0 ? [] : [`${whole(violations)} failed checks`]),
   ].join(" · ");
 }
@@ -27,8 +32,8 @@ export function figuresNote({ limit, patterns, isDeployment }: Results): string 
   return [
     `Times are averages, ${isDeployment ? "with the network" : "without a network: a deployment adds its round trips"}.`,
     `Capacity: highest rate with ${limitText(limit)} in this test${cause}.`,
-    "Prices: a million of the cheapest and of the most expensive operation, at list prices. Most of it is Redis commands, which a fixed plan does not charge for.",
-    `Your month, also with other products: ${commandText("costs")}`,
+    "Prices: list price per million of the cheapest and the most expensive operation. Most of it is Redis commands, which a fixed plan does not charge for.",
+    `Estimate your monthly bill, and compare alternatives: ${commandText("costs")}`,
   ].join(" ");
 }
 
@@ -43,7 +48,7 @@ export const changedText = ({ baselineId, ...counts }: Comparison): string =>
 export const METRICS: Readonly<Record<ComparedMetric, string>> = {
   response: "response time",
   capacity: "capacity",
-  tail: "P99 at 70 % of the capacity",
+  tail: "P99 at 70 % of capacity",
 };
 
 /** `leaderboard: response time 3.1 ms, was 2.6 ms (worse)` */

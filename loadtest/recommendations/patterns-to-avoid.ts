@@ -68,9 +68,7 @@ function failureText(result: PatternResult): string {
     ...(wrongAnswers === 0
       ? []
       : [`${percentText(wrongAnswers / answers)} of the requests failed (${codes})`]),
-    ...(violations === 0
-      ? []
-      : [`${whole(violations)} of ${whole(checked)} checks of its data failed`]),
+    ...(violations === 0 ? [] : [`${whole(violations)} of ${whole(checked)} data checks failed`]),
   ];
   return parts.length === 0 ? failures.join("; ") : parts.join("; ");
 }
@@ -80,7 +78,9 @@ function failsFrom({ capacity, violations }: PatternResult): string {
   const levels = capacity?.levels ?? [];
   const first = levels.findIndex(({ errorRate }) => errorRate > 0);
   const callers = levels[first]?.callers;
-  return violations > 0 || first < 1 || callers === undefined ? "" : `from ${callers} callers on`;
+  return violations > 0 || first < 1 || callers === undefined
+    ? ""
+    : `with ${callers} or more callers`;
 }
 
 function beyondCapacity(capacity: CapacityResult | null, limit: Limit): Reason[] {
@@ -108,7 +108,7 @@ function beyondCapacity(capacity: CapacityResult | null, limit: Limit): Reason[]
   return [
     {
       when,
-      reason: `with ${last.callers} callers its rate falls to ${percentText(keptBeyond)} of the highest`,
+      reason: `with ${last.callers} callers its rate falls to ${percentText(keptBeyond)} of its peak`,
     },
   ];
 }
@@ -129,7 +129,7 @@ function afterManyRequests({ response }: PatternResult): Reason[] {
   if (growthMib > GROWTH_MAX_MIB) {
     reasons.push({
       when,
-      reason: `the memory of the Worker grows by ${Math.round(growthMib)} MiB`,
+      reason: `Worker memory grows by ${Math.round(growthMib)} MiB`,
     });
   }
   return reasons;

@@ -1,4 +1,7 @@
-/** @module What the source article ranks by: five needs, and reliability. A ranking compares patterns, and recommends none. */
+/**
+ * @module
+ * Ranks the patterns by the source article's criteria: five needs, and reliability. A ranking is not a recommendation.
+ */
 import type { PatternId } from "../../shared/patterns.ts";
 import { rateText, timeText } from "../statistics/format.ts";
 import { type Estimate, isCertainlyBetter, proportion } from "../statistics/interval.ts";
@@ -23,11 +26,11 @@ const CAPACITY: Measure = {
 const NEEDS: readonly [title: string, advice: string, Measure, among?: readonly PatternId[]][] = [
   [
     "Consistency first",
-    "These two keep each key linearizable when a database is lost. To change several keys together, take a transaction in Postgres.",
+    "These two keep each key linearizable when a database is lost. To change several keys together, use a transaction in Postgres.",
     MEAN,
     ["coordinator-ring", "quorum-consistency"],
   ],
-  ["Throughput", "Send batches, and cache. That gains more than another pattern does.", CAPACITY],
+  ["Throughput", "Batch and cache. That gains more than switching patterns.", CAPACITY],
   [
     "Response time",
     "Run the Worker near its databases. In a deployment the round trips take most of the time.",
@@ -35,13 +38,13 @@ const NEEDS: readonly [title: string, advice: string, Measure, among?: readonly 
   ],
   [
     "Large volume",
-    "Take a larger database first. Beyond that, these two grow by adding databases.",
+    "Use a larger database first. Beyond that, these two scale by adding databases.",
     CAPACITY,
     ["sharding-replica", "coordinator-ring"],
   ],
   [
     "Real time",
-    "A waiting client gets a message at once, and ranks are current after each submit. For a chat or a shared document, take a Durable Object with WebSockets.",
+    "A waiting client gets messages immediately, and ranks are current after each submit. For a chat or a shared document, use a Durable Object with WebSockets.",
     P99,
     ["line-streams", "leaderboard"],
   ],

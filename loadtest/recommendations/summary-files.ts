@@ -1,7 +1,4 @@
-/**
- * @module
- * What a run says, as small files for other programs. `loadtest/README.md` describes them.
- */
+/** @module A run's results as small files for other programs. `loadtest/README.md` describes them. */
 
 import type { Comparison } from "../statistics/compare.ts";
 import { type Advice, figureNames } from "./advice.ts";
@@ -27,7 +24,7 @@ function summaryMarkdown({ results, jobs, avoid, comparison }: Guide): string {
     list(results.trust.doubts),
     comparison === null ? "" : changes(comparison),
     [
-      row(["I need …", "Take", "Why", "Something else", ...figureNames(results.patterns)]),
+      row(["I need …", "Take", "Why", "Alternative", ...figureNames(results.patterns)]),
       "|---|---|---|---|--:|--:|--:|",
       ...jobs.map((job) => row(cells(job))),
     ].join("\n"),

@@ -1,7 +1,7 @@
 /**
  * @module
- * The content of `summary.json`. Programs of other people read it: fields are only added. If one must change its meaning or go,
- * `version` rises.
+ * The content of `summary.json`. Other people's programs read it, so fields are only added. Changing or removing one
+ * increments `version`.
  */
 import type { PatternId } from "../../shared/patterns.ts";
 import type { Run } from "../run-file/schema.ts";

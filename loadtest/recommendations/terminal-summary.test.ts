@@ -13,10 +13,10 @@ describe("the first screen on a terminal", () => {
   }) => {
     const text = textOf({ failing: "leaderboard" }, { seed: 2, slower: { "cache-aside": 1.5 } });
     expect(text).toMatch(
-      /^Trustworthy · 3 repeats · 2 % of the CPU used by others · [\d,]+ wrong/m,
+      /^Trustworthy · 3 repeats · 2 % of the CPU used by other programs · [\d,]+ wrong/m,
     );
     expect(text).toMatch(/^API limits +rate-limiting +[\d.]+ ms +\d+\/s +\$[\d.]+ to \$[\d.]+$/m);
-    expect(text).toMatch(/^ {2}Something else: Cloudflare Queues, if /m);
+    expect(text).toMatch(/^ {2}Alternative: Cloudflare Queues, if /m);
     expect(text).toMatch(/^ {2}Or coordinator-ring: longer outages, /m);
     expect(text.replaceAll("\n", " ")).toContain(
       "P99 under 50 ms in this test; bottleneck: mostly ",

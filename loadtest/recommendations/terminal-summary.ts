@@ -33,7 +33,7 @@ const jobLines = ({ need, take, reason, figures, instead, otherwise }: Advice): 
   ...[
     reason,
     ...instead.map(({ pattern, difference }) => `Or ${pattern}: ${difference}`),
-    `Something else: ${otherwise}`,
+    `Alternative: ${otherwise}`,
   ].flatMap((text) => wrapped(text, "  ")),
 ];
 

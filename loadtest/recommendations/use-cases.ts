@@ -1,7 +1,7 @@
 /**
  * @module
- * What people need, which patterns do it, and when something else is the better choice. This is knowledge about the
- * patterns, not a measurement. Other products and all prices come from `local/costs/`.
+ * The use cases, the patterns that serve each, and when an alternative is better. This is fixed knowledge, not
+ * measurement. Other products and all prices come from `local/costs/`.
  */
 import { ALTERNATIVES } from "../../local/costs/alternatives.ts";
 import { FIXED_PLANS } from "../../local/costs/prices.ts";
@@ -32,7 +32,7 @@ export const JOBS: readonly Job[] = [
   {
     id: "rankings",
     need: "rankings",
-    patterns: [["leaderboard", "Ranks are exact, and a repeated submit counts once."]],
+    patterns: [["leaderboard", "Ranks are exact, and a retried submit counts once."]],
     otherwise: product("leaderboard", "you show only the top"),
   },
   {
@@ -44,27 +44,27 @@ export const JOBS: readonly Job[] = [
         "One limit for all Workers. By default a burst can double it for one window.",
       ],
     ],
-    otherwise: product("rate-limiting", "a few requests too many do no harm"),
+    otherwise: product("rate-limiting", "a few extra requests do no harm"),
   },
   {
     id: "sessions",
     need: "logins and carts",
-    patterns: [["session-store", "Parallel edits are all kept, and an ended session stays ended."]],
+    patterns: [
+      ["session-store", "Concurrent edits are all kept, and an ended session stays ended."],
+    ],
     otherwise: "A signed cookie, if nothing must be revoked before it expires. It needs no store.",
   },
   {
     id: "database-reads",
     need: "faster reads of a database",
-    patterns: [
-      ["cache-aside", "Writes through it show at once, those of other programs within 90 s."],
-    ],
-    otherwise: product("cache-aside", "the data seldom changes"),
+    patterns: [["cache-aside", "Its own writes show at once, other programs' within 90 s."]],
+    otherwise: product("cache-aside", "the data rarely changes"),
   },
   {
     id: "survival",
     need: "keys that survive the loss of a database",
     patterns: [
-      ["quorum-consistency", `Nobody waits when a database fails. Needs ${DATABASES}.`],
+      ["quorum-consistency", `No pause when a database fails. Needs ${DATABASES}.`],
       ["coordinator-ring", `Writes wait ${LEADER_WAIT} when a leader fails. Needs ${DATABASES}.`],
     ],
     otherwise: product("coordinator-ring", "one provider is enough, as for most apps"),
@@ -75,18 +75,18 @@ export const JOBS: readonly Job[] = [
     patterns: [
       [
         "distributed-lock",
-        "Fair waiting. Safe against a paused holder only if the resource checks the fencing token.",
+        "Waiters are served in order. Safe against a paused holder only if the resource checks the fencing token.",
       ],
     ],
-    otherwise: product("distributed-lock", "no other program takes part"),
+    otherwise: product("distributed-lock", "no other program is involved"),
   },
   {
     id: "messages",
     need: "messages",
     patterns: [
-      ["line-streams", "At least once to each group, in order for each key. Cheap in batches."],
+      ["line-streams", "At-least-once delivery per group, ordered per key. Cheap in batches."],
     ],
-    otherwise: product("line-streams", "each message is a job by itself"),
+    otherwise: product("line-streams", "each message is an independent job"),
   },
   {
     id: "large-state",
@@ -100,8 +100,8 @@ export const JOBS: readonly Job[] = [
     id: "beyond-one-redis",
     need: "more than one Redis can take",
     patterns: [
-      ["sharding-replica", "Add databases while it serves. Losing one can cost its last writes."],
+      ["sharding-replica", "Add databases without downtime. Losing one can lose its last writes."],
     ],
-    otherwise: `A larger Redis first: Upstash has plans of up to ${REDIS_GB_MAX} GB. Postgres or R2, if most of the data is seldom read.`,
+    otherwise: `A larger Redis first: Upstash has plans of up to ${REDIS_GB_MAX} GB. Postgres or R2, if most of the data is rarely read.`,
   },
 ];

@@ -50,7 +50,7 @@ describe("the report", () => {
     const { html, svgs } = report(run, null);
     expect(svgs.get("1-throughput.svg")).toContain("counter");
     expect(html).not.toMatch(NO_NUMBER);
-    const beside = html.slice(html.indexOf("This run beside the source article"));
+    const beside = html.slice(html.indexOf("This run compared with the source article"));
     expect(beside.match(/>(leaderboard|counter)</g)).toEqual([">leaderboard<"]);
   });
 

@@ -1,7 +1,4 @@
-/**
- * @module
- * Colours of the page and its charts, light and dark. Nothing is told by colour alone.
- */
+/** @module Light and dark colours for the page and its charts. No information is conveyed by colour alone. */
 const LIGHT = {
   ink: "#1c2128",
   soft: "#57606a",

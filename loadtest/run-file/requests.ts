@@ -41,7 +41,9 @@ export function fromColumns(columns: Requests): MeasuredRequest[] {
     const outcome = columns.outcomes[columns.outcome[place] ?? -1];
     const durationUs = columns.durationUs[place];
     if (!outcome || durationUs === undefined) {
-      throw new RangeError(`run file: the columns of the requests differ in length at ${place}`);
+      throw new RangeError(
+        `The run file is damaged: its request columns differ in length at ${place}. Use an intact run.json, or run the lab again.`,
+      );
     }
     return { endMs, durationUs, ...outcome };
   });

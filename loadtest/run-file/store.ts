@@ -29,7 +29,7 @@ export function parseRun(text: string, name: string): Run {
   const parsed = schema.safeParse(json.value);
   if (parsed.success) return parsed.data;
   throw new RunFileError(
-    `This version cannot read ${name} as a run:\n${z.prettifyError(parsed.error)}`,
+    `${name} is not a run file that this version can read. Use the run.json of a finished run.\n${z.prettifyError(parsed.error)}`,
   );
 }
 

@@ -79,7 +79,7 @@ export async function runK6(
   rmSync(folder, { recursive: true, force: true });
   if (code === 0) return output;
   const said = [...output.notes, errors.trim()].join("\n");
-  throw new LoadFailedError(`k6 ended before the loads did. Its output:\n${said}`);
+  throw new LoadFailedError(`k6 exited before the load was complete. Its output:\n${said}`);
 }
 
 function environment({ target, runId, seed }: GeneratorOptions, taskPath: string) {

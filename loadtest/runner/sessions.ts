@@ -180,7 +180,7 @@ function withoutLoads(
     findings: [],
     resources: null,
     discarded: [],
-    failures: isRefused ? ["it refused the first requests, so no load could be sent"] : [],
+    failures: isRefused ? ["it rejected the first requests, so no load could be sent"] : [],
     doubts: isRefused ? [] : ["k6 ended early, so no load has a result"],
   };
 }

@@ -100,7 +100,7 @@ function named(url: string, options: TargetOptions): Target {
   const key = options.key ?? found?.key;
   if (key === undefined) {
     throw new TargetError(
-      "--target needs --key: an API key of that deployment with the scopes read and write (some patterns also need admin).",
+      "--target needs --key: an API key of that deployment with the read and write scopes (some patterns also need admin).",
     );
   }
   return {
@@ -122,14 +122,16 @@ export async function requireAnswer(
   for (const call of isAdmin ? [READING, ADMIN] : [READING]) {
     const status = await statusOf(target, call);
     if (typeof status === "string")
-      throw new TargetError(`${target.url} does not answer: ${status}.`);
+      throw new TargetError(
+        `${target.url} does not respond: ${status}. Check the URL, and that the service is running.`,
+      );
     if (status === 401 || status === 403) {
       const scopes = isAdmin ? "read, write and admin" : "read and write";
-      throw new TargetError(`${target.url} refuses the key. It needs the scopes ${scopes}.`);
+      throw new TargetError(`${target.url} rejected the API key. It needs the scopes ${scopes}.`);
     }
     if (!call.statuses.includes(status)) {
       throw new TargetError(
-        `${target.url} answers ${call.path} with status ${status}. Is edge-kv-patterns deployed there, and is its database up?`,
+        `${target.url} returned status ${status} for ${call.path}. Check that edge-kv-patterns is deployed there, and that its database is up.`,
       );
     }
   }
@@ -148,7 +150,7 @@ async function statusOf(
     return response.status;
   } catch (error) {
     if (!(error instanceof Error)) return String(error);
-    if (error.name === "TimeoutError") return `no answer within ${ANSWER_WITHIN_MS / 1_000} s`;
+    if (error.name === "TimeoutError") return `no response within ${ANSWER_WITHIN_MS / 1_000} s`;
     const { cause } = error;
     return cause instanceof Error ? cause.message : error.message;
   }

@@ -1,6 +1,6 @@
 /**
  * @module
- * The capacity of a pattern: how many right answers a second it gives before the limit of the run breaks.
+ * A pattern's capacity: the highest rate of correct responses that stays within the run's response time limit.
  */
 import type { Run } from "../run-file/schema.ts";
 import { type Estimate, overRepeats } from "./interval.ts";

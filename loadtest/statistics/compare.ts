@@ -1,9 +1,9 @@
 /**
  * @module
- * Compares the numbers that the reports of two runs show: response time with one caller, capacity, and tail at work.
+ * Compares two runs by response time with one caller, capacity, and tail latency under load.
  *
- * The runs were made at different times, and a machine is faster in one hour than in another. So only what is plain to see is
- * named: both runs can be trusted, the 95 % intervals do not overlap, and the difference is large. For less there is the bench.
+ * A machine's speed varies from hour to hour, so only clear differences are reported: both runs are valid, the 95 %
+ * intervals do not overlap, and the difference is large. The bench finds smaller ones.
  */
 import type { PatternId } from "../../shared/patterns.ts";
 import type { Run } from "../run-file/schema.ts";
@@ -103,7 +103,7 @@ function caveatsOf({ run, patterns }: Results, before: Results): string[] {
   const doubtful = [run, baseline].filter(isDoubtful).map(({ id }) => id);
   return [
     doubtful.length > 0 &&
-      `No difference in speed is named, because the numbers of ${doubtful.join(" and ")} cannot be trusted. Measure again.`,
+      `Speed is not compared, because the numbers of ${doubtful.join(" and ")} cannot be trusted. Measure again.`,
     [run, baseline].some((one) => !one.verdict.valid && !isDoubtful(one)) &&
       "At least one of the two runs is invalid.",
     Math.abs(now.calibrationMs / then.calibrationMs - 1) > CALIBRATION_MAX &&

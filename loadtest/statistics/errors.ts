@@ -40,7 +40,7 @@ export function errorsOf(
 
 function nameOf({ tier, part, callers }: Load): string {
   const by = callersText(callers);
-  if (part !== null) return `${percent(part)} of the capacity`;
+  if (part !== null) return `${percent(part)} of capacity`;
   const requests = TIERS.find(({ id }) => id === tier)?.requests;
   return requests === undefined ? by : `${whole(requests)} requests, ${by}`;
 }

@@ -16,7 +16,8 @@ export function isShowable(count: number, p: number): boolean {
 export function quantile(ascending: ArrayLike<number>, p: number): number {
   const rank = Math.ceil(Math.round(ascending.length * p * 1e6) / 1e6);
   const value = ascending[Math.min(ascending.length, Math.max(1, rank)) - 1];
-  if (value === undefined) throw new RangeError("a quantile needs at least one value");
+  if (value === undefined)
+    throw new RangeError("Cannot compute a quantile of an empty list. Pass at least one value.");
   return value;
 }
 
@@ -24,7 +25,8 @@ export const ascending = (values: readonly number[]): Float64Array =>
   Float64Array.from(values).sort();
 
 export function mean(values: readonly number[] | Float64Array): number {
-  if (values.length === 0) throw new RangeError("a mean needs at least one value");
+  if (values.length === 0)
+    throw new RangeError("Cannot compute the mean of an empty list. Pass at least one value.");
   let sum = 0;
   for (const value of values) sum += value;
   return sum / values.length;
@@ -34,6 +36,7 @@ export function median(values: readonly number[]): number {
   const sorted = ascending(values);
   const middle = sorted.length >> 1;
   const upper = sorted[middle];
-  if (upper === undefined) throw new RangeError("a median needs at least one value");
+  if (upper === undefined)
+    throw new RangeError("Cannot compute the median of an empty list. Pass at least one value.");
   return sorted.length % 2 === 1 ? upper : ((sorted[middle - 1] ?? upper) + upper) / 2;
 }

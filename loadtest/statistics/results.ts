@@ -1,6 +1,7 @@
 /**
  * @module
- * What a run says about each pattern. Report, guide, summaries and comparisons use only these numbers, so they always agree.
+ * A run's results for each pattern. The report, guide, summaries and comparisons use only these numbers, so they always
+ * agree.
  */
 import { type TierId, WORKING_PART } from "../protocol/tiers.ts";
 import type { MeasuredPattern, Outage, Run } from "../run-file/schema.ts";

@@ -31,13 +31,13 @@ const OPERATIONS: Readonly<Record<PatternId, readonly Operation[]>> = {
     ["check", "Check", "write", 0.5],
     ["joint", "Check two policies at once", "write", 0.2],
     ["fixed", "Check a fixed window", "write", 0.1],
-    ["look", "Read the current use", "read", 0.2],
+    ["look", "Read current usage", "read", 0.2],
   ],
   "session-store": [
     ["read", "Read a session", "read", 0.5],
     ["edit", "Edit a field", "write", 0.3],
     ["add", "Add to the cart", "write", 0.1],
-    ["sign-in", "Begin a session", "write", 0.05],
+    ["sign-in", "Create a session", "write", 0.05],
     ["forged", "Read with a forged cookie", "read", 0.05],
   ],
   leaderboard: [

@@ -1,4 +1,4 @@
-/** @module Calls on keys and their answers as text. Two answers have the same text only if they say the same. */
+/** @module Formats calls and their responses. Two responses format identically only if they mean the same. */
 import type { KeyValueAnswer, KeyValueCall } from "../../shared/histories/register-model.ts";
 
 export function asked(call: KeyValueCall): string {

@@ -31,7 +31,7 @@ describe("the command line", () => {
       ["--pattern", "coordinator-rnig"],
       /the pattern "coordinator-rnig". Did you mean coordinator-ring/,
     ],
-    [["--pattern", "leaderboard", "--data", "folder"], /no test of the pattern "leaderboard"/],
+    [["--pattern", "leaderboard", "--data", "folder"], /no test for the pattern "leaderboard"/],
     [[...RING, "--faults", "kil"], /no fault "kil". Did you mean kill/],
     [[...RING, "--nodes", "node-9"], /no node "node-9"/],
     [[...RING, "--clients", "0"], /--clients must be between 1 and 64/],

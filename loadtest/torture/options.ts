@@ -18,7 +18,7 @@ import { KNOWN_PATTERNS, subjectOf } from "./testable-patterns.ts";
 const COMMAND = {
   usage: commandText("torture"),
   summary:
-    "Tests whether a pattern keeps its promise while its Redis nodes fail. Clients call the pattern, nodes are killed, paused, disconnected and emptied, and every answer is checked.",
+    "Tests whether a pattern's guarantees hold while its Redis nodes fail. Clients call the pattern while nodes are killed, paused, disconnected and wiped, and every response is checked.",
   options: {
     pattern: { kind: "text", value: "ID", help: `required: ${KNOWN_PATTERNS.join(", ")}` },
     minutes: { kind: "number", value: "N", help: "duration of the run", default: 5 },
@@ -28,12 +28,12 @@ const COMMAND = {
     faults: {
       kind: "text",
       value: "a,b",
-      help: "only these faults; without it, all that the promise of the pattern covers",
+      help: "only these faults (default: all that the pattern's guarantees cover)",
     },
     nodes: {
       kind: "text",
       value: "a,b",
-      help: "only these nodes, such as node-1,node-2; without it, all nodes of the pattern",
+      help: "only these nodes, such as node-1,node-2 (default: all of the pattern's nodes)",
     },
     "at-once": {
       kind: "number",
@@ -41,24 +41,24 @@ const COMMAND = {
       help: "nodes that fail at the same time; with more than 1, writes may have to wait",
       default: 1,
     },
-    lasts: { kind: "number", value: "MS", help: "longest duration of a fault", default: 6_000 },
+    lasts: { kind: "number", value: "MS", help: "maximum duration of a fault", default: 6_000 },
     quiet: {
       kind: "number",
       value: "MS",
-      help: "time between the recovery from a fault and the next fault",
+      help: "time between recovery and the next fault",
       default: 3_000,
     },
     isolates: {
       kind: "number",
       value: "N",
       range: [1, ISOLATES_MAX],
-      help: `isolates of the Worker, at most ${ISOLATES_MAX}`,
+      help: `number of Worker isolates, at most ${ISOLATES_MAX}`,
       default: 2,
     },
     "clock-skew": {
       kind: "number",
       value: "MS",
-      help: "the clock of the second isolate is ahead by this, that of the third behind",
+      help: "the second isolate's clock is ahead by this much, and the third's behind",
       default: 0,
     },
     relentless: {
@@ -69,13 +69,13 @@ const COMMAND = {
     data: {
       kind: "text",
       value: "DIR",
-      help: "use the running stack with this data folder, WHICH MAY LOSE ITS DATA; without it, a new stack",
+      help: "use the running stack with this data folder, WHICH MAY LOSE ITS DATA (default: a new stack)",
     },
   },
   more: `Faults:
 ${FAULT_KINDS.map((kind) => `  ${kind.padEnd(13)} ${FAULTS[kind].meaning}`).join("\n")}
 
-Exit codes: 0 the promise held, 1 it was broken or could not be proved, 2 wrong arguments.`,
+Exit codes: 0 the guarantees held, 1 one was violated or could not be verified, 2 invalid arguments.`,
 } as const satisfies CommandSpec<Record<string, OptionSpec>>;
 
 export interface TortureOptions {
@@ -103,7 +103,7 @@ export function readTortureOptions(argv?: readonly string[]): TortureOptions {
   if (pattern === null)
     throw new OptionError(`--pattern is missing. Choose one: ${KNOWN_PATTERNS.join(", ")}.`);
   if (!isOfAnotherWorker(pattern, data))
-    choose("Torture has no test of the pattern", pattern, KNOWN_PATTERNS);
+    choose("Torture has no test for the pattern", pattern, KNOWN_PATTERNS);
   const subject = subjectOf(pattern);
   if (clients < 1 || clients > CLIENTS_MAX) {
     throw new OptionError(`--clients must be between 1 and ${CLIENTS_MAX}, not ${clients}.`);

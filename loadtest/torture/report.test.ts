@@ -111,7 +111,7 @@ describe("the report of a run", () => {
     const [violation] = report.violations;
     expect(violation && violationPage(violation)).toContain("write &quot;a&quot; if absent");
     const text = reportText(report);
-    expect(text).toContain("PROMISE BROKEN: keys with contradicting answers: 1");
+    expect(text).toContain("PROMISE BROKEN: keys with contradictory responses: 1");
     expect(text).toContain("key k: why\n");
     expect(text).toContain(
       '1.00 ms to      2.00 ms  client 1   write "a" if absent: done, version v',
@@ -120,9 +120,9 @@ describe("the report of a run", () => {
   });
 
   it.for<[string, (tally: Tally) => void]>([
-    ["keys that could not be judged: 1", (tally) => tally.judged({ kind: "undecided" }, 1)],
-    ["keys that could not be judged: 1", (tally) => tally.readBack({ kind: "undecided" })],
-    ["answers that the contract does not allow: 1", (tally) => tally.breach("x")],
+    ["keys that could not be checked: 1", (tally) => tally.judged({ kind: "undecided" }, 1)],
+    ["keys that could not be checked: 1", (tally) => tally.readBack({ kind: "undecided" })],
+    ["responses that violate the contract: 1", (tally) => tally.breach("x")],
     [
       "keys that could not be read after the last fault: 1",
       (tally) => {

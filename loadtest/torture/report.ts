@@ -66,10 +66,10 @@ export function reportOf(run: TortureRun): TortureReport {
 
 function failuresOf({ settings, tally, faults }: TortureRun): readonly string[] {
   const counted: readonly (readonly [string, number])[] = [
-    ["keys with contradicting answers", tally.violations.length],
+    ["keys with contradictory responses", tally.violations.length],
     ["keys that lost an acknowledged write", tally.lost.length],
-    ["answers that the contract does not allow", tally.breachCount],
-    ["keys that could not be judged", tally.keysUndecided],
+    ["responses that violate the contract", tally.breachCount],
+    ["keys that could not be checked", tally.keysUndecided],
   ];
   const failures = counted.flatMap(([what, count]) => (count === 0 ? [] : [`${what}: ${count}`]));
   if (settings.signal.aborted) return [...failures, "the run was stopped"];
@@ -130,9 +130,9 @@ export function verdictLine({ pattern, failures, ...report }: TortureReport): st
 function evidenceLines({ violations, lost, breaches }: TortureReport): readonly string[] {
   const keys = [...violations, ...lost].slice(0, VIOLATIONS_SHOWN);
   return [
-    ...(keys.length === 0 ? [] : ["", "At least one answer on each of these keys is wrong:"]),
+    ...(keys.length === 0 ? [] : ["", "At least one response for each of these keys is wrong:"]),
     ...keys.flatMap((one) => ["", violationText(one)]),
-    ...(breaches.length === 0 ? [] : ["", "The contract does not allow these answers:"]),
+    ...(breaches.length === 0 ? [] : ["", "These responses violate the contract:"]),
     ...breaches.map((breach) => `  ${breach}`),
     ...(keys.length + breaches.length === 0 ? [] : [""]),
   ];

@@ -120,7 +120,7 @@ async function untilServed(service: KeyService, key: string, signal: AbortSignal
       const isHopeless = typeof said !== "string" && said.kind === "breach";
       if (isHopeless || signal.aborted || performance.now() > untilMs) {
         throw new PatternError(
-          `"${service.pattern}" did not answer the read of a key on this stack: ${JSON.stringify(said)}. Patterns to test: ${KNOWN_PATTERNS.join(", ")}.`,
+          `"${service.pattern}" failed to read a key on this stack: ${JSON.stringify(said)}. Choose one of these patterns: ${KNOWN_PATTERNS.join(", ")}.`,
         );
       }
       await sleep(READY_POLL_MS);

@@ -1,7 +1,6 @@
 /**
  * @module
- * The patterns that torture can test. For each: which faults its promise covers, and how to find out that it has recovered
- * from one.
+ * The patterns that torture can test: which faults each must tolerate, and how to detect that it has recovered.
  */
 import { FAULT_KINDS, type FaultKind, losesNode } from "./faults/schedule.ts";
 

@@ -1,7 +1,7 @@
 /**
  * @module
- * Writes all that a pattern has into a file. Until that is complete, the file has another name, so that nobody takes a part
- * for the whole.
+ * Exports a pattern's data to a file. The file has a temporary name until it is complete, so that a partial export is
+ * never mistaken for a full one.
  */
 import {
   appendFileSync,
@@ -44,7 +44,7 @@ export async function exportFile<Entry>(
   const copy = options.copy ?? "";
   const partial = `${file}.partial`;
   if (existsSync(file)) {
-    throw new Error(`${file} exists already. Delete it, or name another file.`);
+    throw new Error(`${file} already exists. Delete it, or choose another file name.`);
   }
   const before = readProgress(file, copy);
   const progress = isUsable(partial, before) ? before : null;
@@ -68,7 +68,7 @@ export async function exportFile<Entry>(
       const fault = copied.parse(JSON.parse(line), line);
       if (typeof fault !== "string") continue;
       options.say?.(
-        `${file}, line ${written.records + at + 1}: ${fault}. The file cannot be imported. Fix that record in the service, and export again.`,
+        `${file}, line ${written.records + at + 1}: ${fault}. The export could not be imported again. Fix that record in the service, then export again.`,
       );
     }
     const text = page.lines.map((line) => `${line}\n`).join("");

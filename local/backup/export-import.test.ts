@@ -96,7 +96,7 @@ describe("a copy of a store", () => {
     expect(existsSync(fileOf("copy.jsonl.progress"))).toBe(false);
   });
 
-  it("begins anew when a power failure has shortened its file", async ({ expect }) => {
+  it("starts over when a power failure has shortened its file", async ({ expect }) => {
     const lines = Array.from({ length: 600 }, (_, at) => `{"key":"${at}","value":"1"}`);
     writeFileSync(fileOf("cut.jsonl"), lines.join("\n"));
     await storeAt("cut").importFrom(copying("cut.jsonl", "cut"));
@@ -109,7 +109,7 @@ describe("a copy of a store", () => {
     expect(copied.map((line) => JSON.parse(line).key)).toHaveLength(600);
   });
 
-  it("begins anew with another file under the name of an interrupted one", async ({ expect }) => {
+  it("starts over with another file under the name of an interrupted one", async ({ expect }) => {
     const fileWith = (prefix: string) =>
       writeFileSync(
         fileOf("replaced.jsonl"),
@@ -196,7 +196,7 @@ describe("a copy of a store", () => {
     writeFileSync(fileOf("wrong.jsonl"), '{"key":"a","value":"1"}\n{"key":"b","value":1}\n');
     expect(command("import", "--store", "wrong")).toEqual({
       status: 1,
-      said: "wrong.jsonl, line 2: value must be text in double quotes. Nothing was imported.",
+      said: "wrong.jsonl, line 2: value must be a string. Nothing was imported.",
     });
     expect(await recordsIn("wrong")).toEqual([]);
   });
@@ -236,15 +236,13 @@ describe("a copy of a store", () => {
       return told.slice(0, 2).join(" ");
     };
     const nothing = async () => {};
-    expect(await repeated("importFrom", nothing)).toMatch(
-      /^It continues at line 257\..*--anew\. 512$/,
-    );
+    expect(await repeated("importFrom", nothing)).toMatch(/^Resuming at line 257\..*--anew\. 512$/);
     expect(await repeated("importFrom", nothing, { repeat: "anew" })).toBe("256 512");
-    expect(await repeated("importFrom", () => store.delete("1100"))).toMatch(/begins anew\. 256$/);
-    expect(await repeated("importFrom", () => store.set("1100", 2))).toMatch(/begins anew\. 256$/);
+    expect(await repeated("importFrom", () => store.delete("1100"))).toMatch(/starts over\. 256$/);
+    expect(await repeated("importFrom", () => store.set("1100", 2))).toMatch(/starts over\. 256$/);
     expect(await store.get("1100")).not.toBe(2);
-    expect(await repeated("exportTo", nothing)).toMatch(/^It continues at line 501\..* 600$/);
-    expect(await repeated("exportTo", () => store.set("1100", 3))).toMatch(/begins anew\. 500$/);
+    expect(await repeated("exportTo", nothing)).toMatch(/^Resuming at line 501\..* 600$/);
+    expect(await repeated("exportTo", () => store.set("1100", 3))).toMatch(/starts over\. 500$/);
     expect(await repeated("exportTo", () => store.set("1100", 4), { repeat: "unchecked" })).toMatch(
       /not checked.* 600$/,
     );
@@ -265,7 +263,7 @@ describe("a copy of a store", () => {
   it("names the file that is missing", ({ expect }) => {
     expect(command("import", "--store", "none")).toEqual({
       status: 1,
-      said: "The file none.jsonl does not exist.",
+      said: "The file none.jsonl does not exist. Check the path.",
     });
   });
 
@@ -286,7 +284,7 @@ describe("a copy of a store", () => {
     ]);
     expect(refused("--pattern", "leaderboard", "there.jsonl")).toEqual([
       1,
-      "there.jsonl exists already. Delete it, or name another file.",
+      "there.jsonl already exists. Delete it, or choose another file name.",
     ]);
   });
 });

@@ -1,7 +1,4 @@
-/**
- * @module
- * `npm run export`: copies what a pattern has into a file.
- */
+/** @module `npm run export`: exports a pattern's data to a file. */
 import { readCommandLine } from "../command/command-line.ts";
 import { commandText } from "../command/install-location.ts";
 import { exportAll } from "./full-backup.ts";
@@ -11,13 +8,13 @@ import { COPY_FILE, COPY_OPTIONS, runCopy } from "./shared-options.ts";
 const { options, operands } = readCommandLine({
   usage: commandText("export"),
   summary:
-    "Copies what a pattern has into a file, or with --all a backup into a folder. An interrupted copy goes on when the command is repeated.",
+    "Exports a pattern's data to a file, or with --all a full backup to a folder. Run the command again to resume an interrupted export.",
   options: {
     ...COPY_OPTIONS,
     prefix: {
       kind: "text",
       value: "TEXT",
-      help: "only keys, ids, boards, policies or topics that begin with this",
+      help: "only keys, ids, boards, policies or topics with this prefix",
     },
   },
   operands: COPY_FILE,
@@ -34,7 +31,7 @@ await runCopy(
       const doubt =
         records > 0 || !isComplete
           ? ""
-          : " Is there a typing error? Is it a key of the tenant that has the data?";
+          : " Check for a typo, and that the API key belongs to the tenant that owns the data.";
       return { isComplete, text: `${copy.file} has ${count} records.${doubt}` };
     },
   },

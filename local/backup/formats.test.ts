@@ -32,7 +32,7 @@ it("a file that has no lines of JSON is named as what it is", async ({ expect })
     ],
     [Buffer.from(line, "utf16le"), "UTF-16 without a byte-order mark"],
     [Buffer.from("fffe00007b000000", "hex"), "is UTF-32"],
-    [Buffer.from("山田\u00e9,5\n", "utf16le"), "as UTF-16 without a byte-order mark does"],
+    [Buffer.from("山田\u00e9,5\n", "utf16le"), "may be UTF-16 without a byte-order mark"],
     [gzipSync(line), "compressed with gzip"],
     ["PK\x03\x04", "a workbook or an archive"],
   ];
@@ -121,7 +121,7 @@ describe("a board as CSV", () => {
   it("is refused where it could be misread", async ({ expect }) => {
     const files = {
       "member;score\nann;1.000": "line 2: score must be a whole number without separators",
-      "member,score\nann,1,200": "line 2: it has more than 2 cells",
+      "member,score\nann,1,200": "line 2: the row has more than 2 cells",
       "member,score\nann,1\nben,2\nTotal,3": "line 4: Total is the sum",
       "member,score\nann,４，２００": "without separators or units, and not ４，２００",
       "member,score\nann,四千": "written in digits, and not 四千",
@@ -129,7 +129,7 @@ describe("a board as CSV", () => {
       "member,score\nann,4.2E+11": "is in scientific notation",
       "member,score\nann,": "line 2: score is missing",
       "member,score\n7.65612E+16,1": "line 2: the member 7.65612E+16 looks like a long number",
-      'member,score\n"ann,1\nben,2': "line 2: a quote is not closed",
+      'member,score\n"ann,1\nben,2': "line 2: a quoted cell has no closing quote",
       "name,points\nann,1": "needs a header with the columns member and score",
       "17,42": "needs a header",
       '{"board":"arena"}': "is JSON",

@@ -151,9 +151,11 @@ describe("a backup", () => {
   });
 
   it("says what it leaves out", ({ expect }) => {
-    expect(exportSaid).toContain("topic unread are not copied: 1 waiting, 1 delayed.");
+    expect(exportSaid).toContain("topic unread are not exported: 1 waiting, 1 delayed.");
     expect(exportSaid).not.toContain("topic orders");
-    expect(exportSaid).toMatch(/Not in a backup:.*messages.*sessions.*stores that.*tenants/s);
+    expect(exportSaid).toMatch(
+      /Not included in a backup:.*messages.*sessions.*stores that.*tenants/s,
+    );
   });
 
   it("has every tenant, and restores what is missing without replacing what is newer", async ({
@@ -167,7 +169,7 @@ describe("a backup", () => {
     await Promise.all(others.map((keys) => keys.delete("a")));
     const said: string[] = [];
     const { text } = await importAll(backupIn("backup", { say: (line) => said.push(line) }));
-    expect(said.join("\n")).toMatch(/main: Some items of cache-aside already exist.*Some keys/s);
+    expect(said.join("\n")).toMatch(/main: Some cache-aside items already exist.*Some keys/s);
     expect(text.match(/(?<=^ {2})\S+(?=: )/gm)).toEqual([
       "Of:item",
       "main",
@@ -231,10 +233,10 @@ describe("a backup", () => {
         clientOf: (tenant) => clientOf(tenant, { path: "/cache-aside", detail }),
       });
     await expect(exportAll(without("DATABASE_URL is malformed."))).rejects.toThrow(
-      /^cache-aside of the tenant main: .* There is no backup/,
+      /^cache-aside of tenant main: .* No backup was written/,
     );
     expect(existsSync(join(folder, "part"))).toBe(false);
-    await expect(importAll(backupIn("part.partial"))).rejects.toThrow("is no complete backup");
+    await expect(importAll(backupIn("part.partial"))).rejects.toThrow("is not a complete backup");
     expect(await exportAll(without("DATABASE_URL is not set."))).toMatchObject({
       isComplete: true,
     });
@@ -254,7 +256,7 @@ describe("a backup", () => {
 
   it("of a misspelled tenant is an error", async ({ expect }) => {
     const backup = backupIn("typo", { tenants: ["mian"], patterns: ["rate-limiting"] });
-    await expect(exportAll(backup)).rejects.toThrow("Nothing was found of the tenant mian");
+    await expect(exportAll(backup)).rejects.toThrow("No data was found for the tenant mian");
     expect(existsSync(backup.file)).toBe(false);
   });
 
@@ -262,7 +264,7 @@ describe("a backup", () => {
     cpSync(join(folder, "backup"), join(folder, "changed"), { recursive: true });
     appendFileSync(join(folder, "changed/main/bloom-sstable/notes.jsonl"), "\n");
     await expect(importAll(backupIn("changed"))).rejects.toThrow(
-      /notes\.jsonl is missing, or is not as/,
+      /notes\.jsonl is missing or has changed/,
     );
   });
 
@@ -274,7 +276,7 @@ describe("a backup", () => {
       clientOf: (tenant) => clientOf(tenant, refused),
     });
     await expect(importAll(backup)).rejects.toThrow(
-      "repeat the command with --pattern leaderboard.",
+      "run the command again with --pattern leaderboard.",
     );
     expect(await clientOf().ring.get("lost")).toBe(0);
   });
@@ -286,7 +288,7 @@ describe("a backup", () => {
       patterns: ["bloom-sstable"],
       clientOf: (tenant) => clientOf(tenant, refused),
     };
-    const named = "bloom-sstable, store Notes, of the tenant main: It is damaged.";
+    const named = "bloom-sstable, store Notes, of tenant main: It is damaged.";
     await expect(importAll(backupIn("backup", damaged))).rejects.toThrow(named);
     expect(await clientOf().store("notes").get("lost")).toBe(4);
     await expect(exportAll(backupIn("damaged", damaged))).rejects.toThrow(named);
@@ -347,9 +349,9 @@ describe("a backup", () => {
       isRestored = true;
     });
     while (!isRestored && accepted.length < SALES_MAX) await sell();
-    expect(await restoring).toContain("orders exists with 4 partitions instead of 2");
+    expect(await restoring).toContain("orders already exists with 4 partitions instead of 2");
     expect(await restoring).toMatch(
-      /Not in a backup:.*tenant main, so it gets 404 for the records of of-board, of-policy\./s,
+      /Not included in a backup:.*tenant main, so it gets 404 for the records of of-board, of-policy\./s,
     );
     await sell();
     consumers.push(consume("bills"));

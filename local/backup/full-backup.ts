@@ -63,12 +63,14 @@ type Source = Pick<Listed, "tenant" | "pattern" | "store">;
 /** @throws Error with a sentence for users: nothing may be missing */
 export async function exportAll(backup: Backup): Promise<Ended> {
   const { file: folder, say, signal } = backup;
-  if (existsSync(folder)) throw new Error(`${folder} exists already. Name another folder.`);
+  if (existsSync(folder)) throw new Error(`${folder} already exists. Choose another folder.`);
   const partial = `${folder}.partial`;
   const tenants = backup.tenants ?? (await tenantsAt(backup.clientOf()));
   // To compare the files with the service would take as long as to read them again.
   if (existsSync(partial) && backup.repeat !== "unchecked") {
-    say("It was interrupted, and begins anew. With --unchecked it keeps what it has read.");
+    say(
+      "The previous export was interrupted, so this one starts over. Pass --unchecked to keep what was already exported.",
+    );
     rmSync(partial, { recursive: true });
   }
   mkdirSync(partial, { recursive: true, mode: 0o700 });
@@ -83,13 +85,15 @@ export async function exportAll(backup: Backup): Promise<Ended> {
           const file = join(partial, pathOf(source));
           mkdirSync(dirname(file), { recursive: true });
           if (!existsSync(file)) await fileAt(backup, source).exportTo({ ...backup, file });
-          if (signal.aborted) return { isComplete: false, text: `${folder} is not complete.` };
+          if (signal.aborted)
+            return { isComplete: false, text: `The backup in ${folder} is not complete.` };
           files.push({ ...source, ...(await contentOf(file)) });
         }
       } catch (error) {
         const missing = missingDatabase(error);
-        if (missing === undefined) throw new Error(`${failure(source, error)} There is no backup.`);
-        say(`${pattern} is left out: ${missing} is not set.`);
+        if (missing === undefined)
+          throw new Error(`${failure(source, error)} No backup was written.`);
+        say(`Skipping ${pattern}: ${missing} is not set.`);
       }
     }
   }
@@ -109,7 +113,7 @@ async function expectTenants({ tenants, clientOf }: Backup, files: readonly List
   const unknown = empty.find((name) => !known.includes(name));
   if (unknown === undefined) return;
   throw new Error(
-    `Nothing was found of the tenant ${unknown}. Is it misspelled? There is no backup.`,
+    `No data was found for the tenant ${unknown}. Check the spelling. No backup was written.`,
   );
 }
 
@@ -118,7 +122,7 @@ export async function importAll(backup: Backup): Promise<Ended> {
   const { file: folder, say } = backup;
   const { createdAt, recordsResets, files } = await chosenFiles(backup);
   const legacyBackupAtMs = recordsResets ? undefined : Date.parse(createdAt);
-  say(`The backup is from ${createdAt}.`);
+  say(`The backup was created at ${createdAt}.`);
   const failures: { readonly pattern: string; readonly text: string; readonly isDown: boolean }[] =
     [];
   let expired = 0;
@@ -134,7 +138,7 @@ export async function importAll(backup: Backup): Promise<Ended> {
         file,
         copy: null,
       });
-      if (!done.isComplete) return { isComplete: false, text: "Not everything is restored." };
+      if (!done.isComplete) return { isComplete: false, text: "The restore is incomplete." };
       expired += done.expired;
     } catch (error) {
       // Then its other files would fail in the same way, each after a long wait.
@@ -148,13 +152,13 @@ export async function importAll(backup: Backup): Promise<Ended> {
   if (failures.length > 0) {
     for (const notice of notices) say(notice);
     const patterns = new Set(failures.map(({ pattern }) => pattern));
-    const rest = `All other patterns are restored. Remove the cause, and repeat the command with --pattern ${[...patterns]}.`;
+    const rest = `All other patterns were restored. Fix the cause, then run the command again with --pattern ${[...patterns]}.`;
     throw new Error([...failures.map(({ text }) => text), rest].join("\n"));
   }
   const left =
     expired === 0
       ? ""
-      : `\n${expired} of them were left out: they have expired, or their window is gone.`;
+      : `\n${expired} of them were skipped: they have expired, or their window no longer exists.`;
   return {
     isComplete: true,
     text: [`Restored: ${summaryOf(files)}${left}`, ...notices].join("\n"),
@@ -170,7 +174,9 @@ async function chosenFiles({ file: folder, tenants, patterns }: Backup) {
       (name) => name !== "bloom-sstable" && !all.some(({ pattern }) => pattern === name),
     );
   if (missing !== undefined)
-    throw new Error(`${folder} has nothing of ${missing}. Nothing was imported.`);
+    throw new Error(
+      `${folder} contains no data for ${missing}. Check the names against its backup.json. Nothing was imported.`,
+    );
   const files = all.filter(
     ({ tenant, pattern, records }) =>
       records > 0 && (tenants?.includes(tenant) ?? true) && (patterns?.includes(pattern) ?? true),
@@ -178,7 +184,9 @@ async function chosenFiles({ file: folder, tenants, patterns }: Backup) {
   for (const listed of files) {
     const file = join(folder, pathOf(listed));
     if (existsSync(file) && (await contentOf(file)).sha256 === listed.sha256) continue;
-    throw new Error(`${file} is missing, or is not as the export wrote it. Nothing was imported.`);
+    throw new Error(
+      `${file} is missing or has changed since the export. Use an intact copy of the backup. Nothing was imported.`,
+    );
   }
   return { ...index, files };
 }
@@ -188,7 +196,7 @@ function readIndex(folder: string) {
     return Index.parse(JSON.parse(readFileSync(join(folder, INDEX), "utf8")));
   } catch {
     throw new Error(
-      `${folder} is no complete backup: it needs the ${INDEX} that export --all writes last.`,
+      `${folder} is not a complete backup: it lacks ${INDEX}, which export --all writes last. Check the path, or export again.`,
     );
   }
 }
@@ -222,7 +230,7 @@ function missingDatabase(error: unknown): string | undefined {
 }
 
 const failure = ({ tenant, pattern, store }: Source, error: unknown): string =>
-  `${pattern}${store && `, store ${store},`} of the tenant ${tenant}: ${Object(error).message}`;
+  `${pattern}${store && `, store ${store},`} of tenant ${tenant}: ${Object(error).message}`;
 
 function pathOf({ tenant, pattern, store }: Source): string {
   return `${join(fileName(tenant), pattern, store && fileName(store))}.jsonl`;

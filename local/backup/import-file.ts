@@ -1,7 +1,4 @@
-/**
- * @module
- * Writes the entries of a file into a pattern. First the whole file is checked, so that one with a wrong line changes nothing.
- */
+/** @module Imports a file into a pattern. The whole file is validated first, so an invalid line changes nothing. */
 import { hash32 } from "../../shared/kernel/hash32.ts";
 import { parseJson } from "../../shared/kernel/json/parse-json.ts";
 import type { Copy } from "./export-file.ts";
@@ -71,7 +68,7 @@ export async function checkFile<Entry>(
 const explained = (file: string, error: unknown, state: string): unknown =>
   error instanceof EntryRefused
     ? new Error(
-        `${file}, line ${error.line}: the service refuses this record. ${error.message} ${state}`,
+        `${file}, line ${error.line}: the service rejected this record. ${error.message} ${state}`,
       )
     : error;
 
@@ -123,7 +120,7 @@ async function writeStep<Entry>(
     return await copied.write(step);
   } catch (error) {
     // No check foresees that a store becomes full, or what others change meanwhile.
-    const state = `What is before line ${step[0]?.number} is written, and perhaps some of the next ${step.length} records. Remove the cause and repeat the command.`;
+    const state = `Everything before line ${step[0]?.number} was imported, and possibly some of the next ${step.length} records. Fix the cause, then run the command again.`;
     throw explained(file, error, state);
   }
 }

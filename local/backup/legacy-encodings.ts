@@ -39,7 +39,8 @@ const EXCERPT = /[A-Za-z]{0,12}\P{ASCII}[^,;\t|"\n]{0,20}/u;
 /** A sentence for users. @param lines those of a file that are not UTF-8 */
 export function describeEncoding(lines: readonly Buffer[]): string {
   const bytes = Buffer.concat(lines.flatMap((line) => [line, Buffer.from("\n")]));
-  if (bytes.includes(0)) return "It has zero bytes, as UTF-16 without a byte-order mark does.";
+  if (bytes.includes(0))
+    return "It contains NUL bytes, so it may be UTF-16 without a byte-order mark.";
   const latin1 = bytes.toString("latin1");
   const likely = Object.entries(ENCODINGS)
     .map(([name, common]) => ({

@@ -1,6 +1,7 @@
 /**
  * @module
- * What a pattern can copy: how it becomes lines of a file, and how these are written back. `patterns/` has one for each.
+ * The interface between export/import and a pattern: how its data becomes lines, and how they are written back.
+ * `patterns/` has one adapter per pattern.
  */
 import type { Client, Problem } from "../../shared/client/index.ts";
 
@@ -146,7 +147,7 @@ export function differenceOf(
   const text = (of: object, field: string) => JSON.stringify(Reflect.get(of, field));
   const field = fields.find((one) => text(stored, one) !== text(wanted, one));
   if (field === undefined) return null;
-  return `${thing} exists with ${field} ${text(stored, field)} instead of ${text(wanted, field)}, which cannot change.`;
+  return `${thing} already exists with ${field} ${text(stored, field)} instead of ${text(wanted, field)}, which cannot be changed.`;
 }
 
 /** Ends a notice that a backup did not overwrite something. */

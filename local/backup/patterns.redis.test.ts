@@ -237,7 +237,7 @@ describe("a copy of", () => {
       imported("leaderboard", [entry(1), entry(2).replace('"a"', `"${"x".repeat(257)}"`)]),
     ).rejects.toThrow(/line 2: member must be 1 to 256 bytes/);
     await expect(imported("leaderboard", [entry(1).replace("old", "none")])).rejects.toThrow(
-      /line 1: the service refuses this record\. Create the board first/,
+      /line 1: the service rejected this record\. Create the board first/,
     );
   });
 
@@ -302,7 +302,7 @@ describe("a copy of", () => {
     });
     const place = { pattern: "leaderboard", store: "", prefix: "" } as const;
     await expect(copiedAt(deleting, place).importFrom(copy)).rejects.toThrow(
-      /What is before line 257 is written/,
+      /Everything before line 257 was imported/,
     );
   });
 
@@ -475,6 +475,6 @@ describe("a copy of", () => {
     expect(lines).toEqual(topics);
     await expect(
       imported("line-streams", [topics[0] ?? "", (topics[1] ?? "").replace("1000", "1")]),
-    ).rejects.toThrow(/line 2: the service refuses this record/);
+    ).rejects.toThrow(/line 2: the service rejected this record/);
   });
 });

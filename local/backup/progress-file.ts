@@ -1,7 +1,7 @@
 /**
  * @module
- * How far an export or an import has come, in `<file>.progress` beside the data. After an interruption, even by `kill -9`, the
- * same command goes on there. The file is deleted at the end.
+ * Records the progress of an export or import in `<file>.progress`. After an interruption, even `kill -9`, the same
+ * command resumes from there. The file is deleted at the end.
  */
 import { readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import * as z from "zod";

@@ -65,7 +65,7 @@ function encodingIn(path: string) {
 const BINARY: readonly (readonly [mark: RegExp, kind: string])[] = [
   [/^(504b0304|d0cf11e0)/, "a workbook or an archive. Save the sheet as CSV UTF-8, or unpack it."],
   [/^(fffe0000|0000feff)/, "UTF-32. Save it as UTF-8."],
-  [/^1f8b/, "compressed with gzip. Unpack it first."],
+  [/^1f8b/, "compressed with gzip. Decompress it first."],
   [
     /^((?!00)..00(?!00)..00|00(?!00)..00(?!00)..)/,
     "UTF-16 without a byte-order mark. Save it as UTF-8.",
@@ -77,7 +77,7 @@ const SAMPLE_LINES = 100;
 
 async function notText(path: string): Promise<Error> {
   if (encodingIn(path) !== "utf-8")
-    return new Error(`${path} is damaged UTF-16. Save it as UTF-8.`);
+    return new Error(`${path} is not valid UTF-16. Save it as UTF-8.`);
   let number = 0;
   const invalid: { readonly number: number; readonly bytes: Buffer }[] = [];
   const input = createReadStream(path, "latin1");
@@ -94,12 +94,13 @@ async function notText(path: string): Promise<Error> {
   );
 }
 
-const ONE_A_LINE = "An import needs one JSON object a line";
+const ONE_A_LINE = "An import needs one JSON object per line";
 
 /** What a file is that begins with this line, and what to do, behind the name of the file. Null if it may have lines of JSON. */
 export function otherFormat(line: string, isJson: boolean): string | null {
   const start = line.trim();
-  if (start.startsWith("[")) return `is a JSON array. ${ONE_A_LINE}: jq -c '.[]' FILE writes that.`;
+  if (start.startsWith("["))
+    return `is a JSON array. ${ONE_A_LINE}: convert it with jq -c '.[]' FILE.`;
   if (isJson) return null;
   if (start === "{") return `is pretty-printed JSON. ${ONE_A_LINE}: jq -c . FILE writes that.`;
   if (start.startsWith("{") || !/[,;\t]/.test(start)) return null;

@@ -1,7 +1,4 @@
-/**
- * @module
- * What a user could wrongly expect to find after a restore, in the words that `export --all` and `import` print.
- */
+/** @module The notices in which `export --all` and `import` list what a restore does not bring back. */
 import type { CopiedPattern } from "./patterns/patterns.ts";
 
 interface Selection {
@@ -17,22 +14,22 @@ export function leftOutOf({ patterns, tenants }: Selection): string {
   const has = (...names: readonly CopiedPattern[]) =>
     names.some((name) => patterns?.includes(name) ?? true);
   const kinds: readonly (readonly [applies: boolean, text: string])[] = [
-    [has("line-streams"), "messages: waiting, delayed, unacknowledged and dead letters"],
-    [true, "sessions with their carts, locks, and remembered idempotency keys"],
-    [has("rate-limiting"), "what callers have used or reserved of their rate limits"],
+    [has("line-streams"), "messages: queued, delayed, unacknowledged and dead letters"],
+    [true, "sessions with their carts, locks, and stored idempotency keys"],
+    [has("rate-limiting"), "rate limit usage and reservations"],
     [has("cache-aside"), "values of kv.cached, and rows whose id is not a valid item id"],
     [has(...ON_NODES, "bloom-sstable", "cache-aside"), "versions and fencing tokens"],
     [
       has("bloom-sstable"),
-      "stores that GET /bloom-sstable/stores does not list: those that an old version wrote and nobody has used since. Read one key of such a store to list it",
+      "stores that GET /bloom-sstable/stores does not list: those written by an old version and unused since. Read one key from such a store to have it listed",
     ],
     [
       tenants === null && has(...ON_NODES, "rate-limiting"),
-      `tenants without an API key that have only keys of ${ON_NODES.join(", ")}, or policies without Redis. Export them with --tenant`,
+      `tenants without an API key whose only data is keys in ${ON_NODES.join(", ")}, or policies without Redis. Export them with --tenant`,
     ],
   ];
   const lines = kinds.filter(([applies]) => applies).map(([, text]) => `  - ${text}`);
-  return ["Not in a backup:", ...lines].join("\n");
+  return ["Not included in a backup:", ...lines].join("\n");
 }
 
 /**

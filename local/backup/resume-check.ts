@@ -1,7 +1,7 @@
 /**
  * @module
- * Whether a copy that was interrupted may go on. Meanwhile the store may have been emptied or changed, so the part before is
- * read again and compared.
+ * Decides whether an interrupted export or import can resume. The store may have been emptied or changed since, so the
+ * finished part is read again and compared.
  */
 import { hash } from "node:crypto";
 import { type Copied, type Line, ServiceFailed } from "./pattern-adapter.ts";
@@ -16,12 +16,12 @@ export async function mayGoOn(
   const at = `line ${line.toLocaleString("en-US")}`;
   if (repeat === undefined && !(await isSame().catch(unlessUnreadable))) {
     say?.(
-      `It was interrupted at ${at}. The service may not have the same lines before that any more, so it begins anew.`,
+      `The previous run was interrupted at ${at}. The service may no longer match the earlier lines, so this run starts over.`,
     );
     return false;
   }
-  const before = repeat === undefined ? "are the same in the service" : "are not checked";
-  say?.(`It continues at ${at}. The lines before ${before}. To begin anew, add --anew.`);
+  const before = repeat === undefined ? "match the service" : "were not checked";
+  say?.(`Resuming at ${at}. The earlier lines ${before}. To start over, add --anew.`);
   return true;
 }
 

@@ -1,7 +1,4 @@
-/**
- * @module
- * What the commands `export` and `import` share: their options, the service that they call, and how they end.
- */
+/** @module What `export` and `import` share: options, the client for the target service, and exit handling. */
 import { resolve } from "node:path";
 import { type Client, createClient } from "../../shared/client/index.ts";
 import { readableTwice } from "../../shared/kernel/json/lossless-response.ts";
@@ -34,36 +31,40 @@ const isPattern = (name: string): name is CopiedPattern => NAMES.includes(name);
 export const COPY_OPTIONS = {
   all: {
     kind: "flag",
-    help: "a backup of all tenants, in a folder, without messages, sessions or locks. Needs the scope operator",
+    help: "a backup folder for all tenants, without messages, sessions or locks. Needs the operator scope",
   },
   pattern: {
     kind: "text",
     value: "NAME",
-    help: `${NAMES.join(", ")}. With --all: only these, with commas`,
+    help: `${NAMES.join(", ")}. With --all: a comma-separated list`,
   },
   store: { kind: "text", value: "NAME", help: `the store, for ${WITH_STORES}` },
   tenant: {
     kind: "text",
     value: "NAME",
-    help: "another tenant than that of the key. With --all: only these, with commas",
+    help: "a tenant other than the API key's own. With --all: a comma-separated list",
   },
-  target: { kind: "text", value: "URL", help: "the service; without it, the running local stack" },
+  target: {
+    kind: "text",
+    value: "URL",
+    help: "URL of the service (default: the running local stack)",
+  },
   key: {
     kind: "text",
     value: "KEY",
-    help: `its API key; without it, the environment variable ${KEY_VARIABLE}`,
+    help: `its API key (default: the environment variable ${KEY_VARIABLE})`,
   },
-  anew: { kind: "flag", help: "after an interruption: begin again at the first line" },
+  anew: { kind: "flag", help: "after an interruption: start over from the first line" },
   unchecked: {
     kind: "flag",
-    help: "after an interruption: go on without comparing the lines before with the service",
+    help: "after an interruption: resume without checking the earlier lines against the service",
   },
   data: { kind: "text", value: "DIR", help: `as for ${commandText("start")}` },
 } as const;
 
 export const COPY_FILE = {
   name: "FILE",
-  help: "one record a line, as JSON (default: the name of the pattern with .jsonl). With --all: a folder (default: backup)",
+  help: "JSON Lines file (default: <pattern>.jsonl). With --all: a folder (default: backup)",
 } as const;
 
 type Options = Parsed<typeof COPY_OPTIONS>["options"] & {
@@ -107,12 +108,12 @@ export async function runCopy(params: CopyArguments, work: CopyWork): Promise<vo
       onProgress,
       signal: stopping.signal,
     });
-    say(isComplete ? text : `${text} Stopped. Repeat the command to go on.`);
+    say(isComplete ? text : `${text} Stopped. Run the command again to resume.`);
     if (!isComplete) process.exitCode = 1;
   } catch (error) {
     if (!(error instanceof Error)) throw error;
     const isPassing = error instanceof ServiceFailed && error.isPassing;
-    say(isPassing ? `${error.message} Repeat the command to go on.` : error.message);
+    say(isPassing ? `${error.message} Run the command again to resume.` : error.message);
     process.exitCode = error instanceof CopyArgumentError ? EXIT_USAGE : 1;
   }
 }
@@ -126,7 +127,8 @@ async function start(
   const tenants = options.tenant?.split(",") ?? null;
   const misfit = misfitOf(options);
   if (misfit !== undefined) throw new CopyArgumentError(misfit);
-  if (operands.length > 1) throw new CopyArgumentError(`Name one file, not ${operands.length}.`);
+  if (operands.length > 1)
+    throw new CopyArgumentError(`Expected one file, got ${operands.length}.`);
   const { url, key } = serviceOf(options);
   const needsOperator = options.all || tenants !== null;
   const keyTenant = needsOperator ? await expectOperator(clientOf({ url, key })) : undefined;
@@ -166,10 +168,13 @@ const CHOOSE = `Choose one of ${NAMES.join(", ")}.`;
 
 function misfitOf({ all, pattern, store, tenant, prefix, board, anew, unchecked }: Options) {
   const rules: readonly (readonly [isBroken: unknown, sentence: string])[] = [
-    [anew && unchecked, "--anew and --unchecked exclude each other."],
-    [all && (store ?? prefix ?? board), "--store, --prefix and --board are not for --all."],
-    [!all && pattern === null, `--pattern is missing. ${CHOOSE} Or take everything with --all.`],
-    [!all && `${pattern}${tenant}`.includes(","), "Several patterns or tenants need --all."],
+    [anew && unchecked, "--anew and --unchecked cannot be used together."],
+    [all && (store ?? prefix ?? board), "--store, --prefix and --board cannot be used with --all."],
+    [!all && pattern === null, `--pattern is missing. ${CHOOSE} Or use --all for everything.`],
+    [
+      !all && `${pattern}${tenant}`.includes(","),
+      "More than one pattern or tenant requires --all.",
+    ],
     [!all && pattern === WITH_STORES && store === null, `${WITH_STORES} needs --store NAME.`],
     [store !== null && pattern !== WITH_STORES, `--store is only for ${WITH_STORES}.`],
     [board && pattern !== "leaderboard", "--board is only for leaderboard."],
@@ -183,7 +188,7 @@ async function expectOperator(client: Client): Promise<string | undefined> {
   const { data, error } = await client.request("GET /tenants");
   if (isTooOld(error)) {
     throw new Error(
-      "--all and --tenant need the whole service, in a version that has GET /tenants.",
+      "--all and --tenant need GET /tenants, which this service does not have. Deploy the current version of the full service, or use --pattern without them.",
     );
   }
   if (data === undefined) throw new ServiceFailed(error);
@@ -199,7 +204,7 @@ function serviceOf({ target, key, data }: Options) {
   }
   if (running !== null) return running;
   throw new CopyArgumentError(
-    `No local stack is running. Start one with ${commandText("start")}, or name a service with --target.`,
+    `No local stack is running. Start one with ${commandText("start")}, or pass a service's URL with --target.`,
   );
 }
 

@@ -236,7 +236,7 @@ function helpText(command: CommandSpec<Readonly<Record<string, OptionSpec>>>): s
       spec.kind === "flag" || spec.default === undefined ? "" : ` (default ${spec.default})`;
     return { left, right: `${spec.help}${fallback}` };
   });
-  rows.push({ left: "-h, --help", right: "print this text" });
+  rows.push({ left: "-h, --help", right: "show this help" });
   if (command.operands) rows.unshift({ left: command.operands.name, right: command.operands.help });
   if (command.passedOn !== undefined)
     rows.push({ left: "-- …", right: `arguments ${command.passedOn}` });

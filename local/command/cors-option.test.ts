@@ -13,14 +13,17 @@ describe("--cors", () => {
   });
 
   it.for([
-    ["localhost:3000", "Write http://localhost:3000 and not localhost:3000."],
-    ["3000", "Write http://localhost:3000 and not 3000."],
-    ["http://localhost:3000/app", "Write http://localhost:3000 and not http://localhost:3000/app."],
+    ["localhost:3000", "Write http://localhost:3000 instead of localhost:3000."],
+    ["3000", "Write http://localhost:3000 instead of 3000."],
+    [
+      "http://localhost:3000/app",
+      "Write http://localhost:3000 instead of http://localhost:3000/app.",
+    ],
     ["http://localhost, app.example", "Write http://app.example and not app.example."],
-    ["file:///tmp/page.html", "Write http://localhost:3000 and not file:///tmp/page.html."],
+    ["file:///tmp/page.html", "Write http://localhost:3000 instead of file:///tmp/page.html."],
     ["http://a b", "Write http://b and not b."],
-    ["*", "must name each origin, like http://localhost:3000"],
-    [" , ", "must name an origin, like http://localhost:3000."],
+    ["*", "must list each origin, such as http://localhost:3000"],
+    [" , ", "must be an origin, such as http://localhost:3000."],
   ] as const)("refuses %s and says what to write", ([value, sentence], { expect }) => {
     expect(corsProblem(value)).toContain(sentence);
   });
@@ -29,7 +32,7 @@ describe("--cors", () => {
     const command = { usage: "npm start", summary: "", options: { cors: CORS_OPTION } };
     expect(parseCommandLine(command, ["--cors", "3000"])).toEqual({
       kind: "wrong",
-      message: "--cors must be origins. Write http://localhost:3000 and not 3000.",
+      message: "--cors must be a list of origins. Write http://localhost:3000 instead of 3000.",
     });
     expect(parseCommandLine(command, [])).toMatchObject({ options: { cors: "localhost" } });
   });

@@ -1,4 +1,4 @@
-/** @module `--cors`, an option of the commands that run the Worker: whose web pages may call it. */
+/** @module The `--cors` option of the commands that run the Worker: which origins may call it. */
 import { isOrigin, LOCALHOST, originsIn } from "../../shared/config/origins.ts";
 import type { OptionSpec } from "./command-line.ts";
 
@@ -9,18 +9,19 @@ export const CORS_OPTION = {
   kind: "text",
   value: "ORIGINS",
   default: LOCALHOST,
-  help: `whose web pages may call: ${EXAMPLE}, or several with commas; localhost is any port`,
+  help: `origins that browsers may call from, comma-separated, such as ${EXAMPLE}; localhost matches any port`,
   problem: corsProblem,
 } as const satisfies OptionSpec;
 
 /** Why the value cannot be used, or null. */
 export function corsProblem(value: string): string | null {
   const origins = originsIn(value);
-  if (origins.length === 0) return `must name an origin, like ${EXAMPLE}.`;
+  if (origins.length === 0) return `must be an origin, such as ${EXAMPLE}.`;
   const wrong = origins.find((origin) => !isOrigin(origin));
   if (wrong === undefined) return null;
-  if (wrong === "*") return `must name each origin, like ${EXAMPLE}: no * with session cookies.`;
-  return `must be origins. Write ${meant(wrong)} and not ${wrong}.`;
+  if (wrong === "*")
+    return `must list each origin, such as ${EXAMPLE}: * is not allowed with session cookies.`;
+  return `must be a list of origins. Write ${meant(wrong)} instead of ${wrong}.`;
 }
 
 function meant(text: string): string {

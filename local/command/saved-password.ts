@@ -1,4 +1,7 @@
-/** @module The password of an emulator that runs alone. It has one because any web page can send requests to a port of this machine. */
+/**
+ * @module
+ * The saved password of a standalone emulator. It needs one because any web page can send requests to a local port.
+ */
 import { randomBytes } from "node:crypto";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,4 +1,4 @@
-/** @module The command that a user has typed, with other values of some options: to be printed as advice. */
+/** @module Rebuilds the user's command line with different option values, to print as a suggestion. */
 
 export interface TypedCommand {
   /** `npm start`. */

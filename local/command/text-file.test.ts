@@ -15,9 +15,11 @@ describe("a text file", () => {
 
   it("is refused with a sentence when it is not there, or not text", ({ expect }) => {
     const latin1 = Buffer.from("a\nb\né", "latin1");
-    expect(() => decodeText(latin1, "f")).toThrow("f is not text in UTF-8: see line 3.");
-    expect(() => decodeText(Buffer.from("ab", "utf16le"), "f")).toThrow("f has zero bytes");
-    expect(() => readTextFile("/no/such")).toThrow("The file /no/such does not exist.");
-    expect(() => readTextFile("/")).toThrow("/ is a folder, not a file.");
+    expect(() => decodeText(latin1, "f")).toThrow("f is not valid UTF-8 (line 3).");
+    expect(() => decodeText(Buffer.from("ab", "utf16le"), "f")).toThrow("f contains NUL bytes");
+    expect(() => readTextFile("/no/such")).toThrow(
+      "The file /no/such does not exist. Check the path.",
+    );
+    expect(() => readTextFile("/")).toThrow("/ is a folder. Pass the path of a file.");
   });
 });

@@ -15,12 +15,12 @@ export function decodeText(bytes: Uint8Array, name: string): string {
   const encoding = encodingOf(bytes);
   if (encoding === "utf-8" && !isUtf8(bytes)) {
     throw new Error(
-      `${name} is not text in UTF-8: see line ${lineOutsideUtf8(bytes)}. Save it as UTF-8.`,
+      `${name} is not valid UTF-8 (line ${lineOutsideUtf8(bytes)}). Save it as UTF-8.`,
     );
   }
   const text = new TextDecoder(encoding).decode(bytes);
   if (!text.includes("\0")) return text;
-  throw new Error(`${name} has zero bytes, as UTF-16 has them. Save it as UTF-8.`);
+  throw new Error(`${name} contains NUL bytes, so it may be UTF-16. Save it as UTF-8.`);
 }
 
 /** By its mark. PowerShell writes UTF-16 with one. */
@@ -45,7 +45,7 @@ function readBytes(path: string): Uint8Array {
 /** Says to users why a file could not be read. `error` is that of Node. */
 export function unreadable(path: string, error: unknown): Error {
   const { code = "" } = error as NodeJS.ErrnoException;
-  if (code === "ENOENT") return new Error(`The file ${path} does not exist.`);
-  if (code === "EISDIR") return new Error(`${path} is a folder, not a file.`);
-  return new Error(`The file ${path} cannot be read (${code}).`);
+  if (code === "ENOENT") return new Error(`The file ${path} does not exist. Check the path.`);
+  if (code === "EISDIR") return new Error(`${path} is a folder. Pass the path of a file.`);
+  return new Error(`The file ${path} cannot be read (${code}). Check its permissions.`);
 }

@@ -30,7 +30,10 @@ await page.goto(`${stack.url}/#key=${stack.key}`);
 await page.getByText(/\d confirmed writes/).waitFor();
 await sleep(WARM_UP_MS);
 const clip = await page.locator(".first-act").boundingBox();
-if (clip === null) throw new Error("The first page has no first act.");
+if (clip === null)
+  throw new Error(
+    "The console's first page has no .first-act element to record. Update the selectors in picture.ts.",
+  );
 
 let isOver = false;
 const kill = async () => {

@@ -1,4 +1,4 @@
-/** @module What people commonly take instead of each pattern, what it uses up, and what they give up with it. */
+/** @module The common alternative to each pattern, with its billed usage and its trade-offs. */
 import type { PatternId } from "../../shared/patterns.ts";
 import type { Meter } from "./prices.ts";
 
@@ -18,16 +18,16 @@ const rowsInD1 = (lacks: string): Alternative => ({
   lacks: `${lacks} A database runs one query at a time.`,
 });
 
-const ONE_DATABASE = rowsInD1("While its one provider is down, so are the keys.");
+const ONE_DATABASE = rowsInD1("The keys are unavailable while its one provider is down.");
 
 export const ALTERNATIVES: Readonly<Record<PatternId, Alternative>> = {
   "coordinator-ring": ONE_DATABASE,
   "quorum-consistency": ONE_DATABASE,
-  "sharding-replica": rowsInD1("To split the keys over databases is your work."),
-  "bloom-sstable": rowsInD1("Rows do not expire, and a repeated write is applied again."),
-  "session-store": rowsInD1("Cookies, expiry and the merging of parallel edits are your work."),
+  "sharding-replica": rowsInD1("You shard the keys across databases yourself."),
+  "bloom-sstable": rowsInD1("Rows do not expire, and a retried write is applied twice."),
+  "session-store": rowsInD1("You handle cookies, expiry and concurrent edits yourself."),
   leaderboard: {
-    ...rowsInD1("A rank reads every row above it, and each costs extra."),
+    ...rowsInD1("A rank reads every row above it, and each row is billed."),
     // The second row is that of the index.
     takes: [{ d1RowsRead: 10 }, { d1RowsWritten: 2 }],
   },
@@ -41,7 +41,7 @@ export const ALTERNATIVES: Readonly<Record<PatternId, Alternative>> = {
     name: "The Rate Limiting binding",
     takes: [{}],
     stored: {},
-    lacks: "It counts roughly, in each Cloudflare location apart, and only over 10 or 60 s.",
+    lacks: "Counts are approximate, per Cloudflare location, and only over 10 or 60 s.",
   },
   "cache-aside": {
     name: "Workers KV",
@@ -51,13 +51,13 @@ export const ALTERNATIVES: Readonly<Record<PatternId, Alternative>> = {
       { kvWrites: 1, sqlStatements: 1 },
     ],
     stored: { postgresGb: 1, kvGb: 1 },
-    lacks: "A read can be outdated for a minute or more. One write a second for a key.",
+    lacks: "Reads can be stale for a minute or more. One write per second per key.",
   },
   "line-streams": {
     name: "Cloudflare Queues",
     // A message is written, read and deleted, also in a batch.
     takes: [{ queueOperations: 1 }, { queueOperations: 2 }],
     stored: {},
-    lacks: "No order, and each message reaches one consumer, not several groups.",
+    lacks: "No ordering, and each message reaches one consumer, not several groups.",
   },
 };

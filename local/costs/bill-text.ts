@@ -1,4 +1,4 @@
-/** @module A month as the command `costs` prints it, with every number that is needed to check it by hand. */
+/** @module Formats the monthly bill for `costs`, with every number needed to check it by hand. */
 import { LOGGED_ONE_IN } from "../../shared/config/log-sample.ts";
 import type { PatternId } from "../../shared/patterns.ts";
 import { pagePath } from "../command/install-location.ts";
@@ -24,11 +24,9 @@ export function billText(app: App, measured: Measured, replaced: readonly Patter
     operationLines(bill),
     accountLines(bill),
     [sumText(bill)],
-    ["What the free plans carry, with this mix of patterns", ...freeLines(app, bill, measured)],
+    ["What the free plans allow with this mix of patterns", ...freeLines(app, bill, measured)],
     alternativeLines(app, bill, measured),
-    [
-      `Prices of ${PRICES_OF}, without tax. Sources, and what waiting costs: ${pagePath("docs/costs.md")}`,
-    ],
+    [`Prices as of ${PRICES_OF}, before tax. Sources and idle costs: ${pagePath("docs/costs.md")}`],
   ];
   const texts = parts.filter((lines) => lines.length > 0).map((lines) => lines.join("\n"));
   return `${texts.join("\n\n")}\n`;
@@ -43,7 +41,7 @@ function alternativeLines(app: App, bill: Bill, measured: Measured): string[] {
     return `${totalText(other)}${differenceText(bill, other)}`;
   };
   return [
-    "The month with a common alternative (--instead NAME prints its bill)",
+    "Monthly cost with a common alternative (--instead NAME prints its bill)",
     ...kept.flatMap((pattern) => {
       const { name, lacks } = ALTERNATIVES[pattern];
       return [`  ${name} for ${pattern}: ${month([pattern])}`, `    ${lacks}`];
@@ -100,7 +98,7 @@ const COUNTED = {
 function takesText(takes: Takes): string {
   const counts = (Object.entries(takes) as [keyof Takes, number][]).filter(([, count]) => count);
   const texts = counts.map(([what, count]) => `${COUNTED[what].name}: ${count}`);
-  return texts.join(", ") || "nothing that has a price";
+  return texts.join(", ") || "nothing billable";
 }
 
 function accountLines({ accounts }: Bill): string[] {
@@ -164,19 +162,19 @@ function assumptions(app: App, { amounts, operations, setup }: Bill): string[] {
     app.uses.some(({ pattern }) => patterns.includes(pattern) && !setup.replaced.includes(pattern));
   const hasRedis = operations.some(({ takes }) => takes.redisCommands);
   const texts = [
-    `${DAYS_A_MONTH} days that are all alike, and accounts that are used for nothing else.`,
-    `${app.writesPercent} % of the uses of stored data are writes (--writes).`,
-    `${number(app.customers)} customers have ${number(app.storedKb)} KB each in every pattern that keeps data (--kb).`,
+    `${DAYS_A_MONTH} identical days, and accounts that are used for nothing else.`,
+    `${app.writesPercent} % of data operations are writes (--writes).`,
+    `${number(app.customers)} customers have ${number(app.storedKb)} KB each in every pattern that stores data (--kb).`,
     app.isService
-      ? `Each call is a request to the service. It sends metrics ${number(ASSUMED.hubCallsPerDayMax)} times a day at most: an object request and a row.`
+      ? `Each call is a request to the service. It sends metrics ${number(ASSUMED.hubCallsPerDayMax)} times a day at most: one Durable Object request and one row each.`
       : `The patterns run in your Worker, which gets ${number(app.requestsPerDay)} requests a day. With --service each call is a request.`,
-    `A call, or a message of a batch, takes ${ASSUMED.cpuMs} ms of CPU: the most that the load lab measured. Your own code comes on top.`,
+    `A call, or a message of a batch, takes ${ASSUMED.cpuMs} ms of CPU: the most that the load lab measured. Your own code is extra.`,
     "An alternative needs as many Worker requests and as much CPU as its pattern.",
     `One request in ${number(LOGGED_ONE_IN)} is logged, with ${LOGS.entryKb} KB, for ${LOGS.keptDays} days. Invocation logs are off: a million cost $${LOG_ENTRIES_USD.toFixed(2)}.`,
     Boolean(amounts.objectRequests) &&
-      `An object works ${ASSUMED.objectMs} ms for a request, and is billed for ${OBJECT_TIME.gb} GB.`,
-    hasRedis && `The busiest second has ${app.peak} times the average (--peak).`,
-    hasRedis && `A request to Redis, or a message of a batch, moves ${ASSUMED.redisKb} KB.`,
+      `A Durable Object runs for ${ASSUMED.objectMs} ms per request, and is billed for ${OBJECT_TIME.gb} GB.`,
+    hasRedis && `Peak traffic is ${app.peak} times the average (--peak).`,
+    hasRedis && `A request to Redis, or a message of a batch, transfers ${ASSUMED.redisKb} KB.`,
     hasRedis &&
       uses("rate-limiting") &&
       setup.withoutRedis.includes("rate-limiting") &&
@@ -190,12 +188,11 @@ function assumptions(app: App, { amounts, operations, setup }: Bill): string[] {
       "There is one Redis database. To survive the loss of one you need more, each with its own plan.",
     uses("coordinator-ring", "quorum-consistency") &&
       "coordinator-ring and quorum-consistency keep 3 copies.",
-    uses("cache-aside") &&
-      `${ASSUMED.cachedPercent} % of the reads of cache-aside find the item in the cache.`,
+    uses("cache-aside") && `${ASSUMED.cachedPercent} % of cache-aside reads are cache hits.`,
     Boolean(amounts.computeHours) &&
-      `Each operation with SQL keeps Postgres awake for ${NEON.sleepsAfterMinutes} minutes, up to the whole day, with ${NEON.cu} CU.`,
+      `Each SQL operation keeps Postgres awake for ${NEON.sleepsAfterMinutes} minutes, up to the whole day, with ${NEON.cu} CU.`,
     uses("line-streams") &&
-      `One consumer polls all day for messages, ${app.hasBatches ? "100 at once" : "one at a time (--batches: 100 at once)"}. A consumer in your Worker costs more for each message, and nothing while it waits.`,
+      `One consumer polls all day for messages, ${app.hasBatches ? "100 at once" : "one at a time (--batches: 100 at once)"}. A consumer in your Worker costs more per message, and nothing while idle.`,
   ];
   return texts.filter((text) => text !== false);
 }

@@ -37,7 +37,7 @@ if (import.meta.main) {
     usage: "npx node local/costs/costs.ts",
     summary: "Prints what a million operations of each pattern cost.",
     options: {
-      update: { kind: "flag", help: "count again, and write the counts and the pages" },
+      update: { kind: "flag", help: "measure again, and update the counts and the docs" },
     },
   });
   if (options.update) {

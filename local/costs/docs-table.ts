@@ -1,7 +1,4 @@
-/**
- * @module
- * The costs as they stand in `docs/costs.md`.
- */
+/** @module Generates the cost tables in `docs/costs.md`. */
 import { LOGGED_ONE_IN } from "../../shared/config/log-sample.ts";
 import type { Measured, OperationCounts } from "./measure.ts";
 import {

@@ -17,7 +17,7 @@ const WAITERS = ["subscription", "poll", "health"];
 const { options } = readCommandLine({
   usage: "npx node local/costs/idle.ts",
   summary:
-    "Holds a subscription and a polled topic without messages, asks /health/ready each minute, and prints what that costs.",
+    "Keeps an idle subscription and an idle polled topic open, calls /health/ready every minute, and prints what that costs.",
   options: {
     minutes: { kind: "number", value: "N", default: 10, range: [1, 1_440], help: "how long" },
     only: {
@@ -27,9 +27,9 @@ const { options } = readCommandLine({
       problem: (value) => (WAITERS.includes(value) ? null : `takes ${WAITERS.join(", ")}`),
     },
     port: { kind: "number", value: "N", help: "port of the Worker (default: a free one)" },
-    data: { kind: "text", value: "DIR", help: "where its temporary folder is made" },
+    data: { kind: "text", value: "DIR", help: "parent of the temporary folder" },
   },
-  more: "Redis and Postgres take free ports. The start of the consumers is counted too, so a short run costs more a minute.",
+  more: "Redis and Postgres use free ports. Consumer startup is counted too, so a short run costs more per minute.",
 });
 
 const stop = new AbortController();
@@ -69,7 +69,7 @@ async function measure(): Promise<void> {
   const waiters = Object.entries({ subscription: subscribe, poll, health: checkHealth })
     .filter(([name]) => options.only === null || options.only === name)
     .map(([, wait]) => wait());
-  process.stderr.write(`Waiting for ${options.minutes} minutes. Ctrl-C ends it earlier.\n`);
+  process.stderr.write(`Waiting for ${options.minutes} minutes. Press Ctrl-C to stop early.\n`);
   const { sleepsAfterMinutes } = NEON;
   let awakeMinutes = 0;
   const watch = async () => {

@@ -18,25 +18,26 @@ const EXAMPLE = withArguments(
 
 const COMMAND = {
   usage: USAGE,
-  summary: "Prints what a month costs, on which plans, and what common alternatives would cost.",
+  summary:
+    "Estimates the monthly cost, the plans you need, and what common alternatives would cost.",
   options: {
     customers: {
       kind: "number",
       value: "N",
       range: [0, COUNT_MAX],
-      help: "how many people have data in your app",
+      help: "number of users with data in your app",
     },
     requests: {
       kind: "number",
       value: "N",
       range: [1, COUNT_MAX],
-      help: "requests that your app gets in a day",
+      help: "requests to your app per day",
     },
     patterns: {
       kind: "text",
       value: "NAME[=N],…",
       isList: true,
-      help: "each is used once in every request, or N times a day",
+      help: "each is used once per request, or N times a day",
       problem: wrongPatterns,
     },
     writes: {
@@ -44,23 +45,23 @@ const COMMAND = {
       value: "PERCENT",
       default: 10,
       range: [0, 100],
-      help: "how many uses of stored data are writes",
+      help: "share of data operations that are writes",
     },
     peak: {
       kind: "number",
       value: "TIMES",
       default: 3,
       range: [1, 1_000],
-      help: "the busiest second, as a multiple of the average",
+      help: "peak traffic, as a multiple of the average",
     },
     kb: {
       kind: "number",
       value: "KB",
       default: 1,
       range: [0, 1_000_000],
-      help: "data of a customer in each pattern",
+      help: "data per customer in each pattern",
     },
-    batches: { kind: "flag", help: "line-streams sends and receives 100 messages at once" },
+    batches: { kind: "flag", help: "line-streams sends and receives in batches of 100" },
     service: {
       kind: "flag",
       help: "your app calls the deployed service; default: the patterns run in your Worker",
@@ -72,7 +73,7 @@ const COMMAND = {
       help: "print the bill with the alternatives for these of your patterns",
     },
   },
-  more: `On a terminal it asks for the first three, if they are missing.
+  more: `In a terminal, it prompts for any of the first three that are missing.
 
 Patterns:
 ${IDS.map((id) => `  ${id}`).join("\n")}
@@ -82,10 +83,10 @@ Example: ${EXAMPLE}`,
 
 const QUESTIONS = {
   customers: "How many customers have data in your app?",
-  requests: "How many requests does it get in a day?",
-  patterns: `Which patterns does it use? There are:
+  requests: "How many requests does it get per day?",
+  patterns: `Which patterns does it use? Choose from:
 ${IDS.map((id) => `  ${id}`).join("\n")}
-Each counts once for every request, or as often a day as you say: session-store,line-streams=100`,
+Each is used once per request, unless you give a daily count: session-store,line-streams=100`,
 } as const;
 
 type Asked = keyof typeof QUESTIONS;
@@ -98,7 +99,7 @@ const { customers, requests, patterns, ...options } = readCommandLine(COMMAND, a
 const twice = wrongPatterns(patterns ?? "");
 if (twice !== null) fail(`--patterns ${twice}`);
 if (missing.length > 0) {
-  process.stdout.write(`\nWithout questions: ${withArguments(USAGE, argv.join(" "))}\n\n`);
+  process.stdout.write(`\nTo skip the prompts: ${withArguments(USAGE, argv.join(" "))}\n\n`);
 }
 const app = {
   customers: customers ?? 0,
@@ -117,7 +118,7 @@ const used = app.uses.map(({ pattern }) => pattern);
 const replaced = (options.instead?.split(",") ?? []).map(
   (name) =>
     used.find((pattern) => pattern === name) ??
-    fail(`--instead has "${name}", which is not one of your patterns: ${used.join(", ")}.`),
+    fail(`--instead names "${name}", which is not one of your patterns: ${used.join(", ")}.`),
 );
 process.stdout.write(billText(app, pinnedCounts(), replaced));
 
@@ -136,7 +137,7 @@ async function answersTo(names: readonly Asked[]): Promise<string[]> {
     for (;;) {
       terminal.prompt();
       const line = await lines.next();
-      if (line.done) fail("\nStopped before the last answer.");
+      if (line.done) fail("\nCancelled.");
       const text = line.value.trim().replace(/[\s,]+/g, ",");
       const answer = /^\d{1,3}(,\d{3})+$/.test(text) ? text.replaceAll(",", "") : text;
       const outcome = parseCommandLine(COMMAND, [`--${name}=${answer}`]);
@@ -165,7 +166,7 @@ function wrongPatterns(list: string): string | null {
       return `has "${name}" as a name. Write numbers without commas: line-streams=1000`;
     if (!IDS.includes(name)) {
       const near = IDS.find((id) => name !== "" && id.includes(name)) ?? nearest(name, IDS);
-      return `has no pattern "${name}". ${near === null ? `There are: ${IDS.join(", ")}.` : `Did you mean ${near}?`}`;
+      return `has no pattern "${name}". ${near === null ? `Choose from: ${IDS.join(", ")}.` : `Did you mean ${near}?`}`;
     }
     if (times !== null && (!/^0*[1-9]\d*$/.test(times) || Number(times) > COUNT_MAX)) {
       return `needs a whole number between 1 and ${COUNT_MAX} after ${name}=, got "${times}".`;

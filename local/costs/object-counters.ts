@@ -1,7 +1,4 @@
-/**
- * @module
- * Runs inside the Worker, beside its bundle: counts what Cloudflare bills for Durable Objects, and tells it at `COUNTS_PATH`.
- */
+/** @module Runs inside the Worker: counts billable Durable Object usage, and serves the counts at `COUNTS_PATH`. */
 
 export const COUNTS_PATH = "/counts-of-objects";
 

@@ -1,7 +1,7 @@
 /**
  * @module
- * Runs inside the Worker, beside its bundle: measures the time that Cloudflare bills for Durable Objects, and tells it at
- * `TIMES_PATH`. An object is billed while it cannot hibernate: while a call of it runs, or a timer that it has set.
+ * Runs inside the Worker: measures billable Durable Object duration, and serves it at `TIMES_PATH`. An object is billed
+ * while it cannot hibernate: during a call, or while one of its timers is pending.
  */
 import { AsyncLocalStorage } from "node:async_hooks";
 import { methodsOf } from "./object-counters.ts";

@@ -221,6 +221,6 @@ const times = <Each>(count: number, each: (place: number) => Each): Each[] =>
 function must(found: unknown, expected: unknown): void {
   if (isDeepStrictEqual(found, expected)) return;
   throw new Error(
-    `The answer has ${JSON.stringify(found)} instead of ${JSON.stringify(expected)}.`,
+    `A measured operation returned ${JSON.stringify(found)} instead of ${JSON.stringify(expected)}. Fix the operation or its expected result in local/costs/operations.ts.`,
   );
 }

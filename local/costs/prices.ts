@@ -1,7 +1,7 @@
 /**
  * @module
- * What the providers charge, in US dollars, and what their free plans carry. The command `costs`, the load lab and the
- * tables of the pages all take their prices from here.
+ * The providers' prices in US dollars, and the limits of their free plans. The `costs` command, the load lab and the
+ * tables in the docs all read them from here.
  */
 import { LOGGED_ONE_IN } from "../../shared/config/log-sample.ts";
 import type { OperationCounts } from "./measure.ts";

@@ -1,4 +1,7 @@
-/** @module What an app uses up in a month: from its traffic, the measured counts and the assumptions to the amount of each meter. */
+/**
+ * @module
+ * Estimates an app's monthly usage of each billed meter from its traffic, the measured counts and the assumptions.
+ */
 import { LOGGED_ONE_IN } from "../../shared/config/log-sample.ts";
 import type { PatternId } from "../../shared/patterns.ts";
 import { ALTERNATIVES, type Alternative } from "./alternatives.ts";
@@ -80,7 +83,10 @@ export function usageOf(app: App, setup: Setup, measured: Measured): Usage {
   const operations = app.uses.flatMap(({ pattern, perDay }) =>
     operationsOf(pattern, app, setup).map(([name, share], place): UsedOperation => {
       const counts = measured[pattern]?.[name];
-      if (counts === undefined) throw new Error(`${pattern} has no counts of "${name}".`);
+      if (counts === undefined)
+        throw new Error(
+          `counts.json has no "${name}" for ${pattern}. Update it: npx node local/costs/costs.ts --update`,
+        );
       const { workerRequests: calls, ...own } = counts;
       const takes = alternativeOf(pattern, setup)?.takes[place] ?? own;
       return { pattern, name, perDay: perDay * share, calls, takes };

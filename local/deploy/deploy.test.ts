@@ -52,7 +52,7 @@ describe("npm run deploy", () => {
     expect(output).toContain("only distributed-lock, rate-limiting and bloom-sstable work");
     expect(output).toContain("DATABASE_URL is not set");
     expect(output).toContain("--pattern distributed-lock,rate-limiting,bloom-sstable\n");
-    expect(output).not.toMatch(/share one Redis|reads no secret|keep their old code/);
+    expect(output).not.toMatch(/share one Redis|does not read a secret|keep their old code/);
     expect([code, calls.length]).toEqual([0, 2]);
   });
 
@@ -209,7 +209,7 @@ describe("npm run deploy", () => {
   }) => {
     const environment = { CLOUDFLARE_ENV: "nowhere" };
     const ofShell = await deploy({ secretList: ALL_SET, environment });
-    expect(ofShell.output).toContain("CLOUDFLARE_ENV of this shell chooses [env.nowhere]");
+    expect(ofShell.output).toContain("this shell's CLOUDFLARE_ENV selects [env.nowhere]");
     expect(ofShell.output).toContain("wrangler.toml has no [env.nowhere]");
     const topLevel = await deploy({ secretList: ALL_SET, argv: ["--env", ""], environment });
     expect(topLevel.calls).toEqual(["secret list --format json", "deploy --env"]);

@@ -1,4 +1,4 @@
-/** @module Options that were meant for `deploy`, but stand on the wrong side of a `--`. */
+/** @module Detects `deploy` options on the wrong side of a `--`. */
 
 /**
  * In `npm run deploy --dry-run`, npm takes the option for its own and runs the script without it. That would be a real deploy.

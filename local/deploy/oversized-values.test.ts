@@ -11,7 +11,7 @@ describe("a value that is longer than Cloudflare takes", () => {
     expect(longValues({ known: { API_KEYS: ofFile("x".repeat(VARIABLE_MAX_BYTES)) } })).toEqual([]);
     const [problem] = longValues({ known: { OTHER: ofFile("é".repeat(2_561)) } });
     expect(problem?.what).toBe(
-      "OTHER has 5122 bytes, but Cloudflare takes at most 5120 in one variable",
+      "OTHER is 5122 bytes long, but Cloudflare allows at most 5120 per variable",
     );
     expect(problem?.fix).toBe("make it shorter");
   });
@@ -38,7 +38,7 @@ describe("a further variable of a list", () => {
   it("is not forgotten at Cloudflare when the file replaces the list", ({ expect }) => {
     expect(forgotten(["API_KEYS", "API_KEYS_2"], ["API_KEYS"])).toEqual([
       {
-        what: "API_KEYS_2 is still set at Cloudflare, and the Worker reads it together with API_KEYS of the secrets file",
+        what: "API_KEYS_2 is still set at Cloudflare, and the Worker reads it together with API_KEYS from the secrets file",
         fix: "add API_KEYS_2 to the file, or delete it: npx wrangler secret delete API_KEYS_2 --env staging",
       },
     ]);

@@ -1,7 +1,8 @@
 /**
  * @module
- * Values that are longer than Cloudflare takes. A long list continues in further variables (`shared/config/split-variables.ts`), of
- * which none may be forgotten: an API key that was taken out of the file would stay valid in the old one.
+ * Detects values over Cloudflare's size limit. A long list continues in further variables
+ * (`shared/config/split-variables.ts`), and a leftover one is dangerous: an API key removed from the file would stay
+ * valid in it.
  */
 import {
   CONTINUED_LISTS,
@@ -19,9 +20,9 @@ export function longValues({ known }: Pick<Deployment, "known">): readonly Probl
     const next = partNames(list).find((part) => (known[part]?.value ?? "") === "");
     const fix =
       CONTINUED_LISTS.includes(list) && next !== undefined
-        ? `move some of its entries to ${next}, in the same form. The Worker reads ${list} and ${list}_2, ${list}_3, … together`
+        ? `move some of its entries to ${next}, in the same format. The Worker reads ${list} and ${list}_2, ${list}_3, … together`
         : "make it shorter";
-    const what = `${name} has ${sizeBytes} bytes, but Cloudflare takes at most ${VARIABLE_MAX_BYTES} in one variable`;
+    const what = `${name} is ${sizeBytes} bytes long, but Cloudflare allows at most ${VARIABLE_MAX_BYTES} per variable`;
     return [{ what, fix }];
   });
 }
@@ -39,7 +40,7 @@ export function forgottenParts(
       .slice(first)
       .filter((name) => secrets?.includes(name) && known[name] === undefined);
     return forgotten.map((name) => ({
-      what: `${name} is still set at Cloudflare, and the Worker reads it together with ${names[first]} of the secrets file`,
+      what: `${name} is still set at Cloudflare, and the Worker reads it together with ${names[first]} from the secrets file`,
       fix: `add ${name} to the file, or delete it: ${secretCommand(deployment, "delete", name)}`,
     }));
   });

@@ -61,7 +61,7 @@ describe("what keeps a deployment from working", () => {
     ["wrangler.toml", "correct it in wrangler.toml"],
     [
       "shell",
-      "this is API_KEYS of this shell. If it is meant for the Worker, correct it, and set all of it: npx wrangler secret put API_KEYS. Otherwise: unset API_KEYS",
+      "this API_KEYS comes from your shell. If it is meant for the Worker, correct it and upload the whole value: npx wrangler secret put API_KEYS. Otherwise: unset API_KEYS",
     ],
   ] as const)(
     "is a malformed value, wherever the fault is in it, told with where to correct it: %s",
@@ -108,7 +108,7 @@ describe("what keeps a deployment from working", () => {
     expect(problems({ env: "staging", bindings })).toEqual([
       {
         what: "[env.staging] in wrangler.toml has no binding SSTABLES",
-        fix: "add the binding to [env.staging], too: an environment does not inherit the bindings of the top level",
+        fix: "add the binding to [env.staging], too: an environment does not inherit top-level bindings",
       },
     ]);
   });
@@ -154,7 +154,7 @@ describe("what keeps a deployment from working", () => {
     ]);
     const same = nodes("voter", "voter", "voter").replaceAll("n2.upstash", "n1.upstash");
     expect(withNodes(same)).toMatchObject([
-      { what: "REDIS_NODES names the same database twice (n1.upstash.io)" },
+      { what: "REDIS_NODES lists the same database twice (n1.upstash.io)" },
     ]);
   });
 });
@@ -181,7 +181,7 @@ describe("what a deployment does not promise", () => {
     expect(noteOf(["main", "admin"])).toEqual([]);
     expect(noteOf(["main", "admin"], ["shop", "read", "operator"])).toEqual([]);
     expect(noteOf(["main", "admin"], ["shop", "read"])).toEqual([
-      expect.stringContaining("2 tenants, and no key with the scope operator"),
+      expect.stringContaining("2 tenants, but no key with the operator scope"),
     ]);
   });
 });

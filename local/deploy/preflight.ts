@@ -91,7 +91,7 @@ function operatorNotes({ known }: Deployment): readonly string[] {
   const tenants = new Set(keys.map(({ tenant }) => tenant));
   if (tenants.size < 2 || keys.some(({ scopes }) => scopes.includes("operator"))) return [];
   return [
-    `API_KEYS has ${tenants.size} tenants, and no key with the scope operator: nobody can change nodes and shards, and /metrics needs a key with operator:read.`,
+    `API_KEYS has ${tenants.size} tenants, but no key with the operator scope: nodes and shards cannot be changed, and /metrics needs a key with operator:read.`,
   ];
 }
 
@@ -143,7 +143,7 @@ export function correction(deployment: Deployment, name: string): string {
   const source = deployment.known[name]?.source ?? "shell";
   if (source === "secrets file") return "correct it in the secrets file";
   if (source === "wrangler.toml") return "correct it in wrangler.toml";
-  return `this is ${name} of this shell. If it is meant for the Worker, correct it, and set all of it: ${secretCommand(deployment, "put", name)}. Otherwise: unset ${name}`;
+  return `this ${name} comes from your shell. If it is meant for the Worker, correct it and upload the whole value: ${secretCommand(deployment, "put", name)}. Otherwise: unset ${name}`;
 }
 
 /** How to set a missing secret, with the command that makes its value if there is one. */
@@ -151,7 +151,7 @@ function firstValueFix(deployment: Deployment, name: string): string {
   const isMade = name === "API_KEYS" || name === "SESSION_SECRETS";
   const make = `${commandText("make-secret")} ${name}`;
   if (deployment.isTemporary)
-    return `add it to the secrets file${isMade ? `. This makes a value: ${make}` : ""}`;
+    return `add it to the secrets file${isMade ? `. To generate a value: ${make}` : ""}`;
   const put = secretCommand(deployment, "put", name);
   return isMade ? `${make} | ${put}` : put;
 }
@@ -194,7 +194,7 @@ function missingBindings({ env, bindings }: Deployment): readonly Problem[] {
     .filter((name) => !bindings.own.includes(name))
     .map((name) => ({
       what: `[env.${env}] in wrangler.toml has no binding ${name}`,
-      fix: `add the binding to [env.${env}], too: an environment does not inherit the bindings of the top level`,
+      fix: `add the binding to [env.${env}], too: an environment does not inherit top-level bindings`,
     }));
 }
 
@@ -241,7 +241,7 @@ function voterProblems(deployment: Deployment): readonly Problem[] {
   const hosts = nodes.map(({ url }) => (URL.canParse(url) ? new URL(url).host : url));
   const twice = hosts.find((host, index) => hosts.indexOf(host) !== index);
   if (twice !== undefined) {
-    problems.push({ what: `REDIS_NODES names the same database twice (${twice})`, fix });
+    problems.push({ what: `REDIS_NODES lists the same database twice (${twice})`, fix });
   }
   return problems;
 }

@@ -1,4 +1,4 @@
-/** @module What a first deployment needs, for somebody who has nothing yet. */
+/** @module The accounts and secrets that a first deployment needs. */
 import { commandText, pagePath } from "../command/install-location.ts";
 import { NEON, PLANS, PRICES, PRICES_OF, type Price, type Provider } from "../costs/prices.ts";
 
@@ -14,22 +14,22 @@ function lowestBase(provider: Provider): string {
 
 /** The accounts with their prices, and the secrets. */
 export function neededText(): string {
-  return `A deployment of all ten patterns needs three accounts. At rest, each costs $0 a month on its free plan (prices of ${PRICES_OF}).
+  return `A deployment of all ten patterns needs three accounts. When idle, each costs $0 a month on its free plan (prices as of ${PRICES_OF}).
 
 1. Cloudflare. To sign in: npx wrangler login
-   Free: ${freePerDay("workerRequests")} requests a day. The paid plan costs ${lowestBase("Cloudflare")} a month, also at rest.
+   Free: ${freePerDay("workerRequests")} requests a day. The paid plan costs ${lowestBase("Cloudflare")} a month, even when idle.
 2. Upstash: one Redis database, in a single region, with eviction off.
    It gives you the secrets UPSTASH_REDIS_REST_URL and UPSTASH_REDIS_REST_TOKEN.
-   Free: ${freePerDay("redisCommands")} commands a day. Paid by the command, it costs $0 at rest. A fixed plan costs ${lowestBase("Upstash")} a month or more.
+   Free: ${freePerDay("redisCommands")} commands a day. Pay as you go costs $0 when idle. A fixed plan costs ${lowestBase("Upstash")} a month or more.
 3. Neon: one Postgres project, in the same region. It gives you the secret DATABASE_URL.
-   Free: awake for ${Math.floor(NEON.freeHoursPerDay)} hours a day. It sleeps at rest, so a paid plan costs only its storage.
+   Free: awake for ${Math.floor(NEON.freeHoursPerDay)} hours a day. It suspends when idle, and a paid plan then bills only storage.
 
 Locks, rate limits and bloom-sstable need only Cloudflare. To try it without an account, add --temporary.
 
-You make two more secrets yourself:
+You generate two more secrets yourself:
    ${commandText("make-secret")} API_KEYS
    ${commandText("make-secret")} SESSION_SECRETS
 
-The steps are in ${pagePath("docs/deploying.md")}. What a month of your traffic costs: ${commandText("costs")}
+The steps are in ${pagePath("docs/deploying.md")}. To estimate your monthly cost: ${commandText("costs")}
 `;
 }

@@ -39,8 +39,8 @@ describe("the databases of a deployment", () => {
       { name: "three", url: hangsUp, token: "secret" },
     ]);
     expect(problems.map(({ what }) => what)).toEqual([
-      "two does not answer: HTTP 401",
-      "three does not answer: it cannot be reached",
+      "two does not respond: HTTP 401",
+      "three does not respond: it cannot be reached",
     ]);
     expect(JSON.stringify(problems)).not.toContain("secret");
   });
@@ -67,7 +67,7 @@ describe("the databases of a deployment", () => {
     ]);
     const wrong = await databasesWithReadRegions(databases, { ...account, apiKey: "x" });
     expect(wrong).toMatchObject([
-      { what: "the Upstash account could not be checked: its API answered with HTTP 401" },
+      { what: "the Upstash account could not be checked: its API returned HTTP 401" },
     ]);
   });
 });

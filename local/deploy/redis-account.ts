@@ -36,7 +36,7 @@ export async function silentDatabases(
     const name = databases[index]?.name ?? "";
     return fault === null
       ? []
-      : [{ what: `${name} does not answer: ${fault}`, fix: "correct its URL and token" }];
+      : [{ what: `${name} does not respond: ${fault}`, fix: "correct its URL and token" }];
   });
 }
 
@@ -59,7 +59,7 @@ export async function databasesWithReadRegions(
   if (!response.ok) {
     return [
       {
-        what: `the Upstash account could not be checked: its API answered with HTTP ${response.status}`,
+        what: `the Upstash account could not be checked: its API returned HTTP ${response.status}`,
         fix: "correct UPSTASH_EMAIL and UPSTASH_API_KEY",
       },
     ];
@@ -98,7 +98,7 @@ async function ping({ url, token }: RedisDatabase): Promise<string | null> {
     return response.ok ? null : `HTTP ${response.status}`;
   } catch (error) {
     return error instanceof Error && error.name === "TimeoutError"
-      ? `no answer within ${TIMEOUT_MS / 1000} s`
+      ? `no response within ${TIMEOUT_MS / 1000} s`
       : "it cannot be reached";
   }
 }

@@ -54,12 +54,12 @@ describe("a secrets file", () => {
   });
 
   it.for([
-    ["", "names no secrets"],
+    ["", "contains no secrets"],
     [
       '{"API_KEYS": "[]",}',
       "is not valid JSON at line 1, column 19: expected double-quoted property name",
     ],
-    [Buffer.from("TOKEN=a\nNAME=Zo\xeb", "latin1"), "is not text in UTF-8: see line 2"],
+    [Buffer.from("TOKEN=a\nNAME=Zo\xeb", "latin1"), "is not valid UTF-8 (line 2)"],
     ['{"TOKEN":12345678901234567891}', "the number in TOKEN would lose digits"],
     [Buffer.from("TOKEN=a", "utf16le"), "Save it as UTF-8"],
   ] as const)("is refused like %j", async ([content, said], { expect }) => {
@@ -67,7 +67,7 @@ describe("a secrets file", () => {
   });
 
   it.for([
-    ["CORS_ORIGINS＝hush", 'it has the character "＝" (U+FF1D)'],
+    ["CORS_ORIGINS＝hush", 'it contains the character "＝" (U+FF1D)'],
     ["CORS\u200B_ORIGINS=hush", "(U+200B)"],
     ["CORS_ORIGINS hush", "write NAME=value"],
     ["CORS_ORIGINS:hush", "write NAME=value"],
@@ -89,7 +89,7 @@ describe("a secrets file", () => {
     ["A=1\nA=2", "A is set more than once"],
     ['{"A":"1","B":{"B":"}"},"\\u0041":"2"}', "A is set more than once"],
     ['{"A":"1","B":null}', "B is null, so it is not uploaded"],
-    ["A=#1", "line 1: the value of A ends before the #"],
+    ["A=#1", "line 1: the value of A is cut off at the #"],
     ["A='1\nB=2", "line 1: the value of A starts with a quote"],
     ["A='1\nB=2'", "line 1: the value of A includes later lines"],
     ["A=1 # one\n// two", "line 2 is ignored as a comment"],
@@ -129,7 +129,7 @@ describe("npm run deploy -- --secrets-file", () => {
   }) => {
     const cut = { ...SECRETS, DATABASE_URL: "postgresql://owner:hush#1@db.example.invalid/app" };
     const { code, output, uploaded } = await deployFile(lines(cut).join("\n"));
-    expect(output).toContain("line 3: the value of DATABASE_URL ends before the #");
+    expect(output).toContain("line 3: the value of DATABASE_URL is cut off at the #");
     expect(output).toContain("DATABASE_URL is malformed");
     expect(output).toContain("correct it in the secrets file");
     expect(output).not.toContain("hush");
@@ -148,7 +148,9 @@ describe("npm run deploy -- --secrets-file", () => {
     const { code, output, uploaded } = await deployFile(
       JSON.stringify({ ...SECRETS, cors_origin: "*", WEBHOOKS_2: [{ ...hook, perkey: 1 }] }),
     );
-    expect(output).toContain("reads no secret cors_origin. Did you mean CORS_ORIGINS?");
+    expect(output).toContain(
+      "does not read a secret named cors_origin. Did you mean CORS_ORIGINS?",
+    );
     expect(output).toMatch(/WEBHOOKS_2\.0 has the field perkey, .* Did you mean perKey\?/);
     expect(output).toContain("2 problems to fix");
     expect([code, uploaded]).toEqual([1, null]);
@@ -164,7 +166,9 @@ describe("npm run deploy -- --secrets-file", () => {
       network: "databases answer",
     });
     expect(JSON.parse(uploaded ?? output)).toEqual(secrets);
-    expect(output).toContain("note: The Worker reads no secret SENTRY_DSN.\n");
-    expect(output).toContain("note: The Worker reads no secret WEBHOOK. Did you mean WEBHOOKS?");
+    expect(output).toContain("note: The Worker does not read a secret named SENTRY_DSN.\n");
+    expect(output).toContain(
+      "note: The Worker does not read a secret named WEBHOOK. Did you mean WEBHOOKS?",
+    );
   });
 });

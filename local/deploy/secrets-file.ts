@@ -25,7 +25,7 @@ export async function readSecretsFile(path: string): Promise<SecretsFile> {
   const { values, notes } = isJson ? readJson(text, path) : await readLines(text, path);
   const names = Object.keys(values);
   if (names.length === 0) {
-    throw new Error(`${path} names no secrets. Write a line NAME=value for each.`);
+    throw new Error(`${path} contains no secrets. Add one NAME=value line for each.`);
   }
   return {
     path,
@@ -52,7 +52,7 @@ function readJson(text: string, path: string): Contents {
     .map(([name, value]) => [name, typeof value === "string" ? value : JSON.stringify(value)]);
   const nulls = entries
     .filter(([, value]) => value === null)
-    .map(([name]) => `${name} is null, so it is not uploaded and keeps any value that it has.`);
+    .map(([name]) => `${name} is null, so it is not uploaded and keeps its current value.`);
   return {
     values: Object.fromEntries(values),
     notes: [...nulls, ...duplicates(topLevelKeys(text))],
@@ -93,9 +93,9 @@ async function readLines(text: string, path: string): Promise<Contents> {
 function syntaxAdvice(line: string): string {
   const [character] = /[^\t -~]/u.exec(line.split("=")[0] ?? "") ?? [];
   if (character === undefined)
-    return "write NAME=value, put a value that spans lines in quotes, or start a comment with #.";
+    return "write NAME=value, put a multiline value in quotes, or start a comment with #.";
   const code = (character.codePointAt(0) ?? 0).toString(16).toUpperCase().padStart(4, "0");
-  return `it has the character "${character}" (U+${code}). Write the name and the = in ASCII, or start a comment with #.`;
+  return `it contains the character "${character}" (U+${code}). Write the name and the = in ASCII, or start a comment with #.`;
 }
 
 function valueNotes({ name, line, rawValue, comment }: EnvEntry): readonly string[] {
@@ -104,12 +104,14 @@ function valueNotes({ name, line, rawValue, comment }: EnvEntry): readonly strin
   const about = `line ${line}: the value of ${name}`;
   if (!isQuoted && comment !== "" && !/\s$/.test(rawValue))
     return [
-      `${about} ends before the #, where a comment begins. If the # belongs to it, put the value in single quotes.`,
+      `${about} is cut off at the #, which starts a comment. If the # is part of the value, put the value in single quotes.`,
     ];
   if (!isQuoted && /^['"`]/.test(value))
-    return [`${about} starts with a quote but does not end with it, so the quote is uploaded.`];
+    return [
+      `${about} starts with a quote but does not end with one, so the quote is uploaded as part of the value.`,
+    ];
   if (/\n\s*(export\s+)?[A-Z][A-Z0-9_]*=/.test(value))
-    return [`${about} includes later lines that look like secrets of their own. Check its quotes.`];
+    return [`${about} includes later lines that look like separate secrets. Check its quotes.`];
   return [];
 }
 
@@ -122,4 +124,4 @@ function duplicates(names: readonly string[]): readonly string[] {
 const REFERENCE = /\$\{\w+\}|\\\$/;
 
 const literalReference = (name: string): string =>
-  `${name} has a \${…} or \\$ in its value. It is uploaded as it is written.`;
+  `${name} has a \${…} or \\$ in its value. It is uploaded verbatim, without expansion.`;

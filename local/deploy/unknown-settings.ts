@@ -1,7 +1,7 @@
 /**
  * @module
- * Names that the Worker does not read: secrets of the file, and fields of `WEBHOOKS`. It ignores them, so that a rollback
- * works with newer secrets. So only a deploy can tell that one is misspelt.
+ * Detects secrets and `WEBHOOKS` fields that the Worker does not read. It ignores them so that a rollback works with
+ * newer secrets, which leaves the deploy as the only place to catch a typo.
  */
 import * as z from "zod";
 import { given, jsonSetting } from "../../shared/config/read-binding.ts";
@@ -35,8 +35,8 @@ export function unknownNames(deployment: Deployment): readonly UnknownName[] {
 function unknownSecrets({ known, secrets }: Deployment): readonly UnknownName[] {
   const names = Object.keys(known).filter((name) => known[name]?.source === "secrets file");
   return strangers(names, SETTINGS).map(({ name, hint, isTypo }) => ({
-    what: `The Worker reads no secret ${name}.${hint}`,
-    fix: "correct it in the secrets file, or take it out",
+    what: `The Worker does not read a secret named ${name}.${hint}`,
+    fix: "correct it in the secrets file, or remove it",
     // One that Cloudflare has already was deployed with this file before.
     isTypo: isTypo && !secrets?.includes(name),
   }));

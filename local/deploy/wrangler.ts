@@ -43,7 +43,7 @@ async function loadWrangler(): Promise<typeof import("wrangler")> {
   try {
     path = createRequire(resolve("package.json")).resolve("wrangler");
   } catch {
-    throw new Error(`This folder has no wrangler. Install it: ${INSTALL}`);
+    throw new Error(`Wrangler is not installed in this folder. Install it: ${INSTALL}`);
   }
   return import(pathToFileURL(path).href);
 }
@@ -56,7 +56,9 @@ export async function readWorkerConfig(root: string, env: string | null): Promis
     { hideWarnings: true },
   );
   if (!("exports" in config))
-    throw new Error(`This wrangler is too old for our Durable Objects. Update it: ${INSTALL}`);
+    throw new Error(
+      `This version of wrangler is too old for the package's Durable Objects. Update it: ${INSTALL}`,
+    );
   const named: readonly (readonly { readonly binding: string }[])[] = [
     config.r2_buckets,
     config.kv_namespaces,
@@ -143,7 +145,9 @@ export async function upload(root: string, options: Upload): Promise<number> {
 async function uploadPlaced(root: string, region: string, options: Upload): Promise<number> {
   const config = readFileSync(join(root, "wrangler.toml"), "utf8");
   if (/^\[(.*\.)?placement\]/m.test(config))
-    throw new Error("wrangler.toml has a [placement]. Change it there, and leave out --region.");
+    throw new Error(
+      "wrangler.toml already has a [placement] section. Change the region there, and remove --region.",
+    );
   const path = join(root, `wrangler.${process.pid}.toml`);
   writeFileSync(path, `${config}\n[placement]\nregion = "${region}"\n`);
   try {

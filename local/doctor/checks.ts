@@ -70,7 +70,7 @@ async function portsFinding({ dataDir, bases, argv = [] }: Examined): Promise<Fi
   const span = `${bases.port} and ${bases.redisPort} to ${bases.redisPort + 31}`;
   const stack = readStack(dataDir);
   if (stack !== null)
-    return fine("ports", `in use by the stack that runs at ${stack.url} (pid ${stack.pid})`);
+    return fine("ports", `in use by the stack running at ${stack.url} (pid ${stack.pid})`);
   const taken = await takenPorts(portUses(bases, false));
   if (taken.length === 0) return fine("ports", `${span} are free`);
   const typed = { usage: commandText("start"), argv };

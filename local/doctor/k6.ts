@@ -39,7 +39,7 @@ export async function k6(say: (line: string) => void, signal: AbortSignal): Prom
   await build(say, signal);
   const built = await findK6();
   if (built !== null) return built;
-  throw new K6MissingError(installAdvice("the k6 built from source does not run"));
+  throw new K6MissingError(installAdvice("k6 was built from source but does not run"));
 }
 
 export async function findK6(): Promise<K6 | null> {
@@ -79,7 +79,7 @@ export function parseK6Version(text: string): string | null {
 async function build(say: (line: string) => void, signal: AbortSignal): Promise<void> {
   throwIfStopped(signal);
   say(
-    `k6 is not installed. Building ${K6_MODULE} in ${relative(".", TOOLS_DIR)}; this takes about two minutes, once.`,
+    `k6 is not installed. Building ${K6_MODULE} in ${relative(".", TOOLS_DIR)}; this takes about two minutes the first time.`,
   );
   mkdirSync(TOOLS_DIR, { recursive: true });
   const startMs = Date.now();

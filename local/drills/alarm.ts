@@ -1,9 +1,9 @@
 /**
  * @module
- * Tries the alarm with a real Prometheus: for each fault, or in normal use.
+ * Tests the alert with a real Prometheus, under each fault or in normal use.
  *
- * Each fault gets a Worker of its own on the stores of one stack, with new Durable Objects and another `INSTANCE`. So none
- * sees what the one before has left, and three run side by side while they need different stores.
+ * Each fault gets its own Worker on one stack's stores, with new Durable Objects and a different `INSTANCE`. That
+ * isolates the faults, and lets three run concurrently when they need different stores.
  */
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -32,19 +32,19 @@ const { options } = readCommandLine(
   {
     usage: "npx node local/drills/alarm.ts",
     summary:
-      "Starts a local stack and Prometheus, breaks one thing after the other under light traffic, and tells when the alarm fires. All faults take about 25 minutes.",
+      "Starts a local stack and Prometheus, injects one fault after another under light traffic, and reports when the alert fires. All faults together take about 25 minutes.",
     options: {
       only: {
         kind: "text",
         value: "TEXT",
         isList: true,
-        help: "only faults whose name contains this text, or one of several with commas",
+        help: "only faults whose name contains one of these comma-separated strings",
       },
       normal: {
         kind: "number",
         value: "MINUTES",
         range: [1, 1_440],
-        help: "no faults, but normal use, in which the alarm must never fire",
+        help: "normal use without faults, during which the alert must never fire",
       },
       port: { kind: "number", value: "N", default: 8887, help: "first of 4 ports for Workers" },
       "redis-port": {
@@ -57,10 +57,10 @@ const { options } = readCommandLine(
       data: {
         kind: "text",
         value: "DIR",
-        help: "in which a folder for the data is made, and removed at the end (default: the temporary folder)",
+        help: "parent of the data folder, which is removed at the end (default: the system's temporary folder)",
       },
     },
-    more: `It needs the program prometheus. The exit code is 1 if the alarm was wrong. The faults: ${FAULTS.map(({ name }) => name).join(", ")}.`,
+    more: `Requires prometheus on the PATH. Exits with 1 if the alert was wrong. Faults: ${FAULTS.map(({ name }) => name).join(", ")}.`,
   },
   process.argv.slice(2),
 );
@@ -187,9 +187,9 @@ function useNormally(drill: Drill, minutes: number): Promise<boolean> {
       .sort()
       .map(([status, count]) => `${count} × ${status}`);
     console.log(
-      `Responses: ${statuses.join(", ")}. /health/ready said 503 in ${notReady} of ${minutes} checks.`,
+      `Responses: ${statuses.join(", ")}. /health/ready returned 503 in ${notReady} of ${minutes} checks.`,
     );
-    console.log(fired.size === 0 ? "The alarm never fired." : `WRONG:\n${[...fired].join("\n")}`);
+    console.log(fired.size === 0 ? "The alert never fired." : `WRONG:\n${[...fired].join("\n")}`);
     return fired.size === 0;
   });
 }
@@ -227,7 +227,10 @@ async function withWorker(
     prometheus.scrape(run, port);
     const untilMs = performance.now() + FIRST_SCRAPE_MS_MAX;
     while ((await prometheus.query(`up{run="${run}"} == 1`)).length === 0) {
-      if (performance.now() > untilMs) throw new Error("Prometheus cannot scrape the Worker.");
+      if (performance.now() > untilMs)
+        throw new Error(
+          "Prometheus cannot scrape the Worker. Check that the ports of --port are free, and the scrape settings in docs/monitoring/.",
+        );
       await sleep(1_000);
     }
     return await work({ stack, customers, bindings, deploy }, firing);

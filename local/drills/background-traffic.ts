@@ -1,4 +1,7 @@
-/** @module Light traffic, with the mistakes and the waiting of normal use. It notes when a customer is hurt. */
+/**
+ * @module
+ * Light background traffic, with the client errors and long polls of normal use. It records when users are affected.
+ */
 import { setTimeout as sleep } from "node:timers/promises";
 
 const ROUND_MS = 2_000;

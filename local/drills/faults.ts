@@ -1,4 +1,4 @@
-/** @module The faults of the drill. Each begins, and returns what mends it. */
+/** @module The faults of the drill. Each injects a failure and returns a function that undoes it. */
 import { Redis } from "ioredis";
 import type { StackFile } from "../stack-file.ts";
 import { callControl, callSql } from "../testing/stack-calls.ts";

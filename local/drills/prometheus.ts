@@ -48,9 +48,7 @@ export async function startPrometheus(dir: string, port: number, key: string): P
     { stdio: ["ignore", "ignore", "inherit"], detached: true },
   );
   await once(child, "spawn").catch(() => {
-    throw new Error(
-      "The program prometheus is not on the PATH. Install it: https://prometheus.io/download",
-    );
+    throw new Error("Prometheus is not on the PATH. Install it: https://prometheus.io/download");
   });
   exitWithThisProcess(child);
   const exited = once(child, "exit");
@@ -58,13 +56,18 @@ export async function startPrometheus(dir: string, port: number, key: string): P
     const reply = await fetch(
       `http://${address}/api/v1/query?query=${encodeURIComponent(expression)}`,
     );
-    if (!reply.ok) throw new Error(`${expression}: ${await reply.text()}`);
+    if (!reply.ok)
+      throw new Error(
+        `Prometheus rejected the query ${expression}. Fix it in docs/monitoring/: ${await reply.text()}`,
+      );
     const { data } = (await reply.json()) as { data: { result: { metric: Labels }[] } };
     return data.result.map(({ metric }) => metric);
   };
   for (let waitedMs = 0; (await query("up").catch(() => null)) === null; waitedMs += 500) {
     if (child.exitCode !== null || waitedMs > START_MS)
-      throw new Error("Prometheus did not start.");
+      throw new Error(
+        "Prometheus did not start. See its output above, and check that its port is free.",
+      );
     await sleep(500);
   }
   return {

@@ -1,6 +1,6 @@
 /**
  * @module
- * `exec -- npm test`: gives a command a stack with a clean state, runs it, and ends with its exit code. stdout belongs to
+ * `exec -- npm test`: runs a command against a stack with clean state, and exits with its exit code. stdout belongs to
  * the command.
  */
 import { existsSync } from "node:fs";
@@ -25,10 +25,11 @@ const argv = process.argv.slice(2);
 const { options, passedOn } = readCommandLine(
   {
     usage: USAGE,
-    summary: "Runs a command with a stack and a clean state, and ends with its exit code.",
+    summary:
+      "Runs a command against a stack with clean state, and exits with the command's exit code.",
     options: {
       "own-stack": { kind: "flag", help: "start a stack for this run even if one is running" },
-      "single-database": { kind: "flag", help: "the same, with one Redis only" },
+      "single-database": { kind: "flag", help: "like --own-stack, with a single Redis" },
       host: HOST_OPTION,
       data: {
         kind: "text",
@@ -36,7 +37,7 @@ const { options, passedOn } = readCommandLine(
         help: `where to look for a running stack (default ${basename(DATA_DIR)})`,
       },
     },
-    passedOn: `are the command: ${EXAMPLE}`,
+    passedOn: `form the command to run: ${EXAMPLE}`,
     more: `The command gets URL and KEY for the client, and the variables for a Worker of your own: ${pagePath("local/README.md")}`,
   },
   // Some package managers take the first `--` away.
@@ -47,7 +48,7 @@ const say = (line: string) => void process.stderr.write(`${line}\n`);
 process.stderr.on("error", () => undefined);
 const [program, ...args] = passedOn;
 if (!program) {
-  say(`Which command? For example: ${EXAMPLE}`);
+  say(`No command was given. Put it after --, for example: ${EXAMPLE}`);
   process.exit(EXIT_USAGE);
 }
 
@@ -98,5 +99,5 @@ async function exec(program: string): Promise<number> {
 }
 
 function devVarsNotice(): string {
-  return `Wrangler prefers .dev.vars to the variables of this run, so tests may write to the databases that it names. See "Tests" in ${pagePath("local/README.md")}.`;
+  return `Wrangler prefers .dev.vars to this run's variables, so tests may write to the databases in that file. See "Tests" in ${pagePath("local/README.md")}.`;
 }

@@ -36,7 +36,11 @@ export async function runCommand({ program, args, env, stopped, say }: Command):
   const { pid } = child;
   if (pid === undefined) {
     const [{ code }] = (await once(child, "error")) as [NodeJS.ErrnoException];
-    say(code === "ENOENT" ? `${program}: command not found` : `${program} cannot be run (${code})`);
+    say(
+      code === "ENOENT"
+        ? `${program}: command not found`
+        : `${program} cannot be run (${code}). Check that it is an executable file.`,
+    );
     return code === "ENOENT" ? EXIT_NOT_FOUND : EXIT_CANNOT_RUN;
   }
   const onResize = () => signal(-pid, "SIGWINCH");

@@ -1,7 +1,7 @@
 /**
  * @module
- * What one run of `exec` works with: a new stack, or the stores of a running one. Either way it has a Worker, an `INSTANCE`
- * and a Postgres database that nobody else has, so nothing is wiped.
+ * The stack for one `exec` run: a new one, or the stores of a running one. Either way the run gets its own Worker,
+ * `INSTANCE` and Postgres database, so nothing is wiped.
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -92,7 +92,7 @@ export async function startOwnStack(
 
 /** The command gets no `CONTROL`: a fault would hit the others, too. Rejects like `startOwnStack`. */
 export async function useRunningStack(run: Run, running: StackFile): Promise<StackOfRun> {
-  run.say(`Using Redis and Postgres of the running stack (pid ${running.pid}).`);
+  run.say(`Using the running stack's Redis and Postgres (pid ${running.pid}).`);
   const ofStack = bindingsIn(run.projectDir);
   const database = await createDatabase(running, run.name);
   try {
@@ -139,7 +139,10 @@ async function createDatabase(
   const server = await sendSql(postgres, "SHOW cluster_name");
   if (!server.text.includes(TITLE_PREFIX)) return { url: postgres.url, drop: async () => {} };
   const { status, text } = await sendSql(postgres, `CREATE DATABASE ${name}`);
-  if (status !== 200) throw new Error(`Postgres made no database for this run: ${text}`);
+  if (status !== 200)
+    throw new Error(
+      `Postgres could not create a database for this run. Restart the running stack, or pass --own-stack to use a new one. Postgres reported: ${text}`,
+    );
   const drop = async () => {
     // The stack may have been stopped meanwhile.
     await sendSql(postgres, `DROP DATABASE ${name} WITH (FORCE)`).catch(() => undefined);

@@ -136,10 +136,10 @@ describe("FaultEngine", () => {
       /target must be one of shard-1-replica-1, \*/,
     );
     expect(issues({ target: "main", kind: "refuse", delayMs: 5 })).toMatch(
-      /delayMs is possible only/,
+      /delayMs is only allowed/,
     );
     expect(issues({ target: "main", kind: "delay", status: 500 })).toMatch(
-      /status is possible only/,
+      /status is only allowed/,
     );
     expect(issues({ target: "main", kind: "delay", delayMs: 60_001 })).toMatch(
       /delayMs must be at most 60000/,

@@ -71,7 +71,7 @@ export class FaultEngine {
       throw new FaultSpecError([
         {
           at: "fault",
-          message: `is one too many: at most ${FAULTS_MAX} can be active. Delete one first`,
+          message: `exceeds the limit of ${FAULTS_MAX} active faults. Delete one first`,
         },
       ]);
     }
@@ -179,7 +179,7 @@ export class FaultEngine {
         at: "target",
         message:
           choices.length === 0
-            ? `cannot be used: nothing here supports the kind "${spec.kind}"`
+            ? `cannot be used: no target in this stack supports the kind "${spec.kind}"`
             : `must be one of ${choices.join(", ")} for the kind "${spec.kind}"`,
       },
     ]);

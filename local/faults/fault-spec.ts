@@ -94,23 +94,23 @@ function meaningless(kind: FaultKind, given: readonly string[]) {
   const refuse = (fields: readonly string[], why: string) => {
     for (const at of fields) if (given.includes(at)) issues.push({ at, message: why });
   };
-  if (kind !== "error") refuse(["status", "message"], `is possible only with the kind "error"`);
+  if (kind !== "error") refuse(["status", "message"], 'is only allowed with the kind "error"');
   if (!DELAYED.includes(kind)) {
     refuse(
       ["delayMs"],
-      `is possible only with the kinds ${DELAYED.map((name) => `"${name}"`).join(", ")}`,
+      `is only allowed with the kinds ${DELAYED.map((name) => `"${name}"`).join(", ")}`,
     );
   }
   if (kind === "refuse") {
     refuse(
       ["command"],
-      'is not possible with the kind "refuse": the connection ends before its command is read',
+      'is not allowed with the kind "refuse": the connection closes before its command is read',
     );
   }
   if (kind === "lag") {
     refuse(
       ["probability", "count", "skip", "seed", "command", "client"],
-      'is not possible with the kind "lag": it delays the whole replica, not single requests',
+      'is not allowed with the kind "lag": it delays the whole replica, not single requests',
     );
   }
   return issues;

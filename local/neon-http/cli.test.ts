@@ -152,7 +152,7 @@ describe("npm run postgres", () => {
     expect(unknown.code).toBe(2);
     expect(unknown.text).toContain("--potato");
     expect(unreachable.code).toBe(1);
-    expect(unreachable.text).toContain(`Postgres at 127.0.0.1:${port} does not answer`);
+    expect(unreachable.text).toContain(`Postgres at 127.0.0.1:${port} does not respond`);
     expect(unreachable.text).not.toContain("secret");
     expect(unreachable.text).not.toContain("    at ");
   });

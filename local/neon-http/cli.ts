@@ -32,7 +32,7 @@ export async function runNeonHttpOnly(
   const { options } = readCommandLine(
     {
       usage,
-      summary: "Serves a Postgres on this machine as Neon does, until Ctrl-C.",
+      summary: "Runs a local Postgres behind Neon's API until Ctrl-C.",
       options: {
         postgres: {
           kind: "text",
@@ -49,13 +49,13 @@ export async function runNeonHttpOnly(
           kind: "number",
           value: "N",
           default: 4444,
-          help: "port to listen on; 0: any free port",
+          help: "port to listen on; 0 picks a free one",
         },
         host: HOST_OPTION,
         password: {
           kind: "text",
           value: "P",
-          help: "password in the connection string (default: created once and kept in the data folder)",
+          help: "password in the connection string (default: generated once and stored in the data folder)",
         },
       },
     },
@@ -81,7 +81,9 @@ async function serve(settings: Settings): Promise<void> {
     process.stdout.write(instructions({ host, port: http.port, password, settings }));
     const lost = "lost" in postgres ? [postgres.lost.then(() => "lost")] : [];
     if ((await Promise.race([stopped, ...lost])) === "lost")
-      throw new Error("Postgres does not start again.");
+      throw new Error(
+        "Postgres stopped and could not be restarted. See postgres.log in the data folder, then run the command again.",
+      );
   } finally {
     // Postgres first: it tells its clients that it stops.
     await postgres.close();
@@ -115,12 +117,12 @@ function instructions({ host, port, password, settings }: Started): string {
   databaseUrl.password = password;
   databaseUrl.pathname = databaseName || "postgres";
   return [
-    `neon-http serves Postgres (${where}). Ctrl-C stops it.`,
+    `neon-http is serving Postgres (${where}). Press Ctrl-C to stop.`,
     ...(host.notice === null ? [] : [host.notice]),
     "",
     `DATABASE_URL=${databaseUrl.href}`,
     "",
-    "Programs with @neondatabase/serverless need these lines before their first query:",
+    "Programs that use @neondatabase/serverless need these lines before their first query:",
     `  neonConfig.fetchEndpoint = "http://${address}/sql";`,
     `  neonConfig.wsProxy = "${address}/v2";  // for Pool and Client`,
     "  neonConfig.useSecureWebSocket = false;",

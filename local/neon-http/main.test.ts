@@ -63,6 +63,6 @@ describe("neon-http as a child process, in front of a server of the user's", () 
   });
 
   it("tells its supervisor why it cannot start", async ({ expect }) => {
-    await expect(start("mysql://db")).rejects.toThrow("This is not a Postgres connection string.");
+    await expect(start("mysql://db")).rejects.toThrow("connection string is invalid.");
   });
 });

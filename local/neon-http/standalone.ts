@@ -1,4 +1,4 @@
-/** @module `npm run postgres`: a Postgres that is reached as Neon is, without the rest of the stack. */
+/** @module `npm run postgres`: a Postgres behind Neon's API, without the rest of the stack. */
 import { commandText } from "../command/install-location.ts";
 import { runNeonHttpOnly } from "./cli.ts";
 

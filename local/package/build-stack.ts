@@ -68,7 +68,10 @@ function checkParts({ name, module, parts }: PackageCommand): void {
   const files = [module, ...started].map((path) => `${path}.js`);
   const installed = [...USERS_OWN, ...parts.flatMap((part) => PARTS[part].packages)];
   const lost = packagesOf(files, imports).find((one) => !installed.includes(one));
-  if (lost !== undefined) throw new Error(`${name} imports ${lost}, which none of its parts has.`);
+  if (lost !== undefined)
+    throw new Error(
+      `The command ${name} imports ${lost}, which none of its parts installs. Add the package to a part in local/package/on-demand-dependencies.ts.`,
+    );
 }
 
 function copy(path: string): void {

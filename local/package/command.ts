@@ -40,7 +40,7 @@ else if (command === undefined) {
 } else process.exitCode = await run(command);
 
 function wrongName(): string {
-  if (name === "") return "Which command?";
+  if (name === "") return "No command was given.";
   const near = nearest(
     name,
     COMMANDS.map((one) => one.name),
@@ -57,10 +57,10 @@ Usage: ${npxText()} <command> [options]
 
 ${lines.join("\n")}
 
-Options of a command: ${commandText("start")} --help
+Help for a command: ${commandText("start")} --help
 Other options: --help, --version
 
-At its first use a command installs what it needs into ${cacheDir()}.
+On first use, a command installs its dependencies into ${cacheDir()}.
 Set EDGE_KV_PATTERNS_CACHE to choose another folder.
 `;
 }
@@ -105,7 +105,7 @@ async function run(command: PackageCommand): Promise<number> {
   whenLauncherGone(() => child.kill("SIGTERM"));
   return new Promise((resolve) => {
     child.once("error", ({ message }) => {
-      process.stderr.write(`${node} does not run: ${message}\n`);
+      process.stderr.write(`Node.js at ${node} failed to start: ${message}\n`);
       resolve(1);
     });
     child.once("exit", (exitCode) => resolve(exitCode ?? 1));

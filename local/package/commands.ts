@@ -18,7 +18,7 @@ export const COMMANDS: readonly PackageCommand[] = [
   {
     name: "init",
     module: "local/package/init/main",
-    summary: "write a small Worker with a limiter and a lock, or with more patterns",
+    summary: "scaffold a Worker with a rate limiter and a lock, and optionally more patterns",
     parts: [],
   },
   {
@@ -30,44 +30,44 @@ export const COMMANDS: readonly PackageCommand[] = [
   {
     name: "exec",
     module: "local/exec/main",
-    summary: "run a command, such as your tests, with a stack and a clean state",
+    summary: "run a command, such as your tests, against a stack with clean state",
     parts: STACK,
     keepsEnvironment: true,
   },
   {
     name: "redis",
     module: "local/redis-http/standalone",
-    summary: "run Redis alone, for @upstash/redis",
+    summary: "run only Redis, for @upstash/redis",
     parts: ["redis"],
   },
   {
     name: "postgres",
     module: "local/neon-http/standalone",
-    summary: "run Postgres alone, for @neondatabase/serverless and every Postgres tool",
+    summary: "run only Postgres, for @neondatabase/serverless and any Postgres tool",
     parts: ["libraries", "postgres"],
   },
   {
     name: "local",
     module: "local/start",
-    summary: "the same as start",
+    summary: "alias for start",
     parts: STACK,
   },
   {
     name: "lab",
     module: "loadtest/lab",
-    summary: "measure patterns under load, on this machine or on a deployment",
+    summary: "load test the patterns, locally or against a deployment",
     parts: [...STACK, "charts"],
   },
   {
     name: "report",
     module: "loadtest/report",
-    summary: "write the report of a lab run again",
+    summary: "regenerate the report of a lab run",
     parts: ["libraries", "charts", "node"],
   },
   {
     name: "torture",
     module: "loadtest/torture",
-    summary: "test what a pattern promises while its databases fail",
+    summary: "test a pattern's guarantees while its databases fail",
     parts: STACK,
   },
   {
@@ -79,7 +79,7 @@ export const COMMANDS: readonly PackageCommand[] = [
   {
     name: "costs",
     module: "local/costs/main",
-    summary: "print what a month costs, and what common alternatives would cost",
+    summary: "estimate the monthly cost, and compare it with common alternatives",
     parts: [],
   },
   {
@@ -91,25 +91,25 @@ export const COMMANDS: readonly PackageCommand[] = [
   {
     name: "smoke",
     module: "local/smoke/main",
-    summary: "write and read with each pattern of a deployment, and show the times",
+    summary: "check and time each pattern of a deployment",
     parts: [],
   },
   {
     name: "export",
     module: "local/backup/export",
-    summary: "copy a pattern into a file, or make a backup of everything",
+    summary: "export a pattern to a file, or back up everything",
     parts: ["libraries", "node"],
   },
   {
     name: "import",
     module: "local/backup/import",
-    summary: "write a file into a pattern, or restore a backup",
+    summary: "import a file into a pattern, or restore a backup",
     parts: ["libraries", "node"],
   },
   {
     name: "make-secret",
     module: "local/make-secret",
-    summary: "make an API key or a secret for a deployment",
+    summary: "generate an API key or a secret for a deployment",
     parts: ["libraries"],
   },
 ];

@@ -39,7 +39,9 @@ export async function compile(entry: readonly string[], outDir: string): Promise
           found.set(fileName, [...imports, ...dynamicImports]);
           const [named] = /"[\w./-]*\.ts"/.exec(code) ?? [];
           if (named !== undefined && !NAMES_SOURCES.test(fileName)) {
-            throw new Error(`${fileName} names ${named}. Use programPath of install-location.ts.`);
+            throw new Error(
+              `${fileName} refers to the source file ${named}, but the package ships only JavaScript. Resolve the path with programPath() from local/command/install-location.ts.`,
+            );
           }
         },
       },

@@ -184,7 +184,9 @@ export function typeOf(schema: Schema, direction: Direction): string {
     case "object":
       return recordType(schema, direction);
     default:
-      throw new Error(`The types of the client know no schema with the type ${type}.`);
+      throw new Error(
+        `The client type generator does not support the schema type ${type}. Add it in local/package/generate-client-types.ts.`,
+      );
   }
 }
 

@@ -2,7 +2,7 @@
  * @module
  * Installs parts with npm and the lock files of the package, into the folder that all projects share.
  *
- * 1. A folder is complete when it has the file `installed`. An interrupted installation begins anew.
+ * 1. A folder is complete when it has the file `installed`. An interrupted installation starts over.
  * 2. Two commands never install into one folder at the same time: the second one waits.
  * 3. No install script runs.
  */
@@ -49,10 +49,12 @@ export async function installParts(
   }
   if (missing.length === 0) return;
   const listed = missing.map((name) => `${PARTS[name].title} (${PARTS[name].sizeMb} MB)`);
-  say(`Installing into ${cacheDir()}, once: ${new Intl.ListFormat("en-GB").format(listed)}.`);
+  say(
+    `Installing into ${cacheDir()} (first use only): ${new Intl.ListFormat("en-GB").format(listed)}.`,
+  );
   if (missing.includes("miniflare"))
     say(
-      "A project with the newest wrangler needs no Miniflare of ours, and one with Node 24 no Node.",
+      "Miniflare is not needed if the project has the latest wrangler, nor is Node if it has Node 24.",
     );
   const startedAtMs = performance.now();
   const seconds = () => Math.round((performance.now() - startedAtMs) / 1000);
@@ -162,11 +164,12 @@ function projectNpmrc(folder: string): string | null {
 
 function failureText(code: number | string, said: string): string {
   if (typeof code === "string")
-    return `npm is needed for the first start, but does not run: ${code}`;
+    return `The first start needs npm, which failed to run (${code}). Install npm, or add it to the PATH.`;
   const settings =
-    "npm takes registry and token from the .npmrc of the project or of your home folder, not from the files of Yarn or Bun.";
+    "npm reads the registry and token from .npmrc in the project or your home folder, not from Yarn's or Bun's configuration.";
   if (OFFLINE.test(said))
-    return `The npm registry cannot be reached. Only the first start needs the network. ${settings} npm says:\n${said}`;
-  if (/\bE40[13]\b/.test(said)) return `The npm registry refuses. ${settings} npm says:\n${said}`;
-  return `npm could not install what the command needs:\n${said}`;
+    return `The npm registry cannot be reached. Only the first start needs the network. ${settings} npm reported:\n${said}`;
+  if (/\bE40[13]\b/.test(said))
+    return `The npm registry denied access. ${settings} npm reported:\n${said}`;
+  return `npm could not install the command's dependencies. Fix the cause below, then run the command again.\n${said}`;
 }

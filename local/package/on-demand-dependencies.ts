@@ -1,7 +1,7 @@
 /**
  * @module
- * What the commands need and the package does not bring, because it is large. Each command installs the parts that it
- * needs at its first use, unless the project has them already.
+ * The large dependencies that the package does not ship, grouped into parts. Each command installs the parts that it
+ * needs on first use, unless the project already has them.
  */
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";

@@ -90,7 +90,7 @@ describe("the installed package", () => {
     const refused = await behindRegistry(app, [command, "redis"]);
     expect(refused.tokens).toEqual(["Bearer ours"]);
     expect(refused.stderr).toMatch(
-      /once: a Redis client \(1 MB\)\.\n(.*\n)*The npm registry refuses/,
+      /\(first use only\): a Redis client \(1 MB\)\.\n(.*\n)*The npm registry denied access/,
     );
     const unusable = { cwd: app, env: { ...env, EDGE_KV_PATTERNS_CACHE: import.meta.filename } };
     await expect(run(command, ["redis"], unusable)).rejects.toThrow("with EDGE_KV_PATTERNS_CACHE");

@@ -135,7 +135,7 @@ describe("the command line of redis-http", () => {
     const cases: readonly [readonly string[], RegExp][] = [
       [
         ["--redis", `redis://127.0.0.1:${closed.port}`],
-        /No Redis answers at redis:\/\/127\.0\.0\.1/,
+        /No Redis responds at redis:\/\/127\.0\.0\.1/,
       ],
       [
         ["--redis", `redis://:wrong@127.0.0.1:${server.port}`],

@@ -32,35 +32,35 @@ export async function runRedisHttpOnly(argv: readonly string[], form: Form = ONL
   const { options } = readCommandLine(
     {
       usage: form.usage,
-      summary: "Serves a Redis on this machine as Upstash does, until Ctrl-C.",
+      summary: "Runs a local Redis behind Upstash's REST API until Ctrl-C.",
       options: {
         redis: {
           kind: "text",
           value: "URL",
-          help: `use this Redis: redis:// or rediss://, with user, password and database if needed (default: ${form.redis ?? "one is started"})`,
+          help: `use this Redis: redis:// or rediss://, with user, password and database if needed (default: ${form.redis ?? "start a new one"})`,
         },
         data: {
           kind: "text",
           value: "DIR",
           default: relative(".", join(DATA_DIR, "redis-http")),
-          help: "data folder of the Redis that is started",
+          help: "data folder of the Redis that this command starts",
         },
         "http-port": {
           kind: "number",
           value: "N",
           default: 8079,
-          help: "port to listen on; 0: any free port",
+          help: "port to listen on; 0 picks a free one",
         },
         host: HOST_OPTION,
         token: {
           kind: "text",
           value: "T",
-          help: "token that may read and write (default: kept in the data folder; with --redis a new one)",
+          help: "read-write token (default: stored in the data folder; with --redis, a new one)",
         },
         "read-only-token": {
           kind: "text",
           value: "T",
-          help: "token that may only read (default: none)",
+          help: "read-only token (default: none)",
         },
       },
     },
@@ -87,8 +87,8 @@ export async function runRedisHttpOnly(argv: readonly string[], form: Form = ONL
       "",
       `UPSTASH_REDIS_REST_URL=http://${host.name}:${port}`,
       `UPSTASH_REDIS_REST_TOKEN=${token}`,
-      ...(readOnlyToken === null ? [] : [`# Token that may only read: ${readOnlyToken}`]),
-      ...(own === null ? [] : [`# Until the stop: redis-cli -u ${redis}`]),
+      ...(readOnlyToken === null ? [] : [`# Read-only token: ${readOnlyToken}`]),
+      ...(own === null ? [] : [`# While this is running: redis-cli -u ${redis}`]),
       "",
     ].join("\n"),
   );
@@ -124,7 +124,7 @@ async function start({ options, token, readOnlyToken }: Start): Promise<RedisHtt
   if (http.isReady(NODE)) return http;
   await http.close();
   return fail(
-    `No Redis answers at ${withoutPassword(options.redis)}: check the address and the password.`,
+    `No Redis responds at ${withoutPassword(options.redis)}: check the address and the password.`,
   );
 }
 

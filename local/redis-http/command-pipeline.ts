@@ -71,11 +71,11 @@ export class CommandPipeline {
     return new Promise((resolve, reject) => {
       const socket = this.#socket;
       if (!this.isOpen) {
-        throw new StoreError("down", "the connection to the Redis of this node is closed");
+        throw new StoreError("down", "the connection to this node's Redis is closed");
       }
       const waiting = this.#commandsWaiting + commands.length;
       if (waiting > COMMANDS_WAITING_MAX || socket.writableLength > UNSENT_MAX_BYTES) {
-        throw new StoreError("down", "too many commands wait for the Redis of this node");
+        throw new StoreError("down", "too many commands are queued for this node's Redis");
       }
       if (commands.length === 0) return resolve([]);
       this.#commandsWaiting = waiting;
@@ -104,7 +104,7 @@ export class CommandPipeline {
     let slow: StoreError | undefined;
     for (const { sentAtMs, reject } of this.#calls) {
       if (sentAtMs > lastMs) return;
-      slow ??= new StoreError("slow", "Redis did not answer in time");
+      slow ??= new StoreError("slow", "Redis did not respond in time");
       reject(slow);
     }
   }

@@ -32,7 +32,10 @@ export function readCommandTable(reply: Reply): CommandTable {
       keys: moves ? null : { first: Number(first), last: Number(last), step: Number(step) },
     });
   }
-  if (table.size === 0) throw new Error("COMMAND told of no commands");
+  if (table.size === 0)
+    throw new Error(
+      "Redis listed no commands in its COMMAND reply. Use Redis 7.0 or newer, with COMMAND enabled.",
+    );
   return table;
 }
 
@@ -42,11 +45,15 @@ function hasSubcommands(item: Reply): boolean {
 }
 
 function list(reply: Reply): readonly Reply[] {
-  if (!Array.isArray(reply)) throw new Error("COMMAND did not answer a list");
+  if (!Array.isArray(reply))
+    throw new Error(
+      "Redis's COMMAND reply is not a list. Use Redis 7.0 or newer, with COMMAND enabled.",
+    );
   return reply;
 }
 
 function text(reply: Reply): string {
-  if (reply === null || isErrorReply(reply)) throw new Error("COMMAND left a name out");
+  if (reply === null || isErrorReply(reply))
+    throw new Error("An entry in Redis's COMMAND reply has no name. Use Redis 7.0 or newer.");
   return reply.toString();
 }

@@ -80,7 +80,10 @@ export class Executor {
     this.#count(toSend);
     const reply = decodeReply((await this.#store.send([MULTI, ...toSend, EXEC])).at(-1) ?? NULL);
     if (isErrorReply(reply)) return reply;
-    if (!Array.isArray(reply)) throw new Error("EXEC answered something else than a list");
+    if (!Array.isArray(reply))
+      throw new Error(
+        "Redis's EXEC reply is not a list. Check that the server is Redis 7.0 or newer.",
+      );
     const replies: readonly Reply[] = reply;
     return prepared.map((item, index) => restored(item, replies[index] ?? null));
   }

@@ -158,11 +158,13 @@ export class NodeServer {
       const who = "NOPERM this user has no permissions to run the 'monitor' command";
       return refusal(refuse(400, `${who} or its subcommand`));
     }
-    if (!store.isReady)
-      return refusal(storeFailure("down", "the Redis of this node is unreachable"));
+    if (!store.isReady) return refusal(storeFailure("down", "this node's Redis is unreachable"));
     if (this.#eventStreams >= EVENT_STREAMS_MAX) {
       return refusal(
-        refuse(503, `ERR there are ${EVENT_STREAMS_MAX} event streams already, which is the limit`),
+        refuse(
+          503,
+          `ERR the limit of ${EVENT_STREAMS_MAX} event streams is reached: close one first`,
+        ),
       );
     }
     this.#eventStreams += 1;

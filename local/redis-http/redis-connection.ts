@@ -97,7 +97,7 @@ export class RedisConnection {
   }
 
   #down(): StoreError {
-    return new StoreError("down", `the Redis of this node is unreachable (${this.#trouble})`);
+    return new StoreError("down", `this node's Redis is unreachable (${this.#trouble})`);
   }
 
   #connection(more: RedisOptions): Redis {

@@ -1,4 +1,4 @@
-/** @module What the service says about itself: which databases it lacks, and facts for a bug report. */
+/** @module Reads the deployment's status: which databases it lacks, and details for a bug report. */
 import { type ClientOptions, createClient } from "../../shared/client/index.ts";
 import type { Database } from "./checks/check.ts";
 

@@ -20,32 +20,32 @@ const PATTERNS = PROBES.map(({ pattern }) => pattern);
 const { options } = readCommandLine({
   usage: commandText("smoke"),
   summary:
-    "Checks each pattern of a deployment, and tells whether the Worker is far from its databases and objects.",
+    "Checks each pattern of a deployment, and reports whether the Worker is far from its databases and Durable Objects.",
   options: {
     target: {
       kind: "text",
       value: "URL",
-      help: "the service; without it, the running local stack",
+      help: "URL of the service (default: the running local stack)",
     },
     key: {
       kind: "text",
       value: "KEY",
-      help: "its API key, with read and write; without it, the environment variable KV_KEY",
+      help: "its API key, with the read and write scopes (default: the environment variable KV_KEY)",
     },
     pattern: {
       kind: "text",
       value: "A,B",
       isList: true,
-      help: "patterns to try; without it, all that the deployment has a database for",
+      help: "patterns to check (default: all that the deployment has a database for)",
       problem: (list) =>
         list.split(",").every((one) => PATTERNS.some((pattern) => pattern === one))
           ? null
-          : `must name some of ${PATTERNS.join(", ")}`,
+          : `must be one or more of ${PATTERNS.join(", ")}`,
     },
     suffix: {
       kind: "text",
       value: "TEXT",
-      help: "added to the names: for new Durable Objects, or for two runs at once",
+      help: "suffix for all names: to get new Durable Objects, or for two concurrent runs",
       problem: (text) => (/^[a-z0-9]{1,16}$/.test(text) ? null : "must be 1 to 16 of a-z 0-9"),
     },
     redis: {
@@ -57,10 +57,10 @@ const { options } = readCommandLine({
     data: { kind: "text", value: "DIR", help: `as for ${commandText("start")}` },
   },
   more: `Each pattern writes and reads ${ROUNDS} times, and the fastest time counts. Then checks run its Lua scripts and verify the results.
-All names begin with ${NAME}. What was written is deleted at the end.
-Boards and topics stay unless the key has the scope admin. The output has no keys or addresses.
+All names start with ${NAME}. Test data is deleted at the end.
+Boards and topics remain unless the key has the admin scope. The output contains no keys or addresses.
 
-Exit code: 0 all patterns work, ${EXIT.failed} one has failed, ${EXIT.usage} wrong arguments.`,
+Exit code: 0 all patterns work, ${EXIT.failed} a pattern failed, ${EXIT.usage} invalid arguments.`,
 });
 
 try {
@@ -100,10 +100,10 @@ function serviceOf(running: StackFile | null): { readonly url: string; readonly 
   const url = options.target ?? running?.url;
   if (url === undefined) {
     throw new Error(
-      `No local stack is running. Name a service with --target, or start one with ${commandText("start")}.`,
+      `No local stack is running. Pass a service's URL with --target, or start a stack with ${commandText("start")}.`,
     );
   }
   const key = options.key ?? (url === running?.url ? running.key : process.env["KV_KEY"]);
-  if (!key) throw new Error("The API key is missing. Give it with --key, or in KV_KEY.");
+  if (!key) throw new Error("The API key is missing. Pass it with --key, or set KV_KEY.");
   return { url, key };
 }

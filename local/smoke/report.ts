@@ -48,7 +48,10 @@ function summary(facts: Results["facts"], outcomes: readonly Outcome[]): string 
     ...facts,
     "store requests": `at most ${requests} in one call (the Free plan allows ${SUBREQUESTS_MAX})`,
   }).map(([label, fact]) => `${row(label)}${fact}`);
-  return ["This report has no keys or addresses: paste it into a bug report.", ...lines].join("\n");
+  return [
+    "This report contains no keys or addresses, so it is safe to paste into a bug report.",
+    ...lines,
+  ].join("\n");
 }
 
 function redisFindings(findings: Results["findings"], redact: Redact): string {
@@ -103,7 +106,7 @@ function distances(outcomes: readonly Outcome[]): readonly string[] {
       : []),
     ...(far.some(({ timing }) => timing === "do")
       ? [
-          "The Worker is far from its objects. Set LOCATION_HINT. It places only new objects: to try it, run this command with --suffix 2.",
+          "The Worker is far from its Durable Objects. Set LOCATION_HINT. It affects only new objects: to test it, run this command with --suffix 2.",
         ]
       : []),
   ];
@@ -119,9 +122,9 @@ function leftovers(outcomes: readonly Outcome[], redact: Redact): readonly strin
     if (leftover === null) return [];
     const why =
       leftover.code === "missing_scope"
-        ? "That needs a key with the scope admin. The next run uses it again."
+        ? "That needs a key with the admin scope. The next run reuses it."
         : redact(leftover.detail);
-    return [`note: what ${probe.pattern} has made is not all deleted. ${why}`];
+    return [`note: some test data of ${probe.pattern} was not deleted. ${why}`];
   });
   return lines.length === 0 ? [] : [lines.join("\n")];
 }
@@ -145,10 +148,10 @@ function fixOf(code: string, isCheck: boolean): string {
     case "no_answer":
     case "not_the_service":
     case "no_such_endpoint":
-      return "give --target the address that the deploy has printed. If your own Worker has only some patterns, name them with --pattern.";
+      return "set --target to the URL that the deploy printed. If your own Worker has only some patterns, list them with --pattern.";
     case "unauthorized":
     case "missing_scope":
-      return `use a key with the scopes read and write: the key that ${commandText("make-secret")} has printed, not its entry in API_KEYS.`;
+      return `use a key with the read and write scopes: the key that ${commandText("make-secret")} printed, not its entry in API_KEYS.`;
     case "not_configured":
       return `correct the secret or binding. ${commandText("deploy")} checks all of them.`;
     case "stopped":
@@ -156,6 +159,6 @@ function fixOf(code: string, isCheck: boolean): string {
     default:
       // The same store has just served this pattern's writes and reads.
       if (isCheck) return "run it again. If it still fails, report a bug with this output.";
-      return `GET /health/ready names the store that fails, and ${pagePath("docs/operations.md")} says what to do.`;
+      return `GET /health/ready names the failing store, and ${pagePath("docs/operations.md")} says what to do.`;
   }
 }

@@ -24,7 +24,7 @@ export function checkDataFolder(dataDir: string): void {
     foreign.push("worker");
   if (foreign.length === 0) return;
   throw new Error(
-    `The stack would overwrite ${foreign.join(", ")} in ${dataDir}, which it did not create. Give it a folder of its own: --data DIR`,
+    `The stack would overwrite ${foreign.join(", ")} in ${dataDir}, which it did not create. Give it a separate folder: --data DIR`,
   );
 }
 

@@ -1,4 +1,4 @@
-/** @module To which tenant the data of a folder belong, and so its API key. */
+/** @module Decides which tenant a data folder, and therefore its API key, belongs to. */
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { MAIN_TENANT } from "../../shared/config/scopes-and-tenants.ts";

@@ -26,7 +26,7 @@ describe.runIf(process.platform === "linux")("another address of the machine", (
       socket.resume().on("end", () => socket.end("!")),
     );
     expect(await text(connect(port, HOST).end("?"))).toBe("!");
-    expect(host.notice).toContain("needs the key");
+    expect(host.notice).toContain("requires the key");
   });
 
   it("passes on a reset", async ({ expect }) => {

@@ -15,9 +15,9 @@ const EVERYWHERE = "0.0.0.0";
 export const HOST_OPTION = {
   kind: "text",
   value: "HOST",
-  help: `also serve other containers, at this name or address of this machine; ${EVERYWHERE} is all of them`,
+  help: `also listen on this host name or address, for other containers; ${EVERYWHERE} means all interfaces`,
   problem: (value) =>
-    /^[\w.-]+$/.test(value) ? null : `takes a name or an IPv4 address alone, not "${value}".`,
+    /^[\w.-]+$/.test(value) ? null : `takes only a host name or an IPv4 address, not "${value}".`,
 } as const satisfies OptionSpec;
 
 export interface OpenHost {
@@ -55,15 +55,15 @@ export async function openHost(
         await once(server.listen(port, address), "listening");
       }
     }
-    const notice = `Also serving ${addresses.join(", ")}, without encryption. Anybody who reaches it needs the key, a token or the password to use data.`;
+    const notice = `Also serving ${addresses.join(", ")}, without encryption. Access to data still requires the key, a token or the password.`;
     return { name, notice: addresses.length === 0 ? null : notice, close };
   } catch (error) {
     close();
     const { code, port, message } = error as NodeJS.ErrnoException & { readonly port?: number };
     throw new Error(
       code === "EADDRINUSE"
-        ? `Port ${port} of ${host} is in use. Choose another with ${portOptions}.`
-        : `--host ${host} cannot be used (${code ?? message}). Give a name or an IPv4 address of this machine, or ${EVERYWHERE}.`,
+        ? `Port ${port} on ${host} is in use. Choose another with ${portOptions}.`
+        : `--host ${host} cannot be used (${code ?? message}). Pass a host name or an IPv4 address of this machine, or ${EVERYWHERE}.`,
     );
   }
 }

@@ -51,7 +51,7 @@ export function basesProblem({ port, redisPort }: PortBases): string | null {
     ["--redis-port", redisPort, REDIS_PORTS],
   ] as const) {
     if (base < PORT_MIN || base + count - 1 > PORT_MAX) {
-      return `${option} ${base} is out of range. Choose ${PORT_MIN} to ${PORT_MAX - count + 1}: the ${count} ports from there on are used.`;
+      return `${option} ${base} is out of range. Choose ${PORT_MIN} to ${PORT_MAX - count + 1}: the stack uses ${count} consecutive ports.`;
     }
   }
   if (port < redisPort + REDIS_PORTS && redisPort < port + WORKER_PORTS) {

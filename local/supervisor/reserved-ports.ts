@@ -32,7 +32,9 @@ export async function reserveStackPorts(): Promise<ReservedPorts> {
     release();
   }
   const last = FIRST_PORT + BLOCKS * BLOCK_PORTS - 1;
-  throw new Error(`There are not enough free ports between ${FIRST_PORT} and ${last}.`);
+  throw new Error(
+    `There are not enough free ports between ${FIRST_PORT} and ${last}. Stop other stacks or test runs, then try again.`,
+  );
 }
 
 const singlePorts = portsOfOwnBlocks();
@@ -40,7 +42,8 @@ const singlePorts = portsOfOwnBlocks();
 /** A free port that no other call gets, here or in another process, until this process ends. */
 export async function reservePort(): Promise<number> {
   const { done, value } = await singlePorts.next();
-  if (done) throw new Error("There is no free port.");
+  if (done)
+    throw new Error("There is no free port. Stop other stacks or test runs, then try again.");
   return value;
 }
 

@@ -83,7 +83,7 @@ async function bundledWorker(
   const bundle = await bundleWorker(root, dataDir, { stopped });
   say(
     bundle.isCached
-      ? "The Worker has not changed: using the bundle of the last start."
+      ? "The Worker has not changed: reusing the previous bundle."
       : "The Worker is bundled.",
   );
   return workerPlan({ around, dataDir }, bundle.dir, consoleDir);

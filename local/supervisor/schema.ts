@@ -34,7 +34,10 @@ export async function applyLocalSchema(
 ): Promise<void> {
   for (const { path, statement } of readSchema(root)) {
     const { status, text } = await sendSql(postgres, statement);
-    if (status !== 200) throw new Error(`Postgres refused the schema in ${path}: ${text}`);
+    if (status !== 200)
+      throw new Error(
+        `Postgres rejected the schema in ${path}. Check the file, and that the database user may create tables: ${text}`,
+      );
   }
 }
 
@@ -61,7 +64,7 @@ export function sendSql(
       );
       response.on("error", reject);
     });
-    call.on("timeout", () => call.destroy(new Error(`no answer within ${TIMEOUT_MS / 1000} s`)));
+    call.on("timeout", () => call.destroy(new Error(`no response within ${TIMEOUT_MS / 1000} s`)));
     call.on("error", reject);
     call.end(JSON.stringify({ query: statement, params: [] }));
   });

@@ -49,7 +49,7 @@ function readKept(path: string): Partial<Secrets> {
   const parsed = parseJson(readTextFile(path));
   if (parsed.kind === "json") return parsed.value as Partial<Secrets>;
   throw new Error(
-    `${path} ${parsed.fault}. Correct it. Or delete the file: the next start creates new secrets.`,
+    `${path} ${parsed.fault}. Fix the file, or delete it to get new secrets on the next start.`,
   );
 }
 

@@ -60,7 +60,10 @@ export class StackProcesses {
 
   snapshot(id: string): ProcessSnapshot {
     const process = this.#byId.get(id);
-    if (process === undefined) throw new Error(`There is no process ${id}.`);
+    if (process === undefined)
+      throw new Error(
+        `There is no process ${id}. GET /processes on the control endpoint lists them.`,
+      );
     return process.snapshot();
   }
 

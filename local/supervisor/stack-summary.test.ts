@@ -32,7 +32,9 @@ describe("stackSummary", () => {
     const summaryOf = (tenant: string) =>
       stackSummary({ file: { ...FILE, tenant }, dataDir: "/data", tookMs: 1 });
     expect(summaryOf("main")).toContain("ekv_key\n");
-    expect(summaryOf("local")).toContain('ekv_key  (tenant "local", as this folder has data of');
+    expect(summaryOf("local")).toContain(
+      'ekv_key  (tenant "local", because this folder has data from',
+    );
   });
 
   it("has an address of Postgres that tools take as it is", ({ expect }) => {

@@ -1,4 +1,4 @@
-/** @module What a person reads when the stack is ready: what runs where, a call that works, how to stop it. */
+/** @module The summary printed when the stack is ready: what runs where, an example call, and how to stop it. */
 import { relative } from "node:path";
 import { MAIN_TENANT } from "../../shared/config/scopes-and-tenants.ts";
 import type { StackFile, StackRedis } from "../stack-file.ts";
@@ -17,7 +17,7 @@ export function stackSummary(told: {
   // Also with `--host`: browsers give a page on loopback what they give others only over HTTPS.
   const page = `http://${LOOPBACK}:${new URL(file.url).port}`;
   const rows: readonly (readonly [string, string])[] = [
-    ["Service", `${file.url}  (all ten patterns, in a Worker of the stack)`],
+    ["Service", `${file.url}  (all ten patterns, in the stack's own Worker)`],
     ["Redis", `${main.id}  ${main.url}  (RESP ${main.port})`],
     ...range("", nodes),
     ...range("", pairs),
@@ -35,7 +35,7 @@ export function stackSummary(told: {
 
 ${lines.join("\n")}
 
-To call this service as the README pages do, paste this line into another shell:
+To call this service as in the README examples, paste this line into another shell:
 export URL=${file.url} KEY=${file.key} CONTROL=${file.faults.url} PAGE_KEY=${pageKeyOf(file.key)}
 `;
 }
@@ -43,7 +43,7 @@ export URL=${file.url} KEY=${file.key} CONTROL=${file.faults.url} PAGE_KEY=${pag
 /** A program that names no tenant would look for its data elsewhere. */
 function formerTenant({ tenant }: StackFile): string {
   if (tenant === MAIN_TENANT) return "";
-  return `  (tenant "${tenant}", as this folder has data of an earlier version; an empty folder has "${MAIN_TENANT}")`;
+  return `  (tenant "${tenant}", because this folder has data from an earlier version; a new folder uses "${MAIN_TENANT}")`;
 }
 
 /**
@@ -56,9 +56,9 @@ export function ownWorkerVariables(
   written: string | null,
 ): string {
   const apart =
-    "URL is not your own Worker: that has its own port and data, and takes the same KEY.";
+    "URL is not your own Worker, which has its own port and data but accepts the same KEY.";
   if (written !== null)
-    return `${apart}\nFor your own Worker, the variables are in ${relative(".", written)} until the stop.\n`;
+    return `${apart}\nFor your own Worker, the variables are in ${relative(".", written)} until the stack stops.\n`;
   const file = relative(".", devVarsOf(dataDir));
   return `${apart}
 For your own Worker, copy these lines into its .dev.vars, or run: npx wrangler dev --env-file ${file}

@@ -384,7 +384,7 @@ describe("the end of a stack", () => {
     expect(readStack(dataDir)).toBeNull();
     running = await startStack({ bases, dataDir, more: ["--dev-vars", DEV_VARS] });
     expect(pids.filter(isAlive)).toEqual([]);
-    expect(running.output()).toContain("Stopped processes that a killed stack had left running: ");
+    expect(running.output()).toContain("Stopped processes left over from a killed stack: ");
     expect(stack().key).toBe(key);
     expect(await redis(stack().redis.main, "GET", "survives")).toBe("yes");
     expect(await sql("SELECT n FROM survivors")).toEqual([["7"]]);

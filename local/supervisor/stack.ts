@@ -84,7 +84,7 @@ export async function serveStack(options: StackOptions): Promise<void> {
     removeStackFile(dataDir);
     const leftovers = await endLeftovers(dataDir);
     if (leftovers.length > 0)
-      say(`Stopped processes that a killed stack had left running: ${leftovers.join(", ")}`);
+      say(`Stopped processes left over from a killed stack: ${leftovers.join(", ")}`);
     const uses = portUses(bases, isSingleDatabase, isolatesAheadMs.length);
     const taken = await takenPorts(uses);
     if (taken.length > 0) throw new Error(await takenPortsMessage(taken, bases, typed));

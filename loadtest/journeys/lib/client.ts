@@ -1,7 +1,7 @@
 /**
  * @module
- * The client of the journeys. One call sends one request and returns the reply. A body that is not valid JSON must not crash
- * the journey, because it is a wrong answer to be counted.
+ * The HTTP client of the k6 scenarios ("journeys"). One call sends one request and returns the response. An invalid
+ * JSON body must not crash the scenario: it is counted as a wrong response.
  */
 import { sleep } from "k6";
 import http, { type Params, type RefinedResponse } from "k6/http";

@@ -1,7 +1,7 @@
 /**
  * @module
- * What all journeys use to judge answers. What is wrong with one is a sentence that begins with a code; the report counts errors
- * by this code. `null` means that nothing is wrong.
+ * Response assertions for all journeys. A failure is a message that starts with a code, by which the report groups
+ * errors. `null` means that the response is correct.
  */
 import { type Finding, type Observation, VIOLATIONS_MAX } from "../../protocol/k6-output.ts";
 import { SETUP_FAILED } from "../../protocol/setup-failure.ts";

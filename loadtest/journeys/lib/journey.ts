@@ -97,7 +97,7 @@ export function defineJourney(journey: Journey) {
     const startMs = Date.now();
     const outcome = attempt(() => journey.request(service, run, index, obtained));
     if (task !== null) say(requestLine(record(outcome, { index, startMs, plannedMs })));
-    else check(null, { "every answer is right": () => outcome.wrong === null });
+    else check(null, { "every response is correct": () => outcome.wrong === null });
     if (outcome.wrong === null || described >= DESCRIBED_MAX) return;
     described += 1;
     console.warn(`request ${index}: ${outcome.wrong}`);
@@ -149,7 +149,7 @@ function report(finding: Finding, isForPeople: boolean): void {
   const { name, checked, violations } = finding;
   if (!isForPeople) console.log(findingLine(finding));
   else if (violations.length === 0) console.log(`holds: ${name} (checked: ${checked})`);
-  else console.warn(`does not hold: ${name}: ${violations.join("; ")}`);
+  else console.warn(`check failed: ${name}: ${violations.join("; ")}`);
 }
 
 /**

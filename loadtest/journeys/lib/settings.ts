@@ -1,7 +1,7 @@
 /**
  * @module
- * Where a journey sends its requests. The lab says it in environment variables, because every user of the machine can read
- * arguments. A journey that k6 runs without the lab finds the running local stack by itself.
+ * Where a journey sends its requests. The lab passes this in environment variables, because every user of the machine
+ * can read arguments. Run by k6 alone, a journey finds the running local stack itself.
  */
 import type { Task } from "../../protocol/tasks.ts";
 
@@ -40,7 +40,7 @@ function runningStack(): { readonly url: string; readonly key: string } {
     return JSON.parse(open(import.meta.resolve(STACK_FILE)));
   } catch {
     throw new Error(
-      "This journey needs a service. Start the local stack with `npm start`, or name a deployment: KV_LAB_URL=https://kv.example.com KV_LAB_KEY=<API key> k6 run <this file>",
+      "This scenario needs a service. Start the local stack with `npm start`, or pass a deployment: KV_LAB_URL=https://kv.example.com KV_LAB_KEY=<API key> k6 run <this file>",
     );
   }
 }

@@ -80,7 +80,7 @@ export function disorder(entries: readonly Entry[], firstRank: number): string |
   let lowest = Number.POSITIVE_INFINITY;
   let rank = firstRank;
   for (const entry of entries) {
-    if (entry.rank !== rank) return `rank ${entry.rank} is on place ${rank}`;
+    if (entry.rank !== rank) return `rank ${entry.rank} is at position ${rank}`;
     if (entry.score > lowest) return `the score rises at rank ${rank}`;
     lowest = entry.score;
     rank += 1;

@@ -29,8 +29,8 @@ export function chartsOf({ patterns, limit }: Results): Chart[] {
   return [
     barChart(patterns, {
       id: "1-throughput",
-      title: `Answers per second with ${callersText(callersOf(patterns))}`,
-      note: "Right answers. Thin lines are 95 % intervals.",
+      title: `Responses per second with ${callersText(callersOf(patterns))}`,
+      note: "Correct responses only. Thin lines are 95 % intervals.",
       better: "higher",
       row: ({ perSecond }) => estimateRow(perSecond, rateText),
       article: ({ perSecond }) => [perSecond],
@@ -38,14 +38,14 @@ export function chartsOf({ patterns, limit }: Results): Chart[] {
     barChart(patterns, {
       id: "2-response-time",
       title: "Mean response time",
-      note: "Milliseconds from sending a request to the end of its answer.",
+      note: "Milliseconds from sending a request to the end of its response.",
       better: "lower",
       row: ({ meanMs }) => estimateRow(meanMs, (value) => `${ms(value)} ms`),
       article: ({ meanMs }) => [meanMs],
     }),
     byLoad(patterns, {
       id: "3-throughput-by-load",
-      title: "Answers per second by number of requests",
+      title: "Responses per second by number of requests",
       estimate: ({ perSecond }) => perSecond,
       article: ({ perSecond }) => perSecond,
       unit: "/s",
@@ -53,14 +53,14 @@ export function chartsOf({ patterns, limit }: Results): Chart[] {
     }),
     barChart(patterns, {
       id: "4-cpu",
-      title: "CPU time of a request",
+      title: "CPU time per request",
       note: "Milliseconds of CPU time: first the Worker, then all stores.",
       better: "lower",
       row: cpuRow,
     }),
     barChart(patterns, {
       id: "5-tail-latency",
-      title: "Slow requests: P95 and P99",
+      title: "Tail latency: P95 and P99",
       note: "Milliseconds that 95 % and 99 % of the requests did not exceed.",
       better: "lower",
       row: tailRow,
@@ -68,8 +68,8 @@ export function chartsOf({ patterns, limit }: Results): Chart[] {
     }),
     barChart(patterns, {
       id: "6-memory",
-      title: "Memory of the Worker",
-      note: "Highest resident memory of its process. ◆ is the largest container.",
+      title: "Worker memory",
+      note: "Peak resident memory of its process. ◆ is the largest container.",
       better: "lower",
       row: ({ workerMib: mib }) =>
         mib === null ? NOT_SAMPLED : { ends: [mib], label: `${whole(mib)} MiB` },
@@ -131,8 +131,8 @@ function priceChart(patterns: readonly PatternResult[]): Chart {
   });
   return {
     id: "10-price",
-    title: "Price of a million operations",
-    note: "The cheapest and the most expensive, at list prices beyond the free amounts.",
+    title: "Price per million operations",
+    note: "The cheapest and the most expensive, at list prices beyond the free allowances.",
     ...rowsChart(bestFirst(rows, "lower")),
   };
 }
@@ -188,8 +188,8 @@ function byLoad(patterns: readonly PatternResult[], chart: ByLoad): Chart {
     id: chart.id,
     title: chart.title,
     note: hasOneLoad
-      ? "This run has one number of requests. The option --tier all measures three."
-      : "A level line means that the pattern does not slow down as its data grows.",
+      ? "This run measured one tier. Use --tier all to measure all three."
+      : "A flat line means that the pattern does not slow down as its data grows.",
     ...panelsChart(panels, { steps: Object.values(STEPS), stepLabel: "requests" }),
   };
 }
@@ -209,14 +209,14 @@ function capacityChart(patterns: readonly PatternResult[], limit: Results["limit
     }));
     const note =
       perSecond === null
-        ? "above the limit at once"
+        ? "over the limit from the start"
         : `${whole(perSecond.value)}/s at ${callersText(callers ?? 1)}`;
     return { name: pattern.id, note, lines: [{ style: "main", points }] };
   });
   return {
     id: "8-capacity",
-    title: "Capacity: answers per second by number of callers",
-    note: `Full dots: ${limitText(limit)}. Rings: the limit is broken.`,
+    title: "Capacity: responses per second by number of callers",
+    note: `Filled dots: ${limitText(limit)}. Rings: over the limit.`,
     ...panelsChart(panels, { steps, stepLabel: "callers" }),
   };
 }
@@ -244,11 +244,11 @@ function tailChart(patterns: readonly PatternResult[], limit: Results["limit"]):
   });
   return {
     id: "9-tail-at-work",
-    title: "Response time at 50, 70 and 90 % of the capacity",
-    note: `Milliseconds from the planned start of a request. Unlike the callers above, these requests keep coming during a pause, so more of them are slow. Lines from below: P50, P95 and, where enough requests were sent, P99. Dotted: the limit, ${limitText(limit)}.`,
+    title: "Response time at 50, 70 and 90 % of capacity",
+    note: `Milliseconds from a request's scheduled start. Unlike the callers above, these requests keep arriving during a pause, so more of them are slow. Lines from bottom to top: P50, P95 and, where enough requests were sent, P99. Dotted: the limit, ${limitText(limit)}.`,
     ...panelsChart(panels, {
       steps,
-      stepLabel: "of the capacity",
+      stepLabel: "of capacity",
       isLogarithmic: true,
       limit: limit.ms,
     }),

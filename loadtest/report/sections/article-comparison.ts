@@ -13,7 +13,7 @@ export function chartsNote({ run, patterns }: Results): Markup {
   const isOneLoad = run.sessions.some(({ loads }) => loads.some(({ firstTiers }) => firstTiers));
   const text =
     callers === 1
-      ? `One caller sends each request after the answer to the one before, as in the source article. ◆ and dashed lines are the article's numbers, from ${ARTICLE_SOURCE.stack} on another machine.`
+      ? `One caller sends each request after the previous response, as in the source article. ◆ and dashed lines are the article's numbers, from ${ARTICLE_SOURCE.stack} on another machine.`
       : `${callersText(callers)} share the requests. The source article measured one caller, so its numbers are not shown.`;
   return paragraph(text, isOneLoad ? ` ${ONE_LOAD}` : null);
 }
@@ -24,9 +24,9 @@ export function articleSection(patterns: readonly PatternResult[]): Markup | nul
   const { pattern, rate } = ARTICLE_ERRORS;
   const columns = ["Answers/s", "Mean, ms", "P95, ms", "P99, ms", "Memory, MiB"];
   return details(
-    "This run beside the source article",
+    "This run compared with the source article",
     paragraph(
-      `The first number is the article's, the second that of this run. In the article ${percent(rate, 1)} of the 50,000 requests to ${pattern} failed. The article: `,
+      `The first number is the article's, the second this run's. In the article ${percent(rate, 1)} of the 50,000 requests to ${pattern} failed. The article: `,
       element("code", {}, ARTICLE_SOURCE.url.replace("https://", "")),
     ),
     table(

@@ -24,7 +24,7 @@ export function comparisonSection(comparison: Comparison): Markup {
     `Comparison with run ${baselineId}`,
     caveats.length === 0 ? null : list(caveats),
     paragraph(
-      "A difference is named only if the 95 % intervals do not overlap and one number is 1.25 times the other, or twice for the P99. For less, measure both commits in turns: npm run bench.",
+      "A difference is reported only if the 95 % intervals do not overlap and one number is 1.25 times the other, or twice for the P99. For smaller differences, benchmark both commits: npm run bench.",
     ),
     table(
       null,

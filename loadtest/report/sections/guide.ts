@@ -10,7 +10,7 @@ const LAST_WRITE = "every read returns the last write";
 
 /** The patterns that store keys for any purpose. */
 const STORES: readonly [PatternId, promise: string, whenANodeFails: string][] = [
-  ["quorum-consistency", LAST_WRITE, "nothing is lost, and nobody waits"],
+  ["quorum-consistency", LAST_WRITE, "nothing is lost, and no request waits"],
   ["coordinator-ring", LAST_WRITE, `nothing is lost; writes wait ${LEADER_WAIT} for a new leader`],
   [
     "sharding-replica",
@@ -32,34 +32,34 @@ const USES: readonly [title: string, Parts, note: string][] = [
   ],
   [
     "API gateway",
-    { "rate-limiting": "limits for each customer", "cache-aside": "routes and customers' keys" },
+    { "rate-limiting": "per-customer limits", "cache-aside": "routes and customers' API keys" },
     "Each takes one round trip, on every request. Stop floods before the Worker, with Cloudflare's rules.",
   ],
   [
     "Games",
-    { leaderboard: "ranks", "session-store": "players", "line-streams": "results of matches" },
-    "A score that a phone sends again counts once. A running match belongs in a Durable Object.",
+    { leaderboard: "ranks", "session-store": "players", "line-streams": "match results" },
+    "A score that a phone resends counts once. A match in progress belongs in a Durable Object.",
   ],
   [
     "Finance",
-    { "distributed-lock": "one closing run at a time", "line-streams": "notices about bookings" },
+    { "distributed-lock": "one closing run at a time", "line-streams": "booking notifications" },
     "Balances and bookings belong in Postgres, where one transaction changes both accounts.",
   ],
   [
     "Distributed database",
     { "sharding-replica": "distribution", survivor: "agreement", "bloom-sstable": "storage" },
-    "They show how its three layers work. To have such a database, take an existing one.",
+    "They show how its three layers work. If you need such a database, use an existing one.",
   ],
 ];
 
 const CAUTIONS = [
-  "A lease can end while its holder is paused. Send the fencing token with every change, and refuse a lower one where the change is made.",
-  "A lock does not make work happen only once. Store that the work is done, and look there first.",
-  "If the resource can refuse a stale write itself (If-Match), it needs no lock.",
-  "A space of locks is one Durable Object, and so is a store of bloom-sstable. For thousands of requests a second, use several.",
-  "Set every Redis to noeviction. Otherwise a full database deletes sessions, scores and messages.",
-  "Upstash confirms a write before its copies have it. What must never be lost belongs in Postgres, coordinator-ring or quorum-consistency.",
-  "Set the alarm that docs/operations.md describes.",
+  "A lease can end while its holder is paused. Send the fencing token with every write, and have the resource reject lower ones.",
+  "A lock does not make work happen exactly once. Record that the work is done, and check that first.",
+  "If the resource can reject a stale write itself (If-Match), it needs no lock.",
+  "A lock space is one Durable Object, and so is a bloom-sstable store. For thousands of requests per second, use several.",
+  "Set every Redis to noeviction. Otherwise a full database evicts sessions, scores and messages.",
+  "Upstash acknowledges a write before its replicas have it. Data that must never be lost belongs in Postgres, coordinator-ring or quorum-consistency.",
+  "Set up the alert described in docs/operations.md.",
 ];
 
 export function guideSections(guide: Guide): Markup[] {
@@ -95,7 +95,7 @@ export function guideSections(guide: Guide): Markup[] {
   return [
     section(
       "alternatives",
-      "Patterns that store any keys",
+      "General-purpose key-value patterns",
       paragraph(
         `coordinator-ring and quorum-consistency survive the loss of a database only with ${DATABASES}.`,
       ),
@@ -118,7 +118,7 @@ export function guideSections(guide: Guide): Markup[] {
       list(CAUTIONS),
       watch.length === 0
         ? null
-        : details("Alarms from this run", list(watch.map((parts) => join(parts)))),
+        : details("Alert thresholds from this run", list(watch.map((parts) => join(parts)))),
     ),
   ];
 }

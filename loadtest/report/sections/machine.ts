@@ -19,7 +19,7 @@ export function machineSection(run: Run): Markup {
     ["System", `${print.os} ${print.kernel}`],
     ["Speed test of one CPU (lower is faster)", `${print.calibrationMs} ms`],
     [
-      "CPU use in the second before the run",
+      "CPU usage in the second before the run",
       print.busyBefore === null ? "unknown" : percent(print.busyBefore),
     ],
     ["SHA-256 of package-lock.json", print.lockfileSha256?.slice(0, 16) ?? "unknown"],
@@ -29,7 +29,7 @@ export function machineSection(run: Run): Markup {
     "Machine, versions and settings",
     table(null, ["Item", "Value"], rows),
     paragraph(
-      "This command writes the same page again: ",
+      "To regenerate this page: ",
       element("code", {}, `${commandText("report")} <folder>/run.json`),
     ),
   );

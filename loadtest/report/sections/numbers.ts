@@ -24,15 +24,15 @@ export function numbersSections(patterns: readonly PatternResult[]): Markup[] {
     details(
       "All numbers: response time",
       paragraph(
-        "Small: 95 % intervals, from the differences between the repeats; for one repeat a usual difference is assumed. A percentile needs at least ten slower requests.",
+        "Small print: 95 % intervals, from the variation between repeats; with one repeat, a typical variation is assumed. A percentile needs at least ten slower requests.",
       ),
       table("Response times in milliseconds", RESPONSE, eachResponse(patterns, responseCells)),
     ),
     details(
       "All numbers: capacity",
-      table("Each number of callers", CAPACITY, patterns.flatMap(capacityRows)),
+      table("By number of callers", CAPACITY, patterns.flatMap(capacityRows)),
       table(
-        "At 50, 70 and 90 % of the capacity, in milliseconds",
+        "At 50, 70 and 90 % of capacity, in milliseconds",
         STEADY,
         patterns.flatMap(steadyRows),
       ),
@@ -40,12 +40,12 @@ export function numbersSections(patterns: readonly PatternResult[]): Markup[] {
     details(
       "All numbers: CPU, memory and store requests",
       table(
-        "CPU time of a request in microseconds, memory in MiB",
+        "CPU time per request in microseconds, memory in MiB",
         USE,
         eachResponse(patterns, useCells),
       ),
-      paragraph("Store requests that are sent at the same time are one round trip."),
-      table("Averages for each operation", OPERATIONS, patterns.flatMap(operationRows)),
+      paragraph("Store requests that are sent concurrently count as one round trip."),
+      table("Averages per operation", OPERATIONS, patterns.flatMap(operationRows)),
     ),
   ];
 }
@@ -78,7 +78,7 @@ const USE = [
     "Postgres",
     "k6",
     "Worker memory",
-    "Growth of the stores",
+    "Store growth",
   ].map(number),
 ];
 
@@ -124,7 +124,7 @@ function capacityRows({ pattern, capacity }: PatternResult): Child[][] {
 
 const STEADY = [
   "Pattern",
-  ...["Of the capacity", "Requests/s", "Answers/s", "P50", "P95", "P99"].map(number),
+  ...["Of capacity", "Requests/s", "Answers/s", "P50", "P95", "P99"].map(number),
 ];
 
 const steadyRows = ({ pattern, steady }: PatternResult): Child[][] =>

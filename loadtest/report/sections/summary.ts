@@ -70,7 +70,7 @@ function avoidList(avoid: readonly Avoid[]): Markup {
 }
 
 function jobsTable(jobs: readonly Advice[], patterns: readonly PatternResult[]): Markup {
-  const columns = ["I need …", "Take", ...figureNames(patterns).map(number), "Or something else"];
+  const columns = ["I need …", "Take", ...figureNames(patterns).map(number), "Alternative"];
   const rows = jobs.map(({ need, take, reason, figures, instead, otherwise }) => [
     need,
     join([

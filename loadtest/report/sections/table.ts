@@ -1,4 +1,4 @@
-/** @module What the sections of the page are made of. */
+/** @module Building blocks for the report's sections: tables, paragraphs and collapsible details. */
 import { pagePath } from "../../../local/command/install-location.ts";
 import { REPORT_CONSOLE } from "../../../local/supervisor/control/lab-report.ts";
 import type { PatternId } from "../../../shared/patterns.ts";

@@ -9,15 +9,15 @@ import { details, list, number, paragraph, table } from "./table.ts";
 const CONSISTENCY_TEXT: Readonly<Record<ConsistencyLevel, string>> = {
   linearizable:
     "every read returns the last acknowledged write, and all callers see the writes of a key in the same order",
-  fresh: "no read is older than the last write that was acknowledged before it began",
+  fresh: "no read is older than the last write that was acknowledged before it started",
   session: "a caller sees its own writes, and never an older value than before",
-  eventual: "replicas agree some time after the last write",
+  eventual: "replicas converge some time after the last write",
 };
 
 export function verificationSection(patterns: readonly PatternResult[]): Markup {
   const levels = [...new Set(patterns.map(({ pattern }) => pattern.consistency))];
   return details(
-    "What each pattern promises, and what was verified",
+    "What each pattern guarantees, and what was verified",
     table(
       null,
       ["Pattern", "Promise", "Requests", "Verified", "Reads"],
@@ -37,13 +37,15 @@ export const reliabilitySection = ({ reliability }: Guide): Markup =>
   details(
     "Ranking by reliability",
     paragraph(
-      "Patterns share a rank if their errors could be chance. The last column is from the command torture: the longest wait for a write while nodes were killed. That is the easy case: a node that hangs is noticed later.",
+      "Patterns share a rank if their errors could be due to chance. The last column is from the torture command: the longest wait for a write while nodes were killed. That is the easy case: a node that hangs is noticed later.",
     ),
     table(
       null,
       [
         "Pattern",
-        ...["Rank", "Wrong answers", "Failed checks", "At most (95 %)", "After a kill"].map(number),
+        ...["Rank", "Wrong responses", "Failed checks", "At most (95 %)", "After a kill"].map(
+          number,
+        ),
       ],
       reliability.map(({ pattern, rank, estimate, result }) => [
         pattern,
@@ -78,9 +80,9 @@ export function errorsSection(patterns: readonly PatternResult[]): Markup {
     failures.map((failure) => `${pattern.id}: ${failure}`),
   );
   if (rows.length === 0 && failures.length === 0)
-    return details("Errors: none", paragraph("Every answer had the right status and content."));
+    return details("Errors: none", paragraph("Every response had the correct status and content."));
   return details(
-    "Errors and wrong answers",
+    "Errors and wrong responses",
     failures.length === 0 ? null : list(failures),
     table(null, ["Pattern", "Load", "Operation", "Code", number("Status"), number("Count")], rows),
   );

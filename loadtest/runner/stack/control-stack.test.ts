@@ -23,6 +23,6 @@ describe("a call of the control endpoint", () => {
     onTestFinished(() => timeout.mockRestore());
     const call = controlStack(stack, { path: "/faults" });
     await expect(call).rejects.toThrow(ControlError);
-    await expect(call).rejects.toThrow(/did not answer POST http.*\/faults within 90 s/);
+    await expect(call).rejects.toThrow(/did not respond to POST http.*\/faults within 90 s/);
   });
 });

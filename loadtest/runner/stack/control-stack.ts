@@ -28,7 +28,7 @@ export async function controlStack(
   });
   if (!response.ok) {
     throw new ControlError(
-      `The local stack refused the fault or process call ${method} ${path} with status ${response.status}: ${text}`,
+      `The local stack rejected the control request ${method} ${path} with status ${response.status}. Restart the stack, then run again. It returned: ${text}`,
     );
   }
   return JSON.parse(text) as Readonly<Record<string, unknown>>;
@@ -43,7 +43,7 @@ async function answerOf(url: string, request: RequestInit) {
     const isLate = error instanceof Error && error.name === "TimeoutError";
     const reason = isLate ? `within ${ANSWER_WITHIN_MS / 1000} s` : "because it cannot be reached";
     throw new ControlError(
-      `The local stack did not answer ${request.method} ${url} ${reason}. If it has stopped, start the run again.`,
+      `The local stack did not respond to ${request.method} ${url} ${reason}. If it has stopped, start the run again.`,
     );
   }
 }

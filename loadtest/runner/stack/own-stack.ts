@@ -46,7 +46,7 @@ export async function startOwnStack(
   if (isEmptied) await deleteData(dataDir);
   const ports = await reserveStackPorts().catch(({ message }: Error) => {
     throw new StackStartError(
-      `${message} Stop programs that listen there, or start a stack yourself with ${commandText("start")} and give its folder with --data.`,
+      `${message} Stop programs that listen there, or start a stack yourself with ${commandText("start")} and pass its folder with --data.`,
     );
   });
   const spawned = spawnStack({ bases: ports.bases, dataDir, more });

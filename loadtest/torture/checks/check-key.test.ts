@@ -89,7 +89,7 @@ describe("the verdict on a key", () => {
     const [denied, ...operations] = whole.operations;
     if (denied === undefined) throw new Error("there are two calls");
     expect(judgeKey({ ...whole, operations, denied: new Map([["a", denied]]) })).toMatchObject({
-      reason: '"a" was read, although its write had been answered with outcome not_applied',
+      reason: '"a" was read, although its write had returned outcome not_applied',
       operations: whole.operations,
     });
   });

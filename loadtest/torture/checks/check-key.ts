@@ -1,13 +1,13 @@
 /**
  * @module
- * Judges whether the answers about one key keep the promises of a pattern:
+ * Checks the history of one key against a pattern's guarantees:
  *
- * 1. Linearizability: one order of all calls explains every answer, and no call comes before one that had already ended
+ * 1. Linearizability: one order of all calls explains every response, and no call comes before one that had already ended
  *    when it began.
  * 2. A version belongs to one write: every client that sees the version sees the same value.
- * 3. Reads with a session promise read-your-writes and monotonic reads: a client never sees an older value than before.
- * 4. A write that was answered with `outcome: not_applied` has no effect.
- * 5. A write that was answered with `outcome: unknown` may still take effect, but no longer once a later write has been
+ * 3. Reads with a session guarantee read-your-writes and monotonic reads: a client never sees an older value than before.
+ * 4. A write that returned `outcome: not_applied` has no effect.
+ * 5. A write that returned `outcome: unknown` may still take effect, but no longer once a later write has been
  *    acknowledged. The general checkers would allow it at any time, so this is checked here.
  * 6. A value that expires is there until then, and never later.
  *
@@ -119,7 +119,7 @@ function readNotApplied(
     const value = read.ended === null ? undefined : shownBy(read.ended.answer)?.value;
     const write = value === undefined ? undefined : denied.get(value);
     if (write === undefined) continue;
-    const reason = `"${value}" was read, although its write had been answered with outcome not_applied`;
+    const reason = `"${value}" was read, although its write had returned outcome not_applied`;
     return { key: read.key, operations: [write, read], reason };
   }
   return null;
@@ -212,7 +212,7 @@ function reappeared(
     return {
       key: read.key,
       operations: [write, later, read],
-      reason: `"${value}" was read after a later write had been acknowledged. Its own write had been answered with outcome unknown, so it must not take effect that late`,
+      reason: `"${value}" was read after a later write had been acknowledged. Its own write had returned outcome unknown, so it must not take effect that late`,
     };
   }
   return null;

@@ -1,7 +1,4 @@
-/**
- * @module
- * Reduces a judged history to what is needed to judge one more read of the key at the end of the run.
- */
+/** @module Reduces a checked history to what is needed to check one final read of the key at the end of the run. */
 import type { KeyHistory, KeyOperation } from "./check-key.ts";
 
 /** `last`: the read that ended the history. */

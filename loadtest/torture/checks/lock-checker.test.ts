@@ -42,7 +42,7 @@ describe("the judge of locks", () => {
     at(4_000);
     grant("other", 6, 5_000, 6);
     expect(breaches).toEqual([
-      'a: heartbeat was answered "lease over" 498 ms before its end',
+      'a: heartbeat returned "lease over" 498 ms before its end',
       "a: granted to a second client while the first still held it for 498 ms",
       "a: fencing token 4 was granted after 6, but tokens must rise",
       "a: two leases have the same fencing token 6",
@@ -59,9 +59,9 @@ describe("the judge of locks", () => {
     witness.kept("a", "l3", Number.NaN);
     grant("l1", 1, 1_000, witness.highestOf("a"));
     expect(breaches).toEqual([
-      "a: the answer lacks the fencing token or the end of the lease",
-      "a: the answer lacks the fencing token or the end of the lease",
-      "a: the answer lacks the fencing token or the end of the lease",
+      "a: the response lacks the fencing token or the end of the lease",
+      "a: the response lacks the fencing token or the end of the lease",
+      "a: the response lacks the fencing token or the end of the lease",
       "a: fencing token 1 was granted after 3, but tokens must rise",
       "a: granted to a second client while the first still held it for 998 ms",
     ]);
@@ -72,7 +72,7 @@ describe("the judge of locks", () => {
     grant("l1", 1, 9_000);
     witness.kept("a", "l1", 10_000);
     witness.kept("a", "l1", 10_502);
-    expect(breaches).toEqual(["a: promised for 500 ms beyond its hold limit"]);
+    expect(breaches).toEqual(["a: leased for 500 ms beyond its hold limit"]);
   });
 
   it("reports a resource that accepts an old fencing token or refuses a new one", ({ expect }) => {
@@ -82,7 +82,7 @@ describe("the judge of locks", () => {
     witness.shown("a", 8, witness.shows("a", 8), false);
     expect(breaches).toEqual([
       "a: its resource accepted fencing token 6 after 7",
-      "a: its resource refused fencing token 8, although it had seen no higher one",
+      "a: its resource rejected fencing token 8, although it had seen no higher one",
     ]);
   });
 });

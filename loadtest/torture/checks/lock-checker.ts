@@ -1,6 +1,6 @@
 /**
  * @module
- * Judges the answers of a lock service while the clients receive them:
+ * Checks a lock service's responses as the clients receive them:
  *
  * 1. No two clients hold a lock at the same time.
  * 2. No lease ends before its promised end.
@@ -89,14 +89,14 @@ export class LockChecker {
   #judgeLimit(lock: string): void {
     const { untilAt = 0, limitAt = 0 } = this.#held.get(lock) ?? {};
     const beyondMs = Math.ceil(untilAt - limitAt);
-    if (beyondMs > 0) this.#breach(`${lock}: promised for ${beyondMs} ms beyond its hold limit`);
+    if (beyondMs > 0) this.#breach(`${lock}: leased for ${beyondMs} ms beyond its hold limit`);
   }
 
   /** Without this check every comparison with a missing number would be false, and hide a violation. */
   #isWhole(lock: string, ...numbers: readonly number[]): boolean {
     const isWhole = numbers.every(Number.isFinite);
     if (!isWhole)
-      this.#breach(`${lock}: the answer lacks the fencing token or the end of the lease`);
+      this.#breach(`${lock}: the response lacks the fencing token or the end of the lease`);
     return isWhole;
   }
 
@@ -110,7 +110,7 @@ export class LockChecker {
   denied(lock: string, untilAt: number, what: string): void {
     const leftMs = Math.ceil(untilAt - this.#clock());
     if (leftMs > 0)
-      this.#breach(`${lock}: ${what} was answered "lease over" ${leftMs} ms before its end`);
+      this.#breach(`${lock}: ${what} returned "lease over" ${leftMs} ms before its end`);
   }
 
   /** The holder no longer relies on the lease. */
@@ -130,7 +130,7 @@ export class LockChecker {
     }
     if (!isAccepted && fence >= (this.#shown.get(lock) ?? 0)) {
       this.#breach(
-        `${lock}: its resource refused fencing token ${fence}, although it had seen no higher one`,
+        `${lock}: its resource rejected fencing token ${fence}, although it had seen no higher one`,
       );
     }
     if (isAccepted) this.#accepted.set(lock, Math.max(fence, this.#accepted.get(lock) ?? 0));

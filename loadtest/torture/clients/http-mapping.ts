@@ -1,7 +1,7 @@
 /**
  * @module
- * Turns a call on a key into an HTTP request, and a reply into its meaning. Every claim of a reply is taken literally, so
- * that the judgement of the history holds the service to it.
+ * Maps a call on a key to an HTTP request, and the response to an outcome. Every claim in a response is taken
+ * literally, so that the history check holds the service to it.
  */
 import type {
   Condition,

@@ -1,7 +1,7 @@
 /**
  * @module
- * Takes keys that the clients no longer use. Each is read once more and judged. Of its history only what is needed to judge
- * one more read is kept: that read comes at the end of the run and finds lost acknowledged writes.
+ * Retires keys that the clients no longer use. Each is read once more and checked. Only enough history is retained to
+ * check a final read at the end of the run, which detects lost acknowledged writes.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { judgeKey, type KeyHistory } from "../checks/check-key.ts";

@@ -1,7 +1,7 @@
 /**
  * @module
- * One key while clients use it: records its history and tells when it has had enough calls. Each key is used only for a
- * short time, so that its history can be judged and dropped while the run goes on.
+ * A key in use: records its history and reports when it has had enough calls. Keys are short-lived, so that their
+ * histories can be checked and dropped during the run.
  */
 
 import { History } from "../../../shared/histories/history.ts";

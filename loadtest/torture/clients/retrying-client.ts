@@ -1,7 +1,7 @@
 /**
  * @module
- * One client: sends a call to the service and returns its outcome. It repeats a write with an `Idempotency-Key` until
- * the outcome is known, and sometimes once more: the answer must then be the same as before.
+ * A client that retries each write with an `Idempotency-Key` until its outcome is known, and sometimes once more: the
+ * response must then be the same.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { KeyValueAnswer, KeyValueCall } from "../../../shared/histories/register-model.ts";
@@ -100,7 +100,7 @@ export class Caller {
     const [first, second] = [told(answer), told(again.answer)];
     if (first === second) return;
     tally.breach(
-      `${asked(call)} on key ${key.name}, sent again with the same Idempotency-Key: first answer "${first}", second answer "${second}"`,
+      `${asked(call)} on key ${key.name}, retried with the same Idempotency-Key: first response "${first}", second response "${second}"`,
     );
   }
 }

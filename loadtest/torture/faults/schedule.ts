@@ -66,7 +66,7 @@ const interfere =
 
 export const FAULTS: Readonly<Record<FaultKind, FaultDefinition>> = {
   kill: {
-    meaning: "killed, restarts at once with its data",
+    meaning: "killed, restarts immediately with its data",
     begin: (target) => act(target, "kill"),
     isMomentary: true,
   },
@@ -81,7 +81,7 @@ export const FAULTS: Readonly<Record<FaultKind, FaultDefinition>> = {
     end: (target) => act(target, "wipe"),
   },
   pause: {
-    meaning: "frozen, continues later where it stopped",
+    meaning: "paused, resumes later",
     begin: (target) => act(target, "pause"),
     end: (target) => act(target, "resume"),
   },
@@ -90,11 +90,11 @@ export const FAULTS: Readonly<Record<FaultKind, FaultDefinition>> = {
     begin: interfere({ kind: "refuse" }),
   },
   "half-cut": {
-    meaning: "unreachable from one isolate of the Worker only",
+    meaning: "unreachable from just one of the Worker's isolates",
     begin: interfere({ kind: "refuse", client: "isolate-2" }),
   },
   silent: {
-    meaning: "does not answer; requests arrive 20 s late",
+    meaning: "does not respond; requests arrive 20 s late",
     begin: interfere({ kind: "delay", delayMs: 20_000 }),
   },
   "lose-requests": {
@@ -102,7 +102,7 @@ export const FAULTS: Readonly<Record<FaultKind, FaultDefinition>> = {
     begin: interfere({ kind: "drop-request", probability: 0.5 }),
   },
   "lose-replies": {
-    meaning: "carries out every request, but half of its answers are lost",
+    meaning: "executes every request, but half of its responses are lost",
     begin: interfere({ kind: "drop-response", probability: 0.5 }),
   },
   slow: {
@@ -124,12 +124,12 @@ export const FAULTS: Readonly<Record<FaultKind, FaultDefinition>> = {
     isMomentary: true,
   },
   undo: {
-    meaning: "the last migration of slots is rolled back",
+    meaning: "the last slot migration is rolled back",
     begin: () => ({ isForPattern: true, path: "/migrations/latest/rollback" }),
     isMomentary: true,
   },
   worker: {
-    meaning: "the process of the Worker is killed and restarts at once",
+    meaning: "the Worker process is killed and restarts immediately",
     begin: () => act(WORKER, "kill"),
     isMomentary: true,
   },

@@ -27,7 +27,7 @@ export async function* csvLines(
 ): AsyncGenerator<string> {
   const { line: header, separator, names } = await columnsOf(file);
   const others = names.filter((name) => !["member", "score", ""].includes(name));
-  if (others.length > 0) say?.(`These columns are left out: ${others.join(", ")}.`);
+  if (others.length > 0) say?.(`Ignoring these columns: ${others.join(", ")}.`);
   let number = 0;
   let sum = 0;
   const totals = createTotals();
@@ -53,7 +53,8 @@ export async function* csvLines(
     yield* row.map((_, at) => (at === 0 && entry ? JSON.stringify({ board, ...entry }) : ""));
     row = [];
   }
-  if (row.length > 0) throw wrong("a quote is not closed where its cell ends");
+  if (row.length > 0)
+    throw wrong("a quoted cell has no closing quote. Add one at the end of the cell");
   if (warning !== null) say?.(warning);
 }
 
@@ -62,7 +63,7 @@ const sumWarning = ({ member, score }: { member: string; score: number }, board:
 
 function entryOf(cells: readonly string[], names: readonly string[]) {
   if (cells.slice(names.length).some((cell) => cell !== "")) {
-    return `it has more than ${names.length} cells. Put a member that has the separator in double quotes, and write scores without separators`;
+    return `the row has more than ${names.length} cells. Put double quotes around a member that contains the separator, and write scores without separators`;
   }
   const [member = "", score = ""] = ["member", "score"].map((name) => cells[names.indexOf(name)]);
   if (member === "" || score === "") return `${member === "" ? "member" : "score"} is missing`;
@@ -89,7 +90,7 @@ async function columnsOf(file: string): Promise<Columns> {
     if (line === HEADER_LINES_MAX) break;
   }
   if (/^[[{]/.test(first))
-    throw new Error(`${file} is JSON. --board is only for CSV: leave it out.`);
+    throw new Error(`${file} is JSON, and --board is only for CSV. Remove the option.`);
   // Without a header, nothing tells a number that is a member from a score.
   const separator = SEPARATORS.find((one) => {
     const [member = "", score = "", ...more] = cellsOf(first, one) ?? [];
@@ -97,7 +98,7 @@ async function columnsOf(file: string): Promise<Columns> {
   });
   if (separator !== undefined) return { line: 0, separator, names: ["member", "score"] };
   throw new Error(
-    `${file} needs a header with the columns member and score, each once. It begins with ${JSON.stringify(first.slice(0, 80))}. Nothing was imported.`,
+    `${file} needs a header with the columns member and score, each once. It starts with ${JSON.stringify(first.slice(0, 80))}. Nothing was imported.`,
   );
 }
 

@@ -1,11 +1,11 @@
 /**
  * @module
- * Writes the entries of a copy into a ranking.
+ * Imports scores into a ranking.
  *
- * A backup meets scores that were submitted since the loss. The result is the same as if it had come first: the board's mode
- * combines both. Only adding cannot be repeated, so each batch has a name: its place in its ranking. The service knows
- * these names for a day. So a backup is added only to a board that was created or reset within that time, and otherwise the
- * better score counts.
+ * A backup is merged with the scores submitted since the loss, by the board's mode, as if it had come first. Only
+ * increments are not idempotent, so each batch has an idempotency key derived from its position in the ranking. The
+ * service retains those keys for a day, so a backup is added only to a board that was created or reset within that
+ * time. Otherwise the better score wins.
  */
 import type { Client } from "../../../shared/client/index.ts";
 import {
@@ -68,7 +68,7 @@ export function createScoreWriter(client: Client, part: Part) {
       );
       if (error?.code === "idempotency_mismatch") {
         part.say?.(
-          `The board ${board} has another copy already. Of two scores the better one counts.`,
+          `The board ${board} has already received a different import. For each member, the better score is kept.`,
         );
         ranking.mode = "best";
         ({ error } = await send(client, batch, { mode: "best" }));
@@ -76,7 +76,7 @@ export function createScoreWriter(client: Client, part: Part) {
       if (isReplay) {
         // An earlier import has added this batch, but members may have been removed since.
         part.say?.(
-          `The board ${board} has this backup's scores already. Only missing members are restored.`,
+          `The board ${board} already has this backup's scores. Only missing members are restored.`,
         );
         ({ error } = await send(client, batch, { mode: "keep" }));
       }
@@ -118,7 +118,7 @@ async function begin(
   const how = resetAt === undefined ? "created again" : "reset";
   if (Date.now() >= emptiedAt + ADDING_MS) {
     say?.(
-      `The board ${board} was ${how} more than 23 hours ago. Of two scores the better one counts, not their sum.`,
+      `The board ${board} was ${how} more than 23 hours ago. For each member, the better score is kept instead of the sum.`,
     );
     return { ...ranking, mode: "best" };
   }

@@ -33,14 +33,14 @@ type Definition = Operations["PUT /leaderboard/boards/{board}"]["input"]["body"]
 /** The service checks the definition. */
 const boardShape = z.looseObject(
   { board: name("board"), createdAt: timestamp("createdAt"), resetAt: timestamp("resetAt") },
-  "it must be an object in braces",
+  "the line must be a JSON object",
 );
 
 const entryShape = shapeOf({
   board: name("board"),
   member: anyText("member", LIMITS.foreignIdBytes).regex(
     /^\P{Cc}*$/u,
-    "member must not have control characters",
+    "member must not contain control characters",
   ),
   score: z.int({
     error: ({ code }) =>
@@ -53,7 +53,7 @@ const entryShape = shapeOf({
   endsAt: time("endsAt").optional(),
 }).refine(
   ({ window, endsAt }) => (window === undefined) === (endsAt === undefined),
-  "window and endsAt belong together",
+  "window and endsAt must be given together",
 );
 
 type BoardLine = z.infer<typeof boardShape> & { readonly member?: undefined };
@@ -133,7 +133,7 @@ function createChecks(client: Client, part: Part) {
       const both = stored && { stored: inUtc(stored), wanted: inUtc(wanted) };
       const conflict = both && differenceOf(`The board ${board}`, FIELDS, both);
       if (conflict && !isBackup) throw new EntryRefused(line, `${conflict} Delete it first.`);
-      if (conflict) say?.(`${conflict} It gets the entries all the same.`);
+      if (conflict) say?.(`${conflict} Its entries are imported anyway.`);
       const { createdAt, resetAt } = line.entry as BoardLine;
       boards.set(board, { ...(stored ?? wanted), original: { createdAt, resetAt } });
       return;
@@ -147,7 +147,10 @@ function createChecks(client: Client, part: Part) {
     }
     if (!isBackup) {
       if (window === undefined || stored.windows?.includes(window)) return;
-      throw new EntryRefused(line, `The board ${board} has no window ${window}.`);
+      throw new EntryRefused(
+        line,
+        `The board ${board} has no window ${window}. Remove the line, or create the board with that window.`,
+      );
     }
     const ranking = rankingOf(line.entry);
     if (members.of !== ranking) members = { of: ranking, lines: new Map() };

@@ -21,7 +21,7 @@ export function parseScore(cell: string): number | string {
     return `the score ${cell} is in scientific notation, and a spreadsheet may have rounded it. Format its column as a number`;
   }
   const rule = /\d/.test(text) ? "without separators or units" : "written in digits";
-  return `score must be a whole number ${rule}, and not ${cell}`;
+  return `score must be a whole number ${rule}, not ${cell}`;
 }
 
 /** Unicode encodes decimal digits in runs from 0 to 9. Some of these runs are adjacent. */

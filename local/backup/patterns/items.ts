@@ -56,7 +56,7 @@ export const itemsAt = (client: Client, part: Part): Copied<Item> => ({
           headers: part.isBackup ? { "If-None-Match": "*" as const } : {},
         };
         const { error } = await client.request("PUT /cache-aside/items/{id}", put);
-        return refusalUnlessPresent(error, "items of cache-aside", part);
+        return refusalUnlessPresent(error, "cache-aside items", part);
       },
     );
     return 0;

@@ -33,11 +33,14 @@ describe("a record in a file", () => {
   it("says what is wrong with it", ({ expect }) => {
     const value = "1";
     const faults: readonly [unknown, string][] = [
-      [{ key: "b", value: 1 }, "value must be text in double quotes"],
+      [{ key: "b", value: 1 }, "value must be a string"],
       [{ value }, "key is missing"],
       [{ key: "", value }, 'key must be 1 to 512 bytes of UTF-8, and not "." or ".."'],
-      [{ key: "b" }, "it needs a value: either value or valueBase64"],
-      [{ key: "b", value, valueBase64: "MQ==" }, "it needs a value: either value or valueBase64"],
+      [{ key: "b" }, "exactly one of value and valueBase64 is required"],
+      [
+        { key: "b", value, valueBase64: "MQ==" },
+        "exactly one of value and valueBase64 is required",
+      ],
       [{ key: "b", valueBase64: "?" }, "valueBase64 must be base64"],
       [
         { key: "b", value, expiresAt: "soon" },
@@ -45,11 +48,11 @@ describe("a record in a file", () => {
       ],
       [
         { key: "b", value, ttl: 1 },
-        'it has the unknown field "ttl". The fields are key, contentType, value, valueBase64, expiresAt',
+        'unknown field "ttl". The allowed fields are key, contentType, value, valueBase64, expiresAt',
       ],
       [
         { id: "b", value },
-        'it has the unknown field "id". The fields are key, contentType, value, valueBase64, expiresAt',
+        'unknown field "id". The allowed fields are key, contentType, value, valueBase64, expiresAt',
       ],
       [{ key: "b", value: "x".repeat(262_145) }, "value must be at most 262144 bytes"],
       [
@@ -57,7 +60,7 @@ describe("a record in a file", () => {
         "contentType must be 1 to 255 characters on one line",
       ],
       [{ key: "b", value, expiresAt: "2999-01-01T00:00:00Z" }, "expiresAt must be within 366 days"],
-      [[1], "it must be an object in braces"],
+      [[1], "the line must be a JSON object"],
     ];
     for (const [json, fault] of faults) expect(parseRecord(json)).toBe(fault);
   });

@@ -34,7 +34,7 @@ const shape = shapeOf({
   expiresAt: time("expiresAt").optional(),
 }).refine(
   ({ value, valueBase64 }) => (value === undefined) !== (valueBase64 === undefined),
-  "it needs a value: either value or valueBase64",
+  "exactly one of value and valueBase64 is required",
 );
 
 /** The record, or what is wrong with it as a sentence without its full stop. */

@@ -213,6 +213,9 @@ export async function expectStore(client: Client, store: string): Promise<void> 
   });
   if (stores.includes(store)) return;
   const shown = [...stores.slice(0, STORES_SHOWN), ...(stores.length > STORES_SHOWN ? ["…"] : [])];
-  const others = stores.length > 0 ? `It has ${shown.join(", ")}.` : "Is it the right API key?";
+  const others =
+    stores.length > 0
+      ? `Its stores: ${shown.join(", ")}.`
+      : "Check that this is the right API key.";
   throw new Error(`This tenant has no store ${store}. ${others}`);
 }

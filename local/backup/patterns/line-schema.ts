@@ -1,7 +1,4 @@
-/**
- * @module
- * The shapes of lines. Their faults are sentences without a full stop.
- */
+/** @module Schemas for the lines of an import file. Their error messages have no final full stop. */
 import * as z from "zod";
 import { isKeptNumber } from "../../../shared/kernel/json/lossless-numbers.ts";
 import { NAME, PLAIN_NAME_RULE } from "../../../shared/kernel/name-rule.ts";
@@ -9,8 +6,7 @@ import { LIMITS } from "../../../shared/limits.ts";
 
 export const text = (field: string) =>
   z.string({
-    error: ({ input }) =>
-      `${field} ${input === undefined ? "is missing" : "must be text in double quotes"}`,
+    error: ({ input }) => `${field} ${input === undefined ? "is missing" : "must be a string"}`,
   });
 
 const isPathPart = (value: string) => !/^\.{0,2}$/.test(value) && !/\p{Cs}/u.test(value);
@@ -35,7 +31,7 @@ export function sizeFault(
     const nested = level.filter(
       (one) => typeof one === "object" && one !== null && !isKeptNumber(one),
     );
-    if (nested.length > 0 && deep >= LIMITS.jsonDepth) return `${field} is nested too deep`;
+    if (nested.length > 0 && deep >= LIMITS.jsonDepth) return `${field} is nested too deeply`;
     level = nested.flatMap((one) => Object.values(Object(one)));
   }
   const isSmall = Buffer.byteLength(JSON.stringify(value)) <= bytesMax;
@@ -53,18 +49,18 @@ export const shapeOf = <Shape extends z.ZodRawShape>(shape: Shape) =>
   z.strictObject(shape, {
     error: (issue) =>
       issue.code === "unrecognized_keys"
-        ? `it has the unknown field ${JSON.stringify(issue.keys[0])}. The fields are ${Object.keys(shape).join(", ")}`
-        : "it must be an object in braces",
+        ? `unknown field ${JSON.stringify(issue.keys[0])}. The allowed fields are ${Object.keys(shape).join(", ")}`
+        : "the line must be a JSON object",
   });
 
 /** An unknown field comes first: it is often the missing one, misspelled. */
 export const faultOf = ({ issues }: z.ZodError): string =>
   (issues.find(({ code }) => code === "unrecognized_keys") ?? issues[0])?.message ??
-  "it is no such record";
+  "the line is not a valid record for this pattern";
 
-const REVISION = "definitionRevision must be an integer from 1 on";
+const REVISION = "definitionRevision must be a positive integer";
 
 export const definitionRevision = z.int(REVISION).min(1, REVISION).optional();
 
 export const timestamp = (field: string) =>
-  z.int(`${field} must be milliseconds since 1970`).min(1).optional();
+  z.int(`${field} must be a Unix time in milliseconds`).min(1).optional();

@@ -1,7 +1,4 @@
-/**
- * @module
- * Which patterns can be copied, and how.
- */
+/** @module The patterns that can be exported and imported, and the adapter for each. */
 import type { Client } from "../../../shared/client/index.ts";
 import { type Copy, type Exported, exportFile } from "../export-file.ts";
 import { type Imported, importFile } from "../import-file.ts";
@@ -43,9 +40,9 @@ export const COPIED_NAMES = [
 
 /** Of the other patterns: a sentence for users. */
 export const WHY_NOT_COPIED: Readonly<Record<string, string>> = {
-  "distributed-lock": "Locks end within a day, and their holders would not know of the copy.",
+  "distributed-lock": "Locks expire within a day, and their holders would not know about the copy.",
   "session-store":
-    "Sessions end by themselves, and the service knows no id that it could write: users sign in again.",
+    "Sessions expire, and the service does not store their ids, so users sign in again.",
 };
 
 export interface Place extends Part {

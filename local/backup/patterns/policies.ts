@@ -24,7 +24,7 @@ type Stored = Operations["GET /rate-limiting/policies"]["data"]["policies"][numb
 
 const shape = z.looseObject(
   { policy: name("policy"), definitionRevision },
-  "it must be an object in braces",
+  "the line must be a JSON object",
 );
 
 type Policy = z.infer<typeof shape>;
@@ -60,7 +60,7 @@ export function policiesAt(client: Client, part: Part): Copied<Policy> {
     const stored = await storedAs(line);
     if (stored === null) return false;
     const conflict = conflictOf(stored, line);
-    if (conflict !== null) say?.(`${conflict} It stays as it is.`);
+    if (conflict !== null) say?.(`${conflict} It was left unchanged.`);
     const isNewer = isRaised(stored, line);
     if (isNewer)
       say?.(

@@ -37,7 +37,7 @@ const shape = z.looseObject(
     definitionRevision,
     createdAt: timestamp("createdAt"),
   },
-  "it must be an object in braces",
+  "the line must be a JSON object",
 );
 
 type Entry = z.infer<typeof shape>;
@@ -85,7 +85,7 @@ async function linesOf(client: Client, topic: string, { say }: Part): Promise<st
   const stats = await client.request("GET /line-streams/topics/{topic}/stats", { path });
   if (refusalOf(stored.error ?? stats.error) !== null) return [];
   const unfinished = stats.data && unfinishedIn(stats.data);
-  if (unfinished) say?.(`The messages of the topic ${topic} are not copied: ${unfinished}.`);
+  if (unfinished) say?.(`The messages of the topic ${topic} are not exported: ${unfinished}.`);
   const { partitions, maxLength, retentionMs, definitionRevision } = stored.data ?? {};
   const limits = { maxLength: maxLength ?? undefined, retentionMs: retentionMs ?? undefined };
   const lines = [JSON.stringify({ topic, partitions, ...limits, definitionRevision })];
@@ -178,13 +178,13 @@ async function putGroup(client: Client, line: Entry, part: Part) {
     const told = await put({ ...query, ...(createdAt !== null && { createdAt }) });
     if (createdAt === null || told.error?.code !== "bad_query") return told;
     say?.(
-      `This version of the service cannot give ${topic}/${group} the messages from before now.`,
+      `This version of the service cannot deliver earlier messages to ${topic}/${group}: the group only receives new ones.`,
     );
     return await put(query);
   });
   if (stored !== null && createdAt !== null && stored.createdAt > createdAt) {
     say?.(
-      `The group ${topic}/${group} was created again. It gets the messages that it has skipped, and the later ones a second time.`,
+      `The group ${topic}/${group} was recreated after the backup. It receives the messages that it missed, and later ones are redelivered.`,
     );
   }
   return refusal;

@@ -72,11 +72,11 @@ export async function createCluster(
 function whyNot(error: unknown, program: string): string {
   const { code, stderr = "" } = error as { readonly code?: unknown; readonly stderr?: string };
   if (code === "ENOENT" && program === "setpriv") {
-    return "Postgres refuses to run as root, and the program setpriv is missing. Start again as an ordinary user, or install util-linux.";
+    return "Postgres refuses to run as root, and setpriv is not installed. Run the command as a non-root user, or install util-linux.";
   }
   // The file is there, but its loader or a library is not: another C library, such as that of Alpine.
   if (typeof code === "string" || /shared librar|Library not loaded|No such file/.test(stderr)) {
-    return noBuildMessage(stderr.trim() || `initdb cannot be started, ${code}`);
+    return noBuildMessage(stderr.trim() || `initdb failed to start with ${code}`);
   }
-  return `The data folder of Postgres could not be created (initdb: ${code ?? "killed"}): ${stderr.trim()}`;
+  return `The Postgres data folder could not be created (initdb: ${code ?? "killed"}). Fix the cause below, or choose another folder with --data.\n${stderr.trim()}`;
 }

@@ -1,8 +1,8 @@
 /**
  * @module
- * How the built-in Postgres is reached: its socket, and one bounded pool of connections for each user and database that requests name.
+ * Connections to the built-in Postgres: its socket, and one bounded pool for each user and database.
  *
- * Connection strings with names that do not exist reach the main database. Such strings were good in every earlier version.
+ * Unknown user or database names fall back to the main database, because earlier versions accepted them.
  */
 import { connect, type Socket } from "node:net";
 import { join } from "node:path";

@@ -1,7 +1,7 @@
 /**
  * @module
- * Postgres refuses to run as root, as which containers and build machines run everything. There it runs as an ordinary user
- * that may open every file, because project folders are often closed to others.
+ * Postgres refuses to run as root, which is the default user in containers and CI. There it runs as a non-root user
+ * with permission to open any file, because project folders are often not world-readable.
  */
 import { chownSync, statSync } from "node:fs";
 
@@ -18,7 +18,7 @@ const NOBODY = 65_534;
 export function serverUser(folder: string): ServerUser {
   if (process.getuid?.() !== 0) return { prefix: [], own: () => {} };
   if (process.platform !== "linux") {
-    throw new Error("Postgres refuses to run as root. Start again as an ordinary user.");
+    throw new Error("Postgres refuses to run as root. Run the command as a non-root user.");
   }
   const owner = statSync(folder, { throwIfNoEntry: false });
   const { uid, gid } =

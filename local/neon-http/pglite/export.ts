@@ -38,7 +38,10 @@ const TABLES = `
 const SEQUENCES = `SELECT format('%I.%I', nspname, relname) AS name ${USER_RELATIONS} AND relkind = 'S'`;
 
 const folder = process.argv[2];
-if (folder === undefined) throw new Error("usage: node export.ts <folder>");
+if (folder === undefined)
+  throw new Error(
+    "The PGlite data folder is missing. Pass it as the argument: node export.ts <folder>",
+  );
 try {
   await exportAll(folder);
 } catch (error) {

@@ -85,7 +85,7 @@ describe("data of earlier versions, which PGlite has written", () => {
     ]);
     expect(await ask("SELECT has_table_privilege('clerk', 'orders', 'SELECT')")).toEqual([["t"]]);
     await first.close();
-    expect(said.at(-1)).toBe("Postgres: carried over 4 tables.");
+    expect(said.at(-1)).toBe("Postgres: migrated 4 tables.");
     expect((await readdir(folder)).sort()).toEqual([
       "backup.sql",
       "cluster",

@@ -74,15 +74,15 @@ export async function carryOver(
   connectionString: string,
   { say, gone }: { readonly say: (line: string) => void; readonly gone: AbortSignal },
 ): Promise<void> {
-  say("Postgres: carrying over the data of an earlier version …");
+  say("Postgres: migrating data from an earlier version …");
   try {
     const contents = await exportFrom(aside, gone);
     await load(contents, join(aside, "export"), connectionString);
-    say(`Postgres: carried over ${contents.tables.length} tables.`);
+    say(`Postgres: migrated ${contents.tables.length} tables.`);
   } catch (error) {
     const reason = error instanceof Error ? error.message : "unknown";
     throw new Error(
-      `The Postgres data of an earlier version could not be carried over: ${reason}\nThey are still in ${aside}. To start without them, move this folder away.`,
+      `The Postgres data from an earlier version could not be migrated: ${reason}\nIt is still in ${aside}. To start without it, move that folder elsewhere.`,
       { cause: error },
     );
   }

@@ -632,11 +632,11 @@ describe("a connection that breaks", () => {
     const { port } = hangsUp.address() as AddressInfo;
     const connectionString = `postgres://u@127.0.0.1:${port}/d`;
     await expect(openPostgres({ connectionString })).rejects.toThrow(
-      `Postgres at 127.0.0.1:${port} does not answer`,
+      `Postgres at 127.0.0.1:${port} does not respond`,
     );
     hangsUp.close();
     await expect(openPostgres({ connectionString: "localhost:5432" })).rejects.toThrow(
-      "looks like postgres://user:password@host:5432/db",
+      "Use the form postgres://user:password@host:5432/db",
     );
   });
 });

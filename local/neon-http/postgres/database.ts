@@ -44,7 +44,7 @@ export async function openPostgres(options: PostgresOptions): Promise<SqlDatabas
     !URL.canParse(options.connectionString)
   ) {
     throw new Error(
-      "This is not a Postgres connection string. It looks like postgres://user:password@host:5432/db.",
+      "The Postgres connection string is invalid. Use the form postgres://user:password@host:5432/db.",
     );
   }
   const asItIs = new PostgresDatabase(options, null);
@@ -59,7 +59,7 @@ export async function openPostgres(options: PostgresOptions): Promise<SqlDatabas
   const reason = "message" in outcome ? outcome.message : outcome.kind;
   const where = new URL(options.connectionString).host;
   throw new Error(
-    `Postgres at ${where} does not answer (${reason}). Start it, or correct the connection string.`,
+    `Postgres at ${where} does not respond (${reason}). Start it, or correct the connection string.`,
   );
 }
 

@@ -31,7 +31,7 @@ export function postgresError(response: ErrorResponse): PostgresError {
 /** Postgres' message, and what to do where the same would have worked at Neon. */
 export function explained(message: string): string {
   if (!/^extension ".*" is not available$/.test(message)) return message;
-  return `${message} offline, although Neon may have it. Install it in a Postgres server of your own, and name that server with --postgres or LOCAL_POSTGRES_URL`;
+  return `${message} offline, although Neon may have it. Install it in your own Postgres server, and pass that server with --postgres or LOCAL_POSTGRES_URL`;
 }
 
 /** An error that this side words, with Postgres' own code and text for the same event. Its fields are in the order of Neon. */

@@ -1,8 +1,8 @@
 /**
  * @module
- * A Postgres server of one's own has the settings of its machine: time zone, language, form of dates, timeouts. They
- * would change what a query answers, and Neon's sessions do not have them. So each session starts with the values that
- * Postgres has without a configuration. What SQL has set for the database or the role counts, as at Neon.
+ * An external Postgres server has its machine's settings: time zone, locale, date style, timeouts. They would change
+ * query results, and Neon's sessions do not have them, so each session starts with the Postgres defaults. Settings made
+ * in SQL for the database or role still apply, as on Neon.
  */
 import type { SqlResult } from "../database.ts";
 

@@ -103,7 +103,7 @@ class TextStatement implements Submittable {
 
   handleCopyInResponse(connection: Connection): void {
     this.#isCopy = true;
-    (connection as unknown as Wire).sendCopyFail("there is no data to copy in a request over HTTP");
+    (connection as unknown as Wire).sendCopyFail("COPY FROM STDIN is not supported over HTTP");
   }
 
   handleCopyData(): void {

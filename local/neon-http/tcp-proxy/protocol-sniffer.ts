@@ -1,6 +1,6 @@
 /**
  * @module
- * One TCP port for clients of two protocols. Who speaks first says which it is: HTTP begins with a letter, and Postgres'
+ * Serves two protocols on one TCP port, told apart by the first byte: HTTP starts with a letter, and the Postgres
  * protocol with the length of a short packet, so with a zero.
  */
 import type { Server as HttpServer } from "node:http";

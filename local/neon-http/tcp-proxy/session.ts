@@ -1,7 +1,4 @@
-/**
- * @module
- * One connection of a Postgres client: checks the password, then connects it to the server and passes on what both say.
- */
+/** @module One Postgres client connection: checks the password, then proxies it to the server. */
 import type { Duplex } from "node:stream";
 import { isSame } from "../wire/connection-string.ts";
 import { explainedErrors } from "./explained-errors.ts";
@@ -18,7 +15,7 @@ import {
 const PASSWORD_TIMEOUT_MS = 60_000;
 /** TLS, GSSAPI, and then the session. */
 const PACKETS_MAX = 3;
-const OWN_SERVER = "this stack uses a Postgres server of your own: connect to that server";
+const OWN_SERVER = "this stack uses your own Postgres server: connect to that server directly";
 
 export interface SessionOptions {
   readonly password: string;
@@ -138,7 +135,7 @@ class Reader {
       const bytes: Buffer | null = this.#client.read(sizeBytes);
       if (bytes?.length === sizeBytes) return bytes;
       if (this.#client.readableEnded || this.#client.destroyed) {
-        throw new Error("the client has gone");
+        throw new Error("the client disconnected");
       }
       await new Promise<void>((resolve) => {
         this.#wake = resolve;

@@ -1,7 +1,7 @@
 /**
  * @module
- * What a Postgres client says before its first query, and what it is answered ("Frontend/Backend Protocol" in the
- * documentation of PostgreSQL).
+ * The startup messages of a Postgres connection, and the replies to them ("Frontend/Backend Protocol" in the PostgreSQL
+ * documentation).
  */
 
 /** Postgres' own bound (MAX_STARTUP_PACKET_LENGTH), here for the password, too. */

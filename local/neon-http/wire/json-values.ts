@@ -47,7 +47,7 @@ class ArrayReader {
 
   read(): string {
     const json = this.#array();
-    if (this.#at !== this.#text.length) throw new ArrayTextError("text after an array");
+    if (this.#at !== this.#text.length) throw new ArrayTextError("unexpected text after an array");
     return json;
   }
 
@@ -67,7 +67,7 @@ class ArrayReader {
     const end = /[,}]/g;
     end.lastIndex = this.#at;
     const found = end.exec(this.#text);
-    if (found === null) throw new ArrayTextError("an array does not end");
+    if (found === null) throw new ArrayTextError("unterminated array");
     const item = this.#text.slice(this.#at, found.index);
     this.#at = found.index;
     return this.#jsonOfItem(item === "NULL" ? null : item);
@@ -77,7 +77,7 @@ class ArrayReader {
     let item = "";
     for (;;) {
       const next = this.#text[this.#at];
-      if (next === undefined) throw new ArrayTextError("a quoted item does not end");
+      if (next === undefined) throw new ArrayTextError("unterminated quoted array element");
       this.#at += 1;
       if (next === '"') return item;
       item += next === "\\" ? (this.#text[this.#at++] ?? "") : next;
@@ -91,6 +91,6 @@ class ArrayReader {
   }
 
   #expect(character: string): void {
-    if (!this.#skips(character)) throw new ArrayTextError(`no ${character} where one belongs`);
+    if (!this.#skips(character)) throw new ArrayTextError(`expected ${character} in an array`);
   }
 }

@@ -11,8 +11,9 @@ const IDS = Object.keys(TEMPLATES);
 const { options, operands } = readCommandLine({
   // Without npx: outside a project that has the package, npx would ask a registry for this name.
   usage: "edge-kv-patterns init",
-  summary: "Writes a small Worker with a limiter and a lock. It needs no account and no secret.",
-  operands: { name: "folder", help: "where to write it (default: the current one)" },
+  summary:
+    "Scaffolds a small Worker with a rate limiter and a lock. It needs no account and no secrets.",
+  operands: { name: "folder", help: "the project folder (default: the current one)" },
   options: {
     with: {
       kind: "text",
@@ -25,17 +26,17 @@ const { options, operands } = readCommandLine({
   more: `Patterns:
 ${IDS.map((id) => `  ${id}`).join("\n")}
 
-No file that exists is changed: the command prints the lines to add. So you can run it again for one more pattern.
-Exit code: 0 done, ${EXIT.failed} failed, ${EXIT.usage} wrong arguments, ${EXIT.byHand} lines must be added by hand.`,
+Existing files are never changed: the command prints the lines to add instead. Run it again to add a pattern.
+Exit code: 0 done, ${EXIT.failed} failed, ${EXIT.usage} invalid arguments, ${EXIT.byHand} lines must be added by hand.`,
 });
 
 const [folder = ".", second] = operands;
 const stray = operands.find((operand) => options.with !== null && IDS.includes(operand));
 if (stray !== undefined) {
   const advice = `Write --with ${options.with},${stray} for the pattern, or ./${stray} for a folder.`;
-  fail(`"${stray}" can be a pattern or a folder. ${advice}`, EXIT.usage);
+  fail(`"${stray}" could be a pattern or a folder. ${advice}`, EXIT.usage);
 } else if (second !== undefined)
-  fail(`Unexpected argument "${second}". Name one folder.`, EXIT.usage);
+  fail(`Unexpected argument "${second}". Pass only one folder.`, EXIT.usage);
 else {
   try {
     const { said, isComplete } = writeProject({
@@ -46,7 +47,7 @@ else {
     });
     process.stdout.write(said);
     if (!isComplete)
-      fail("\nThe Worker is not complete: first make the changes above by hand.", EXIT.byHand);
+      fail("\nThe Worker is not complete yet: make the changes above by hand first.", EXIT.byHand);
   } catch (error) {
     fail(error instanceof Error ? error.message : String(error), EXIT.failed);
   }
@@ -55,7 +56,7 @@ else {
 function wrongPattern(name: string): string | null {
   if (IDS.includes(name)) return null;
   const near = IDS.find((id) => name !== "" && id.includes(name)) ?? nearest(name, IDS);
-  return `has no pattern "${name}". ${near === null ? `There are: ${IDS.join(", ")}.` : `Did you mean ${near}?`}`;
+  return `has no pattern "${name}". ${near === null ? `Choose from: ${IDS.join(", ")}.` : `Did you mean ${near}?`}`;
 }
 
 function fail(message: string, code: number): void {

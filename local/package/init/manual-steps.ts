@@ -1,6 +1,6 @@
 /**
  * @module
- * What is missing in the files that a project has already, as text to paste. It looks for names and parses nothing.
+ * Lists what a project's existing files lack, as snippets to paste. It searches for names and parses nothing.
  */
 import { posix } from "node:path";
 import {
@@ -57,16 +57,16 @@ export function missingInConfig(config: ProjectFile, ids: readonly PatternId[]):
 export function recommendedForConfig({ path, text }: ProjectFile): string[] {
   const lacks = (...words: string[]) => !words.some((word) => hasWord(active(text), word));
   const flag = step(
-    `To call other Workers of your zone or workers.dev account, add to compatibility_flags in ${path}:`,
+    `To call other Workers in your zone or workers.dev account, add to compatibility_flags in ${path}:`,
     [`"${PUBLIC_FETCH_FLAG}"`],
   );
   const isToml = path.endsWith(".toml");
   const strategy = step(
-    `So that a deploy updates busy Durable Objects at once, not up to five minutes later, add to ${isToml ? "the end of" : '"durable_objects" in'} ${path}:`,
+    `To update busy Durable Objects immediately on deploy, rather than up to five minutes later, add to ${isToml ? "the end of" : '"durable_objects" in'} ${path}:`,
     [isToml ? IMMEDIATE_UPDATES : '"code_update_strategy": { "mode": "immediate" }'],
   );
   const store = step(
-    `So that the limiter keeps its counts when the Worker gets a Redis, add to the vars in ${path} ("redis" if it already counts there):`,
+    `To keep the rate limiter's counts when you add Redis to the Worker, add to the vars in ${path} ("redis" if it already counts there):`,
     [isToml ? 'RATE_LIMIT_STORE = "durable-objects"' : '"RATE_LIMIT_STORE": "durable-objects"'],
   );
   return [

@@ -45,6 +45,8 @@ export function readManifest(folder: string): Manifest | null {
   try {
     return { ...JSON.parse(readFileSync(path, "utf8").trimStart()) };
   } catch (error) {
-    throw new Error(`${path} cannot be read: ${(error as Error).message}`);
+    throw new Error(
+      `${path} cannot be read. Fix the file, then run init again: ${(error as Error).message}`,
+    );
   }
 }

@@ -92,11 +92,11 @@ export function wranglerToml(name: string, ids: readonly PatternId[]): string {
   return `name = "${name}"
 main = "src/index.ts"
 compatibility_date = "2026-10-23"
-# Lets the Worker fetch other Workers of your zone or workers.dev account.
+# Lets the Worker fetch other Workers in your zone or workers.dev account.
 compatibility_flags = ["${PUBLIC_FETCH_FLAG}"]
 
 [vars]
-# The limiter and the locks stay there, also when the Worker gets a Redis for another pattern.
+# Keeps rate limits and locks in Durable Objects, even if you add Redis for another pattern.
 RATE_LIMIT_STORE = "durable-objects"
 LOCK_STORE = "durable-objects"
 

@@ -45,9 +45,9 @@ describe("a new project", () => {
 
   it("is not written if the source of the package is unknown or gone", ({ expect }) => {
     const unknown = machine({ "npx/package.json": "{}" });
-    expect(unknown.init).toThrow("It is not known where this package came from.");
+    expect(unknown.init).toThrow("cannot tell where this package was installed from");
     expect(readdirSync(unknown.root)).toEqual(["npx"]);
-    expect(machine({}, "file:kv.tgz").init).toThrow(/kv\.tgz, which is gone/);
+    expect(machine({}, "file:kv.tgz").init).toThrow(/kv\.tgz, which no longer exists/);
   });
 
   it("has a name that Cloudflare takes", ({ expect }) => {
@@ -93,7 +93,7 @@ describe("a project that is there", () => {
     for (const line of [
       '"LockServer": { "type": "durable-object", "storage": "sqlite" }',
       'export { LockServer } from "../src/distributed-lock";',
-      "src/distributed-lock.ts is a file of your own.",
+      "src/distributed-lock.ts already exists with your own content.",
       "Add to .gitignore:\n  .wrangler\n  .dev.vars\n",
       `npm install 'edge-kv-patterns@${GIT}' hono@4\n  npx wrangler dev --port 8800\n`,
     ])

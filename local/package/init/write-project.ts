@@ -1,6 +1,6 @@
 /**
  * @module
- * Writes the files of a project that are not there yet, and says what comes next. It never changes a file.
+ * Writes the project files that do not exist yet, and prints the next steps. It never changes an existing file.
  */
 import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, posix, relative, resolve } from "node:path";
@@ -42,7 +42,7 @@ const TEMPLATES_DIR = join(import.meta.dirname, "templates");
 export function writeProject(options: InitOptions): InitOutcome {
   const folder = resolve(options.folder);
   if (existsSync(folder) && !statSync(folder).isDirectory())
-    throw new Error(`${options.folder} is a file. Name a folder.`);
+    throw new Error(`${options.folder} is a file. Pass a folder.`);
   const read = (path: string): ProjectFile | undefined =>
     existsSync(join(folder, path))
       ? { path, text: readFileSync(join(folder, path), "utf8") }
@@ -74,7 +74,9 @@ export function writeProject(options: InitOptions): InitOutcome {
     files.set(path, text);
     // One that the main module imports is ours, with the user's changes.
     if ((read(path)?.text ?? text) !== text && !(main && isImported(main, id)))
-      byHand.push(`${path} is a file of your own. Copy ours under another name: ${template}`);
+      byHand.push(
+        `${path} already exists with your own content. Copy the template under another name: ${template}`,
+      );
   }
 
   const left = [...files.keys()].filter((path) => existsSync(join(folder, path)));
@@ -89,7 +91,7 @@ export function writeProject(options: InitOptions): InitOutcome {
       `Written to ${folder}:`,
       written.map(([path]) => path),
     ),
-    ...list("Left as they were:", left),
+    ...list("Left unchanged:", left),
     ...byHand,
     ...(config ? recommendedForConfig(config) : []),
     ...nextSteps(options, { ids, manifest, source, hasPort }),
@@ -105,10 +107,15 @@ function addSource(
 ): string {
   const source = sourceOf(packageDir);
   const instead = "Run `npx ./FILE.tgz init` or `npx git+https://… init`. Nothing was written.";
-  if (source === null) throw new Error(`It is not known where this package came from. ${instead}`);
+  if (source === null)
+    throw new Error(
+      `init cannot tell where this package was installed from, so it cannot add it to package.json. ${instead}`,
+    );
   if (source.kind === "address") return source.address;
   if (!existsSync(source.path))
-    throw new Error(`This package came from ${source.path}, which is gone. ${instead}`);
+    throw new Error(
+      `This package was installed from ${source.path}, which no longer exists, so init cannot add it to package.json. ${instead}`,
+    );
   if (statSync(source.path).isDirectory()) return `file:${relative(folder, source.path) || "."}`;
   files.set(basename(source.path), readFileSync(source.path));
   return `file:${basename(source.path)}`;
@@ -142,7 +149,7 @@ function nextSteps({ folder, nodeVersion }: InitOptions, written: Written): stri
   const needsNode =
     nodeVersion.localeCompare(WRANGLER.node, "en", { numeric: true }) < 0 &&
     dependencyOf(manifest, "node") === undefined;
-  const nodeNote = `Wrangler needs Node ${WRANGLER.node} or later, and this is ${nodeVersion}. So node@24 below gives the project a Node of its own.`;
+  const nodeNote = `Wrangler needs Node ${WRANGLER.node} or later, but this is ${nodeVersion}. The node@24 package below gives the project its own Node.`;
   const prepare = [
     ...(resolve(folder) === resolve() ? [] : [`cd ${quoted(folder)}`]),
     ...installs(written, needsNode),

@@ -87,7 +87,7 @@ describe("init", () => {
   it.for([
     [["--with", "streams"], 2, '--with has no pattern "streams". Did you mean line-streams?'],
     [["--with", "leaderboard", "cache-aside"], 2, "Write --with leaderboard,cache-aside"],
-    [["package.json"], 1, "package.json is a file. Name a folder."],
+    [["package.json"], 1, "package.json is a file. Pass a folder."],
   ] as const)("refuses %j", async ([args, code, said]) => {
     const stderr = expect.stringContaining(said);
     await expect(init(...args)).rejects.toMatchObject({ code, stderr });

@@ -41,7 +41,7 @@ describe("redis-http without its Redis", () => {
       expect([status, json()]).toEqual([
         503,
         {
-          error: expect.stringMatching(/^the Redis of this node is unreachable.*nothing was sent$/),
+          error: expect.stringMatching(/^this node's Redis is unreachable.*nothing was sent$/),
         },
       ]);
     }

@@ -1,6 +1,6 @@
 /**
  * @module
- * Reads the commands from a JSON body. Refusals have the words of Upstash.
+ * Reads the commands from a JSON body. Errors use Upstash's wording.
  *
  * Strings become UTF-8, numbers the digits that were written, booleans `true` and `false`.
  */

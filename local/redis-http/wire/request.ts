@@ -40,10 +40,13 @@ export function readFormat(headers: IncomingHttpHeaders, work: Work): Parsed<For
     return { kind: "bad", error: `ERR invalid Upstash-Response-Format: use "json" or "resp2"` };
   }
   if (encoding === "base64") {
-    return { kind: "bad", error: "ERR Upstash-Encoding: base64 cannot go with the resp2 format" };
+    return {
+      kind: "bad",
+      error: "ERR Upstash-Encoding: base64 cannot be combined with the resp2 format",
+    };
   }
   return work.kind === "transaction"
-    ? { kind: "bad", error: "ERR /multi-exec answers in the json format only" }
+    ? { kind: "bad", error: "ERR /multi-exec supports only the json response format" }
     : { kind: "ok", value: "resp2" };
 }
 

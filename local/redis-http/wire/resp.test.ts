@@ -49,7 +49,9 @@ describe("ReplySplitter", () => {
 
   it("refuses what is no RESP2", ({ expect }) => {
     const bytes = Buffer.from("$abc\r\nabc\r\n");
-    expect(() => new ReplySplitter().take(bytes)).toThrow("not a RESP2 reply");
+    expect(() => new ReplySplitter().take(bytes)).toThrow(
+      "The server's reply is not RESP2. Check that the address belongs to a Redis server.",
+    );
   });
 });
 

@@ -110,7 +110,10 @@ function lengthAt(bytes: Buffer, start: number): number {
   let length = 0;
   for (let at = start + 1; bytes[at] !== CR; at += 1) {
     const digit = (bytes[at] ?? 0) - ZERO;
-    if (digit < 0 || digit > 9) throw new Error("not a RESP2 reply");
+    if (digit < 0 || digit > 9)
+      throw new Error(
+        "The server's reply is not RESP2. Check that the address belongs to a Redis server.",
+      );
     length = length * 10 + digit;
   }
   return length;

@@ -1,4 +1,4 @@
-/** @module What `smoke` checks of cache-aside. */
+/** @module The smoke checks for cache-aside. */
 import { AWKWARD_JSON, type Check, dataOf, expectEqual, TTL_MS } from "./check.ts";
 
 const LOADED = "/cache-aside/loaded/{id}";

@@ -1,4 +1,4 @@
-/** @module What `smoke` checks of distributed-lock. */
+/** @module The smoke checks for distributed-lock. */
 import { type Check, dataOf, expectEqual } from "./check.ts";
 
 const LOCK = "/distributed-lock/{space}/locks/{name}";

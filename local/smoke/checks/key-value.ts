@@ -1,4 +1,4 @@
-/** @module What `smoke` checks of the four key-value patterns, which share one API. */
+/** @module The smoke checks for the four key-value patterns, which share one API. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Client, Values } from "../../../shared/client/index.ts";
 import { type Check, dataOf, expectEqual, expectListed, TTL_MS } from "./check.ts";

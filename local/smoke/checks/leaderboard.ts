@@ -1,4 +1,4 @@
-/** @module What `smoke` checks of leaderboard. */
+/** @module The smoke checks for leaderboard. */
 import { AWKWARD_JSON, type Check, dataOf, expectEqual } from "./check.ts";
 
 const BOARD = "/leaderboard/boards/{board}";

@@ -1,4 +1,4 @@
-/** @module What `smoke` checks of line-streams. */
+/** @module The smoke checks for line-streams. */
 import { AWKWARD_JSON, type Check, dataOf, expectEqual, type Fixture } from "./check.ts";
 
 const TOPIC = "/line-streams/topics/{topic}";

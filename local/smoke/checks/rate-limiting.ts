@@ -1,4 +1,4 @@
-/** @module What `smoke` checks of rate-limiting: each algorithm has its own scripts. */
+/** @module The smoke checks for rate-limiting: each algorithm has its own scripts. */
 import { type Check, dataOf, expectEqual } from "./check.ts";
 
 const LIMIT = 10;

@@ -1,4 +1,4 @@
-/** @module What `smoke` checks of session-store. */
+/** @module The smoke checks for session-store. */
 import { createClient } from "../../../shared/client/index.ts";
 import {
   AWKWARD_JSON,

@@ -174,7 +174,7 @@ async function act(
       return null;
     case "wipe":
       if (all.every(({ plan }) => plan.wipe === undefined))
-        return problem(409, `${id} has no data that can be removed.`);
+        return problem(409, `${id} has no data to wipe.`);
       for (const one of all) await one.wipe();
       await afterWipe(process);
       return null;

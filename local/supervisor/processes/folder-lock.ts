@@ -45,7 +45,7 @@ export async function lockDataFolder(dataDir: string, url: string): Promise<Fold
     const who = other === null ? "" : ` (${other.url}, pid ${other.pid})`;
     const kill = other === null ? "" : ` or "kill ${other.pid}"`;
     throw new Error(
-      `Another local stack already uses ${dataDir}${who}. Stop it with Ctrl-C${kill}, or start this one with a folder and ports of its own: --data DIR --port N --redis-port N`,
+      `Another local stack already uses ${dataDir}${who}. Stop it with Ctrl-C${kill}, or start this one with its own folder and ports: --data DIR --port N --redis-port N`,
     );
   }
   writeFileSync(path, JSON.stringify({ ...identify(process.pid), url }), { mode: 0o600 });

@@ -62,7 +62,9 @@ export class Channel {
   /** Rejects after a timeout, or when the child dies. */
   ask<Request extends SupervisorRequest>(request: Request): Promise<AnswerTo<Request>> {
     if (this.#waiting.size >= WAITING_MAX)
-      return Promise.reject(new Error(`more than ${WAITING_MAX} requests wait for an answer`));
+      return Promise.reject(
+        new Error(`more than ${WAITING_MAX} requests are waiting for a response`),
+      );
     const id = ++this.#lastId;
     return new Promise((resolve, reject) => {
       const settle = (outcome: ChildAnswer | Error) => {
@@ -72,7 +74,7 @@ export class Channel {
         else resolve(outcome as AnswerTo<Request>);
       };
       const timer = setTimeout(
-        () => settle(new Error(`no answer within ${ANSWER_TIMEOUT_MS} ms`)),
+        () => settle(new Error(`no response within ${ANSWER_TIMEOUT_MS} ms`)),
         ANSWER_TIMEOUT_MS,
       );
       this.#waiting.set(id, settle);

@@ -201,7 +201,9 @@ describe("a managed process", () => {
       `process.on("message",(m)=>{if(m.type==="counters")setTimeout(()=>process.send({type:"counters",id:m.id,counters:{x:{id:m.id}}}),20/m.id)
        else process.exit()});process.send({type:"ready"});`,
     );
-    await expect(one.ask({ type: "counters" })).rejects.toThrow("one is not running");
+    await expect(one.ask({ type: "counters" })).rejects.toThrow(
+      "one is not running. Start it first.",
+    );
     await one.start();
     const answers = await Promise.all([1, 2, 3].map(() => one.ask({ type: "counters" })));
     expect(answers.map(({ counters }) => counters)).toEqual([1, 2, 3].map((id) => ({ x: { id } })));

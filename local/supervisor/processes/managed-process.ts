@@ -148,7 +148,7 @@ export class ManagedProcess {
   /** One request over its IPC channel. Rejects when it is not running or does not answer in time. */
   ask<Request extends SupervisorRequest>(request: Request): Promise<AnswerTo<Request>> {
     const answer = this.#run?.channel?.ask(request);
-    return answer ?? Promise.reject(new Error(`${this.plan.id} is not running`));
+    return answer ?? Promise.reject(new Error(`${this.plan.id} is not running. Start it first.`));
   }
 
   async #begin(): Promise<void> {

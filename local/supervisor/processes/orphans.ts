@@ -1,6 +1,6 @@
 /**
  * @module
- * Ends what a dead run has left on a folder: processes that are still stopping, or whose guard (`exit-with-parent.ts`) was
+ * Stops the processes that a dead run left on a folder: processes that are still stopping, or whose guard (`exit-with-parent.ts`) was
  * killed, too.
  *
  * 1. `<folder>/processes.json` lists every process of a stack from the moment it was spawned. Only a process with the
@@ -47,7 +47,7 @@ export async function endLeftovers(folder: string): Promise<readonly string[]> {
     const waitedMs = performance.now() - startMs;
     if (waitedMs > GIVE_UP_MS) {
       throw new Error(
-        `Processes of an earlier run still use ${folder} and cannot be ended. Run: kill -9 ${pids.join(" ")}`,
+        `Processes from an earlier run still use ${folder} and could not be stopped. Run: kill -9 ${pids.join(" ")}`,
       );
     }
     if (waitedMs > GRACE_MS)

@@ -1,7 +1,4 @@
-/**
- * @module
- * What the system says about processes. It reuses pids, so a process is identified by its pid and its start time.
- */
+/** @module Identifies a process by its pid and start time, because the system reuses pids. */
 import { execFileSync } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
 

@@ -149,7 +149,7 @@ function spawnDetached(launch: Launch): ChildProcess {
 function endOfLog({ logFile }: Launch): string {
   if (logFile === undefined || !existsSync(logFile)) return "";
   const said = readFileSync(logFile, "utf8").trimEnd().split("\n").slice(-LOG_TOLD_LINES);
-  return `\nThe end of ${logFile}:\n${said.join("\n")}`;
+  return `\nLast lines of ${logFile}:\n${said.join("\n")}`;
 }
 
 function openLog(path: string): number {

@@ -66,8 +66,10 @@ function add(path: string, bindings: Bindings): readonly string[] {
   const text = withoutLegacyLines(user.text, linesOf(bindings));
   const isAbsent = user.isAbsent || (user.text !== "" && text === "");
   const { entries, skipped } = scanEnvFile(Buffer.from(text, ENCODING).toString());
-  if (text.includes("\0")) throw new Error("it is not UTF-8, so wrangler cannot read it.");
-  if (entries.length === 0 && skipped.length > 0) throw new Error("it has no NAME=value lines.");
+  if (text.includes("\0"))
+    throw new Error("it is not UTF-8, so wrangler cannot read it. Save it as UTF-8.");
+  if (entries.length === 0 && skipped.length > 0)
+    throw new Error("it has no NAME=value lines. Pass a file such as .dev.vars.");
 
   const userValues = new Map(entries.map(({ name, rawValue }) => [name, unquoted(rawValue)]));
   const lines = linesOf(bindings, (name) => !userValues.has(name));
@@ -137,7 +139,7 @@ function unquoted(rawValue: string): string {
 function read(path: string): string | null {
   const stats = fs.statSync(path, { throwIfNoEntry: false });
   if (stats === undefined) return null;
-  if (!stats.isFile()) throw new Error("it is not a regular file.");
+  if (!stats.isFile()) throw new Error("it is not a regular file. Pass a file such as .dev.vars.");
   return fs.readFileSync(path, ENCODING);
 }
 

@@ -112,7 +112,7 @@ describe("secrets", () => {
     const dir = folder();
     writeFileSync(join(dir, "secrets.json"), "{");
     expect(() => loadSecrets(dir, [])).toThrow(
-      /secrets.json is not valid JSON at line 1.* the next start creates new secrets/,
+      /secrets.json is not valid JSON at line 1.* new secrets on the next start/,
     );
   });
 });

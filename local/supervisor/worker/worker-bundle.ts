@@ -106,7 +106,7 @@ async function run(
   } catch (error) {
     const { stdout = "", stderr = "" } = error as { stdout?: string; stderr?: string };
     throw new Error(
-      `The Worker could not be bundled. wrangler says:\n${`${stdout}${stderr}`.trim() || String(error)}`,
+      `The Worker could not be bundled. Wrangler reported:\n${`${stdout}${stderr}`.trim() || String(error)}`,
     );
   }
 }
