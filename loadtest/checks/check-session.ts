@@ -40,7 +40,7 @@ const REFUSALS: readonly number[] = [0, 429, 503, 504];
 /** The part of the requests that may be refused while there is only one caller. */
 const REFUSED_ALONE_MAX = 0.01;
 
-interface Answered {
+interface SessionResults {
   readonly records: readonly RequestRecord[];
   readonly loads: readonly Load[];
   /** Of the journey, which compares the stored data with all requests. */
@@ -58,13 +58,19 @@ const isRefusal = ({ status, error }: Pick<RequestRecord, "status" | "error">): 
   !FOUND_WRONG.test(error) &&
   (error === "contended" || REFUSALS.includes(status));
 
-interface Verdict {
+interface CheckOutcome {
   readonly failures: string[];
   /** What nobody can judge, because writes were refused. */
   readonly unjudged: string[];
 }
 
-export function judgeAnswers({ records, loads, findings, history, operations }: Answered): Verdict {
+export function judgeAnswers({
+  records,
+  loads,
+  findings,
+  history,
+  operations,
+}: SessionResults): CheckOutcome {
   const wrong = records.filter((record) => record.error !== null && !isRefusal(record));
   const alone = loads.filter(({ kind }) => kind === "response").flatMap(answersOf);
   const refusedAlone = alone.filter(isRefusal);

@@ -17,13 +17,13 @@ interface Subject {
   readonly kinds: readonly FaultKind[];
   /** Path, below that of the pattern, that tells whether nodes still have to catch up. */
   readonly progressPath: string | null;
-  readonly isWhole: (told: Told) => boolean;
+  readonly isWhole: (body: StatusBody) => boolean;
 }
 
-type Told = Readonly<Record<string, unknown>>;
-type Nodes = readonly Told[];
+type StatusBody = Readonly<Record<string, unknown>>;
+type Nodes = readonly StatusBody[];
 
-const nodesOf = (told: Told): Nodes => (told["nodes"] ?? []) as Nodes;
+const nodesOf = (body: StatusBody): Nodes => (body["nodes"] ?? []) as Nodes;
 
 const RESHARDING: readonly FaultKind[] = ["join", "leave", "undo"];
 
@@ -43,8 +43,8 @@ const SUBJECTS: Readonly<Record<string, Partial<Subject>>> = {
   "coordinator-ring": {
     canExpire: true,
     progressPath: "/ring",
-    isWhole: (told) =>
-      told["copying"] === 0 && nodesOf(told).every(({ state }) => state === "alive"),
+    isWhole: (body) =>
+      body["copying"] === 0 && nodesOf(body).every(({ state }) => state === "alive"),
   },
   "quorum-consistency": {
     canExpire: true,
@@ -85,7 +85,7 @@ export async function isWhole(
       headers: { authorization: `Bearer ${key}` },
       signal: AbortSignal.timeout(ANSWER_WITHIN_MS),
     });
-    return subject.isWhole((await response.json()) as Told);
+    return subject.isWhole((await response.json()) as StatusBody);
   } catch {
     return false;
   }

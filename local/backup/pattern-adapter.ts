@@ -72,7 +72,7 @@ export class ServiceFailed extends Error {
   readonly code: string;
   readonly missingSetting: string | undefined;
 
-  constructor(error: Told["error"]) {
+  constructor(error: ServiceResult["error"]) {
     super(error?.detail);
     this.isPassing = error?.retryable ?? false;
     this.code = error?.code ?? "";
@@ -92,7 +92,7 @@ export class EntryRefused extends Error {
 }
 
 /** What an answer of the service says of a problem. */
-export interface Told {
+export interface ServiceResult {
   readonly error?:
     | Pick<Problem, "code" | "status" | "detail" | "errors" | "retryable" | "missingSetting">
     | undefined;
@@ -106,7 +106,7 @@ export const isTooOld = (error: { readonly code: string } | undefined): boolean 
   error?.code === "no_such_endpoint";
 
 /** Why the service refuses what was sent; `null` if there was no problem. @throws ServiceFailed */
-export function refusalOf(error: Told["error"]): string | null {
+export function refusalOf(error: ServiceResult["error"]): string | null {
   if (error === undefined) return null;
   if (STATUSES_OF_ENTRY.includes(error.status) && !isTooOld(error)) return error.detail;
   throw new ServiceFailed(error);
@@ -114,7 +114,7 @@ export function refusalOf(error: Told["error"]): string | null {
 
 /** What is stored; null if there is nothing of this name. Only a backup needs a key that may read. @throws ServiceFailed */
 export function storedIn<Data>(
-  answer: Told & { readonly data?: Data | undefined },
+  answer: ServiceResult & { readonly data?: Data | undefined },
   { isBackup }: Part,
 ): Data | null {
   if (answer.error?.code === "missing_scope" && !isBackup) return null;
@@ -155,7 +155,7 @@ export const HOW_TO_REPLACE = "To replace them, import their file without --all.
 
 /** Like `refusalOf`, for a write with `If-None-Match`. A record that already exists is no error, but the user is told. */
 export function refusalUnlessPresent(
-  error: Told["error"],
+  error: ServiceResult["error"],
   records: string,
   { say }: Part,
 ): string | null {
@@ -178,7 +178,7 @@ export const isRaised = (stored: Revised | null, line: Revised): boolean =>
  */
 export async function putDefinition(
   revision: number | undefined,
-  put: (query: { readonly revision?: number }) => Promise<Told>,
+  put: (query: { readonly revision?: number }) => Promise<ServiceResult>,
 ): Promise<string | null> {
   const refusal = refusalOf((await put({})).error);
   if (refusal !== null || revision === undefined) return refusal;

@@ -31,7 +31,7 @@ export interface CountedWorker {
   stop(): Promise<void>;
 }
 
-interface Place {
+interface CountedWorkerOptions {
   /** Of the Worker. Default: a free one. */
   readonly port?: number | null;
   /** Where its temporary folder is made. */
@@ -43,7 +43,7 @@ interface Place {
 /** @param hasRedis false: the Worker has no setting of Redis */
 export async function startCountedWorker(
   hasRedis: boolean,
-  { port = null, parentDir = null, isTimed = false }: Place = {},
+  { port = null, parentDir = null, isTimed = false }: CountedWorkerOptions = {},
 ): Promise<CountedWorker> {
   if (parentDir !== null) await mkdir(parentDir, { recursive: true });
   const dir = await mkdtemp(resolve(parentDir ?? tmpdir(), "costs-"));

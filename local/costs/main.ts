@@ -89,10 +89,10 @@ ${IDS.map((id) => `  ${id}`).join("\n")}
 Each is used once per request, unless you give a daily count: session-store,line-streams=100`,
 } as const;
 
-type Asked = keyof typeof QUESTIONS;
+type PromptedOption = keyof typeof QUESTIONS;
 
 const given = readCommandLine(COMMAND).options;
-const missing = (Object.keys(QUESTIONS) as Asked[]).filter((name) => given[name] === null);
+const missing = (Object.keys(QUESTIONS) as PromptedOption[]).filter((name) => given[name] === null);
 const argv = [...process.argv.slice(2), ...(await answersTo(missing))];
 const { customers, requests, patterns, ...options } = readCommandLine(COMMAND, argv).options;
 // The option may be given several times.
@@ -123,7 +123,7 @@ const replaced = (options.instead?.split(",") ?? []).map(
 process.stdout.write(billText(app, pinnedCounts(), replaced));
 
 /** As arguments. Asks again after a wrong answer. */
-async function answersTo(names: readonly Asked[]): Promise<string[]> {
+async function answersTo(names: readonly PromptedOption[]): Promise<string[]> {
   if (names.length === 0) return [];
   if (!process.stdin.isTTY || !process.stderr.isTTY) {
     const flags = new Intl.ListFormat("en").format(names.map((name) => `--${name}`));

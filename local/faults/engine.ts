@@ -25,7 +25,7 @@ export interface FaultTarget {
 }
 
 /** What a fault can select requests by, beside their target. */
-interface Asked {
+interface RequestTraits {
   readonly label: string;
   readonly client: string | null;
 }
@@ -153,7 +153,7 @@ export class FaultEngine {
     );
   }
 
-  #hit(kind: FaultKind, target: string, asked: Asked): readonly FaultSpec[] {
+  #hit(kind: FaultKind, target: string, asked: RequestTraits): readonly FaultSpec[] {
     const hits: FaultSpec[] = [];
     for (const held of this.#held) {
       const { spec } = held;
@@ -198,7 +198,7 @@ function aims(spec: FaultSpec, target: string): boolean {
   return spec.target === EVERY_TARGET || spec.target === target;
 }
 
-function names({ command, client }: FaultSpec, asked: Asked): boolean {
+function names({ command, client }: FaultSpec, asked: RequestTraits): boolean {
   if (client !== undefined && client !== asked.client) return false;
   return command === undefined || command.toLowerCase() === asked.label.toLowerCase();
 }

@@ -190,13 +190,13 @@ function attempt(request: () => Outcome): Outcome {
   }
 }
 
-interface Place {
+interface RequestTiming {
   readonly index: number;
   readonly startMs: number;
   readonly plannedMs: number | null;
 }
 
-function record(outcome: Outcome, { index, startMs, plannedMs }: Place) {
+function record(outcome: Outcome, { index, startMs, plannedMs }: RequestTiming) {
   const { reply, wrong } = outcome;
   const lateMs = plannedMs === null ? 0 : Math.max(0, startMs - plannedMs);
   const cost = /^trips=(\d+), requests=(\d+)/.exec(reply.header("Kv-Cost") ?? "");

@@ -25,7 +25,7 @@ type Ranking =
     };
 
 /** Where the next page begins. It is the cursor of the copy, as JSON. */
-interface Place {
+interface BoardCursor {
   /** Of the list of boards: the cursor of its next page; null after the last. */
   readonly list: string | null;
   /** Boards that are not read yet. The first one may be read in part. */
@@ -38,7 +38,7 @@ interface Place {
   readonly isAgain?: boolean;
 }
 
-const START: Place = { list: "", boards: [], rankings: null, cursor: null };
+const START: BoardCursor = { list: "", boards: [], rankings: null, cursor: null };
 
 export function createBoardReader(
   client: Client,
@@ -47,7 +47,7 @@ export function createBoardReader(
   const written = createWrittenBoards();
   return {
     async read(text) {
-      const place = text === "" ? START : (JSON.parse(text) as Place);
+      const place = text === "" ? START : (JSON.parse(text) as BoardCursor);
       const { next, lines, ...page } = await readPage({ ...part, client, written }, place);
       const isLast = next.list === null && next.boards.length === 0;
       const needed = lines.filter((line) => written.add(line));
@@ -57,14 +57,14 @@ export function createBoardReader(
   };
 }
 
-type Read = Omit<Page, "next"> & { readonly next: Place };
+type Read = Omit<Page, "next"> & { readonly next: BoardCursor };
 
 interface Source extends Part {
   readonly client: Client;
   readonly written: WrittenBoards;
 }
 
-async function readPage(source: Source, place: Place): Promise<Read> {
+async function readPage(source: Source, place: BoardCursor): Promise<Read> {
   const { client } = source;
   const [board] = place.boards;
   if (board === undefined) return await readNames(source, place);
@@ -74,7 +74,10 @@ async function readPage(source: Source, place: Place): Promise<Read> {
 }
 
 /** In a large database, a board can be in two pages of the list. */
-async function readNames({ client, prefix, written }: Source, { list }: Place): Promise<Read> {
+async function readNames(
+  { client, prefix, written }: Source,
+  { list }: BoardCursor,
+): Promise<Read> {
   const query = { prefix, cursor: list ?? "", limit: PAGE_ENTRIES };
   const { data, error } = await client.request("GET /leaderboard/boards", { query });
   if (data === undefined) throw new ServiceFailed(error);
@@ -82,7 +85,7 @@ async function readNames({ client, prefix, written }: Source, { list }: Place): 
   return { lines: [], next: { ...START, list: data.cursor, boards } };
 }
 
-const afterBoard = (place: Place): Place => ({
+const afterBoard = (place: BoardCursor): BoardCursor => ({
   ...START,
   list: place.list,
   boards: place.boards.slice(1),
@@ -91,7 +94,7 @@ const afterBoard = (place: Place): Place => ({
 async function readDefinition(
   { client, isBackup }: Source,
   board: string,
-  place: Place,
+  place: BoardCursor,
 ): Promise<Read> {
   const { data, error } = await client.request("GET /leaderboard/boards/{board}", {
     path: { board },
@@ -125,7 +128,7 @@ export function resetAtOf(board: {
 interface Reading {
   readonly board: string;
   readonly ranking: Ranking;
-  readonly place: Place;
+  readonly place: BoardCursor;
 }
 
 /** The board was deleted, perhaps created again, or reset; or a period has ended between two pages. */

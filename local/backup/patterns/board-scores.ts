@@ -14,8 +14,8 @@ import {
   type Line,
   type Part,
   refusalOf,
+  type ServiceResult,
   storedIn,
-  type Told,
 } from "../pattern-adapter.ts";
 import { resetAtOf, type WINDOWS } from "./board-pages.ts";
 
@@ -133,7 +133,7 @@ async function send(
   client: Client,
   batch: readonly Line<Score>[],
   how: { readonly mode?: Ranking["mode"]; readonly requestId?: string },
-): Promise<Told & { readonly isReplay: boolean }> {
+): Promise<ServiceResult & { readonly isReplay: boolean }> {
   const { board = "", window, endsAt } = batch[0]?.entry ?? {};
   const period = window && endsAt ? { window, endsAt: Date.parse(endsAt) } : {};
   const scores = batch.map(({ entry: { member, score, metadata } }) => ({

@@ -12,7 +12,7 @@ import {
   refusalOf,
   refusalUnlessPresent,
   ServiceFailed,
-  type Told,
+  type ServiceResult,
   writeEach,
 } from "../pattern-adapter.ts";
 import { type KeyRecord, parseRecord, recordLine } from "./key-record.ts";
@@ -76,7 +76,7 @@ interface Put {
   readonly body: Uint8Array<ArrayBuffer>;
 }
 
-interface Listed extends Told {
+interface Listed extends ServiceResult {
   readonly data?:
     | {
         readonly items: readonly {
@@ -92,9 +92,9 @@ interface Listed extends Told {
 
 interface Calls {
   list(query: ListQuery): Promise<Listed>;
-  put(key: string, write: Put): Promise<Told>;
+  put(key: string, write: Put): Promise<ServiceResult>;
   /** Writes all or none. */
-  batch?(operations: readonly { readonly put: BatchPut }[]): Promise<Told>;
+  batch?(operations: readonly { readonly put: BatchPut }[]): Promise<ServiceResult>;
 }
 
 interface BatchPut {
@@ -104,13 +104,13 @@ interface BatchPut {
   readonly ttlMs?: number;
 }
 
-export interface KeyPlace extends Part {
+export interface KeyValueTarget extends Part {
   readonly pattern: KeyValuePattern;
   /** Of bloom-sstable; else empty. */
   readonly store: string;
 }
 
-export function keyValuesAt(client: Client, place: KeyPlace): Copied<KeyRecord> {
+export function keyValuesAt(client: Client, place: KeyValueTarget): Copied<KeyRecord> {
   const { pattern, store, prefix, isBackup } = place;
   const calls: Calls = KEY_VALUE_PATTERNS[pattern](client, store);
   return {

@@ -15,7 +15,7 @@ export interface CopiedFile {
   importFrom(copy: Copy): Promise<Imported>;
 }
 
-const OTHERS: Readonly<Record<OtherPattern, (client: Client, place: Place) => CopiedFile>> = {
+const OTHERS: Readonly<Record<OtherPattern, (client: Client, place: CopyTarget) => CopiedFile>> = {
   "cache-aside": (client, place) => inFile(() => itemsAt(client, place)),
   leaderboard: (client, place) =>
     inFile(() => {
@@ -45,7 +45,7 @@ export const WHY_NOT_COPIED: Readonly<Record<string, string>> = {
     "Sessions expire, and the service does not store their ids, so users sign in again.",
 };
 
-export interface Place extends Part {
+export interface CopyTarget extends Part {
   readonly pattern: CopiedPattern;
   /** Of bloom-sstable; else empty. */
   readonly store: string;
@@ -53,7 +53,7 @@ export interface Place extends Part {
   readonly board?: string;
 }
 
-export function copiedAt(client: Client, place: Place): CopiedFile {
+export function copiedAt(client: Client, place: CopyTarget): CopiedFile {
   const { pattern, store } = place;
   if (pattern in OTHERS) return OTHERS[pattern as OtherPattern](client, place);
   const keys = inFile(() => keyValuesAt(client, { ...place, pattern: pattern as KeyValuePattern }));
