@@ -19,9 +19,9 @@ describe("--cors", () => {
       "http://localhost:3000/app",
       "Write http://localhost:3000 instead of http://localhost:3000/app.",
     ],
-    ["http://localhost, app.example", "Write http://app.example and not app.example."],
+    ["http://localhost, app.example", "Write http://app.example instead of app.example."],
     ["file:///tmp/page.html", "Write http://localhost:3000 instead of file:///tmp/page.html."],
-    ["http://a b", "Write http://b and not b."],
+    ["http://a b", "Write http://b instead of b."],
     ["*", "must list each origin, such as http://localhost:3000"],
     [" , ", "must be an origin, such as http://localhost:3000."],
   ] as const)("refuses %s and says what to write", ([value, sentence], { expect }) => {
