@@ -255,7 +255,7 @@ describe("a copy of a store", () => {
     await client.store("emptied").delete("a");
     const exported = (store: string) => storeAt(store).exportTo(copying(`${store}.jsonl`, store));
     await expect(exported("emptid")).rejects.toThrow(
-      /^This tenant has no store emptid\. It has .*emptied/,
+      /^This tenant has no store emptid\. Its stores: .*emptied/,
     );
     expect(await exported("emptied")).toEqual({ records: 0, isComplete: true });
   });

@@ -125,7 +125,7 @@ describe("a board as CSV", () => {
       "member,score\nann,1\nben,2\nTotal,3": "line 4: Total is the sum",
       "member,score\nann,４，２００": "without separators or units, not ４，２００",
       "member,score\nann,四千": "written in digits, not 四千",
-      "member,score\nann,10²": "and not 10²",
+      "member,score\nann,10²": ", not 10²",
       "member,score\nann,4.2E+11": "is in scientific notation",
       "member,score\nann,": "line 2: score is missing",
       "member,score\n7.65612E+16,1": "line 2: the member 7.65612E+16 looks like a long number",

@@ -251,7 +251,7 @@ describe("a backup", () => {
           clientOf(tenant, { path: "/cache-aside", detail: "No.", missingSetting }),
       });
     expect(await exportAll(without("DATABASE_URL"))).toMatchObject({ isComplete: true });
-    await expect(exportAll(without("UPSTASH_REDIS_REST_TOKEN"))).rejects.toThrow("no backup");
+    await expect(exportAll(without("UPSTASH_REDIS_REST_TOKEN"))).rejects.toThrow("No backup");
   });
 
   it("of a misspelled tenant is an error", async ({ expect }) => {

@@ -155,7 +155,7 @@ describe("FaultEngine", () => {
   it("holds at most 100 faults", ({ expect }) => {
     const engine = new FaultEngine();
     for (let n = 0; n < FAULTS_MAX; n += 1) engine.add({ target: "main", kind: "refuse" });
-    expect(issuesOf(() => engine.add({ target: "main", kind: "refuse" }))).toMatch(/at most 100/);
+    expect(issuesOf(() => engine.add({ target: "main", kind: "refuse" }))).toMatch(/limit of 100/);
   });
 
   it("accepts a fault of every kind as it was returned", ({ expect }) => {

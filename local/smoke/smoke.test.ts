@@ -246,7 +246,7 @@ describe("npm run smoke", () => {
     expect(reportAt(3)).not.toMatch(/far|note/);
     expect(reportAt(80)).toContain("LOCATION_HINT");
     expect(reportAt(80)).not.toContain("--region");
-    expect(reportAt(3, { step: "", code: "missing_scope", detail: "" })).toContain("scope admin");
+    expect(reportAt(3, { step: "", code: "missing_scope", detail: "" })).toContain("admin scope");
   });
 
   it("imports no package, so that nothing is installed for it", async ({ expect }) => {

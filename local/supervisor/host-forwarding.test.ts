@@ -38,7 +38,7 @@ describe.runIf(process.platform === "linux")("another address of the machine", (
 
   it("names a port that is in use there", async ({ expect }) => {
     const { port } = await served(() => {});
-    await expect(openHost(HOST, [port])).rejects.toThrow(`Port ${port} of ${HOST} is in use.`);
+    await expect(openHost(HOST, [port])).rejects.toThrow(`Port ${port} on ${HOST} is in use.`);
   });
 });
 
