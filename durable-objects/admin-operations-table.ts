@@ -1,6 +1,6 @@
 /**
  * @module
- * What operators have started in an object, such as a node that joins: a row of JSON each, in the table `operations`.
+ * Stores the long-running operations that operators start, such as a node join, as JSON rows in the `operations` table.
  */
 import { readRows, type Sql } from "./sql.ts";
 

@@ -1,6 +1,6 @@
 /**
  * @module
- * The Redis databases of a deployment, as a Durable Object asks them.
+ * Redis clients for the deployment's databases, for use inside a Durable Object.
  */
 import { redisDatabases } from "../shared/config/databases.ts";
 import type { WorkerEnv } from "../shared/config/read-binding.ts";

@@ -1,7 +1,7 @@
 /**
  * @module
- * What a backup asks of the whole service: which tenants there are, and whether a definition would be taken. It is beside
- * `app.ts`, because it looks into the stores of several patterns.
+ * Service-wide routes for backups: list the tenants, and validate a definition. The file is next to `app.ts` because it
+ * reads the stores of several patterns.
  */
 import type { RouterRoute } from "hono/types";
 import * as z from "zod";
@@ -92,7 +92,7 @@ export const backupRoutes = (routes: () => readonly RouterRoute[]) => [
   }),
 ];
 
-interface Found {
+interface TenantPage {
   readonly names: readonly string[];
   readonly next: string | null;
 }
@@ -103,7 +103,7 @@ const OF_TENANT =
   /^[^:]+:(?:(?:leaderboard|line-streams):-:|rate-limiting:-:(?=[^:]+:policies$))([^:]+)/;
 
 /** A store that is not configured has no tenants. If its secret is malformed, the export of its patterns says so. */
-const SOURCES: readonly ((deps: Deps, after: string) => Promise<Found | null>)[] = [
+const SOURCES: readonly ((deps: Deps, after: string) => Promise<TenantPage | null>)[] = [
   async ({ config }) => ({ names: (config.apiKeys ?? []).map(({ tenant }) => tenant), next: null }),
   async (deps, after) => {
     if (deps.isolate.redis === null) return null;

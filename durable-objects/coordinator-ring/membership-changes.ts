@@ -1,6 +1,6 @@
 /**
  * @module
- * Whether an operator may add or remove a node just now, and how far that is.
+ * Validates requests to add or remove a node, and tracks their progress.
  */
 import { type Assignment, REPLICAS } from "../../shared/protocols/coordinator-ring/assignment.ts";
 import { isStable } from "../../shared/protocols/coordinator-ring/configuration.ts";

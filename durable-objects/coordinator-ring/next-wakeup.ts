@@ -1,6 +1,6 @@
 /**
  * @module
- * When the coordinator must look again. It sleeps while nothing is left to do: Workers report what happens.
+ * Schedules the coordinator's next round. It sleeps while idle, because Workers report events to it.
  */
 import { steadyAtMs, type Watched } from "./failure-detector.ts";
 

@@ -1,6 +1,6 @@
 /**
  * @module
- * Asks the nodes whether they work and still have their data, and stores what it learns.
+ * Probes the nodes for liveness and data loss, and stores the results.
  */
 import { nodesOf, QUORUM } from "../../shared/protocols/coordinator-ring/configuration.ts";
 import { afterProbe, nodeTimeoutMs } from "./failure-detector.ts";

@@ -23,7 +23,7 @@ const SCHEMA = `
 
 const EVENTS_KEPT = 10_000;
 
-export interface RingFacts {
+export interface RingMetadata {
   /** The highest epoch that may have been used. */
   readonly epoch: number;
   /**
@@ -38,7 +38,7 @@ export interface RingFacts {
   readonly assignment: Assignment;
 }
 
-const NO_FACTS: RingFacts = {
+const NO_FACTS: RingMetadata = {
   epoch: 0,
   phase: "new",
   isUnwanted: false,
@@ -85,7 +85,7 @@ export class RingRows {
   /** Changes whenever the ring, a partition or the state of a node changes. */
   revision = 0;
   readonly #sql: Sql;
-  #facts: RingFacts;
+  #facts: RingMetadata;
   readonly #partitions: PartitionRow[];
   readonly #nodes: Map<string, NodeRow>;
 
@@ -94,7 +94,7 @@ export class RingRows {
     sql.exec(SCHEMA);
     this.operations = new OperationTable(sql, { order: "sequence", json: "row" });
     const [facts] = readRows<{ value: string }>(sql, "SELECT value FROM facts WHERE name = 'ring'");
-    this.#facts = facts === undefined ? NO_FACTS : (JSON.parse(facts.value) as RingFacts);
+    this.#facts = facts === undefined ? NO_FACTS : (JSON.parse(facts.value) as RingMetadata);
     this.#partitions = readRows<Stored>(sql, "SELECT row FROM partitions ORDER BY partition").map(
       ({ row }) => partitionRowOf(JSON.parse(row)),
     );
@@ -102,11 +102,11 @@ export class RingRows {
     this.#nodes = new Map(nodes.map(({ id, row }) => [id, JSON.parse(row) as NodeRow]));
   }
 
-  get facts(): RingFacts {
+  get facts(): RingMetadata {
     return this.#facts;
   }
 
-  setFacts(change: Partial<RingFacts>): void {
+  setFacts(change: Partial<RingMetadata>): void {
     this.revision += 1;
     this.#facts = { ...this.#facts, ...change };
     this.#sql.exec("INSERT OR REPLACE INTO facts VALUES ('ring', ?)", JSON.stringify(this.#facts));

@@ -1,6 +1,6 @@
 /**
  * @module
- * What a round of the coordinator works with: the row of each partition, the ledger that stores the rows, and the nodes.
+ * The context of a coordinator round: the partition rows, the ledger that stores them, and the nodes.
  */
 import type { Configuration } from "../../shared/protocols/coordinator-ring/configuration.ts";
 import type { RingMaintenance } from "../../shared/protocols/coordinator-ring/node-interface.ts";

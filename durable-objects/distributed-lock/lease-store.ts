@@ -34,7 +34,7 @@ export interface LeaseKeeperParts {
   readonly turn?: () => Promise<void>;
 }
 
-export interface Taken extends Found {
+export interface Taken extends LockVote {
   /** The new lease, when the verdict is `done`. */
   readonly lease: Lease | null;
   /** Round trips to the nodes. */
@@ -42,7 +42,7 @@ export interface Taken extends Found {
 }
 
 /** What the nodes say to a step for all locks of a lease. */
-interface Found {
+interface LockVote {
   readonly verdict: Verdict;
   /** The lock that the verdict is about. */
   readonly lock: string;
@@ -224,7 +224,7 @@ export class LeaseStore {
    * Sends a step for all locks of a lease at once. It is done when it is for each of them. Resolves when the lease should be
    * stored. `clean` waits for that too: it looks whether there is a later lease.
    */
-  #voteOn(verb: "take" | "keep", lock: string, lease: Lease, endsAtMs: number): Promise<Found> {
+  #voteOn(verb: "take" | "keep", lock: string, lease: Lease, endsAtMs: number): Promise<LockVote> {
     const rounds = locksOf(lock, lease).map((one) => {
       return { lock: one, ...vote(this.#parts.nodes, stepOf(verb, one, lease), endsAtMs) };
     });
@@ -237,10 +237,10 @@ export class LeaseStore {
 
   async #foundInTurn(
     lock: string,
-    rounds: readonly (Vote & Pick<Found, "lock">)[],
-  ): Promise<Found> {
+    rounds: readonly (Vote & Pick<LockVote, "lock">)[],
+  ): Promise<LockVote> {
     const all = await Promise.all(
-      rounds.map(async (round): Promise<Found> => {
+      rounds.map(async (round): Promise<LockVote> => {
         return { lock: round.lock, verdict: await round.verdict };
       }),
     );

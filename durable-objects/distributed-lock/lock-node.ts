@@ -1,6 +1,6 @@
 /**
  * @module
- * What a lock server asks of a Redis node.
+ * The interface of a Redis node, as the lock server uses it.
  */
 
 /** How long a node may take to answer. */

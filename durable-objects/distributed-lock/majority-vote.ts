@@ -1,6 +1,6 @@
 /**
  * @module
- * Sends one step to all nodes at once, and finds what a majority answers.
+ * Sends one step to all nodes in parallel, and determines the majority result.
  */
 import { isFinal } from "../../shared/kernel/attempts.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";

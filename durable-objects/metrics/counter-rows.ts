@@ -1,6 +1,7 @@
 /**
  * @module
- * Where the ledger is stored: as one text, in one row unless it is very long, because each written row costs money.
+ * Persists the metrics ledger as one string, in a single row unless it is very long, because every row written is
+ * billed.
  *
  * Earlier versions had a row for each subject and each isolate. What they left is added, and removed with the next write.
  * So nothing is lost and nothing is counted twice, also if such a version ran again in between.

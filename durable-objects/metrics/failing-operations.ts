@@ -1,6 +1,6 @@
 /**
  * @module
- * Which operations fail, and whether that is an alarm.
+ * Tracks failing operations, and decides when to raise an alert.
  *
  * A lasting cause is an alarm from its first failure. Any other is one when at least 1 % of an operation's requests have
  * failed in three windows in a row. A window opens with a request, so time without requests neither raises nor ends it.

@@ -1,7 +1,7 @@
 /**
  * @module
- * Where the counts of all isolates are added up. The class is a shell: `counter-totals.ts` adds, `health-state.ts` judges,
- * `counter-rows.ts` stores.
+ * The Durable Object that aggregates the metrics of all isolates. The class is a thin shell: `counter-totals.ts` sums,
+ * `health-state.ts` evaluates health, and `counter-rows.ts` persists.
  *
  * It sets no alarm and no timer. An alarm costs a written row, and a timer a second of the object's time for each second,
  * which is about as dear. So it stores when it is called, and an isolate calls until its counts are stored.

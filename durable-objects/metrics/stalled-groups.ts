@@ -1,7 +1,8 @@
 /**
  * @module
- * Which consumer groups have stopped, without asking Redis: a message was sent after the group's last look, and its
- * consumers have been silent since. A group is known from its first look, so one that has never had a consumer cannot stop.
+ * Detects stalled consumer groups without querying Redis: a message was produced after the group's last poll, and its
+ * consumers have been silent since. A group is tracked from its first poll, so one that never had a consumer cannot
+ * stall.
  *
  * A group that falls silent after a look that may have left messages behind is in doubt. One survey decides.
  */

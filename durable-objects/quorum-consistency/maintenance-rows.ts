@@ -1,6 +1,7 @@
 /**
  * @module
- * What the keeper stores: how far a founding, a recovery and a repair are, and the operations of operators.
+ * The QuorumKeeper's persistent state: the progress of bootstrap, recovery and repair, and the operations that
+ * operators started.
  */
 import type { Recovery } from "../../shared/protocols/quorum-consistency/recover-node.ts";
 import { OperationTable } from "../admin-operations-table.ts";

@@ -1,6 +1,6 @@
 /**
  * @module
- * A client that waited for messages or a lock may have gone meanwhile, and then nobody must lose them to it.
+ * Detects that a long-polling client has disconnected, so that messages or a lock are not handed to it and lost.
  *
  * Who closes a connection in the usual way only says that they will send no more. Cloudflare's network then aborts the signal
  * of the request, but a runtime on the other end of the socket notices it only when it writes. So a reply to somebody who has

@@ -1,7 +1,8 @@
 /**
  * @module
- * `?revision=N` of a PUT. A program sends its definition of a policy, group or board whenever it starts, and the number keeps
- * an old program from bringing an old definition back. Each pattern's script decides; here is what HTTP shows of it.
+ * The HTTP side of `?revision=N` on a PUT. An app sends its policy, group or board definition at every start, and the
+ * revision prevents an old version of the app from restoring an old definition. Each pattern's script makes the
+ * decision.
  */
 import * as z from "zod";
 import type { ProblemDetails, ProblemEntry } from "./problems/problem.ts";

@@ -1,7 +1,7 @@
 /**
  * @module
- * Endpoints over HTTP. Here is what only HTTP has: the encoding of path and query, API keys, and reading the body. All else
- * is in `perform.ts`.
+ * Serves endpoints over HTTP. Only the HTTP-specific parts are here: path and query decoding, API keys, and reading the
+ * body. The rest is in `perform.ts`.
  */
 import { type Context, Hono, type MiddlewareHandler } from "hono";
 import type { RouterRoute } from "hono/types";

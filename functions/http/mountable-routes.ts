@@ -1,7 +1,7 @@
 /**
  * @module
- * The routes of a pattern for anybody's Hono app. They run with a context of their own, so their variables and those of
- * the app never meet, and they answer every path below their prefix as the service does.
+ * A pattern's routes, mountable in any Hono app. They run in their own context, so their variables never collide with
+ * the app's, and they handle every path under their prefix as the service does.
  */
 import { Hono, type HonoRequest } from "hono";
 import { basePath } from "hono/route";

@@ -1,7 +1,7 @@
 /**
  * @module
- * The frame around every request. Before the handler it sets the deadline and the stores; after it, it adds the id, the
- * cost and the timing to the reply, counts the reply, and logs a sample.
+ * Middleware around every request. Before the handler it sets up the deadline and the stores; afterwards it adds the
+ * request id, cost and timing headers, records metrics, and logs a sample.
  *
  * Each header that is read or set is a call into the runtime, and those are the most expensive part of this file.
  */

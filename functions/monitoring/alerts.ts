@@ -1,6 +1,7 @@
 /**
  * @module
- * When a person must act: customers get errors that do not pass by themselves. `docs/operations.md` has a row for each cause.
+ * Alerts: conditions in which users get errors that need an operator to resolve. `docs/operations.md` explains each
+ * cause.
  */
 import type { Config } from "../../shared/config/config.ts";
 import type { Failing, Watched } from "../../shared/protocols/metrics/health-signals.ts";

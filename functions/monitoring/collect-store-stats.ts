@@ -1,7 +1,7 @@
 /**
  * @module
- * Asks the stores for what no request sees: memory, lag, dead letters, damage. The hub says when, and about what. What does
- * not answer keeps its earlier gauges.
+ * Collects gauges that requests do not reveal: memory, lag, dead letters, corruption. The hub decides when and what to
+ * collect. A store that does not respond keeps its previous gauges.
  */
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import type {

@@ -1,6 +1,7 @@
 /**
  * @module
- * One check of the deployment: asks the hub what requests have met, and does the looks at the stores that it hands out.
+ * Runs one health check: fetches the failures that requests reported to the hub, and runs the store probes that the hub
+ * assigns.
  */
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { after } from "../../shared/kernel/time.ts";

@@ -1,6 +1,6 @@
 /**
  * @module
- * Asks dependencies whether they answer.
+ * Probes dependencies for reachability.
  */
 
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";

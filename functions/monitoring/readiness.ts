@@ -1,6 +1,7 @@
 /**
  * @module
- * Whether the deployment can serve: its alarms, the state of each dependency, and what the deployment does not promise.
+ * The readiness report: active alerts, the state of each dependency, and the guarantees that this deployment does not
+ * provide.
  */
 import { type Config, settingFaults } from "../../shared/config/config.ts";
 import { lockStoreOf } from "../../shared/config/lock-store.ts";

@@ -36,7 +36,7 @@ export interface NamePage {
   readonly isReset: boolean;
 }
 
-export interface PageAsked {
+export interface ShardPageRequest {
   /** The beginning of the members, tenant included (`tenantKey`). */
   readonly prefix: string;
   readonly from: ReadFrom;
@@ -55,7 +55,7 @@ const ROUNDS_MAX = 8;
 export async function findPage(
   access: ShardingAccess,
   session: Session,
-  { prefix, from, limit, place }: PageAsked,
+  { prefix, from, limit, place }: ShardPageRequest,
 ): Promise<NamePage | Unanswered> {
   const slots = Array.from({ length: SLOTS - place.slot }, (_, index) => {
     return new SlotSearch(index === 0 ? place : { slot: place.slot + index, after: "" });

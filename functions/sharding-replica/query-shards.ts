@@ -49,22 +49,22 @@ export interface Reply extends Sight {
   readonly sequence: number;
 }
 
-export interface Questions<Asked extends Question, Told extends Reply> {
-  readonly questions: readonly Asked[];
+export interface Questions<TQuery extends Question, TResult extends Reply> {
+  readonly questions: readonly TQuery[];
   readonly from: ReadFrom;
   /** Asks one database. It replies to each question, in their order. */
   readonly ask: (
     redis: RedisPort,
     keys: ShardKeys,
-    questions: readonly Asked[],
+    questions: readonly TQuery[],
     timeoutMs: number,
-  ) => Promise<readonly Told[]>;
+  ) => Promise<readonly TResult[]>;
 }
 
-export type Answer<Told> =
+export type Answer<TResult> =
   | {
       readonly kind: "read";
-      readonly told: Told;
+      readonly told: TResult;
       readonly servedBy: { readonly shard: string; readonly role: "primary" | "replica" };
     }
   | Unanswered;
@@ -76,31 +76,31 @@ export type Unanswered =
   | { readonly kind: "lost" }
   | { readonly kind: "failed"; readonly error: UpstreamError };
 
-export interface Answers<Asked, Told> {
-  readonly answers: ReadonlyMap<Asked, Answer<Told>>;
+export interface Answers<TQuery, TResult> {
+  readonly answers: ReadonlyMap<TQuery, Answer<TResult>>;
   /** Data that the session had seen is lost. */
   readonly isReset: boolean;
 }
 
 /** Takes one round trip, and a second one for what a replica could not answer. */
-export async function queryShards<Asked extends Question, Told extends Reply>(
+export async function queryShards<TQuery extends Question, TResult extends Reply>(
   access: ShardingAccess,
   session: Session,
-  { questions, from, ask }: Questions<Asked, Told>,
-): Promise<Answers<Asked, Told>> {
+  { questions, from, ask }: Questions<TQuery, TResult>,
+): Promise<Answers<TQuery, TResult>> {
   const { attempts } = access;
   let { map, isReset } = await mapFor(access, session, from);
-  const answers = new Map<Asked, Answer<Told>>();
+  const answers = new Map<TQuery, Answer<TResult>>();
   const first = {
     from: isReset ? "primary" : from,
     isStrict: from === "primary",
     looks: 0,
   } as const;
-  let left: readonly Wanted<Asked>[] = questions.map((question) => ({ ...first, question }));
+  let left: readonly PendingQuery<TQuery>[] = questions.map((question) => ({ ...first, question }));
   while (left.length > 0) {
     const groups = byStore(access, map, left, session);
     const judged = await Promise.all(groups.map((one) => askGroup(access, session, map, one, ask)));
-    const again: Wanted<Asked>[] = [];
+    const again: PendingQuery<TQuery>[] = [];
     for (const { wanted, verdict, answer } of judged.flat()) {
       answers.set(wanted.question, answer);
       isReset ||= verdict === "reset";
@@ -138,32 +138,32 @@ async function mapFor(
   return { map, isReset: hasLost || isFromElsewhere };
 }
 
-interface Wanted<Asked> {
-  readonly question: Asked;
+interface PendingQuery<TQuery> {
+  readonly question: TQuery;
   readonly from: ReadFrom;
   readonly isStrict: boolean;
   /** How often the directory was asked for a new map because of this read. */
   readonly looks: number;
 }
 
-interface Group<Asked> {
+interface Group<TQuery> {
   readonly shard: MappedShard;
   /** The name of the replica's database; null for the primary. */
   readonly replica: string | null;
-  readonly wanted: (Wanted<Asked> & { readonly place: Place })[];
+  readonly wanted: (PendingQuery<TQuery> & { readonly place: Place })[];
 }
 
 /**
  * Groups the reads so that each database gets one call. All reads of a shard that may use a replica use the same one.
  */
-function byStore<Asked extends Question>(
+function byStore<TQuery extends Question>(
   access: ShardingAccess,
   map: ShardMap,
-  left: readonly Wanted<Asked>[],
+  left: readonly PendingQuery<TQuery>[],
   session: Session,
-): readonly Group<Asked>[] {
+): readonly Group<TQuery>[] {
   const chosen = new Map<string, string | null>();
-  const groups = new Map<string, Group<Asked>>();
+  const groups = new Map<string, Group<TQuery>>();
   for (const wanted of left) {
     const place = placeOf(map, wanted.question.slot);
     const { shard, slot } = place;
@@ -182,19 +182,19 @@ function byStore<Asked extends Question>(
   return [...groups.values()];
 }
 
-interface Judged<Asked, Told> {
-  readonly wanted: Wanted<Asked>;
+interface CheckedResult<TQuery, TResult> {
+  readonly wanted: PendingQuery<TQuery>;
   readonly verdict: Verdict | "failed";
-  readonly answer: Answer<Told>;
+  readonly answer: Answer<TResult>;
 }
 
-async function askGroup<Asked extends Question, Told extends Reply>(
+async function askGroup<TQuery extends Question, TResult extends Reply>(
   access: ShardingAccess,
   session: Session,
   map: ShardMap,
-  { shard, replica, wanted }: Group<Asked>,
-  ask: Questions<Asked, Told>["ask"],
-): Promise<readonly Judged<Asked, Told>[]> {
+  { shard, replica, wanted }: Group<TQuery>,
+  ask: Questions<TQuery, TResult>["ask"],
+): Promise<readonly CheckedResult<TQuery, TResult>[]> {
   const questions = wanted.map(({ question }) => question);
   const send = (timeoutMs: number) => {
     const redis = replica === null ? primaryOf(access, shard) : access.redisNamed(replica);
@@ -218,13 +218,13 @@ async function askGroup<Asked extends Question, Told extends Reply>(
 }
 
 /** Decides whether the reply may be shown to the client. If so, the session remembers it. */
-function judged<Asked extends Question, Told extends Reply>(
+function judged<TQuery extends Question, TResult extends Reply>(
   session: Session,
   map: ShardMap,
-  { shard, replica }: Pick<Group<Asked>, "shard" | "replica">,
-  wanted: Group<Asked>["wanted"][number],
-  told: Told,
-): Judged<Asked, Told> {
+  { shard, replica }: Pick<Group<TQuery>, "shard" | "replica">,
+  wanted: Group<TQuery>["wanted"][number],
+  told: TResult,
+): CheckedResult<TQuery, TResult> {
   const role = replica === null ? "primary" : "replica";
   const { place, looks, isStrict } = wanted;
   const stripe = stripeOf(place.slot);

@@ -1,7 +1,8 @@
 /**
  * @module
- * Where rate-limiting counts. `RATE_LIMIT_STORE` says it. Without that it is Redis as soon as any Redis is named, also by half:
- * a forgotten token must not move the counts. Like `read-binding.ts` this does not import zod.
+ * Selects the store for rate-limit counters, from `RATE_LIMIT_STORE`. It defaults to Redis if any Redis is configured,
+ * even partially: a forgotten token must not move the counters to another store. Like `read-binding.ts`, this does not
+ * import zod.
  */
 import { type Bindings, type MalformedSetting, textRule, textSetting } from "./read-binding.ts";
 

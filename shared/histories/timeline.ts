@@ -84,7 +84,7 @@ function neighbours<Call, Answer>(
     .map(({ operation }) => operation);
 }
 
-interface Place {
+interface BarLayout {
   readonly row: number;
   readonly times: readonly number[];
   readonly isMarked: boolean;
@@ -92,7 +92,7 @@ interface Place {
 
 function bar<Call, Answer>(
   { call, startedAt, ended }: Operation<Call, Answer>,
-  { row, times, isMarked }: Place,
+  { row, times, isMarked }: BarLayout,
   wording: Wording<Call, Answer>,
 ): string {
   const from = times.indexOf(startedAt) + 2;

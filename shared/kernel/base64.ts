@@ -1,7 +1,7 @@
 /**
  * @module
- * Bytes as text (RFC 4648 section 4), the one form in which values travel to stores and in JSON: neither keeps
- * bytes that are not UTF-8. It costs a third in size.
+ * Base64 (RFC 4648 section 4), the encoding of all values in stores and in JSON, since neither preserves bytes that are
+ * not UTF-8. It adds a third to the size.
  */
 
 /** What a runtime may have built in (ECMAScript, "Uint8Array to/from Base64"); it is ten times faster. */

@@ -1,6 +1,6 @@
 /**
  * @module
- * A number of 32 bits from a text, spread evenly, the same for ever: where data lies hangs on it, so never change it.
+ * A stable, evenly distributed 32-bit string hash. Data placement depends on it, so never change it.
  *
  * FNV-1a over the UTF-8 bytes (Fowler, Noll, Vo; draft-eastlake-fnv), then the finalizer of MurmurHash3, because the
  * low bits of FNV alone follow those of the last byte. Not for secrets: anybody finds two texts alike.

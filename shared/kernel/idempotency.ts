@@ -1,7 +1,7 @@
 /**
  * @module
- * How a repeated write is recognised: the store keeps the answer of each operation under a name, for some time. For
- * writes whose record has no place for operation ids.
+ * Idempotency for writes whose record cannot hold operation ids: the store retains each operation's result under its
+ * own key for a limited time, so a retry is recognised.
  */
 
 /** How long an answer is kept after the write has expired, for a caller with an idempotency key. */

@@ -1,6 +1,6 @@
 /**
  * @module
- * What an error of Postgres, or of Neon's proxy before it, says: its code, and whether the statement took effect.
+ * Classifies errors from Postgres and from Neon's proxy: the error code, and whether the statement took effect.
  *
  * The proxy has no SQLSTATE for what it refuses by itself, so such errors get codes of their own here. It connects to the
  * database before it sends a statement: whoever could not connect has applied nothing (neondatabase/neon,

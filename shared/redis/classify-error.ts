@@ -1,6 +1,6 @@
 /**
  * @module
- * What an error of Redis or Upstash says: its code, and whether the command took effect.
+ * Classifies errors from Redis and Upstash: the error code, and whether the command took effect.
  */
 import type { Outcome } from "../kernel/errors.ts";
 

@@ -1,7 +1,7 @@
 /**
  * @module
- * Readers for the replies of Redis. A reply of an unexpected shape means that the store or the way to it is broken, so it
- * is a failed dependency and not a bug.
+ * Decoders for Redis replies. A reply of an unexpected shape means that the store or the connection is broken, so it
+ * counts as a dependency failure, not a bug.
  */
 import type { Expired } from "../kernel/attempts.ts";
 import { UpstreamError } from "../kernel/errors.ts";

@@ -1,6 +1,6 @@
 /**
  * @module
- * Looks through the keys of a database, for lists that have no index. An index would make every write dearer.
+ * Scans a database's keys, for listings without an index. An index would make every write more expensive.
  */
 import type { RedisCallOptions, RedisPort } from "./port.ts";
 import { decodedRead, list, text } from "./reply.ts";

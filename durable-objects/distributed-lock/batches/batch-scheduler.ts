@@ -1,7 +1,7 @@
 /**
  * @module
- * Decides when the steps that wait are sent: to all nodes at the same moment. Steps that arrive while requests are open
- * wait a moment for the end of these, and go together. So a busy space needs few requests.
+ * Schedules the batches of pending steps, which go to all nodes simultaneously. Steps that arrive while requests are in
+ * flight wait briefly for those to finish and are sent together, so a busy space needs few requests.
  *
  * The same moment matters to other Redlock clients. Some keep a node that they got alone, and then never get the others.
  */

@@ -1,6 +1,6 @@
 /**
  * @module
- * Calls that store a lease within a few milliseconds do it in the same moment, so that they wait for the disk only once.
+ * Group commit: leases stored within a few milliseconds of each other share one disk write.
  */
 import type { After } from "../../../shared/kernel/time.ts";
 import type { GroupCommitWindow } from "../../group-commit-window.ts";

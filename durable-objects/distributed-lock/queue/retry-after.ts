@@ -1,8 +1,7 @@
 /**
  * @module
- * When to ask again for a lock that somebody else holds: exponential backoff with jitter, so that callers that were
- * refused together do not return together. Time that a caller has spent in line counts: after a long wait it may ask again
- * at once.
+ * The retry delay for a held lock: exponential backoff with jitter, so that callers rejected together do not retry
+ * together. Time spent in the queue counts, so after a long wait a caller may retry immediately.
  */
 
 import { exponentialDelayMs } from "../../../shared/kernel/backoff.ts";

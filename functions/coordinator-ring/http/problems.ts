@@ -1,6 +1,6 @@
 /**
  * @module
- * The problems that only the ring answers.
+ * Error responses specific to coordinator-ring.
  */
 import type { Refused } from "../../../durable-objects/coordinator-ring/membership-changes.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";

@@ -113,12 +113,12 @@ function mapSource(deps: Deps): MapSource {
 
 const CALL_MS = 1_000;
 
-type Asking = Pick<Deps, "config" | "isolate" | "traffic"> & {
+type CoordinatorCallDeps = Pick<Deps, "config" | "isolate" | "traffic"> & {
   readonly attempts: Pick<Deps["attempts"], "deadline">;
 };
 
 export function coordinatorOf<Reply>(
-  { config, isolate, traffic, attempts: { deadline } }: Asking,
+  { config, isolate, traffic, attempts: { deadline } }: CoordinatorCallDeps,
   ask: (stub: CoordinatorStub) => Promise<Reply>,
   timeoutMs = CALL_MS,
 ) {

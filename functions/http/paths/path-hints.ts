@@ -1,7 +1,7 @@
 /**
  * @module
- * What to change in a path that no endpoint has, where the caller cannot see it: a variable was empty, or had a slash in it.
- * It names paths as `/docs` does, and nothing that the caller sent.
+ * Hints for a 404 whose cause is hard to spot: a path parameter was empty, or contained a slash. Hints show paths as
+ * `/docs` does, and never echo the caller's input.
  */
 import type { RouterRoute } from "hono/types";
 import * as z from "zod";

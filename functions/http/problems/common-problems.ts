@@ -1,6 +1,6 @@
 /**
  * @module
- * The problems that any endpoint may answer. Those of a pattern stand in its own `http/problems.ts`.
+ * Error responses that any endpoint can return. Pattern-specific ones are in each pattern's `http/problems.ts`.
  */
 import {
   ENOUGH_FOR_ONE_TENANT,

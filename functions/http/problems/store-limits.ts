@@ -1,6 +1,6 @@
 /**
  * @module
- * What a caller is told when a database refuses everybody until somebody changes its plan, its settings or a secret.
+ * Error details for a database that rejects all requests until someone changes its plan, its settings or a secret.
  */
 import { SUBREQUESTS } from "../../../shared/kernel/errors.ts";
 import { MAX_REQUESTS } from "../../../shared/redis/classify-error.ts";

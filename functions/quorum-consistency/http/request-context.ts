@@ -35,15 +35,15 @@ type KeeperStub = Pick<
 const QUORUM_KEEPER = objectBinding<KeeperStub>("QUORUM_KEEPER");
 
 /** What an isolate keeps for a configuration. */
-interface Kept {
+interface QuorumIsolateState {
   readonly makeVoters: MakeVoters;
   readonly peers: VoterHealth;
   readonly turns: KeyMutex;
 }
 
-const kept = new WeakMap<Config, Kept>();
+const kept = new WeakMap<Config, QuorumIsolateState>();
 
-function keptFor(config: Config): Kept {
+function keptFor(config: Config): QuorumIsolateState {
   const known = kept.get(config);
   if (known !== undefined) return known;
   const nodes = storeNodes(config);

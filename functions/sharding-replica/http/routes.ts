@@ -15,7 +15,7 @@ import { opOf } from "../../http/request/idempotency-key.ts";
 import { type ReplySize, withReplyMemory } from "../../http/request/reply-memory.ts";
 import { parseSession, Session } from "../consistency-token.ts";
 import { DataLost } from "../directory-calls.ts";
-import { BEGIN, findPage, type PageAsked, type Place } from "../list.ts";
+import { BEGIN, findPage, type Place, type ShardPageRequest } from "../list.ts";
 import type { Unanswered } from "../query-shards.ts";
 import { type Found, type Reading, readAll } from "../read.ts";
 import { NO_VALUES } from "../redis/records.ts";
@@ -153,7 +153,7 @@ class Unserved extends Error {
 async function lookAtKeys(
   call: Call,
   session: Session,
-  { hasValues, ...asked }: PageAsked & { readonly hasValues: boolean },
+  { hasValues, ...asked }: ShardPageRequest & { readonly hasValues: boolean },
 ): Promise<ScanResult<ListItem, Place>> {
   const access = accessOf(call);
   const page = await findPage(access, session, asked);

@@ -18,7 +18,7 @@ export interface NamesReply extends Reply {
   readonly next: number | null;
 }
 
-export interface NamesAsked {
+export interface KeyNamesRequest {
   readonly questions: readonly NameQuestion[];
   readonly prefix: string;
   /** With so many found members, no further slot is looked at. */
@@ -31,7 +31,7 @@ export interface NamesAsked {
 export function findNames(
   redis: RedisPort,
   keys: ShardKeys,
-  { questions, prefix, limit, looksMax, timeoutMs }: NamesAsked,
+  { questions, prefix, limit, looksMax, timeoutMs }: KeyNamesRequest,
 ): Promise<readonly NamesReply[]> {
   return runNames(
     redis,

@@ -19,14 +19,14 @@ interface State {
   sources: number;
 }
 
-interface Known {
+interface StateUsage {
   readonly isOwed: boolean;
   readonly found: State | null;
   readonly left: readonly State[];
 }
 
 export class Witnesses {
-  readonly #calls: readonly Known[];
+  readonly #calls: readonly StateUsage[];
   readonly #beginning: readonly State[];
 
   constructor(witnesses: readonly Witness[]) {

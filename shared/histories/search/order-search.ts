@@ -8,7 +8,7 @@ import type { Trace } from "../state-dependencies.ts";
 import { Unplaced } from "./linked-list.ts";
 import { type Witness, Witnesses } from "./needed-states.ts";
 
-export type OrderFound =
+export type OrderSearchResult =
   | { readonly kind: "some"; readonly steps: number }
   | { readonly kind: "none"; readonly steps: number }
   | { readonly kind: "undecided"; readonly steps: number };
@@ -17,7 +17,7 @@ export function searchOrder<State, Call, Answer>(
   model: Model<State, Call, Answer>,
   operations: readonly Operation<Call, Answer>[],
   stepsMax: number,
-): OrderFound {
+): OrderSearchResult {
   return new OrderSearch(model, operations, stepsMax).run();
 }
 
@@ -79,7 +79,7 @@ class OrderSearch<State, Call, Answer> {
     };
   }
 
-  run(): OrderFound {
+  run(): OrderSearchResult {
     while (this.#position.owed > 0) {
       const { at, firstEnd } = this.#position;
       const call = this.#calls[at];

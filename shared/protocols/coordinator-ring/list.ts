@@ -33,7 +33,7 @@ const NUMBER_DIGITS = 3;
 
 /** @throws UpstreamError, with a RingFault as its `storeCode` if nodes answered, but not a quorum */
 export async function listKeys(client: RingClient, range: KeyRange): Promise<KeyPage> {
-  const known: Known = { outdated: new Map(), failed: new Set() };
+  const known: ListFailures = { outdated: new Map(), failed: new Set() };
   const { reply } = await attemptWrite("redis", client.attempts, async () => {
     const asked = await nodesToAsk(client, range, known);
     const ask = ([node, own]: readonly [string, readonly Own[]]) =>
@@ -45,7 +45,7 @@ export async function listKeys(client: RingClient, range: KeyRange): Promise<Key
 }
 
 /** What earlier attempts have found out. */
-interface Known {
+interface ListFailures {
   /** Nodes know a higher epoch of the partition than this one. */
   readonly outdated: Map<number, number>;
   /** These nodes have not answered. They are asked only if the others are no quorum. */
@@ -61,7 +61,7 @@ interface Own {
 async function nodesToAsk(
   client: RingClient,
   { tenant, after }: KeyRange,
-  { outdated, failed }: Known,
+  { outdated, failed }: ListFailures,
 ): Promise<ReadonlyMap<string, readonly Own[]>> {
   const asked = new Map<string, Own[]>();
   const first = after === null ? 0 : partitionOf({ tenant, key: after });
@@ -97,7 +97,7 @@ interface NodeList {
 async function listNode(
   { nodes, map }: RingClient,
   range: KeyRange,
-  { outdated, failed }: Known,
+  { outdated, failed }: ListFailures,
   { node, own }: { readonly node: string; readonly own: readonly Own[] },
 ): Promise<NodeList> {
   const fail = (partition: number, failure: "silent" | "absent") => {

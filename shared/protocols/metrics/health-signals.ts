@@ -1,6 +1,7 @@
 /**
  * @module
- * What isolates and the hub tell each other beside counts, so that the hub knows when customers are hurt.
+ * The health signals that isolates and the hub exchange in addition to counters, so that the hub can detect failures
+ * that affect users.
  */
 
 /** A topic or a store of bloom-sstable: `<tenant>/<name>`. */

@@ -1,7 +1,7 @@
 /**
  * @module
- * What the keeper asks of a node, beside what a `Voter` answers: whether it has its data, which records it holds,
- * what others have missed, and the steps that give it its vote.
+ * The maintenance interface of a node, in addition to `Voter`: whether it has its data, which records it holds, which
+ * writes other nodes missed, and the steps that admit it as a voter.
  */
 import type { NoVote, Voter } from "./voter.ts";
 

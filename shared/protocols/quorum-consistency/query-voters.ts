@@ -1,7 +1,7 @@
 /**
  * @module
- * Asks voters the same question until enough have answered. At first it asks only as many as are needed. It asks
- * another one when one of them fails or is late, or when their answers do not settle the question.
+ * Queries voters until enough have responded. It starts with the minimum number, and adds another when one fails or is
+ * slow, or when the responses are inconclusive.
  */
 import { assert } from "../../kernel/assert.ts";
 import type { Attempts } from "../../kernel/attempts.ts";

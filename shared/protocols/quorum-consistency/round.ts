@@ -54,12 +54,12 @@ export interface Accepted {
 type Promises = Omit<Promised, "ballot"> | Absent | RoundFailure;
 
 /** A voter whose clock is not known tells it also when nobody needs it. */
-type Asked = Omit<Prepare, "withTime"> & Partial<Pick<Prepare, "withTime">>;
+type PrepareRequest = Omit<Prepare, "withTime"> & Partial<Pick<Prepare, "withTime">>;
 
 export async function prepare(
   quorum: Quorum,
   name: string,
-  asked: Asked,
+  asked: PrepareRequest,
 ): Promise<Promised | Absent | RoundFailure> {
   const { verdict } = await queryVoters<PrepareAnswer, Promises>(quorum, {
     first: MAJORITY,
@@ -73,7 +73,7 @@ async function askPromise(
   { attempts: { clock }, peers }: Quorum,
   voter: Voter,
   name: string,
-  { epoch, ballot, withContent, needsRecord, withTime: needsTime = false }: Asked,
+  { epoch, ballot, withContent, needsRecord, withTime: needsTime = false }: PrepareRequest,
 ): Promise<PrepareAnswer> {
   const askedAtMs = clock();
   const withTime = needsTime || peers.aheadMs(voter.id, askedAtMs) === null;

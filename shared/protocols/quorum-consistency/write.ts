@@ -39,13 +39,13 @@ export function write(
   );
 }
 
-type Asked = Omit<RecordWrite, "key"> & { readonly expiresAtMs: number };
+type ExpiringWrite = Omit<RecordWrite, "key"> & { readonly expiresAtMs: number };
 
 /** @param next the version after the write */
 export function changed(
   found: RecordHead,
   next: string,
-  asked: Asked,
+  asked: ExpiringWrite,
   nowMs: number,
 ): Change<RecordWritten> {
   const version = versionOf(found);
