@@ -13,7 +13,7 @@ const SECTIONS: Readonly<Record<string, readonly string[]>> = {
   Limits: ["patterns/rate-limiting.ts"],
   Locks: ["patterns/distributed-lock.ts", "with-lock.ts"],
   Messages: ["patterns/line-streams.ts", "consumer/consume.ts"],
-  "Read through the cache": ["patterns/cache-aside.ts", "cached.ts"],
+  "Read through the cache": ["patterns/cache-aside.ts", "cache/cached.ts"],
   Keys: [
     "patterns/bloom-sstable.ts",
     "patterns/replicated-keys.ts",

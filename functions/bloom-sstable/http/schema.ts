@@ -71,7 +71,7 @@ export const INCREMENT = {
   summary: "Add to the number under a key, atomically. A missing or expired key counts as 0",
   scope: "write",
   mutates: true,
-  params: StoreParams.extend({ key: Key }),
+  params: StoreParams.extend({ key: Key.meta({ examples: ["docs-example-counter"] }) }),
   headers: [IDEMPOTENCY_KEY, KV_FENCE],
   isBodyOptional: true,
   body: z.strictObject({

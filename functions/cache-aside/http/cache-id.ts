@@ -7,7 +7,7 @@ import {
   isForeignId,
 } from "../../http/request/utf8-text.ts";
 
-/** How the library sends any other string (`shared/client/cache-id.ts`). */
+/** How the library sends any other string (`shared/client/cache/stored-id.ts`). */
 const ESCAPED = /^[\w.~:@=-]{128}={129}$/;
 
 export const CacheId = z

@@ -6,8 +6,8 @@
 import { setImmediate } from "node:timers/promises";
 import { afterEach, beforeEach, describe, it, vi } from "vitest";
 import { useDirectRedis, useTestStores } from "../../../local/testing/use-test-stores.ts";
-import { storedCacheId } from "../../../shared/client/cache-id.ts";
-import type { CachedOptions } from "../../../shared/client/cached.ts";
+import type { CachedOptions } from "../../../shared/client/cache/cached.ts";
+import { storedCacheId } from "../../../shared/client/cache/stored-id.ts";
 import { createClient } from "../../../shared/client/index.ts";
 import { storedName } from "../../../shared/client/methods/stored-name.ts";
 import { createApp } from "../../app.ts";
@@ -113,7 +113,7 @@ describe("a slow loader", () => {
     "that is killed after %i ms is replaced within %i ms, once",
     async ([lifeMs, withinMs], { expect }) => {
       let isDead = false;
-      caller(() => (isDead ? "lose request" : undefined)).read(3_600_000);
+      void caller(() => (isDead ? "lose request" : undefined)).read(3_600_000);
       const waiters = Promise.all([caller().read(5_000), caller().read(5_000)]);
       await pass(lifeMs);
       expect(loads).toBe(1);

@@ -2,7 +2,7 @@
  * @module
  * `kv.cached`, `kv.forget` and `kv.items`: a Redis cache in front of your own data, or of JSON in Postgres.
  */
-import { type CachedOptions, cached, forget } from "../cached.ts";
+import { type CachedOptions, cached, forget } from "../cache/cached.ts";
 import type { Service } from "../call.ts";
 import type { JsonOf } from "../json-of.ts";
 import { dispatcher, requester } from "../methods/invoke.ts";

@@ -2,7 +2,7 @@
  * @module
  * What both `edge-kv-patterns` and `edge-kv-patterns/client` export.
  */
-export type { CachedOptions } from "../cached.ts";
+export type { CachedOptions } from "../cache/cached.ts";
 export type { CallOptions } from "../call-types.ts";
 export type { ConsumeOptions, ConsumeWish } from "../consumer/consume.ts";
 export { MessageLost } from "../consumer/held-messages.ts";

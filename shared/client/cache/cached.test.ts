@@ -1,8 +1,8 @@
 import { describe, expectTypeOf, it } from "vitest";
+import type { TypedCall } from "../call-types.ts";
+import type { JsonOf } from "../json-of.ts";
+import { type Problem, Refused } from "../problem.ts";
 import { cached, forget } from "./cached.ts";
-import type { TypedCall } from "./call-types.ts";
-import type { JsonOf } from "./json-of.ts";
-import { type Problem, Refused } from "./problem.ts";
 
 type Answer = { readonly data: unknown } | { readonly error: Partial<Problem> };
 

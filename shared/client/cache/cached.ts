@@ -6,13 +6,13 @@
  * the load began.
  */
 
-import { storedCacheId } from "./cache-id.ts";
-import { awaitValueOrGrant, holdLease, LOAD_MS_MAX } from "./cache-lease.ts";
-import type { CallOptions, TypedCall } from "./call-types.ts";
-import type { JsonOf } from "./json-of.ts";
-import { CACHED_MS, FORGOTTEN_MAX } from "./limits.ts";
-import { clock } from "./platform.ts";
-import { type Problem, Refused } from "./problem.ts";
+import type { CallOptions, TypedCall } from "../call-types.ts";
+import type { JsonOf } from "../json-of.ts";
+import { CACHED_MS, FORGOTTEN_MAX } from "../limits.ts";
+import { clock } from "../platform.ts";
+import { type Problem, Refused } from "../problem.ts";
+import { awaitValueOrGrant, holdLease, LOAD_MS_MAX } from "./lease.ts";
+import { storedCacheId } from "./stored-id.ts";
 
 export interface CachedOptions extends CallOptions {
   /** How long the value is cached, counted from the start of its load. Default: a minute. */

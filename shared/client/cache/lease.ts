@@ -5,11 +5,11 @@
  * Both slow down as the load goes on. A load of five minutes, the longest that is cached, takes each of them fewer than 40
  * requests, of the 50 that a Worker may make on the Free plan.
  */
-import { exponentialDelayMs } from "../kernel/backoff.ts";
-import { pause } from "./abortable.ts";
-import type { AnswerOf, CallOptions, TypedCall } from "./call-types.ts";
-import { newId } from "./new-id.ts";
-import { clock } from "./platform.ts";
+import { exponentialDelayMs } from "../../kernel/backoff.ts";
+import { pause } from "../abortable.ts";
+import type { AnswerOf, CallOptions, TypedCall } from "../call-types.ts";
+import { newId } from "../new-id.ts";
+import { clock } from "../platform.ts";
 
 /** A grant is valid for this long. */
 export const LOAD_MS_MAX = 300_000;

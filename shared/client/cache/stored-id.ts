@@ -2,7 +2,7 @@
  * @module
  * Lets a program cache a value under any string. These ids are stored data: never change how they are made.
  */
-import { storedName } from "./methods/stored-name.ts";
+import { storedName } from "../methods/stored-name.ts";
 
 /** The longest id that the service stores as it is. */
 const ID_BYTES_MAX = 256;
