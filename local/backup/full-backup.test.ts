@@ -349,7 +349,7 @@ describe("a backup", () => {
       isRestored = true;
     });
     while (!isRestored && accepted.length < SALES_MAX) await sell();
-    expect(await restoring).toContain("orders already exists with 4 partitions instead of 2");
+    expect(await restoring).toContain("orders exists with 4 partitions instead of 2");
     expect(await restoring).toMatch(
       /Not included in a backup:.*tenant main, so it gets 404 for the records of of-board, of-policy\./s,
     );
