@@ -1,6 +1,6 @@
 /**
  * @module
- * Answers a request of the client by calling its endpoint: no Request, no routing, no API key. Data passes through JSON in
+ * Serves a method's request by calling its endpoint directly: no Request, no routing, no API key. Data passes through JSON in
  * both directions, so that a caller gets what it would get over HTTP, and shares no object with a cache.
  */
 
@@ -21,7 +21,7 @@ import { isUtf8Within } from "../http/request/utf8-text.ts";
 import { type Deps, depsFor } from "../runtime/deps.ts";
 import { findWaitUntil } from "../runtime/wait-until.ts";
 
-export interface Place {
+export interface DirectScope {
   /** By route, as the client names it. */
   readonly endpoints: ReadonlyMap<string, Endpoint>;
   readonly env: WorkerEnv;
@@ -29,8 +29,8 @@ export interface Place {
 }
 
 /** @throws the reason of `signal`, as soon as it is aborted */
-export async function answerOf(
-  { endpoints, env, principal }: Place,
+export async function callEndpoint(
+  { endpoints, env, principal }: DirectScope,
   request: ApiRequest,
   deadlineMs: number,
   signal: AbortSignal | undefined,
@@ -83,7 +83,7 @@ function answerFrom({ reply, headers }: Performed, { method }: ApiRequest): Answ
     case "late":
       return { data: JSON.parse(reply.json()) };
     case "json_text": {
-      // A Response is dear. It is made only for the version of an item.
+      // A Response is expensive. It is created only for the version of an item.
       const hasVersion = method === "GET" && "ETag" in headers;
       const data: unknown = JSON.parse(reply.text);
       return hasVersion ? { data, response: new Response(null, { headers }) } : { data };
@@ -95,7 +95,7 @@ function answerFrom({ reply, headers }: Performed, { method }: ApiRequest): Answ
     case "empty":
       return {};
     case "events":
-      throw new TypeError("No method of the objects reads a stream.");
+      throw new TypeError("No method reads a stream. Use kv.request.");
   }
 }
 
@@ -105,7 +105,7 @@ function errorOf(problem: Problem): Answer {
 
 const ENCODER = new TextEncoder();
 
-interface Known {
+interface CallContext {
   readonly deps: Deps;
   readonly principal: Principal;
   readonly takesBytes: boolean;
@@ -120,21 +120,21 @@ class DirectArrival implements Arrival {
   readonly query: Arrival["query"];
   readonly isByKey = false;
   readonly #request: ApiRequest;
-  readonly #known: Known;
+  readonly #context: CallContext;
 
-  constructor(request: ApiRequest, known: Known) {
+  constructor(request: ApiRequest, context: CallContext) {
     const { route, input } = request;
-    this.deps = known.deps;
+    this.deps = context.deps;
     this.method = request.method;
     this.url = request.url;
     this.params = textsOf(input.path, (name) => route.includes(`{${name}}`));
     this.query = textsOf(input.query);
     this.#request = request;
-    this.#known = known;
+    this.#context = context;
   }
 
   caller(): Principal {
-    return this.#known.principal;
+    return this.#context.principal;
   }
 
   header(name: string): string | undefined {
@@ -143,15 +143,15 @@ class DirectArrival implements Arrival {
   }
 
   signal(): AbortSignal {
-    return this.#known.signal ?? new AbortController().signal;
+    return this.#context.signal ?? new AbortController().signal;
   }
 
   body(bytesMax: number, hasRoomFor: HasRoomFor): ArrivedBody {
-    // The objects send only text.
+    // Methods send only text.
     const text = String(this.#request.body ?? "");
     if (!isUtf8Within(text, bytesMax)) return tooLarge({ what: "body", bytesMax });
     if (!hasRoomFor(text.length)) throw new Overloaded();
-    return this.#known.takesBytes ? (ENCODER.encode(text) as Uint8Array<ArrayBuffer>) : text;
+    return this.#context.takesBytes ? (ENCODER.encode(text) as Uint8Array<ArrayBuffer>) : text;
   }
 }
 

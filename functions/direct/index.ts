@@ -1,6 +1,6 @@
 /**
  * @module
- * The ten patterns as objects, inside your own Worker.
+ * The library: all ten patterns, inside your own Worker.
  */
 export * from "../../shared/client/patterns/public-exports.ts";
 export { patterns } from "./patterns.ts";

@@ -1,6 +1,6 @@
 /**
  * @module
- * The objects of the client, on a service that calls the endpoints of this isolate. So checks, repeats and errors are the same
+ * The library inside a Worker: its methods call the endpoints in this isolate, so validation, retries and errors are the same
  * code as over HTTP.
  */
 
@@ -19,16 +19,16 @@ import type { Endpoint } from "../http/endpoint.ts";
 import type { Pattern } from "../http/hono/pattern-type.ts";
 import { type Caller, principalOf } from "../http/request/principal.ts";
 import { assertEnv } from "../runtime/assert-env.ts";
-import { answerOf, outlivingRequest } from "./call-endpoint.ts";
+import { callEndpoint, outlivingRequest } from "./call-endpoint.ts";
 import { routeDispatcher } from "./request.ts";
 
 export interface PatternsOptions extends Pick<Caller, "tenant"> {
-  /** How long a call may take, repeats included. Default: 10 s. At most 50 s. */
+  /** How long a call may take, including retries. Default: 10 s. At most 50 s. */
   readonly deadlineMs?: number | undefined;
 }
 
 /**
- * Makes a `patterns` with only these patterns, so that your Worker does not carry the others.
+ * Creates a `patterns` function with only the given patterns, so that the others are not bundled into your Worker.
  *
  * @example
  * import { leaderboard } from "edge-kv-patterns/leaderboard";
@@ -57,16 +57,16 @@ export function serviceOf(
   const endpoints = new Map(given.flatMap(byRoute));
   return (env, options) => {
     const principal = principalOf(callerOf(options));
-    const place = { endpoints, env: (env ?? {}) as WorkerEnv, principal };
+    const scope = { endpoints, env: (env ?? {}) as WorkerEnv, principal };
     return {
       // Names the data, for the definitions that were stored in it.
-      url: `kv://${Reflect.get(place.env, "INSTANCE")}/${principal.tenant}`,
+      url: `kv://${Reflect.get(scope.env, "INSTANCE")}/${principal.tenant}`,
       key: undefined,
       deadlineMs: options.deadlineMs ?? DEADLINE_MS,
       fetch,
       clock,
       random,
-      perform: (request, deadlineMs, signal) => answerOf(place, request, deadlineMs, signal),
+      perform: (request, deadlineMs, signal) => callEndpoint(scope, request, deadlineMs, signal),
     };
   };
 }
@@ -78,7 +78,7 @@ function callerOf(options: PatternsOptions): Caller {
 
 function byRoute(pattern: Pattern<string>): [route: string, Endpoint][] {
   if (pattern?.endpoints === undefined) {
-    throw new TypeError("patternsOf takes patterns without a call: patternsOf(leaderboard)");
+    throw new TypeError("patternsOf takes the patterns themselves, without calling them: patternsOf(leaderboard)");
   }
   const endpoints = pattern.endpoints as readonly Endpoint[];
   return endpoints.map((one) => [`${one.method} /${pattern.id}${one.path}`, one]);

@@ -16,10 +16,10 @@ import { shardingReplica } from "../sharding-replica/index.ts";
 import { type PatternsOptions, patternsOf } from "./patterns-of.ts";
 
 /**
- * All ten patterns as objects, without HTTP. It takes databases and secrets from `env`. Call it wherever you need them:
+ * Returns the methods of all ten patterns, which run in your Worker with the databases and secrets in `env`. Call it wherever you need it:
  * connections and caches belong to the isolate.
  *
- * @throws TypeError when `tenant` cannot be right
+ * @throws TypeError if `env` is something else, such as Hono's `c`, or if `tenant` is invalid
  *
  * @example
  * const { entries } = await patterns(env).leaderboard("arena").top();

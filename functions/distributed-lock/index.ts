@@ -5,7 +5,7 @@ import { distributedLockRoutes } from "./http/routes.ts";
 export type { Caller, MountOptions } from "../http/request/principal.ts";
 
 /**
- * The routes of the locks, for your own Hono app. They need the object `LockServer`.
+ * The lock routes, for your own Hono app. They need the Durable Object `LockServer`.
  *
  * @example
  * app.route("/distributed-lock", distributedLock());

@@ -1,6 +1,6 @@
 /**
  * @module
- * Calls the object of a space, and repeats calls that got no answer.
+ * Calls the Durable Object of a space, and retries calls that got no response.
  *
  * Invariants:
  *
@@ -73,7 +73,7 @@ export interface Held extends Grant, Pick<Effort, "hasWaited"> {
   readonly giveBack: () => void;
 }
 
-export type Answered = Held | Exclude<Acquired, Grant>;
+export type AcquireOutcome = Held | Exclude<Acquired, Grant>;
 
 /**
  * Pauses between two calls of one request. The first is short, because an object that was restarted keeps places for
@@ -117,7 +117,7 @@ export async function acquire(
   access: LockAccess,
   params: AcquireOptions,
   signal: AbortSignal,
-): Promise<Answered> {
+): Promise<AcquireOutcome> {
   if (signal.aborted) return { kind: "left" };
   const { clock, sleep, random, deadline } = access.attempts;
   const { send, leave } = requestFor(access, params);

@@ -1,6 +1,6 @@
 /**
  * @module
- * Runs one call of an endpoint, whichever way it has come: checks it against the declaration, calls the handler, and turns
+ * Runs one call of an endpoint, over any transport: validates it against the declaration, calls the handler, and turns
  * what that throws into a problem.
  *
  * The order of the checks is fixed: credentials, scope, path, query, headers, body. So a caller without a key learns nothing
@@ -96,7 +96,7 @@ async function bodyOf(arrival: Arrival, spec: EndpointSpec, { hasRoomFor }: Requ
     return await arrival.body(spec.bodyBytesMax ?? JSON_BODY_BYTES_MAX, hasRoomFor);
   } catch (error) {
     if (error instanceof Overloaded || error instanceof BrokenEncoding) throw error;
-    return malformedJson("has ended before it was complete");
+    return malformedJson("ended before it was complete");
   }
 }
 

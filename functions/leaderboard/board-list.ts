@@ -1,6 +1,6 @@
 /**
  * @module
- * Lists the boards of a tenant. The store has no index of them, so each page looks through a part of all its keys.
+ * Lists the boards of a tenant. The store has no index of them, so each page scans part of its keys.
  *
  * A look that finds more boards than a page takes is made again for the next page, which goes on behind the last name. It is
  * then twice as long, so that it reaches as far as before although keys were added. So a board that exists all the time is
@@ -20,7 +20,7 @@ export const KEYS_LOOKED_AT = 10_000;
 const KEYS_LOOKED_AT_MIN = 10;
 
 /** Where a page begins. */
-export interface Place {
+export interface ListPosition {
   /** The store's own cursor. */
   readonly from: string;
   /** When the page before has not shown all that was found from there: its last name, and where the store went on. */
@@ -33,15 +33,15 @@ export interface BoardsQuery {
   /** The beginning of each name. */
   readonly prefix: string;
   readonly limit: number;
-  readonly place: Place;
+  readonly place: ListPosition;
 }
 
 /** A page of names; `next` is null on the last one. One round trip, or more until a board is found. */
 export function listBoards(
   access: LeaderboardAccess,
   { place, ...query }: BoardsQuery,
-): Promise<ScanResult<string, Place>> {
-  return skipEmptyPages(access.attempts.deadline, (from: Place | null) =>
+): Promise<ScanResult<string, ListPosition>> {
+  return skipEmptyPages(access.attempts.deadline, (from: ListPosition | null) =>
     lookForBoards(access, { ...query, place: from ?? place }),
   );
 }
@@ -49,7 +49,7 @@ export function listBoards(
 async function lookForBoards(
   access: LeaderboardAccess,
   { prefix, limit, place }: BoardsQuery,
-): Promise<ScanResult<string, Place>> {
+): Promise<ScanResult<string, ListPosition>> {
   const { glob, nameIn } = boardNames(access.space, prefix);
   const { from, rest, keys = KEYS_LOOKED_AT } = place;
   const count = rest === null ? keys : 2 * keys;
@@ -74,9 +74,9 @@ interface FoundNames {
 
 /** Where the page after this look begins; null when it was the last one. */
 function nextPlace(
-  { from, rest, keys = KEYS_LOOKED_AT }: Place,
+  { from, rest, keys = KEYS_LOOKED_AT }: ListPosition,
   { limit, names, next }: FoundNames,
-): Place | null {
+): ListPosition | null {
   const after = names[limit - 1];
   if (after !== undefined && names.length > limit) {
     const isWholeStore = from === SCAN_START && next === SCAN_START;
@@ -91,6 +91,6 @@ function nextPlace(
   return { from: onward, rest: null, ...sized(isSparse ? 2 * keys : keys) };
 }
 
-function sized(keys: number): Pick<Place, "keys"> {
+function sized(keys: number): Pick<ListPosition, "keys"> {
   return keys < KEYS_LOOKED_AT ? { keys } : {};
 }

@@ -1,6 +1,6 @@
 /**
  * @module
- * Which rankings does a board keep on a given day, and under which ids?
+ * The rankings that a board retains on a given day, and their ids.
  */
 import type { Board } from "./board-config.ts";
 import { ALL_TIME } from "./redis/keys.ts";

@@ -1,6 +1,6 @@
 /**
  * @module
- * Which ranking of a board a read wants, and how the store corrects what the Worker believes of it.
+ * Resolves the ranking that a read refers to, and retries when the store reports that the Worker's view is stale.
  */
 import { attemptRead } from "../../shared/kernel/attempts.ts";
 import type { Board } from "./board-config.ts";

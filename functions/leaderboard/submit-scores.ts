@@ -20,13 +20,13 @@ import { type LeaderboardAccess, type NoSuchBoard, withBoard } from "./context.t
 import { closedRankingIds, openRankings } from "./open-rankings.ts";
 import { fingerprint } from "./redis/fingerprint.ts";
 import { boardKeys } from "./redis/keys.ts";
-import { type Answered, sendSubmit } from "./redis/submit-script.ts";
+import { type SubmitOutcome, sendSubmit } from "./redis/submit-script.ts";
 import type { Submission } from "./submission/submission.ts";
 
 /** A board of this size takes 110 to 730 MB in Redis. Beyond it new members are refused. */
 export const MEMBERS_MAX = 1_000_000;
 
-export type Submitted = Answered | NoSuchBoard;
+export type Submitted = SubmitOutcome | NoSuchBoard;
 
 /** There is no such board any more, and an earlier attempt without an answer may have been applied to it. */
 export interface Ambiguous {

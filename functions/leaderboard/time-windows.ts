@@ -1,6 +1,6 @@
 /**
  * @module
- * Which stretch of time does a window cover?
+ * The periods that a window covers.
  *
  * Invariants:
  *

@@ -280,7 +280,7 @@ describe("a copy of a store", () => {
     expect(refused("--pattern", "session-store")[1]).toMatch(/users sign in again/);
     expect(refused("--pattern", "leaderboard", "--prefix", "a b")).toEqual([
       1,
-      "query.prefix must be the beginning of a name: A-Z a-z 0-9 . _ ~ : @ -.",
+      "query.prefix must be a prefix of a name: A-Z a-z 0-9 . _ ~ : @ -.",
     ]);
     expect(refused("--pattern", "leaderboard", "there.jsonl")).toEqual([
       1,

@@ -1,6 +1,6 @@
 /**
  * @module
- * Pauses and requests that end when a signal says so, and leave nothing behind.
+ * Pauses and requests that can be aborted, and that leave no timer or listener behind.
  */
 import { exponentialDelayMs } from "../kernel/backoff.ts";
 
@@ -40,18 +40,18 @@ export interface Timeout {
  *
  * @param isStream the signal also ends what is read after the answer
  */
-export async function exchange<Told>(
+export async function exchange<Result>(
   fetch: Fetch,
   url: string,
   init: RequestInit,
-  read: (response: Response) => Promise<Told>,
+  read: (response: Response) => Promise<Result>,
   { timeoutMs, signal }: Timeout,
   isStream?: boolean,
-): Promise<Told> {
+): Promise<Result> {
   const request = new AbortController();
   // `AbortSignal.timeout` would let a Node process end that waits for nothing else.
   const timer = setTimeout(
-    () => request.abort(new Error(`no answer within ${wholeMs(timeoutMs)} ms`)),
+    () => request.abort(new Error(`no response within ${wholeMs(timeoutMs)} ms`)),
     wholeMs(timeoutMs),
   );
   const unlisten = onAbort(signal, () => request.abort(signal?.reason));

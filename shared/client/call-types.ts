@@ -7,15 +7,15 @@ import type { ClientCode, Problem } from "./problem.ts";
 import type { Route } from "./routes.ts";
 
 export interface CallOptions {
-  /** How long the whole call may take, repeats included. Default: that of the client. At most 50 s. */
+  /** How long the call may take, including retries. Default: that of `patterns` or `createClient`, 10 s. At most 50 s. */
   readonly deadlineMs?: number | undefined;
-  /** Abort it to end the call at once: it then throws the signal's reason. */
+  /** Aborts the call, which then throws the signal's reason. */
   readonly signal?: AbortSignal | undefined;
 }
 
 export type InputOf<Of extends Route> = Operations[Of]["input"] & CallOptions;
 
-/** `data`, or the problem as `error`. `response` has the headers; it is missing if there was no answer. */
+/** `data`, or the problem as `error`. `response` has the headers; it is absent if there was no response. */
 export type AnswerOf<Of extends Route> =
   | {
       readonly data: Operations[Of]["data"];

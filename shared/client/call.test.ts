@@ -234,11 +234,11 @@ describe("whatever comes back", () => {
     answer: () => Response | Promise<Response>,
     detail: RegExp,
   ][] = [
-    ["no connection", lost, /^http:\/\/x does not answer: fetch failed\. Check the address/],
+    ["no connection", lost, /^http:\/\/x did not respond: fetch failed\. Check the URL/],
     [
       "a web page",
       () => new Response("<h1>", { headers: { "Content-Type": "text/html" } }),
-      /status 200 and text\/html, not as this service does/,
+      /status 200 and text\/html, which is not a response of this service/,
     ],
     [
       "a redirect",
@@ -250,7 +250,7 @@ describe("whatever comes back", () => {
       () => problem(404, { code: "no_such_endpoint" }),
       /has no operation "GET .*Update the service/,
     ],
-    ["nothing at all", () => undefined as never, /does not answer/],
+    ["nothing at all", () => undefined as never, /did not respond/],
     [
       "a proxy that lets nothing through",
       failed(
@@ -258,17 +258,17 @@ describe("whatever comes back", () => {
           cause: new Error("Proxy response (403) !== 200 when HTTP Tunneling"),
         } as never),
       ),
-      /does not answer: Proxy response \(403\).* Check .* what is in between/,
+      /did not respond: Proxy response \(403\).* Check .* is in the way/,
     ],
     [
       "a certificate of a proxy",
       failed(Object.assign(new Error("self-signed certificate"), { code: "SELF_SIGNED" })),
-      /does not answer: self-signed certificate \(SELF_SIGNED\)/,
+      /did not respond: self-signed certificate \(SELF_SIGNED\)/,
     ],
     [
       "no connection to any address of a name",
       failed(new AggregateError([new Error("connect ECONNREFUSED ::1:80")])),
-      /does not answer: connect ECONNREFUSED ::1:80\./,
+      /did not respond: connect ECONNREFUSED ::1:80\./,
     ],
     [
       "the page of a gateway",

@@ -1,6 +1,6 @@
 /**
  * @module
- * One call of an operation: sent again by itself where that is safe, until there is an answer or no more time.
+ * One call of an operation, retried where that is safe until it gets a response or reaches its deadline.
  *
  * Invariants:
  *
@@ -69,7 +69,7 @@ export async function call(service: Service, route: Route, input: Input): Promis
     // The cache only saves its caller some work. So it is asked again only while another one is doing that work.
     const isUseless = !error.retryable || (route.includes("/loaded/") && error.code !== "deadline");
     const isUnsafe = error.outcome === "applied" || (error.outcome === "unknown" && !mayRepeat);
-    const failure = { ...answer, error: toldOf(error, request, mayHaveActed) };
+    const failure = { ...answer, error: finalProblem(error, request, mayHaveActed) };
     if (isLast || isUseless || isUnsafe) return failure;
     await pause(pauseMs, signal);
     signal?.throwIfAborted();
@@ -126,7 +126,7 @@ export async function send(
 }
 
 /** The problem of the last attempt, with what is true of all of them together. */
-function toldOf(
+function finalProblem(
   error: Problem,
   { idempotencyKey, route, url }: ApiRequest,
   mayHaveActed: boolean,

@@ -1,6 +1,6 @@
 /**
  * @module
- * Makes the client of a running service: the objects, and `request` for every operation.
+ * Creates the client of a deployed service: the library's methods over HTTP, and `request` for every operation.
  */
 
 import type { Fetch } from "./abortable.ts";
@@ -19,9 +19,9 @@ import { type ClientLockOptions, type HeldLock, withLock } from "./with-lock.ts"
 export interface ClientOptions {
   /** Address of the service, such as `https://kv.example.com`. */
   readonly url: string | undefined;
-  /** An API key of the service. Leave it out in a browser that has only its session cookie. */
+  /** An API key of the service. Omit it in a browser that has only its session cookie. */
   readonly key?: string | undefined;
-  /** How long a call may take, repeats included. Default: 10 s. At most 50 s. */
+  /** How long a call may take, including retries. Default: 10 s. At most 50 s. */
   readonly deadlineMs?: number | undefined;
   /** For a service binding: `(url, init) => env.KV.fetch(url, init)`. Default: the global `fetch`. */
   readonly fetch?: Fetch | undefined;
@@ -30,16 +30,16 @@ export interface ClientOptions {
 export interface Client extends Kv {
   /** Calls any HTTP operation of the service, and returns its `data` or its `error` instead of throwing. */
   readonly request: TypedCall;
-  /** Runs `work` while holding a lock. See `withLock`. */
+  /** Like `lock`, but it waits without a time limit, and `params.signal` also aborts the signal of the work. */
   withLock<Result>(
     params: ClientLockOptions,
     work: (held: HeldLock) => Promise<Result>,
   ): Promise<Result>;
-  /** Works on the messages of a consumer group until `params.signal` is aborted. */
+  /** Processes the messages of a consumer group until `params.signal` is aborted. */
   consume(params: ConsumeOptions, work: Work): Promise<void>;
 }
 
-/** @throws Error when the address or the key cannot be right */
+/** @throws Error if the URL or the key is malformed */
 export function clientOf(
   options: ClientOptions,
   heartbeatThreadOf?: typeof newHeartbeatThread,

@@ -8,9 +8,9 @@ import { newHeartbeatThread } from "./heartbeat-thread.ts";
 export * from "./browser.ts";
 
 /**
- * The patterns of the service at `url`, as objects.
+ * Returns the same methods as `patterns(env)`, calling the service at `url` over HTTP.
  *
- * @throws Error when the address or the key cannot be right
+ * @throws Error if the URL or the key is malformed
  *
  * @example
  * const kv = createClient({ url: "https://kv.example.com", key });

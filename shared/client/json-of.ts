@@ -4,8 +4,8 @@ type Same = string | number | boolean | null | undefined;
 type Nothing = undefined | symbol | ((...input: never) => unknown);
 
 /**
- * What is left of a value that was written as JSON and read again: a `Date` is a text, and methods are gone. JSON cannot
- * be made of a `bigint`.
+ * The type of a value after a round trip through JSON: a `Date` becomes a string, and methods are dropped. A `bigint`
+ * cannot be serialized.
  */
 export type JsonOf<Value> = unknown extends Value
   ? Value

@@ -57,7 +57,7 @@ export const CACHED_MS = 60_000;
 /** One request takes no more. */
 export const FORGOTTEN_MAX = 1_000;
 
-// The objects
+// Methods
 
 /** After a deletion, an old isolate may have stored its own definition first. */
 export const TRUSTED_MS = 60_000;

@@ -1,50 +1,50 @@
 /**
  * @module
- * What an operation answers instead of its data.
+ * The errors that operations return and methods throw.
  */
 import { BrandedError } from "../kernel/isolate-wide.ts";
 import { argumentDetail } from "./methods/argument-errors.ts";
 
 export interface Problem<Code extends string = string> {
-  /** Stable: branch on it. A newer service may answer further codes. */
+  /** Stable, so you can branch on it. A newer service may return additional codes. */
   readonly code: Code;
   /** What is wrong, and what to do. */
   readonly detail: string;
-  /** HTTP status; 0 if there was no answer. */
+  /** HTTP status; 0 if there was no response. */
   readonly status: number;
   /** Whether the same request may succeed later. */
   readonly retryable: boolean;
   /**
-   * Of a failed write: whether it took effect. Without it, the request was refused before anything changed.
+   * For a failed write: whether it took effect. If absent, the request was rejected before anything changed.
    * After `unknown`, send the same request again with `idempotencyKey`, if there is one.
    */
   readonly outcome?: "not_applied" | "applied" | "unknown";
-  /** The key under which the request was sent. One that the client has made counts for a minute. */
+  /** The key that the request was sent with. A generated key is valid for a minute. */
   readonly idempotencyKey?: string;
   readonly retryAfterMs?: number;
   /** Which parts of the request are wrong. */
   readonly errors?: readonly { readonly at: string; readonly message: string }[];
-  /** Of `held`: who has the lock, and the place in line. */
+  /** With `held`: who holds the lock, and your position in the queue. */
   readonly holder?: string | null;
   readonly position?: number;
-  /** Of `deadlock`: the owners who would wait for each other. */
+  /** With `deadlock`: the owners who would wait for each other. */
   readonly cycle?: readonly {
     readonly owner: string;
     readonly holds: string;
     readonly waitsFor: string;
   }[];
-  /** Of `precondition_failed` in a batch: the first key whose condition does not hold. */
+  /** With `precondition_failed` in a batch: the first key whose condition does not hold. */
   readonly key?: string;
-  /** Of `stale_fence`: the highest fencing token that was used. */
+  /** With `stale_fence`: the highest fencing token that was used. */
   readonly highest?: number;
-  /** Of `not_configured`: the secret or variable that is not set, if that is the cause. */
+  /** With `not_configured`: the secret or variable that is not set, if that is the cause. */
   readonly missingSetting?: string;
 }
 
-/** Problems that the client finds itself. */
+/** Errors that the client detects itself. */
 export type ClientCode = "bad_path" | "no_answer" | "not_the_service";
 
-/** What the objects throw when a call was refused or has failed. It has the fields of its problem. */
+/** Thrown by a method when its call is rejected or fails. Branch on `code`; `detail` says what to do. */
 export class KvError extends BrandedError {
   protected static override readonly brand: string = "KvError@1";
   override readonly name: string = "KvError";
@@ -52,12 +52,12 @@ export class KvError extends BrandedError {
   declare readonly detail: string;
   declare readonly status: number;
   declare readonly retryable: boolean;
-  /** Of a failed write. After `unknown`, make the same call with `idempotencyKey`: it counts once. */
+  /** For a failed write. After `unknown`, retry the call with `idempotencyKey`: it is applied once. */
   declare readonly outcome?: Problem["outcome"];
   declare readonly idempotencyKey?: string;
   declare readonly retryAfterMs?: number;
   declare readonly errors?: Problem["errors"];
-  /** All that the service has told, such as the `holder` of a lock. */
+  /** The service's complete error, with fields such as the `holder` of a lock. */
   declare readonly problem: Problem;
 
   constructor(problem: Problem) {

@@ -1,6 +1,6 @@
 /**
  * @module
- * Turns whatever comes back, or does not, into data or a problem.
+ * Turns a response, or the lack of one, into data or a problem.
  */
 import { isSameZoneError, SAME_ZONE_ADVICE } from "../kernel/same-zone-fetch.ts";
 import type { ClientCode, Problem } from "./problem.ts";
@@ -28,16 +28,16 @@ export async function readAnswer(request: ApiRequest, response: Response): Promi
   const text = await response.text();
   if (!ok && !isOurs && isSameZoneError(text))
     return { error: sameZone(request, status), response };
-  const told = parsed(text);
-  const isProblem = !ok && Object(told).retryable !== undefined;
-  if (isProblem) return { error: told as Problem, response };
+  const body = parsed(text);
+  const isProblem = !ok && Object(body).retryable !== undefined;
+  if (isProblem) return { error: body as Problem, response };
   // Some refusals are data: the verdict of a limiter, and what is not ready.
-  const isData = told !== undefined && (ok || isOurs);
-  return isData ? { data: told, response } : { error: foreign(request, response, text), response };
+  const isData = body !== undefined && (ok || isOurs);
+  return isData ? { data: body, response } : { error: foreign(request, response, text), response };
 }
 
 const ADVICE =
-  "Check the address, that the service runs, and what is in between: a proxy or a sign-in page.";
+  "Check the URL, that the service is running, and whether a proxy or a sign-in page is in the way.";
 
 /** There was no answer, or not in time. */
 export function noAnswer(request: ApiRequest, error: unknown): Answer {
@@ -46,7 +46,7 @@ export function noAnswer(request: ApiRequest, error: unknown): Answer {
       code: "no_answer",
       status: 0,
       retryable: true,
-      detail: `does not answer: ${reasonOf(error)}. ${ADVICE}`,
+      detail: `did not respond: ${reasonOf(error)}. ${ADVICE}`,
     }),
   };
 }
@@ -71,7 +71,7 @@ function foreign(request: ApiRequest, { status, headers, type }: Response, text:
     retryAfterMs: Number(headers.get("Retry-After")) * 1_000 || 0,
     detail: to
       ? `redirects to ${to}. Use that address, or sign in there.`
-      : `answered with status ${status} and ${headers.get("Content-Type") ?? "no readable content"}, not as this service does: "${said}". ${ADVICE}`,
+      : `responded with status ${status} and ${headers.get("Content-Type") ?? "no readable content"}, which is not a response of this service: "${said}". ${ADVICE}`,
   });
 }
 

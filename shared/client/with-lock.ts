@@ -148,15 +148,15 @@ export interface WithLockOptions {
   readonly space: string;
   /** A lock, or up to 8 that are held together. */
   readonly name: string | readonly string[];
-  /** Name of this task, and of no other: an owner that waits for its own lock is refused with `deadlock`. */
+  /** A unique name for this task. An owner that waits for its own lock gets `deadlock`. */
   readonly owner: string;
   /** How long the lock stays held if this process dies. */
   readonly ttlMs: number;
-  /** How long one request waits in line; after that comes another one. Default: 30 s. */
+  /** How long each request waits in the queue before the next one is sent. Default: 30 s. */
   readonly waitMs?: number | undefined;
-  /** How long the lock can be held in total, also if `work` hangs. Default: 1 h. At most 24 h. */
+  /** How long the lock can be held in total, even if `work` hangs. Default: 1 h. At most 24 h. */
   readonly maxHoldMs?: number | undefined;
-  /** How many may hold the lock at once, up to 100. If holders name different numbers, the lowest counts. Default: 1. */
+  /** How many may hold the lock at once, up to 100. If holders pass different numbers, the lowest applies. Default: 1. */
   readonly holders?: number | undefined;
   /** Abort it to stop waiting for the lock, and to abort the signal of the work. */
   readonly signal?: AbortSignal | undefined;
@@ -166,7 +166,7 @@ export interface WithLockOptions {
 export type LockWish = WithLockOptions;
 
 export interface ClientLockOptions extends Omit<WithLockOptions, "owner" | "ttlMs"> {
-  /** Name of this task, and of no other. Default: a new one. */
+  /** A unique name for this task. Default: a random one. */
   readonly owner?: string | undefined;
   /** How long the lock stays held if this process dies. Default: 10 s. */
   readonly ttlMs?: number | undefined;
@@ -177,26 +177,26 @@ export type ClientLockWish = ClientLockOptions;
 
 export interface LockOptions
   extends Pick<ClientLockOptions, "owner" | "ttlMs" | "maxHoldMs" | "holders"> {
-  /** How long to wait for the lock in all. Then it throws `held`. 0 skips what already runs. Default: until it is free. */
+  /** How long to wait for the lock before throwing `held`. With 0, it throws at once if the lock is taken. Default: until it is free. */
   readonly waitMs?: number | undefined;
-  /** Abort it to stop waiting. Work that has begun goes on: it has a signal of its own. */
+  /** Abort it to stop waiting. Work that has started continues: it has its own signal. */
   readonly signal?: AbortSignal | undefined;
   /** Only locks of one space can be held together. Default: `main`. */
   readonly space?: string | undefined;
 }
 
 export interface HeldLock {
-  /** Fencing token, the same for several locks: send it with every change. */
+  /** Fencing token, the same for several locks: send it with every write. 0 for an empty list of locks. */
   readonly fence: number;
   /** The header `Kv-Fence` for the first lock: `<space>/<lock>/<fence>`. */
   readonly proof: string;
   /** The key of the first lock for other Redlock clients. */
   readonly redisKey: string;
-  /** Aborted with a `LockLost` as soon as the lease may be over. */
+  /** Aborted with a `LockLost` as soon as the lease may have ended. */
   readonly signal: AbortSignal;
   /**
-   * Takes a further lock as the same owner, by default in the same space. Where waiting would deadlock within a space, it throws
-   * `deadlock`; also for a lock that this owner holds already. If the outer lock is lost, the wait ends and the inner `signal` is aborted.
+   * Takes another lock as the same owner, by default in the same space. Where waiting would deadlock within a space, it throws
+   * `deadlock`; so does a lock that this owner already holds. If the outer lock is lost, the wait ends and the inner `signal` is aborted.
    */
   lock<Result>(
     name: string | readonly string[],
@@ -205,7 +205,7 @@ export interface HeldLock {
   ): Promise<Result>;
 }
 
-/** The reason of the aborted signal: the lease has expired, somebody ended it, or `maxHoldMs` is over. */
+/** The reason of the aborted signal: the lease expired, was force-released, or reached `maxHoldMs`. */
 export class LockLost extends BrandedError {
   protected static override readonly brand = "LockLost@1";
   override readonly name = "LockLost";
@@ -228,7 +228,7 @@ async function take(
   service: LockService,
   params: WithLockOptions,
   limitMs?: number,
-): Promise<Told> {
+): Promise<LeaseResult> {
   const { space, name, owner, ttlMs, maxHoldMs, holders, signal } = params;
   const endsAtMs = service.clock() + (limitMs ?? Infinity);
   const leftMs = () => endsAtMs - service.clock();
@@ -239,17 +239,17 @@ async function take(
     signal?.throwIfAborted();
     const waitMs = params.waitMs ?? Math.ceil(Math.max(0, Math.min(LOCK_WAIT_MS, leftMs())));
     const body = { locks, owner, ttlMs, waitMs, maxHoldMs, holders, requestId };
-    const acquire: Asking = ["POST /distributed-lock/{space}/acquire", { path: { space }, body }];
-    const told = await ask(service, acquire, { timeoutMs: REQUEST_TIMEOUT_MS, signal });
+    const acquire: LockRequest = ["POST /distributed-lock/{space}/acquire", { path: { space }, body }];
+    const result = await sendOnce(service, acquire, { timeoutMs: REQUEST_TIMEOUT_MS, signal });
     // An answer may arrive after the end of its lease.
-    if (told.endsAtMs > service.clock()) return told;
-    const { code = "no_answer", detail, retryable = true, retryAfterMs = 0 } = told.error ?? {};
+    if (result.endsAtMs > service.clock()) return result;
+    const { code = "no_answer", detail, retryable = true, retryAfterMs = 0 } = result.error ?? {};
     failures = code === "held" ? 0 : failures + 1;
     // A lost answer may have granted the lock. So a failure is repeated also after the wait.
     const mayMs = leftMs() + (failures && REQUEST_TIMEOUT_MS);
     const isOver = mayMs <= 0 || (limitMs !== undefined && failures >= FAILURES_MAX);
     const isFinished = code === "request_finished";
-    if (isOver || !(retryable || isFinished)) throw new LockRefused(code, detail, told.error);
+    if (isOver || !(retryable || isFinished)) throw new LockRefused(code, detail, result.error);
     if (isFinished) requestId = newId();
     const pauseMs = failures && service.random() * backoffMs(failures);
     await pause(Math.min(mayMs, Math.max(retryAfterMs, pauseMs)), signal);
@@ -268,14 +268,14 @@ interface Heartbeat extends Input {
  */
 async function beat(
   service: LockService,
-  granted: Told,
+  granted: LeaseResult,
   input: Heartbeat,
   lose: (why: string) => void,
 ): Promise<number> {
   const { clock, heartbeatThread } = service;
   const { lease, ttlMs } = input.body;
   const over = input.signal;
-  const heartbeat: Asking = [`POST ${LOCK}/heartbeat`, input];
+  const heartbeat: LockRequest = [`POST ${LOCK}/heartbeat`, input];
   let { data, endsAtMs } = granted;
   const leftMs = () => endsAtMs - clock();
   try {
@@ -288,10 +288,10 @@ async function beat(
       // The stand-in may have extended the lease while this thread was blocked. Then only the service knows when it ends.
       const isUncertain = hasHeartbeatThread && lateMs > beatMs;
       const timeoutMs = isUncertain ? ANSWER_MS_MIN : Math.min(leftMs(), beatMs);
-      const told = await ask(service, heartbeat, { timeoutMs, signal: over });
-      if (!told.error) data = told.data;
-      endsAtMs = Math.max(endsAtMs, told.endsAtMs);
-      if (told.error?.status === 409 || leftMs() <= 0) {
+      const result = await sendOnce(service, heartbeat, { timeoutMs, signal: over });
+      if (!result.error) data = result.data;
+      endsAtMs = Math.max(endsAtMs, result.endsAtMs);
+      if (result.error?.status === 409 || leftMs() <= 0) {
         // The last lease ends a little before the hold limit, because clocks differ.
         const beyondMs = data.holdDeadlineInMs - data.expiresInMs;
         const isLimit = leftMs() <= 0 && beyondMs < ttlMs / 50 + 5;
@@ -308,9 +308,9 @@ async function beat(
   return endsAtMs;
 }
 
-type Asking = readonly [route: Route, input: Input];
+type LockRequest = readonly [route: Route, input: Input];
 
-interface Told {
+interface LeaseResult {
   readonly data: Operations["POST /distributed-lock/{space}/acquire"]["data"];
   readonly error?: Partial<Problem> | undefined;
   /**
@@ -321,11 +321,11 @@ interface Told {
 }
 
 /** Sends a request once. It never hangs, whatever `fetch` does. `timeoutMs` comes on top of the request's wait. */
-async function ask(
+async function sendOnce(
   service: LockService,
-  [route, input]: Asking,
+  [route, input]: LockRequest,
   { timeoutMs, signal }: Timeout,
-): Promise<Told> {
+): Promise<LeaseResult> {
   const sentAtMs = service.clock();
   const request = requestOf(service, route, input);
   const { data, error } = request

@@ -99,7 +99,7 @@ describe("`patternsOf`", () => {
     await expect(few.topic("a").send(1)).rejects.toThrow(
       "Pass the pattern line-streams to patternsOf.",
     );
-    expect(() => patternsOf(leaderboard() as never)).toThrow(/without a call/);
+    expect(() => patternsOf(leaderboard() as never)).toThrow(/without calling them/);
   });
 });
 

@@ -1,6 +1,6 @@
 /**
  * @module
- * Each method of the objects, in a Worker and over HTTP. A story says what it expects, and all that its calls have returned and
+ * Each method of the library, in a Worker and over HTTP. A story says what it expects, and all that its calls have returned and
  * thrown must be the same in both.
  */
 import { describe, expect, it } from "vitest";
@@ -298,7 +298,7 @@ async function heard(story: Story, kv: Kv) {
   return { told, offered, called };
 }
 
-describe("the objects", () => {
+describe("the library's methods", () => {
   const [offered, called] = [new Set<string>(), new Set<string>()];
 
   it.for(Object.entries(STORIES))(

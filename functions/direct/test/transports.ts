@@ -1,6 +1,6 @@
 /**
  * @module
- * The objects over both transports, on the same data.
+ * The library over both transports, on the same data.
  */
 import { env, waitUntil } from "cloudflare:workers";
 import { inject } from "vitest";

@@ -14,19 +14,19 @@ export const refuse = problemsOf({
     status: 423,
     title: "Lock is held",
     detail:
-      "Somebody holds this lock: see `holder`, and `lock` if you asked for several. Ask again after retryAfterMs, or send waitMs to wait in line. To repeat your own request whose response was lost, send its requestId.",
+      "Another owner holds this lock: see `holder`, and `lock` if you requested several. Retry after retryAfterMs, or raise waitMs to wait for it. To retry your own request after a lost response, send the same requestId.",
   },
   deadlock: {
     status: 409,
     title: "Deadlock",
     detail:
-      "The owners in `cycle` would wait for each other for ever; a single one waits for its own lock, and locks are not reentrant. Release the locks that this owner holds, then acquire all that it needs with one request.",
+      "The owners in `cycle` would wait for each other forever. A cycle of one means that an owner requested a lock that it already holds: locks are not reentrant. Release this owner's locks, then acquire all the locks that it needs in one call.",
   },
   request_finished: {
     status: 409,
     title: "Request already finished",
     detail:
-      "The lease that this requestId was given has ended. Use a new requestId to acquire the lock again.",
+      "The lease granted to this requestId has ended. Use a new requestId to acquire the lock again.",
   },
   not_held: {
     status: 409,
@@ -38,20 +38,20 @@ export const refuse = problemsOf({
     status: 409,
     title: "Hold limit reached",
     detail:
-      "The lease has lasted for its maxHoldMs and cannot be extended. Stop the work that the lock protects, then acquire the lock again. If the work needs more time, send a higher maxHoldMs.",
+      "The lease has reached its maxHoldMs and cannot be extended. Stop the work that the lock protects, then acquire the lock again. If the work needs more time, send a higher maxHoldMs.",
   },
   too_few_nodes: {
     status: 503,
     title: "Too few nodes",
     detail:
-      "A lock needs a majority of its Redis nodes, and fewer answered. A lease that is already held stays valid until it expires. Try again later.",
+      "A lock needs a majority of its Redis nodes, and too few responded. A lease that is already held stays valid until it expires. Try again later.",
     outcome: "not_applied",
   },
   ambiguous: {
     status: 503,
     title: "Outcome unknown",
     detail:
-      "The lease is over. The response to an earlier attempt was lost, so it is unknown whether that attempt released the lease or the lease had expired before.",
+      "The lease has ended. The response to an earlier attempt was lost, so it is unknown whether that attempt released the lease or the lease had expired before.",
     outcome: "unknown",
   },
   too_many_waiters: {
@@ -63,7 +63,7 @@ export const refuse = problemsOf({
   too_many_finished_requests: {
     status: 429,
     title: "Too many finished requests",
-    detail: `A space remembers at most ${REQUESTS_MAX} finished requests with a requestId, each for ${REMEMBERED_MS / 60_000} minutes. Try again later, leave the requestId out, or spread the locks over more spaces.`,
+    detail: `A space remembers at most ${REQUESTS_MAX} finished requests with a requestId, each for ${REMEMBERED_MS / 60_000} minutes. Try again later, omit the requestId, or spread the locks over more spaces.`,
     outcome: "not_applied",
   },
   too_many_locks: {
@@ -74,6 +74,6 @@ export const refuse = problemsOf({
   too_many_resources: {
     status: 409,
     title: "Too many resources",
-    detail: `A space keeps the highest fencing token of at most ${RESOURCES_MAX} resources, and forgets those that no holder of a lock can have used. Use another space for further ones.`,
+    detail: `A space keeps the highest fencing token of at most ${RESOURCES_MAX} resources, and forgets those that no holder of a lock can have used. Use another space for additional resources.`,
   },
 });

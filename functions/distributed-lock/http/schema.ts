@@ -30,13 +30,13 @@ export const NODES_PROBLEMS = {
 
 const Ttl = z.int().min(TTL_MS_MIN).max(TTL_MS_MAX);
 const Lease = z.string().min(1).max(LEASE_CHARACTERS_MAX).meta({
-  description: "The `lease` from the reply to acquire. It is also the value of the key in Redis",
+  description: "The `lease` that acquire returned. It is also the value of the key in Redis",
 });
 const Fence = z.int().meta({
   description: "Fencing token: higher than that of every earlier lease of each of its locks",
 });
 const ExpiresIn = z.int().meta({
-  description: "Milliseconds until the lease expires, counted from when the service sent the reply",
+  description: "Milliseconds until the lease expires, counted from when the service sent the response",
 });
 const HoldDeadlineIn = z.int().meta({
   description:
@@ -53,22 +53,22 @@ export const redisPlaces = {
 const optionFields = {
   owner: ForeignId.meta({
     description:
-      "Who acquires the lock. Use one name for each task: an owner cannot hold a lock twice",
+      "Who acquires the lock. Use a unique name for each task: locks are not reentrant",
   }),
   ttlMs: Ttl,
   waitMs: z.int().min(0).max(WAIT_MS_MAX).default(0).meta({
-    description: "How long to wait in line when somebody else holds the lock",
+    description: "How long to wait in the queue if another owner holds the lock",
   }),
   maxHoldMs: z.int().min(TTL_MS_MIN).max(HOLD_MS_MAX).default(HOLD_MS).meta({
     description:
-      "How long heartbeats can hold the lock in total. Then it ends also for a process that hangs and still sends them",
+      "The longest total time that the lock can be held. The lease then ends, even if a hung process still sends heartbeats",
   }),
   holders: z.int().min(1).max(HOLDERS_MAX).optional().meta({
     description:
-      "How many owners may hold the lock at once, this one included. Default: 1. If holders name different numbers, the lowest counts",
+      "How many owners may hold the lock at once, this one included. Default: 1. If holders pass different numbers, the lowest applies",
   }),
   requestId: Name.optional().meta({
-    description: `Makes the request safe to repeat: it gets the same lease while that is held, and \`request_finished\` for 5 minutes after that. A request that has waited in vain keeps its place in line if it is repeated within ${PLACE_KEPT_MS / 1_000} s`,
+    description: `Makes the request safe to retry: a retry gets the same lease while it is held, and \`request_finished\` for 5 minutes after that. A request whose wait timed out keeps its place in the queue if it is retried within ${PLACE_KEPT_MS / 1_000} s`,
   }),
 };
 
@@ -80,7 +80,7 @@ function grantWith<Places extends z.ZodRawShape>(places: Places) {
     expiresInMs: ExpiresIn,
     waitedMs: z.int().meta({
       description:
-        "How long the service took to answer. The lease is valid for at least waitedMs + expiresInMs after you sent the request, however late the reply arrives",
+        "How long the service took to respond. The lease is valid for at least waitedMs + expiresInMs after you sent the request, however late the response arrives",
     }),
     heartbeatMs: z.int().meta({
       description: "How long to wait between two heartbeats, in milliseconds",
@@ -102,7 +102,7 @@ const ACQUIRE_PROBLEMS = {
 
 export const ACQUIRE = {
   operation: "distributed-lock.acquire",
-  summary: "Acquire a lock, or wait in line for it",
+  summary: "Acquire a lock, optionally waiting for it",
   scope: "write",
   mutates: true,
   params: LockParams,
@@ -130,13 +130,13 @@ export const ACQUIRE_ALL = {
     .refine(({ locks, holders = 1 }) => holders === 1 || new Set(locks).size === 1, {
       path: ["holders"],
       error:
-        "must be 1 with several locks. Acquire a lock with more holders in a request of its own",
+        "must be 1 with several locks. Acquire a lock that has several holders in a separate call",
     }),
   example: { locks: ["docs-example", "docs-example-2"], owner: "docs-example", ttlMs: 60_000 },
   replies: {
     200: {
       description:
-        "All locks are yours, with one lease and one fencing token. A heartbeat or release of any one of them counts for all",
+        "All locks are yours, with one lease and one fencing token. A heartbeat or release of any one of them applies to all",
       schema: grantWith({
         redisKeys: z
           .array(z.string())
@@ -156,7 +156,7 @@ export const HEARTBEAT = {
   body: z.strictObject({
     lease: Lease,
     ttlMs: Ttl.optional().meta({
-      description: "Default: the ttlMs from before. A heartbeat never shortens a lease",
+      description: "Default: the previous ttlMs. A heartbeat never shortens a lease",
     }),
   }),
   example: { lease: "{last.lease}" },
@@ -192,14 +192,14 @@ export const RELEASE = {
 
 export const FORCE = {
   operation: "distributed-lock.force",
-  summary: "End the lease of a lock by force",
+  summary: "Force-release a lock",
   scope: "admin",
   mutates: true,
   params: LockParams,
   replies: {
     204: {
       description:
-        "The lease has ended, also if another Redlock client had it. An owner learns of it from its next heartbeat",
+        "The lease has ended, even if another Redlock client held it. The owner finds out at its next heartbeat",
     },
   },
   problems: NODES_PROBLEMS,
@@ -216,7 +216,7 @@ export const CHECK = {
   replies: {
     200: {
       description:
-        "The resource has seen no higher fencing token. Lower ones are refused from now on",
+        "The resource has seen no higher fencing token. Lower ones are rejected from now on",
       schema: z.object({ accepted: z.literal(true), highest: z.int() }),
     },
   },

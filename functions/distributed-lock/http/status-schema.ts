@@ -18,10 +18,10 @@ export const STATE = {
   replies: {
     200: {
       description:
-        "The lock. `holder` is missing when nobody or another Redlock client holds it. Of several holders, it is the one whose lease ends last",
+        "The lock. `holder` is missing when nobody or another Redlock client holds it. With several holders, it is the one whose lease ends last",
       schema: z.object({
         state: z.enum(["free", "held", "delayed"]).meta({
-          description: "`delayed`: the last lease expired, and the lock stays closed for a moment",
+          description: "`delayed`: the last lease expired, and the lock is briefly unavailable",
         }),
         holder: z.string().optional(),
         fence: z
@@ -31,7 +31,7 @@ export const STATE = {
         waiting: z.int().meta({ description: "How many requests wait for the lock" }),
         waiters: z
           .array(z.object({ owner: z.string(), waitedMs: z.int() }))
-          .meta({ description: `The first ${LISTED_MAX} in line, in their order` }),
+          .meta({ description: `The first ${LISTED_MAX} in the queue, in order` }),
         ...redisPlaces,
         redisNodes: z
           .array(z.string())
@@ -72,7 +72,7 @@ export const LIST = {
 
 export const SPACES = {
   operation: "distributed-lock.list-spaces",
-  summary: "List the spaces in which a lock was ever asked for, by name",
+  summary: "List the spaces in which a lock was ever requested, by name",
   scope: "read",
   mutates: false,
   query: namesPage((cursor) => NAME.test(cursor)),
@@ -93,7 +93,7 @@ export const GRAPH = {
   params: SpaceParams,
   replies: {
     200: {
-      description: "`cycles` is always empty: a request that would cause a deadlock is refused",
+      description: "`cycles` is always empty: a request that would cause a deadlock is rejected",
       schema: z.object({
         edges: z
           .array(z.object({ owner: z.string(), waitsFor: z.string(), lock: z.string() }))
@@ -107,7 +107,7 @@ export const GRAPH = {
 
 export const FORCED = {
   operation: "distributed-lock.forced",
-  summary: `List the last ${FORCED_MAX} leases that were ended by force, oldest first`,
+  summary: `List the last ${FORCED_MAX} leases that were force-released, oldest first`,
   scope: "read",
   mutates: false,
   params: SpaceParams,
@@ -119,7 +119,7 @@ export const FORCED = {
         forced: z.array(
           z.object({
             seq: z.int(),
-            at: z.int().meta({ description: "Milliseconds since 1970 UTC" }),
+            at: z.int().meta({ description: "Unix time in milliseconds" }),
             lock: z.string(),
             holder: z
               .string()

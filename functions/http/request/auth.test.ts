@@ -61,7 +61,7 @@ describe("authentication", () => {
       [`Bearer \u201c${KEY}\u201d`, "quotes"],
       [`Bearer <${KEY}>`, "angle brackets"],
       ["Bearer $KEY", "not replaced"],
-      [`Bearer ${KEY}\\n`, "line end"],
+      [`Bearer ${KEY}\\n`, "line break"],
       [`Bearer ${KEY}, Bearer ${KEY}`, "more than one key"],
       [`Basic ${KEY}`, "scheme Basic"],
       [KEY, "Bearer is missing"],

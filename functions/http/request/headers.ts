@@ -19,7 +19,7 @@ export const IDEMPOTENCY_KEY: RequestHeader = {
   name: "Idempotency-Key",
   pattern: /^[\x21-\x7e]{1,128}$/,
   rule: "must be 1 to 128 visible ASCII characters, given once",
-  description: `Makes the call safe to repeat: a repeat with the same key takes effect once and gets the first response. A key counts for one tenant, method and path. Where keys are remembered for a day, one that begins with \`${MINUTE_KEY}\` is for a minute: use it if only your program's own retries need it.`,
+  description: `Makes the call safe to retry: retries with the same key are applied once and get the first response. A key is scoped to one tenant, method and path. Where keys are retained for a day, one that starts with \`${MINUTE_KEY}\` is retained for a minute: use it if only your program's own retries need it.`,
 };
 
 export const DEADLINE: RequestHeader = {
@@ -39,7 +39,7 @@ const TAG = '(?:W/)?"[!#-~\\x80-\\uffff]*"';
 export const IF_MATCH: RequestHeader = {
   name: "If-Match",
   pattern: new RegExp(`^(?:\\*|${GAP}${VERSION}${GAP})$`),
-  rule: 'must be * or one version in double quotes, such as "7". A write takes no list of versions',
+  rule: 'must be * or one version in double quotes, such as "7". A write does not accept a list of versions',
   description:
     "Writes only if the stored version is this one. `*`: only if something is stored. An empty header counts as none, because the platform drops it.",
   usual: /^(?:|\*|(?:W\/)?"[!#-~]{1,128}")$/,
@@ -49,7 +49,7 @@ export const IF_NONE_MATCH: RequestHeader = {
   name: "If-None-Match",
   pattern: new RegExp(`^(?:\\*|${GAP}(?:${TAG}[ \\t]*(?:,${GAP}|$))*)$`),
   rule: 'must be * or versions in double quotes, such as "7", "8"',
-  description: "Answers 304 if the stored version is one of these. `*`: if anything is stored.",
+  description: "Returns 304 if the stored version is one of these. `*`: if anything is stored.",
 };
 
 /** The same header on a write. */
@@ -68,12 +68,12 @@ export const KV_FENCE: RequestHeader = {
   pattern: new RegExp(`^${NAME}/${NAME}/[1-9]\\d{0,14}$`),
   rule: "must be <space>/<lock>/<fence>, with the fence of your lease, given once",
   description:
-    "`<space>/<lock>/<fence>`, with the fencing token of a lock. Refuses the write if the key was changed under a higher token of that lock. A deleted key remembers the token for a day.",
+    "`<space>/<lock>/<fence>`, with the fencing token of a lock. Rejects the write if the key was changed under a higher token of that lock. A deleted key remembers the token for a day.",
 };
 
 export const LAST_EVENT_ID: RequestHeader = {
   name: "Last-Event-ID",
   pattern: /^[\x21-\x7e]{1,2048}$/,
   rule: "must be the id of an event that you received, given once",
-  description: "The last event that the client received. Events after it are sent again at once.",
+  description: "The last event that the client received. Later events are redelivered immediately.",
 };

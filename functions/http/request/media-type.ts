@@ -22,6 +22,6 @@ export function jsonTypeFault(contentType: string): string | null {
     return UTF_8.test(charset) ? null : "Send the body in UTF-8, and no other charset.";
   }
   return /^application\/x-www-form-urlencoded/i.test(contentType)
-    ? "The body was sent as form data, as `curl -d` does by itself. Add `-H 'Content-Type: application/json'`."
+    ? "The body was sent as form data, as `curl -d` does by default. Add `-H 'Content-Type: application/json'`."
     : "Send the body with the header `Content-Type: application/json`, in UTF-8.";
 }

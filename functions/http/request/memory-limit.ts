@@ -1,6 +1,6 @@
 /**
  * @module
- * What requests with large bodies or replies use of the isolate's memory. One that finds no room is refused before its body
+ * What requests with large bodies or replies use of the isolate's memory. One that does not fit is rejected before its body
  * is kept.
  */
 import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";

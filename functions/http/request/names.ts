@@ -84,9 +84,9 @@ export function namesPage(isCursor: (text: string) => boolean) {
   return z.strictObject({
     prefix: z
       .string()
-      .regex(NAME_START, "must be the beginning of a name: A-Z a-z 0-9 . _ ~ : @ -")
+      .regex(NAME_START, "must be a prefix of a name: A-Z a-z 0-9 . _ ~ : @ -")
       .default("")
-      .meta({ description: "List only names that begin like this" }),
+      .meta({ description: "List only names that start with this prefix" }),
     limit: queryInteger({ min: 1, max: NAMES_PAGE_MAX }).default(100),
     cursor: pageCursor(isCursor),
   });
@@ -105,4 +105,4 @@ export function pageCursor(isCursor: (text: string) => boolean) {
 export const NextNames = z
   .string()
   .nullable()
-  .meta({ description: "Send it to read the next page. Null on the last page" });
+  .meta({ description: "Pass it as `cursor` to read the next page. Null on the last page" });

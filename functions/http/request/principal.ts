@@ -1,6 +1,6 @@
 /**
  * @module
- * Who calls mounted routes, as the app around them says it.
+ * The caller of mounted routes, as identified by the app that mounts them.
  */
 import type { Context } from "hono";
 import {
@@ -15,8 +15,8 @@ import type { Authentication, Principal } from "./auth.ts";
 
 export interface Caller {
   /**
-   * For an app with several: names and keys belong to a tenant, and no tenant sees those of another. 1 to 128 characters of
-   * `A-Z a-z 0-9 . _ ~ : @ -`. Default `main`, as for API keys. `undefined` is refused: it is a caller whose tenant is unknown.
+   * For a multi-tenant app: each tenant has its own names and keys, and cannot see another's. 1 to 128 characters of
+   * `A-Z a-z 0-9 . _ ~ : @ -`. Default `main`, as for API keys. `undefined` is rejected, because it means that the tenant is unknown.
    */
   readonly tenant?: string;
   /**
@@ -28,7 +28,7 @@ export interface Caller {
 
 export interface MountOptions {
   /**
-   * Says who calls, after your app has checked it. Null for somebody who may not: the answer is then 401. Without this option
+   * Returns the caller that your app has authenticated, or `null` to respond with 401. Without this option
    * callers send an API key, and `API_KEYS` in `env` lists the keys.
    */
   readonly caller?: ((c: Context) => Caller | null | Promise<Caller | null>) | undefined;
@@ -38,7 +38,7 @@ export interface MountOptions {
 export function authenticationOf(caller: Caller | null): Authentication {
   if (!caller) return { kind: "stranger" };
   if (typeof caller !== "object") {
-    throw new TypeError(`\`caller\` must return { tenant, scopes } or null, and not ${caller}`);
+    throw new TypeError(`\`caller\` must return { tenant, scopes } or null, not ${caller}`);
   }
   return { kind: "known", principal: principalOf(caller) };
 }
@@ -50,13 +50,13 @@ export function principalOf(caller: Caller): Principal {
   // Variables of an app often have the type `any`. Whoever has no tenant must not get the data of `main`, or of "undefined".
   if (typeof tenant !== "string" || !PLAIN_NAME.test(tenant)) {
     throw new TypeError(
-      `the tenant must be a text of 1 to 128 characters of A-Z a-z 0-9 . _ ~ : @ -, and not ${JSON.stringify(tenant)}`,
+      `the tenant must be a string of 1 to 128 characters of A-Z a-z 0-9 . _ ~ : @ -, not ${JSON.stringify(tenant)}`,
     );
   }
   const { scopes = SCOPES_DEFAULT } = caller;
   if (!Array.isArray(scopes) || !scopes.every((scope) => SCOPES.includes(scope))) {
     throw new TypeError(
-      `the scopes must be a list of ${SCOPES.join(", ")}, and not ${JSON.stringify(scopes)}`,
+      `the scopes must be a list of ${SCOPES.join(", ")}, not ${JSON.stringify(scopes)}`,
     );
   }
   return { keyId: tenant, tenant, scopes: withIncluded(scopes, { isOnlyTenant }) };

@@ -100,7 +100,7 @@ describe("mounted routes", () => {
       return c.text("", 500);
     });
     expect((await app.request("/scores", post)).status).toBe(500);
-    expect(faults).toEqual([expect.stringContaining("the tenant must be a text of 1 to 128")]);
+    expect(faults).toEqual([expect.stringContaining("the tenant must be a string of 1 to 128")]);
   });
 
   it("say what is wrong with options that no compiler has seen", async ({ expect }) => {

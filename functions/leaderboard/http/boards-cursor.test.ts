@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { decodePlace, encodePlace } from "./boards-cursor.ts";
+import { decodePosition, encodePosition } from "./boards-cursor.ts";
 
 const BIGGEST = "18446744073709551615";
 
@@ -11,7 +11,7 @@ describe("a cursor of the list of boards", () => {
       { from: "17", rest: null, keys: 10 },
       { from: "17", rest: { after: "a", next: "0" }, keys: 9_999 },
     ]) {
-      expect(decodePlace(encodePlace(place))).toEqual(place);
+      expect(decodePosition(encodePosition(place))).toEqual(place);
     }
   });
 
@@ -31,7 +31,7 @@ describe("a cursor of the list of boards", () => {
       tooBig,
       `0.${tooBig}.a`,
     ]) {
-      expect(decodePlace(text), text).toBeNull();
+      expect(decodePosition(text), text).toBeNull();
     }
   });
 });

@@ -10,17 +10,17 @@
 
 import { NAME } from "../../../shared/kernel/name-rule.ts";
 import { isScanCursor, SCAN_START } from "../../../shared/redis/scan.ts";
-import type { Place } from "../board-list.ts";
+import type { ListPosition } from "../board-list.ts";
 
 const CURSOR = /^(\d{1,20})(?:k([1-9]\d{1,3}))?(?:\.(\d{1,20})\.(.+))?$/;
 
-export function encodePlace({ from, rest, keys }: Place): string {
+export function encodePosition({ from, rest, keys }: ListPosition): string {
   const look = keys === undefined ? from : `${from}k${keys}`;
   return rest === null ? look : `${look}.${rest.next}.${rest.after}`;
 }
 
-/** Empty text is the first page. Null for text that `encodePlace` does not write. */
-export function decodePlace(text: string): Place | null {
+/** Empty text is the first page. Null for text that `encodePosition` does not write. */
+export function decodePosition(text: string): ListPosition | null {
   if (text === "") return { from: SCAN_START, rest: null };
   const [, from, keys, next, after] = CURSOR.exec(text) ?? [];
   if (from === undefined || !isScanCursor(from)) return null;

@@ -1,6 +1,6 @@
 /**
  * @module
- * The endpoints of the leaderboard as data: what each accepts and what it answers.
+ * Declares the leaderboard's endpoints: what each accepts and returns.
  */
 import { revisionQuery } from "../../http/definition-revision.ts";
 import type { EndpointSpec } from "../../http/endpoint.ts";
@@ -63,13 +63,13 @@ export const PUT_BOARD = {
   mutates: true,
   params: BoardParams,
   query: revisionQuery(
-    "Has no effect, because a board cannot be changed. Policies and groups have the same parameter",
+    "Ignored, because a board cannot be changed. Accepted for consistency with policies and groups",
   ),
   body: BoardBody,
   example: { order: "desc", mode: "best", tie: "earliest", windows: ["daily"] },
   replies: {
     200: { description: "The board already exists, with this configuration", schema: BoardReply },
-    201: { description: "The board is created", schema: BoardReply },
+    201: { description: "The board was created", schema: BoardReply },
   },
   problems: { 409: ["board_differs"], ...STORE_PROBLEMS },
 } as const satisfies EndpointSpec;
@@ -82,7 +82,7 @@ export const LIST_BOARDS = {
   query: BoardsQuery,
   replies: {
     200: {
-      description: `One page. ${PAGE_END}. In a database with more than ${KEYS_LOOKED_AT} keys, a page can have few boards although more follow, and a board can be in two pages`,
+      description: `One page. ${PAGE_END}. In a database with more than ${KEYS_LOOKED_AT} keys, a page can be short although more boards follow, and a board can appear on two pages`,
       schema: BoardsReply,
     },
   },
@@ -101,11 +101,11 @@ export const GET_BOARD = {
 
 export const DELETE_BOARD = {
   operation: "leaderboard.delete-board",
-  summary: "Delete a board with all its entries. Succeeds also when there is no such board",
+  summary: "Delete a board with all its entries. Succeeds even if the board does not exist",
   scope: "admin",
   mutates: true,
   params: BoardParams,
-  replies: { 204: { description: "The board is deleted, or did not exist" } },
+  replies: { 204: { description: "The board was deleted, or did not exist" } },
   problems: STORE_PROBLEMS,
 } as const satisfies EndpointSpec;
 
@@ -142,7 +142,7 @@ export const SUBMIT = {
 
 export const SUBMIT_BATCH = {
   operation: "leaderboard.submit-batch",
-  summary: "Submit 1 to 100 scores. Either all of them count, or none",
+  summary: "Submit 1 to 100 scores atomically",
   scope: "write",
   mutates: true,
   params: BoardParams,
@@ -162,7 +162,7 @@ export const SUBMIT_BATCH = {
 export const RESTORE = {
   operation: "leaderboard.restore",
   summary:
-    "Write 1 to 100 entries of a copy into one ranking, either all or none, whatever the mode of the board",
+    "Restore 1 to 100 entries of a backup into one ranking atomically, regardless of the board's mode",
   scope: "write",
   mutates: true,
   params: BoardParams,
@@ -173,7 +173,7 @@ export const RESTORE = {
   replies: {
     204: {
       description:
-        "The ranking has these scores. Equal ones were reached in the order of the request",
+        "The scores were restored. Ties are ordered as in the request",
       headers: { "Idempotency-Replayed": "`true` when this requestId was already applied" },
     },
   },
@@ -188,7 +188,7 @@ export const RESTORE = {
 
 export const SET_METADATA = {
   operation: "leaderboard.set-metadata",
-  summary: "Replace the metadata of a member, such as its nickname. Its scores and ranks stay",
+  summary: "Replace the metadata of a member, such as its nickname. Its scores and ranks do not change",
   scope: "write",
   mutates: true,
   params: MemberParams,
@@ -206,17 +206,17 @@ export const SET_METADATA = {
 export const REMOVE_MEMBER = {
   operation: "leaderboard.remove-member",
   summary:
-    "Remove a member from a board and from all its windows. Succeeds also when there is no such member",
+    "Remove a member from a board and from all its windows. Succeeds even if the member does not exist",
   scope: "write",
   mutates: true,
   params: MemberParams,
-  replies: { 204: { description: "No ranking has the member any more, and its metadata is gone" } },
+  replies: { 204: { description: "The member and its metadata were removed from all rankings" } },
   problems: { 404: ["no_such_board"], ...STORE_PROBLEMS },
 } as const satisfies EndpointSpec;
 
 export const TOP = {
   operation: "leaderboard.top",
-  summary: "Read the best entries, page by page",
+  summary: "List the top entries, page by page",
   scope: "read",
   mutates: false,
   params: BoardParams,
@@ -227,7 +227,7 @@ export const TOP = {
 
 export const RANGE = {
   operation: "leaderboard.range",
-  summary: "Read the entries from one position to another",
+  summary: "Read the entries in a range of positions",
   scope: "read",
   mutates: false,
   params: BoardParams,
@@ -257,7 +257,7 @@ export const AROUND = {
   replies: {
     200: {
       description:
-        "The member with `radius` entries on each side. Near the top or the end of the ranking the other side has more",
+        "The member with `radius` entries on each side. Near the top or bottom of the ranking, the other side has more",
       schema: EntriesReply,
     },
   },
@@ -294,7 +294,7 @@ export const AMONG = {
   example: { members: ["ann", "ben"] },
   replies: {
     200: {
-      description: "The best first. `rank` counts only these members",
+      description: "Best first. `rank` counts only these members",
       schema: AmongReply,
     },
   },

@@ -1,6 +1,6 @@
 /**
  * @module
- * Metadata with its numbers as they stand in the body, such as the long ids that game platforms give to players.
+ * Preserves numbers in metadata exactly as they were sent, such as the long ids that game platforms give to players.
  */
 import { mayChangeNumbers, parseExactly } from "../../../shared/kernel/json/lossless-numbers.ts";
 import type { GivenSubmission } from "../submission/submission.ts";

@@ -11,7 +11,7 @@ export const refuse = problemsOf({
     status: 404,
     title: "No such board",
     detail:
-      "Create the board first: PUT /leaderboard/boards/{board}, or give kv.leaderboard its definition.",
+      "Create the board first: pass a definition to kv.leaderboard, or call PUT /leaderboard/boards/{board}.",
     outcome: "not_applied",
   },
   no_such_member: {
@@ -24,44 +24,44 @@ export const refuse = problemsOf({
     status: 422,
     title: "No such window",
     detail:
-      "This board does not have the window that you asked for. GET /leaderboard/boards/{board} lists its windows.",
+      "The board does not have this window. Use one of the windows in its definition, which GET /leaderboard/boards/{board} returns.",
   },
   no_such_period: {
     status: 422,
     title: "No such period",
     detail:
-      "A board keeps the current and the previous period of each window. None of these two ends at this time.",
+      "A board retains only the current and the previous period of each window, and neither ends at this time.",
     outcome: "not_applied",
   },
   bad_cursor: {
     status: 400,
     title: "Bad cursor",
     detail:
-      "Send the cursor exactly as you received it, or leave it out to start at the top of the ranking.",
-    errors: [{ at: "query.cursor", message: "is not a cursor of this service" }],
+      "Pass the cursor exactly as you received it, or omit it to start at the top of the ranking.",
+    errors: [{ at: "query.cursor", message: "is not a valid cursor" }],
   },
   stale_cursor: {
     status: 400,
     title: "Stale cursor",
     detail:
-      "The board was reset, the period of the window has ended, or the cursor is from another ranking. Leave the cursor out to start at the top.",
-    errors: [{ at: "query.cursor", message: "belongs to another ranking, or to one that is gone" }],
+      "The board was reset, the period of the window has ended, or the cursor is from another ranking. Omit the cursor to start at the top.",
+    errors: [{ at: "query.cursor", message: "belongs to another ranking, or to one that no longer exists" }],
   },
   board_differs: {
     status: 409,
     title: "Board differs",
     detail:
-      "A board of this name exists with another configuration, and a configuration cannot be changed. Use another name, or delete the board first.",
+      "A board with this name already exists with a different configuration, which cannot be changed. Use another name, or delete the board first.",
   },
   board_full: {
     status: 409,
     title: "Board full",
-    detail: `A board can have at most ${MEMBERS_MAX} members, and fewer when the store has no room for all their names and windows. Remove some members, or use another board.`,
+    detail: `A board can have at most ${MEMBERS_MAX} members, or fewer if their names and windows exceed the store's size limit. Remove some members, or use another board.`,
   },
   metadata_full: {
     status: 409,
     title: "Metadata full",
-    detail: `The store has no room for more metadata on this board: the metadata of all its members can have ${BOARD_METADATA_MB_MAX} MB at Upstash. Send the score without metadata, or make that of other members smaller.`,
+    detail: `The board's metadata has reached the store's size limit, which is ${BOARD_METADATA_MB_MAX} MB on Upstash. Submit the score without metadata, or shrink the metadata of other members.`,
   },
   score_range: {
     status: 422,
@@ -79,7 +79,7 @@ export const refuse = problemsOf({
     status: 503,
     title: "Outcome unknown",
     detail:
-      "The board was deleted while this request was running. The scores may have been counted before that. Create the board again to go on.",
+      "The board was deleted while this request was running. The scores may have been counted before that. Create the board again to continue.",
     outcome: "unknown",
   },
 });

@@ -13,7 +13,7 @@ import { listBoards } from "../board-list.ts";
 import { readBoard } from "../context.ts";
 import { removeMember, setMetadata } from "../members.ts";
 import { metadataOf } from "../submission/submission.ts";
-import { decodePlace, encodePlace } from "./boards-cursor.ts";
+import { decodePosition, encodePosition } from "./boards-cursor.ts";
 import {
   DELETE_BOARD,
   GET_BOARD,
@@ -32,11 +32,11 @@ import { scoreRoutes, unacceptable } from "./score-routes.ts";
 export const leaderboardRoutes = [
   endpoint("GET /boards", LIST_BOARDS, async (call) => {
     const { cursor, ...query } = call.query;
-    const place = decodePlace(cursor);
+    const place = decodePosition(cursor);
     assert(place !== null, "the declaration has checked the cursor");
     const { items, next } = await listBoards(accessOf(call), { ...query, place });
     const boards = items.map((board) => ({ board }));
-    return json({ boards, cursor: next === null ? null : encodePlace(next) }, 200);
+    return json({ boards, cursor: next === null ? null : encodePosition(next) }, 200);
   }),
   endpoint("PUT /boards/{board}", PUT_BOARD, async (call) => {
     const { board } = call.params;

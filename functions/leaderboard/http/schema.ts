@@ -19,7 +19,7 @@ import { SCORE_MAX } from "../score-encoding.ts";
 import { METADATA_BYTES_MAX } from "../submission/metadata.ts";
 import { RESTORE_MODES } from "../submission/restore.ts";
 import { WINDOWS } from "../time-windows.ts";
-import { decodePlace } from "./boards-cursor.ts";
+import { decodePosition } from "./boards-cursor.ts";
 import { CURSOR_CHARACTERS_MAX } from "./cursor.ts";
 
 /** Scores in one batch. */
@@ -43,11 +43,11 @@ const definition = {
   }),
   mode: z.enum(MODES).meta({
     description:
-      "What a submit does to the score of a member: `set` replaces it, `best` keeps the better one, `increment` adds to it",
+      "What a submission does to a member's score: `set` replaces it, `best` keeps the better one, `increment` adds to it",
   }),
   tie: z.enum(TIES).meta({
     description:
-      "Which of two equal scores is ahead: the one that was reached first (`earliest`), the one that was reached last (`latest`), or the one whose member comes first in byte order (`member`). A score that is sent again unchanged keeps its place",
+      "Which of two equal scores ranks higher: the one that was reached first (`earliest`), the one that was reached last (`latest`), or the one whose member comes first in byte order (`member`). Resubmitting the same score does not change its position",
   }),
 };
 
@@ -64,7 +64,7 @@ const Dense = z.literal(true).optional().meta({
 });
 
 const BoardZone = TimeZone.optional().meta({
-  description: "At whose midnight the windows begin, such as `Europe/Berlin`. Default: `UTC`",
+  description: "The IANA time zone at whose midnight windows start, such as `Europe/Berlin`. Default: `UTC`",
 });
 
 export const BoardBody = z
@@ -79,14 +79,14 @@ export const BoardBody = z
       .prefault([])
       .meta({
         ...implicitConstraint({ uniqueItems: true }),
-        description: "Further rankings beside the all-time one: by day, by ISO week or by month",
+        description: "Rankings by day, ISO week or month, in addition to the all-time ranking",
       }),
     rankMode: RankMode.default("ordinal"),
     dense: Dense,
     timeZone: BoardZone,
   })
   .refine(({ dense, rankMode }) => !dense || rankMode === "competition", {
-    error: "needs the rankMode competition",
+    error: "requires the rankMode competition",
     path: ["dense"],
   });
 
@@ -103,7 +103,7 @@ export const BoardReply = z.strictObject({
   createdAt: z.int().meta({ description: "Unix time in milliseconds" }),
 });
 
-export const BoardsQuery = namesPage((cursor) => decodePlace(cursor) !== null);
+export const BoardsQuery = namesPage((cursor) => decodePosition(cursor) !== null);
 
 export const BoardsReply = z.strictObject({
   boards: z.array(z.strictObject({ board: Name })),
@@ -130,10 +130,10 @@ const Metadata = z.unknown().meta({
 export const ScoreBody = z.strictObject({
   member: ForeignId,
   score: GivenScore.meta({
-    description: "With mode `increment`: what is added to the score of the member",
+    description: "With mode `increment`: the amount to add to the member's score",
   }),
   metadata: Metadata.meta({
-    description: `Any JSON value of at most ${METADATA_BYTES_MAX} bytes, returned with the member in every window. It replaces the stored one unless a better score stands. Left out, the stored one stays. To change nothing else, use \`PATCH\` on the member`,
+    description: `Any JSON value of at most ${METADATA_BYTES_MAX} bytes, returned with the member in every window. It replaces the stored one unless a better score stands. If omitted, the stored metadata is kept. To change only the metadata, use \`PATCH\` on the member`,
   }).optional(),
 });
 
@@ -147,7 +147,7 @@ export const ScoresBody = z.strictObject({
   scores: z.array(ScoreBody).min(1).max(SCORES_MAX),
 });
 
-const PERIOD = "Leave both out for the all-time ranking";
+const PERIOD = "Omit both for the all-time ranking";
 
 export const RestoreBody = ScoresBody.extend({
   window: z
@@ -157,12 +157,12 @@ export const RestoreBody = ScoresBody.extend({
   endsAt: z
     .int()
     .optional()
-    .meta({ description: `The period of the window, as reads name it. ${PERIOD}` }),
+    .meta({ description: `The period of the window, as the \`endsAt\` that reads return. ${PERIOD}` }),
   mode: z.enum(RESTORE_MODES).optional().meta({
     description:
       "For a member that has a score: `set` (default) replaces it, `keep` leaves it, `best` takes the better one, `add` adds to it",
   }),
-  requestId: Name.optional().meta({ description: "For `add`: a repeat within a day counts once" }),
+  requestId: Name.optional().meta({ description: "For `add`: retries within a day are applied once" }),
 })
   .refine(({ window, endsAt }) => (window === undefined) === (endsAt === undefined), {
     error: "must be sent together with window",
@@ -176,14 +176,14 @@ export const RestoreBody = ScoresBody.extend({
 const Rank = z.int().min(1);
 const EndsAt = z.int().optional().meta({
   description:
-    "Only with `window`: when the period ends, or has ended. Unix time in milliseconds. Windows end at midnight of the board's time zone, weeks with Sunday",
+    "Only with `window`: when the period ends, or has ended. Unix time in milliseconds. Periods end at midnight in the board's time zone, and weeks end on Sunday",
 });
 const Total = z.int().min(0).meta({ description: "Number of entries in the ranking" });
 
 export const SubmitReply = z.strictObject({
   applied: z.boolean().meta({
     description:
-      "False only with mode `best`, when the score on the board is as good or better. A window may still take the score",
+      "False only with mode `best`, when the score on the board is as good or better. A window may still accept the score",
   }),
   previous: Score.nullable().meta({
     description: "Score of the member before the request; null for a new member",
@@ -196,7 +196,7 @@ export const SubmitReply = z.strictObject({
 export const SubmitsReply = z.strictObject({
   results: z.array(SubmitReply).meta({
     description:
-      "In the order of the scores. Each is what submitting the scores one after another would give",
+      "In the order of the scores, as if they had been submitted one after another",
   }),
 });
 
@@ -286,10 +286,10 @@ export const RangeQuery = z
     ...choice,
     from: Position.default(1).meta({
       description:
-        "First position, included. Positions count entries from 1, with every `rankMode`",
+        "First position, inclusive. Positions count entries from 1, with every `rankMode`",
     }),
     to: Position.optional().meta({
-      description: `Last position, included. Default: from + ${RANGE_DEFAULT - 1}`,
+      description: `Last position, inclusive. Default: from + ${RANGE_DEFAULT - 1}`,
     }),
   })
   .refine(hasWindow, NEEDS_WINDOW)

@@ -17,7 +17,7 @@ import { type Correction, correctionOf } from "./stale-config.ts";
 /** The cached board, the day (empty for the all-time ranking), and how ranks are counted. */
 type Guard = [board: string, day: string, rankMode: string];
 
-interface Found {
+interface RankingReply {
   readonly kind: "stretch";
   readonly stretch: Stretch;
 }
@@ -33,14 +33,14 @@ export const runPage = defineScript<
     storedScore: number | "",
     element: string,
   ],
-  Found | Correction
+  RankingReply | Correction
 >(pageSource, (reply) => stretchOf(reply) ?? corrected(reply));
 
 /** A member's entry and its neighbours. */
 export const runAround = defineScript<
   [board: string, ranking: string, metadata: string, members: string, scores: string],
   [...Guard, tie: string, rankingId: string, member: string, radius: number],
-  Found | { readonly kind: "no_such_member" } | Correction
+  RankingReply | { readonly kind: "no_such_member" } | Correction
 >(aroundSource, (reply) => {
   const [kind] = list(reply);
   return kind === "no_such_member" ? { kind } : (stretchOf(reply) ?? corrected(reply));
@@ -109,7 +109,7 @@ function corrected(reply: RedisReply): Correction {
   return correction;
 }
 
-function stretchOf(reply: RedisReply): Found | null {
+function stretchOf(reply: RedisReply): RankingReply | null {
   const [kind, total, from, better, entries, metadata] = list(reply);
   if (kind !== "page") return null;
   const elements: string[] = [];

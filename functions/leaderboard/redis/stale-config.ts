@@ -1,6 +1,6 @@
 /**
  * @module
- * What a script answers instead of working, when the Worker's cached board or its day is outdated.
+ * What a script returns instead of running when the Worker's cached board or its day is outdated.
  */
 import type { Expired } from "../../../shared/kernel/attempts.ts";
 import { type Stale, staleOrExpired } from "../../../shared/redis/cached-config.ts";

@@ -1,6 +1,6 @@
 /**
  * @module
- * The answer to a submit, as the store keeps it for repeats.
+ * The result of a submission, as it is stored for retries.
  *
  *     done <order> <applied> <previous or n> <score> <rank> <total>;...
  *     score_range <which>

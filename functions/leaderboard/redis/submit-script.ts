@@ -1,6 +1,6 @@
 /**
  * @module
- * The script that submits scores, with its types: which facts go into which place of KEYS and ARGV.
+ * The script that submits scores, with its types: what goes where in KEYS and ARGV.
  */
 import type { Expired } from "../../../shared/kernel/attempts.ts";
 import { ANSWER_MARGIN_MS, type Operation } from "../../../shared/kernel/idempotency.ts";
@@ -17,7 +17,7 @@ import { type Correction, correctionOf } from "./stale-config.ts";
 import submitSource from "./submit.lua";
 import { type Answer, parseAnswer } from "./submit-result.ts";
 
-export type Answered =
+export type SubmitOutcome =
   /** `isReplay`: an earlier request with this idempotency key got this answer. */
   | (Answer & { readonly isReplay: boolean })
   /** The idempotency key was used with other scores. */
@@ -43,7 +43,7 @@ export function sendSubmit(
   redis: RedisPort,
   keys: BoardKeys,
   call: SubmitCall,
-): Promise<Answered | Correction | Expired> {
+): Promise<SubmitOutcome | Correction | Expired> {
   const { board, day, rankings, submissions, operation, expiresAtMs, timeoutMs } = call;
   return runSubmit(
     redis,
@@ -106,7 +106,7 @@ const runSubmit = defineScript<
     order: string,
     ...rankingsThenScores: (string | number)[],
   ],
-  Answered | Correction | Expired
+  SubmitOutcome | Correction | Expired
 >(submitSource, (reply) => {
   const [kind, answer, isReplay] = list(reply);
   if (kind === "mismatch") return { kind: "idempotency_mismatch" };

@@ -1,6 +1,6 @@
 /**
  * @module
- * Writing the entries of a copy back. A submit changes all open windows; this changes one ranking, and by default sets each
+ * Restores the entries of a backup. A submit changes all open windows; this changes one ranking, and by default sets each
  * score as it is. Entries that are there already keep their places, so a repeat changes nothing.
  */
 import { attemptWrite, type Expired } from "../../../shared/kernel/attempts.ts";
@@ -17,7 +17,7 @@ import {
 } from "../open-rankings.ts";
 import { fingerprint } from "../redis/fingerprint.ts";
 import { ALL_TIME, boardKeys } from "../redis/keys.ts";
-import { type Answered, sendSubmit } from "../redis/submit-script.ts";
+import { type SubmitOutcome, sendSubmit } from "../redis/submit-script.ts";
 import { missingWindow, type NoSuchWindow } from "../resolve-ranking.ts";
 import { MEMBERS_MAX } from "../submit-scores.ts";
 import { dayOf } from "../time-windows.ts";
@@ -38,7 +38,7 @@ export interface Restoring {
   readonly requestId?: string | undefined;
 }
 
-export type Restored = Answered | NoSuchBoard | NoSuchWindow | NoSuchPeriod;
+export type Restored = SubmitOutcome | NoSuchBoard | NoSuchWindow | NoSuchPeriod;
 
 /**
  * Sets the scores of 1 to 100 members, all or none. One round trip while the isolate has the board cached, else two.

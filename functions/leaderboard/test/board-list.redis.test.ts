@@ -3,11 +3,11 @@ import { tripsOf } from "../../../local/testing/store-costs.ts";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { SCAN_START } from "../../../shared/redis/scan.ts";
 import { createBoard, removeBoard } from "../board-lifecycle.ts";
-import { KEYS_LOOKED_AT, listBoards, type Place } from "../board-list.ts";
+import { KEYS_LOOKED_AT, listBoards, type ListPosition } from "../board-list.ts";
 import { createCalls } from "./calls.ts";
 import { createFixture, definitionOf, type Fixture } from "./fixture.ts";
 
-const FIRST: Place = { from: SCAN_START, rest: null };
+const FIRST: ListPosition = { from: SCAN_START, rest: null };
 
 const { redis } = useTestStores("redis");
 
@@ -19,7 +19,7 @@ async function fixtureWith(names: readonly string[]): Promise<Fixture> {
 
 async function pages(fixture: Fixture, { prefix = "", limit = 100 } = {}): Promise<string[][]> {
   const found: string[][] = [];
-  let place: Place | null = FIRST;
+  let place: ListPosition | null = FIRST;
   while (place !== null) {
     const { items: boards, next } = await listBoards(fixture.request(), { prefix, limit, place });
     found.push([...boards]);
@@ -83,7 +83,7 @@ describe("the list of boards", () => {
     const none = { prefix: "chess-", limit: 7, place: FIRST };
     expect(await listBoards(fixture.request(), none)).toEqual({ items: [], next: null });
     const listed: string[] = [];
-    let place: Place | null = FIRST;
+    let place: ListPosition | null = FIRST;
     let looks = 0;
     while (place !== null) {
       const page = await listBoards(fixture.request(), { prefix: "", limit: 7, place });

@@ -45,7 +45,7 @@ describe("boards over HTTP", () => {
     });
     expect(await call("PUT", newName(), { body: { ...DEFINITION, dense: true } })).toMatchObject({
       status: 400,
-      body: { errors: [{ at: "body.dense", message: "needs the rankMode competition" }] },
+      body: { errors: [{ at: "body.dense", message: "requires the rankMode competition" }] },
     });
   });
 
