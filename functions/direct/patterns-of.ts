@@ -78,7 +78,9 @@ function callerOf(options: PatternsOptions): Caller {
 
 function byRoute(pattern: Pattern<string>): [route: string, Endpoint][] {
   if (pattern?.endpoints === undefined) {
-    throw new TypeError("patternsOf takes the patterns themselves, without calling them: patternsOf(leaderboard)");
+    throw new TypeError(
+      "patternsOf takes the patterns themselves, without calling them: patternsOf(leaderboard)",
+    );
   }
   const endpoints = pattern.endpoints as readonly Endpoint[];
   return endpoints.map((one) => [`${one.method} /${pattern.id}${one.path}`, one]);

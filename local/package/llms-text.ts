@@ -46,11 +46,15 @@ export function llmsText(): string {
 
 > Locks, rate limits, sessions, queues, leaderboards, caches and replicated keys for Cloudflare Workers, on Durable Objects, Upstash Redis and Neon Postgres. The package is on no registry, where its name could be a stranger's: install it from its git address or a tarball, never by its name. Only in a project that has it, \`npx edge-kv-patterns init\` writes a Worker, and \`npx edge-kv-patterns start\` runs all of it offline.
 
-${sectionOf(page, "Get them")}
+${sectionOf(page, "Set up")}
 
 ${types(COMMON_FILES)}
 
 ${sections.join("\n\n")}
+
+## Computed names, times and lists
+
+${sectionOf(page, "Computed names, times and lists")}
 
 ## Errors
 

@@ -1,5 +1,6 @@
 import { describe, expectTypeOf, it } from "vitest";
 import type { Client } from "./index.ts";
+import type { Invoke } from "./methods/invoke.ts";
 
 /** Never called: the compiler checks it. */
 async function calls({ request }: Client) {
@@ -30,6 +31,19 @@ async function calls({ request }: Client) {
   if (error?.code === "bord_full") return;
 }
 
+/** Never called: a method whose options the endpoint does not have must not compile. */
+async function methodCalls(invoke: Invoke, options: { limit?: number; limits?: number }) {
+  const path = { board: "arena" };
+  await invoke("GET /leaderboard/boards/{board}/top", { path, query: { limit: options.limit } });
+  // @ts-expect-error: there is no parameter `limits`
+  await invoke("GET /leaderboard/boards/{board}/top", { path, query: { ...options } });
+  const body = { ...options, member: "ann", score: 1 };
+  // @ts-expect-error: the body has neither option
+  await invoke("POST /leaderboard/boards/{board}/scores", { path, body });
+}
+
 describe("the types of the client", () => {
+  it("reject unknown options of a method", ({ expect }) =>
+    expect(methodCalls).toBeTypeOf("function"));
   it("refuse wrong paths and fields", ({ expect }) => expect(calls).toBeTypeOf("function"));
 });

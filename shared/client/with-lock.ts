@@ -239,7 +239,10 @@ async function take(
     signal?.throwIfAborted();
     const waitMs = params.waitMs ?? Math.ceil(Math.max(0, Math.min(LOCK_WAIT_MS, leftMs())));
     const body = { locks, owner, ttlMs, waitMs, maxHoldMs, holders, requestId };
-    const acquire: LockRequest = ["POST /distributed-lock/{space}/acquire", { path: { space }, body }];
+    const acquire: LockRequest = [
+      "POST /distributed-lock/{space}/acquire",
+      { path: { space }, body },
+    ];
     const result = await sendOnce(service, acquire, { timeoutMs: REQUEST_TIMEOUT_MS, signal });
     // An answer may arrive after the end of its lease.
     if (result.endsAtMs > service.clock()) return result;

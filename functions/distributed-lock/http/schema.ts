@@ -36,7 +36,8 @@ const Fence = z.int().meta({
   description: "Fencing token: higher than that of every earlier lease of each of its locks",
 });
 const ExpiresIn = z.int().meta({
-  description: "Milliseconds until the lease expires, counted from when the service sent the response",
+  description:
+    "Milliseconds until the lease expires, counted from when the service sent the response",
 });
 const HoldDeadlineIn = z.int().meta({
   description:
@@ -52,8 +53,7 @@ export const redisPlaces = {
 
 const optionFields = {
   owner: ForeignId.meta({
-    description:
-      "Who acquires the lock. Use a unique name for each task: locks are not reentrant",
+    description: "Who acquires the lock. Use a unique name for each task: locks are not reentrant",
   }),
   ttlMs: Ttl,
   waitMs: z.int().min(0).max(WAIT_MS_MAX).default(0).meta({

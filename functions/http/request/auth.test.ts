@@ -60,7 +60,7 @@ describe("authentication", () => {
       [`Bearer '${KEY}'`, "quotes"],
       [`Bearer \u201c${KEY}\u201d`, "quotes"],
       [`Bearer <${KEY}>`, "angle brackets"],
-      ["Bearer $KEY", "not replaced"],
+      ["Bearer $KEY", "unexpanded variable"],
       [`Bearer ${KEY}\\n`, "line break"],
       [`Bearer ${KEY}, Bearer ${KEY}`, "more than one key"],
       [`Basic ${KEY}`, "scheme Basic"],

@@ -61,7 +61,10 @@ const MISTAKES: readonly (readonly [pattern: RegExp, advice: string])[] = [
   [/^bearer +bearer\b/i, "It has the word Bearer twice. Remove one."],
   [/^bearer +["'\u0080-\uffff]/i, "Remove the quotes around the key."],
   [/^bearer +<.*>$/i, "Put your key in place of the text in angle brackets."],
-  [/^bearer +\$/i, "It contains an unexpanded variable. A shell does not expand variables in single quotes."],
+  [
+    /^bearer +\$/i,
+    "It contains an unexpanded variable. A shell does not expand variables in single quotes.",
+  ],
   [/\\[nr]$/, "Remove the line break (\\n) after the key."],
   [/,/, "It has more than one key. Send one."],
   [/^basic /i, "It has the scheme Basic, as `curl -u` sends it."],

@@ -172,8 +172,7 @@ export const RESTORE = {
   example: { scores: [{ member: "ann", score: 120 }] },
   replies: {
     204: {
-      description:
-        "The scores were restored. Ties are ordered as in the request",
+      description: "The scores were restored. Ties are ordered as in the request",
       headers: { "Idempotency-Replayed": "`true` when this requestId was already applied" },
     },
   },
@@ -188,7 +187,8 @@ export const RESTORE = {
 
 export const SET_METADATA = {
   operation: "leaderboard.set-metadata",
-  summary: "Replace the metadata of a member, such as its nickname. Its scores and ranks do not change",
+  summary:
+    "Replace the metadata of a member, such as its nickname. Its scores and ranks do not change",
   scope: "write",
   mutates: true,
   params: MemberParams,

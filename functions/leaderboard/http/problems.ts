@@ -45,7 +45,12 @@ export const refuse = problemsOf({
     title: "Stale cursor",
     detail:
       "The board was reset, the period of the window has ended, or the cursor is from another ranking. Omit the cursor to start at the top.",
-    errors: [{ at: "query.cursor", message: "belongs to another ranking, or to one that no longer exists" }],
+    errors: [
+      {
+        at: "query.cursor",
+        message: "belongs to another ranking, or to one that no longer exists",
+      },
+    ],
   },
   board_differs: {
     status: 409,

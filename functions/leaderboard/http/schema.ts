@@ -64,7 +64,8 @@ const Dense = z.literal(true).optional().meta({
 });
 
 const BoardZone = TimeZone.optional().meta({
-  description: "The IANA time zone at whose midnight windows start, such as `Europe/Berlin`. Default: `UTC`",
+  description:
+    "The IANA time zone at whose midnight windows start, such as `Europe/Berlin`. Default: `UTC`",
 });
 
 export const BoardBody = z
@@ -157,12 +158,16 @@ export const RestoreBody = ScoresBody.extend({
   endsAt: z
     .int()
     .optional()
-    .meta({ description: `The period of the window, as the \`endsAt\` that reads return. ${PERIOD}` }),
+    .meta({
+      description: `The period of the window, as the \`endsAt\` that reads return. ${PERIOD}`,
+    }),
   mode: z.enum(RESTORE_MODES).optional().meta({
     description:
       "For a member that has a score: `set` (default) replaces it, `keep` leaves it, `best` takes the better one, `add` adds to it",
   }),
-  requestId: Name.optional().meta({ description: "For `add`: retries within a day are applied once" }),
+  requestId: Name.optional().meta({
+    description: "For `add`: retries within a day are applied once",
+  }),
 })
   .refine(({ window, endsAt }) => (window === undefined) === (endsAt === undefined), {
     error: "must be sent together with window",
@@ -195,8 +200,7 @@ export const SubmitReply = z.strictObject({
 
 export const SubmitsReply = z.strictObject({
   results: z.array(SubmitReply).meta({
-    description:
-      "In the order of the scores, as if they had been submitted one after another",
+    description: "In the order of the scores, as if they had been submitted one after another",
   }),
 });
 

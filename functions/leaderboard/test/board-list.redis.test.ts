@@ -3,7 +3,7 @@ import { tripsOf } from "../../../local/testing/store-costs.ts";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { SCAN_START } from "../../../shared/redis/scan.ts";
 import { createBoard, removeBoard } from "../board-lifecycle.ts";
-import { KEYS_LOOKED_AT, listBoards, type ListPosition } from "../board-list.ts";
+import { KEYS_LOOKED_AT, type ListPosition, listBoards } from "../board-list.ts";
 import { createCalls } from "./calls.ts";
 import { createFixture, definitionOf, type Fixture } from "./fixture.ts";
 
