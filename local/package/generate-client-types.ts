@@ -9,7 +9,7 @@ export interface ApiDocument {
   readonly paths?: Readonly<Record<string, Readonly<Record<string, Operation>>>>;
 }
 
-export interface Operation {
+interface Operation {
   readonly summary: string;
   readonly parameters?: readonly Parameter[];
   readonly requestBody?: Body & { readonly required?: boolean };
@@ -28,7 +28,7 @@ interface Body {
   readonly content?: Readonly<Record<string, { readonly schema?: Schema }>>;
 }
 
-export interface Schema {
+interface Schema {
   readonly type?: string | readonly string[];
   readonly description?: string;
   readonly const?: unknown;
@@ -42,7 +42,7 @@ export interface Schema {
   readonly allOf?: readonly Schema[];
 }
 
-export interface Field {
+interface Field {
   readonly name: string;
   readonly type: string;
   readonly isRequired: boolean;
@@ -50,7 +50,7 @@ export interface Field {
 }
 
 const PROBLEM = "application/problem+json";
-export const JSON_TYPE = "application/json";
+const JSON_TYPE = "application/json";
 /** The client has options of its own for them. */
 const OWN_HEADERS = new Set(["Idempotency-Key", "Kv-Deadline-Ms"]);
 const NO_CONTENT = new Set(["204", "304"]);
@@ -92,7 +92,7 @@ ${lines.join("\n")}
 `;
 }
 
-export function codesOf({ responses }: Operation): string[] {
+function codesOf({ responses }: Operation): string[] {
   const codes = Object.values(responses).flatMap(({ content }) => {
     const parts = content?.[PROBLEM]?.schema?.allOf ?? [];
     return parts.flatMap(({ properties }) => properties?.["code"]?.enum ?? []);
@@ -132,7 +132,7 @@ function inputType({ parameters = [], requestBody }: Operation): string {
 
 const CONTENT_TYPE = { name: "Content-Type", type: "string", isRequired: false };
 
-export const IDEMPOTENCY_KEY: Field = {
+const IDEMPOTENCY_KEY: Field = {
   name: "idempotencyKey",
   type: "string",
   isRequired: false,
@@ -158,10 +158,10 @@ interface Direction {
   readonly isInput: boolean;
 }
 
-export const INPUT: Direction = { isInput: true };
-export const OUTPUT: Direction = { isInput: false };
+const INPUT: Direction = { isInput: true };
+const OUTPUT: Direction = { isInput: false };
 
-export function typeOf(schema: Schema, direction: Direction): string {
+function typeOf(schema: Schema, direction: Direction): string {
   const inner = (part: Schema) => typeOf(part, direction);
   if ("const" in schema) return JSON.stringify(schema.const);
   if (schema.enum !== undefined) return union(schema.enum.map((value) => JSON.stringify(value)));
@@ -203,7 +203,7 @@ function recordType(schema: Schema, direction: Direction): string {
   return `Record<string, ${inner(typeof additionalProperties === "object" ? additionalProperties : {})}>`;
 }
 
-export function objectType(fields: readonly Field[], { isInput }: Direction): string {
+function objectType(fields: readonly Field[], { isInput }: Direction): string {
   const texts = fields.map(({ name, type, isRequired, description }) => {
     const shown = /^[A-Za-z]\w*$/.test(name) ? name : quoted(name);
     const optional = isInput ? `?: ${type} | undefined` : `?: ${type}`;
@@ -216,7 +216,7 @@ function union(types: readonly string[]): string {
   return types.length === 0 ? "never" : types.join(" | ");
 }
 
-export function comment(text: string | undefined): string {
+function comment(text: string | undefined): string {
   return text === undefined ? "" : `/** ${text.replaceAll("*/", "*\\/").replace(/\s+/g, " ")} */ `;
 }
 

@@ -6,7 +6,8 @@ import { storedName } from "../methods/stored-name.ts";
 
 /** The longest id that the service stores as it is. */
 const ID_BYTES_MAX = 256;
-const UNUSABLE = /^\.\.?$|[\p{Cc}\p{Cs}]/u;
+/** The character class matches control characters and lone surrogates. Bundlers rewrite `\p{…}` for old browsers. */
+const UNUSABLE = /^\.\.?$|[^ -~\xa0-\ud7ff\ue000-\u{10ffff}]/u;
 
 /**
  * Returns the id unchanged if the service accepts it. Any other is escaped like a name, and padded with `=` to one byte more

@@ -84,5 +84,7 @@ export async function consume(
     onError,
     work: (message, lost) => watchdog.run((signal) => work(message, signal), lost),
   };
-  await new Consumer({ ...service, path, visibilityMs: known.visibilityMs }, options).run(signal);
+  const storedPath = { topic: known.topic, group: known.group };
+  const { visibilityMs } = known;
+  await new Consumer({ ...service, path, storedPath, visibilityMs }, options).run(signal);
 }

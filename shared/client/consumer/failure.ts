@@ -39,7 +39,7 @@ export function deadLetterNotice(
 export function truncateError(text: string): string {
   const isLong = text.length > ERROR_CHARACTERS_MAX;
   const short = isLong ? `${text.slice(0, ERROR_CHARACTERS_MAX - 1)}…` : text;
-  return short.replace(/\p{Surrogate}/gu, "\uFFFD");
+  return short.replace(/[\ud800-\udfff]/gu, "\uFFFD");
 }
 
 function describe(thrown: unknown): string {

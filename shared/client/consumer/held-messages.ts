@@ -20,6 +20,8 @@ export interface ConsumerGroup {
   readonly visibilityMs: number;
   /** Extends the time of messages while the work blocks this thread. */
   readonly heartbeatThread?: HeartbeatThread | undefined;
+  /** `path` with the names as they are stored. `request` escapes names by itself, but the heartbeat thread does not. */
+  readonly storedPath?: ConsumerGroup["path"] | undefined;
 }
 
 /** The message's visibility timeout has expired, and another consumer may have received it. */
@@ -113,7 +115,8 @@ export class HeldMessages extends Map<string, HeldMessage> {
   }
 
   #notifyHeartbeatThread(): void {
-    const { heartbeatThread, path, visibilityMs } = this.#group;
+    const { heartbeatThread, storedPath, visibilityMs } = this.#group;
+    const path = storedPath ?? this.#group.path;
     const heldMs = this.size && visibilityMs;
     heartbeatThread?.(this.#id, heldMs, EXTEND, { path, body: this.#extension() });
   }

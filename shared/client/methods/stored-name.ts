@@ -38,6 +38,6 @@ export async function storedName(name: string): Promise<string> {
 function escapeCharacter(character: string): string {
   const hex = (code: number) => code.toString(16).toUpperCase().padStart(2, "0");
   // UTF-8 would turn all lone surrogates into the same character.
-  if (/\p{Cs}/u.test(character)) return SURROGATE_MARK + hex(character.charCodeAt(0));
+  if (/[\ud800-\udfff]/u.test(character)) return SURROGATE_MARK + hex(character.charCodeAt(0));
   return Array.from(ENCODER.encode(character), (byte) => `=${hex(byte)}`).join("");
 }

@@ -80,8 +80,11 @@ export function sessionStoreApi(service: Service): SessionStoreApi {
   };
 }
 
-/** Ids that earlier versions of `signIn` accepted, and that URL parsers, routers or proxies would change or reject. */
-const UNFIT_FOR_URL = /^\.\.?$|[\p{Cc}\p{Cs}]|^.{257}/su;
+/**
+ * Ids that earlier versions of `signIn` accepted, and that URL parsers, routers or proxies would change or reject:
+ * dot segments, control characters, lone surrogates and long ids.
+ */
+const UNFIT_FOR_URL = /^\.\.?$|[^ -~\xa0-\ud7ff\ue000-\u{10ffff}]|^.{257}/su;
 
 function sessionsOf(invoke: Invoke, userId: string): Sessions {
   const inputOf = async (options: SessionsOptions | undefined) => {

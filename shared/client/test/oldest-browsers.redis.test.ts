@@ -52,6 +52,7 @@ function oldWebApis() {
     AbortController,
     Request,
     Response: OldResponse,
+    TextEncoder,
     URL: OldUrl,
     URLSearchParams,
   };

@@ -51,14 +51,13 @@ describe("a program with the client", () => {
   it("keeps its message and its lock while it computes for longer than their time", async ({
     expect,
   }) => {
-    const path = { topic: `c-${crypto.randomUUID()}`, group: "g" };
-    const lock = { space: path.topic, name: "a", ttlMs: 2_000 };
+    // The heartbeat thread must use the escaped names.
+    const path = { topic: `c/${crypto.randomUUID()}`, group: "g|1" };
+    const lock = { space: path.topic, name: "a|1", ttlMs: 2_000 };
     const kv = createClient(service);
-    await kv.request("PUT /line-streams/topics/{topic}/groups/{group}", {
-      path,
-      body: { from: "earliest", visibilityMs: 2_000, maxDeliveries: 5 },
-    });
-    await kv.request("POST /line-streams/topics/{topic}/messages", { path, body: { payload: 1 } });
+    const topic = kv.topic(path.topic);
+    await topic.group(path.group, { from: "earliest", visibilityMs: 2_000 }).deadLetters();
+    await topic.send(1);
     const child = start(`
       import { createClient } from "edge-kv-patterns/client";
       const kv = createClient({ url: process.env.URL, key: process.env.KEY });
