@@ -23,7 +23,7 @@ function groupWith(messages: number, failures = 0) {
     const verb = route.slice(route.lastIndexOf("/") + 1);
     asked.push(verb);
     if (asked.length <= failures) return AWAY;
-    if (verb === "{group}") return { data: { visibilityMs: 1_000, ordered: false } };
+    if (verb === "{group}") return { data: { ...GROUP, visibilityMs: 1_000, ordered: false } };
     if (verb !== "poll") {
       return { data: { results: body?.receipts?.map((receipt) => ({ receipt, status: "ok" })) } };
     }

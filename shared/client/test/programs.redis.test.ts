@@ -26,7 +26,7 @@ afterAll(() => workers?.stop());
 /** Runs a program that uses the client as somebody else's would. */
 function start(source: string) {
   const program = source.replaceAll('"edge-kv-patterns/client"', JSON.stringify(CLIENT));
-  return spawn(process.execPath, ["--input-type=module", "--eval", program], {
+  return spawn(process.execPath, ["--input-type=module-typescript", "--eval", program], {
     env: { ...process.env, URL: service.url, KEY: service.key },
     timeout: ENDS_WITHIN_MS,
   });
