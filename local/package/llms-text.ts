@@ -18,6 +18,7 @@ const SECTIONS: Readonly<Record<string, readonly string[]>> = {
     "patterns/bloom-sstable.ts",
     "patterns/replicated-keys.ts",
     "patterns/key-value.ts",
+    "patterns/many-keys.ts",
     "patterns/watch.ts",
   ],
   Sessions: ["patterns/session-store.ts"],
