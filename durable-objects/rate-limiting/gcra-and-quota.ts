@@ -5,9 +5,9 @@
  */
 import {
   type CallOf,
+  EXACT_MAX,
   HOLDS_MAX,
   KEEP_MS_MIN,
-  KEYS_LOOKED_AT,
   type LevelRules,
   type Rate,
   type ReplyOf,
@@ -31,6 +31,8 @@ interface Stored {
 
 /** A level at this moment. */
 interface Found extends Stored {
+  /** What one unit adds to `level`. A quota is stored in multiples of its window, and computed in units. */
+  readonly unit: number;
   readonly rules: LevelRules;
   readonly nowMs: number;
   /** Until it drains again. */
@@ -63,12 +65,12 @@ export function judgeLevels(
   const allowed = judged.every(({ waitMs }) => waitMs === 0);
   const charge = allowed && charges;
   for (const { found, cost } of judged) {
-    if (charge === true) found.level += cost * found.rate.windowMs;
+    if (charge === true) found.level += cost * found.unit;
     else if (charge) {
       const hold = { id: charge.id, units: cost, untilMs: work.nowMs + charge.ttlMs };
       found.holds = [...found.holds, hold].sort((a, b) => a.untilMs - b.untilMs);
     }
-    if (charge || found.isOutdated || found.wasHeld) store(work, found);
+    if (charge || (charges && found.isOutdated) || found.wasHeld) store(work, found);
   }
   const verdicts = judged.map(({ found, waitMs }) => verdictOf(found, waitMs));
   return { kind: "judged", allowed, verdicts };
@@ -79,25 +81,14 @@ export function settleLevel(work: Work, call: CallOf<"settleLevel">): ReplyOf<"s
   if (found === null) return { kind: "clock", storeNowMs: work.nowMs };
   if (found.newer) return { kind: "stale", newer: [found.newer] };
   return settleOnce(work, call, () => {
-    const { limit, windowMs, burst } = found.rate;
-    const usage = { used: found.level, usedMax: (burst + limit) * windowMs };
-    const by = effective(call.units * windowMs, usage);
+    const { limit, burst } = found.rate;
+    const usage = { used: found.level, usedMax: (burst + limit) * found.unit };
+    const by = effective(call.units * found.unit, usage);
     found.level += by;
     if (by !== 0 || found.wasHeld) store(work, found);
     const { allowed, ...rest } = verdictOf(found, waitMsOf(found, 1, false));
-    return { units: Math.floor(by / windowMs + 0.5), facts: { allowed, limit, ...rest } };
+    return { units: Math.floor(by / found.unit + 0.5), facts: { allowed, limit, ...rest } };
   });
-}
-
-/** `next` is null at the end of this object. */
-export function keysOfLevels(
-  { rows }: Work,
-  { prefix, part, after }: CallOf<"keysOfLevels">,
-): ReplyOf<"keysOfLevels"> {
-  const found = rows.keysAfter(after, KEYS_LOOKED_AT);
-  const counted = found.filter(([, row]) => row.entries.some(([name]) => name.startsWith(prefix)));
-  const last = found[KEYS_LOOKED_AT - 1];
-  return { keys: counted.map(([key]) => key), next: last ? { part, after: last[0] } : null };
 }
 
 /** Null when the present period is not among those of the call. */
@@ -114,13 +105,16 @@ function readLevel({ rows, nowMs }: Work, rules: LevelRules, ends: number): Foun
   const holds = running.filter(({ id }) => id !== ends);
   return {
     ...now,
+    unit: rules.periods ? 1 : windowMs,
     rules,
     nowMs,
     rate: { revision, limit, windowMs, burst },
     holds,
     wasHeld: holds.length < running.length,
     newer: kept && kept.rate.revision > revision ? kept.rate : null,
-    isOutdated: kept !== undefined && (now.isOutdated || kept.rate.revision < revision),
+    isOutdated:
+      kept !== undefined &&
+      (now.isOutdated || kept.rate.limit !== limit || kept.rate.revision < revision),
   };
 }
 
@@ -136,8 +130,11 @@ function drained(kept: Stored | undefined, { rate }: LevelRules, nowMs: number):
     [level, at, backMs] = [Math.max(0, level - kept.rate.limit * (nowMs - fromMs)), nowMs, 0];
   }
   const isOtherWindow = kept.rate.windowMs !== rate.windowMs;
-  if (isOtherWindow) level = Math.ceil((level / kept.rate.windowMs) * rate.windowMs);
-  const isOutdated = isOtherWindow || kept.backMs !== backMs || kept.rate.limit !== rate.limit;
+  if (isOtherWindow) {
+    const levelMax = Math.max(EXACT_MAX, (rate.burst + rate.limit) * rate.windowMs);
+    level = Math.min(levelMax, Math.ceil((level / kept.rate.windowMs) * rate.windowMs));
+  }
+  const isOutdated = isOtherWindow || kept.backMs !== backMs;
   return { level, at, backMs, behindMs: Math.max(0, fromMs - nowMs), isOutdated };
 }
 
@@ -149,7 +146,8 @@ function inPeriod(
   const i = startsMs.findLastIndex((startMs) => startMs <= nowMs);
   const [endMs, nextEndMs] = startsMs.slice(i + 1);
   if (i < 0 || endMs === undefined || nextEndMs === undefined) return null;
-  const { level = 0, at = 0 } = kept ?? {};
+  const level = kept ? Math.floor(kept.level / kept.rate.windowMs + 0.5) : 0;
+  const at = kept?.at ?? 0;
   const current = first + i;
   const plain = { backMs: 0, behindMs: 0, isOutdated: false };
   if (at === current + 1) return { ...plain, level, at, leftMs: nextEndMs - nowMs };
@@ -158,14 +156,14 @@ function inPeriod(
 
 /** Until a cost may pass: the earliest of now and the ends of the holds, each with the time that the level needs to drain. */
 function waitMsOf(found: Found, cost: number, isHold: boolean): number {
-  const { level, holds, nowMs, leftMs, behindMs } = found;
-  const { limit, windowMs, burst } = found.rate;
+  const { level, unit, holds, nowMs, leftMs, behindMs } = found;
+  const { limit, burst } = found.rate;
   let held = heldOf(found);
   let bestMs = Number.POSITIVE_INFINITY;
   for (const [i, { units, untilMs }] of [{ units: 0, untilMs: nowMs }, ...holds].entries()) {
     held -= units;
     if ((held > 0 && held + cost > burst) || (isHold && holds.length - i >= HOLDS_MAX)) continue;
-    const over = level + (held + cost - burst) * windowMs;
+    const over = level + (held + cost - burst) * unit;
     const drainMs = over > 0 ? (leftMs ?? Math.ceil(over / limit) + behindMs) : 0;
     bestMs = Math.min(bestMs, Math.max(untilMs - nowMs, drainMs));
   }
@@ -182,13 +180,14 @@ function resetMsOf({ level, rate, holds, nowMs, leftMs, behindMs }: Found): numb
 }
 
 function verdictOf(found: Found, retryAfterMs: number) {
-  const { burst, windowMs } = found.rate;
-  const remaining = Math.max(0, Math.floor(burst - found.level / windowMs) - heldOf(found));
+  const used = Math.ceil(found.level / found.unit) + heldOf(found);
+  const remaining = Math.max(0, found.rate.burst - used);
   return { allowed: retryAfterMs === 0, remaining, resetMs: resetMsOf(found), retryAfterMs };
 }
 
 function store({ rows }: Work, found: Found): void {
-  const { level, at, backMs, rate, holds, rules, leftMs } = found;
+  const { at, backMs, rate, holds, rules, leftMs } = found;
+  const level = found.level * (rate.windowMs / found.unit);
   const marginMs = leftMs === undefined ? 0 : QUOTA_MARGIN_MS;
   const ttlMs = Math.max(resetMsOf(found), KEEP_MS_MIN) + marginMs;
   rows

@@ -1,12 +1,13 @@
-import type {
-  CallOf,
-  ReplyOf,
-  StepName,
+import {
+  type CallOf,
+  KEYS_LOOKED_AT,
+  type ReplyOf,
+  type StepName,
 } from "../../shared/protocols/rate-limiting/store-operations.ts";
-import { judgeLevels, keysOfLevels, settleLevel } from "./gcra-and-quota.ts";
+import { judgeLevels, settleLevel } from "./gcra-and-quota.ts";
 import { idempotent, type Work } from "./idempotency.ts";
 import { deletePolicy, policyTexts, putPolicy, readPolicies } from "./policies.ts";
-import { countWindow, settleBucket, settleCounter, takeTokens } from "./windows.ts";
+import { countWindow, readWindows, settleBucket, settleCounter, takeTokens } from "./windows.ts";
 
 /** The function for each step. It changes `work.rows`, which its caller then saves. */
 export const STEPS: {
@@ -19,7 +20,8 @@ export const STEPS: {
   settleLevel,
   settleCounter,
   settleBucket,
-  keysOfLevels,
+  scanCounts,
+  readWindows,
   reset: (work, call) =>
     idempotent(work, call, () => {
       for (const name of call.counts) work.rows.ofKey(call.key).delete(name);
@@ -30,3 +32,17 @@ export const STEPS: {
   readPolicies,
   policyTexts,
 };
+
+/** `next` is null at the end of this object. */
+function scanCounts(
+  { rows }: Work,
+  { prefix, part, after }: CallOf<"scanCounts">,
+): ReplyOf<"scanCounts"> {
+  const keys = rows.keysAfter(after, KEYS_LOOKED_AT);
+  const names = keys.flatMap(([, row]) => row.entries.map(([name]) => name));
+  const last = keys[KEYS_LOOKED_AT - 1];
+  return {
+    names: names.filter((name) => name.startsWith(prefix)),
+    next: last ? { part, after: last[0] } : null,
+  };
+}

@@ -6,6 +6,8 @@
 import {
   type CallOf,
   type ReplyOf,
+  refilled,
+  type Tokens,
   weighted,
 } from "../../shared/protocols/rate-limiting/store-operations.ts";
 import { effective, settleOnce, type Work } from "./idempotency.ts";
@@ -61,21 +63,19 @@ export function settleBucket(work: Work, call: CallOf<"settleBucket">): ReplyOf<
 }
 
 type BucketCall = CallOf<"tokenBucket" | "settleBucket">;
-type Bucket = Readonly<Record<"tokens" | "refilledAtMs", number>>;
 
-function readBucket({ rows }: Work, call: BucketCall): Bucket {
-  const { key, bucket, limit, windowMs, burst, nowMs } = call;
-  const { tokens = burst, refilledAtMs = nowMs } = rows.ofKey(key).get<Bucket>(bucket) ?? {};
-  const refills = Math.max(0, Math.floor((nowMs - refilledAtMs) / windowMs));
-  return {
-    tokens: Math.min(burst, tokens + refills * limit),
-    refilledAtMs: refilledAtMs + refills * windowMs,
-  };
+function readBucket({ rows }: Work, call: BucketCall): Tokens {
+  return refilled(rows.ofKey(call.key).get<Tokens>(call.bucket), call);
 }
 
 /** It is kept until it is full. */
-function storeBucket({ rows }: Work, call: BucketCall, left: Bucket): Bucket {
-  const { key, bucket, limit, windowMs, burst } = call;
-  rows.ofKey(key).set(bucket, left, Math.ceil((burst - left.tokens) / limit) * windowMs);
+function storeBucket({ rows }: Work, call: BucketCall, left: Tokens): Tokens {
+  const { key, bucket, limit, windowMs, burst, base = 0 } = call;
+  const ttlMs = Math.ceil((burst - left.tokens) / limit) * windowMs;
+  rows.ofKey(key).set(bucket, { ...left, tokens: left.tokens - base }, ttlMs);
   return left;
+}
+
+export function readWindows({ rows }: Work, call: CallOf<"readWindows">): ReplyOf<"readWindows"> {
+  return call.checks.map(({ key, name }) => rows.ofKey(key).get<number | Tokens>(name) ?? null);
 }

@@ -7,7 +7,11 @@
  * is told its own waiting time. It does not hold for a newer policy, for other numbers of the same revision (another plan), or after
  * this isolate has changed what is used.
  */
-import type { BoundedCache, BoundedCacheOptions } from "../../shared/kernel/bounded-cache.ts";
+import {
+  type BoundedCache,
+  type BoundedCacheOptions,
+  boundedCache,
+} from "../../shared/kernel/bounded-cache.ts";
 import { shortHash } from "../../shared/kernel/short-hash.ts";
 import type { Judged, Verdict } from "./decision.ts";
 import { retryAfterMsOf } from "./decision.ts";
@@ -67,7 +71,8 @@ export function recall(
   if (remembered === undefined) return null;
   const isOutdated = levels.some((level) => {
     const change = blocked.get(changeKey(level), nowMs);
-    return change !== undefined && change.toldAtMs > remembered.sentAtMs;
+    if (change !== undefined && change.toldAtMs > remembered.sentAtMs) return true;
+    return (corrections.get(changeKey(level), nowMs) ?? -1) >= remembered.sentAtMs;
   });
   return isOutdated ? null : stillBlocked(remembered, asked, nowMs);
 }
@@ -86,6 +91,14 @@ export function noteChange(
     const change = { judged: [], costs: [], revisions: [], sentAtMs: nowMs, toldAtMs: nowMs };
     blocked.set(changeKey(level), change, nowMs);
   }
+}
+
+/** When levels were last reset or settled. The middleware and `kv.limiter` each have their own cache of rejections. */
+const corrections = /* @__PURE__ */ boundedCache<number>(BLOCKED);
+
+/** Invalidates the rejections by this level in every cache of the isolate. */
+export function noteCorrection(level: string, nowMs: number): void {
+  corrections.set(changeKey(level), nowMs, nowMs);
 }
 
 /** Checks are never remembered under this name, because no level is called `changed`. */

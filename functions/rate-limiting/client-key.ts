@@ -6,6 +6,8 @@
  * address counts, which that proxy has added. An IPv6 address counts by its first 64 bits, because a subscriber has all
  * addresses that begin with them (RFC 6177).
  */
+import { shortHash } from "../../shared/kernel/short-hash.ts";
+
 export interface Client {
   /** The id of a verified key. With unverified keys each guess would have its own limit. */
   readonly apiKey?: string | undefined;
@@ -17,9 +19,27 @@ export interface Client {
 
 /** Clients without any of the three share one limit. */
 export function clientKey({ apiKey, user, address }: Client): string {
-  if (apiKey !== undefined) return `key:${apiKey}`;
-  if (user !== undefined) return `user:${user}`;
-  return `ip:${address === undefined ? "-" : network(address)}`;
+  if (apiKey !== undefined) return `key:${storable(apiKey)}`;
+  if (user !== undefined) return `user:${storable(user)}`;
+  return `ip:${address === undefined ? "-" : storable(network(address))}`;
+}
+
+/** The inverse of `clientKey`, in the form that `kv.limiter` takes: a user is a plain string. */
+export function clientOfKey(key: string): string | { apiKey: string } | { address: string } {
+  const id = key.slice(key.indexOf(":") + 1);
+  if (isUserKey(key)) return id;
+  return key.startsWith("key:") ? { apiKey: id } : { address: id };
+}
+
+/** Upstash allows 32 KB for a whole key. */
+const ENCODED_LENGTH_MAX = 30_000;
+
+const LONE_SURROGATE = /\p{Surrogate}/u;
+
+/** The id itself, or its hash if it is too long for a Redis key or is not valid Unicode. */
+export function storable(id: string): string {
+  const fits = !LONE_SURROGATE.test(id) && encodeURIComponent(id).length <= ENCODED_LENGTH_MAX;
+  return fits ? id : `sha256-${shortHash(JSON.stringify(id))}`;
 }
 
 export function isUserKey(key: string): boolean {

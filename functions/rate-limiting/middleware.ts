@@ -21,7 +21,8 @@ import {
   policiesOfRequest,
 } from "./inline/inline-policies.ts";
 import { limiterOf } from "./limiter.ts";
-import { LIMIT_MAX, type Policy } from "./policy.ts";
+import type { Policy } from "./policy.ts";
+import { roundUp } from "./round-up.ts";
 import { settleUsage } from "./settle-usage.ts";
 
 /** Who calls. Null, undefined and an empty text are nobody. */
@@ -37,7 +38,7 @@ export interface RateLimitOptions<E extends Env> {
    * 1 to 8 policies. Several must all be `gcra` or `quota`; a request then counts for all of them or for none.
    *
    * A function chooses them for each request, such as by the customer's plan. What a caller has used of a `name` stays used when
-   * `limit` or `burst` change, and with `gcra` also when `windowMs` does. It cannot choose `token-bucket`.
+   * `limit` or `burst` change, and with `gcra` also when `windowMs` does.
    */
   readonly policies: InlinePolicies | ((c: Context<E>) => InlinePolicies | Promise<InlinePolicies>);
   /** The id of the caller's API key. Return it only after the key is verified, or each guessed key gets its own limit. */
@@ -140,11 +141,7 @@ export function rateLimit<E extends Env = AnyEnv>(options: RateLimitOptions<E>):
     });
     const policies = await policiesOf(c);
     // A table of costs need not have every route.
-    const units = (await cost(c)) ?? 1;
-    assert(
-      Number.isSafeInteger(units) && units >= 0,
-      "`cost` must be an integer from 0 to the smallest burst of the policies",
-    );
+    const units = unitsOf("cost", (await cost(c)) ?? 1);
     const checks = policies.map((policy) => ({ policy, key, cost: units }));
     const decision = await decide(c, () => check(inlineAccess(c), checks));
     const isCharged = decision?.kind === "judged" && decision.allowed;
@@ -166,9 +163,10 @@ export function rateLimit<E extends Env = AnyEnv>(options: RateLimitOptions<E>):
       }
     }
   };
-  const settle: RateLimiter<E>["settle"] = async (c, units) => {
+  const settle: RateLimiter<E>["settle"] = async (c, used) => {
     const charge = charges.get(c);
     if (charge === undefined) return false;
+    const units = unitsOf("units", used);
     // First, so that a second call corrects this one.
     charges.set(c, { ...charge, units });
     const isSettled = await correct(charge, units);
@@ -220,6 +218,14 @@ function idOf(option: "apiKey" | "user", id: unknown): string | undefined {
   return String(id);
 }
 
+function unitsOf(name: "cost" | "units", value: number): number {
+  assert(
+    typeof value === "number" && value >= 0 && value <= Number.MAX_SAFE_INTEGER,
+    `\`${name}\` must be a number from 0 to ${Number.MAX_SAFE_INTEGER}, not ${String(value)}`,
+  );
+  return roundUp(value);
+}
+
 /** What a request was charged. */
 interface Charge {
   readonly policies: readonly Policy[];
@@ -233,10 +239,6 @@ async function correct(
   { policies, key, units: charged, access }: Charge,
   units: number,
 ): Promise<boolean> {
-  assert(
-    Number.isSafeInteger(units) && units >= 0 && units <= LIMIT_MAX,
-    `\`units\` must be an integer from 0 to ${LIMIT_MAX}`,
-  );
   const by = units - charged;
   if (by === 0) return true;
   try {

@@ -1,17 +1,9 @@
 import fc from "fast-check";
 import { describe, it } from "vitest";
-import {
-  ALGORITHMS,
-  definitionText,
-  LIMIT_MAX,
-  ON_ERROR,
-  parsePolicy,
-  periodOf,
-  quotaOf,
-  WINDOW_MS_MAX,
-} from "./policy.ts";
+import { SETTING_MAX } from "./parse-definition.ts";
+import { ALGORITHMS, definitionText, ON_ERROR, parsePolicy, periodOf, quotaOf } from "./policy.ts";
 
-const units = fc.integer({ min: 1, max: LIMIT_MAX });
+const units = fc.integer({ min: 1, max: SETTING_MAX });
 
 describe("the stored text of a policy", () => {
   it("is read back unchanged", ({ expect }) => {
@@ -20,7 +12,7 @@ describe("the stored text of a policy", () => {
         fc.record({
           algorithm: fc.constantFrom(...ALGORITHMS),
           limit: units,
-          windowMs: fc.integer({ min: 1, max: WINDOW_MS_MAX }),
+          windowMs: fc.integer({ min: 1, max: SETTING_MAX }),
           burst: units,
           onError: fc.constantFrom(...ON_ERROR),
         }),
@@ -57,11 +49,5 @@ describe("the stored text of a policy", () => {
     ] as const) {
       expect(() => parsePolicy("p", good.replace(from, to)), to).toThrow();
     }
-  });
-
-  it("keeps every level exact in a double", ({ expect }) => {
-    expect(LIMIT_MAX * WINDOW_MS_MAX).toBeLessThan(Number.MAX_SAFE_INTEGER);
-    // A key can have used the burst, owe the limit, and be checked with another cost.
-    expect(3 * LIMIT_MAX * WINDOW_MS_MAX).toBeLessThan(Number.MAX_SAFE_INTEGER);
   });
 });

@@ -23,21 +23,16 @@ export const ON_ERROR = ["closed", "open"] as const;
 export type Algorithm = (typeof ALGORITHMS)[number];
 export type OnError = (typeof ON_ERROR)[number];
 
-/** With these bounds a level is exact in a double: 10^6 times 31 days in milliseconds is below 2^53. */
-export const LIMIT_MAX = 1_000_000;
-export const WINDOW_MS_MAX: number = 31 * 24 * 60 * 60 * 1_000;
-
 /** The algorithms with a burst of their own. With the others the whole limit may pass at once. */
 const WITH_BURST: ReadonlySet<PolicyDefinition["algorithm"]> = new Set(["gcra", "token-bucket"]);
 
 /** What the caller chooses. */
 export interface PolicyDefinition {
   readonly algorithm: Algorithm | "quota";
-  /** Units per window, 1 to `LIMIT_MAX`. */
+  /** Units per window. */
   readonly limit: number;
-  /** 1 to `WINDOW_MS_MAX`. */
   readonly windowMs: number;
-  /** Units that may pass at once, 1 to `LIMIT_MAX`. Equals the limit when the algorithm has no burst. */
+  /** Units that may pass at once. Equals the limit when the algorithm has no burst. */
   readonly burst: number;
   /** Whether checks fail (`closed`) or pass (`open`) while the store does not answer. */
   readonly onError: OnError;
@@ -83,6 +78,8 @@ export interface Policy extends PolicyDefinition {
   readonly counter?: string;
   /** Numbers of the other policies that an app has made with this name, if this one's counters have that name. */
   readonly others?: ReadonlySet<string>;
+  /** Its numbers travel with each call and may differ between calls, so its counters must not depend on them. */
+  readonly isPerCall?: true;
 }
 
 export function hasBurst(algorithm: PolicyDefinition["algorithm"]): boolean {

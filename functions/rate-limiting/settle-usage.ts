@@ -20,7 +20,7 @@ import {
   type Settle,
   weighted,
 } from "../../shared/protocols/rate-limiting/store-operations.ts";
-import { noteChange } from "./blocked-cache.ts";
+import { noteChange, noteCorrection } from "./blocked-cache.ts";
 import type { LimiterAccess } from "./context.ts";
 import type { Verdict } from "./decision.ts";
 import { byClock, CORRECTIONS_MAX, holdIdOf, levelOf, neverAgreed, rulesOf } from "./gcra.ts";
@@ -28,7 +28,7 @@ import { doubtPolicy } from "./policies.ts";
 import { hasLevels, type Policy } from "./policy.ts";
 import { limitKeys } from "./redis/keys.ts";
 import { bucketVerdict, fixedVerdict, slidingVerdict } from "./windows/decision.ts";
-import { windowKeys } from "./windows/windows.ts";
+import { bucketBase, windowKeys } from "./windows/windows.ts";
 
 export interface Settlement {
   readonly policy: Policy;
@@ -54,7 +54,7 @@ export async function settleUsage(
 ): Promise<Settled> {
   const { policy, key, units, reservation } = settlement;
   // An answer belongs to one life of the policy. When it is created again, nothing of the old one counts.
-  const scope = `${policy.name}/${reservation ? "reserved" : "settle"}/${policy.algorithm}/${policy.since ?? 0}`;
+  const scope = `${policy.counter ?? policy.name}/${reservation ? "reserved" : "settle"}/${policy.algorithm}/${policy.since ?? 0}`;
   const name = reservation ?? idempotencyKey;
   const caller = name === null ? null : { idempotencyKey: name, scope };
   const fingerprint = () => shortHash(reservation ? key : `${units} ${key}`);
@@ -65,6 +65,7 @@ export async function settleUsage(
   );
   const { level } = levelOf(access, policy, key);
   noteChange(access.blocked, [level], access.attempts.clock());
+  if (access.space.isInline) noteCorrection(level, access.attempts.clock());
   return reply;
 }
 
@@ -126,7 +127,8 @@ async function settleWindow(
   const [first = "", counter = ""] = windowKeys(port, { policy, key: settle.key });
   const call = { ...settle, limit, windowMs, nowMs };
   if (algorithm === "token-bucket") {
-    const reply = await store.run("settleBucket", { ...call, bucket: first, burst }, timeoutMs);
+    const stored = { bucket: first, burst, base: bucketBase(policy) };
+    const reply = await store.run("settleBucket", { ...call, ...stored }, timeoutMs);
     return withVerdict(reply, (bucket) =>
       bucketVerdict({ ...bucket, windowMs }, { ...bucket, cost: 1, allowed: bucket.tokens > 0 }),
     );

@@ -1,6 +1,8 @@
 /**
  * @module
- * Reading and resetting what one key has used of a policy, and finding the keys that have nothing left.
+ * Reads and resets the usage of one key, and lists the keys that have nothing left.
+ *
+ * Each function takes the counters to look at: one for a stored policy, and `possibleCounters` for an inline one.
  */
 import { attemptRead } from "../../shared/kernel/attempts.ts";
 import type { Place } from "../../shared/protocols/rate-limiting/store-operations.ts";
@@ -10,32 +12,37 @@ import {
   type ScanResult,
   scanPage,
 } from "../http/key-value/skip-empty-pages.ts";
-import { noteChange } from "./blocked-cache.ts";
+import { noteChange, noteCorrection } from "./blocked-cache.ts";
 import { type LimiterAccess, timeLeft, writeOnce } from "./context.ts";
 import type { Verdict } from "./decision.ts";
 import { judgeGcra, levelOf } from "./gcra.ts";
 import { hasLevels, type Policy } from "./policy.ts";
 import { limitKeys } from "./redis/keys.ts";
-import { lookAtWindow, windowKeys, windowPort } from "./windows/windows.ts";
+import { peekWindows, windowKeys, windowPort, windowPrefix } from "./windows/windows.ts";
 
-/** What a check of cost 1 would be answered. Nothing is counted. One round trip. */
-export async function lookAtUsage(
+/** One policy, under each name that its counters may have. */
+type Counters = readonly Policy[];
+
+interface Lookup {
+  readonly policy: Policy;
+  readonly key: string;
+}
+
+type Usage = Lookup & { readonly verdict: Verdict };
+
+/** What a check of cost 1 would return, by the counter that has the least left. Nothing is counted. One round trip. */
+export async function readUsage(
   access: LimiterAccess,
-  policy: Policy,
+  counters: Counters,
   key: string,
 ): Promise<Verdict> {
-  return await attemptRead(access.attempts, async (timeoutMs) => {
-    const leftMs = timeLeft(access.attempts.clock, timeoutMs);
-    if (!hasLevels(policy)) return await lookAtWindow(windowPort(access, leftMs), { policy, key });
-    const check = { ...levelOf(access, policy, key), cost: 1 };
-    const { verdicts } = await judgeGcra(access.store, [check], {
-      leftMs,
-      charges: false,
-    });
-    const [verdict] = verdicts;
-    if (verdict === undefined) throw new MalformedReply();
-    return verdict;
-  });
+  const usages = await peek(
+    access,
+    counters.map((policy) => ({ policy, key })),
+  );
+  const [strictest] = usages.sort(leastLeftFirst);
+  if (strictest === undefined) throw new MalformedReply();
+  return strictest.verdict;
 }
 
 export type LimitedKey = { readonly key: string } & Pick<Verdict, "resetMs" | "retryAfterMs">;
@@ -44,45 +51,118 @@ export type LimitedKey = { readonly key: string } & Pick<Verdict, "resetMs" | "r
 const OBJECT_STEPS_MAX = 40;
 
 /**
- * The keys whose check of cost 1 would be refused, of a policy that has levels. No check keeps a list for this, so it looks
- * through the store: two round trips for each part of it.
+ * The keys whose check of cost 1 would be rejected. Checks maintain no index for this, so it scans the store: two round trips
+ * for each part of it, and up to two more for customers who may be on another plan.
  */
-export function listLimited(
+export async function listLimited(
   access: LimiterAccess,
-  policy: Policy,
+  counters: Counters,
   start: Place,
 ): Promise<ScanResult<LimitedKey, Place>> {
   const { store, attempts } = access;
-  const prefix = levelOf(access, policy, "").level;
-  const look = async (place: Place | null) => {
-    const { keys, next } = await attemptRead(attempts, (timeoutMs) =>
-      store.run("keysOfLevels", { prefix, ...(place ?? start) }, timeoutMs),
+  const named = counters.map((policy) => ({ policy, prefix: prefixOf(access, policy) }));
+  const prefix = named.map((one) => one.prefix).reduce(commonPrefix);
+  const step = async (cursor: Place | null) => {
+    const { names, next } = await attemptRead(attempts, (timeoutMs) =>
+      store.run("scanCounts", { prefix, ...(cursor ?? start) }, timeoutMs),
     );
-    if (keys.length === 0) return { items: [], next };
-    const checks = keys.map((key) => ({ ...levelOf(access, policy, key), cost: 1 }));
-    const { verdicts } = await attemptRead(attempts, (timeoutMs) =>
-      judgeGcra(store, checks, { leftMs: timeLeft(attempts.clock, timeoutMs), charges: false }),
+    const lookups = named.flatMap(({ policy, prefix }) =>
+      keysAfter(prefix, names).map((key) => ({ policy, key })),
     );
-    const items = verdicts.flatMap(({ allowed, resetMs, retryAfterMs }, i) =>
-      allowed ? [] : [{ key: keys[i] ?? "", resetMs, retryAfterMs }],
-    );
-    return { items, next };
+    const exhausted = (await peek(access, lookups)).filter(({ verdict }) => !verdict.allowed);
+    return { items: await withoutLargerPlans(access, exhausted), next };
   };
-  const stepsMax = store.dependency === "redis" ? SCAN_REQUESTS_MAX / 2 : OBJECT_STEPS_MAX;
-  return scanPage(attempts.deadline, look, stepsMax);
+  const requestsPerStep = counters.some(namesItsPlan) ? 4 : 2;
+  const stepsMax =
+    store.dependency === "redis"
+      ? Math.floor(SCAN_REQUESTS_MAX / requestsPerStep)
+      : OBJECT_STEPS_MAX;
+  const { items, next } = await scanPage(attempts.deadline, step, stepsMax);
+  const byKey = new Map<string, LimitedKey>();
+  for (const { key, verdict } of items.toSorted(leastLeftFirst)) {
+    const { resetMs, retryAfterMs } = verdict;
+    if (!byKey.has(key)) byKey.set(key, { key, resetMs, retryAfterMs });
+  }
+  return { items: [...byKey.values()], next };
 }
 
-/** Forgets what a key has used. One round trip. Other isolates may refuse from memory for up to `BLOCKED_MS_MAX` more. */
+/** Clears the usage of a key. One round trip. Other isolates may reject it from memory for up to `BLOCKED_MS_MAX` more. */
 export async function resetUsage(
   access: LimiterAccess,
-  policy: Policy,
+  counters: Counters,
   key: string,
 ): Promise<void> {
-  const { level } = levelOf(access, policy, key);
-  const port = { keys: limitKeys(access.space), clock: access.attempts.clock };
+  const { clock } = access.attempts;
+  const levels = counters.map((policy) => levelOf(access, policy, key).level);
+  const port = { keys: limitKeys(access.space), clock };
   await writeOnce(access, (once, timeoutMs) => {
-    const counters = hasLevels(policy) ? [] : windowKeys(port, { policy, key });
-    return access.store.run("reset", { ...once, key, counts: [level, ...counters] }, timeoutMs);
+    const windows = counters.flatMap((policy) =>
+      hasLevels(policy) ? [] : windowKeys(port, { policy, key }),
+    );
+    const counts = windows.length > 0 ? windows : levels;
+    return access.store.run("reset", { ...once, key, counts }, timeoutMs);
   });
-  noteChange(access.blocked, [level], access.attempts.clock());
+  for (const level of levels) {
+    noteChange(access.blocked, [level], clock());
+    if (access.space.isInline) noteCorrection(level, clock());
+  }
+}
+
+/** Evaluates checks of cost 1 that have one algorithm, and changes nothing. */
+async function peek(access: LimiterAccess, lookups: readonly Lookup[]): Promise<Usage[]> {
+  const [first] = lookups;
+  if (first === undefined) return [];
+  const verdicts = await attemptRead(access.attempts, async (timeoutMs) => {
+    const leftMs = timeLeft(access.attempts.clock, timeoutMs);
+    if (!hasLevels(first.policy)) return await peekWindows(windowPort(access, leftMs), lookups);
+    const checks = lookups.map(({ policy, key }) => ({ ...levelOf(access, policy, key), cost: 1 }));
+    return (await judgeGcra(access.store, checks, { leftMs, charges: false })).verdicts;
+  });
+  return lookups.map((lookup, i) => {
+    const verdict = verdicts[i];
+    if (verdict === undefined) throw new MalformedReply();
+    return { ...lookup, verdict };
+  });
+}
+
+/** Whether the counters record the numbers of the plan that each key was last charged under. */
+function namesItsPlan(policy: Policy): boolean {
+  return policy.isPerCall === true && hasLevels(policy);
+}
+
+/** Drops the keys that are over the given limit, but are on a plan that still has room for them. */
+async function withoutLargerPlans(
+  access: LimiterAccess,
+  usages: readonly Usage[],
+): Promise<Usage[]> {
+  // Every stored level has a higher revision than 0, so its own numbers apply.
+  const lookups = usages
+    .filter(({ policy }) => namesItsPlan(policy))
+    .map(({ policy, key }) => ({ policy: { ...policy, revision: 0 }, key }));
+  const withRoom = (await peek(access, lookups)).filter(({ verdict }) => verdict.allowed);
+  const keys = new Set(withRoom.map(({ key }) => key));
+  return usages.filter(({ policy, key }) => !(namesItsPlan(policy) && keys.has(key)));
+}
+
+function leastLeftFirst({ verdict: a }: Usage, { verdict: b }: Usage): number {
+  return b.retryAfterMs - a.retryAfterMs || a.remaining - b.remaining || b.resetMs - a.resetMs;
+}
+
+function prefixOf(access: LimiterAccess, policy: Policy): string {
+  if (hasLevels(policy)) return levelOf(access, policy, "").level;
+  return windowPrefix(limitKeys(access.space), policy);
+}
+
+function commonPrefix(a: string, b: string): string {
+  let length = 0;
+  while (length < a.length && a[length] === b[length]) length += 1;
+  return a.slice(0, length);
+}
+
+/** The distinct keys in the names that start with `prefix`. */
+function keysAfter(prefix: string, names: readonly string[]): string[] {
+  const encoded = names
+    .filter((name) => name.startsWith(prefix))
+    .map((name) => name.slice(prefix.length).split(":", 1).join(""));
+  return [...new Set(encoded)].map(decodeURIComponent);
 }

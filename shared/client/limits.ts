@@ -61,6 +61,9 @@ export const FORGOTTEN_MAX = 1_000;
 
 /** After a deletion, an old isolate may have stored its own definition first. */
 export const TRUSTED_MS = 60_000;
+/** The longest that refreshing a definition delays a call, and the pause after a refresh that failed. */
+export const REFRESH_MS = 1_000;
+export const REFRESH_RETRY_MS = 10_000;
 export const STORED_MAX = 1_000;
 /** How long a limiter that lets requests pass on errors holds them up. */
 export const OPEN_MS = 1_000;

@@ -23,6 +23,7 @@ const TAKES_KEY: ReadonlySet<string> = new Set<Route>([
   "POST /line-streams/topics/{topic}/messages",
   "PUT /quorum-consistency/keys/{key}",
   "DELETE /quorum-consistency/keys/{key}",
+  "POST /rate-limiting/limiter/settle",
   "POST /rate-limiting/policies/{policy}/settle",
   "POST /session-store/sessions",
   "POST /session-store/session/cart/{sku}/add",
@@ -39,6 +40,9 @@ const READING_POSTS: ReadonlySet<string> = new Set<Route>([
   "POST /leaderboard/boards/{board}/members/ranks",
   "POST /leaderboard/boards/{board}/rank-among",
   "POST /quorum-consistency/mget",
+  "POST /rate-limiting/limiter/limited",
+  "POST /rate-limiting/limiter/usage",
+  "POST /rate-limiting/policies/{policy}/usage",
   "POST /sharding-replica/mget",
 ]);
 

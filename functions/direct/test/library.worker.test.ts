@@ -206,6 +206,17 @@ describe.for(Object.entries(TRANSPORTS))("%s", ([, transport]) => {
       retryable: true,
       outcome: "not_applied",
     });
+
+    const open = { ...POLICY, onError: "open" } as const;
+    const budget = away.limiter({ name: newName(), ...open });
+    const soon = { deadlineMs: 300 };
+    const reserved = { allowed: true, reservation: expect.any(String) };
+    expect(await away.rateLimit(newName(), open).reserve("ada", 1, soon)).toMatchObject(reserved);
+    expect(await budget.check("ada", soon)).toMatchObject({ allowed: true });
+    expect(await budget.reserve("ada", 1, soon)).toMatchObject(reserved);
+    expect(await budget.settle("ada", 1, soon)).toMatchObject({ settled: 0 });
+    const byDefault = away.limiter({ name: newName(), ...POLICY, onError: undefined });
+    await expect(byDefault.check("ada", soon)).rejects.toMatchObject({ retryable: true });
   });
 
   it("updates at the same time all count", async ({ expect }) => {

@@ -65,6 +65,11 @@ const WRITES: Record<string, Write> = {
     count: async (kv, name) =>
       POLICY.limit - (await kv.rateLimit(name, POLICY).usage("ada")).remaining,
   },
+  "limiter.settle": {
+    write: (kv, name, options) => kv.limiter({ name, ...POLICY }).settle("ada", 1, options),
+    count: async (kv, name) =>
+      POLICY.limit - (await kv.limiter({ name, ...POLICY }).usage("ada")).remaining,
+  },
   send: { write: (kv, name, options) => kv.topic(name).send(1, options), count: messages },
   sendAll: {
     write: (kv, name, options) => kv.topic(name).sendAll([{ payload: 1 }], options),

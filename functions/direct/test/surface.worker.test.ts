@@ -85,6 +85,23 @@ const rateLimit: Story = async (kv, name) => {
   expect(await limit.reserve("ada", 1)).toMatchObject({ allowed: false });
   expect(await limit.settle("ada", 1, { reservation })).toMatchObject({ settled: 1, remaining: 2 });
   await refused(limit.check("ada", { cost: 4 }), { code: "cost_too_high" });
+  await limit.check("..");
+  expect(await limit.usage("..")).toMatchObject({ remaining: 2 });
+};
+
+const limiter: Story = async (kv, name) => {
+  const limit = kv.limiter({ name, algorithm: "quota", limit: 3, period: "month" });
+  expect(await limit.check("ada", { cost: 2 })).toMatchObject({ allowed: true, remaining: 1 });
+  expect(await limit.check({ user: "ada" }, { cost: 2 })).toMatchObject({ allowed: false });
+  expect(await limit.settle({ apiKey: "k" }, 3)).toMatchObject({ settled: 3, remaining: 0 });
+  expect(await all(limit.limited())).toMatchObject([{ key: { apiKey: "k" } }]);
+  expect(await limit.reset("ada")).toBeUndefined();
+  const { reservation } = await limit.reserve("ada", 3, { ttlMs: 60_000 });
+  expect(await limit.settle("ada", 1, { reservation })).toMatchObject({ settled: 1, remaining: 2 });
+  expect(await limit.usage("ada")).toMatchObject({ remaining: 2 });
+  await refused(limit.check("ada", { cost: 4 }), { code: "cost_too_high" });
+  const window = kv.limiter({ name, algorithm: "fixed-window", limit: 1, windowMs: 1_000 });
+  await refused(window.reserve("ada", 1), { code: "not_reservable" });
 };
 
 const lock: Story = async (kv, name) => {
@@ -248,6 +265,7 @@ const STORIES = {
   leaderboard,
   schoolBoard,
   rateLimit,
+  limiter,
   lock,
   topic,
   sessions,

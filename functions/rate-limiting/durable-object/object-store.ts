@@ -85,10 +85,10 @@ export function objectStore(work: ObjectWork, { instance, tenant }: LimitSpace):
       const leftMs = timeLeft(attempts.clock, timeoutMs);
       return judgeTogether((part) => ask("judgeLevels", part, leftMs()), call, newId);
     },
-    async keysOfLevels(call, timeoutMs) {
-      const { keys, next } = await ask("keysOfLevels", call, timeoutMs);
+    async scanCounts(call, timeoutMs) {
+      const { names, next } = await ask("scanCounts", call, timeoutMs);
       const part = Number(call.part) + 1;
-      return { keys, next: next ?? (part < OBJECTS ? { part: String(part), after: "" } : null) };
+      return { names, next: next ?? (part < OBJECTS ? { part: String(part), after: "" } : null) };
     },
   };
   return {

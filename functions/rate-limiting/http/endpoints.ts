@@ -7,8 +7,17 @@ import type { EndpointSpec } from "../../http/endpoint.ts";
 import { SCAN_PAGE } from "../../http/key-value/skip-empty-pages.ts";
 import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
 import {
+  LimiterCheckBody,
+  LimiterKeyBody,
+  LimiterLimitedBody,
+  LimiterLimitedReply,
+  LimiterReserveBody,
+  LimiterSettleBody,
+} from "./limiter-schema.ts";
+import {
   CheckBody,
   ChecksBody,
+  KeyBody,
   KeyParams,
   LimitedQuery,
   LimitedReply,
@@ -201,13 +210,13 @@ export const GET_USAGE = {
 
 export const LIST_LIMITED = {
   operation: "rate-limiting.list-limited",
-  summary: "List the keys that have nothing left of a `gcra` or `quota`",
+  summary: "List the keys that have nothing left",
   scope: "read",
   mutates: false,
   params: PolicyParams,
   query: LimitedQuery,
   replies: { 200: { description: SCAN_PAGE, schema: LimitedReply } },
-  problems: { 404: ["no_such_policy"], 422: ["not_listable"], ...STORE_PROBLEMS },
+  problems: { 404: ["no_such_policy"], ...STORE_PROBLEMS },
 } as const satisfies EndpointSpec;
 
 export const RESET_USAGE = {
@@ -218,6 +227,106 @@ export const RESET_USAGE = {
   params: KeyParams,
   replies: { 204: { description: "The key has used nothing" } },
   problems: { 404: ["no_such_policy"], ...STORE_PROBLEMS },
+} as const satisfies EndpointSpec;
+
+export const GET_USAGE_BY_BODY = {
+  ...GET_USAGE,
+  operation: "rate-limiting.get-usage-by-body",
+  summary:
+    "Read the usage of a key that does not fit in a URL path, such as `..` or a very long one",
+  params: PolicyParams,
+  body: KeyBody,
+  example: { key: "docs-example" },
+} as const satisfies EndpointSpec;
+
+export const RESET_USAGE_BY_BODY = {
+  ...RESET_USAGE,
+  operation: "rate-limiting.reset-usage-by-body",
+  summary: "Reset a key that does not fit in a URL path, such as `..` or a very long one",
+  params: PolicyParams,
+  body: KeyBody,
+  example: { key: "docs-example" },
+} as const satisfies EndpointSpec;
+
+const LIMITER_EXAMPLE = {
+  policy: { name: "docs-example", algorithm: "gcra", limit: 5, windowMs: 10_000 },
+  key: "docs-example",
+};
+
+/**
+ * The scope `write` may send its own numbers, because it may also store any policy and reset any key of its tenant. The scope
+ * `read` may too, because its calls change nothing.
+ */
+export const LIMITER_CHECK = {
+  operation: "rate-limiting.limiter-check",
+  summary:
+    "Check a key against the policy in the request, and count it if it is allowed. A retry counts again",
+  scope: "write",
+  mutates: true,
+  body: LimiterCheckBody,
+  example: LIMITER_EXAMPLE,
+  replies: CHECK.replies,
+  problems: { 422: ["cost_too_high"], ...STORE_PROBLEMS },
+} as const satisfies EndpointSpec;
+
+export const LIMITER_RESERVE = {
+  operation: "rate-limiting.limiter-reserve",
+  summary:
+    "Reserve units of the `gcra` or `quota` policy in the request, until they are settled or expire",
+  scope: "write",
+  mutates: true,
+  body: LimiterReserveBody,
+  example: { ...LIMITER_EXAMPLE, cost: 1, ttlMs: 1_000 },
+  replies: RESERVE.replies,
+  problems: { 422: ["cost_too_high", "not_reservable"], ...STORE_PROBLEMS },
+} as const satisfies EndpointSpec;
+
+export const LIMITER_SETTLE = {
+  operation: "rate-limiting.limiter-settle",
+  summary: "Settle the actual usage under the policy in the request: refund units, or charge more",
+  scope: "write",
+  mutates: true,
+  body: LimiterSettleBody,
+  example: { ...LIMITER_EXAMPLE, units: -1 },
+  headers: [IDEMPOTENCY_KEY],
+  replies: SETTLE.replies,
+  problems: { 422: ["idempotency_mismatch", "not_reservable"], ...STORE_PROBLEMS },
+} as const satisfies EndpointSpec;
+
+export const LIMITER_USAGE = {
+  operation: "rate-limiting.limiter-usage",
+  summary:
+    "Read what a key has left of the policy in the request, including what the middleware has counted",
+  scope: "read",
+  mutates: false,
+  body: LimiterKeyBody,
+  example: LIMITER_EXAMPLE,
+  replies: GET_USAGE.replies,
+  problems: STORE_PROBLEMS,
+} as const satisfies EndpointSpec;
+
+export const LIMITER_LIMITED = {
+  operation: "rate-limiting.limiter-limited",
+  summary:
+    "List the keys that have nothing left of the policy in the request, including those of the middleware",
+  scope: "read",
+  mutates: false,
+  body: LimiterLimitedBody,
+  example: { policy: LIMITER_EXAMPLE.policy },
+  replies: { 200: { description: SCAN_PAGE, schema: LimiterLimitedReply } },
+  problems: STORE_PROBLEMS,
+} as const satisfies EndpointSpec;
+
+export const LIMITER_RESET = {
+  operation: "rate-limiting.limiter-reset",
+  summary:
+    "Clear a key's usage of the policy in the request, including what the middleware has counted",
+  scope: "write",
+  mutates: true,
+  body: LimiterKeyBody,
+  example: LIMITER_EXAMPLE,
+  replies: RESET_USAGE.replies,
+  problems: STORE_PROBLEMS,
 } as const satisfies EndpointSpec;
 
 export const PROTECTED = {

@@ -40,12 +40,6 @@ export const refuse = problemsOf({
       "Only policies with the algorithm gcra or quota have reservations. With the others, check an estimated cost and settle the difference.",
     outcome: "not_applied",
   },
-  not_listable: {
-    status: 422,
-    title: "Not listable",
-    detail:
-      "Only policies with the algorithm gcra or quota list their limited keys. With the others, read the usage of one key.",
-  },
   cost_too_high: {
     status: 422,
     title: "Cost too high",

@@ -8,9 +8,10 @@ import { checksOf, honoOf } from "../../http/hono-routes.ts";
 import { refused, respond } from "../../http/respond.ts";
 import type { InlinePolicy } from "../inline/inline-policies.ts";
 import { rateLimit } from "../middleware.ts";
+import { accessOf } from "./call-context.ts";
 import { PROTECTED } from "./endpoints.ts";
 import { refuse } from "./problems.ts";
-import { accessOf, rateLimitingRoutes } from "./routes.ts";
+import { rateLimitingRoutes } from "./routes.ts";
 
 /** The policy of `/protected`. */
 const PROTECTED_POLICY: InlinePolicy = {

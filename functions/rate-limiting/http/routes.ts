@@ -3,19 +3,9 @@
  * The routes of the limiter. Each parses the request, makes one call into the pattern and chooses a status.
  */
 
-import { assert } from "../../../shared/kernel/assert.ts";
-import { after } from "../../../shared/kernel/time.ts";
 import { type Call, endpoint } from "../../http/endpoint.ts";
-import { idempotencyMismatch } from "../../http/problems/common-problems.ts";
-import { NotConfigured } from "../../http/problems/not-configured.ts";
-import type { Refusal } from "../../http/problems/problem.ts";
 import { empty, json } from "../../http/reply.ts";
-import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
-import { BLOCKED, type Blocked } from "../blocked-cache.ts";
-import { checkNamed, type Decision, type NamedCheck, type Undecidable } from "../check.ts";
-import { LAST_KNOWN, type LimiterAccess, type LimitStore, POLICIES } from "../context.ts";
-import type { Verdict } from "../decision.ts";
-import { countsInObjects, objectStore } from "../durable-object/object-store.ts";
+import { checkNamed } from "../check.ts";
 import { holdIdOf } from "../gcra.ts";
 import {
   deletePolicy,
@@ -25,26 +15,38 @@ import {
   readPolicy,
   type StoredPolicy,
 } from "../policies.ts";
-import { hasLevels, type Policy, periodOf } from "../policy.ts";
-import { redisStore } from "../redis/redis-store.ts";
-import { settleUsage } from "../settle-usage.ts";
-import { listLimited, lookAtUsage, resetUsage } from "../usage.ts";
+import { periodOf } from "../policy.ts";
+import { listLimited, readUsage, resetUsage } from "../usage.ts";
+import { accessOf } from "./call-context.ts";
 import {
   CHECK,
   CHECK_ALL,
   DELETE_POLICY,
   GET_POLICY,
   GET_USAGE,
+  GET_USAGE_BY_BODY,
   LIST_LIMITED,
   LIST_POLICIES,
   PUT_POLICY,
   RESERVE,
   RESET_USAGE,
+  RESET_USAGE_BY_BODY,
   SETTLE,
 } from "./endpoints.ts";
+import { limiterRoutes } from "./limiter-routes.ts";
 import { fixedFields, otherPolicy, refuse } from "./problems.ts";
 import { rateLimitHeaders } from "./rate-limit-headers.ts";
-import { placeOf } from "./schema.ts";
+import {
+  checkReply,
+  fieldsOf,
+  isUndecidable,
+  noSuchPolicy,
+  reserveReply,
+  settleReply,
+  undecidable,
+  verdictsOf,
+} from "./replies.ts";
+import { cursorOf, placeOf } from "./schema.ts";
 
 export const rateLimitingRoutes = [
   endpoint("GET /policies", LIST_POLICIES, async (call) =>
@@ -75,9 +77,7 @@ export const rateLimitingRoutes = [
   endpoint("POST /policies/{policy}/check", CHECK, async (call) => {
     const { policy } = call.params;
     const decision = await checkNamed(accessOf(call), [{ policy, ...call.body }]);
-    if (isUndecidable(decision)) return undecidable(decision, placesOf(policy));
-    const verdict = verdictOf(decision);
-    return json(verdict, verdict.allowed ? 200 : 429, rateLimitHeaders(decision));
+    return checkReply(decision, fieldsOf(policy));
   }),
   endpoint("POST /check", CHECK_ALL, async (call) => {
     const { checks } = call.body;
@@ -100,133 +100,55 @@ export const rateLimitingRoutes = [
     const reservation = call.deps.newId();
     const hold = { id: holdIdOf(reservation), ttlMs };
     const decision = await checkNamed(accessOf(call), [{ policy, key, cost }], hold);
-    if (isUndecidable(decision)) return undecidable(decision, placesOf(policy));
-    const [verdict, headers] = [verdictOf(decision), rateLimitHeaders(decision)];
-    return verdict.allowed
-      ? json({ ...verdict, reservation }, 200, headers)
-      : json(verdict, 429, headers);
+    return reserveReply(decision, fieldsOf(policy), reservation);
   }),
   endpoint("POST /policies/{policy}/settle", SETTLE, async (call) => {
     const { policy: name } = call.params;
     const access = accessOf(call);
     const policy = await knownPolicy(access, name);
     if (policy === null) return noSuchPolicy(name);
-    if (call.body.reservation && !hasLevels(policy)) return refuse("not_reservable");
-    const idempotencyKey = call.header(IDEMPOTENCY_KEY.name) ?? null;
-    const settled = await settleUsage(access, { policy, ...call.body }, idempotencyKey);
-    if (settled.kind === "idempotency_mismatch") return idempotencyMismatch();
-    if (settled.isReplay) call.setHeader("Idempotency-Replayed", "true");
-    return json({ settled: settled.units, ...settled.facts }, 200);
+    return await settleReply(call, access, { policy, ...call.body });
   }),
-  endpoint("GET /policies/{policy}/keys/{key}", GET_USAGE, async (call) => {
-    const { policy: name, key } = call.params;
-    const access = accessOf(call);
-    const policy = await knownPolicy(access, name);
-    if (policy === null) return noSuchPolicy(name);
-    return json(await lookAtUsage(access, policy, key), 200);
-  }),
+  endpoint("GET /policies/{policy}/keys/{key}", GET_USAGE, (call) =>
+    usageReply(call, call.params.key),
+  ),
+  endpoint("POST /policies/{policy}/usage", GET_USAGE_BY_BODY, (call) =>
+    usageReply(call, call.body.key),
+  ),
   endpoint("GET /policies/{policy}/limited", LIST_LIMITED, async (call) => {
     const { policy: name } = call.params;
     const access = accessOf(call);
     const policy = await knownPolicy(access, name);
     if (policy === null) return noSuchPolicy(name);
-    if (!hasLevels(policy)) return refuse("not_listable");
-    const { items, next } = await listLimited(access, policy, placeOf(call.query.cursor));
-    return json({ keys: items, cursor: next && `${next.part}.${next.after}` }, 200);
+    const { items, next } = await listLimited(access, [policy], placeOf(call.query.cursor));
+    return json({ keys: items, cursor: cursorOf(next) }, 200);
   }),
-  endpoint("DELETE /policies/{policy}/keys/{key}", RESET_USAGE, async (call) => {
-    const { policy: name, key } = call.params;
-    const access = accessOf(call);
-    const policy = await knownPolicy(access, name);
-    if (policy === null) return noSuchPolicy(name);
-    await resetUsage(access, policy, key);
-    return empty(204);
-  }),
+  endpoint("DELETE /policies/{policy}/keys/{key}", RESET_USAGE, (call) =>
+    resetReply(call, call.params.key),
+  ),
+  endpoint("POST /policies/{policy}/reset", RESET_USAGE_BY_BODY, (call) =>
+    resetReply(call, call.body.key),
+  ),
   endpoint("DELETE /policies/{policy}", DELETE_POLICY, async (call) => {
     await deletePolicy(accessOf(call), call.params.policy);
     return empty(204);
   }),
+  ...limiterRoutes,
 ];
 
-/** What the operations need for this call. */
-export function accessOf(call: Pick<Call, "deps" | "principal">): LimiterAccess {
-  const { deps } = call;
-  const { attempts, newId, caches, config } = deps;
-  const space = { instance: config.instance, tenant: call.principal.tenant };
-  return {
-    store: storeOf(deps, space),
-    attempts,
-    newId,
-    policies: caches.named<Policy>("rate-limiting.policies", POLICIES),
-    lastKnown: caches.named<Policy>("rate-limiting.last-known", LAST_KNOWN),
-    blocked: caches.named<Blocked>("rate-limiting.blocked", BLOCKED),
-    space,
-  };
+async function usageReply(call: Call<{ readonly policy: string }>, key: string) {
+  const access = accessOf(call);
+  const policy = await knownPolicy(access, call.params.policy);
+  if (policy === null) return noSuchPolicy(call.params.policy);
+  return json(await readUsage(access, [policy], key), 200);
 }
 
-function storeOf(deps: Call["deps"], space: LimiterAccess["space"]): LimitStore {
-  const { config, isolate, traffic, attempts, newId } = deps;
-  const { objects } = isolate;
-  if (config.faults.instance !== null) throw new NotConfigured(config.faults.instance);
-  return countsInObjects(config.limitStore, objects)
-    ? objectStore({ objects, traffic, attempts, newId, after }, space)
-    : redisStore(deps.redis, space);
-}
-
-function isUndecidable(decision: Decision | Undecidable): decision is Undecidable {
-  return decision.kind !== "judged" && decision.kind !== "let_pass";
-}
-
-interface Places {
-  readonly checks: readonly Pick<NamedCheck, "policy">[];
-  /** Where in the request the policy and the cost of a check are, for error messages. */
-  readonly policy: (which: number) => string;
-  readonly cost: (which: number) => string;
-}
-
-function placesOf(policy: string): Places {
-  return { checks: [{ policy }], policy: () => "path.policy", cost: () => "body.cost" };
-}
-
-function undecidable(decision: Undecidable, places: Places): Refusal {
-  const { which } = decision;
-  switch (decision.kind) {
-    case "no_such_policy":
-      return noSuchPolicy(places.checks[which]?.policy ?? "", places.policy(which));
-    case "not_combinable":
-    case "not_reservable":
-      return refuse(decision.kind, {
-        errors: [{ at: places.policy(which), message: "is a policy with another algorithm" }],
-      });
-    case "cost_too_high":
-      return refuse(decision.kind, {
-        errors: [{ at: places.cost(which), message: `must be at most ${decision.costMax}` }],
-      });
-  }
-}
-
-function noSuchPolicy(name: string, at = "path.policy"): Refusal {
-  return refuse("no_such_policy", {
-    errors: [{ at, message: `is ${name}, and there is no such policy` }],
-  });
-}
-
-function verdictOf(decision: Decision): Verdict {
-  const [verdict] = verdictsOf(decision);
-  assert(verdict !== undefined, "a decision has a verdict for each check");
-  return verdict;
-}
-
-/** When the store did not answer, nobody knows what is left: the reply then promises nothing more. */
-function verdictsOf(decision: Decision): readonly Verdict[] {
-  if (decision.kind === "judged") return decision.judged.map(({ verdict }) => verdict);
-  return decision.policies.map(({ limit }) => ({
-    allowed: true,
-    limit,
-    remaining: 0,
-    resetMs: 0,
-    retryAfterMs: 0,
-  }));
+async function resetReply(call: Call<{ readonly policy: string }>, key: string) {
+  const access = accessOf(call);
+  const policy = await knownPolicy(access, call.params.policy);
+  if (policy === null) return noSuchPolicy(call.params.policy);
+  await resetUsage(access, [policy], key);
+  return empty(204);
 }
 
 function policyReply(policy: StoredPolicy) {

@@ -8,45 +8,37 @@ import { isScanCursor } from "../../../shared/redis/scan.ts";
 import { DefinitionRevision } from "../../http/definition-revision.ts";
 import { implicitConstraint } from "../../http/openapi/implicit-constraint.ts";
 import { EXAMPLE, Name, NextNames, pageCursor, TimeZone } from "../../http/request/names.ts";
-import { isUtf8Within } from "../../http/request/utf8-text.ts";
 import { CHECKS_MAX } from "../check.ts";
-import {
-  ALGORITHMS,
-  hasBurst,
-  LIMIT_MAX,
-  ON_ERROR,
-  type PolicyDefinition,
-  quotaOf,
-  WINDOW_MS_MAX,
-} from "../policy.ts";
+import { storable } from "../client-key.ts";
+import { parseDefinition, type SettingIssue } from "../parse-definition.ts";
+import { ALGORITHMS, hasBurst, ON_ERROR } from "../policy.ts";
 import { PERIODS } from "../quota/periods.ts";
+import { roundUp } from "../round-up.ts";
 
-/** In bytes of UTF-8. */
-const KEY_BYTES_MAX = 512;
-
-/** Any well-formed text, since it may be an address, a path or the name of a person. */
+/** Any text, since it may be an address, a path or the name of a person. */
 const Key = z
   .string()
   .min(1)
-  .refine((key) => isUtf8Within(key, KEY_BYTES_MAX), {
-    error: `must be valid Unicode of at most ${KEY_BYTES_MAX} bytes in UTF-8`,
-  })
   .meta({
-    description: `Whom or what to count, such as a user, an address or a path: any text of 1 to ${KEY_BYTES_MAX} bytes`,
+    description:
+      "Who or what is counted, such as a user, an IP address or a path: any non-empty string",
     ...EXAMPLE,
-  });
+  })
+  .transform(storable);
 
-const Cost = z
-  .int()
-  .min(1)
-  .max(LIMIT_MAX)
-  .meta({ description: "How many units this takes. Default: 1" });
+const Amount = z.number().max(Number.MAX_SAFE_INTEGER);
+
+const Cost = Amount.min(0).meta({
+  description: "The number of units to consume. A fraction is rounded up. Default: 1",
+});
 
 export const PolicyParams = z.strictObject({ policy: Name });
 
 export const KeyParams = z.strictObject({ policy: Name, key: Key });
 
-const Units = z.int().min(1).max(LIMIT_MAX);
+export const KeyBody = z.strictObject({ key: Key });
+
+const Units = z.int().min(1);
 
 const definition = {
   algorithm: z.enum([...ALGORITHMS, "quota"]).meta({
@@ -56,7 +48,7 @@ const definition = {
   limit: Units.meta({ description: "How many units may pass in each window or period" }),
 };
 
-const WindowMs = z.int().min(1).max(WINDOW_MS_MAX).meta({
+const WindowMs = z.int().min(1).meta({
   description: "Length of the window in milliseconds. Of a quota: how long its period is at most",
 });
 
@@ -82,54 +74,28 @@ const calendar = {
   }),
 };
 
-const isQuota = (algorithm: PolicyDefinition["algorithm"]) => algorithm === "quota";
+/** Only their types: `parseDefinition` has the rules. */
+export const settings = {
+  ...definition,
+  windowMs: z.number().positive().optional().meta({
+    description:
+      "The length of the window in milliseconds. A fraction is rounded up. Not for `quota`",
+  }),
+  burst: Burst.optional(),
+  onError: OnError.default("closed"),
+  ...calendar,
+};
 
-/** Which algorithms a field belongs to, and what to say when it is there with another one. */
-const FIELDS = [
-  {
-    field: "windowMs",
-    fits: (algorithm: PolicyDefinition["algorithm"]) => !isQuota(algorithm),
-    isRequired: true,
-    fault: "cannot be set with the algorithm quota, which has a period",
-  },
-  {
-    field: "burst",
-    fits: hasBurst,
-    isRequired: false,
-    fault: "can only be set with the algorithm gcra or token-bucket",
-  },
-  {
-    field: "period",
-    fits: isQuota,
-    isRequired: true,
-    fault: "can only be set with the algorithm quota",
-  },
-  {
-    field: "timeZone",
-    fits: isQuota,
-    isRequired: false,
-    fault: "can only be set with the algorithm quota",
-  },
-] as const;
+/** Makes a validation fail with these issues. */
+export function rejectSettings(issues: readonly SettingIssue[], context: z.RefinementCtx): never {
+  for (const { setting, message } of issues) {
+    context.addIssue({ code: "custom", path: [setting], message });
+  }
+  return z.NEVER;
+}
 
 export const PolicyBody = z
-  .strictObject({
-    ...definition,
-    windowMs: WindowMs.optional(),
-    burst: Burst.optional(),
-    onError: OnError,
-    ...calendar,
-  })
-  .superRefine((given, c) => {
-    for (const { field, fits, isRequired, fault } of FIELDS) {
-      const isGiven = given[field] !== undefined;
-      const isFitting = fits(given.algorithm);
-      if (isGiven && !isFitting) c.addIssue({ code: "custom", path: [field], message: fault });
-      if (!isGiven && isFitting && isRequired) {
-        c.addIssue({ code: "custom", path: [field], message: "is missing" });
-      }
-    }
-  })
+  .strictObject(settings)
   .meta(
     implicitConstraint({
       allOf: [
@@ -146,11 +112,9 @@ export const PolicyBody = z
       ],
     }),
   )
-  .transform((given): PolicyDefinition => {
-    const { algorithm, limit, windowMs = 1, burst = limit, onError } = given;
-    if (algorithm !== "quota") return { algorithm, limit, windowMs, burst, onError };
-    const { period = "day", timeZone = "UTC" } = given;
-    return quotaOf({ algorithm, limit, onError, period, timeZone });
+  .transform((given, context) => {
+    const { definition, issues } = parseDefinition(given);
+    return definition === null || issues.length > 0 ? rejectSettings(issues, context) : definition;
   });
 
 export const PolicyReply = z.strictObject({
@@ -166,11 +130,13 @@ export const PolicyReply = z.strictObject({
 
 export const PoliciesReply = z.strictObject({ policies: z.array(PolicyReply) });
 
-export const CheckBody = z.strictObject({ key: Key, cost: Cost.default(1) });
+export const checkFields = { cost: Cost.default(1).transform(roundUp) };
+
+export const CheckBody = z.strictObject({ key: Key, ...checkFields });
 
 export const ChecksBody = z.strictObject({
   checks: z
-    .array(z.strictObject({ policy: Name, key: Key, cost: Cost.default(1) }))
+    .array(z.strictObject({ policy: Name, key: Key, ...checkFields }))
     .min(1)
     .max(CHECKS_MAX)
     .refine(
@@ -185,36 +151,47 @@ const RESERVATION_MS = 300_000;
 /** The level of a quota outlives its period by this much. */
 const RESERVATION_MS_MAX = 3_600_000;
 
-export const ReserveBody = z.strictObject({
-  key: Key,
-  cost: Units.meta({ description: "The most that the work may take" }),
-  ttlMs: z.int().min(1).max(RESERVATION_MS_MAX).default(RESERVATION_MS).meta({
-    description: "When the units return by themselves. Default: 5 minutes",
-  }),
-});
-
-export const SettleBody = z
-  .strictObject({
-    key: Key,
-    units: z.int().min(-LIMIT_MAX).max(LIMIT_MAX).meta({
+export const reserveFields = {
+  cost: Amount.min(0)
+    .meta({ description: "The most units that the work can use. A fraction is rounded up" })
+    .transform(roundUp),
+  ttlMs: z
+    .number()
+    .max(RESERVATION_MS_MAX)
+    .default(RESERVATION_MS)
+    .meta({
       description:
-        "What the work took, less the cost that was checked. Below 0 gives units back, above 0 charges more, even if it is not left. With `reservation`: all that it took",
-    }),
+        "When an unsettled reservation is released. It is rounded up, to at least 1. Default: 5 minutes",
+    })
+    .transform((ttlMs) => Math.max(1, roundUp(ttlMs))),
+};
+
+export const ReserveBody = z.strictObject({ key: Key, ...reserveFields });
+
+export const Settlement = z
+  .strictObject({
+    units: Amount.min(-Number.MAX_SAFE_INTEGER)
+      .meta({
+        description:
+          "The actual usage minus the checked cost: negative to refund, positive to charge more, even beyond what is left. With `reservation`: the total usage. A fraction is rounded up",
+      })
+      .transform(roundUp),
     reservation: Name.optional().meta({
       description: "Ends this reservation. Only its first settlement counts",
     }),
   })
   .refine(({ units, reservation }) => reservation === undefined || units >= 0, {
     path: ["units"],
-    error: "must be at least 0 with a reservation: all that the work took",
-  })
-  .meta(
-    implicitConstraint({
-      dependentSchemas: { reservation: { properties: { units: { minimum: 0 } } } },
-    }),
-  );
+    error: "must be at least 0 with a reservation, because it is the total usage",
+  });
 
-const Ms = z.int().min(0);
+export const SETTLEMENT_RULE = implicitConstraint({
+  dependentSchemas: { reservation: { properties: { units: { minimum: 0 } } } },
+});
+
+export const SettleBody = Settlement.safeExtend({ key: Key }).meta(SETTLEMENT_RULE);
+
+export const Ms = z.int().min(0);
 
 export const VerdictReply = z.strictObject({
   allowed: z.boolean(),
@@ -233,6 +210,10 @@ export const VerdictReply = z.strictObject({
 });
 
 /** A cursor is `<part>.<after>`. */
+export function cursorOf(position: Place | null): string | null {
+  return position && `${position.part}.${position.after}`;
+}
+
 export function placeOf(cursor: string): Place {
   const [part = "", ...after] = cursor.split(".");
   return { part: cursor === "" ? "0" : part, after: after.join(".") };

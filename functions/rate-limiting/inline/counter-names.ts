@@ -13,7 +13,7 @@
 
 import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
 import { isStarting } from "../../runtime/is-global-scope.ts";
-import { hasLevels, type Policy, type PolicyDefinition } from "../policy.ts";
+import { hasLevels, isGcra, type Policy, type PolicyDefinition } from "../policy.ts";
 
 interface First {
   readonly numbers: string;
@@ -38,7 +38,7 @@ export function counterOf(
   store: string,
 ): Pick<Policy, "counter" | "others"> {
   const numbers = numbersOf(definition);
-  const key = `${store} ${hasLevels(definition) ? definition.algorithm : "window"} ${name}`;
+  const key = registryKey(name, definition, store);
   const first = firsts.get(key);
   if (first === undefined && isStarting()) {
     const others = new Set<string>();
@@ -55,6 +55,34 @@ export function counterOf(
     );
   }
   return { counter: `${name} ${numbers}` };
+}
+
+/**
+ * The policy as a function of the middleware or `kv.limiter` applies it. Its counters are named without limit and burst, so
+ * usage survives a change of plan. Only `gcra` can convert usage to another window. The revision is always 1, or a plan with a
+ * higher one would keep applying after the customer has left it.
+ */
+export function perCallPolicy(policy: Policy): Policy {
+  const counter = `${policy.name} ${policy.algorithm}/${isGcra(policy) ? "" : policy.windowMs}`;
+  return { ...policy, revision: 1, counter, isPerCall: true };
+}
+
+/**
+ * The policy under each name that the middleware may count it by: from a function, as the first list with its name, and as
+ * any other list. Code that has only the policy cannot know which one applies.
+ */
+export function possibleCounters(policy: Policy): readonly Policy[] {
+  const numbered = `${policy.name} ${numbersOf(policy)}`;
+  return [perCallPolicy(policy), policy, { ...policy, counter: numbered }];
+}
+
+/** Whether a middleware in this isolate has a policy of this name and kind in a list. */
+export function isInList(policy: Policy): boolean {
+  return firsts.has(registryKey(policy.name, policy, "env"));
+}
+
+function registryKey(name: string, definition: PolicyDefinition, store: string): string {
+  return `${store} ${hasLevels(definition) ? definition.algorithm : "window"} ${name}`;
 }
 
 /** What `onError` says is no reason to count apart. */

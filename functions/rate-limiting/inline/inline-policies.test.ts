@@ -20,22 +20,23 @@ describe("a policy of an app", () => {
 
   it("is refused at once, with what is wrong", ({ expect }) => {
     for (const [wrong, said] of [
-      [
-        { ...MINUTE, limit: undefined },
-        "`limit` of the policy api must be a whole number above 0, and is missing",
-      ],
+      [{ ...MINUTE, limit: undefined }, '`limit` of the policy "api" is missing'],
       [
         { ...MINUTE, limit: "100" },
-        '`limit` of the policy api must be a whole number above 0, and is "100"',
+        '`limit` of the policy "api" must be a positive integer, not "100"',
       ],
-      [{ ...MINUTE, windowMs: undefined }, "`windowMs` of the policy api must be"],
-      [{ ...MINUTE, burst: 0 }, "`burst` of the policy api must be"],
-      [{ ...MINUTE, revision: 1.5 }, "`revision` of the policy api must be"],
-      [{ ...MINUTE, algorithm: undefined }, "`algorithm` of the policy api must be gcra, "],
-      [{ ...MINUTE, algorithm: "leaky" }, 'quota, and is "leaky"'],
-      [{ ...MINUTE, onError: "pass" }, "`onError` of the policy api must be closed, open, "],
-      [{ ...DAY, period: "year" }, "`period` of the policy day must be day, week, month, "],
-      [{ ...DAY, timeZone: "Mars/Base" }, "`timeZone` must be a time zone"],
+      [{ ...MINUTE, windowMs: undefined }, '`windowMs` of the policy "api" is missing'],
+      [{ ...MINUTE, windowMs: Number.NaN }, "must be a positive integer, not NaN"],
+      [{ ...MINUTE, burst: 0 }, '`burst` of the policy "api" must be'],
+      [{ ...MINUTE, revision: 1.5 }, '`revision` of the policy "api" must be'],
+      [{ ...MINUTE, algorithm: undefined }, '`algorithm` of the policy "api" is missing'],
+      [{ ...MINUTE, algorithm: "leaky" }, 'quota, not "leaky"'],
+      [{ ...MINUTE, onError: "pass" }, '`onError` of the policy "api" must be one of closed, open'],
+      [{ ...DAY, period: "year" }, '`period` of the policy "day" must be one of day, week, month'],
+      [
+        { ...DAY, timeZone: "Mars/Base" },
+        '`timeZone` of the policy "day" must be an IANA time zone',
+      ],
     ] as const) {
       expect(() => policiesOf(wrong), said).toThrow(said);
     }
@@ -43,6 +44,25 @@ describe("a policy of an app", () => {
       expect(() => policiesOf({ ...MINUTE, name })).toThrow("each policy needs its own `name`");
     }
     expect(() => inlinePolicies({} as [], "test")).toThrow("`policies` must have 1 to 8 entries");
+  });
+
+  it("logs once if it is too large to be exact", ({ expect, onTestFinished }) => {
+    const warn = vi.spyOn(console, "warn").mockReturnValue(undefined);
+    onTestFinished(() => warn.mockRestore());
+    const bucket = { ...MINUTE, algorithm: "token-bucket", limit: 1 };
+    for (let request = 0; request < 2; request += 1) {
+      policiesOf({ ...MINUTE, name: "exact-1", limit: 75e9 });
+      policiesOf({ ...DAY, name: "exact-2", limit: 1e15 - 1 });
+      policiesOf({ ...bucket, name: "exact-3", burst: 15e10 - 1 });
+      policiesOf({ ...MINUTE, name: "f", limit: 75e9 + 1 });
+      policiesOf({ ...DAY, name: "g", limit: Number.MAX_SAFE_INTEGER });
+      policiesOf({ ...bucket, name: "h", burst: 15e10 });
+    }
+    expect(warn.mock.calls.flat()).toEqual([
+      expect.stringMatching(/`limit` of the policy "f" is too large .* at most 150000000000\./),
+      expect.stringContaining('`limit` of the policy "g" is too large'),
+      expect.stringContaining('`burst` of the policy "h" is too large'),
+    ]);
   });
 
   it("logs once that a setting has no effect with its algorithm", ({ expect, onTestFinished }) => {

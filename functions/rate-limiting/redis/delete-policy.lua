@@ -25,7 +25,7 @@ local algorithm, window, burst = string.match(policy, '^%d+ %d+ (%S+) %d+ (%d+) 
 if algorithm and algorithm ~= 'gcra' then
   -- A counter lives for two windows and a second, and a bucket at most for one window for each unit. Other isolates may
   -- count by this policy for five seconds more.
-  local life = (algorithm == 'token-bucket' and burst + 1 or 2) * window + 10000
+  local life = math.min(9000000000000000, (algorithm == 'token-bucket' and burst + 1 or 2) * window) + 10000
   local left = math.max(life, redis.call('PTTL', KEYS[3]))
   redis.call('SET', KEYS[3], '1', 'PX', string.format('%.0f', left))
 end

@@ -5,7 +5,6 @@
 -- ARGV[1]  limit
 -- ARGV[2]  window_ms
 -- ARGV[3]  cost
--- ARGV[4]  1 to charge an allowed request, 0 to peek
 --
 -- Returns { 1 if allowed, units used }.
 -- Retry: charges again, so a check is sent only once.
@@ -13,15 +12,11 @@
 -- It increments first and rolls back a denied request, so an allowed one takes a single command.
 
 local limit, cost = tonumber(ARGV[1]), tonumber(ARGV[3])
-if ARGV[4] == '0' then
-  local used = tonumber(redis.call('GET', KEYS[1]) or 0)
-  return { used + cost <= limit and 1 or 0, used }
-end
-local used = redis.call('INCRBY', KEYS[1], cost)
+local used = redis.call('INCRBY', KEYS[1], ARGV[3])
 if used == cost then
   redis.call('PEXPIRE', KEYS[1], ARGV[2])
 end
 if used <= limit then
   return { 1, used }
 end
-return { 0, redis.call('DECRBY', KEYS[1], cost) }
+return { 0, redis.call('DECRBY', KEYS[1], ARGV[3]) }

@@ -17,7 +17,7 @@ local function wait_ms(found, cost, is_hold)
     local hold = found.holds[i] or { 0, 0, found.now }
     held = held - hold[2]
     if (held == 0 or held + cost <= found.burst) and not (is_hold and #found.holds - i >= 1000) then
-      local over = found.level + (held + cost - found.burst) * found.window
+      local over = found.level + (held + cost - found.burst) * found.unit
       local drain = over > 0 and (found.left or math.ceil(over / found.limit) + found.behind) or 0
       best = math.min(best, math.max(hold[3] - found.now, drain))
     end
@@ -29,7 +29,7 @@ end
 local function storing(key, found, keep_ms_min)
   local text = string.format(
     '%.0f %.0f %.0f %.0f %.0f %.0f %.0f',
-    found.level,
+    found.level * (found.window / found.unit),
     found.at,
     found.revision,
     found.limit,
@@ -52,6 +52,6 @@ end
 
 -- Returns 1 if a check with this wait is allowed, then remaining, reset_ms, retry_ms.
 local function verdict(found, wait)
-  local remaining = math.max(0, math.floor(found.burst - found.level / found.window) - found.held)
+  local remaining = math.max(0, found.burst - math.ceil(found.level / found.unit) - found.held)
   return wait == 0 and 1 or 0, remaining, reset_ms(found), wait
 end

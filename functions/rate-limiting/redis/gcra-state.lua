@@ -17,6 +17,9 @@
 -- clock steps back, nothing drains until it reaches at_ms again, but for no longer than one window after back_ms, the
 -- time when a check first saw the clock behind. back_ms is 0 while the clock is not behind.
 --
+-- A quota does not drain, so it is computed in whole units: `unit` is 1 instead of window_ms. It is stored as a multiple
+-- of window_ms all the same, which can be far above 2^53. Dividing and rounding recovers up to 2^51 units exactly.
+--
 -- `newer` is the newer policy that the level refers to: revision, limit, window_ms, burst. A caller must change nothing
 -- if it is set, or if there is no level because `periods` does not include the current period (quota.lua).
 --
@@ -28,12 +31,13 @@ local function read_level(text, now, revision, since, limit, window, burst, peri
     { revision = tonumber(revision), limit = tonumber(limit), window = tonumber(window), burst = tonumber(burst) }
   local kept = {}
   for part in string.gmatch(text or '', '%d+') do
-    kept[#kept + 1] = tonumber(part)
+    -- Without a decimal point, gopher-lua parses only what fits in 64 bits.
+    kept[#kept + 1] = tonumber(part .. '.0')
   end
   if kept[1] and kept[3] < tonumber(since) then
     kept = {}
   end
-  if kept[1] and string.find(others, ' ' .. table.concat(kept, ' ', 4, 6) .. ' ', 1, true) then
+  if kept[1] and string.find(others, string.format(' %.0f %.0f %.0f ', unpack(kept, 4, 6)), 1, true) then
     kept = {}
   end
   found.newer = kept[1] and kept[3] > found.revision and { unpack(kept, 3, 6) }
@@ -49,7 +53,11 @@ local function read_level(text, now, revision, since, limit, window, burst, peri
     end
   end
   if periods ~= '' then
-    found.level, found.at, found.left = read_quota(kept[1] or 0, kept[2] or 0, now, periods)
+    local units = kept[1] and math.floor(kept[1] / kept[5] + 0.5) or 0
+    found.level, found.at, found.left = read_quota(units, kept[2] or 0, now, periods)
+    found.unit = 1
+    -- The list of limited keys reads a key's plan from its level.
+    found.is_outdated = found.is_outdated or kept[1] and kept[4] ~= found.limit
     found.back, found.behind = 0, 0
     return found
   end
@@ -68,8 +76,11 @@ local function read_level(text, now, revision, since, limit, window, burst, peri
     back = 0
   end
   if kept[1] and kept[5] ~= found.window then
-    level = math.ceil(level / kept[5] * found.window)
+    -- Usage under a much larger plan can exceed what this one can represent.
+    local level_max = math.max(9000000000000000, (found.burst + found.limit) * found.window)
+    level = math.min(level_max, math.ceil(level / kept[5] * found.window))
   end
+  found.unit = found.window
   found.level = level
   found.at = at
   found.back = back

@@ -39,7 +39,8 @@ if is_stale then
   return newer
 end
 local reply = { 'judged', passes and 1 or 0 }
-local charges = passes and ARGV[#ARGV] ~= '0'
+local is_peek = ARGV[#ARGV] == '0'
+local charges = passes and not is_peek
 for i, check in ipairs(checks) do
   if charges and hold_id then
     local at = #check.holds + 1
@@ -49,9 +50,9 @@ for i, check in ipairs(checks) do
     table.insert(check.holds, at, { tonumber(hold_id), tonumber(ARGV[8 * i]), now + hold_ms })
     check.held = check.held + ARGV[8 * i]
   elseif charges then
-    check.level = check.level + ARGV[8 * i] * check.window
+    check.level = check.level + ARGV[8 * i] * check.unit
   end
-  if charges or check.is_outdated then
+  if charges or (check.is_outdated and not is_peek) then
     redis.call(unpack(storing(KEYS[i], check, ARGV[#ARGV - 1])))
   end
   for _, fact in ipairs({ verdict(check, check.wait) }) do

@@ -41,6 +41,7 @@ import { type LimitSpace, limitKeys } from "./keys.ts";
 import putPolicySource from "./put-policy.lua";
 import quotaSource from "./quota.lua";
 import readPoliciesSource from "./read-policies.lua";
+import readWindowsSource from "./read-windows.lua";
 import resetSource from "./reset.lua";
 import settleSource from "./settle.lua";
 import settleBucketSource from "./settle-bucket.lua";
@@ -94,17 +95,14 @@ const STEPS: { readonly [Name in StepName]: Send<Name> } = {
   ),
   fixedWindow: script<"fixedWindow">(
     fixedWindowSource,
-    ({ counter, limit, windowMs, cost, charges }) => [
-      [counter],
-      [limit, windowMs, cost, Number(charges)],
-    ],
+    ({ counter, limit, windowMs, cost }) => [[counter], [limit, windowMs, cost]],
     ([passes, used]) => ({ allowed: integer(passes) === 1, used: integer(used) }),
   ),
   slidingWindow: script<"slidingWindow">(
     slidingWindowSource,
-    ({ counter, previous, limit, windowMs, cost, nowMs, charges }) => [
+    ({ counter, previous, limit, windowMs, cost, nowMs }) => [
       [counter, previous],
-      [limit, windowMs, cost, nowMs % windowMs, Number(charges)],
+      [limit, windowMs, cost, nowMs % windowMs],
     ],
     ([passes, used, before]) => {
       return { allowed: integer(passes) === 1, used: integer(used), usedBefore: integer(before) };
@@ -112,9 +110,9 @@ const STEPS: { readonly [Name in StepName]: Send<Name> } = {
   ),
   tokenBucket: script<"tokenBucket">(
     joinedSource(bucketSource, tokenBucketSource),
-    ({ bucket, limit, windowMs, burst, nowMs, cost, charges }) => [
+    ({ bucket, limit, windowMs, burst, nowMs, cost, base = 0 }) => [
       [bucket],
-      [limit, windowMs, burst, nowMs, cost, Number(charges)],
+      [limit, windowMs, burst, nowMs, cost, base],
     ],
     ([passes, tokens, at]) => {
       return { allowed: integer(passes) === 1, tokens: integer(tokens), refilledAtMs: integer(at) };
@@ -148,21 +146,36 @@ const STEPS: { readonly [Name in StepName]: Send<Name> } = {
     joinedSource(bucketSource, settleSource, settleBucketSource),
     (call) => [
       [call.operation, call.bucket],
-      [...onceOf(call), call.limit, call.windowMs, call.burst, call.nowMs, call.units],
+      [
+        ...onceOf(call),
+        call.limit,
+        call.windowMs,
+        call.burst,
+        call.nowMs,
+        call.units,
+        call.base ?? 0,
+      ],
     ],
     (reply) =>
       answered(reply, ([limit = 0, nowMs = 0, tokens = 0, refilledAtMs = 0]) => {
         return { limit, nowMs, tokens, refilledAtMs };
       }),
   ),
-  async keysOfLevels({ prefix, part }, { redis, options }) {
+  async scanCounts({ prefix, part }, { redis, options }) {
     const scan = { from: part, glob: `${prefix}*`, count: KEYS_LOOKED_AT };
     const { keys, next } = await scanKeys(redis, scan, options);
-    return {
-      keys: keys.map((level) => decodeURIComponent(level.slice(prefix.length))),
-      next: next === null ? null : { part: next, after: "" },
-    };
+    return { names: keys, next: next === null ? null : { part: next, after: "" } };
   },
+  readWindows: script<"readWindows">(
+    readWindowsSource,
+    ({ checks, areBuckets }) => [checks.map(({ name }) => name), [Number(areBuckets)]],
+    (reply) =>
+      reply.map((stored) => {
+        const [value, refilledAtMs] = list(stored).map(integer);
+        if (value === undefined) return null;
+        return refilledAtMs === undefined ? value : { tokens: value, refilledAtMs };
+      }),
+  ),
   reset: script<"reset">(
     resetSource,
     ({ operation, counts, expiresAtMs, answerUntilMs }) => [

@@ -9,6 +9,7 @@
 -- ARGV[7]     burst
 -- ARGV[8]     the Worker's now_ms
 -- ARGV[9]     units, negative for a refund
+-- ARGV[10]    base, see bucket-state.lua
 --
 -- Returns as settle.lua does. The answer is: units applied, limit, now_ms, tokens, refilled_at_ms. A key in debt has
 --   fewer than 0 tokens.
@@ -21,8 +22,9 @@ local limit = tonumber(ARGV[5])
 local window = tonumber(ARGV[6])
 local burst = tonumber(ARGV[7])
 local now_ms = tonumber(ARGV[8])
-local tokens, refilled_at = read_bucket(KEYS[2], limit, window, burst, now_ms)
+local base = tonumber(ARGV[10])
+local tokens, refilled_at = read_bucket(KEYS[2], limit, window, burst, now_ms, base)
 local by = effective(tonumber(ARGV[9]), burst - tokens, burst + limit)
 tokens = tokens - by
-local commands = by ~= 0 and storing(KEYS[2], tokens, refilled_at, limit, window, burst) or {}
+local commands = by ~= 0 and storing(KEYS[2], tokens, refilled_at, limit, window, burst, base) or {}
 return finish({ by, limit, now_ms, tokens, refilled_at }, commands)

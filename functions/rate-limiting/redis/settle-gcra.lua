@@ -25,8 +25,8 @@ end
 if found.newer then
   return { 'stale', unpack(found.newer) }
 end
-local by = effective(ARGV[14] * found.window, found.level, (found.burst + found.limit) * found.window)
+local by = effective(ARGV[14] * found.unit, found.level, (found.burst + found.limit) * found.unit)
 found.level = found.level + by
 -- Rounded, because a unit may have come back in part.
-local answer = { math.floor(by / found.window + 0.5), found.limit, verdict(found, wait_ms(found, 1)) }
+local answer = { math.floor(by / found.unit + 0.5), found.limit, verdict(found, wait_ms(found, 1)) }
 return finish(answer, (by ~= 0 or found.was_held) and { storing(KEYS[2], found, ARGV[5]) } or {})

@@ -8,7 +8,6 @@
 -- ARGV[2]  window_ms
 -- ARGV[3]  cost
 -- ARGV[4]  milliseconds since this window started
--- ARGV[5]  1 to charge an allowed request, 0 to peek
 --
 -- Returns { 1 if allowed, units used in this window, units used in the previous one }.
 -- Retry: charges again, so a check is sent only once.
@@ -21,10 +20,8 @@ local used, before = tonumber(counters[1] or 0), tonumber(counters[2] or 0)
 if math.floor((1 - ARGV[4] / window) * before) + used + cost > limit then
   return { 0, used, before }
 end
-if ARGV[5] == '1' then
-  used = redis.call('INCRBY', KEYS[1], cost)
-  if used == cost then
-    redis.call('PEXPIRE', KEYS[1], window * 2 + 1000)
-  end
+used = redis.call('INCRBY', KEYS[1], ARGV[3])
+if used == cost then
+  redis.call('PEXPIRE', KEYS[1], window * 2 + 1000)
 end
 return { 1, used, before }

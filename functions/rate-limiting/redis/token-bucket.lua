@@ -7,7 +7,7 @@
 -- ARGV[3]  burst
 -- ARGV[4]  now_ms
 -- ARGV[5]  cost
--- ARGV[6]  1 to charge an allowed request, 0 to peek
+-- ARGV[6]  base, see bucket-state.lua
 --
 -- Returns { 1 if allowed, tokens, refilled_at_ms }.
 -- Retry: charges again, so a check is sent only once.
@@ -19,14 +19,13 @@ local window = tonumber(ARGV[2])
 local burst = tonumber(ARGV[3])
 local now = tonumber(ARGV[4])
 local cost = tonumber(ARGV[5])
-local tokens, refilled_at = read_bucket(KEYS[1], limit, window, burst, now)
+local base = tonumber(ARGV[6])
+local tokens, refilled_at = read_bucket(KEYS[1], limit, window, burst, now, base)
 if tokens < cost then
   return { 0, tokens, refilled_at }
 end
-if ARGV[6] == '1' then
-  tokens = tokens - cost
-  for _, command in ipairs(storing(KEYS[1], tokens, refilled_at, limit, window, burst)) do
-    redis.call(unpack(command))
-  end
+tokens = tokens - cost
+for _, command in ipairs(storing(KEYS[1], tokens, refilled_at, limit, window, burst, base)) do
+  redis.call(unpack(command))
 end
 return { 1, tokens, refilled_at }

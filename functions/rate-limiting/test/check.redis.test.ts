@@ -6,7 +6,7 @@ import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { checkNamed, OPEN_BUDGET_MS, REFUSAL_MS } from "../check.ts";
 import { readPolicy } from "../policies.ts";
 import type { Algorithm } from "../policy.ts";
-import { lookAtUsage, resetUsage } from "../usage.ts";
+import { readUsage, resetUsage } from "../usage.ts";
 import { createCalls } from "./calls.ts";
 import { createFixture, type Fixture } from "./fixture.ts";
 import { itOnBoth, roundTrips } from "./stores/both-stores.ts";
@@ -33,7 +33,7 @@ const ask = (policies: readonly string[], key = "ann", cost = 1) =>
 async function usage(policy: string, key = "ann") {
   const found = await readPolicy(fixture.request(), policy);
   if (found === null) throw new Error("no policy");
-  return await lookAtUsage(fixture.request(), found, key);
+  return await readUsage(fixture.request(), [found], key);
 }
 
 describe("a decision", () => {
@@ -156,7 +156,7 @@ describe("a check that cannot pass yet", () => {
       const found = await readPolicy(fixture.request(), policy);
       if (found === null) throw new Error("no policy");
       await calls.check(policy, "bob", 2);
-      await resetUsage(fixture.request(), found, "ann");
+      await resetUsage(fixture.request(), [found], "ann");
       expect(await usage(policy), algorithm).toMatchObject({ allowed: true, remaining: 2 });
       expect(await calls.passes(policy, 3), algorithm).toBe(2);
       expect(await usage(policy, "bob"), algorithm).toMatchObject({ remaining: 0 });
@@ -170,7 +170,7 @@ describe("a reset", () => {
     const found = await readPolicy(fixture.request(), policy);
     if (found === null) throw new Error("no policy");
     redis.faults.add({ target: "main", command: "EVALSHA", kind: "delay", delayMs: 900, count: 1 });
-    await resetUsage(fixture.request(), found, "ann");
+    await resetUsage(fixture.request(), [found], "ann");
     await calls.check(policy, "ann", 2);
     await pause(1_000);
     expect(await usage(policy)).toMatchObject({ allowed: false });
@@ -184,7 +184,7 @@ describe("a reset that arrives after its deadline", () => {
     if (found === null) throw new Error("no policy");
     await calls.check(policy, "ann", 2);
     redis.faults.add({ target: "main", command: "EVALSHA", kind: "delay", delayMs: 800 });
-    const reset = resetUsage(fixture.request({ deadlineMs: 400 }), found, "ann");
+    const reset = resetUsage(fixture.request({ deadlineMs: 400 }), [found], "ann");
     await expect(reset).rejects.toMatchObject({ outcome: "unknown" });
     redis.faults.clear();
     await pause(1_000);

@@ -4,7 +4,7 @@ import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { checkNamed } from "../check.ts";
 import { deletePolicy, knownPolicy, listPolicies, putPolicy, readPolicy } from "../policies.ts";
 import { ALGORITHMS } from "../policy.ts";
-import { lookAtUsage, resetUsage } from "../usage.ts";
+import { readUsage, resetUsage } from "../usage.ts";
 import { createCalls } from "./calls.ts";
 import { createFixture, definitionOf, type Fixture } from "./fixture.ts";
 
@@ -27,7 +27,7 @@ async function judged(algorithm: (typeof ALGORITHMS)[number]): Promise<readonly 
   const policy = await readPolicy(fixture.request(), name);
   if (policy === null) throw new Error("there is a policy");
   const spent: number[] = [];
-  for (const call of [check, check, check, () => lookAtUsage(fixture.request(), policy, "ann")]) {
+  for (const call of [check, check, check, () => readUsage(fixture.request(), [policy], "ann")]) {
     spent.push(await commandsOf(direct, () => call(name)));
   }
   return spent;
@@ -57,7 +57,7 @@ async function managed(): Promise<Record<string, number>> {
     "two checks as one decision": () => checkNamed(fixture.request(), pair),
     reset: async () => {
       const policy = await knownPolicy(fixture.request(), name);
-      if (policy !== null) await resetUsage(fixture.request(), policy, "ann");
+      if (policy !== null) await resetUsage(fixture.request(), [policy], "ann");
     },
     deletion: () => deletePolicy(fixture.request(), name),
   };

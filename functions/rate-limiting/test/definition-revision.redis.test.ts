@@ -3,9 +3,9 @@ import { FaultyLink } from "../../../local/testing/faulty-link.ts";
 import { useDirectRedis, useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { FAULTS, withFault } from "../../../local/testing/write-contract.ts";
 import { deletePolicy, listPolicies, putPolicy, readPolicy } from "../policies.ts";
-import { type PolicyDefinition, quotaOf, WINDOW_MS_MAX } from "../policy.ts";
+import { type PolicyDefinition, quotaOf } from "../policy.ts";
 import { createCalls } from "./calls.ts";
-import { createFixture, definitionOf, type Fixture } from "./fixture.ts";
+import { createFixture, definitionOf, type Fixture, MONTH_MS } from "./fixture.ts";
 import { itOnBoth } from "./stores/both-stores.ts";
 
 const { redis, direct } = useTestStores("redis");
@@ -82,7 +82,7 @@ describe("definitions of a policy with revisions", () => {
   });
 
   itOnBoth("keep what callers have used", async ({ expect }) => {
-    const definition = { limit: 10, windowMs: WINDOW_MS_MAX };
+    const definition = { limit: 10, windowMs: MONTH_MS };
     const { check } = createCalls(fixture);
     await put(definition, 1);
     await check("api", "ann", 3);

@@ -90,3 +90,6 @@ export function definitionOf(definition: Partial<PolicyDefinition> = {}): Policy
     ...definition,
   };
 }
+
+/** A window in which nothing refills while a test runs. */
+export const MONTH_MS: number = 31 * 24 * 60 * 60 * 1_000;

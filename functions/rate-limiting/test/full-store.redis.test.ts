@@ -5,12 +5,12 @@ import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { checkNamed } from "../check.ts";
 import { deletePolicy, putPolicy, readPolicy } from "../policies.ts";
-import { ALGORITHMS, WINDOW_MS_MAX } from "../policy.ts";
+import { ALGORITHMS } from "../policy.ts";
 import { redisStore } from "../redis/redis-store.ts";
 import { settleUsage } from "../settle-usage.ts";
-import { lookAtUsage, resetUsage } from "../usage.ts";
+import { readUsage, resetUsage } from "../usage.ts";
 import { createCalls } from "./calls.ts";
-import { createFixture, definitionOf } from "./fixture.ts";
+import { createFixture, definitionOf, MONTH_MS } from "./fixture.ts";
 
 const { redis, direct } = useTestStores("redis");
 
@@ -51,7 +51,7 @@ describe("a store that is full", () => {
   it("never remembers a settlement that it has refused", async ({ expect }) => {
     const fixture = createFixture(redis);
     const calls = createCalls(fixture);
-    const name = await calls.newPolicy({ limit: 10, windowMs: WINDOW_MS_MAX });
+    const name = await calls.newPolicy({ limit: 10, windowMs: MONTH_MS });
     await calls.check(name, "ann", 6);
     const policy = await readPolicy(fixture.request(), name);
     if (policy === null) throw new Error("no policy");
@@ -61,7 +61,7 @@ describe("a store that is full", () => {
     await expect(settleUsage(full, settlement, "job-1")).rejects.toMatchObject({
       fault: "refused",
     });
-    expect(await lookAtUsage(fixture.request(), policy, "ann")).toMatchObject({ remaining: 4 });
+    expect(await readUsage(fixture.request(), [policy], "ann")).toMatchObject({ remaining: 4 });
     const settled = { isReplay: false, units: -4, facts: { remaining: 8 } };
     expect(await settleUsage(fixture.request(), settlement, "job-1")).toMatchObject(settled);
   });
@@ -70,7 +70,7 @@ describe("a store that is full", () => {
     const fixture = createFixture(redis);
     const calls = createCalls(fixture);
     const hurried = () => fixture.request({ deadlineMs: 1_000 });
-    const definition = { limit: 10, windowMs: WINDOW_MS_MAX } as const;
+    const definition = { limit: 10, windowMs: MONTH_MS } as const;
     const names: string[] = [];
     for (const algorithm of ALGORITHMS) {
       names.push(await calls.newPolicy({ ...definition, algorithm }));
@@ -89,7 +89,7 @@ describe("a store that is full", () => {
       if (!policy) throw new Error("no policy");
       await expect(calls.check(name), name).rejects.toMatchObject(refused);
       const changes = [
-        resetUsage(hurried(), policy, "ann"),
+        resetUsage(hurried(), [policy], "ann"),
         settleUsage(hurried(), { policy, key: "ann", units: -1 }, null),
         deletePolicy(hurried(), name),
         putPolicy(hurried(), name, definitionOf({ ...policy, onError: "open" })),
@@ -102,7 +102,7 @@ describe("a store that is full", () => {
       const policy = await readPolicy(fixture.request(), name);
       expect(policy).toEqual(policies[i]);
       if (!policy) throw new Error("no policy");
-      const usage = await lookAtUsage(fixture.request(), policy, "ann");
+      const usage = await readUsage(fixture.request(), [policy], "ann");
       expect(usage, policy.algorithm).toMatchObject({ remaining: 7 });
     }
   });

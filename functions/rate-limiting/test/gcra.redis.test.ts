@@ -4,7 +4,7 @@ import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import type { Rate } from "../../../shared/protocols/rate-limiting/store-operations.ts";
 import { checkNamed } from "../check.ts";
 import { judgeGcra } from "../gcra.ts";
-import { lookAtUsage } from "../usage.ts";
+import { readUsage } from "../usage.ts";
 import { createCalls } from "./calls.ts";
 import { createFixture, type Fixture } from "./fixture.ts";
 import { itOnBoth } from "./stores/both-stores.ts";
@@ -153,12 +153,12 @@ describe("a check", () => {
       ]);
       const found = known.kind === "judged" ? known.judged[0]?.policy : undefined;
       if (!found) throw new Error("no policy");
-      const look = () => lookAtUsage(fixture.request(), { ...found, ...definition(2) }, "ann");
+      const look = () => readUsage(fixture.request(), [{ ...found, ...definition(2) }], "ann");
       expect(await look()).toMatchObject({ allowed: true, limit: 2, remaining: 1 });
       expect(await look()).toMatchObject({ allowed: true, limit: 2, remaining: 1 });
       await calls.check(policy);
       expect(await look()).toMatchObject({ allowed: false, remaining: 0 });
-      const untouched = await lookAtUsage(fixture.request(), { ...found, ...definition(2) }, "bob");
+      const untouched = await readUsage(fixture.request(), [{ ...found, ...definition(2) }], "bob");
       expect(untouched).toEqual({
         allowed: true,
         limit: 2,

@@ -117,18 +117,18 @@ describe("policies over HTTP", () => {
       (await call("PUT", `/policies/${newName()}`, { ...HOURLY, ...definition })).status;
     const most = { limit: 1_000_000, burst: 1_000_000, windowMs: 2_678_400_000 };
     expect(await put(most)).toBe(201);
+    expect(await put({ burst: 2_499_999_998, onError: undefined })).toBe(201);
     expect(await put({ limit: 1, burst: 1, windowMs: 1 })).toBe(201);
     for (const bad of [
-      { limit: 1_000_001 },
+      { limit: 1e15 },
       { limit: 0 },
       { limit: 1.5 },
-      { burst: 1_000_001 },
+      { burst: 2_500_000_000 },
       { burst: 0 },
-      { windowMs: 2_678_400_001 },
+      { windowMs: 1e15 },
       { windowMs: 0 },
       { algorithm: "cached-fixed-window" },
       { onError: "ajar" },
-      { onError: undefined },
       { more: 1 },
       { algorithm: "fixed-window", burst: 2 },
       { algorithm: "sliding-window", burst: 2 },
@@ -211,18 +211,18 @@ describe("checks over HTTP", () => {
     expect((await call("GET", `/policies/${gcra}/keys/ann`)).body.remaining).toBe(2);
   });
 
-  it("accept keys of any characters up to 512 bytes, and up to eight policies", async ({
+  it("accept keys of any characters and length, and up to eight policies", async ({
     expect,
   }) => {
     const policy = await newPolicy();
     const status = async (key: unknown) => (await check(policy, { key })).status;
     expect(await status("ä".repeat(256))).toBe(200);
-    expect(await status(`${"ä".repeat(256)}x`)).toBe(400);
+    expect(await status(`${"ä".repeat(256)}x`)).toBe(200);
     expect(await status("/ ?#:%")).toBe(200);
     expect((await call("GET", `/policies/${policy}/keys/%2F%20%3F%23%3A%25`)).body).toMatchObject({
       remaining: 1,
     });
-    expect(await status("\ud800")).toBe(400);
+    expect(await status("\ud800")).toBe(200);
     expect(await status("")).toBe(400);
     expect(await status(1)).toBe(400);
     const many = (length: number) =>
@@ -274,12 +274,12 @@ describe("checks over HTTP", () => {
       body: { settled: 900, allowed: false, remaining: 0 },
     });
     expect(await check(policy)).toMatchObject({ status: 429 });
-    for (const bad of [{ units: 1 }, { key: "ann" }, { key: "ann", units: 0.5 }]) {
+    for (const bad of [{ units: 1 }, { key: "ann" }, { key: "ann", units: "1" }]) {
       expect((await settle(bad)).status, JSON.stringify(bad)).toBe(400);
     }
-    expect(await settle({ key: "ann", units: 1_000_001 })).toMatchObject({
+    expect(await settle({ key: "ann", units: 2 ** 53 })).toMatchObject({
       status: 400,
-      body: { errors: [{ at: "body.units", message: "must be at most 1000000" }] },
+      body: { errors: [{ at: "body.units", message: "must be at most 9007199254740991" }] },
     });
     expect(await call("POST", "/policies/none/settle", { key: "ann", units: 1 })).toMatchObject({
       status: 404,

@@ -1,13 +1,13 @@
 import { describe, it } from "vitest";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { deletePolicy, putPolicy, readPolicy } from "../policies.ts";
-import { ALGORITHMS, definitionText, type PolicyDefinition, WINDOW_MS_MAX } from "../policy.ts";
+import { ALGORITHMS, definitionText, type PolicyDefinition } from "../policy.ts";
 import { createCalls } from "./calls.ts";
-import { createFixture, definitionOf } from "./fixture.ts";
+import { createFixture, definitionOf, MONTH_MS } from "./fixture.ts";
 import { itOnBoth } from "./stores/both-stores.ts";
 
 /** Windows end by the clock: shorter ones would end during some runs. */
-const HOURLY = { limit: 3, windowMs: WINDOW_MS_MAX } as const;
+const HOURLY = { limit: 3, windowMs: MONTH_MS } as const;
 const WINDOWS = ALGORITHMS.filter((algorithm) => algorithm !== "gcra");
 
 const { redis, direct } = useTestStores("redis");

@@ -1,13 +1,13 @@
 import { afterEach, beforeEach, describe, it, vi } from "vitest";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
-import { ALGORITHMS, WINDOW_MS_MAX } from "../policy.ts";
+import { ALGORITHMS } from "../policy.ts";
 import { createCalls } from "./calls.ts";
-import { createFixture, type Fixture, present } from "./fixture.ts";
+import { createFixture, type Fixture, MONTH_MS, present } from "./fixture.ts";
 import { itOnBoth, roundTrips } from "./stores/both-stores.ts";
 
 const HOUR_MS = 3_600_000;
 /** Windows end by the clock: shorter ones would end during some runs. */
-const TEN = { limit: 10, windowMs: WINDOW_MS_MAX } as const;
+const TEN = { limit: 10, windowMs: MONTH_MS } as const;
 
 const { redis, direct } = useTestStores("redis");
 let fixture: Fixture;

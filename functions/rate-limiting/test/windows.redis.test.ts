@@ -3,10 +3,9 @@ import { Redis as Upstash } from "@upstash/redis";
 import { afterEach, beforeEach, describe, it, vi } from "vitest";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { deletePolicy, putPolicy, readPolicy } from "../policies.ts";
-import { WINDOW_MS_MAX } from "../policy.ts";
-import { lookAtUsage } from "../usage.ts";
+import { readUsage } from "../usage.ts";
 import { createCalls } from "./calls.ts";
-import { createFixture, definitionOf, type Fixture } from "./fixture.ts";
+import { createFixture, definitionOf, type Fixture, MONTH_MS } from "./fixture.ts";
 import { itOnBoth } from "./stores/both-stores.ts";
 
 const HOUR_MS = 3_600_000;
@@ -14,9 +13,9 @@ const ALGORITHMS = ["fixed-window", "sliding-window", "token-bucket"] as const;
 
 /** Ten in the longest window, by `@upstash/ratelimit` itself. */
 const SDK = {
-  "fixed-window": Ratelimit.fixedWindow(10, `${WINDOW_MS_MAX} ms`),
-  "sliding-window": Ratelimit.slidingWindow(10, `${WINDOW_MS_MAX} ms`),
-  "token-bucket": Ratelimit.tokenBucket(10, `${WINDOW_MS_MAX} ms`, 10),
+  "fixed-window": Ratelimit.fixedWindow(10, `${MONTH_MS} ms`),
+  "sliding-window": Ratelimit.slidingWindow(10, `${MONTH_MS} ms`),
+  "token-bucket": Ratelimit.tokenBucket(10, `${MONTH_MS} ms`, 10),
 };
 
 const { redis, direct } = useTestStores("redis");
@@ -35,7 +34,7 @@ afterEach(() => {
 async function look(policy: string, key: string) {
   const found = await readPolicy(fixture.request(), policy);
   if (found === null) throw new Error("no policy");
-  return await lookAtUsage(fixture.request(), found, key);
+  return await readUsage(fixture.request(), [found], key);
 }
 
 describe("the SDK's algorithms", () => {
@@ -69,7 +68,7 @@ describe("the SDK's algorithms", () => {
     itOnBoth(
       `use nothing for a refused check, so that a raised limit helps at once (${algorithm})`,
       async ({ expect }) => {
-        const definition = { algorithm, limit: 10, windowMs: WINDOW_MS_MAX, burst: 10 } as const;
+        const definition = { algorithm, limit: 10, windowMs: MONTH_MS, burst: 10 } as const;
         const policy = await calls.newPolicy(definition);
         await calls.check(policy, "ann", 7);
         for (let n = 0; n < 5; n += 1) {
@@ -88,7 +87,7 @@ describe("the SDK's algorithms", () => {
 
     it(`share their counters with @upstash/ratelimit (${algorithm})`, async ({ expect }) => {
       const { url, token } = redis;
-      const policy = await calls.newPolicy({ algorithm, limit: 10, windowMs: WINDOW_MS_MAX });
+      const policy = await calls.newPolicy({ algorithm, limit: 10, windowMs: MONTH_MS });
       const sdk = new Ratelimit({
         redis: new Upstash({ url, token, enableTelemetry: false }),
         prefix: fixture.keys.counters(policy),
@@ -124,7 +123,7 @@ describe("the SDK's algorithms", () => {
           algorithm: "fixed-window",
           limit: 100,
           // Windows end by the clock: one of an hour would end during some runs.
-          windowMs: WINDOW_MS_MAX,
+          windowMs: MONTH_MS,
         });
         passed.push(await calls.passes(policy, 200));
       }

@@ -1,10 +1,9 @@
 import { expect } from "vitest";
 import { describeWrites } from "../../../local/testing/write-contract.ts";
 import { readPolicy } from "../policies.ts";
-import { WINDOW_MS_MAX } from "../policy.ts";
-import { lookAtUsage } from "../usage.ts";
+import { readUsage } from "../usage.ts";
 import { createCalls } from "./calls.ts";
-import { createFixture } from "./fixture.ts";
+import { createFixture, MONTH_MS } from "./fixture.ts";
 import { TestObjects } from "./stores/both-stores.ts";
 
 const LIMIT = 10;
@@ -20,7 +19,7 @@ for (const objects of [undefined, new TestObjects()]) {
         objects,
       });
       const { newPolicy, settle } = createCalls(fixture);
-      const name = await newPolicy({ limit: LIMIT, windowMs: WINDOW_MS_MAX });
+      const name = await newPolicy({ limit: LIMIT, windowMs: MONTH_MS });
       const policy = await readPolicy(fixture.request(), name);
       if (policy === null) throw new Error("no policy");
       const next = async () => {
@@ -32,7 +31,7 @@ for (const objects of [undefined, new TestObjects()]) {
             return "applied" as const;
           },
           timesApplied: async () =>
-            LIMIT - (await lookAtUsage(fixture.request(), policy, key)).remaining,
+            LIMIT - (await readUsage(fixture.request(), [policy], key)).remaining,
         };
       };
       const setFull = async (isFull: boolean) => Object.assign(objects ?? {}, { isFull });

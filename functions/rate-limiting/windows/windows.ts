@@ -7,6 +7,7 @@
  * pass where two windows meet. A check is never sent twice, because a repeat would count again.
  */
 import type { Clock } from "../../../shared/kernel/time.ts";
+import { refilled, weighted } from "../../../shared/protocols/rate-limiting/store-operations.ts";
 import type { LimiterAccess, LimitStore } from "../context.ts";
 import type { Verdict } from "../decision.ts";
 import type { Policy } from "../policy.ts";
@@ -35,14 +36,35 @@ export function windowPort(
   return { store, leftMs, keys: limitKeys(space), clock: attempts.clock };
 }
 
-/** Judges a check, and charges it if it passes. One round trip. A call without an answer may have charged. */
-export function judgeWindow(port: WindowPort, check: WindowCheck): Promise<Verdict> {
-  return judge(port, check, true);
-}
-
-/** What `judgeWindow` would answer to a cost of 1. Charges nothing. One round trip. */
-export function lookAtWindow(port: WindowPort, check: Omit<WindowCheck, "cost">): Promise<Verdict> {
-  return judge(port, { ...check, cost: 1 }, false);
+/** What checks of cost 1 would return. They must have one algorithm. Charges nothing. One round trip. */
+export async function peekWindows(
+  { store, keys, clock, leftMs }: WindowPort,
+  checks: readonly Omit<WindowCheck, "cost">[],
+): Promise<Verdict[]> {
+  const nowMs = Math.floor(clock());
+  const reads = checks.flatMap((check) => {
+    const names = windowKeys({ keys, clock: () => nowMs }, check).slice(0, 2);
+    return names.map((name) => ({ key: check.key, name }));
+  });
+  const areBuckets = checks[0]?.policy.algorithm === "token-bucket";
+  const stored = await store.run("readWindows", { checks: reads, areBuckets }, leftMs());
+  return checks.map(({ policy }, i) => {
+    if (areBuckets) {
+      const value = stored[i];
+      const rules = { ...policy, base: bucketBase(policy), nowMs };
+      const bucket = refilled(
+        typeof value === "object" && value !== null ? value : undefined,
+        rules,
+      );
+      return bucketVerdict(policy, { ...bucket, cost: 1, nowMs, allowed: bucket.tokens > 0 });
+    }
+    const { algorithm, limit, windowMs } = policy;
+    const [usedBefore, used] = [Number(stored[2 * i]), Number(stored[2 * i + 1])];
+    if (algorithm === "fixed-window")
+      return fixedVerdict(policy, { used, nowMs, allowed: used < limit });
+    const allowed = weighted(usedBefore, nowMs % windowMs, windowMs) + used < limit;
+    return slidingVerdict(policy, { used, usedBefore, cost: 1, nowMs, allowed });
+  });
 }
 
 /**
@@ -58,14 +80,14 @@ export function windowKeys(
   return [window - 1, window, window + 1].map((which) => counterKey(keys, policy, key, which));
 }
 
-async function judge(
+/** Judges a check, and charges it if it passes. One round trip. A call without an answer may have charged. */
+export async function judgeWindow(
   { store, keys, clock, leftMs }: WindowPort,
   { policy, key, cost }: WindowCheck,
-  charges: boolean,
 ): Promise<Verdict> {
   const { algorithm, limit, windowMs, burst } = policy;
   const nowMs = Math.floor(clock());
-  const call = { key, limit, windowMs, nowMs, cost, charges };
+  const call = { key, limit, windowMs, nowMs, cost, charges: true } as const;
   const counter = (ago: number) =>
     counterKey(keys, policy, key, Math.floor(nowMs / windowMs) - ago);
   switch (algorithm) {
@@ -79,8 +101,8 @@ async function judge(
       return slidingVerdict(policy, { ...counted, cost, nowMs });
     }
     case "token-bucket": {
-      const bucket = bucketKey(keys, policy, key);
-      const counted = await store.run("tokenBucket", { ...call, bucket, burst }, leftMs());
+      const stored = { bucket: bucketKey(keys, policy, key), burst, base: bucketBase(policy) };
+      const counted = await store.run("tokenBucket", { ...call, ...stored }, leftMs());
       return bucketVerdict(policy, { ...counted, cost, nowMs });
     }
     case "gcra":
@@ -95,8 +117,20 @@ function counterKey(keys: LimitKeys, policy: Policy, key: string, window: number
 
 /** The key of a bucket names its burst: a bucket that was made with a larger one may have more than may pass now. */
 function bucketKey(keys: LimitKeys, policy: Policy, key: string): string {
-  const id = keys.counterId(`${policy.burst} ${key}`);
+  const id = keys.counterId(policy.isPerCall ? key : `${policy.burst} ${key}`);
   return `${countersOf(keys, policy)}:${id}`;
+}
+
+/** A bucket whose burst can change from call to call is stored relative to it. */
+export function bucketBase({ isPerCall, burst }: Policy): number {
+  return isPerCall ? burst : 0;
+}
+
+/** How the names of a policy's counters or buckets start. The encoded key follows, up to a colon or the end. */
+export function windowPrefix(keys: LimitKeys, policy: Policy): string {
+  return policy.algorithm === "token-bucket"
+    ? bucketKey(keys, policy, "")
+    : `${countersOf(keys, policy)}:`;
 }
 
 function countersOf(keys: LimitKeys, { name, counter = name, since }: Policy): string {

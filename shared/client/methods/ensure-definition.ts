@@ -6,7 +6,7 @@
 
 import { warnOnce } from "../../kernel/warn-once.ts";
 import type { Service } from "../call.ts";
-import { STORED_MAX, TRUSTED_MS } from "../limits.ts";
+import { REFRESH_MS, REFRESH_RETRY_MS, STORED_MAX, TRUSTED_MS } from "../limits.ts";
 import type { Input } from "../request.ts";
 import type { Answer } from "../response.ts";
 import type { Route } from "../routes.ts";
@@ -55,18 +55,42 @@ export function ensureDefinition(
     stored.set(id, service.clock() + TRUSTED_MS);
     return undefined;
   };
+  /** The definition was stored before, so an outage must neither fail the call nor use up its time. A conflict still fails it. */
+  const refresh = async ({ deadlineMs = service.deadlineMs, signal }: Input) => {
+    // First, so that concurrent calls do not refresh too.
+    stored.set(id, service.clock() + REFRESH_RETRY_MS);
+    const failure = await store({ deadlineMs: Math.min(REFRESH_MS, deadlineMs / 4), signal });
+    const { status = 0, retryable = false } = failure?.error ?? {};
+    if (!retryable && status >= 400 && status < 500) {
+      stored.delete(id);
+      return failure;
+    }
+    if (failure)
+      warnOnce(
+        `Could not refresh the definition of the ${describe(path)}: ${failure.error?.code}. The stored one stays in use.`,
+      );
+    return undefined;
+  };
+  const ensure = (input: Input) => {
+    const trustedUntilMs = stored.get(id);
+    if (trustedUntilMs === undefined) return store(input);
+    return service.clock() < trustedUntilMs ? undefined : refresh(input);
+  };
   return async (route, input) => {
-    const isTrusted = service.clock() < (stored.get(id) ?? 0);
-    const result = (!isTrusted && (await store(input))) || (await dispatch(route, input));
+    const result = (await ensure(input)) ?? (await dispatch(route, input));
     const isMissing = /no_such_(board|policy|topic|group)/.test(`${result.error?.code}`);
     return isMissing ? ((await store(input)) ?? dispatch(route, input)) : result;
   };
+}
+
+function describe(path: Resource["path"]): string {
+  const names = Object.entries(path).map(([kind, name]) => `${kind} "${name}"`);
+  return names.reverse().join(" of the ");
 }
 
 function overruled(
   path: Resource["path"],
   { revision, definitionRevision }: { revision: number; definitionRevision: number },
 ): string {
-  const names = Object.entries(path).map(([kind, name]) => `${kind} "${name}"`);
-  return `The ${names.reverse().join(" of the ")} is stored with revision ${definitionRevision}, so this code's revision ${revision} does not apply. This is expected during a deployment. After a rollback, deploy it with revision ${definitionRevision + 1}.`;
+  return `The ${describe(path)} is stored with revision ${definitionRevision}, so this code's revision ${revision} does not apply. This is expected during a deployment. After a rollback, deploy it with revision ${definitionRevision + 1}.`;
 }

@@ -1,34 +1,42 @@
 /**
  * @module
- * `kv.rateLimit`: rate limits and quotas.
+ * `kv.limiter` and `kv.rateLimit`: rate limits and quotas.
  */
 import type { Service } from "../call.ts";
 import type { CallOptions } from "../call-types.ts";
 import { OPEN_MS } from "../limits.ts";
 import { type Definition, ensureDefinition } from "../methods/ensure-definition.ts";
-import { type Dispatch, invoker } from "../methods/invoke.ts";
+import { type Dispatch, dispatcher, invoker } from "../methods/invoke.ts";
 import { type IdempotentOptions, splitOptions } from "../methods/options.ts";
 import { type PageOptions, type Pages, paginate } from "../methods/pages.ts";
+import { newId } from "../new-id.ts";
 
 export interface RateLimitingApi {
   /**
-   * Returns the rate limit of a stored policy. With a `definition`, the policy is created on first use, and replaced when
-   * `revision` is higher than the stored one.
+   * Returns a limiter whose numbers travel with each call, so nothing is stored first. It takes the middleware's policy object.
+   * Policies with the same `name` share their counts, so a customer's usage survives a change of plan.
+   *
+   * `usage`, `limited` and `reset` also cover what the middleware has counted under this policy.
    *
    * @example
-   * const api = kv.rateLimit("api", { algorithm: "gcra", limit: 100, windowMs: 60_000, onError: "open" });
+   * const api = kv.limiter({ name: "api", algorithm: "gcra", limit: PER_MINUTE[user.plan], windowMs: 60_000 });
+   */
+  limiter(policy: LimiterPolicy): Limiter;
+  /**
+   * Returns the rate limit of a stored policy, which operators can change without a deployment. With a `definition`, the policy
+   * is created on first use, and replaced when `revision` is higher than the stored one.
    */
   rateLimit(policy: string, definition?: RateLimitDefinition): RateLimit;
 }
 
-export interface RateLimit {
+export interface RateLimit<Key = string, ListedKey = string> {
   /**
    * Checks whether `key` is within its limit, and if so counts the request. A rejected check costs nothing.
    *
    * @example
    * const { allowed, retryAfterMs } = await api.check(user.id);
    */
-  check(key: string, options?: CheckOptions): Promise<RateLimitResult>;
+  check(key: Key, options?: CheckOptions): Promise<RateLimitResult>;
   /**
    * Reserves `cost` units of a `gcra` or `quota` until you settle the reservation or it expires.
    *
@@ -36,44 +44,73 @@ export interface RateLimit {
    * const { allowed, reservation } = await budget.reserve(user.id, maxTokens);
    * if (allowed) await budget.settle(user.id, await generate(), { reservation });
    */
-  reserve(key: string, cost: number, options?: ReserveOptions): Promise<ReserveResult>;
+  reserve(key: Key, cost: number, options?: ReserveOptions): Promise<ReserveResult>;
   /**
    * Records actual usage. With a `reservation`, `units` is the total that was used. Without one, a positive amount charges
    * more and a negative one refunds.
    */
-  settle(key: string, units: number, options?: SettleOptions): Promise<SettleResult>;
+  settle(key: Key, units: number, options?: SettleOptions): Promise<SettleResult>;
   /** Returns what a check of cost 1 would return, without counting one. */
-  usage(key: string, options?: CallOptions): Promise<RateLimitResult>;
+  usage(key: Key, options?: CallOptions): Promise<RateLimitResult>;
   /**
-   * Lists the keys that have used up a `gcra` or `quota`.
+   * Lists the keys that have nothing left. It scans the store.
    *
    * @example
    * for await (const { key, retryAfterMs } of api.limited()) console.log(key, retryAfterMs);
    */
-  limited(options?: PageOptions): Pages<LimitedPage, LimitedKey>;
+  limited(options?: PageOptions): Pages<LimitedPage<ListedKey>, LimitedKey<ListedKey>>;
   /** Gives a key its full allowance back. */
-  reset(key: string, options?: CallOptions): Promise<void>;
+  reset(key: Key, options?: CallOptions): Promise<void>;
 }
 
-export interface RateLimitDefinition extends Definition {
-  /** `gcra` is exact, and refills one unit at a time. `quota` resets each day, week or month. */
-  algorithm: "gcra" | "fixed-window" | "sliding-window" | "token-bucket" | "quota";
-  /** Units allowed per window or period. */
+export type Limiter = RateLimit<LimiterKey, string | { apiKey: string } | { address: string }>;
+
+/** A string is a user ID, or any key of your own. In an object, the first field that is set counts, as in the middleware. */
+export type LimiterKey =
+  | string
+  | {
+      readonly apiKey?: string | null | undefined;
+      readonly user?: string | null | undefined;
+      /** An IP address. IPv6 addresses are grouped by /64. */
+      readonly address?: string | null | undefined;
+    };
+
+export type LimiterPolicy = (RateRule | QuotaRule) & {
+  /** 1 to 128 characters of `A-Z a-z 0-9 . _ ~ : @ -`. */
+  readonly name: string;
+  /** Not needed. It is accepted because the middleware's policies can have one. */
+  readonly revision?: number | undefined;
+};
+
+export type RateLimitDefinition = (RateRule | QuotaRule) & Definition;
+
+/** A limit per window. Prefer `gcra`, which refills one unit at a time. */
+export interface RateRule {
+  algorithm: "gcra" | "fixed-window" | "sliding-window" | "token-bucket";
+  /** Units allowed per window. */
   limit: number;
-  /** The length of the window. A `quota` has `period` instead. */
-  windowMs?: number | undefined;
+  windowMs: number;
   /** With `gcra` and `token-bucket`: units allowed at once. Default: `limit`. */
   burst?: number | undefined;
-  /** While the store is unavailable, `open` allows requests and `closed` throws. */
-  onError: "closed" | "open";
-  /** With `quota`: when it resets. Weeks start on Monday. */
-  period?: "day" | "week" | "month" | undefined;
-  /** With `quota`: the IANA time zone at whose midnight periods start, such as `Europe/Berlin`. Default: `UTC`. */
+  /** While the store is unavailable, `open` allows requests and `closed` throws. Default: `closed`. */
+  onError?: "closed" | "open" | undefined;
+  period?: undefined;
+  timeZone?: undefined;
+}
+
+/** A limit that resets each day, week or month. */
+export interface QuotaRule extends Pick<RateRule, "limit" | "onError"> {
+  algorithm: "quota";
+  /** Weeks start on Monday. */
+  period: "day" | "week" | "month";
+  /** The IANA time zone at whose midnight periods start, such as `Europe/Berlin`. Default: `UTC`. */
   timeZone?: string | undefined;
+  windowMs?: undefined;
+  burst?: undefined;
 }
 
 export interface CheckOptions extends CallOptions {
-  /** The units that this request uses. Default: 1. */
+  /** The units that this request uses, rounded up. Default: 1. */
   readonly cost?: number | undefined;
 }
 
@@ -108,12 +145,87 @@ export type SettleResult = RateLimitResult & {
   settled: number;
 };
 
-export type LimitedKey = { key: string; resetMs: number; retryAfterMs: number };
+export type LimitedKey<Key = string> = { key: Key; resetMs: number; retryAfterMs: number };
 
-export type LimitedPage = { keys: LimitedKey[]; cursor: string | null };
+export type LimitedPage<Key = string> = { keys: LimitedKey<Key>[]; cursor: string | null };
 
 export function rateLimitingApi(service: Service): RateLimitingApi {
-  return { rateLimit: (policy, definition) => rateLimit(service, policy, definition) };
+  return {
+    limiter: (policy) => limiter(service, policy),
+    rateLimit: (policy, definition) => rateLimit(service, policy, definition),
+  };
+}
+
+const LIMITER = "/rate-limiting/limiter";
+
+function limiter(service: Service, given: LimiterPolicy): Limiter {
+  const policy = policyFields(given);
+  const dispatch = dispatcher(service);
+  const invoke = invoker(dispatch);
+  const invokeOr = (fields: () => object) => invoker(failOpen(dispatch, policy, fields));
+  return {
+    check(key, options) {
+      const [call, fields] = splitOptions(options);
+      const body = { ...fields, policy, key: keyFields(key) };
+      return invokeOr(() => ({}))(`POST ${LIMITER}/check`, { ...call, body });
+    },
+
+    reserve(key, cost, options) {
+      const [call, fields] = splitOptions(options);
+      const body = { ...fields, policy, key: keyFields(key), cost };
+      return invokeOr(unheldReservation)(`POST ${LIMITER}/reserve`, { ...call, body });
+    },
+
+    settle(key, units, options) {
+      const [call, fields] = splitOptions(options);
+      const body = { ...fields, policy, key: keyFields(key), units };
+      return invokeOr(() => ({ settled: 0 }))(`POST ${LIMITER}/settle`, { ...call, body });
+    },
+
+    usage(key, options) {
+      return invoke(`POST ${LIMITER}/usage`, { ...options, body: { policy, key: keyFields(key) } });
+    },
+
+    limited(options) {
+      const [call, fields] = splitOptions(options);
+      return paginate(
+        fields.cursor,
+        (cursor) =>
+          invoke(`POST ${LIMITER}/limited`, { ...call, body: { ...fields, policy, cursor } }),
+        (page) => page.keys,
+      );
+    },
+
+    reset(key, options) {
+      return invoke(`POST ${LIMITER}/reset`, { ...options, body: { policy, key: keyFields(key) } });
+    },
+  };
+}
+
+/** Like the middleware, it ignores fields of the app's own, such as the price of a plan. */
+function policyFields(policy: LimiterPolicy) {
+  if (typeof policy !== "object" || policy === null) {
+    throw new TypeError(
+      "kv.limiter takes a policy object. For a stored policy, call kv.rateLimit(name).",
+    );
+  }
+  const { name, algorithm, limit, windowMs, burst, period, timeZone, onError, revision } = policy;
+  return { name, algorithm, limit, windowMs, burst, period, timeZone, onError, revision };
+}
+
+/** Like the middleware, it takes numeric IDs from JavaScript, and counts callers without an address together. */
+function keyFields(key: LimiterKey): LimiterKey {
+  if (typeof key !== "object" || key === null) return idOf(key);
+  const { apiKey, user, address } = key;
+  return {
+    apiKey: idOf(apiKey),
+    user: idOf(user),
+    address: "address" in key ? (address ?? null) : undefined,
+  };
+}
+
+function idOf<Id>(id: Id): Id | string {
+  return typeof id === "number" || typeof id === "bigint" ? String(id) : id;
 }
 
 const POLICY = "/rate-limiting/policies/{policy}";
@@ -126,26 +238,30 @@ function rateLimit(
   const path = { policy };
   const dispatch = ensureDefinition(service, { route: `PUT ${POLICY}`, path, definition });
   const invoke = invoker(dispatch);
-  const invokeCheck =
-    definition?.onError === "open" ? invoker(failOpen(dispatch, definition.limit)) : invoke;
+  const invokeOr = (fields: () => object) => invoker(failOpen(dispatch, definition, fields));
   return {
     check(key, options) {
       const [call, fields] = splitOptions(options);
-      return invokeCheck(`POST ${POLICY}/check`, { ...call, path, body: { ...fields, key } });
+      const body = { ...fields, key: idOf(key) };
+      return invokeOr(() => ({}))(`POST ${POLICY}/check`, { ...call, path, body });
     },
 
     reserve(key, cost, options) {
       const [call, fields] = splitOptions(options);
-      return invoke(`POST ${POLICY}/reserve`, { ...call, path, body: { ...fields, key, cost } });
+      const body = { ...fields, key: idOf(key), cost };
+      return invokeOr(unheldReservation)(`POST ${POLICY}/reserve`, { ...call, path, body });
     },
 
     settle(key, units, options) {
       const [call, fields] = splitOptions(options);
-      return invoke(`POST ${POLICY}/settle`, { ...call, path, body: { ...fields, key, units } });
+      const body = { ...fields, key: idOf(key), units };
+      return invoke(`POST ${POLICY}/settle`, { ...call, path, body });
     },
 
     usage(key, options) {
-      return invoke(`GET ${POLICY}/keys/{key}`, { ...options, path: { policy, key } });
+      return fitsInPath(key)
+        ? invoke(`GET ${POLICY}/keys/{key}`, { ...options, path: { policy, key } })
+        : invoke(`POST ${POLICY}/usage`, { ...options, path, body: { key } });
     },
 
     limited(options) {
@@ -158,17 +274,44 @@ function rateLimit(
     },
 
     reset(key, options) {
-      return invoke(`DELETE ${POLICY}/keys/{key}`, { ...options, path: { policy, key } });
+      return fitsInPath(key)
+        ? invoke(`DELETE ${POLICY}/keys/{key}`, { ...options, path: { policy, key } })
+        : invoke(`POST ${POLICY}/reset`, { ...options, path, body: { key } });
     },
   };
 }
 
-/** Allows the request after a temporary failure. The service can do so only if it is reachable and has the policy cached. */
-function failOpen(dispatch: Dispatch, limit: number): Dispatch {
+/** URL parsers remove `.` and `..`, a lone surrogate cannot be encoded, and servers limit the length of a URL. */
+function fitsInPath(key: string): boolean {
+  return !/^\.\.?$|[\ud800-\udfff]|^.{513}/su.test(key);
+}
+
+/**
+ * With `onError: "open"`, turns a temporary failure into an allowed result. The service does so itself only for checks and
+ * reservations, and only if it is reachable and knows the policy.
+ *
+ * @param fields what the method's result has beyond that of a check
+ */
+function failOpen(
+  dispatch: Dispatch,
+  rule: Pick<RateRule, "limit" | "onError"> | undefined,
+  fields: () => object,
+): Dispatch {
+  if (rule?.onError !== "open") return dispatch;
   return async (route, input) => {
     const result = await dispatch(route, { ...input, deadlineMs: input.deadlineMs ?? OPEN_MS });
     if (!result.error?.retryable) return result;
-    console.warn(result.error.detail);
-    return { data: { allowed: true, limit, remaining: 0, resetMs: 0, retryAfterMs: 0 } };
+    console.warn(
+      `${route} failed and may not be counted. The policy's onError is "open", so the call continues. ${result.error.detail}`,
+    );
+    const { limit } = rule;
+    return {
+      data: { allowed: true, limit, remaining: 0, resetMs: 0, retryAfterMs: 0, ...fields() },
+    };
   };
+}
+
+/** It holds nothing, but its settlement is charged once, like that of an expired reservation. */
+function unheldReservation(): Pick<ReserveResult, "reservation"> {
+  return { reservation: newId() };
 }

@@ -13,8 +13,10 @@ export interface Steps {
   settleLevel: Step<SettleLevel, Answered<Verdict> | StaleLevels | OtherClock | Expired>;
   settleCounter: Step<Counter & Settle, Answered<Counted & Then> | Expired>;
   settleBucket: Step<Bucket & Settle, Answered<Tokens & Then> | Expired>;
-  /** A part of the keys that have a level of one policy. */
-  keysOfLevels: Step<LevelsPart, { readonly keys: readonly string[]; readonly next: Place | null }>;
+  /** The names of levels, counters and buckets in one part of the store. */
+  scanCounts: Step<CountsPart, { readonly names: readonly string[]; readonly next: Place | null }>;
+  /** In the order of the names: the value of a counter, or a bucket as it is stored. Null for what does not exist. */
+  readWindows: Step<ReadWindows, readonly (number | Tokens | null)[]>;
   reset: Step<Reset, { readonly kind: "reset" } | Expired>;
   putPolicy: Step<PutPolicy, PolicyPut | Expired>;
   deletePolicy: Step<Named & Once, { readonly kind: "deleted" } | Expired>;
@@ -35,6 +37,9 @@ export type ReplyOf<Name extends StepName> = Steps[Name]["reply"];
 
 /** A level is kept at least until every isolate knows the newest policy (`POLICY_TTL_MS`). */
 export const KEEP_MS_MIN = 6_000;
+
+/** Integers are exact in a double up to here, with room to add a timestamp. The Lua scripts have the same number. */
+export const EXACT_MAX = 9e15;
 
 /** Reservations that one level has at a time. gcra-decision.lua has the same number. */
 export const HOLDS_MAX = 1_000;
@@ -125,17 +130,25 @@ interface Counter extends Window {
 interface Bucket extends Window {
   readonly bucket: string;
   readonly burst: number;
+  /** The bucket stores its tokens minus this. With the burst as base, what is used stays used when the burst changes. */
+  readonly base?: number;
+}
+
+interface ReadWindows {
+  /** All in one Durable Object. */
+  readonly checks: readonly (OfKey & { readonly name: string })[];
+  readonly areBuckets: boolean;
 }
 
 interface Charge {
   readonly cost: number;
-  /** False to look only. */
-  readonly charges: boolean;
+  /** An object of an earlier version charges only with this. */
+  readonly charges: true;
 }
 
 type Passed = Pick<Verdict, "allowed">;
 type Counted = Readonly<Record<"used" | "usedBefore", number>>;
-type Tokens = Readonly<Record<"tokens" | "refilledAtMs", number>>;
+export type Tokens = Readonly<Record<"tokens" | "refilledAtMs", number>>;
 /** As they were when the settlement was first answered. */
 type Then = Pick<Window, "limit" | "nowMs">;
 
@@ -170,7 +183,7 @@ export type Answered<Facts> =
   /** The idempotency key was used with another body. */
   | { readonly kind: "idempotency_mismatch" };
 
-/** How many keys of the store one `keysOfLevels` looks at. */
+/** How many keys of the store one `scanCounts` looks at. */
 export const KEYS_LOOKED_AT = 1_000;
 
 /** Where a list of keys goes on. */
@@ -181,8 +194,8 @@ export interface Place {
   readonly after: string;
 }
 
-interface LevelsPart extends Place {
-  /** How the names of the levels begin. */
+interface CountsPart extends Place {
+  /** How the names start. */
   readonly prefix: string;
 }
 
@@ -227,4 +240,17 @@ type PolicyPut =
 /** How many units the previous window of `sliding-window` counts, `sinceStartMs` after this one began. */
 export function weighted(usedBefore: number, sinceStartMs: number, windowMs: number): number {
   return Math.floor((1 - sinceStartMs / windowMs) * usedBefore);
+}
+
+/** A stored bucket with the refills up to now. One that does not exist is full. */
+export function refilled(
+  stored: Tokens | undefined,
+  { limit, windowMs, burst, base = 0, nowMs }: Omit<Bucket, "key" | "bucket">,
+): Tokens {
+  if (stored === undefined) return { tokens: burst, refilledAtMs: nowMs };
+  const refills = Math.max(0, Math.floor((nowMs - stored.refilledAtMs) / windowMs));
+  return {
+    tokens: Math.min(burst, stored.tokens + base + refills * limit),
+    refilledAtMs: stored.refilledAtMs + refills * windowMs,
+  };
 }

@@ -3,11 +3,11 @@ import { beforeEach, describe, inject, it, vi } from "vitest";
 import { createTap } from "../../../../local/testing/redis-interceptor.ts";
 import type { InlinePolicies } from "../../inline/inline-policies.ts";
 import { rateLimit } from "../../middleware.ts";
-import { ALGORITHMS, WINDOW_MS_MAX } from "../../policy.ts";
-import { createFixture } from "../fixture.ts";
+import { ALGORITHMS } from "../../policy.ts";
+import { createFixture, MONTH_MS } from "../fixture.ts";
 import { itOnBoth } from "../stores/both-stores.ts";
 
-const LOGIN = { name: "login", algorithm: "gcra", limit: 3, windowMs: WINDOW_MS_MAX } as const;
+const LOGIN = { name: "login", algorithm: "gcra", limit: 3, windowMs: MONTH_MS } as const;
 
 // The sites of these tests have one name and other numbers, of which the limiter warns.
 beforeEach(() => {

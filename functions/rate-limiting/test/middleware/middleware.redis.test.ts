@@ -8,8 +8,7 @@ import type { InlinePolicy } from "../../inline/inline-policies.ts";
 import { createLimiter } from "../../limiter.ts";
 import { type RateLimitOptions, rateLimit } from "../../middleware.ts";
 import { putPolicy } from "../../policies.ts";
-import { WINDOW_MS_MAX } from "../../policy.ts";
-import { createFixture, definitionOf, type Fixture } from "../fixture.ts";
+import { createFixture, definitionOf, type Fixture, MONTH_MS } from "../fixture.ts";
 import { itOnBoth } from "../stores/both-stores.ts";
 
 const HOUR_MS = 3_600_000;
@@ -97,7 +96,7 @@ describe("the middleware", () => {
   });
 
   itOnBoth("corrects the cost of a request when the route knows it", async ({ expect }) => {
-    const slow = { windowMs: WINDOW_MS_MAX };
+    const slow = { windowMs: MONTH_MS };
     const policies = [
       policy({ ...slow, limit: 1_000 }),
       policy({ ...slow, name: "more", limit: 2_000 }),
@@ -121,7 +120,7 @@ describe("the middleware", () => {
     expect(await left("/0")).toEqual([429, 0, 700]);
     expect(settled).toEqual([true, true, true, true]);
     const caller = { headers: { "CF-Connecting-IP": "192.0.2.1" } };
-    expect((await app.request("/1.5", caller)).status).toBe(500);
+    expect((await app.request("/-1", caller)).status).toBe(500);
   });
 
   itOnBoth("lets a request pass that takes nothing, with every algorithm", async ({ expect }) => {
@@ -154,7 +153,7 @@ describe("the middleware", () => {
     await app.get();
     expect((await app.get()).status).toBe(429);
     const mars = { ...daily, timeZone: "Mars/Base", onError: "closed" } as const;
-    expect(() => appOf([mars])).toThrow("must be a time zone");
+    expect(() => appOf([mars])).toThrow("must be an IANA time zone");
   });
 
   it("says so when it cannot correct the cost", async ({ expect }) => {
@@ -265,7 +264,7 @@ describe("the middleware", () => {
       expect(await tooCostly.json()).toMatchObject({ code: "cost_too_high", retryable: false });
       const unknown = { cost: () => undefined as never };
       expect((await appOf([policy({ name: "table" })], unknown).get()).status).toBe(200);
-      for (const cost of [-1, 0.5, Number.NaN]) {
+      for (const cost of [-1, Number.POSITIVE_INFINITY, Number.NaN]) {
         expect((await appOf([policy()], { cost: () => cost }).get()).status).toBe(500);
       }
       expect((await appOf([policy()]).get()).headers.get("RateLimit")).toBe(

@@ -48,6 +48,7 @@ describe("policies that a function chooses", () => {
     DAILY,
     { ...HOURLY, algorithm: "fixed-window" },
     { ...HOURLY, algorithm: "sliding-window" },
+    { ...HOURLY, algorithm: "token-bucket" },
   ])("keep the count of $algorithm when the plan changes", async (free, { expect }) => {
     const { call, passes } = service();
     expect(await passes(free)).toBe(2);
@@ -120,12 +121,8 @@ describe("policies that a function chooses", () => {
 
   itOnBoth("fail the request when they are wrong", async ({ expect }) => {
     const { call } = service();
-    for (const [plan, said] of [
-      [{ ...HOURLY, limit: 0 }, "`limit` of the policy plan must be"],
-      [{ ...HOURLY, algorithm: "token-bucket" }, "cannot be a token-bucket. Take gcra"],
-    ] as const) {
-      const reply = await call(plan);
-      expect([reply.status, await reply.text()]).toEqual([500, expect.stringContaining(said)]);
-    }
+    const reply = await call({ ...HOURLY, limit: 0 });
+    expect(reply.status).toBe(500);
+    expect(await reply.text()).toContain('`limit` of the policy "plan" must be');
   });
 });

@@ -19,6 +19,9 @@ const POLICIES = [
   { limit: 3, windowMs: 7, burst: 50 },
   { limit: 999_983, windowMs: 2_678_400_000, burst: 1_000_000 },
   { limit: 1_000_000, windowMs: 1, burst: 1 },
+  // At the bounds of what is exact.
+  { limit: 7, windowMs: 60_001, burst: 149_997_500_034 },
+  { limit: 999_999_999_999_989, windowMs: 4, burst: 999_999_999_999_999 },
 ];
 
 const redis = useDirectRedis();

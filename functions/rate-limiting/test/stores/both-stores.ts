@@ -41,6 +41,11 @@ export class TestObjects {
   readonly #storage = new Map<string, MemorySql>();
 
   lookup(way: Way): ObjectLookup {
+    return objectsOf(this.bindings(way));
+  }
+
+  /** For the `env` of a Worker. */
+  bindings(way: Way = {}): object {
     const getByName = (name: string): LimitCounterStub => ({
       run: (step, call) => {
         const send = async () => {
@@ -56,7 +61,7 @@ export class TestObjects {
         return way.carry?.("durable-object", send, options) ?? send();
       },
     });
-    return objectsOf({ LIMIT_COUNTER: { getByName } });
+    return { LIMIT_COUNTER: { getByName } };
   }
 
   #sqlOf(name: string): MemorySql {

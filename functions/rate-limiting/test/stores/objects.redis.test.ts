@@ -8,12 +8,12 @@ import { useDirectRedis } from "../../../../local/testing/use-test-stores.ts";
 import { withFault } from "../../../../local/testing/write-contract.ts";
 import { checkNamed } from "../../check.ts";
 import { POLICIES_MAX, putPolicy } from "../../policies.ts";
-import { ALGORITHMS, WINDOW_MS_MAX } from "../../policy.ts";
+import { ALGORITHMS } from "../../policy.ts";
 import { createCalls } from "../calls.ts";
-import { createFixture, definitionOf, type Fixture } from "../fixture.ts";
+import { createFixture, definitionOf, type Fixture, MONTH_MS } from "../fixture.ts";
 import { itOnBoth, TestObjects } from "./both-stores.ts";
 
-const TEN = { limit: 10, windowMs: WINDOW_MS_MAX } as const;
+const TEN = { limit: 10, windowMs: MONTH_MS } as const;
 
 const redis = useDirectRedis();
 let objects: TestObjects;

@@ -17,7 +17,7 @@ import {
   quotaOf,
 } from "../../policy.ts";
 import { type Settlement, settleUsage } from "../../settle-usage.ts";
-import { lookAtUsage, resetUsage } from "../../usage.ts";
+import { readUsage, resetUsage } from "../../usage.ts";
 import { judgeWindow, windowPort } from "../../windows/windows.ts";
 import { createFixture, definitionOf } from "../fixture.ts";
 import { TestObjects } from "./both-stores.ts";
@@ -75,8 +75,8 @@ function createWorkload(seed: number) {
       return judgeGcra(access.store, asked, { charges });
     };
     const settle: Call = (access) => settleUsage(access, settlement, idempotencyKey);
-    const look: Call = (access) => lookAtUsage(access, policy, key);
-    const reset: Call = (access) => resetUsage(access, policy, key);
+    const look: Call = (access) => readUsage(access, [policy], key);
+    const reset: Call = (access) => resetUsage(access, [policy], key);
     return upTo(40) === 0 ? reset : pick([check, check, check, check, settle, look]);
   };
   const ofPolicies = (): Call => {

@@ -10,7 +10,7 @@ import { holdIdOf } from "../../gcra.ts";
 import { knownPolicy } from "../../policies.ts";
 import { type PolicyDefinition, quotaOf } from "../../policy.ts";
 import { settleUsage } from "../../settle-usage.ts";
-import { lookAtUsage } from "../../usage.ts";
+import { readUsage } from "../../usage.ts";
 import { createCalls } from "../calls.ts";
 import { createFixture, definitionOf } from "../fixture.ts";
 import { itOnBoth } from "./both-stores.ts";
@@ -36,7 +36,7 @@ async function budgetOf(definition: PolicyDefinition, { isOneIsolate = false } =
   return {
     time,
     check: (cost: number) => createCalls(isolate()).check(name, "ann", cost),
-    left: async () => (await lookAtUsage(request(), policy, "ann")).remaining,
+    left: async () => (await readUsage(request(), [policy], "ann")).remaining,
     async reserve(reservation: string, cost: number, ttlMs = MINUTE_MS) {
       const hold = { id: holdIdOf(reservation), ttlMs };
       const decision = await checkNamed(request(), [{ policy: name, key: "ann", cost }], hold);

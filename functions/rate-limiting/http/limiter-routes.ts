@@ -1,0 +1,72 @@
+/**
+ * @module
+ * The routes of `kv.limiter`. Each request carries its policy, so nothing is stored or read first.
+ *
+ * Checks, reservations and settlements use the counters of the middleware's policy functions. Reading, listing and resetting
+ * also reach the counters of its lists.
+ */
+import { warnOnce } from "../../../shared/kernel/warn-once.ts";
+import { type Endpoint, endpoint } from "../../http/endpoint.ts";
+import { empty, json } from "../../http/reply.ts";
+import { check } from "../check.ts";
+import { clientOfKey } from "../client-key.ts";
+import { holdIdOf } from "../gcra.ts";
+import { isInList, perCallPolicy, possibleCounters } from "../inline/counter-names.ts";
+import type { Policy } from "../policy.ts";
+import { listLimited, readUsage, resetUsage } from "../usage.ts";
+import { inlineAccessOf } from "./call-context.ts";
+import {
+  LIMITER_CHECK,
+  LIMITER_LIMITED,
+  LIMITER_RESERVE,
+  LIMITER_RESET,
+  LIMITER_SETTLE,
+  LIMITER_USAGE,
+} from "./endpoints.ts";
+import { checkReply, fieldsOf, reserveReply, settleReply } from "./replies.ts";
+import { cursorOf, placeOf } from "./schema.ts";
+
+export const limiterRoutes: readonly Endpoint[] = [
+  endpoint("POST /limiter/check", LIMITER_CHECK, async (call) => {
+    const { policy, key, cost } = call.body;
+    const decision = await check(inlineAccessOf(call), [{ policy: charged(policy), key, cost }]);
+    return checkReply(decision, fieldsOf(policy.name, "body.policy"));
+  }),
+  endpoint("POST /limiter/reserve", LIMITER_RESERVE, async (call) => {
+    const { policy, key, cost, ttlMs } = call.body;
+    const access = inlineAccessOf(call);
+    const reservation = access.newId();
+    const hold = { id: holdIdOf(reservation), ttlMs };
+    const checks = [{ policy: charged(policy), key, cost }];
+    const decision = await check(access, checks, access.attempts.clock(), hold);
+    return reserveReply(decision, fieldsOf(policy.name, "body.policy"), reservation);
+  }),
+  endpoint("POST /limiter/settle", LIMITER_SETTLE, (call) =>
+    settleReply(call, inlineAccessOf(call), { ...call.body, policy: charged(call.body.policy) }),
+  ),
+  endpoint("POST /limiter/usage", LIMITER_USAGE, async (call) => {
+    const { policy, key } = call.body;
+    return json(await readUsage(inlineAccessOf(call), possibleCounters(policy), key), 200);
+  }),
+  endpoint("POST /limiter/limited", LIMITER_LIMITED, async (call) => {
+    const { policy, cursor } = call.body;
+    const page = await listLimited(inlineAccessOf(call), possibleCounters(policy), placeOf(cursor));
+    const keys = page.items.map((item) => ({ ...item, key: clientOfKey(item.key) }));
+    return json({ keys, cursor: cursorOf(page.next) }, 200);
+  }),
+  endpoint("POST /limiter/reset", LIMITER_RESET, async (call) => {
+    const { policy, key } = call.body;
+    await resetUsage(inlineAccessOf(call), possibleCounters(policy), key);
+    return empty(204);
+  }),
+];
+
+/** The policy with the counters that `kv.limiter` charges. */
+function charged(policy: Policy): Policy {
+  if (isInList(policy)) {
+    warnOnce(
+      `kv.limiter: the middleware has the policy "${policy.name}" in a list, so check, reserve and settle count separately from it. To share one count, give the middleware a function: policies: () => [policy].`,
+    );
+  }
+  return perCallPolicy(policy);
+}

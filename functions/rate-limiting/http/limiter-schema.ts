@@ -1,0 +1,83 @@
+/**
+ * @module
+ * The requests of `kv.limiter`, which carry their policy.
+ */
+import * as z from "zod";
+import { PLAIN_NAME } from "../../../shared/kernel/name-rule.ts";
+import { EXAMPLE, NextNames } from "../../http/request/names.ts";
+import { clientKey } from "../client-key.ts";
+import { parseInlinePolicy } from "../inline/inline-policies.ts";
+import {
+  checkFields,
+  LimitedQuery,
+  Ms,
+  rejectSettings,
+  reserveFields,
+  SETTLEMENT_RULE,
+  Settlement,
+  settings,
+} from "./schema.ts";
+
+const policy = z
+  .strictObject({
+    name: z.string().meta({
+      description: "Calls with the same name share their counters, whatever their limits are",
+      pattern: PLAIN_NAME.source,
+      ...EXAMPLE,
+    }),
+    ...settings,
+    revision: z.int().min(1).optional().meta({
+      description: "Only for reading the counters of a middleware whose policy has one",
+    }),
+  })
+  .meta({ description: "The same object that the middleware takes. It is not stored" })
+  .transform((given, context) => {
+    const parsed = parseInlinePolicy(given);
+    return Array.isArray(parsed) ? rejectSettings(parsed, context) : parsed;
+  });
+
+const KEY_RULE = "must be a non-empty string, or an object with apiKey, user or address";
+
+const Id = z.string().nullable().optional();
+
+const key = z
+  .union([z.string(), z.strictObject({ apiKey: Id, user: Id, address: Id })], { error: KEY_RULE })
+  .meta({
+    description:
+      "Who is counted. A string is a user ID, or any other key of your own. In an object, the first of `apiKey`, `user` and `address` that is neither null nor empty counts, as in the middleware",
+    ...EXAMPLE,
+  })
+  .transform((given, context) => {
+    const { apiKey, user, address } = typeof given === "string" ? { user: given } : given;
+    if (!apiKey && !user && address === undefined) {
+      context.addIssue({ code: "custom", message: KEY_RULE });
+    }
+    return clientKey({
+      apiKey: apiKey || undefined,
+      user: user || undefined,
+      address: address || undefined,
+    });
+  });
+
+export const LimiterKeyBody = z.strictObject({ policy, key });
+
+export const LimiterCheckBody = z.strictObject({ policy, key, ...checkFields });
+
+export const LimiterReserveBody = z.strictObject({ policy, key, ...reserveFields });
+
+export const LimiterSettleBody = Settlement.safeExtend({ policy, key }).meta(SETTLEMENT_RULE);
+
+export const LimiterLimitedBody = LimitedQuery.extend({ policy });
+
+const ListedKey = z
+  .union([
+    z.string(),
+    z.strictObject({ apiKey: z.string() }),
+    z.strictObject({ address: z.string() }),
+  ])
+  .meta({ description: "In the form that the other endpoints take" });
+
+export const LimiterLimitedReply = z.strictObject({
+  keys: z.array(z.strictObject({ key: ListedKey, resetMs: Ms, retryAfterMs: Ms })),
+  cursor: NextNames,
+});

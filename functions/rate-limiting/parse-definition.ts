@@ -1,0 +1,122 @@
+/**
+ * @module
+ * The one validator of a policy's settings, for the middleware, `kv.limiter` and stored policies. It does not import zod,
+ * so that a Worker with only the middleware stays small.
+ */
+import { isTimeZone } from "../../shared/kernel/time-zone.ts";
+import { EXACT_MAX } from "../../shared/protocols/rate-limiting/store-operations.ts";
+import { ALGORITHMS, hasBurst, ON_ERROR, type PolicyDefinition, quotaOf } from "./policy.ts";
+import { PERIODS } from "./quota/periods.ts";
+import { roundUp } from "./round-up.ts";
+
+/**
+ * The largest `limit`, `burst` and `windowMs`: the largest integer that a `RateLimit` header can carry (RFC 9651). A key can
+ * owe as much again, and a quota is exact up to 2^51 units (gcra-state.lua).
+ */
+export const SETTING_MAX = 999_999_999_999_999;
+
+type Setting = "algorithm" | "limit" | "windowMs" | "burst" | "period" | "timeZone" | "onError";
+
+/** Unchecked, because it may come from JavaScript or from `env`. */
+export type GivenDefinition = { readonly [Name in Setting]?: unknown };
+
+export interface SettingIssue {
+  /** `invalid`: unusable. `ignored`: it has no effect with this algorithm. `inexact`: counts may be off by rounding. */
+  readonly kind: "invalid" | "ignored" | "inexact";
+  readonly setting: Setting | "name" | "revision";
+  /** Continues a sentence that starts with the setting. */
+  readonly message: string;
+}
+
+export interface ParsedDefinition {
+  /** With the defaults applied. Null if a setting is invalid. */
+  readonly definition: PolicyDefinition | null;
+  readonly issues: readonly SettingIssue[];
+}
+
+export function parseDefinition(given: GivenDefinition): ParsedDefinition {
+  const issues: SettingIssue[] = [];
+  const oneOf = <Value>(setting: Setting, values: readonly Value[], fallback?: Value) => {
+    const value = given[setting] === undefined ? fallback : given[setting];
+    const match = values.find((one) => one === value);
+    if (match === undefined) issues.push(invalid(setting, `one of ${values.join(", ")}`, value));
+    return match;
+  };
+  const count = (setting: Setting, value: unknown) => {
+    if (isPositiveInteger(value)) return value;
+    issues.push(invalid(setting, "a positive integer", given[setting]));
+    return 1;
+  };
+  const ignore = (setting: Setting, message: string) => {
+    if (given[setting] !== undefined) issues.push({ kind: "ignored", setting, message });
+  };
+
+  const algorithm = oneOf("algorithm", [...ALGORITHMS, "quota"] as const);
+  const limit = count("limit", given.limit);
+  const onError = oneOf("onError", ON_ERROR, "closed") ?? "closed";
+  if (algorithm === undefined) return { definition: null, issues };
+
+  let burst = limit;
+  if (!hasBurst(algorithm))
+    ignore("burst", "can only be set with the algorithm gcra or token-bucket");
+  else if (given.burst !== undefined) burst = count("burst", given.burst);
+
+  let definition: PolicyDefinition;
+  if (algorithm === "quota") {
+    ignore("windowMs", "cannot be set with the algorithm quota, which has a period");
+    const period = oneOf("period", PERIODS) ?? "day";
+    const { timeZone = "UTC" } = given;
+    if (typeof timeZone !== "string" || !isTimeZone(timeZone)) {
+      issues.push(invalid("timeZone", "an IANA time zone, such as Europe/Berlin or UTC", timeZone));
+    }
+    definition = quotaOf({ algorithm, limit, onError, period, timeZone: String(timeZone) });
+  } else {
+    ignore("period", "can only be set with the algorithm quota");
+    ignore("timeZone", "can only be set with the algorithm quota");
+    const duration = typeof given.windowMs === "number" ? roundUp(given.windowMs) : given.windowMs;
+    definition = { algorithm, limit, windowMs: count("windowMs", duration), burst, onError };
+  }
+  if (issues.some(({ kind }) => kind === "invalid")) return { definition: null, issues };
+  return { definition, issues: [...issues, ...exactnessIssues(definition)] };
+}
+
+export function isPositiveInteger(value: unknown): value is number {
+  return typeof value === "number" && Number.isSafeInteger(value) && value >= 1;
+}
+
+/** @param expected what the setting must be */
+export function invalid(
+  setting: SettingIssue["setting"],
+  expected: string,
+  value: unknown,
+): SettingIssue {
+  const shown = typeof value === "string" ? JSON.stringify(value) : String(value);
+  const message = value === undefined ? "is missing" : `must be ${expected}, not ${shown}`;
+  return { kind: "invalid", setting, message };
+}
+
+/** Lua and JavaScript count in doubles, so no intermediate value may exceed `EXACT_MAX`. */
+function exactnessIssues(definition: PolicyDefinition): SettingIssue[] {
+  const { algorithm, limit, windowMs, burst } = definition;
+  const tooLarge = (setting: Setting, rule: string): SettingIssue[] => [
+    { kind: "inexact", setting, message: `is too large to be counted exactly: ${rule}` },
+  ];
+  for (const setting of ["limit", "windowMs", "burst"] as const) {
+    if (definition[setting] > SETTING_MAX) return tooLarge(setting, `use at most ${SETTING_MAX}`);
+  }
+  // A key can have used its burst and owe the limit.
+  if (algorithm === "gcra" && (burst + limit) * windowMs > EXACT_MAX) {
+    const most = Math.floor(EXACT_MAX / windowMs);
+    return tooLarge(
+      burst > limit ? "burst" : "limit",
+      `with this windowMs, limit plus burst can be at most ${most}. Use a shorter window or the algorithm quota`,
+    );
+  }
+  if (algorithm === "token-bucket" && (Math.ceil(burst / limit) + 1) * windowMs > EXACT_MAX) {
+    return tooLarge(
+      "burst",
+      `an empty bucket must refill within ${EXACT_MAX} ms. Lower it, or raise limit`,
+    );
+  }
+  return [];
+}

@@ -1,0 +1,67 @@
+import { beforeEach, describe, it, vi } from "vitest";
+import type { Service } from "../call.ts";
+import { REFRESH_MS, REFRESH_RETRY_MS, TRUSTED_MS } from "../limits.ts";
+import type { Problem } from "../problem.ts";
+import { ensureDefinition } from "./ensure-definition.ts";
+
+const UNAVAILABLE = {
+  code: "redis_unavailable",
+  status: 503,
+  retryable: true,
+  detail: "",
+} as const;
+const CONFLICT = { code: "board_differs", status: 409, retryable: false, detail: "" } as const;
+
+beforeEach(() => {
+  const warn = vi.spyOn(console, "warn").mockReturnValue(undefined);
+  return () => warn.mockRestore();
+});
+
+function board() {
+  const state = { nowMs: 0, putError: undefined as Problem | undefined, puts: [] as unknown[] };
+  const service = {
+    url: `${Math.random()}`,
+    deadlineMs: 10_000,
+    clock: () => state.nowMs,
+  } as Service;
+  const resource = {
+    route: "PUT /leaderboard/boards/{board}",
+    path: { board: "arena" },
+    definition: {},
+  } as const;
+  const dispatch = ensureDefinition(service, resource, async (route, { deadlineMs }) => {
+    if (route !== resource.route) return { data: "top" };
+    state.puts.push(deadlineMs);
+    return state.putError ? { error: state.putError } : { data: {} };
+  });
+  return { state, top: () => dispatch("GET /leaderboard/boards/{board}/top", {}) };
+}
+
+describe("a definition that cannot be stored", () => {
+  it("fails the first call", async ({ expect }) => {
+    const { state, top } = board();
+    state.putError = UNAVAILABLE;
+    expect(await top()).toMatchObject({ error: { ...UNAVAILABLE, outcome: "not_applied" } });
+  });
+
+  it("does not fail a later call, and is refreshed again after a pause", async ({ expect }) => {
+    const { state, top } = board();
+    await top();
+    state.putError = UNAVAILABLE;
+    state.nowMs += TRUSTED_MS;
+    expect(await Promise.all([top(), top()])).toEqual([{ data: "top" }, { data: "top" }]);
+    expect(state.puts).toEqual([undefined, REFRESH_MS]);
+    expect(console.warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('board "arena"'));
+    state.nowMs += REFRESH_RETRY_MS;
+    await top();
+    expect(state.puts).toHaveLength(3);
+  });
+
+  it("fails every call once a refresh has found a conflict", async ({ expect }) => {
+    const { state, top } = board();
+    await top();
+    state.putError = CONFLICT;
+    state.nowMs += TRUSTED_MS;
+    expect([await top(), await top()]).toMatchObject([{ error: CONFLICT }, { error: CONFLICT }]);
+  });
+});
