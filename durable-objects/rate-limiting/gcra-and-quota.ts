@@ -30,7 +30,7 @@ interface Stored {
 }
 
 /** A level at this moment. */
-interface Found extends Stored {
+interface CurrentLevel extends Stored {
   /** What one unit adds to `level`. A quota is stored in multiples of its window, and computed in units. */
   readonly unit: number;
   readonly rules: LevelRules;
@@ -92,7 +92,7 @@ export function settleLevel(work: Work, call: CallOf<"settleLevel">): ReplyOf<"s
 }
 
 /** Null when the present period is not among those of the call. */
-function readLevel({ rows, nowMs }: Work, rules: LevelRules, ends: number): Found | null {
+function readLevel({ rows, nowMs }: Work, rules: LevelRules, ends: number): CurrentLevel | null {
   const { revision, since = 0, limit, windowMs, burst } = rules.rate;
   const stored = rows.ofKey(rules.key).get<Stored>(rules.level);
   const isOurs = ({ rate }: Stored) =>
@@ -118,7 +118,7 @@ function readLevel({ rows, nowMs }: Work, rules: LevelRules, ends: number): Foun
   };
 }
 
-type Now = Pick<Found, "level" | "at" | "backMs" | "behindMs" | "leftMs" | "isOutdated">;
+type Now = Pick<CurrentLevel, "level" | "at" | "backMs" | "behindMs" | "leftMs" | "isOutdated">;
 
 function drained(kept: Stored | undefined, { rate }: LevelRules, nowMs: number): Now {
   if (kept === undefined) return { level: 0, at: nowMs, backMs: 0, behindMs: 0, isOutdated: false };
@@ -155,7 +155,7 @@ function inPeriod(
 }
 
 /** Until a cost may pass: the earliest of now and the ends of the holds, each with the time that the level needs to drain. */
-function waitMsOf(found: Found, cost: number, isHold: boolean): number {
+function waitMsOf(found: CurrentLevel, cost: number, isHold: boolean): number {
   const { level, unit, holds, nowMs, leftMs, behindMs } = found;
   const { limit, burst } = found.rate;
   let held = heldOf(found);
@@ -170,22 +170,22 @@ function waitMsOf(found: Found, cost: number, isHold: boolean): number {
   return bestMs;
 }
 
-function heldOf({ holds }: Found): number {
+function heldOf({ holds }: CurrentLevel): number {
   return holds.reduce((sum, { units }) => sum + units, 0);
 }
 
-function resetMsOf({ level, rate, holds, nowMs, leftMs, behindMs }: Found): number {
+function resetMsOf({ level, rate, holds, nowMs, leftMs, behindMs }: CurrentLevel): number {
   const drainMs = level > 0 ? Math.ceil(level / rate.limit) + behindMs : 0;
   return leftMs ?? Math.max(drainMs, (holds.at(-1)?.untilMs ?? nowMs) - nowMs);
 }
 
-function verdictOf(found: Found, retryAfterMs: number) {
+function verdictOf(found: CurrentLevel, retryAfterMs: number) {
   const used = Math.ceil(found.level / found.unit) + heldOf(found);
   const remaining = Math.max(0, found.rate.burst - used);
   return { allowed: retryAfterMs === 0, remaining, resetMs: resetMsOf(found), retryAfterMs };
 }
 
-function store({ rows }: Work, found: Found): void {
+function store({ rows }: Work, found: CurrentLevel): void {
   const { at, backMs, rate, holds, rules, leftMs } = found;
   const level = found.level * (rate.windowMs / found.unit);
   const marginMs = leftMs === undefined ? 0 : QUOTA_MARGIN_MS;

@@ -4,9 +4,9 @@
  */
 import type { Expired } from "../../shared/kernel/attempts.ts";
 import type {
-  Answered,
   Once,
   Settle,
+  SettleReply,
 } from "../../shared/protocols/rate-limiting/store-operations.ts";
 import type { Rows } from "./rows.ts";
 
@@ -29,11 +29,11 @@ export function idempotent<Reply>(work: Work, call: Once, write: () => Reply): R
 }
 
 /** As settle.lua. The same idempotency key with another `key` may be in another object, so it is another operation everywhere. */
-export function settleOnce<Facts>(
+export function settleOnce<State>(
   work: Work,
   call: Settle,
-  settle: () => { readonly units: number; readonly facts: Facts },
-): Answered<Facts> | Expired {
+  settle: () => { readonly units: number; readonly facts: State },
+): SettleReply<State> | Expired {
   const { fingerprint, nonce } = call;
   const first = idempotent(work, { ...call, operation: `${call.operation} ${call.key}` }, () => {
     return { kind: "settled", ...settle(), fingerprint, nonce } as const;

@@ -10,17 +10,17 @@ import type {
 } from "../../shared/protocols/rate-limiting/store-operations.ts";
 import { idempotent, type Work } from "./idempotency.ts";
 
-type Wanted = CallOf<"putPolicy">;
+type PolicyWrite = CallOf<"putPolicy">;
 
 interface Stored
-  extends Pick<Wanted, "definition" | "continuity" | "timeZone" | "definitionRevision"> {
+  extends Pick<PolicyWrite, "definition" | "continuity" | "timeZone" | "definitionRevision"> {
   readonly revision: number;
   readonly since: number;
 }
 
 const POLICIES = "policies";
 
-export function putPolicy(work: Work, wanted: Wanted): ReplyOf<"putPolicy"> {
+export function putPolicy(work: Work, wanted: PolicyWrite): ReplyOf<"putPolicy"> {
   return idempotent(work, wanted, () => {
     const { name, definition, continuity, timeZone } = wanted;
     const policies = work.rows.named(POLICIES);
@@ -43,7 +43,7 @@ export function putPolicy(work: Work, wanted: Wanted): ReplyOf<"putPolicy"> {
   });
 }
 
-function compared(stored: Stored, wanted: Wanted) {
+function compared(stored: Stored, wanted: PolicyWrite) {
   const olderBy = stored.definitionRevision - wanted.definitionRevision;
   const isNumbered = wanted.definitionRevision > 0;
   if (isNumbered && olderBy > 0) return "unchanged";

@@ -13,7 +13,7 @@ import {
   boundedCache,
 } from "../../shared/kernel/bounded-cache.ts";
 import { shortHash } from "../../shared/kernel/short-hash.ts";
-import type { Judged, Verdict } from "./decision.ts";
+import type { CheckResult, Judged } from "./decision.ts";
 import { retryAfterMsOf } from "./decision.ts";
 import { isGcra, type Policy } from "./policy.ts";
 
@@ -35,7 +35,7 @@ export interface Blocked {
 const NUMBERS = ["limit", "windowMs", "burst"] as const;
 
 /** A check by the cached policy. */
-export interface Asked {
+export interface CheckInput {
   readonly policy: Pick<Policy, "algorithm" | "revision" | (typeof NUMBERS)[number]>;
   readonly cost: number;
 }
@@ -64,7 +64,7 @@ export function saysExactlyWhen({ policy, verdict }: Judged, cost: number): bool
 export function recall(
   blocked: BoundedCache<Blocked>,
   levels: readonly string[],
-  asked: readonly Asked[],
+  asked: readonly CheckInput[],
   nowMs: number,
 ): readonly Judged[] | null {
   const remembered = blocked.get(memoryKey(levels), nowMs);
@@ -109,7 +109,7 @@ function changeKey(level: string): string {
 /** The remembered verdicts with their times as of now, or null when the store must be asked. */
 export function stillBlocked(
   { judged, costs, revisions, sentAtMs, toldAtMs }: Blocked,
-  asked: readonly Asked[],
+  asked: readonly CheckInput[],
   nowMs: number,
 ): readonly Judged[] | null {
   const isOther = asked.some(({ policy, cost }, i) => {
@@ -134,13 +134,13 @@ export function stillBlocked(
 }
 
 /** The verdict of a window or a quota on a higher cost. A quota may have let the lower one pass, beside a policy that did not. */
-function inWindow(cost: number, _: Judged["policy"], verdict: Verdict): Verdict {
+function inWindow(cost: number, _: Judged["policy"], verdict: CheckResult): CheckResult {
   if (!verdict.allowed || cost <= verdict.remaining) return verdict;
   return { ...verdict, allowed: false, retryAfterMs: verdict.resetMs };
 }
 
 /** The verdict of `gcra` on a higher cost. */
-function atCost(cost: number, policy: Judged["policy"], verdict: Verdict): Verdict {
+function atCost(cost: number, policy: Judged["policy"], verdict: CheckResult): CheckResult {
   const retryAfterMs = Math.max(verdict.retryAfterMs, drainMsOf(cost, policy, verdict.resetMs));
   return { ...verdict, allowed: retryAfterMs === 0, retryAfterMs };
 }

@@ -1,7 +1,7 @@
 /**
  * @module
- * One decision: may this pass? It finds the policies, looks into the memory of the isolate, then asks the store. When
- * the store does not answer, the policies say what happens.
+ * Decides whether a request is allowed. It loads the policies, consults the isolate's cache of rejections, then calls the
+ * store. If the store is unavailable, the policies' `onError` decides.
  *
  * Invariants:
  *

@@ -1,7 +1,7 @@
-import type { Verdict } from "../../shared/protocols/rate-limiting/store-operations.ts";
+import type { CheckResult } from "../../shared/protocols/rate-limiting/store-operations.ts";
 import type { PolicyDefinition } from "./policy.ts";
 
-export type { Verdict };
+export type { CheckResult };
 
 /** A policy and its verdict: what headers and bodies are made of. */
 export interface Judged {
@@ -9,7 +9,7 @@ export interface Judged {
     PolicyDefinition,
     "algorithm" | "limit" | "windowMs" | "burst"
   >;
-  readonly verdict: Verdict;
+  readonly verdict: CheckResult;
 }
 
 /** How long until all of them may pass together. */

@@ -21,7 +21,7 @@ import type {
   Rate,
 } from "../../shared/protocols/rate-limiting/store-operations.ts";
 import type { LimiterAccess, LimitStore } from "./context.ts";
-import type { Verdict } from "./decision.ts";
+import type { CheckResult } from "./decision.ts";
 import { type Policy, periodOf } from "./policy.ts";
 import { knownPeriods } from "./quota/periods.ts";
 import { limitKeys } from "./redis/keys.ts";
@@ -59,7 +59,7 @@ export interface GcraVerdicts {
   readonly kind: "judged";
   /** Whether all passed. */
   readonly allowed: boolean;
-  readonly verdicts: readonly Verdict[];
+  readonly verdicts: readonly CheckResult[];
   /** By what each check was judged: the rate of the call, or a newer one. */
   readonly rates: readonly Rate[];
   /** Whether a level knew a newer policy than the call. */

@@ -33,7 +33,7 @@ export interface LimiterOptions {
   readonly token?: string | undefined;
   /** Instead of `url` and `token`: the `env` of a Worker. The limiter then counts where `rateLimit` does, in Redis or in Durable Objects. */
   readonly env?: WorkerEnv | undefined;
-  /** Keeps apart the applications that share a database. Default: the instance `main`, or the `INSTANCE` of `env`, and the tenant `app`. */
+  /** Separates applications that share a database. Default: the instance `main`, or the `INSTANCE` of `env`, and the tenant `app`. */
   readonly space?: LimitSpace | undefined;
   /** These four are the platform's own, unless a test replays something. */
   readonly clock?: Clock | undefined;
@@ -48,8 +48,8 @@ export interface Limiter {
 }
 
 /**
- * Makes a limiter for `rateLimit` where the default does not fit: for another database, or in Node. Make one for each isolate
- * or process and keep it, because it remembers who cannot pass yet.
+ * Creates a limiter for `rateLimit` when the default does not fit: for another database, or in Node. Create one per isolate
+ * or process and reuse it, because it caches rejections.
  *
  * @throws when `url` or `token` is missing or malformed, or `env` has no store
  * @example
@@ -68,10 +68,10 @@ export function createLimiter(options: LimiterOptions): Limiter {
 function newLimiter(options: LimiterOptions): Limiter {
   const { env, newId: id = newId } = options;
   const { clock = PLATFORM.clock, random = PLATFORM.random, sleep = PLATFORM.sleep } = options;
-  const place: Place =
+  const place: StoreLocation =
     env === undefined
       ? { instance: "main", database: upstashDatabase(databaseOf(options), clock) }
-      : placeOf(env);
+      : locationOf(env);
   const { space = { instance: place.instance, tenant: APP_TENANT } } = options;
   const memory = limiterMemory();
   return {
@@ -87,12 +87,12 @@ function newLimiter(options: LimiterOptions): Limiter {
   };
 }
 
-type Place = { readonly instance: string } & (
+type StoreLocation = { readonly instance: string } & (
   | { readonly database: RedisDatabase }
   | { readonly objects: ObjectLookup }
 );
 
-function placeOf(env: WorkerEnv): Place {
+function locationOf(env: WorkerEnv): StoreLocation {
   const { instance, redis, faults } = readMainRedis({ ...env });
   const objects = objectsOf(env);
   try {

@@ -25,7 +25,7 @@ import type { Policy } from "./policy.ts";
 import { roundUp } from "./round-up.ts";
 import { settleUsage } from "./settle-usage.ts";
 
-/** Who calls. Null, undefined and an empty text are nobody. */
+/** Identifies the caller. Null, undefined and an empty string mean anonymous. */
 type CallerId = string | null | undefined;
 
 export interface RateLimitOptions<E extends Env> {
@@ -37,7 +37,7 @@ export interface RateLimitOptions<E extends Env> {
   /**
    * 1 to 8 policies. Several must all be `gcra` or `quota`; a request then counts for all of them or for none.
    *
-   * A function chooses them for each request, such as by the customer's plan. What a caller has used of a `name` stays used when
+   * A function chooses them for each request, such as by the customer's plan. A caller's usage of a `name` is preserved when
    * `limit` or `burst` change, and with `gcra` also when `windowMs` does.
    */
   readonly policies: InlinePolicies | ((c: Context<E>) => InlinePolicies | Promise<InlinePolicies>);
@@ -53,11 +53,11 @@ export interface RateLimitOptions<E extends Env> {
    */
   readonly address?: ((c: Context<E>) => string | null | undefined) | undefined;
   /**
-   * How many units this request takes: an integer from 0 to the smallest `burst` of the policies. Default 1. A request that
-   * takes 0 also passes when nothing is left, and one that takes more than `burst` never: 422 `cost_too_high`.
+   * The units that this request consumes, rounded up. Default: 1. A cost of 0 is allowed even when nothing is left. A cost
+   * above the smallest `burst` of the policies is never allowed: 422 `cost_too_high`.
    */
   readonly cost?: ((c: Context<E>) => number | Promise<number>) | undefined;
-  /** Your own reply to a request over the limit. The headers are added to it. */
+  /** A custom response to a request over the limit. The headers are added to it. */
   readonly onLimited?:
     | ((c: Context<E>, retryAfterMs: number) => Response | Promise<Response>)
     | undefined;
@@ -66,12 +66,12 @@ export interface RateLimitOptions<E extends Env> {
 /** The middleware, which can also correct what a request was charged. */
 export interface RateLimiter<E extends Env> extends MiddlewareHandler<E> {
   /**
-   * Corrects the `cost` of a request when you know what it really took, such as the tokens of a language model. Call it in the
-   * route, or after the reply with `c.executionCtx.waitUntil`. What is given back may pass again at once. What exceeds the
-   * `cost` is charged even if it is not left: the next requests are then refused until it has come back.
+   * Corrects the `cost` of a request when you know its actual usage, such as the tokens of a language model. Call it in the
+   * route, or after the response with `c.executionCtx.waitUntil`. A refund is available at once. Usage above the
+   * `cost` can overdraw the key: further requests are then rejected until the balance recovers.
    *
-   * @param units all that the request took: an integer from 0 to 1,000,000
-   * @returns false when the store did not answer, now or when the request came: then the `cost` may stand
+   * @param units the request's total usage. A fraction is rounded up
+   * @returns false if the store was unavailable, now or when the request arrived. Then the `cost` may stand
    * @example
    * const tokens = rateLimit({ policies, cost: () => 1_000 });
    *
@@ -83,28 +83,28 @@ export interface RateLimiter<E extends Env> extends MiddlewareHandler<E> {
    */
   settle(c: Context, units: number): Promise<boolean>;
   /**
-   * Forgets all that the `user` of this request has used. Call it after the right password, and the limiter counts failures.
-   * If the request was counted by its address or API key, only its own cost is given back. Those are the same for many
-   * accounts, so whoever has one account could else go on guessing the passwords of the others.
+   * Clears the usage of this request's `user`. Call it after a correct password, so that only failures count.
+   * If the request was counted by its address or API key, only its own cost is refunded. Those are shared by many
+   * accounts, so the owner of one account could otherwise keep guessing the passwords of the others.
    *
-   * @returns false when the store did not answer, now or when the request came: then the count may stand
+   * @returns false if the store was unavailable, now or when the request arrived. Then the count may stand
    */
   reset(c: Context): Promise<boolean>;
 }
 
 /**
- * Lets a request pass, or answers 429 with `Retry-After` when a limit is used up. The route behind it then does not run.
+ * Allows a request, or responds with 429 and `Retry-After` if a limit is exceeded. The route then does not run.
  *
- * - It counts by the first that is there: `apiKey`, `user`, the address in `CF-Connecting-IP` (IPv6 by its first 64 bits).
+ * - It counts by the first of these that is set: `apiKey`, `user`, the address in `CF-Connecting-IP` (IPv6 by its first 64 bits).
  *   It never reads `X-Forwarded-For`, which any caller can write.
- * - While the store does not answer, `onError` decides. `open`: the request passes after at most 300 ms, with the header
+ * - While the store is unavailable, `onError` decides. `open`: the request is allowed after at most 300 ms, with the header
  *   `Kv-Limiter: fail-open`. `closed`: 503 `limiter_unavailable`. One `closed` policy is enough for a 503.
  * - It takes one round trip to the store, and none for a caller who is known to be over the limit.
- * - A request counts once, also if the same limiter stands before the app and before the route.
- * - Replies carry `RateLimit-Policy` and `RateLimit`. A limiter inside another one adds its policies to these lists.
+ * - A request counts once, also if the same limiter is registered for both the app and the route.
+ * - Responses carry `RateLimit-Policy` and `RateLimit`. A limiter inside another one adds its policies to these lists.
  * - Put it after `cors()`, which answers the browsers' preflight requests, and after what verifies credentials. Put it before what
  *   reads the body or costs time.
- * - It runs in Node, too. There nobody but the caller sets `CF-Connecting-IP`: say `address`.
+ * - It runs in Node, too. There the caller controls `CF-Connecting-IP`, so set `address`.
  *
  * @throws when an option is wrong; a function that returns a wrong `cost` or wrong `policies` makes that request a 500
  * @example
@@ -213,7 +213,7 @@ function idOf(option: "apiKey" | "user", id: unknown): string | undefined {
   const type = typeof id;
   assert(
     type !== "object" && type !== "function",
-    `\`${option}\` must return a text, not an ${type}`,
+    `\`${option}\` must return a string, not an ${type}`,
   );
   return String(id);
 }
@@ -292,7 +292,7 @@ async function decide(c: Context, ask: () => ReturnType<typeof check>): Promise<
 export const RATE_LIMITED = {
   status: 429,
   title: "Too many requests",
-  detail: "The limit is used up. Try again after the number of seconds in Retry-After.",
+  detail: "The rate limit is exceeded. Try again after the number of seconds in Retry-After.",
 } as const;
 
 function limited(c: Context, retryAfterMs: number): Response {
@@ -304,7 +304,7 @@ function tooCostly(c: Context): Response {
     status: 422,
     code: "cost_too_high",
     title: "Cost too high",
-    detail: "This request can never pass, because it takes more units than may pass at once.",
+    detail: "This request costs more than the rate limit allows at once. Send a smaller request.",
   });
 }
 
@@ -314,6 +314,6 @@ function unavailable(c: Context): Response {
     code: "limiter_unavailable",
     title: "Limiter unavailable",
     detail:
-      "The rate limiter cannot reach its store, and this route is closed while that lasts. Try again later.",
+      "The rate limiter cannot reach its store, so this route rejects requests for now. Try again later.",
   });
 }

@@ -16,13 +16,13 @@ import { attemptWrite, type Expired, type WriteAttempt } from "../../shared/kern
 import { type Operation, operationOf } from "../../shared/kernel/idempotency.ts";
 import { shortHash } from "../../shared/kernel/short-hash.ts";
 import {
-  type Answered,
   type Settle,
+  type SettleReply,
   weighted,
 } from "../../shared/protocols/rate-limiting/store-operations.ts";
 import { noteChange, noteCorrection } from "./blocked-cache.ts";
 import type { LimiterAccess } from "./context.ts";
-import type { Verdict } from "./decision.ts";
+import type { CheckResult } from "./decision.ts";
 import { byClock, CORRECTIONS_MAX, holdIdOf, levelOf, neverAgreed, rulesOf } from "./gcra.ts";
 import { doubtPolicy } from "./policies.ts";
 import { hasLevels, type Policy } from "./policy.ts";
@@ -40,7 +40,7 @@ export interface Settlement {
 }
 
 /** `facts`: what a check of cost 1 would be answered. */
-export type Settled = Answered<Verdict>;
+export type Settled = SettleReply<CheckResult>;
 
 /**
  * Charges more than a check has charged, or gives back. One round trip.
@@ -150,9 +150,9 @@ async function settleWindow(
   });
 }
 
-function withVerdict<Facts>(
-  reply: Answered<Facts> | Expired,
-  verdictOf: (facts: Facts) => Verdict,
+function withVerdict<State>(
+  reply: SettleReply<State> | Expired,
+  verdictOf: (facts: State) => CheckResult,
 ): Settled | Expired {
   return reply.kind === "settled" ? { ...reply, facts: verdictOf(reply.facts) } : reply;
 }

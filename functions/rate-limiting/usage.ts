@@ -5,7 +5,7 @@
  * Each function takes the counters to look at: one for a stored policy, and `possibleCounters` for an inline one.
  */
 import { attemptRead } from "../../shared/kernel/attempts.ts";
-import type { Place } from "../../shared/protocols/rate-limiting/store-operations.ts";
+import type { ScanPosition } from "../../shared/protocols/rate-limiting/store-operations.ts";
 import { MalformedReply } from "../../shared/redis/reply.ts";
 import {
   SCAN_REQUESTS_MAX,
@@ -14,7 +14,7 @@ import {
 } from "../http/key-value/skip-empty-pages.ts";
 import { noteChange, noteCorrection } from "./blocked-cache.ts";
 import { type LimiterAccess, timeLeft, writeOnce } from "./context.ts";
-import type { Verdict } from "./decision.ts";
+import type { CheckResult } from "./decision.ts";
 import { judgeGcra, levelOf } from "./gcra.ts";
 import { hasLevels, type Policy } from "./policy.ts";
 import { limitKeys } from "./redis/keys.ts";
@@ -28,14 +28,14 @@ interface Lookup {
   readonly key: string;
 }
 
-type Usage = Lookup & { readonly verdict: Verdict };
+type Usage = Lookup & { readonly verdict: CheckResult };
 
 /** What a check of cost 1 would return, by the counter that has the least left. Nothing is counted. One round trip. */
 export async function readUsage(
   access: LimiterAccess,
   counters: Counters,
   key: string,
-): Promise<Verdict> {
+): Promise<CheckResult> {
   const usages = await peek(
     access,
     counters.map((policy) => ({ policy, key })),
@@ -45,7 +45,7 @@ export async function readUsage(
   return strictest.verdict;
 }
 
-export type LimitedKey = { readonly key: string } & Pick<Verdict, "resetMs" | "retryAfterMs">;
+export type LimitedKey = { readonly key: string } & Pick<CheckResult, "resetMs" | "retryAfterMs">;
 
 /** Calls to Durable Objects have a separate and much higher limit, so one page can visit all objects of a tenant. */
 const OBJECT_STEPS_MAX = 40;
@@ -57,12 +57,12 @@ const OBJECT_STEPS_MAX = 40;
 export async function listLimited(
   access: LimiterAccess,
   counters: Counters,
-  start: Place,
-): Promise<ScanResult<LimitedKey, Place>> {
+  start: ScanPosition,
+): Promise<ScanResult<LimitedKey, ScanPosition>> {
   const { store, attempts } = access;
   const named = counters.map((policy) => ({ policy, prefix: prefixOf(access, policy) }));
   const prefix = named.map((one) => one.prefix).reduce(commonPrefix);
-  const step = async (cursor: Place | null) => {
+  const step = async (cursor: ScanPosition | null) => {
     const { names, next } = await attemptRead(attempts, (timeoutMs) =>
       store.run("scanCounts", { prefix, ...(cursor ?? start) }, timeoutMs),
     );

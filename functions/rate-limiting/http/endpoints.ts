@@ -42,14 +42,14 @@ const STORE_PROBLEMS = {
 const LIMIT_HEADERS = {
   "RateLimit-Policy": "For each policy: its name, the limit `q` and the window `w` in seconds",
   RateLimit:
-    "For each policy: its name, the units that are left (`r` and `a`), and the seconds until more may pass, or until a refused check may (`t` and `w`)",
+    "For each policy: its name, the units that are left (`r` and `a`), and the seconds until more are available, or until a rejected check can be retried (`t` and `w`)",
   "Kv-Limiter":
-    "`fail-open` when the store did not answer and the request passed because all its policies have `onError: open`",
+    "`fail-open` when the store was unavailable and the request was allowed because all its policies have `onError: open`",
 };
 
 const REFUSED_HEADERS = {
   ...LIMIT_HEADERS,
-  "Retry-After": "Seconds until the same check may pass, at least 1",
+  "Retry-After": "Seconds until the same check can be allowed, at least 1",
 };
 
 const CHECK_PROBLEMS = {
@@ -60,7 +60,7 @@ const CHECK_PROBLEMS = {
 
 export const PUT_POLICY = {
   operation: "rate-limiting.put-policy",
-  summary: "Create or change a policy. What callers have used stays used",
+  summary: "Create or change a policy. Existing usage is preserved",
   scope: "write",
   mutates: true,
   params: PolicyParams,
@@ -69,8 +69,7 @@ export const PUT_POLICY = {
   example: { algorithm: "gcra", limit: 5, windowMs: 10_000, onError: "closed" },
   replies: {
     200: {
-      description:
-        "The policy is changed, was the same already, or has a higher `definitionRevision`",
+      description: "The policy was updated, was unchanged, or has a higher `definitionRevision`",
       schema: PolicyReply,
     },
     201: { description: "The policy is created", schema: PolicyReply },
@@ -90,7 +89,7 @@ export const GET_POLICY = {
 
 export const DELETE_POLICY = {
   operation: "rate-limiting.delete-policy",
-  summary: "Delete a policy. Succeeds also when there is no such policy",
+  summary: "Delete a policy. Succeeds even if it does not exist",
   scope: "write",
   mutates: true,
   params: PolicyParams,
@@ -109,7 +108,7 @@ export const LIST_POLICIES = {
 
 export const CHECK = {
   operation: "rate-limiting.check",
-  summary: "Check whether something may pass, and count it if so. A repeated request counts again",
+  summary: "Check a key, and count it if it is allowed. A retry counts again",
   scope: "write",
   mutates: true,
   params: PolicyParams,
@@ -117,12 +116,12 @@ export const CHECK = {
   example: { key: "docs-example" },
   replies: {
     200: {
-      description: "It may pass, and is counted",
+      description: "Allowed and counted",
       schema: VerdictReply,
       headers: LIMIT_HEADERS,
     },
     429: {
-      description: "It may not pass, and is not counted",
+      description: "Rejected and not counted",
       schema: VerdictReply,
       headers: REFUSED_HEADERS,
     },
@@ -140,12 +139,12 @@ export const CHECK_ALL = {
   example: { checks: [{ policy: "docs-example", key: "docs-example" }] },
   replies: {
     200: {
-      description: "It may pass by all policies, and is counted by all",
+      description: "Allowed and counted by all policies",
       schema: VerdictsReply,
       headers: LIMIT_HEADERS,
     },
     429: {
-      description: "At least one policy refuses it, and none counts it",
+      description: "At least one policy rejects it, and none counts it",
       schema: VerdictsReply,
       headers: REFUSED_HEADERS,
     },
@@ -155,7 +154,7 @@ export const CHECK_ALL = {
 
 export const RESERVE = {
   operation: "rate-limiting.reserve",
-  summary: "Reserve units of a `gcra` or `quota` until they are settled, or return by themselves",
+  summary: "Reserve units of a `gcra` or `quota` until they are settled, or expire",
   scope: "write",
   mutates: true,
   params: PolicyParams,
@@ -164,7 +163,7 @@ export const RESERVE = {
   replies: {
     200: { description: "The units are reserved", schema: ReservedReply, headers: LIMIT_HEADERS },
     429: {
-      description: "They are not left, and nothing is reserved",
+      description: "Not enough units are left, and nothing is reserved",
       schema: ReservedReply,
       headers: REFUSED_HEADERS,
     },
@@ -174,7 +173,7 @@ export const RESERVE = {
 
 export const SETTLE = {
   operation: "rate-limiting.settle",
-  summary: "Settle what was really used: give back a part of the checked cost, or charge more",
+  summary: "Settle the actual usage: refund part of the checked cost, or charge more",
   scope: "write",
   mutates: true,
   params: PolicyParams,
@@ -183,11 +182,11 @@ export const SETTLE = {
   headers: [IDEMPOTENCY_KEY],
   replies: {
     200: {
-      description: "It is settled. The other fields say what a check of cost 1 would be answered",
+      description: "Settled. The other fields are what a check of cost 1 would return",
       schema: SettledReply,
       headers: {
         "Idempotency-Replayed":
-          "`true` when this is the answer to an earlier request with the same Idempotency-Key or reservation",
+          "`true` when this is the stored response to an earlier request with the same Idempotency-Key or reservation",
       },
     },
   },
@@ -200,11 +199,11 @@ export const SETTLE = {
 
 export const GET_USAGE = {
   operation: "rate-limiting.get-usage",
-  summary: "Read what a check of cost 1 would be answered, without counting one",
+  summary: "Read what a check of cost 1 would return, without counting one",
   scope: "read",
   mutates: false,
   params: KeyParams,
-  replies: { 200: { description: "The answer that a check would get", schema: VerdictReply } },
+  replies: { 200: { description: "The result that a check would return", schema: VerdictReply } },
   problems: { 404: ["no_such_policy"], ...STORE_PROBLEMS },
 } as const satisfies EndpointSpec;
 
@@ -221,11 +220,11 @@ export const LIST_LIMITED = {
 
 export const RESET_USAGE = {
   operation: "rate-limiting.reset-usage",
-  summary: "Reset a key: forget what it has used of the policy",
+  summary: "Reset a key: clear its usage of the policy",
   scope: "write",
   mutates: true,
   params: KeyParams,
-  replies: { 204: { description: "The key has used nothing" } },
+  replies: { 204: { description: "The key has its full allowance" } },
   problems: { 404: ["no_such_policy"], ...STORE_PROBLEMS },
 } as const satisfies EndpointSpec;
 
@@ -335,7 +334,7 @@ export const PROTECTED = {
   scope: "read",
   mutates: false,
   replies: {
-    200: { description: "The request passed", schema: ProtectedReply, headers: LIMIT_HEADERS },
+    200: { description: "The request was allowed", schema: ProtectedReply, headers: LIMIT_HEADERS },
   },
   problems: { 429: ["rate_limited"], ...STORE_PROBLEMS, 503: ["limiter_unavailable"] },
 } as const satisfies EndpointSpec;

@@ -24,7 +24,7 @@ import {
   LIMITER_USAGE,
 } from "./endpoints.ts";
 import { checkReply, fieldsOf, reserveReply, settleReply } from "./replies.ts";
-import { cursorOf, placeOf } from "./schema.ts";
+import { cursorOf, positionOf } from "./schema.ts";
 
 export const limiterRoutes: readonly Endpoint[] = [
   endpoint("POST /limiter/check", LIMITER_CHECK, async (call) => {
@@ -50,7 +50,11 @@ export const limiterRoutes: readonly Endpoint[] = [
   }),
   endpoint("POST /limiter/limited", LIMITER_LIMITED, async (call) => {
     const { policy, cursor } = call.body;
-    const page = await listLimited(inlineAccessOf(call), possibleCounters(policy), placeOf(cursor));
+    const page = await listLimited(
+      inlineAccessOf(call),
+      possibleCounters(policy),
+      positionOf(cursor),
+    );
     const keys = page.items.map((item) => ({ ...item, key: clientOfKey(item.key) }));
     return json({ keys, cursor: cursorOf(page.next) }, 200);
   }),

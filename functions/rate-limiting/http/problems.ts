@@ -18,7 +18,7 @@ export const refuse = problemsOf({
     status: 409,
     title: "Policy differs",
     detail:
-      "A policy of this name exists, and the fields listed in errors cannot be changed: what callers have used would be forgotten. Use another name, or delete the policy first.",
+      "A policy with this name exists, and the fields listed in errors cannot be changed without losing its counts. Use another name, or delete the policy first.",
   },
   same_revision: SAME_REVISION,
   too_many_policies: {
@@ -30,21 +30,21 @@ export const refuse = problemsOf({
     status: 422,
     title: "Not combinable",
     detail:
-      "Only policies with the algorithm gcra or quota can be checked together. Check the other ones one by one.",
+      "Only policies with the algorithm gcra or quota can be checked together. Check other policies separately.",
     outcome: "not_applied",
   },
   not_reservable: {
     status: 422,
     title: "Not reservable",
     detail:
-      "Only policies with the algorithm gcra or quota have reservations. With the others, check an estimated cost and settle the difference.",
+      "Only policies with the algorithm gcra or quota support reservations. With the others, check an estimated cost and settle the difference.",
     outcome: "not_applied",
   },
   cost_too_high: {
     status: 422,
     title: "Cost too high",
     detail:
-      "This check can never pass, because its cost is higher than the burst of the policy. Lower the cost, or raise the burst.",
+      "The cost exceeds the policy's burst, so this check can never be allowed. Lower the cost, or raise the limit or burst.",
     outcome: "not_applied",
   },
   rate_limited: RATE_LIMITED,

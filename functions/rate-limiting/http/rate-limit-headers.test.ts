@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import type { Verdict } from "../decision.ts";
+import type { CheckResult } from "../decision.ts";
 import { type Policy, parsePolicy } from "../policy.ts";
 import { rateLimitHeaders } from "./rate-limit-headers.ts";
 
@@ -23,7 +23,7 @@ function readList(text: string | undefined) {
   });
 }
 
-function listsOf(...judged: readonly (readonly [Policy, Verdict])[]) {
+function listsOf(...judged: readonly (readonly [Policy, CheckResult])[]) {
   const headers = rateLimitHeaders({
     kind: "judged",
     allowed: judged.every(([, { allowed }]) => allowed),

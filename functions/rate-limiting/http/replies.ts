@@ -10,7 +10,7 @@ import { json } from "../../http/reply.ts";
 import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
 import type { Decision, NamedCheck, Undecidable } from "../check.ts";
 import type { LimiterAccess } from "../context.ts";
-import type { Verdict } from "../decision.ts";
+import type { CheckResult } from "../decision.ts";
 import { hasLevels } from "../policy.ts";
 import { type Settlement, settleUsage } from "../settle-usage.ts";
 import { refuse } from "./problems.ts";
@@ -65,7 +65,12 @@ export function undecidable(decision: Undecidable, fields: CheckFields): Refusal
     case "not_combinable":
     case "not_reservable":
       return refuse(decision.kind, {
-        errors: [{ at: fields.policy(which), message: "is a policy with another algorithm" }],
+        errors: [
+          {
+            at: fields.policy(which),
+            message: "must be a policy with the algorithm gcra or quota",
+          },
+        ],
       });
     case "cost_too_high":
       return refuse(decision.kind, {
@@ -80,14 +85,14 @@ export function noSuchPolicy(name: string, at = "path.policy"): Refusal {
   });
 }
 
-function verdictOf(decision: Decision): Verdict {
+function verdictOf(decision: Decision): CheckResult {
   const [verdict] = verdictsOf(decision);
   assert(verdict !== undefined, "a decision has a verdict for each check");
   return verdict;
 }
 
 /** When the store did not answer, nobody knows what is left: the reply then promises nothing more. */
-export function verdictsOf(decision: Decision): readonly Verdict[] {
+export function verdictsOf(decision: Decision): readonly CheckResult[] {
   if (decision.kind === "judged") return decision.judged.map(({ verdict }) => verdict);
   return decision.policies.map(({ limit }) => ({
     allowed: true,

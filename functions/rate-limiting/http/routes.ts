@@ -46,7 +46,7 @@ import {
   undecidable,
   verdictsOf,
 } from "./replies.ts";
-import { cursorOf, placeOf } from "./schema.ts";
+import { cursorOf, positionOf } from "./schema.ts";
 
 export const rateLimitingRoutes = [
   endpoint("GET /policies", LIST_POLICIES, async (call) =>
@@ -120,7 +120,7 @@ export const rateLimitingRoutes = [
     const access = accessOf(call);
     const policy = await knownPolicy(access, name);
     if (policy === null) return noSuchPolicy(name);
-    const { items, next } = await listLimited(access, [policy], placeOf(call.query.cursor));
+    const { items, next } = await listLimited(access, [policy], positionOf(call.query.cursor));
     return json({ keys: items, cursor: cursorOf(next) }, 200);
   }),
   endpoint("DELETE /policies/{policy}/keys/{key}", RESET_USAGE, (call) =>

@@ -3,7 +3,7 @@
  * The shapes of requests and replies. `endpoints.ts` says which endpoint has which.
  */
 import * as z from "zod";
-import type { Place } from "../../../shared/protocols/rate-limiting/store-operations.ts";
+import type { ScanPosition } from "../../../shared/protocols/rate-limiting/store-operations.ts";
 import { isScanCursor } from "../../../shared/redis/scan.ts";
 import { DefinitionRevision } from "../../http/definition-revision.ts";
 import { implicitConstraint } from "../../http/openapi/implicit-constraint.ts";
@@ -43,33 +43,33 @@ const Units = z.int().min(1);
 const definition = {
   algorithm: z.enum([...ALGORITHMS, "quota"]).meta({
     description:
-      "`gcra` is exact: units come back one by one. `quota` starts anew with each day, week or month. Both go by the clock of the store, and only they can be combined in one check. The others go by the clock of the Worker",
+      "`gcra` is exact, and refills one unit at a time. `quota` resets each day, week or month. Both use the store's clock, and only they can be combined in one check. The others use the Worker's clock",
   }),
-  limit: Units.meta({ description: "How many units may pass in each window or period" }),
+  limit: Units.meta({ description: "Units allowed per window or period" }),
 };
 
 const WindowMs = z.int().min(1).meta({
-  description: "Length of the window in milliseconds. Of a quota: how long its period is at most",
+  description:
+    "Length of the window in milliseconds. For a quota: the longest length of its period",
 });
 
 const OnError = z.enum(ON_ERROR).meta({
   description:
-    "What happens while the store does not answer. `closed`: checks fail with 503 shortly before the deadline. `open`: checks pass after 300 ms",
+    "What happens while the store is unavailable. `closed` (the default): checks fail with 503 shortly before the deadline. `open`: checks are allowed after 300 ms",
 });
 
 const Burst = Units.meta({
-  description:
-    "How many units may pass at once. Only with `gcra` and `token-bucket`. Default: the limit",
+  description: "Units allowed at once. Only with `gcra` and `token-bucket`. Default: the limit",
 });
 
 const calendar = {
   period: z
     .enum(PERIODS)
     .optional()
-    .meta({ description: "Only with `quota`: when it starts anew. A week begins on Monday" }),
+    .meta({ description: "Only with `quota`: when it resets. Weeks start on Monday" }),
   timeZone: TimeZone.optional().meta({
     description:
-      "Only with `quota`: at whose midnight a period begins, such as `Europe/Berlin`. Default: `UTC`",
+      "Only with `quota`: the time zone at whose midnight periods start, such as `Europe/Berlin`. Default: `UTC`",
     examples: ["Europe/Berlin"],
   }),
 };
@@ -124,7 +124,7 @@ export const PolicyReply = z.strictObject({
   burst: Burst,
   onError: OnError,
   ...calendar,
-  revision: z.int().min(1).meta({ description: "Rises with each change of the policy" }),
+  revision: z.int().min(1).meta({ description: "Increases with each change of the policy" }),
   definitionRevision: DefinitionRevision,
 });
 
@@ -197,30 +197,30 @@ export const VerdictReply = z.strictObject({
   allowed: z.boolean(),
   limit: Units,
   remaining: z.int().min(0).meta({
-    description: "How many units may pass now",
+    description: "Units available now",
   }),
   resetMs: Ms.meta({
     description:
-      "Milliseconds until all units are back. With an algorithm other than `gcra`: until the window or period ends",
+      "Milliseconds until the allowance is full again. With an algorithm other than `gcra`: until the window or period ends",
   }),
   retryAfterMs: Ms.meta({
     description:
-      "Milliseconds until the same check may pass, if nothing else passes before; 0 when it passed",
+      "Milliseconds until the same check can be allowed, if nothing else is consumed first. 0 if it was allowed",
   }),
 });
 
 /** A cursor is `<part>.<after>`. */
-export function cursorOf(position: Place | null): string | null {
+export function cursorOf(position: ScanPosition | null): string | null {
   return position && `${position.part}.${position.after}`;
 }
 
-export function placeOf(cursor: string): Place {
+export function positionOf(cursor: string): ScanPosition {
   const [part = "", ...after] = cursor.split(".");
   return { part: cursor === "" ? "0" : part, after: after.join(".") };
 }
 
 export const LimitedQuery = z.strictObject({
-  cursor: pageCursor((cursor) => isScanCursor(placeOf(cursor).part)),
+  cursor: pageCursor((cursor) => isScanCursor(positionOf(cursor).part)),
 });
 
 export const LimitedReply = z.strictObject({
@@ -238,14 +238,14 @@ export const ReservedReply = VerdictReply.extend({
 export const SettledReply = VerdictReply.extend({
   settled: z.int().meta({
     description:
-      "The part of `units` that took effect. Nobody gets back more than the key has used, and a key owes at most `limit` units",
+      "The part of `units` that took effect. A refund never exceeds the usage, and a key owes at most `limit` units",
   }),
 });
 
 export const VerdictsReply = z.strictObject({
   allowed: z
     .boolean()
-    .meta({ description: "True when all policies let it pass. Only then it is counted" }),
+    .meta({ description: "True if all policies allow it. Only then is it counted" }),
   results: z.array(VerdictReply).meta({ description: "In the order of the checks" }),
 });
 

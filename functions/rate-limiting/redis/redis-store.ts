@@ -4,7 +4,6 @@
  */
 import type { Expired } from "../../../shared/kernel/attempts.ts";
 import {
-  type Answered,
   type CallOf,
   KEEP_MS_MIN,
   KEYS_LOOKED_AT,
@@ -12,6 +11,7 @@ import {
   type Rate,
   type ReplyOf,
   type Settle,
+  type SettleReply,
   type StepName,
 } from "../../../shared/protocols/rate-limiting/store-operations.ts";
 import type {
@@ -262,10 +262,10 @@ function verdictOf([passes, remaining = 0, resetMs = 0, retryAfterMs = 0]: reado
   return { allowed: passes === 1, remaining, resetMs, retryAfterMs };
 }
 
-function answered<Facts>(
+function answered<State>(
   reply: readonly RedisReply[],
-  factsOf: (numbers: readonly number[]) => Facts,
-): Answered<Facts> | Expired {
+  factsOf: (numbers: readonly number[]) => State,
+): SettleReply<State> | Expired {
   const [kind, answer, isReplay] = reply;
   if (kind === "mismatch") return { kind: "idempotency_mismatch" };
   if (kind !== "settled") return expired(reply);

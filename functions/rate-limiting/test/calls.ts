@@ -3,7 +3,7 @@
  * Calls of the limiter, shortened for tests.
  */
 import { checkNamed } from "../check.ts";
-import type { Verdict } from "../decision.ts";
+import type { CheckResult } from "../decision.ts";
 import { knownPolicy, putPolicy } from "../policies.ts";
 import type { PolicyDefinition } from "../policy.ts";
 import { type Settled, settleUsage } from "../settle-usage.ts";
@@ -30,7 +30,7 @@ export function createCalls(fixture: Fixture) {
       if (kind !== "changed") throw new Error(`the policy is ${kind}`);
     },
 
-    async check(policy: string, key = "ann", cost = 1): Promise<Verdict> {
+    async check(policy: string, key = "ann", cost = 1): Promise<CheckResult> {
       const decision = await checkNamed(fixture.request(), [{ policy, key, cost }]);
       const [first] = decision.kind === "judged" ? decision.judged : [];
       if (first === undefined) throw new Error(`the decision is ${decision.kind}`);

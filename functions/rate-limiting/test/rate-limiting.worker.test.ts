@@ -211,9 +211,7 @@ describe("checks over HTTP", () => {
     expect((await call("GET", `/policies/${gcra}/keys/ann`)).body.remaining).toBe(2);
   });
 
-  it("accept keys of any characters and length, and up to eight policies", async ({
-    expect,
-  }) => {
+  it("accept keys of any characters and length, and up to eight policies", async ({ expect }) => {
     const policy = await newPolicy();
     const status = async (key: unknown) => (await check(policy, { key })).status;
     expect(await status("ä".repeat(256))).toBe(200);

@@ -4,13 +4,13 @@
  */
 
 import { weighted } from "../../../shared/protocols/rate-limiting/store-operations.ts";
-import type { Verdict } from "../decision.ts";
+import type { CheckResult } from "../decision.ts";
 import type { Policy } from "../policy.ts";
 import { slidingWaitMs } from "./sliding-window.ts";
 
 type Rules = Pick<Policy, "limit" | "windowMs">;
 
-interface Asked {
+interface CheckInput {
   readonly allowed: boolean;
   /** By the Worker's clock. */
   readonly nowMs: number;
@@ -19,14 +19,14 @@ interface Asked {
 /** @param used units in this window */
 export function fixedVerdict(
   { limit, windowMs }: Rules,
-  { allowed, nowMs, used }: Asked & { readonly used: number },
-): Verdict {
+  { allowed, nowMs, used }: CheckInput & { readonly used: number },
+): CheckResult {
   const resetMs = windowMs - (nowMs % windowMs);
   const remaining = Math.max(0, limit - used);
   return { allowed, limit, remaining, resetMs, retryAfterMs: allowed ? 0 : resetMs };
 }
 
-export interface Sliding extends Asked {
+export interface Sliding extends CheckInput {
   readonly cost: number;
   /** Units in this window, and in the previous one. */
   readonly used: number;
@@ -36,7 +36,7 @@ export interface Sliding extends Asked {
 export function slidingVerdict(
   rules: Rules,
   { allowed, nowMs, cost, used, usedBefore }: Sliding,
-): Verdict {
+): CheckResult {
   const { limit, windowMs } = rules;
   const sinceStartMs = nowMs % windowMs;
   const before = weighted(usedBefore, sinceStartMs, windowMs);
@@ -50,7 +50,7 @@ export function slidingVerdict(
   };
 }
 
-export interface Bucket extends Asked {
+export interface Bucket extends CheckInput {
   readonly cost: number;
   /** Less than 0 when the key owes some. */
   readonly tokens: number;
@@ -60,7 +60,7 @@ export interface Bucket extends Asked {
 export function bucketVerdict(
   { limit, windowMs }: Rules,
   { allowed, nowMs, cost, tokens, refilledAtMs }: Bucket,
-): Verdict {
+): CheckResult {
   const afterMs = (refills: number) => refilledAtMs + refills * windowMs - nowMs;
   const retryAfterMs = allowed ? 0 : afterMs(Math.ceil((cost - tokens) / limit));
   return { allowed, limit, remaining: Math.max(0, tokens), resetMs: afterMs(1), retryAfterMs };

@@ -9,7 +9,7 @@
 import type { Clock } from "../../../shared/kernel/time.ts";
 import { refilled, weighted } from "../../../shared/protocols/rate-limiting/store-operations.ts";
 import type { LimiterAccess, LimitStore } from "../context.ts";
-import type { Verdict } from "../decision.ts";
+import type { CheckResult } from "../decision.ts";
 import type { Policy } from "../policy.ts";
 import { type LimitKeys, limitKeys } from "../redis/keys.ts";
 import { bucketVerdict, fixedVerdict, slidingVerdict } from "./decision.ts";
@@ -40,7 +40,7 @@ export function windowPort(
 export async function peekWindows(
   { store, keys, clock, leftMs }: WindowPort,
   checks: readonly Omit<WindowCheck, "cost">[],
-): Promise<Verdict[]> {
+): Promise<CheckResult[]> {
   const nowMs = Math.floor(clock());
   const reads = checks.flatMap((check) => {
     const names = windowKeys({ keys, clock: () => nowMs }, check).slice(0, 2);
@@ -84,7 +84,7 @@ export function windowKeys(
 export async function judgeWindow(
   { store, keys, clock, leftMs }: WindowPort,
   { policy, key, cost }: WindowCheck,
-): Promise<Verdict> {
+): Promise<CheckResult> {
   const { algorithm, limit, windowMs, burst } = policy;
   const nowMs = Math.floor(clock());
   const call = { key, limit, windowMs, nowMs, cost, charges: true } as const;

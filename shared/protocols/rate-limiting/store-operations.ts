@@ -10,11 +10,14 @@ export interface Steps {
   fixedWindow: Step<Counter & Charge, Passed & Pick<Counted, "used">>;
   slidingWindow: Step<Counter & Charge & { readonly previous: string }, Passed & Counted>;
   tokenBucket: Step<Bucket & Charge, Passed & Tokens>;
-  settleLevel: Step<SettleLevel, Answered<Verdict> | StaleLevels | OtherClock | Expired>;
-  settleCounter: Step<Counter & Settle, Answered<Counted & Then> | Expired>;
-  settleBucket: Step<Bucket & Settle, Answered<Tokens & Then> | Expired>;
+  settleLevel: Step<SettleLevel, SettleReply<CheckResult> | StaleLevels | OtherClock | Expired>;
+  settleCounter: Step<Counter & Settle, SettleReply<Counted & Then> | Expired>;
+  settleBucket: Step<Bucket & Settle, SettleReply<Tokens & Then> | Expired>;
   /** The names of levels, counters and buckets in one part of the store. */
-  scanCounts: Step<CountsPart, { readonly names: readonly string[]; readonly next: Place | null }>;
+  scanCounts: Step<
+    CountsPart,
+    { readonly names: readonly string[]; readonly next: ScanPosition | null }
+  >;
   /** In the order of the names: the value of a counter, or a bucket as it is stored. Null for what does not exist. */
   readWindows: Step<ReadWindows, readonly (number | Tokens | null)[]>;
   reset: Step<Reset, { readonly kind: "reset" } | Expired>;
@@ -45,7 +48,7 @@ export const EXACT_MAX = 9e15;
 export const HOLDS_MAX = 1_000;
 
 /** The result of one check. */
-export interface Verdict {
+export interface CheckResult {
   readonly allowed: boolean;
   /** Units per window. */
   readonly limit: number;
@@ -99,7 +102,7 @@ export interface LevelsJudged {
   readonly kind: "judged";
   /** Whether all passed. */
   readonly allowed: boolean;
-  readonly verdicts: readonly Omit<Verdict, "limit">[];
+  readonly verdicts: readonly Omit<CheckResult, "limit">[];
 }
 
 /** Nothing was done. `newer` has for each level the newer policy that it names, or null. */
@@ -146,7 +149,7 @@ interface Charge {
   readonly charges: true;
 }
 
-type Passed = Pick<Verdict, "allowed">;
+type Passed = Pick<CheckResult, "allowed">;
 type Counted = Readonly<Record<"used" | "usedBefore", number>>;
 export type Tokens = Readonly<Record<"tokens" | "refilledAtMs", number>>;
 /** As they were when the settlement was first answered. */
@@ -171,12 +174,12 @@ interface SettleLevel extends Settle, LevelRules {
   readonly ends: number;
 }
 
-export type Answered<Facts> =
+export type SettleReply<State> =
   | {
       readonly kind: "settled";
       /** The part that took effect. */
       readonly units: number;
-      readonly facts: Facts;
+      readonly facts: State;
       /** An earlier request with this idempotency key got this answer. */
       readonly isReplay: boolean;
     }
@@ -187,14 +190,14 @@ export type Answered<Facts> =
 export const KEYS_LOOKED_AT = 1_000;
 
 /** Where a list of keys goes on. */
-export interface Place {
+export interface ScanPosition {
   /** Digits: the cursor of Redis, or the number of an object. The first is 0. */
   readonly part: string;
   /** Only in an object: the last key that was looked at, or empty. */
   readonly after: string;
 }
 
-interface CountsPart extends Place {
+interface CountsPart extends ScanPosition {
   /** How the names start. */
   readonly prefix: string;
 }

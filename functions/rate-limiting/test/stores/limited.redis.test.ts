@@ -3,10 +3,10 @@ import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
 import { hash32 } from "../../../../shared/kernel/hash32.ts";
 import {
   KEYS_LOOKED_AT,
-  type Place,
+  type ScanPosition,
 } from "../../../../shared/protocols/rate-limiting/store-operations.ts";
 import { judgeGcra, levelOf } from "../../gcra.ts";
-import { placeOf } from "../../http/schema.ts";
+import { positionOf } from "../../http/schema.ts";
 import { putPolicy } from "../../policies.ts";
 import { type Policy, type PolicyDefinition, quotaOf } from "../../policy.ts";
 import { type LimitedKey, listLimited } from "../../usage.ts";
@@ -32,14 +32,14 @@ async function stored(
 
 async function pagesOf(fixture: Fixture, policy: Policy): Promise<(readonly LimitedKey[])[]> {
   const pages: (readonly LimitedKey[])[] = [];
-  for (let place: Place | null = placeOf(""); place !== null; ) {
+  for (let place: ScanPosition | null = positionOf(""); place !== null; ) {
     const { items, next } = await listLimited(
       fixture.request({ deadlineMs: 50_000 }),
       [policy],
       place,
     );
     pages.push(items);
-    place = next && placeOf(`${next.part}.${next.after}`);
+    place = next && positionOf(`${next.part}.${next.after}`);
   }
   return pages;
 }
@@ -101,7 +101,7 @@ describe("the list of limited keys", () => {
       await judgeGcra(access.store, checks, { charges: true });
     }
     const firstPage = () =>
-      listLimited(fixture.request({ deadlineMs: 50_000 }), [policy], placeOf(""));
+      listLimited(fixture.request({ deadlineMs: 50_000 }), [policy], positionOf(""));
     await firstPage();
     expect(await roundTrips(redis, firstPage)).toBe(30);
     expect(keysIn(await pagesOf(fixture, policy))).toHaveLength(20);
