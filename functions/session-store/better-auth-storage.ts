@@ -27,8 +27,9 @@ const OUTDATED = ["outdated_object", "no_such_endpoint"];
 /** The second attempt follows the deletion of a `Counter` whose window has ended. */
 const INCREMENTS_MAX = 2;
 
-type Storage = Pick<Values, "get" | "entry" | "set" | "update" | "delete"> &
-  Partial<Pick<Store, "increment">>;
+type Storage = Pick<Values, "get" | "entry" | "set" | "update" | "delete"> & {
+  readonly increment?: Store["increment"] | undefined;
+};
 
 /** How a count is stored without `increment`, which stores a plain number. */
 interface Counter {
