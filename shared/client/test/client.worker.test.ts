@@ -88,9 +88,8 @@ describe("a cached value", () => {
 
   it("is loaded by the next caller when the first one is gone", async () => {
     const id = newName();
-    await new Promise<void>((begun) => {
-      void kv.cached(id, () => new Promise(() => begun()));
-    });
+    // Takes the grant, and sends no heartbeat.
+    await kv.request("GET /cache-aside/loaded/{id}", { path: { id } });
     expect(await kv.cached(id, async () => 1)).toBe(1);
   });
 
@@ -142,7 +141,7 @@ describe("a cached value", () => {
     expect(await kv.cached(id, load)).toHaveLength(300_000);
   });
 
-  it("is loaded at once each time while the service does not answer", async () => {
+  it("is loaded after one quick retry while the service does not answer", async () => {
     let asked = 0;
     const fetch = () => {
       asked += 1;
@@ -150,7 +149,7 @@ describe("a cached value", () => {
     };
     const away = createClient({ ...SERVICE, fetch });
     expect(await away.cached(newName(), async () => 7)).toBe(7);
-    expect(asked).toBe(1);
+    expect(asked).toBe(2);
   });
 
   it("is not loaded if the service refuses the caller", async () => {
