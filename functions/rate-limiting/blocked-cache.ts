@@ -12,6 +12,7 @@ import {
   type BoundedCacheOptions,
   boundedCache,
 } from "../../shared/kernel/bounded-cache.ts";
+import { isolateWide } from "../../shared/kernel/isolate-wide.ts";
 import { shortHash } from "../../shared/kernel/short-hash.ts";
 import type { CheckResult, Judged } from "./decision.ts";
 import { retryAfterMsOf } from "./decision.ts";
@@ -94,7 +95,9 @@ export function noteChange(
 }
 
 /** When levels were last reset or settled. The middleware and `kv.limiter` each have their own cache of rejections. */
-const corrections = /* @__PURE__ */ boundedCache<number>(BLOCKED);
+const corrections = /* @__PURE__ */ isolateWide("limiter-corrections@1", () =>
+  boundedCache<number>(BLOCKED),
+);
 
 /** Invalidates the rejections by this level in every cache of the isolate. */
 export function noteCorrection(level: string, nowMs: number): void {
