@@ -17,8 +17,8 @@
 -- clock steps back, nothing drains until it reaches at_ms again, but for no longer than one window after back_ms, the
 -- time when a check first saw the clock behind. back_ms is 0 while the clock is not behind.
 --
--- A quota does not drain, so it is computed in whole units: `unit` is 1 instead of window_ms. It is stored as a multiple
--- of window_ms all the same, which can be far above 2^53. Dividing and rounding recovers up to 2^51 units exactly.
+-- A quota does not drain, so it is computed in whole units: `unit` is 1 instead of window_ms. It is still stored as a
+-- multiple of window_ms, which can be far above 2^53. Dividing and rounding recovers up to 2^51 units exactly.
 --
 -- `newer` is the newer policy that the level refers to: revision, limit, window_ms, burst. A caller must change nothing
 -- if it is set, or if there is no level because `periods` does not include the current period (quota.lua).
