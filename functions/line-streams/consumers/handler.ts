@@ -14,7 +14,6 @@ import { after, type Clock, type Random } from "../../../shared/kernel/time.ts";
 import { warnOnce } from "../../../shared/kernel/warn-once.ts";
 import type { Settlement } from "../acknowledge.ts";
 import type { MessageFetcher } from "./fetch-messages.ts";
-import { loggable } from "./loggable-error.ts";
 import type { ConsumedMessage } from "./registry.ts";
 import type { ConsumedGroup } from "./schedule-wakeup.ts";
 import { type BudgetedCall, reportsSubrequestLimit } from "./subrequest-budget.ts";
@@ -84,7 +83,6 @@ export class Handler {
     }
   }
 
-  /** Logs an error of our own. These contain no user data. */
   report(error: unknown, message?: Message, advice = ""): void {
     const { topic, group } = this.#of;
     console.error(`${topic}.${group}: message ${message?.id} has failed.${advice}`, error);
@@ -94,10 +92,10 @@ export class Handler {
   #reportThrown(error: unknown, message: Message, advice = ""): void {
     const { declared } = this.#source;
     const onError = "handle" in declared ? declared.onError : undefined;
-    if (onError === undefined || advice !== "") this.report(loggable(error), message, advice);
+    if (onError === undefined || advice !== "") this.report(error, message, advice);
     // Also if it is asynchronous, its own failure must not keep the message from being returned.
     void (async () => onError?.(error, this.#consumed(message)))().catch((thrown: unknown) =>
-      this.report(loggable(thrown), message, " Its onError has thrown too."),
+      this.report(thrown, message, " Its onError has thrown too."),
     );
   }
 

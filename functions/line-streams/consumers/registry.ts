@@ -26,8 +26,8 @@ interface HandlerFunctions<Env> {
   /** @param signal aborted after `timeoutMs`, and when the message is lost and will be redelivered */
   handle(message: ConsumedMessage, env: Env, signal: AbortSignal): unknown;
   /**
-   * Receives what `handle` throws, and timeouts. Default: logs the error's class and stack, but not its message, which may
-   * contain user data. Pass `console.error` to log everything.
+   * Receives what `handle` throws, and timeouts. Default: logs the error. Set it to keep user data in
+   * error messages out of the log, or to report errors elsewhere.
    */
   onError?(error: unknown, message: ConsumedMessage): void;
 }

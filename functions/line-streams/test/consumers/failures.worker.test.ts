@@ -14,7 +14,7 @@ beforeEach(() => {
 afterEach(() => void vi.restoreAllMocks());
 
 describe("a handler in `consumers`", () => {
-  it("leaves its error in the dead letter, and only the error's class in the log", async ({
+  it("leaves its error in the dead letter, and in the log", async ({
     expect,
   }) => {
     const cause = new TypeError("no mailbox\n    at secret");
@@ -26,8 +26,7 @@ describe("a handler in `consumers`", () => {
       { lastError: `PermanentError: secret, caused by ${cause}`, permanent: true },
     ]);
     expect(seen).toHaveLength(1);
-    expect(logged.join()).toMatch(/became a dead letter.*threw PermanentError.*failures.worker/s);
-    expect(logged.join()).not.toContain("secret");
+    expect(logged.join()).toMatch(/became a dead letter.*has failed.*PermanentError: secret/s);
   });
 
   it("is aborted after `timeoutMs`, which frees its slot and its key", async ({ expect }) => {
