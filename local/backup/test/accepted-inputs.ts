@@ -38,7 +38,10 @@ function text(bytesMax: number, unit = character) {
   return fc.oneof(short, short, short.map(filled));
 }
 
-const name = text(128, fc.constantFrom(..."Az09._~:@-", "__proto__"));
+const PLAIN = [..."Az09._~:@-", "__proto__"];
+const plainName = text(128, fc.constantFrom(...PLAIN));
+/** With the escapes that the library writes for other characters. */
+const name = text(128, fc.constantFrom(...PLAIN, "=7C", "=2F", "=FF"));
 const timeZone = optional(fc.constantFrom("UTC", "utc", "Asia/Kathmandu", "Pacific/Kiritimati"));
 const revision = optional(between(1, Number.MAX_SAFE_INTEGER));
 
@@ -94,7 +97,7 @@ function json({ bytesMax, depthMax }: { readonly bytesMax: number; readonly dept
 }
 
 export const item = fc.record({
-  id: name,
+  id: plainName,
   value: json({ bytesMax: LIMITS.valueBytes, depthMax: LIMITS.jsonDepth }),
 });
 
@@ -137,6 +140,7 @@ export const policy = fc.record({
     fc.record({ algorithm: fc.constantFrom("fixed-window", "sliding-window"), windowMs }),
     fc.record({
       algorithm: fc.constant("quota"),
+      limit: between(1, 10 ** 15 - 1),
       period: fc.constantFrom("day", "week", "month"),
       timeZone,
     }),
