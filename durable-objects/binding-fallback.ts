@@ -1,4 +1,4 @@
-// The whole module: an older runtime has no `exports`, and would refuse an import by name.
+// Imports the whole module: an older runtime has no `exports`, and would reject a named import.
 import * as runtime from "cloudflare:workers";
 import { announce } from "../shared/config/exported-objects.ts";
 

@@ -4,7 +4,8 @@
  * into sorted tables, and compactions merge these tables in the background (O'Neil et al., "The Log-Structured
  * Merge-Tree", 1996; LevelDB, "impl").
  *
- * 1. A write is answered after it was appended to the log. The platform holds the reply back until the log is on disk.
+ * 1. A write is acknowledged after it has been appended to the log. The platform holds the reply back until the log is
+ *    on disk.
  * 2. Background work runs one piece at a time: a flush, a step of a compaction, a deletion of tables.
  * 3. A write that the store has no capacity for is rejected before any part of it was applied.
  */

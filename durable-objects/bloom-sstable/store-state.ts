@@ -3,7 +3,7 @@
  * The state of a store in memory: the memtables, the levels, and how both are rebuilt after a restart.
  *
  * 1. A write is in the memtable only if its row is in the log. So everything that a reader sees survives a crash.
- * 2. A memtable that is being flushed (`frozen`) still answers reads, after the new memtable and before all tables.
+ * 2. A memtable that is being flushed (`frozen`) still serves reads, after the new memtable and before all tables.
  */
 import { type Levels, sizeOfLevel, tablesFor } from "./compaction/levels.ts";
 import { PinnedTables } from "./compaction/pinned-tables.ts";

@@ -1,9 +1,11 @@
 /**
  * @module
- * How a coordinator without stored rows begins: it reads the ring from the nodes, or creates one if no node knows any.
+ * Bootstraps a coordinator that has no stored rows: it reads the ring from the nodes, or creates one if no node knows
+ * any.
  *
- * Each node stores the newest configuration that it has promised. A later configuration has the holders or the members of
- * that one as its holders, and two of them have promised it. So if two of each answer and know no later one, there is none.
+ * Each node stores the newest configuration that it has promised. A later configuration has the holders or the members
+ * of that one as its holders, and two of them have promised it. So if two of each respond and know of no later one,
+ * there is none.
  */
 import type { Configuration } from "../../shared/protocols/coordinator-ring/configuration.ts";
 import {

@@ -2,8 +2,8 @@
  * @module
  * Decides from probes whether a node is alive.
  *
- * After one failure a node is suspect and is probed again at once. After two in a row it is down. After two answers in a
- * row it is alive again, so a flapping node does not cause an election each time.
+ * After one failure a node is suspect and is probed again at once. After two in a row it is down. After two successful
+ * probes in a row it is alive again, so a flapping node does not cause an election each time.
  *
  * Two kinds of failures do not count, because the fault is probably on this side: failures of a round that took much
  * longer than its timeouts, and failures of most nodes at once. In the second case no node could take over anyway.

@@ -1,6 +1,6 @@
 /**
  * @module
- * Calls to nodes that may not answer. Any error other than an UpstreamError is a bug and is thrown on.
+ * Calls to nodes that may not respond. Any error other than an UpstreamError is a bug and is rethrown.
  */
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 

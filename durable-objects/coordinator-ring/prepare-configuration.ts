@@ -2,8 +2,9 @@
  * @module
  * Prepares configurations on the nodes before they are published.
  *
- * New nodes of a partition are emptied and admitted. All others promise the new epoch. When two holders have promised, and
- * the new leader is one of them, no write can be acknowledged under an older epoch any more. Every step may be repeated.
+ * New nodes of a partition are emptied and admitted. All others promise the new epoch. When two holders have promised,
+ * and the new leader is one of them, no write can be acknowledged under an older epoch any more. Every step is
+ * idempotent.
  */
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import {

@@ -1,8 +1,8 @@
 /**
  * @module
- * What the coordinator has stored in SQLite. Its messages leave only after the rows are durable (output gates of Durable
- * Objects), so a restarted object knows at least what it has told the nodes. An instance that has been replaced but still
- * runs can store nothing, so it gets no new epoch, and nodes refuse its old ones.
+ * The coordinator's persistent state in SQLite. Its messages leave only after the rows are durable (output gates of
+ * Durable Objects), so a restarted object knows at least what it has told the nodes. An instance that has been replaced
+ * but still runs can store nothing, so it gets no new epoch, and nodes reject its old ones.
  */
 import type { Assignment } from "../../shared/protocols/coordinator-ring/assignment.ts";
 import { OperationTable } from "../admin-operations-table.ts";

@@ -6,8 +6,8 @@
  * epoch first gets a ballot of this epoch on the leader, and is copied from there. After the last page the leader knows
  * all acknowledged writes, and the others have the same data.
  *
- * Requires that the others have promised the epoch, so that their older records no longer change. A page may be repeated,
- * and may be left unfinished.
+ * Requires that the others have promised the epoch, so that their older records no longer change. A page may be retried
+ * or left unfinished.
  */
 import type { Expired } from "../../shared/kernel/attempts.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";

@@ -1,9 +1,9 @@
 /**
  * @module
  * Finds nodes that have lost their data. Such a node has also forgotten the locks of other Redlock clients, and would
- * let a second holder in. Redlock's authors therefore keep it away for as long as a lease can last ("Distributed
- * Locks with Redis", on crash recovery). Here, its vote that a lock is free does not count for the longest lease of
- * this service.
+ * let a second holder in. Redlock's authors therefore quarantine it for as long as a lease can last ("Distributed Locks
+ * with Redis", on crash recovery). Here, its vote that a lock is free does not count for the longest lease of this
+ * service.
  *
  * A loss is noticed because the node no longer knows the highest fencing token of the space. Once most nodes have
  * lost their data, there is nothing left to protect, and all votes count again. Leases of this space are safe in any

@@ -2,8 +2,9 @@
  * @module
  * The highest fencing token that each resource has seen.
  *
- * Tokens of a space rise, whatever the lock. So a resource can be forgotten when nobody holds a lease from before its highest
- * token: all tokens that are still good are higher. What is lower than a forgotten token may be outdated, and is refused.
+ * Tokens of a space increase monotonically across all its locks. So a resource can be forgotten when nobody holds a
+ * lease from before its highest token: all tokens that are still valid are higher. A token below a forgotten one may be
+ * stale, and is rejected.
  */
 import { RESOURCES_MAX } from "../../shared/protocols/distributed-lock/limits.ts";
 import { readRows, type Sql } from "../sql.ts";

@@ -172,7 +172,7 @@ export class StreamMonitor extends DurableObject<WorkerEnv> implements MonitorOb
       return;
     }
     const isFailed = done === "failed";
-    // Doubled without end, so that old messages are deleted at last, and a store that stays away is hardly ever asked.
+    // Doubles without a cap, so that old messages are eventually deleted, and a store that stays down is rarely called.
     const everyMs = isFailed ? 2 * watched.everyMs : MAINTENANCE_MS_MIN;
     if (everyMs !== watched.everyMs) sql.exec("UPDATE watched SET everyMs = ?", everyMs);
     const nextInMs = isFailed ? everyMs : done.nextInMs;

@@ -1,21 +1,21 @@
 /**
  * @module
- * The polls that wait for messages of one topic: which of them has to look, and when.
+ * The long polls waiting on one topic: which of them has to fetch, and when.
  *
- * A waiter looks for messages itself, and comes back here when it has found none. It is `looking` from the moment when it
- * registers or is woken until it comes back, and `waiting` in between.
+ * A waiter fetches messages itself, and returns here if there are none. It is `looking` from the moment when it
+ * registers or is woken until it returns, and `waiting` in between.
  *
  * Invariants:
  *
- * 1. After each wake-up of a group, at least one of its waiters begins a look. One that is waiting is woken. If there is
- *    none, one that is looking may have looked too early, and is told to look again when it comes back.
- * 2. A waiter that leaves before such a second look passes it on to another one. So does a waiter that never comes back:
+ * 1. After each wake-up of a group, at least one of its waiters starts a fetch. One that is waiting is woken. If there
+ *    is none, one that is `looking` may have fetched too early, and is told to fetch again when it returns.
+ * 2. A waiter that leaves before such a second fetch passes it on to another one. So does a waiter that never returns:
  *    it is removed after `LOOK_MS_MAX`.
- * 3. A wake-up wakes one waiter of a group, not all. A waiter that finds more than it can take says so, and the next one
- *    is woken. While `LOOKS_AT_ONCE_MAX` of the group are looking, one of those takes the wake-up instead: otherwise a
- *    backlog would wake consumers faster than the store can serve them.
- * 4. A change of a key wakes all its waiters, but only as slots become free (`wakeup-throttle.ts`). While one is queued, others
- *    are looking and have timers, so the object does not hibernate and lose the queue.
+ * 3. A wake-up wakes one waiter of a group, not all. A waiter that finds more than it can take says so, and the next
+ *    one is woken. While `LOOKS_AT_ONCE_MAX` of the group are fetching, one of those takes the wake-up instead:
+ *    otherwise a backlog would wake consumers faster than the store can serve them.
+ * 4. A change of a key wakes all its waiters, but only as slots become free (`wakeup-throttle.ts`). While one is
+ *    queued, others are fetching and have timers, so the object does not hibernate and lose the queue.
  */
 import type { After, Timer } from "../../shared/kernel/time.ts";
 import {

@@ -1,13 +1,13 @@
 /**
  * @module
- * What the hub knows of the health of the deployment, and when the stores may be asked for more.
+ * The hub's view of the deployment's health, and when the stores may be probed again.
  *
  * Invariants:
  *
- * 1. Each look at the stores is given to one caller: a survey at most every `STATS_EVERY_MS`, the marker every `MARKER_MS`.
- *    Beside these, a group that is in doubt (`stalled-groups.ts`) gets one look at its topic.
- * 2. Only what was used since its last look is looked at. So watching a deployment that nobody uses sends no command.
- * 3. The main Redis is emptied if a marker that it has had is missing. The marker never expires.
+ * 1. Each probe of the stores is assigned to one caller: a stats request at most every `STATS_EVERY_MS`, the marker
+ *    every `MARKER_MS`. In addition, a group that may be stalled (`stalled-groups.ts`) gets one probe of its topic.
+ * 2. Only what was used since its last probe is probed. So monitoring an idle deployment sends no command.
+ * 3. The main Redis counts as flushed if a marker that it once had is missing. The marker never expires.
  */
 
 import type {

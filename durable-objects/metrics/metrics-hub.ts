@@ -3,8 +3,9 @@
  * The Durable Object that aggregates the metrics of all isolates. The class is a thin shell: `counter-totals.ts` sums,
  * `health-state.ts` evaluates health, and `counter-rows.ts` persists.
  *
- * It sets no alarm and no timer. An alarm costs a written row, and a timer a second of the object's time for each second,
- * which is about as dear. So it stores when it is called, and an isolate calls until its counts are stored.
+ * It sets no alarm and no timer. An alarm costs a written row, and a timer a second of the object's time for each
+ * second, which is about as expensive. So it persists when it is called, and an isolate calls until its counts are
+ * stored.
  */
 import { DurableObject } from "cloudflare:workers";
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";

@@ -4,7 +4,7 @@
  * consumers have been silent since. A group is tracked from its first poll, so one that never had a consumer cannot
  * stall.
  *
- * A group that falls silent after a look that may have left messages behind is in doubt. One survey decides.
+ * A group that falls silent after a fetch that may have left messages behind is suspect. One stats request settles it.
  */
 import type { Place, Sign, StoppedGroup } from "../../shared/protocols/metrics/health-signals.ts";
 

@@ -1,17 +1,18 @@
 /**
  * @module
- * Looks after the three nodes that vote. One round does what is due, in this order:
+ * Maintains the three voting nodes. One round does what is due, in this order:
  *
- * 1. *Look*: ask each node whether it has its data.
- * 2. *Found*, once: give all nodes their first votes, only when all of them say that they are empty. Which candidates
- *    are admitted is stored first, so a node that loses its data in between is not taken for a new one.
+ * 1. *Probe*: check whether each node still has its data.
+ * 2. *Bootstrap* ("found"), once: give all nodes their first votes, only when all of them report that they are empty.
+ *    Which candidates are admitted is stored first, so a node that loses its data in between is not mistaken for a new
+ *    one.
  * 3. *Recover* a node that has lost its data (`recover-node.ts`). Both other nodes are needed. All records are compared
  *    after that.
- * 4. *Replay* hints to a node that was away, and compare all records if an operator asked for it or hints are missing
- *    (`repair.ts`).
- * 5. *Collect* what is left of deleted records (`collect-tombstones.ts`), until nothing is.
+ * 4. *Replay* hints to a node that was unavailable, and compare all records if an operator requested it or hints are
+ *    missing (`repair.ts`).
+ * 5. *Collect* tombstones (`collect-tombstones.ts`), until none are left.
  *
- * A round may stop anywhere: the next one continues from the rows and from what the nodes say.
+ * A round may stop anywhere: the next one resumes from the stored rows and the nodes' state.
  */
 import { newBallot } from "../../shared/protocols/quorum-consistency/ballot.ts";
 import {
@@ -50,12 +51,12 @@ export interface Next {
   readonly isBlocked: boolean;
 }
 
-/** A node has missed a record, has lost its data, or answers after it was away. */
+/** A node has missed a record, has lost its data, or responds again after an outage. */
 export type News = "missed" | "empty" | "back";
 
 const AT_ONCE: Next = { inMs: 0, isBlocked: false };
 const BLOCKED: Next = { inMs: 500, isBlocked: true };
-/** The longest pause while a node stays away. Each round costs a request to each node. */
+/** The longest pause while a node stays unavailable. Each round costs a request to each node. */
 const BLOCKED_MS_MAX = 3_600_000;
 /** Stripes that are compared in one step. */
 const STRIPES_AT_ONCE = 4;
@@ -108,7 +109,7 @@ export class NodeMaintenance {
     const awaited = quorum.voters.flatMap(({ id }, at) => (standings[at] === null ? [id] : []));
     if (awaited.join() !== rows.facts.awaited.join()) rows.note({ awaited });
     const bootstrap = rows.operations.running().find(({ kind }) => kind === "bootstrap");
-    // Not while a node is away: the others would lose their data, and could not be founded again.
+    // Not while a node is unavailable: the others would lose their data, and could not be bootstrapped again.
     if (bootstrap !== undefined) {
       if (awaited.length > 0) return BLOCKED;
       // A node that votes in between was restored from a backup, and has its records again.

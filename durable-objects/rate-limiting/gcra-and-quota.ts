@@ -1,7 +1,8 @@
 /**
  * @module
- * `gcra` and quotas, by the rules of gcra-state.lua, quota.lua, gcra-decision.lua, gcra.lua and settle-gcra.lua in `functions/rate-limiting/redis/`.
- * The reasons stand there. `test/stores/parity.redis.test.ts` of that pattern holds both to the same answers.
+ * `gcra` and quotas, by the rules of gcra-state.lua, quota.lua, gcra-decision.lua, gcra.lua and settle-gcra.lua in
+ * `functions/rate-limiting/redis/`. The reasoning is in those scripts. `test/stores/parity.redis.test.ts` of that
+ * pattern checks that both give the same results.
  */
 import {
   type CallOf,

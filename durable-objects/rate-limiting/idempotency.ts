@@ -1,6 +1,6 @@
 /**
  * @module
- * Writes that take effect once. The answer has a row of its own, because a busy key has many of them.
+ * Idempotent writes. Each stored result has its own row, because a busy key has many of them.
  */
 import type { Expired } from "../../shared/kernel/attempts.ts";
 import type {

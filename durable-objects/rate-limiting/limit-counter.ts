@@ -2,7 +2,8 @@
  * @module
  * The store of a limiter without Redis. The class is a shell: `operations.ts` decides, `rows.ts` stores.
  *
- * No count is in memory, and the platform lets a reply leave only when its rows are stored. So an eviction changes no answer.
+ * No count is in memory, and the platform holds a reply back until its rows are durable. So an eviction changes no
+ * result.
  */
 import { DurableObject } from "cloudflare:workers";
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";

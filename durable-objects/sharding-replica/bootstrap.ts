@@ -1,9 +1,9 @@
 /**
  * @module
- * Starts the directory for the first time, and continues after a shard has lost its data.
+ * Bootstraps the directory, and recovers after a shard has lost its data.
  *
- * The owners are decided and saved first, then the shards are told, then the Workers. So the directory can crash at any
- * point and continue from there.
+ * The owners are decided and saved first, then the shards are notified, then the Workers. So the directory can crash at
+ * any point and resume from there.
  */
 import type { StoreShard } from "../../shared/config/databases.ts";
 import { takeBack } from "./cutover.ts";

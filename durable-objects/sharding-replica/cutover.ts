@@ -1,16 +1,16 @@
 /**
  * @module
- * Gives copied slots to their new owner. For this short time no shard takes their writes:
+ * Hands copied slots to their new owner. For this short time no shard accepts their writes:
  *
- *     fence      the source refuses writes; the last changes are copied; the digests must be equal
+ *     fence      the source rejects writes; the last changes are copied; the digests must be equal
  *     hand over  the target gets the mark `own`; the map names it
  *
  * Invariants:
  *
- * 1. No two shards take writes of a slot. The target becomes the owner only after the source is fenced. The source
+ * 1. No two shards accept writes of a slot. The target becomes the owner only after the source is fenced. The source
  *    becomes the owner again only if the target cannot become it any more (`disown`), or if no map names the target (a
  *    rollback).
- * 2. If the target does not answer, the source takes writes again, unless the target may already own the slot.
+ * 2. If the target does not respond, the source accepts writes again, unless the target may already own the slot.
  */
 import {
   change,
@@ -95,7 +95,7 @@ export async function giveBack({ rows, storeOf }: Movers, { source, slots }: Lot
 }
 
 /**
- * Gives slots back to their sources and starts their moves anew. If the target already owns a slot, the map is
+ * Returns slots to their sources and restarts their moves from scratch. If the target already owns a slot, the map is
  * corrected instead, and that slot counts as switched.
  */
 async function abandon(movers: Movers, slots: readonly number[]): Promise<void> {

@@ -1,7 +1,7 @@
 /**
  * @module
- * Every operation of the shard directory, which decides which shard owns which slots. Workers ask it for the
- * shard map every few seconds, and whenever a shard tells them that their map is old.
+ * Every operation of the shard directory, which decides which shard owns which slots. Workers fetch the shard map from
+ * it every few seconds, and whenever a shard reports that their map is stale.
  */
 import type { StoreShard } from "../../shared/config/databases.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";

@@ -122,7 +122,7 @@ const SWITCHED: Steps = {
   handing_over: cutOver,
 };
 /**
- * For slots that must finish their move: those moving back, and those started anew while others are already cleaned up.
+ * For slots that must finish their move: those moving back, and those restarted while others are already cleaned up.
  */
 const TO_THE_END: Steps = { ...SWITCHED, switched: clean };
 

@@ -4,7 +4,7 @@
  * does: copy, catch up, compare, switch, undo).
  *
  * Each shard keeps an index of its records by the sequence of their last change. So the target can copy what has
- * changed since the last copy, again and again. Only the last few changes are copied while nobody takes writes.
+ * changed since the last copy, repeatedly. Only the last few changes are copied while writes are blocked.
  *
  *     prepare   the target is emptied, then marked `importing`
  *     copy      records in the order of their last change, until there are no more
@@ -16,9 +16,10 @@
  *
  * Invariants:
  *
- * 1. Each step can be repeated from its beginning, even if it was half done and copies of its calls still arrive.
- * 2. A copied record never replaces a newer change. The target takes in only newer records, and remembers deletions for
- *    `TOMBSTONE_MS`. If a deletion was forgotten before it was copied, the digests differ and the copy starts anew.
+ * 1. Each step can be retried from the start, even if it was half done and duplicates of its calls still arrive.
+ * 2. A copied record never replaces a newer change. The target accepts only newer records, and remembers deletions for
+ *    `TOMBSTONE_MS`. If a deletion was forgotten before it was copied, the digests differ and the copy restarts from
+ *    scratch.
  */
 import type { Clock } from "../../shared/kernel/time.ts";
 import { sequenceOf, TOMBSTONE_MS } from "../../shared/protocols/sharding-replica/sequence.ts";

@@ -4,7 +4,7 @@
  * and when one is removed.
  *
  * The marks on the shards outlive the directory. When the directory starts with an empty database, it takes the owners
- * from the marks. Only if no shard has any mark are the slots assigned anew.
+ * from the marks. Only if no shard has any mark are the slots assigned from scratch.
  */
 import type { StoreShard } from "../../shared/config/databases.ts";
 import {

@@ -1,16 +1,16 @@
 /**
  * @module
- * Promotes a replica to the primary of its shard, when an operator asks for it.
+ * Promotes a replica to the primary of its shard, at an operator's request.
  *
  * Replication is asynchronous: the last acknowledged writes of the old primary may not have reached any replica. So no
  * promotion happens automatically, and the reply says how much can be lost. A promotion that stops halfway can leave
- * the shard without a primary until the old one answers, or until another promotion succeeds.
+ * the shard without a primary until the old one responds, or until another promotion succeeds.
  *
  * Invariants:
  *
- * 1. Once the new primary serves requests, the old one acknowledges no write. It is fenced; if it does not answer, the
+ * 1. Once the new primary serves requests, the old one acknowledges no write. It is fenced; if it does not respond, the
  *    promotion waits until no Worker has a map that names it.
- * 2. If the old primary answers, nothing is lost: the replica must have received the fence, and so everything before
+ * 2. If the old primary responds, nothing is lost: the replica must have received the fence, and so everything before
  *    it.
  * 3. A running migration continues afterwards. Slots that it left between two shards get an owner first.
  */

@@ -42,7 +42,7 @@ export interface Move {
   readonly importEpoch: number;
   /** The target has all changes of the source up to this sequence. */
   readonly cursor: number;
-  /** How often the copy was started anew because both sides differed. */
+  /** How often the copy was restarted because the two sides differed. */
   readonly restarts: number;
 }
 

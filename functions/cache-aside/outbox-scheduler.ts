@@ -3,8 +3,8 @@
  * Schedules the draining of the outbox (`outbox.ts`): shortly after a response, for all recent writes together. Nothing runs
  * while there are no requests.
  *
- * There are three reasons to settle: a write was confirmed, a write has left a tombstone, or a read that asked Postgres has
- * seen rows that other writes have left. Two runs may overlap, because all that they do may be done twice.
+ * There are three reasons to drain it: a write was confirmed, a write has left a tombstone, or a read that queried
+ * Postgres has seen rows that other writes have left. Two runs may overlap, because everything they do is idempotent.
  */
 import { type Pending, settle } from "./outbox.ts";
 import type { AfterReply, CacheStores } from "./stores.ts";

@@ -3,11 +3,11 @@
  * Reads many items through the cache, all with one request to Redis. For those that are not cached there is one more, then one
  * query, and one request that caches what it has found.
  *
- * Each item has the promises of a single read (`read.ts`). In addition:
+ * Each item has the guarantees of a single read (`read.ts`). In addition:
  *
  * 1. What this read has loaded is cached before it waits for what others are loading. So nobody waits for it longer than for
  *    a single read.
- * 2. An item that cannot be had in time does not keep the others back.
+ * 2. An item that cannot be loaded in time does not hold up the others.
  */
 import { attemptRead } from "../../shared/kernel/attempts.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";

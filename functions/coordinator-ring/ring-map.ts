@@ -1,8 +1,8 @@
 /**
  * @module
- * The isolate's cached map: which nodes serve which partition. An old map does no harm, because the nodes refuse
- * requests with an old epoch; then the request asks the coordinator for a new map. Otherwise the map is renewed in the
- * background and no request waits for it.
+ * The isolate's cached map: which nodes serve which partition. A stale map does no harm, because the nodes reject
+ * requests with an old epoch; then the request fetches a new map from the coordinator. Otherwise the map is refreshed
+ * in the background and no request waits for it.
  */
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import type { Clock } from "../../shared/kernel/time.ts";

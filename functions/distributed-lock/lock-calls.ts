@@ -4,9 +4,9 @@
  *
  * Invariants:
  *
- * 1. A repeated `acquire` has the same id and tells how long it has waited. So it gets its place back after a restart
- *    of the object, and a lost answer never takes a lock twice.
- * 2. A caller that stops waiting tells the object. So a lock is never left to somebody who has gone.
+ * 1. A retried `acquire` has the same id and reports how long it has waited. So it gets its queue position back after a
+ *    restart of the object, and a lost response never takes a lock twice.
+ * 2. A caller that stops waiting notifies the object. So a lock is never granted to a caller that has left.
  */
 
 import type { LockServer } from "../../durable-objects/distributed-lock/lock-server.ts";

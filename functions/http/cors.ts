@@ -3,8 +3,8 @@
  * Which browsers may call (Fetch standard, "CORS protocol"). Calls carry a bearer key and no cookie, and then
  * credentials are never allowed; or they carry a session cookie, and then they are, to origins that are named.
  *
- * Hono's own middleware answers every OPTIONS, also of paths that do not exist, and makes a second Response
- * of each reply; this adds headers to the reply there is.
+ * Hono's own middleware responds to every OPTIONS, even for paths that do not exist, and creates a second Response for
+ * each reply; this adds headers to the existing reply.
  */
 import type { Context } from "hono";
 import { isListed } from "../../shared/config/origins.ts";

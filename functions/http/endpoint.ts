@@ -1,7 +1,7 @@
 /**
  * @module
- * An endpoint is plain data: where it is, what it accepts and answers, and its handler. The declaration is checked before
- * the handler runs (`perform.ts`), names the operation in the metrics, and is printed in the OpenAPI document.
+ * An endpoint is plain data: where it is, what it accepts and returns, and its handler. The declaration is checked
+ * before the handler runs (`perform.ts`), names the operation in the metrics, and is printed in the OpenAPI document.
  */
 import type * as z from "zod";
 import type { Scope } from "../../shared/config/scopes-and-tenants.ts";

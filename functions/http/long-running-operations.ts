@@ -1,7 +1,7 @@
 /**
  * @module
- * Long-running operations on nodes. The call that starts one answers 202 with an id; `GET …/operations/{operation}` shows
- * the progress.
+ * Long-running operations on nodes. The call that starts one returns 202 with an id; `GET …/operations/{operation}`
+ * shows the progress.
  */
 import * as z from "zod";
 import type { EndpointSpec } from "./endpoint.ts";

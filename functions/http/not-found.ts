@@ -1,6 +1,6 @@
 /**
  * @module
- * The answer when no endpoint matches: 405 if the path exists with another method (204 for OPTIONS), else 404.
+ * The response when no endpoint matches: 405 if the path exists with another method (204 for OPTIONS), else 404.
  */
 import type { Context } from "hono";
 import type { RouterRoute } from "hono/types";

@@ -1,6 +1,6 @@
 /**
- * Makes ids that name a request in replies and log lines: a random part of the isolate, and a count. Unique
- * beyond doubt without asking for randomness each time; they are names, not secrets.
+ * Generates ids that identify a request in replies and log lines: a random part per isolate, and a counter. Unique in
+ * practice without drawing randomness each time; they are names, not secrets.
  */
 export function requestIds(random: () => number): () => string {
   let prefix = "";

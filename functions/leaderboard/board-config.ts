@@ -5,9 +5,9 @@
  *     <revision> <createdAtMs> 1 desc best earliest daily,weekly ordinal
  *     <revision> <createdAtMs> 2 desc best earliest daily,weekly dense Europe/Berlin
  *
- * The `1` or `2` is the version of the format; `-` stands for no windows. Only a board with dense ranks or a time zone has
- * version 2, so that earlier Workers refuse those and serve all others. Scripts compare the whole stored text with the one
- * that the Worker has cached, so a Worker never acts on a configuration that has been replaced.
+ * The `1` or `2` is the version of the format; `-` stands for no windows. Only a board with dense ranks or a time zone
+ * has version 2, so that earlier Workers reject those and serve all others. Scripts compare the whole stored text with
+ * the one that the Worker has cached, so a Worker never acts on a configuration that has been replaced.
  */
 import { MalformedReply } from "../../shared/redis/reply.ts";
 import type { Order } from "./score-encoding.ts";

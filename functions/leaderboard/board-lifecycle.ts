@@ -2,8 +2,8 @@
  * @module
  * Creating, resetting and deleting a board.
  *
- * Every call has an operation id. The store keeps what it answered to that id until the call has expired, and
- * answers a late copy of the call the same. So a late copy neither brings a deleted board back nor clears a new one.
+ * Every call has an operation id. The store retains the result for that id until the call has expired, and returns it
+ * for a late duplicate of the call. So a duplicate neither restores a deleted board nor clears a new one.
  */
 import { attemptWrite } from "../../shared/kernel/attempts.ts";
 import { ANSWER_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";

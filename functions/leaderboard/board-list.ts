@@ -2,11 +2,11 @@
  * @module
  * Lists the boards of a tenant. The store has no index of them, so each page scans part of its keys.
  *
- * A look that finds more boards than a page takes is made again for the next page, which goes on behind the last name. It is
- * then twice as long, so that it reaches as far as before although keys were added. So a board that exists all the time is
- * in some page, and now and then in two.
+ * A scan that finds more boards than fit on a page is repeated for the next page, which continues after the last name.
+ * It is then twice as long, so that it reaches as far as before although keys were added. So a board that exists
+ * throughout appears on some page, and occasionally on two.
  *
- * In a large store with thousands of boards one look would find enough for many pages. There the next pages look at fewer
+ * In a large store with thousands of boards one scan would find enough for many pages. There the next pages scan fewer
  * keys, about as many as fill half a page, so that each board is looked up once and not again for every page.
  */
 import { attemptRead } from "../../shared/kernel/attempts.ts";

@@ -1,9 +1,9 @@
 /**
  * @module
- * What a call to the leaderboard needs: the store, the cached configuration of the board, and the day, which says
- * which windows are open. Each script compares the day with the store's clock, as it compares the cached configuration
- * with the stored one (`cached-config.ts`). So a wrong cache or a wrong Worker clock costs one more round trip, and
- * never leads to a wrong answer.
+ * What a call to the leaderboard needs: the store, the cached configuration of the board, and the day, which says which
+ * windows are open. Each script compares the day with the store's clock, as it compares the cached configuration with
+ * the stored one (`cached-config.ts`). So a wrong cache or a wrong Worker clock costs one more round trip, and never
+ * leads to a wrong result.
  */
 import type { Attempts } from "../../shared/kernel/attempts.ts";
 import type { BoundedCache, BoundedCacheOptions } from "../../shared/kernel/bounded-cache.ts";

@@ -6,12 +6,12 @@
  *
  * 1. A submit changes the all-time ranking and those of the windows together, or none of them. A batch is one
  *    submit; its results are those of submitting its scores one after another.
- * 2. A submit takes effect at most once, however often and however late copies of it arrive. Every copy gets
- *    the first answer. A refusal is kept like any other answer, so it stays final even if an earlier copy is
- *    still on its way.
- * 3. A copy that was sent before a reset never takes effect after it: it names the board's revision.
- * 4. An answer belongs to one revision of the board. After a reset, a new request with the same idempotency key is a new
- *    submit. So who retries because the response was lost counts once on the new board.
+ * 2. A submit takes effect at most once, however often and however late duplicates of it arrive. Every duplicate gets
+ *    the first result. A rejection is stored like any other result, so it stays final even if an earlier attempt is
+ *    still in flight.
+ * 3. An attempt that was sent before a reset never takes effect after it: it names the board's revision.
+ * 4. A stored result belongs to one revision of the board. After a reset, a new request with the same idempotency key
+ *    is a new submit. So a retry after a lost response counts once on the new board.
  */
 import { attemptWrite } from "../../shared/kernel/attempts.ts";
 import { type CallerOperation, operationOf } from "../../shared/kernel/idempotency.ts";

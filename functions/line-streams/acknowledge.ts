@@ -4,9 +4,10 @@
  *
  * Invariants:
  *
- * 1. Only the receipt of a message's newest delivery is valid. All others are `stale`, also those of the same consumer.
- * 2. An `ack` or `nack` that is repeated with the same receipts gets the first answer for `SETTLED_ANSWER_MS`, whoever
- *    sends it, unless the group was created anew. This is safe, because these receipts can never be valid again.
+ * 1. Only the receipt of a message's newest delivery is valid. All others are `stale`, including those of the same
+ *    consumer.
+ * 2. An `ack` or `nack` that is retried with the same receipts gets the first result for `SETTLED_ANSWER_MS`, whoever
+ *    sends it, unless the group was recreated. This is safe, because these receipts can never be valid again.
  */
 
 import { deadLetterNotice, type Failure } from "../../shared/client/consumer/failure.ts";
@@ -146,7 +147,7 @@ function dueAfter(settlement: Settlement, isOrdered: boolean): number | null {
   }
 }
 
-/** For all but `extend`, which counts anew each time: the others count once, however often they are sent. */
+/** For all but `extend`, which takes effect on every call: the others take effect once, however often they are sent. */
 function operationId(group: string, receipts: readonly Receipt[], settlement: Settlement): string {
   const asked = receipts.map(encodeReceipt).join(" ");
   const isPermanent = settlement.kind === "nack" && settlement.failure?.permanent;

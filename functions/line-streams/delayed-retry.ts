@@ -2,8 +2,8 @@
  * @module
  * Recognises the retry of a delayed send whose delay was computed again, as in `delayMs: dueAt - Date.now()`.
  *
- * The fingerprint of a send covers its delays, so such a retry does not match. The stored result tells which delays the first
- * send had. The retry is the same send if it matches with those, and does not ask for a different time.
+ * The fingerprint of a send covers its delays, so such a retry does not match. The stored result shows which delays the
+ * first send had. The retry is the same send if it matches with those, and does not request a different time.
  */
 import { shortHash } from "../../shared/kernel/short-hash.ts";
 import type { MessagePosition } from "./message-id.ts";

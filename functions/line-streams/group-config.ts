@@ -31,7 +31,7 @@ export interface Group extends GroupDefinition {
 }
 
 export interface StoredGroup extends Group {
-  /** The highest revision that a caller gave with a definition. It is not in the text, which earlier versions write anew. */
+  /** The highest revision that a caller gave with a definition. It is not in the text, which earlier versions rewrite. */
   readonly definitionRevision?: number;
 }
 

@@ -5,15 +5,16 @@
  * Invariants:
  *
  * 1. A batch is appended whole or not at all, and messages with one key keep their order.
- * 2. However often and however late copies of one call arrive, its messages are appended once, and every copy gets the
- *    first answer. A refusal is remembered like any other answer.
- * 3. Trimming never deletes a message that some group has not acknowledged. The call is refused instead.
- * 4. Waiting polls are told before the call is answered. Nobody is told when the store says, in the step that appends,
- *    that no poll can be waiting: a topic without waiting polls costs no call to its object.
- * 5. A delayed message waits beside the partitions. The first poll after it is due appends it, once, in the step in which
- *    it looks for messages. So nobody has to wake up for it, and a topic without delayed messages costs nothing more.
- * 6. The stored answer to a call is what finds its delayed messages again. Cancelling and appending each take a message from
- *    the same set, in one step: so exactly one of the two happens to it.
+ * 2. However often and however late duplicates of one call arrive, its messages are appended once, and every duplicate
+ *    gets the first result. A rejection is stored like any other result.
+ * 3. Trimming never deletes a message that some group has not acknowledged. The call is rejected instead.
+ * 4. Waiting polls are notified before the call returns. Notification is skipped when the store reports, in the step
+ *    that appends, that no poll can be waiting: a topic without waiting polls costs no call to its object.
+ * 5. A delayed message waits beside the partitions. The first poll after it is due appends it, once, in the step in
+ *    which it fetches messages. So nobody has to wake up for it, and a topic without delayed messages costs nothing
+ *    more.
+ * 6. The stored result of a call is what locates its delayed messages again. Cancelling and appending each take a
+ *    message from the same set, in one step: so exactly one of the two happens to it.
  * 7. A send that succeeds will be delivered. So once one of its messages is cancelled, a replay of that send is rejected.
  * 8. A retry whose computed delay has shrunk is a replay too (`delayed-retry.ts`).
  */

@@ -3,8 +3,8 @@
  * Lets the writers of one key in an isolate take turns. This is not needed for safety: concurrent writers only
  * preempt each other, and with many of them some would reach their deadline.
  *
- * Each writer polls whether it is its turn, because on Workers a request must not await a promise of another request.
- * A writer that stops without a word is skipped after a while.
+ * Each writer polls whether it is its turn, because on Workers a request must not await a promise of another request. A
+ * writer that stops without releasing its turn is skipped after a timeout.
  */
 import type { Attempts } from "../../shared/kernel/attempts.ts";
 

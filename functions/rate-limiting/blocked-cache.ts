@@ -1,11 +1,11 @@
 /**
  * @module
- * An isolate remembers the checks that it has refused, so that a flood of them costs no round trip.
+ * Caches the checks that this isolate has rejected, so that a flood of them costs no round trip.
  *
- * It refuses from memory only if the algorithm says exactly when the check may pass, only until then, and at most for
- * `BLOCKED_MS_MAX`, so that what other isolates do soon takes effect. A remembered refusal also holds for a higher cost, which
- * is told its own waiting time. It does not hold for a newer policy, for other numbers of the same revision (another plan), or after
- * this isolate has changed what is used.
+ * It rejects from memory only if the algorithm says exactly when the check may pass, only until then, and at most for
+ * `BLOCKED_MS_MAX`, so that changes from other isolates soon take effect. A cached rejection also holds for a higher
+ * cost, which gets its own retry delay. It does not hold for a newer policy, for other limits of the same revision
+ * (another plan), or after this isolate has changed the usage.
  */
 import {
   type BoundedCache,

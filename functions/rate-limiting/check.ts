@@ -5,9 +5,9 @@
  *
  * Invariants:
  *
- * 1. A check is sent once. When its answer is lost, what it used stays used: so one unit never lets two pass.
+ * 1. A check is sent once. If its response is lost, its cost stays charged, so one unit never admits two requests.
  * 2. Several checks are one decision: all are charged, or none.
- * 3. When all policies are `open`, the store has `OPEN_BUDGET_MS` to answer, and then the check passes. When one is
+ * 3. When all policies are `open`, the store has `OPEN_BUDGET_MS` to respond, and then the check passes. When one is
  *    `closed`, the store has until shortly before the deadline, and then the check fails.
  */
 import { UpstreamError } from "../../shared/kernel/errors.ts";

@@ -1,15 +1,16 @@
 /**
  * @module
  * The algorithm `gcra`: the generic cell rate algorithm (ITU-T I.371). Each key has a level that rises with what it
- * uses and drains steadily. That of a quota is empty when a new period begins. One step judges both, by the clock of the store.
+ * uses and drains steadily. A quota's level resets when a new period begins. One atomic step evaluates both, using the
+ * store's clock.
  *
  * Invariants:
  *
- * 1. Checks that are judged together are all charged, or none. A check that does not pass uses nothing.
+ * 1. Checks that are evaluated together are all charged, or none. A check that is rejected consumes nothing.
  * 2. The clock of the caller is never read, so callers whose clocks differ share one limit.
- * 3. A level names the newest policy that has judged it. A call with an older policy judges nothing and is told the
- *    newer one. What is used stays used when a policy changes. So during a change never more passes, in any interval,
- *    than the larger burst plus what the faster rate of the two lets pass in that time.
+ * 3. A level records the newest policy that has evaluated it. A call with an older policy evaluates nothing and gets
+ *    the newer one back. Usage carries over when a policy changes. So during a change, no interval admits more than the
+ *    larger burst plus what the faster rate of the two allows in that time.
  * 4. A level that only knows policies from before `since` belongs to a deleted policy of the same name. It counts as empty.
  */
 

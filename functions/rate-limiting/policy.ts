@@ -40,7 +40,7 @@ export interface PolicyDefinition {
   readonly timeZone?: string | undefined;
 }
 
-/** A limit that starts anew with each day, week or month. */
+/** A limit that resets each day, week or month. */
 export interface QuotaDefinition extends Pick<PolicyDefinition, "limit" | "onError"> {
   readonly algorithm: "quota";
   /** A week begins on Monday. */

@@ -1,16 +1,16 @@
 /**
  * @module
- * Settling: somebody has checked with an estimated cost, and knows after the work what it really took.
+ * Settles usage: the caller checked with an estimated cost, and reports the actual cost after the work.
  *
  * Invariants:
  *
- * 1. A settle takes effect once or never, however often and late its copies arrive.
- * 2. It counts when it arrives, as a check does. Nobody gets back more than the key has used and still counts. So a key never
- *    has more than one that has used nothing.
- * 3. What is charged need not be left. Then the key owes it, and its checks are refused until that is paid. It owes at most
- *    `limit` units, which come back in one window. What exceeds that is not charged.
- * 4. A reservation is settled once: the first settlement ends its hold and charges what was used, also when the hold has ended by
- *    itself. Later ones get the first answer, for as long as an idempotency key is kept.
+ * 1. A settlement takes effect at most once, however often and late its duplicates arrive.
+ * 2. It counts when it arrives, as a check does. A refund never exceeds the usage that still counts against the key. So
+ *    a key never has more remaining than an unused key.
+ * 3. A charge may exceed what remains. The key is then in debt, and its checks are rejected until that is paid off. It
+ *    owes at most `limit` units, which refill in one window. Any excess is not charged.
+ * 4. A reservation is settled once: the first settlement ends its hold and charges what was used, even if the hold has
+ *    expired. Later ones get the first result, for as long as an idempotency key is retained.
  */
 import { attemptWrite, type Expired, type WriteAttempt } from "../../shared/kernel/attempts.ts";
 import { type Operation, operationOf } from "../../shared/kernel/idempotency.ts";

@@ -2,7 +2,7 @@
  * @module
  * Reads and resets the usage of one key, and lists the keys that have nothing left.
  *
- * Each function takes the counters to look at: one for a stored policy, and `possibleCounters` for an inline one.
+ * Each function takes the counters to inspect: one for a stored policy, and `possibleCounters` for an inline one.
  */
 import { attemptRead } from "../../shared/kernel/attempts.ts";
 import type { ScanPosition } from "../../shared/protocols/rate-limiting/store-operations.ts";

@@ -2,8 +2,9 @@
  * @module
  * Maps a caller's tenant to the stored tenant, which is the one in cookies and Redis keys. They differ only for `app`.
  *
- * Earlier versions of `signIn` stored sessions without a tenant under `app`, where they cannot be told from those of a real
- * tenant with that name. These legacy sessions stay valid for up to 400 days, and no new ones join them.
+ * Earlier versions of `signIn` stored sessions without a tenant under `app`, where they cannot be distinguished from
+ * those of a real tenant with that name. These legacy sessions stay valid for up to 400 days, and no new ones join
+ * them.
  */
 import { MAIN_TENANT } from "../../shared/config/scopes-and-tenants.ts";
 

@@ -6,7 +6,7 @@
  *
  * 1. A key that exists from the first page to the last one is listed exactly once: its slot and its name never change,
  *    whatever is written and wherever the slot moves meanwhile.
- * 2. One call looks at `LOOKS_MAX` keys at most, so no shard is busy with it for long.
+ * 2. One call scans at most `LOOKS_MAX` keys, so no shard is busy with it for long.
  */
 import { SLOTS } from "../../shared/protocols/sharding-replica/slots.ts";
 import type { Session } from "./consistency-token.ts";

@@ -1,12 +1,12 @@
 /**
  * @module
- * Asks shards about slots: a replica that has everything the session has seen, otherwise the primary.
+ * Queries shards for slots: a replica that has everything the session has seen, otherwise the primary.
  *
  * Invariants:
  *
  * 1. A read never shows older data than earlier reads and writes of its session did, however far replicas are behind
  *    and however old this Worker's shard map is (`read-consistency.ts`).
- * 2. The primary is asked after a replica only when the replica was behind or did not answer.
+ * 2. The primary is queried after a replica only when the replica was behind or did not respond.
  */
 import { attemptRead, RETRY_TIME_MIN_MS } from "../../shared/kernel/attempts.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";

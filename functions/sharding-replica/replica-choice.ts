@@ -1,6 +1,6 @@
 /**
  * @module
- * Chooses the replica that a read asks: of two random ones, the one that recently answered this isolate faster
+ * Chooses the replica for a read: of two random ones, the one that recently responded to this isolate faster
  * (Mitzenmacher, "The Power of Two Choices", 2001). Each isolate uses only its own measurements, so they do not all
  * choose the same replica at the same time.
  */

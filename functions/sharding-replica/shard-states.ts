@@ -1,6 +1,6 @@
 /**
  * @module
- * The state of the shards: which databases answer, and how far replicas are behind their primary.
+ * The state of the shards: which databases respond, and how far replicas lag behind their primary.
  */
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { timeOfSequence } from "../../shared/protocols/sharding-replica/sequence.ts";

@@ -4,11 +4,12 @@
  *
  * Invariants:
  *
- * 1. A write takes effect once or never, even if copies of it arrive late or at several shards: the record remembers
+ * 1. A write takes effect at most once, even if duplicates of it arrive late or at several shards: the record remembers
  *    its recent writes, and keeps that memory when its slot moves.
- * 2. A shard that does not own the slot refuses the write. Then this Worker gets a new shard map and tries again until
- *    the deadline, so the caller notices a moving slot only as latency.
- * 3. The outcome `unknown` is reported only after the write has expired. From then on no copy of it can take effect.
+ * 2. A shard that does not own the slot rejects the write. Then this Worker gets a new shard map and retries until the
+ *    deadline, so the caller notices a moving slot only as latency.
+ * 3. The outcome `unknown` is reported only after the write has expired. From then on no duplicate of it can take
+ *    effect.
  */
 import { attemptWrite, isCutShort } from "../../shared/kernel/attempts.ts";
 import { WRITE_EXPIRY_MARGIN_MS } from "../../shared/kernel/deadline.ts";

@@ -1,8 +1,8 @@
 /**
  * @module
- * Values that expire, in recorded histories of keys. The checkers need no model of time: when a value expires, the store
- * deletes it by itself, once. So the history gets one more call for each such write: a deletion of exactly this value, which
- * nobody has answered. It cannot explain that the value is gone too early, nor that it comes back.
+ * Values that expire, in recorded histories of keys. The checkers need no model of time: when a value expires, the
+ * store deletes it by itself, once. So the history gets one more call for each such write: a deletion of exactly this
+ * value, which never got a response. It cannot explain that the value is gone too early, nor that it comes back.
  */
 import type { Operation } from "./history.ts";
 import type { KeyValueAnswer, KeyValueCall } from "./register-model.ts";

@@ -1,6 +1,6 @@
 /**
  * @module
- * Records what concurrent clients called, what they were answered, and when. The checkers in this folder judge such a
+ * Records what concurrent clients called, what they got back, and when. The checkers in this folder verify such a
  * history: `register-check.ts` for keys that are only read and written, `linearizability.ts` for everything else.
  */
 import { assert } from "../kernel/assert.ts";

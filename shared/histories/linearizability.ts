@@ -1,16 +1,17 @@
 /**
  * @module
- * Judges whether a history is linearizable: is there one order of the calls on each key in which every answer is right for
- * a sequential model, and in which no call comes before one that had already ended when it began? Works for any model.
+ * Checks whether a history is linearizable: is there one order of the calls on each key in which every response is
+ * valid for a sequential model, and in which no call comes before one that had already ended when it began? Works for
+ * any model.
  *
- * The verdict `undecided` means that the search reached its limit of steps without an answer. The history may be right or
- * wrong, so it never counts as a pass. Some hundred calls on a key are decided in milliseconds. A history of thousands of
- * calls may stay undecided if it is wrong, because then every order must be tried. For keys that are only read and written,
- * each time with a new value, `register-check.ts` always decides, at any length.
+ * The verdict `undecided` means that the search reached its step limit without a result. The history may be right or
+ * wrong, so it never counts as a pass. Some hundred calls on a key are decided in milliseconds. A history of thousands
+ * of calls may stay undecided if it is wrong, because then every order must be tried. For keys that are only read and
+ * written, each time with a new value, `register-check.ts` always decides, at any length.
  *
- * Method: place one call after the other; if no call fits, take the last one back. The same set of placed calls with the
- * same state is never tried twice. (Wing and Gong, "Testing and verifying concurrent objects", 1993; Lowe, "Testing for
- * linearizability", 2017.) Each key is judged alone: if each has such an order, then so has the whole history.
+ * Method: place one call after the other; if no call fits, backtrack. The same set of placed calls with the same state
+ * is never tried twice. (Wing and Gong, "Testing and verifying concurrent objects", 1993; Lowe, "Testing for
+ * linearizability", 2017.) Each key is checked independently: if each has such an order, then so has the whole history.
  */
 import { groupBy } from "./group-by.ts";
 import type { Operation } from "./history.ts";

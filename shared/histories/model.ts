@@ -1,6 +1,6 @@
 import type { Trace } from "./state-dependencies.ts";
 
-/** The sequential behaviour of one key: which answers are right if its calls come one after the other. */
+/** The sequential behaviour of one key: which responses are valid if its calls come one after the other. */
 export interface Model<State, Call, Answer> {
   readonly initial: State;
   /**

@@ -1,9 +1,9 @@
 /**
  * @module
- * Judges whether a history of reads and writes is linearizable: is there one order of the calls on each key that explains
- * every answer, and in which no call comes before one that had already ended when it began?
+ * Checks whether a history of reads and writes is linearizable: is there one order of the calls on each key that
+ * explains every response, and in which no call comes before one that had already ended when it began?
  *
- * It needs histories in which no two writes of a key have the same value. Then the answer is always definite (never
+ * It needs histories in which no two writes of a key have the same value. Then the result is always definite (never
  * `undecided`) and takes n log n steps, for any number of concurrent clients.
  *
  * Method: a key holds a value from its write to the next write, so all calls that wrote or read one value are neighbours
@@ -13,8 +13,8 @@
  * 1. each value that was read has a write, and that write began before the read ended, and
  * 2. there are no two clusters of which each must come before the other.
  *
- * A longer circle of clusters always contains such a pair. (Gibbons and Korach, "Testing shared memories", 1997;
- * the zones of Golab, Li and Shah, "Analyzing consistency properties for fun and profit", 2011.)
+ * A longer cycle of clusters always contains such a pair. (Gibbons and Korach, "Testing shared memories", 1997; the
+ * zones of Golab, Li and Shah, "Analyzing consistency properties for fun and profit", 2011.)
  */
 import { assert } from "../kernel/assert.ts";
 import { groupBy } from "./group-by.ts";

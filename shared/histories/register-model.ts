@@ -1,11 +1,12 @@
 /**
  * @module
- * The sequential model of one key of a key-value store, for `linearizability.ts`: which answers are right when reads,
+ * The sequential model of one key of a key-value store, for `linearizability.ts`: which responses are valid when reads,
  * writes and deletes, with or without a condition, come one after the other.
  *
- * - Everything that an answer says must be right. An answer may say less: what it does not mention is left out of the
- *   record here; a `null` record means that the key is known to be absent.
- * - Each write has a version of its own. The version of a write whose reply was lost is unknown until a later answer shows it.
+ * - Everything that a response says must be correct. A response may say less: what it does not mention is left out of
+ *   the record here; a `null` record means that the key is known to be absent.
+ * - Each write has a version of its own. The version of a write whose reply was lost is unknown until a later response
+ *   shows it.
  */
 import type { Model } from "./model.ts";
 import type { Trace } from "./state-dependencies.ts";

@@ -1,6 +1,6 @@
 /**
  * @module
- * Draws a violation as an HTML page: one row for each client, one box for each call, contradicting answers in red.
+ * Draws a violation as an HTML page: one row for each client, one box for each call, contradictory responses in red.
  *
  * Each moment at which a call began or ended is one column, whatever time lies between them. So a call of a millisecond
  * stays readable beside one that hung for a minute. Two calls overlapped in time if and only if their boxes share a column.

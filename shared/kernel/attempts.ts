@@ -1,12 +1,12 @@
 /**
  * @module
- * Retries: how often a store is asked again, and what the caller is told when the store never gave a definite answer.
+ * Retries: how often a store is called again, and what the caller gets when the outcome stays unknown.
  *
  * Invariants:
  *
- * 1. All attempts of a write carry the same operation id and the same expiry. So the write takes effect once or never,
+ * 1. All attempts of a write carry the same operation id and the same expiry. So the write takes effect at most once,
  *    whichever of its copies arrive, and whenever.
- * 2. After an attempt whose response was lost, a later refusal does not mean "not applied".
+ * 2. After an attempt whose response was lost, a later rejection does not mean "not applied".
  * 3. The outcome `unknown` is reported only after the write has expired: from then on no copy can take effect.
  */
 

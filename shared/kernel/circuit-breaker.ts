@@ -7,11 +7,11 @@
  *
  * Invariants:
  *
- * 1. Any answer of the store, even an error, closes the breaker: it is about reachability only.
+ * 1. Any response from the store, even an error, closes the breaker: it is about reachability only.
  * 2. There is at most one trial at a time. A trial that never ends is given up after `OPEN_MS`.
- * 3. A timeout counts only if the store had at least `SILENCE_MS` to answer.
- * 4. A pause of this isolate does not open the breaker: the calls that it delayed all fail at the same instant, and their
- *    retries are answered.
+ * 3. A timeout counts only if the store had at least `SILENCE_MS` to respond.
+ * 4. A pause of this isolate does not open the breaker: the calls that it delayed all fail at the same instant, and
+ *    their retries get a response.
  */
 import type { UpstreamFault } from "./errors.ts";
 

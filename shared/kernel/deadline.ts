@@ -1,6 +1,6 @@
 import type { Clock } from "./time.ts";
 
-/** A store refuses a write from this long before the caller's deadline on. */
+/** A store starts rejecting a write this long before the caller's deadline. */
 export const WRITE_EXPIRY_MARGIN_MS = 100;
 
 /** The instant until which the caller waits for an answer. */

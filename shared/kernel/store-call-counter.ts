@@ -1,16 +1,16 @@
 /**
  * @module
- * Counts what one request asks of the stores: calls, round trips, time.
+ * Counts one request's use of the stores: calls, round trips, time.
  *
  * Invariants:
  *
  * 1. At most `STORE_CALLS_IN_FLIGHT_MAX` calls of a request run at once. The platform would queue a seventh connection
- *    without a word; here the queue is visible to tests.
- * 2. A free place goes to the call that has waited longest.
+ *    silently; here the queue is visible to tests.
+ * 2. A free slot goes to the call that has waited longest.
  * 3. `requests` counts calls to stores. `trips` counts round trips: the length of the longest chain of calls of which each
  *    began after the one before had ended. Calls that overlap are one round trip.
- * 4. A Durable Object is not a store: a call to one counts as time only. What the object asked of stores for this request
- *    is added with `add`.
+ * 4. A Durable Object is not a store: a call to one counts as time only. The object's own store calls for this request
+ *    are added with `add`.
  */
 import type { Dependency } from "./errors.ts";
 import type { Clock } from "./time.ts";

@@ -2,8 +2,8 @@
  * @module
  * Classifies errors from Postgres and from Neon's proxy: the error code, and whether the statement took effect.
  *
- * The proxy has no SQLSTATE for what it refuses by itself, so such errors get codes of their own here. It connects to the
- * database before it sends a statement: whoever could not connect has applied nothing (neondatabase/neon,
+ * The proxy has no SQLSTATE for what it rejects itself, so such errors get codes of their own here. It connects to the
+ * database before it sends a statement: a call that could not connect has applied nothing (neondatabase/neon,
  * `sql_over_http.rs` and `control_plane/messages.rs`).
  */
 import type { Outcome, UpstreamFault } from "../kernel/errors.ts";

@@ -3,8 +3,8 @@
  * Configuration that an isolate caches, such as that of a board or a topic.
  *
  * A script is given the cached configuration and compares it with the stored one in the same step in which it works.
- * When they differ it does nothing and answers with the stored one. So an outdated cache costs one round trip, and
- * never leads to a wrong answer.
+ * When they differ it does nothing and returns the stored one. So a stale cache costs one round trip, and never leads
+ * to a wrong result.
  */
 import type { Attempts, Expired } from "../kernel/attempts.ts";
 import type { BoundedCache } from "../kernel/bounded-cache.ts";

@@ -2,21 +2,22 @@
  * @module
  * RedisPort over Upstash's REST API, and the only file that talks to `@upstash/redis`.
  *
- * The SDK's own retries, auto-pipelining, deserialization and telemetry are off: it repeats commands
- * that are not safe to repeat, and puts whole commands into its error messages. So is its base64 of
- * replies, which are text (`port.ts`): decoding it costs more than the rest of reading a page.
+ * The SDK's own retries, auto-pipelining, deserialization and telemetry are off: it retries commands that are not
+ * idempotent, and puts whole commands into its error messages. So is its base64 of replies, which are text (`port.ts`):
+ * decoding it costs more than the rest of reading a page.
  *
  * Invariants:
  *
  * 1. One call sends one request, except that an unknown script is sent again with its source.
- * 2. A call ends at its bound. Its request is aborted there too, except that a store which has answered so far
- *    is asked without a signal (that costs a twelfth of a short call): its first request to hang keeps its
- *    connection until the work it belongs to ends.
+ * 2. A call ends at its bound. Its request is aborted there too, except that a store which has responded so far is
+ *    called without a signal (that costs a twelfth of a short call): its first request to hang keeps its connection
+ *    until the work it belongs to ends.
  * 3. No command, value or store message leaves in an error: only the store's error code does (`classify-error.ts`).
- * 4. While the plan of the database allows no further commands, an isolate asks once a second, and each call says so.
- * 5. The primary of a database answers every call that does not say `mayBeBehind`. Its own replicas may answer plain reads,
- *    however far behind they are (Upstash docs, "Consistency"). The SDK's sync token would help against that within one
- *    isolate only: it is off.
+ * 4. While the plan of the database allows no further commands, an isolate calls it once a second, and each call says
+ *    so.
+ * 5. The primary of a database serves every call that does not say `mayBeBehind`. Its own replicas may serve plain
+ *    reads, however far behind they are (Upstash docs, "Consistency"). The SDK's sync token would help against that
+ *    within one isolate only: it is off.
  */
 import { errors, Redis } from "@upstash/redis/cloudflare";
 import { type Breaker, breaker } from "../kernel/circuit-breaker.ts";

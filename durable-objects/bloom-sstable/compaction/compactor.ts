@@ -1,7 +1,7 @@
 /**
  * @module
- * Compacts in steps. Each step writes one table and a row with the progress, so that a restart continues there.
- * The new tables become visible together, when the manifest lists all of them. Until then the old tables answer.
+ * Compacts in steps. Each step writes one table and a row with the progress, so that a restart continues there. The new
+ * tables become visible together, when the manifest lists all of them. Until then the old tables serve reads.
  */
 import type { Sleep } from "../../../shared/kernel/time.ts";
 import { Corrupt } from "../corruption.ts";

@@ -89,7 +89,7 @@ export function nextCompaction(
 }
 
 /**
- * Writes one table anew of which at least half has expired, so that this never writes more than it frees. Null when there
+ * Rewrites one table of which at least half has expired, so that this never writes more than it frees. Null when there
  * is none. The tables of level 0 are few, and are merged soon.
  */
 export function nextExpired(levels: Levels, nowMs: number): Compaction | null {
@@ -140,8 +140,8 @@ export interface Whole {
 }
 
 /**
- * The next compaction towards one level, and the progress after it. Null when everything is done. Tables of the deepest level
- * are written anew if a value has expired.
+ * The next compaction towards one level, and the progress after it. Null when everything is done. Tables of the deepest
+ * level are rewritten if a value has expired.
  */
 export function nextOfWhole(
   levels: Levels,

@@ -61,8 +61,8 @@ function damageOf(row: LogRow): string | null {
 
 /**
  * Deletes unreadable rows of the log and the manifest, and closes the gaps in the log. Older values of their keys may
- * then show up again. Unreadable facts begin anew: a compaction that was running begins anew, too, and the log tells how far
- * it was flushed.
+ * then show up again. Unreadable metadata is reset: a running compaction restarts from scratch, and the log shows how
+ * far it was flushed.
  *
  * @throws Corrupt, and keeps all data, when a later version wrote a row
  */

@@ -3,7 +3,7 @@
  * A second cache, in Redis, for tables in R2, which is slower than Redis. After a restart, when the memory of
  * the store is empty, it finds recently read blocks here.
  *
- * 1. If Redis does not have a part, has it damaged, or does not answer in time, the part is read from the table.
+ * 1. If Redis does not have a part, has a corrupt copy, or does not respond in time, the part is read from the table.
  * 2. Ids of tables are random and never reused, so a cached part is never outdated.
  * 3. Scans, compactions and `verify` do not use this cache.
  */

@@ -9,7 +9,8 @@
  *     sequence varint | 4 | end varint | type text | size varint | value
  *                                                                exists until that time, in milliseconds since 1970
  *
- * Earlier versions do not know 4 and would misread it. So whatever has such an entry has a version that they refuse.
+ * Earlier versions do not know 4 and would misread it. So whatever contains such an entry has a version that they
+ * reject.
  */
 import type { ByteReader } from "./byte-reader.ts";
 import type { ByteWriter } from "./byte-writer.ts";

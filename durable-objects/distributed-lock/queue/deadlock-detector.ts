@@ -2,8 +2,8 @@
  * @module
  * Finds deadlocks: whether a new wait would close a cycle of owners that wait for each other.
  *
- * An owner waits for the holder of the lock and for everybody before it in the queue. So handing a lock over adds no
- * new dependency, and only a new wait can cause a deadlock. That wait is refused.
+ * An owner waits for the holder of the lock and for everyone ahead of it in the queue. So handing a lock over adds no
+ * new dependency, and only a new wait can cause a deadlock. That wait is rejected.
  */
 export interface Wait {
   readonly owner: string;

@@ -1,7 +1,7 @@
 /**
  * @module
- * The requests that wait for one lock, in the order of their arrival. A caller may repeat a request, so several calls
- * can belong to one request: they share its place and its answer.
+ * The requests that wait for one lock, in arrival order. A caller may retry a request, so several calls can belong to
+ * one request: they share its queue position and its result.
  */
 import type { After, Timer } from "../../../shared/kernel/time.ts";
 import { type Lease, leftMs } from "../lease.ts";

@@ -1,17 +1,17 @@
 /**
  * @module
- * Who waits for the locks of a space, and who is next.
+ * Queues the waiters for the locks of a space and decides who is next.
  *
  * Invariants:
  *
  * 1. At most one lease of a lock is being taken at a time, and only if it may share the lock (`semaphore-slots.ts`) with all
  *    leases that are held or whose delay lasts.
- * 2. Everything that may free a lock calls `advance`, so that every waiter is served in its turn or gets an answer.
- * 3. Waiters are in memory only. After a restart the callers ask again and tell how long they have waited. Until they
+ * 2. Everything that may free a lock calls `advance`, so that every waiter is served in its turn or gets a response.
+ * 3. Waiters are in memory only. After a restart the callers retry and report how long they have waited. Until they
  *    have, every lock stays closed, so that nobody who came later is served first.
- * 4. Waiting costs no request to a node. Only when another Redlock client holds the lock, the first waiter polls the
- *    nodes.
- * 5. A request that is repeated soon after its wait has ended gets its place back, which is in the rows.
+ * 4. Waiting costs no request to a node. The first waiter polls the nodes only when another Redlock client holds the
+ *    lock.
+ * 5. A request that is retried soon after its wait has ended gets its queue position back, which is persisted.
  */
 
 import { exponentialDelayMs } from "../../../shared/kernel/backoff.ts";
@@ -237,7 +237,8 @@ export class LockScheduler {
     waiter.arrivedAtMs = Math.min(arrivedAtMs, formerMs ?? arrivedAtMs);
     const cycle = this.#addUnlessCycle(waiter);
     if (cycle === null || waiter.arrivedAtMs === arrivedAtMs) return cycle;
-    // While it was away, somebody lined up who holds what its owner also waits for. It can still wait behind them.
+    // While it was out of the queue, another caller joined that holds what its owner also waits for. It can still wait
+    // behind them.
     waiter.arrivedAtMs = arrivedAtMs;
     waiter.number = null;
     return this.#addUnlessCycle(waiter);

@@ -1,9 +1,10 @@
 /**
  * @module
- * Callers whose wait has just ended. Many go on waiting with their next call, which may be on its way: a lock that becomes
- * free is kept for them for a moment.
+ * Reserves the positions of callers whose wait has just ended. Many resume waiting with their next call, which may be
+ * in flight: a lock that becomes free is briefly reserved for them.
  *
- * They are not in line. They block nobody, are not part of any deadlock, and never get a lock before they have asked again.
+ * They are not in the queue. They block nobody, are not part of any deadlock, and never get a lock before they have
+ * called again.
  */
 import { type LockQueue, nameOf, type RequestName, type Waiter } from "./lock-queue.ts";
 

@@ -6,7 +6,7 @@ import { type ReplySize, withReplyMemory } from "../../http/request/reply-memory
 import { ask, type StoreCall } from "./call-store.ts";
 import { inJson } from "./json-value.ts";
 
-/** Answers the values of several keys. A key that is asked for twice is read once. */
+/** Returns the values of several keys. A key that is requested twice is read once. */
 export async function readKeys(call: StoreCall, keys: readonly string[]) {
   const asked = [...new Set(keys)];
   const read = await withReplyMemory(call, READ_SIZE, () =>

@@ -9,7 +9,7 @@ import { DIRECT_READS_MAX, type Reading } from "../read.ts";
 import { SUBJECT } from "../stats.ts";
 import type { AfterReply, CacheStores } from "../stores.ts";
 
-/** What the requests of an isolate share. No promise of the pattern depends on it. */
+/** State shared by the requests of an isolate. No guarantee of the pattern depends on it. */
 type Shared = ReturnType<typeof createShared>;
 
 function createShared() {

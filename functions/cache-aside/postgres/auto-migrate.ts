@@ -6,10 +6,10 @@
  * Invariants:
  *
  * 1. A statement is sent again only when Postgres did not know a table or function in it, so nothing was applied.
- * 2. Statements have today's names of the tables. If Postgres does not know them, they are sent with those of an earlier
- *    version, which only tables of this service can answer. The isolate remembers which names there are.
+ * 2. Statements have today's names of the tables. If Postgres does not know them, they are sent with those of an
+ *    earlier version, which only tables of this service can match. The isolate remembers which names exist.
  * 3. One request of an isolate applies the schema; the others wait. After a failure no request tries for `PAUSE_MS`.
- * 4. What the tables of an earlier version can do goes on if they cannot be changed (`loadItem`).
+ * 4. If the tables of an earlier version cannot be migrated, whatever they support keeps working (`loadItem`).
  */
 import type { Attempts } from "../../../shared/kernel/attempts.ts";
 import { type BoundedCache, boundedCache } from "../../../shared/kernel/bounded-cache.ts";

@@ -2,11 +2,11 @@
  * @module
  * The cache in Redis. Each function sends one request.
  *
- * A read that wants to load an item asks for a lease. Redis answers with a grant: a number that the read must show to
- * store ("fill") what it has loaded. Invariants that the scripts keep:
+ * A read that wants to load an item requests a lease. Redis returns a grant: a number that the read must present to
+ * store ("fill") what it has loaded. Invariants that the scripts maintain:
  *
  * 1. An invalidation deletes the entry and all grants. So nothing that was loaded before an invalidation is cached
- *    after it. Redis makes the grants, so a late copy of a request for a lease cannot bring an old grant back.
+ *    after it. Redis issues the grants, so a late duplicate of a lease request cannot bring an old grant back.
  * 2. For `LEASE_MS` after a grant no other read gets one. So many reads of a missing item make one query.
  */
 

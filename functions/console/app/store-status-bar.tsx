@@ -28,7 +28,7 @@ export function StoreStatusBar({ apiKey }: { readonly apiKey: string }) {
     // It answers 503 when a store is down, and says which one all the same.
     readiness.value = await (await fetch("/health/ready")).json();
   });
-  // A stack that was started anew may have another key.
+  // A stack that was restarted may have another key.
   useEffect(() => void checkKey(), [apiKey, isAnswered]);
   const silence = LOCAL_STACK
     ? "The stack is not responding. Is npm start still running?"

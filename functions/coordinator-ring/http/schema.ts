@@ -1,6 +1,6 @@
 /**
  * @module
- * The endpoints of the ring: what each one accepts and answers.
+ * The endpoints of the ring: what each one accepts and returns.
  */
 import * as z from "zod";
 import type { EndpointSpec } from "../../http/endpoint.ts";

@@ -8,7 +8,7 @@ import {
 } from "../../../shared/protocols/distributed-lock/limits.ts";
 import { problemsOf } from "../../http/problems/problem.ts";
 
-/** The problems that only the locks answer. */
+/** Problem responses specific to locks. */
 export const refuse = problemsOf({
   held: {
     status: 423,

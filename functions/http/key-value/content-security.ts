@@ -1,8 +1,8 @@
 /**
  * @module
- * Keeps stored bytes from running in the origin that serves them. Whoever writes a value also chooses its `Content-Type`,
- * and programs get both back unchanged, so browsers are told by other headers not to run it. Every response also has
- * `X-Content-Type-Options: nosniff` (`request-middleware.ts`).
+ * Keeps stored bytes from running in the origin that serves them. Whoever writes a value also chooses its
+ * `Content-Type`, and programs get both back unchanged, so other headers instruct browsers not to run it. Every
+ * response also has `X-Content-Type-Options: nosniff` (`request-middleware.ts`).
  */
 import type { Call } from "../endpoint.ts";
 import { badHeader } from "../problems/common-problems.ts";

@@ -4,7 +4,8 @@
  *
  *     order | 32 hex digits of a hash over the list and the key | key
  *
- * `list` names the list, so the cursor of another tenant, pattern or store is refused. So is that of another order.
+ * `list` names the list, so the cursor of another tenant, pattern or store is rejected, as is one for another sort
+ * order.
  */
 import { shortHash } from "../../../shared/kernel/short-hash.ts";
 

@@ -1,7 +1,7 @@
 import type { Call } from "../endpoint.ts";
 import { expectedReplyBytes } from "../request/reply-memory.ts";
 
-/** Values from this size on take a node longer than it takes to answer at all. */
+/** Values from this size on take a node longer than it takes to respond at all. */
 const LARGE_BYTES = 64 * 1024;
 /** The part of the time left that a request then gives each node at first. It may have waited for memory before. */
 const LARGE_PART = 1 / 2;

@@ -5,10 +5,10 @@
  *
  * Invariants:
  *
- * 1. A wait registers with the monitor before it reads, and a write tells the monitor after it has ended. So the wait either
- *    reads that write or is woken by it.
- * 2. Each wait begins with a read, also if the monitor is full or away. So a change whose wake-up is lost is found by the next
- *    wait, at most `WAIT_MS_MAX` later.
+ * 1. A wait registers with the monitor before it reads, and a write notifies the monitor after it has ended. So the
+ *    wait either reads that write or is woken by it.
+ * 2. Each wait begins with a read, even if the monitor is full or unavailable. So a change whose wake-up is lost is
+ *    found by the next wait, at most `WAIT_MS_MAX` later.
  * 3. A request reads at most twice, and holds no value while it waits.
  * 4. The monitor limits how many waits read at once. A request leaves it only after its last read, which admits the next one.
  */

@@ -13,7 +13,7 @@ interface Ended {
   readonly error: unknown;
 }
 
-/** Why the service has failed a request, as the alarm names it. Null if it has not: the caller can mend what went wrong. */
+/** Why the service has failed a request, as the alert names it. Null if it has not: the caller can fix what went wrong. */
 export function causeOf({ status, code, error }: Ended, durationMs: number): string | null {
   if (status < 500) return code !== null && LASTING.has(code) ? code : null;
   if (status === 504 && durationMs < HURRIED_MS) return null;

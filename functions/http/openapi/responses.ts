@@ -1,6 +1,6 @@
 /**
  * @module
- * The replies of an operation: those that it declares, and the problems that every endpoint of its kind may answer.
+ * The replies of an operation: those that it declares, and the problems that every endpoint of its kind may return.
  */
 import * as z from "zod";
 import type { EndpointSpec, ReplySpec } from "../endpoint.ts";

@@ -1,7 +1,7 @@
 import type { RouterRoute } from "hono/types";
 import { endpointOf } from "../hono-routes.ts";
 
-/** The part of Hono's router that is asked which methods a path has. */
+/** The part of Hono's router that reports which methods a path has. */
 export interface MethodTable {
   match(
     method: string,

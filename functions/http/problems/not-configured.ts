@@ -7,7 +7,7 @@ import { type Problem, problemParts } from "./problem-reply.ts";
  * A binding is missing or malformed. The text is a sentence that names it and the rule, never the value, and says what to do:
  * callers and the log see it.
  *
- * Where an app has no `onError` of its own, Hono answers with `getResponse()`.
+ * Where an app has no `onError` of its own, Hono responds with `getResponse()`.
  */
 export class NotConfigured extends BrandedError {
   protected static override readonly brand = "NotConfigured@1";

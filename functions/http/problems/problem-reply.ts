@@ -1,7 +1,7 @@
 /**
  * @module
- * Problem details (RFC 9457) in this service's form, for any Hono app: middlewares that are used outside of this service
- * answer with them too. `problem.ts` adds what an endpoint of this service knows.
+ * Problem details (RFC 9457) in this service's form, for any Hono app: middlewares that are used outside of this
+ * service respond with them too. `problem.ts` adds what an endpoint of this service knows.
  */
 import type { Context } from "hono";
 import type { Outcome } from "../../../shared/kernel/errors.ts";

@@ -3,9 +3,9 @@
  * Where the next page of the list of boards begins, as callers see it:
  *
  *     <the store's cursor>
- *     <the store's cursor>.<where the store went on>.<last name of the page>
+ *     <the store's cursor>.<where the store continued>.<last name of the page>
  *
- * Behind the first cursor there can be `k` and how many keys to look at, 10 to 9999.
+ * The first cursor can be followed by `k` and how many keys to scan, 10 to 9999.
  */
 
 import { NAME } from "../../../shared/kernel/name-rule.ts";

@@ -5,7 +5,7 @@ import { SCORE_MAX } from "../score-encoding.ts";
 import { BOARD_METADATA_MB_MAX, METADATA_BYTES_MAX } from "../submission/metadata.ts";
 import { MEMBERS_MAX } from "../submit-scores.ts";
 
-/** Answers with a problem that only the leaderboard has. */
+/** Responds with a problem specific to the leaderboard. */
 export const refuse = problemsOf({
   no_such_board: {
     status: 404,

@@ -1,7 +1,7 @@
 /**
  * @module
- * A cursor of a list of messages: the last one that was read, and of which group. So a reader who continues while messages
- * come and go misses none that stayed, and is told when the group was deleted and created again.
+ * A cursor into a list of messages: the last one that was read, and of which group. So a reader who continues while
+ * messages come and go misses none that stayed, and learns if the group was deleted and recreated.
  *
  *     <partition>.<stream id>.<beginning of the group's revision>
  *

@@ -2,7 +2,7 @@ import { NoAgreement } from "../../../shared/protocols/quorum-consistency/round-
 import type { EndpointSpec } from "../../http/endpoint.ts";
 import { problemsOf, type Refusal } from "../../http/problems/problem.ts";
 
-/** The problems that only this pattern answers. The first four are the reasons of `NoAgreement`. */
+/** Problem responses specific to this pattern. The first four are the reasons of `NoAgreement`. */
 export const refuse = problemsOf({
   contended: {
     status: 409,

@@ -1,6 +1,6 @@
 /**
  * @module
- * The endpoints of the limiter as data: what each accepts and what it answers.
+ * The endpoints of the limiter as data: what each accepts and what it returns.
  */
 import { revisionQuery } from "../../http/definition-revision.ts";
 import type { EndpointSpec } from "../../http/endpoint.ts";

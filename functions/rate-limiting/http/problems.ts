@@ -5,7 +5,7 @@ import { RATE_LIMITED } from "../middleware.ts";
 import { POLICIES_MAX } from "../policies.ts";
 import { hasBurst, type Policy, type PolicyDefinition, periodOf } from "../policy.ts";
 
-/** Answers with a problem that only the limiter has. */
+/** Responds with a problem specific to the limiter. */
 export const refuse = problemsOf({
   no_such_policy: {
     status: 404,

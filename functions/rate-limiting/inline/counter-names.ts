@@ -1,14 +1,14 @@
 /**
  * @module
- * What the counters of an inline policy are called. Two limiters that an app has made with one name and other numbers, such as
- * copies of an example, must not charge each other's callers. So the first keeps the name, also when its numbers change with a
- * new deployment, and the others count by name and numbers.
+ * Names the counters of an inline policy. Two limiters that an app creates with the same name and different limits,
+ * such as copies of an example, must not charge each other's callers. So the first keeps the name, even when its limits
+ * change with a new deployment, and the others count by name and limits.
  *
- * When a deployment puts another one first, that one starts anew: levels say by which numbers they were counted, and the store is
- * told the numbers of the others.
+ * When a deployment puts another one first, that one starts from zero: levels record the limits they were counted
+ * under, and the store is given the limits of the others.
  *
- * The first must be the same one in every isolate. Modules are loaded in one order everywhere, and requests come in any. So a
- * limiter that is made inside of a request is never the first.
+ * The first must be the same one in every isolate. Modules are loaded in one order everywhere, but requests arrive in
+ * any order. So a limiter that is created inside a request is never the first.
  */
 
 import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";

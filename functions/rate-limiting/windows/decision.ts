@@ -1,6 +1,6 @@
 /**
  * @module
- * What the counts of `fixed-window`, `sliding-window` and `token-bucket` mean for whoever asked.
+ * Turns the counts of `fixed-window`, `sliding-window` and `token-bucket` into a decision for the caller.
  */
 
 import { weighted } from "../../../shared/protocols/rate-limiting/store-operations.ts";

@@ -1,6 +1,6 @@
 /**
  * @module
- * The arithmetic of `sliding-window`: when a refused check may pass.
+ * The arithmetic of `sliding-window`: when a rejected check may pass.
  */
 import { weighted } from "../../../shared/protocols/rate-limiting/store-operations.ts";
 import type { Policy } from "../policy.ts";

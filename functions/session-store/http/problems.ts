@@ -2,7 +2,7 @@ import { type ProblemDetails, problemsOf } from "../../http/problems/problem.ts"
 import { QUANTITY_MAX } from "../lifetime-policy.ts";
 import { REFUSALS } from "./middleware-problems.ts";
 
-/** The problems that only the session store answers. */
+/** Problem responses specific to the session store. */
 export const refuse = problemsOf({
   // Does not delete the cookie: this can be the late reply to a request from before a login, and the browser would lose
   // the new cookie.

@@ -17,7 +17,7 @@ import { type CartLine, cartOf } from "../record.ts";
 import { tokenHash } from "../tokens.ts";
 import updateSource from "./update.lua";
 
-/** The answer to a write, as the store keeps it for repeats. */
+/** The result of a write, as stored for replays. */
 export type UpdateAnswer =
   | { readonly kind: "done"; readonly version: string; readonly cart: readonly CartLine[] }
   /** The session has another version than the caller asked for. */

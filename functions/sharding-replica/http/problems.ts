@@ -1,7 +1,7 @@
 import { problemsOf, type Refusal } from "../../http/problems/problem.ts";
 import { DataLost } from "../directory-calls.ts";
 
-/** The problems that only this pattern answers. */
+/** Problem responses specific to this pattern. */
 export const refuse = problemsOf({
   bad_session: {
     status: 400,

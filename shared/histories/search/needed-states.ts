@@ -74,8 +74,8 @@ export class Witnesses {
   }
 
   /**
-   * After `remove(place)`, for a call that must be placed and fits here: is this place as good as any other? It is if the
-   * state that the call found will not come again, and no other call needs that state or the one that the call leaves.
+   * After `remove(place)`, for a call that must be placed and fits here: is this place as good as any other? It is if
+   * the state that the call found will not recur, and no other call needs that state or the one that the call leaves.
    * (Never before the first change: a later state may equal the beginning, and its names do not tell.)
    */
   isIndifferent(place: number, before: number | null): boolean {

@@ -1,7 +1,7 @@
 /**
  * @module
- * Answers with all numbers as they were written, for programs that write back what they have read. The client itself rounds as
- * `JSON.parse` does.
+ * Responses with all numbers exactly as they were written, for programs that write back what they have read. The client
+ * itself rounds as `JSON.parse` does.
  */
 import { parseExactly } from "./lossless-numbers.ts";
 

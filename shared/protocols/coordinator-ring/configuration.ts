@@ -9,8 +9,8 @@
  * Invariants:
  *
  * 1. The holders of the next configuration are the holders of this one, or its members once they have all data, or its
- *    holders without a node that has lost its data. So any two of them include a node of every earlier quorum. When two of
- *    them refuse the old epoch, it has ended, and they know everything that was acknowledged in it.
+ *    holders without a node that has lost its data. So any two of them include a node of every earlier quorum. When two
+ *    of them reject the old epoch, it has ended, and they know everything that was acknowledged in it.
  * 2. The leader is a holder and a member.
  */
 import { assert } from "../../kernel/assert.ts";

@@ -6,12 +6,12 @@
  *
  * 1. The leader that orders a write decides by its clock when the value expires. The record says so, and it is the same on
  *    every node, whoever copies it (`redis/expiry.lua`).
- * 2. The node that answers a read or judges a write compares this with its own clock. From then on, the key does not exist
- *    for it.
- * 3. Nobody is told that the key does not exist before a quorum has a newer record that says so, or the clocks of all nodes
- *    are past the expiry. Otherwise another leader, whose clock is behind, would still return the value.
- * 4. A record whose value has expired is removed like that of a deleted key, with the same respect for late messages. But it
- *    waits for a part of the time that the value has lived (`waitMs`), also if a reader has missed the value.
+ * 2. The node that serves a read or evaluates a write compares this with its own clock. From then on, the key does not
+ *    exist for it.
+ * 3. The key is not reported as missing before a quorum has a newer record that says so, or the clocks of all nodes are
+ *    past the expiry. Otherwise another leader, whose clock is behind, would still return the value.
+ * 4. A record whose value has expired is removed like that of a deleted key, with the same allowance for late messages.
+ *    But it waits for a fraction of the value's lifetime (`waitMs`), even if a reader has missed the value.
  */
 import type { StoredRecord } from "../records/write-types.ts";
 import type { InRing, RingRecord } from "./node-interface.ts";

@@ -1,10 +1,11 @@
 /**
  * @module
- * Which keys a tenant has, page by page: one partition after the other, and in each in the order of `indexMember`.
+ * Lists a tenant's keys, page by page: one partition after the other, and in each in the order of `indexMember`.
  *
- * A page asks a quorum of every partition that it touches. So it has all keys that were acknowledged before, whichever nodes
- * lead or fail, and wherever data moves. The place of a key in this order never changes, so a key that exists all the time
- * is in exactly one page. A page may also have keys that no longer exist: only a read tells.
+ * A page queries a quorum of every partition that it touches. So it has all keys that were acknowledged before,
+ * whichever nodes lead or fail, and wherever data moves. The position of a key in this order never changes, so a key
+ * that exists throughout is in exactly one page. A page may also have keys that no longer exist: only a read can
+ * confirm them.
  */
 import { attemptWrite } from "../../kernel/attempts.ts";
 import { UpstreamError } from "../../kernel/errors.ts";

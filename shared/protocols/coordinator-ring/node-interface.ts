@@ -1,11 +1,13 @@
 /**
  * @module
- * The calls that Workers and the coordinator make to the nodes. `redis/` has them as scripts, and tests use a model.
+ * The calls that Workers and the coordinator make to the nodes. `redis/` implements them as scripts, and tests use a
+ * model.
  *
- * For each partition, a node stores the highest epoch that it knows (its *promise*) and refuses lower ones. A node that
- * knows no epoch of a partition refuses every call, because it may have lost a promise together with its data.
+ * For each partition, a node stores the highest epoch that it knows (its *promise*) and rejects lower ones. A node that
+ * knows no epoch of a partition rejects every call, because it may have lost a promise together with its data.
  *
- * Every call may be sent twice. A call that changes records has an expiry, and the node refuses it later by its own clock.
+ * Every call may be sent twice. A call that changes records has an expiry, and the node rejects it after that, by its
+ * own clock.
  */
 import type { Expired } from "../../kernel/attempts.ts";
 import type { JudgedWrite } from "../records/write-conditions.ts";

@@ -1,7 +1,8 @@
 /**
  * @module
- * One attempt to read a record. While nobody writes the key, it takes one round trip: it asks the leader for the record and
- * another node for its ballot at the same time. If the leader does not answer, the other nodes do, as long as they agree.
+ * One attempt to read a record. While nobody writes the key, it takes one round trip: it fetches the record from the
+ * leader and the ballot from another node in parallel. If the leader does not respond, the other nodes serve the read,
+ * as long as they agree.
  */
 import { WRITE_EXPIRY_MARGIN_MS } from "../../kernel/deadline.ts";
 import { type Configuration, nodesOf } from "./configuration.ts";

@@ -1,13 +1,13 @@
 /**
  * @module
- * Whether the answers of some nodes are enough to return a record. It must be the newest acknowledged one, or one that
- * every later read will also find.
+ * Decides whether the responses of some nodes are enough to return a record. It must be the newest acknowledged one, or
+ * one that every later read will also find.
  *
  * 1. The leader ordered the record in this epoch: it can be returned when a quorum has it, or a newer one.
  * 2. The record is older than this epoch: it can be returned when a quorum has the same one. Then nothing newer was
- *    acknowledged when the nodes were asked.
- * 3. The leader already knows all writes from before its epoch: its older records can be returned, also "not found", when
- *    a quorum confirms that there is no higher epoch.
+ *    acknowledged when the nodes were queried.
+ * 3. The leader already knows all writes from before its epoch: its older records can be returned, including "not
+ *    found", when a quorum confirms that there is no higher epoch.
  */
 import { type Ballot, compareBallots } from "./ballot.ts";
 import { type Configuration, hasQuorum } from "./configuration.ts";

@@ -1,9 +1,9 @@
 /**
  * @module
  * Linearizable writes. A write takes two round trips: the leader checks its condition and orders it, then the record is
- * copied to the other nodes. A refusal with an `Idempotency-Key` takes three.
+ * replicated to the other nodes. A rejection with an `Idempotency-Key` takes three.
  *
- * A write without a definite answer is sent again with the same operation id and the newest configuration. Each record
+ * A write with an unknown outcome is retried with the same operation id and the newest configuration. Each record
  * remembers its latest writes, so the write takes effect once.
  */
 import { attemptWrite, type Expired, type WriteAttempt } from "../../kernel/attempts.ts";

@@ -9,17 +9,18 @@
  *
  * Fields of a group that save commands:
  *
- * - `quiet`, of an unordered group: until when none of its unacknowledged messages is due, so that polls need not look for
- *   them. Each script that makes one due earlier deletes the field. It is used where one script looks at all partitions.
- * - `delayed`: until when no delayed message of the topic is due. So polls look for them only when there is one, and those
- *   of a topic without any once a week. A version that knew none has not written it: then the poll looks.
- * - `waiting`, also in each mark: until when a poll may be waiting, so that writers tell the monitor.
- * - `s <consumer>`: when it was last seen. While it rests, this is the end of the rest.
+ * - `quiet`, of an unordered group: until when none of its unacknowledged messages is due, so that polls need not check
+ *   for them. Each script that makes one due earlier deletes the field. It is used where one script reads all
+ *   partitions.
+ * - `delayed`: until when no delayed message of the topic is due. So polls check for them only when there is one, and
+ *   those of a topic without any once a week. Versions without delayed messages did not write it: then the poll checks.
+ * - `waiting`, also in each mark: until when a poll may be waiting, so that writers notify the monitor.
+ * - `s <consumer>`: when it was last seen. While it is idle between fetches, this is when that pause ends.
  *
- * A delayed message that is due is appended like any new one, behind all that was sent before.
- * When a partition takes no more, its first delayed message stays where it is and is tried again; its score then ends with
- * .5. Its others that are due wait aside, from score `ASIDE * (partition + 1)` on, so that those of other partitions are
- * found. They follow when the first is appended.
+ * A delayed message that is due is appended like any new one, behind all that was sent before. When a partition is
+ * full, its first delayed message stays where it is and is retried; its score then ends with .5. Its others that are
+ * due wait aside, from score `ASIDE * (partition + 1)` on, so that those of other partitions are found. They follow
+ * when the first is appended.
  */
 import { type KeySpace, storeKey } from "../../redis/keys.ts";
 

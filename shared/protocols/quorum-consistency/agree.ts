@@ -10,22 +10,23 @@
  * A change takes two round trips (`round.ts`):
  *
  * 1. *Prepare.* The proposer picks a *ballot*, a number above all that it knows. A majority of the nodes promises to
- *    accept nothing under a lower ballot, and tells the newest record that it has accepted.
+ *    accept nothing under a lower ballot, and returns the newest record that it has accepted.
  * 2. *Accept.* The proposer makes the new record from that one. It is *chosen* when a majority has accepted it.
  *
- * Of two proposers the one with the higher ballot goes on; the other one pauses and tries again. A record keeps the
- * ballots of the last writes, so a proposer that got no clear answer finds out whether its write is in the record.
+ * Of two proposers the one with the higher ballot proceeds; the other backs off and retries. A record keeps the ballots
+ * of the last writes, so a proposer that got no definite response finds out whether its write is in the record.
  *
  * Invariants:
  *
- * 1. An answer, also a refusal, is sent only when the record that it rests on is chosen.
+ * 1. A response, even a rejection, is sent only when the record that it depends on is chosen.
  * 2. A write is proposed again only when the newest record shows that it is not applied. It is reported as not
  *    applied only when a newer ballot has made sure that it never will be.
  * 3. All promises and accepts of a round belong to one epoch (`epoch.ts`).
- * 4. An unknown outcome is reported only when no node can accept the write any more. One node at most may hold it
- *    then, and a later call that hears of it there completes it.
- * 5. A value that has expired counts as a deletion that is not chosen yet. By 1, it is chosen before anybody is told that
- *    the key does not exist. So nobody finds the value again, whichever nodes he asks, and however much their clocks differ.
+ * 4. An unknown outcome is reported only when no node can accept the write any more. One node at most may hold it then,
+ *    and a later call that finds it there completes it.
+ * 5. A value that has expired counts as a deletion that is not chosen yet. By 1, it is chosen before the key is
+ *    reported as missing. So no reader finds the value again, whichever nodes it queries, and however much their clocks
+ *    differ.
  */
 import { WRITE_EXPIRY_MARGIN_MS } from "../../kernel/deadline.ts";
 import { backOff } from "./back-off.ts";

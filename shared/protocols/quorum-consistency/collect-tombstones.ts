@@ -43,7 +43,7 @@ export async function collect(quorum: KeepingQuorum, olderThanMs = DELETED_MS): 
   await readMany(quorum, { names: others, valueBytes: 0 });
   const left = [...names.filter((_, at) => areGone[at] !== true), ...expired];
   if (left.length > 0) {
-    // On every node: a name that stays in a list of one of them would come again each time.
+    // On every node: a name that stays in a list of one of them would be returned again on every pass.
     await Promise.all(voters.map((node) => attemptRead(attempts, () => node.relist(left))));
   }
   const nextAtMs = found.flatMap(({ nextAtMs }) => (nextAtMs === null ? [] : [nextAtMs]));

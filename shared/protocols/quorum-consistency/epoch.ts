@@ -7,7 +7,7 @@
  *     ballot, which orders epochs     for each node, the ballot of the epoch in which it got its vote
  *
  * A node takes part only in epochs that list it with its own ballot. So a database that was replaced by another one
- * under the same id has no vote, even if a Worker with an old configuration still asks it.
+ * under the same id has no vote, even if a Worker with an old configuration still calls it.
  */
 
 /** The epoch after `latest`, in which the `admitted` nodes get their votes. */

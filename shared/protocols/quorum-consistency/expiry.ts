@@ -6,8 +6,8 @@
  *     1797486000000483920175560217394.1797486060000
  *     ballot                          milliseconds
  *
- * The clocks of the nodes differ. Invariant 5 of `agree.ts` says why a value is gone for all readers nevertheless as soon
- * as one of them was told so.
+ * The clocks of the nodes differ. Invariant 5 of `agree.ts` says why a value is gone for all readers nevertheless as
+ * soon as one of them has seen it expire.
  */
 import { later, NO_BALLOT } from "./ballot.ts";
 import { MAJORITY, type Quorum, queryVoters, type Reply } from "./query-voters.ts";

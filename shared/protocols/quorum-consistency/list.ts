@@ -1,12 +1,12 @@
 /**
  * @module
- * Lists the names of records, page by page: first by stripe, then by name. Each name comes once.
+ * Lists the names of records, page by page: first by stripe, then by name. Each name appears once.
  *
- * A record that exists is on two of the three nodes, so the names of any two nodes together are all. This is not so when one
- * of the two has lost its data and got its vote back after the other one had answered (`recover-node.ts`). So each must know the
- * epoch in which the other one got its vote.
+ * A record that exists is on two of the three nodes, so the names of any two nodes together are complete. This is not
+ * so when one of the two has lost its data and got its vote back after the other one had responded (`recover-node.ts`).
+ * So each must know the epoch in which the other one got its vote.
  *
- * A name may stand for a record that was deleted, or is not chosen. Whoever wants to know reads it.
+ * A name may stand for a record that was deleted, or is not chosen. Only a read can confirm it.
  */
 
 import { queryUntilQuorum } from "./query-until-quorum.ts";

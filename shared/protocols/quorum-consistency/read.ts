@@ -1,18 +1,18 @@
 /**
  * @module
- * A linearizable read. Two voters that hold the same record are enough, so it asks two, in one round trip. If they
- * differ, it asks the third one too. If no two agree, the newest record is first sent to the other voters (read
+ * A linearizable read. Two voters that hold the same record are enough, so it queries two, in one round trip. If they
+ * differ, it queries the third one too. If no two agree, the newest record is first sent to the other voters (read
  * repair), so that no later read returns an older one.
  *
  * Invariants:
  *
  * 1. The returned record is chosen, and no newer one was chosen before the read began: a write that was acknowledged
  *    by then is on two voters, so no two voters hold an older record.
- * 2. A record is repaired by sending it again under its own ballot. That is always safe and preempts no writer. A
- *    full round with a new ballot is needed only when a voter has promised a higher ballot to a proposer that did not
- *    go on.
- * 3. A value that has expired is deleted before anybody is told (invariant 5 of `agree.ts`). This preempts nobody either, and
- *    needs a full round only in the same case.
+ * 2. A record is repaired by sending it again under its own ballot. That is always safe and preempts no writer. A full
+ *    round with a new ballot is needed only when a voter has promised a higher ballot to a proposer that did not
+ *    proceed.
+ * 3. A value that has expired is deleted before it is reported as missing (invariant 5 of `agree.ts`). This preempts
+ *    nobody either, and needs a full round only in the same case.
  */
 import { agree, SILENCE_PAUSE_MS } from "./agree.ts";
 import { backOff } from "./back-off.ts";

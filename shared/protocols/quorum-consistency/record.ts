@@ -1,7 +1,7 @@
 /**
  * @module
- * What the voters agree on for one key. Beside the content, a record lists the last writes that led to it. So a
- * proposer that got no clear answer learns from any later record whether its write was applied.
+ * What the voters agree on for one key. Besides the content, a record lists the last writes that led to it. So a
+ * proposer that got no definite response learns from any later record whether its write was applied.
  */
 import type { KnownOp } from "../records/write-conditions.ts";
 import type { Content } from "../records/write-types.ts";

@@ -1,6 +1,6 @@
 /**
  * @module
- * How a node that has lost its data gets its vote back, while reads and writes go on.
+ * How a node that has lost its data gets its vote back, while reads and writes continue.
  *
  * The node has forgotten what it accepted and promised, and some majority may have counted on that. So:
  *
@@ -8,13 +8,13 @@
  *    lost node.
  * 2. Every record is read. As the empty node has no vote, each read makes sure that both others hold the same record.
  *    What was chosen with the help of the lost node is then on both.
- * 3. Both begin another epoch, and the node is admitted into that one, in which it has never voted. In every majority at
- *    least one node then knows all that was chosen before. An answer from before step 2 belongs to another epoch than those
- *    of the admitted node, so no read counts the two together.
+ * 3. Both begin another epoch, and the node is admitted into that one, in which it has never voted. In every majority
+ *    at least one node then knows all that was chosen before. A response from before step 2 belongs to another epoch
+ *    than those of the admitted node, so no read counts the two together.
  *
- * Its records are sent afterwards, as to any node that was away (`repair.ts`). Its vote need not wait for them.
+ * Its records are sent afterwards, as to any node that was unavailable (`repair.ts`). Its vote need not wait for them.
  *
- * Both other nodes must answer: without one of them nobody can tell what it had chosen together with the lost node.
+ * Both other nodes must respond: without one of them nobody can tell what it had chosen together with the lost node.
  */
 import { attemptRead } from "../../kernel/attempts.ts";
 import { later, newBallot } from "./ballot.ts";

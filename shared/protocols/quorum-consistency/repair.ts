@@ -1,11 +1,11 @@
 /**
  * @module
- * Brings records to nodes that have missed them. A healthy node keeps *hints* for one that was away (hinted handoff:
- * DeCandia et al., "Dynamo", 2007). A hint holds the name of a record, not its value, so the node gets the newest
- * one. Where hints do not suffice, all records are compared.
+ * Replicates records to nodes that have missed them. A healthy node keeps *hints* for one that was unavailable (hinted
+ * handoff: DeCandia et al., "Dynamo", 2007). A hint holds the name of a record, not its value, so the node gets the
+ * newest one. Where hints do not suffice, all records are compared.
  *
  * A record is sent again under its own ballot, so it never replaces a newer one, however late it arrives. Reads and
- * writes are right without all this: it only spares them the repair.
+ * writes are correct without all this: it only spares them the repair.
  */
 import { attemptRead } from "../../kernel/attempts.ts";
 import { UpstreamError } from "../../kernel/errors.ts";

@@ -1,14 +1,14 @@
 /**
  * @module
- * The two round trips of a change. *Prepare*: a majority promises a ballot and tells what it has accepted. *Accept*:
- * a majority accepts a record under that ballot. (Lamport, "Paxos Made Simple", 2001; one instance for each version
- * of a key.)
+ * The two round trips of a change. *Prepare*: a majority promises a ballot and returns what it has accepted. *Accept*:
+ * a majority accepts a record under that ballot. (Lamport, "Paxos Made Simple", 2001; one instance for each version of
+ * a key.)
  *
- * Two promises are enough, so only two voters are asked for one. A record is sent to all three, so that none misses it. A
- * voter that was not asked before accepts it too, unless it has promised a higher ballot to somebody else.
+ * Two promises are enough, so only two voters get the prepare. A record is sent to all three, so that none misses it. A
+ * voter that got no prepare accepts it too, unless it has promised a higher ballot to another proposer.
  *
- * An accept has an expiry, which each node judges by its own clock. The proposer knows that clock from an earlier
- * answer. So a write that arrives late changes nothing.
+ * An accept has an expiry, which each node checks against its own clock. The proposer knows that clock from an earlier
+ * response. So a write that arrives late changes nothing.
  */
 import { later } from "./ballot.ts";
 import { earliestMs, hasExpired, latestMs, withoutContent } from "./expiry.ts";

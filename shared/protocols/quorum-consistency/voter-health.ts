@@ -1,10 +1,10 @@
 /**
  * @module
- * What a process remembers of each voter from one call to the next: whether it answered in time, and how far its clock
- * is ahead. So a call asks the quick ones first, and knows when to ask another one as well (hedged requests: Dean and
+ * What a process remembers of each voter from one call to the next: whether it responded in time, and how far its clock
+ * is ahead. So a call queries the fastest first, and knows when to query another one as well (hedged requests: Dean and
  * Barroso, "The Tail at Scale", 2013).
  *
- * All this only saves time and requests. No promise rests on it.
+ * All this only saves time and requests. No guarantee depends on it.
  */
 import type { Random } from "../../kernel/time.ts";
 

@@ -1,7 +1,7 @@
 /**
  * @module
- * What a node is asked about one key, and what it may answer. In production a Redis database answers
- * (`redis/redis-node.ts`), in the simulation `test/model-node.ts`. A test compares the two.
+ * The requests that a node receives for one key, and its possible responses. In production a Redis database implements
+ * them (`redis/redis-node.ts`), in the simulation `test/model-node.ts`. A test compares the two.
  *
  * A node votes in an *epoch*, and takes part only in rounds of that epoch. When a node has lost its data, a new epoch
  * begins and ends every promise that the node may have given (`recover-node.ts`).

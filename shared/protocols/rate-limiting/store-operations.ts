@@ -1,7 +1,8 @@
 /**
  * @module
- * What the limiter asks of its store. A step is atomic. Redis has a Lua script for each (`functions/rate-limiting/redis/`), where
- * its rules are explained, and the object `LimitCounter` has a function (`durable-objects/rate-limiting/`).
+ * The operations that the limiter needs from its store. Each step is atomic. Redis has a Lua script for each
+ * (`functions/rate-limiting/redis/`), where its rules are explained, and the object `LimitCounter` has a function
+ * (`durable-objects/rate-limiting/`).
  */
 import type { Expired } from "../../kernel/attempts.ts";
 

@@ -1,6 +1,6 @@
 /**
  * @module
- * Decides whether a write may change a record: checks repeats, expiry, preconditions and fencing tokens.
+ * Decides whether a write may change a record: checks replays, expiry, preconditions and fencing tokens.
  *
  * `write-conditions.lua` makes the same decision inside Redis. A test compares the two.
  *
@@ -8,15 +8,16 @@
  *
  * Invariants:
  *
- * 1. A repeat of a remembered write changes nothing and gets the first reply again. A write is remembered for as long as a
- *    copy of it can arrive.
- * 2. A caller whose write was refused may send it again with another condition under the same Idempotency-Key. That is
- *    another question, so it is judged.
- * 3. A write that arrives after its expiry changes nothing. The clock of the database or object that judges it counts.
- * 4. A record remembers at most `OPS_MAX` applied and as many refused writes of which a copy can still arrive. Further
- *    ones are rejected. So refusals never use up the capacity for writes.
+ * 1. A replay of a remembered write changes nothing and gets the first reply again. A write is remembered for as long
+ *    as a duplicate of it can arrive.
+ * 2. A caller whose write was rejected may send it again with another condition under the same Idempotency-Key. That is
+ *    a different request, so it is evaluated.
+ * 3. A write that arrives after its expiry changes nothing. The clock of the database or object that evaluates it
+ *    counts.
+ * 4. A record remembers at most `OPS_MAX` applied and as many rejected writes of which a duplicate can still arrive.
+ *    Further ones fail as over capacity. So rejections never use up the capacity for writes.
  * 5. A write that only its caller could send again is remembered for a minute, unless newer writes need the space.
- * 6. A record remembers the highest fencing token of each lock under which it was written, also after it was deleted. A
+ * 6. A record remembers the highest fencing token of each lock under which it was written, even after it was deleted. A
  *    write with a lower token of that lock changes nothing. The tokens are stored among the remembered writes, so they
  *    are copied wherever the record is copied.
  */

@@ -1,7 +1,7 @@
 /**
  * @module
- * The map that tells Workers which shard owns which slot. The ShardDirectory object makes it. The copy of a
- * Worker may be old; the marks on the shards (`slot-marks.ts`) then refuse its requests.
+ * The map that tells Workers which shard owns which slot. The ShardDirectory object produces it. A Worker's copy may be
+ * stale; the marks on the shards (`slot-marks.ts`) then reject its requests.
  */
 
 /** How long a Worker may use a map before it asks for the next one. */

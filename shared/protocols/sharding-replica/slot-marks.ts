@@ -1,11 +1,11 @@
 /**
  * @module
- * A mark says whether a shard owns a slot. It is stored beside the data, and every script checks it in the same
- * step in which it reads or writes. So a Worker with an old shard map is refused.
+ * A mark says whether a shard owns a slot. It is stored beside the data, and every script checks it in the same step in
+ * which it reads or writes. So a Worker with a stale shard map is rejected.
  *
  *     <epoch> <state>
  *
- * A slot without a mark is refused: a database that lost its data never answers as if the keys did not exist.
+ * A slot without a mark is rejected: a database that lost its data never responds as if the keys did not exist.
  */
 
 /**

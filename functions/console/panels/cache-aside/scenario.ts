@@ -1,7 +1,7 @@
 /**
  * @module
- * A shop whose price changes all the time, while readers look at it: none of them may see a price that is older than the
- * last confirmed change.
+ * A shop whose price changes constantly while clients read it: none of them may see a price that is older than the last
+ * confirmed change.
  */
 import { signal } from "@preact/signals";
 import type { Stage } from "../../demo-runtime/demo-context.ts";

@@ -1,7 +1,7 @@
 /**
  * @module
- * Writes a few keys all the time, reads them back, and looks which version each node has, whatever happens to the nodes
- * meanwhile.
+ * Writes a few keys continuously, reads them back, and checks which version each node has, whatever happens to the
+ * nodes meanwhile.
  */
 import { signal } from "@preact/signals";
 import type { Stage } from "../../demo-runtime/demo-context.ts";

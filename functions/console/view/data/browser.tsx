@@ -32,7 +32,7 @@ export interface BrowserProps<Page> {
   /** May ignore the prefix: then the list is searched here, as far as it is read. */
   readonly load: (query: Query) => Promise<Answer<Page>>;
   readonly entries: (page: Page) => readonly Entry[];
-  /** The list begins anew when this changes. */
+  /** The list resets when this changes. */
   readonly order?: string;
   /** A part of the address before the open name. */
   readonly under?: string;

@@ -76,7 +76,7 @@ export const runListTopics = defineScript<
   return list(names).map(text);
 });
 
-/** Makes the index of topics anew. */
+/** Rebuilds the index of topics. */
 export const runIndexTopics = defineScript<[topics: string, names: string], [], void>(
   indexSource,
   () => undefined,

@@ -1,7 +1,7 @@
 /**
  * @module
- * The nodes of a ring in Redis. Each call runs one script, always on the primary of the database: a replica may not know the
- * latest records and promises.
+ * The Redis implementation of a ring's nodes. Each call runs one script, always on the primary of the database: a
+ * replica may not know the latest records and promises.
  */
 import { UpstreamError } from "../../../kernel/errors.ts";
 import type { RedisArgument, RedisPort } from "../../../redis/port.ts";
