@@ -1,4 +1,4 @@
-/** Where stored bytes are damaged. No reply is ever made from them. */
+/** Locates corrupt stored bytes. No response is ever built from them. */
 export interface CorruptLocation {
   /** Id of the SSTable, or the SQLite table: `wal`, `manifest`, `fences`, `batches` or `ops`. */
   readonly table: string;

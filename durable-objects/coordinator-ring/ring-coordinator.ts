@@ -122,7 +122,7 @@ export class RingCoordinator extends DurableObject<WorkerEnv> {
       : locationOf(this.#rows, row);
   }
 
-  /** Null while there is no ring yet. Asks no node. */
+  /** Null while there is no ring yet. Calls no node. */
   async partitions(): Promise<PartitionViews | null> {
     await this.#plan();
     return this.#rows.facts.phase === "ready" ? viewsOf(this.#rows) : null;
@@ -164,7 +164,7 @@ export class RingCoordinator extends DurableObject<WorkerEnv> {
     return this.#rows.operations.find(id);
   }
 
-  /** May run late or twice: every round begins from the stored rows. */
+  /** May run late or twice: every round starts from the stored rows. */
   override async alarm(): Promise<void> {
     let delayMs: number | null = AFTER_BUG_MS;
     try {
@@ -174,7 +174,7 @@ export class RingCoordinator extends DurableObject<WorkerEnv> {
     }
   }
 
-  /** Asks the nodes whether they work, if the last answers are old. */
+  /** Probes the nodes if the last results are stale. */
   async #examine(): Promise<void> {
     const examined = async () => {
       while (await this.#coordinator.examine()) await sleep(EXAMINE_AGAIN_MS);

@@ -1,7 +1,7 @@
 /**
  * @module
  * The leases of a space, in its rows and on its Redis nodes. The order is: reserve the fencing token in the rows, set
- * the lock on the nodes, store the lease, tell the holder. If the object restarts in between, nobody relies on the
+ * the lock on the nodes, store the lease, notify the holder. If the object restarts in between, nobody relies on the
  * lease, and the next one has a higher token.
  *
  * A lease is taken, extended and ended in its slot (`semaphore-slots.ts`): there `lock` names the slot.

@@ -1,7 +1,7 @@
 /**
  * @module
  * What a space stores: its fencing token, the last lease of each lock, finished requests, and the highest token that
- * each resource has seen. Also the places in line of requests whose wait has ended.
+ * each resource has seen. Also the queue positions of requests whose wait has ended.
  */
 import { assert } from "../../shared/kernel/assert.ts";
 import { boundedCache } from "../../shared/kernel/bounded-cache.ts";

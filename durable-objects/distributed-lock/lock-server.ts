@@ -58,7 +58,7 @@ export class LockServer extends DurableObject<WorkerEnv> {
     this.#forceLog = new ForcedReleaseLog(ctx.storage.sql);
   }
 
-  /** Answers when the lock is granted or the wait is over. Safe to repeat (`AcquireRequest`). */
+  /** Returns when the lock is granted or the wait is over. Safe to retry (`AcquireRequest`). */
   async acquire(of: SpaceRef, asked: AcquireRequest): Promise<Acquired & Effort> {
     this.#list(of);
     return await this.#of(of).acquire(asked);
@@ -73,12 +73,12 @@ export class LockServer extends DurableObject<WorkerEnv> {
     return await this.#of(of).acquire(asked);
   }
 
-  /** Tells that the caller has disconnected. Safe to repeat. */
+  /** Reports that the caller has disconnected. Safe to retry. */
   async leave(of: SpaceRef, call: CallRef): Promise<void> {
     this.#of(of).leave(call);
   }
 
-  /** Extends the lease of a lock, and never shortens it. If it holds several locks, any one will do. Safe to repeat. */
+  /** Extends the lease of a lock, and never shortens it. If it holds several locks, any one will do. Safe to retry. */
   async heartbeat(
     of: SpaceRef,
     lock: string,
@@ -88,7 +88,7 @@ export class LockServer extends DurableObject<WorkerEnv> {
     return await this.#of(of).heartbeat(lock, lease, ttlMs);
   }
 
-  /** Releases a lease with all its locks. A repeat with the same `op` gets the same answer until the lock is taken again. */
+  /** Releases a lease with all its locks. A retry with the same `op` gets the same result until the lock is taken again. */
   async release(of: SpaceRef, lock: string, lease: string, op: string): Promise<Released> {
     await this.#turn.next();
     const released = this.#of(of).release(lock, lease, op);
@@ -97,7 +97,7 @@ export class LockServer extends DurableObject<WorkerEnv> {
   }
 
   /**
-   * Ends the present lease. Not safe to repeat: that could end the next one. `byKey` names the API key of the caller.
+   * Ends the current lease. Not safe to retry: that could end the next one. `byKey` names the API key of the caller.
    */
   async force(of: SpaceRef, lock: string, byKey: string): Promise<Forcing> {
     return await this.#of(of).force(lock, byKey);
@@ -124,7 +124,7 @@ export class LockServer extends DurableObject<WorkerEnv> {
     return this.#rows.check(resource, fence, clock());
   }
 
-  /** Of the list of spaces. Safe to repeat. */
+  /** Belongs to the list of spaces. Safe to retry. */
   async addSpace(space: string): Promise<void> {
     this.ctx.storage.kv.put(space, true);
   }

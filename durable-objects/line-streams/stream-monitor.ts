@@ -78,7 +78,7 @@ export class StreamMonitor extends DurableObject<WorkerEnv> implements MonitorOb
     return this.#room.register(group, waiter, consumer, mayQueue);
   }
 
-  /** `next` over a WebSocket: its one message is the answer. The waiter sends a message when its time is over. */
+  /** `next` over a WebSocket: its one message is the response. The waiter sends a message when it times out. */
   override async fetch(request: Request): Promise<Response> {
     const query = decodeURIComponent(new URL(request.url).search.slice(1));
     const { group, waiter, waitMs, dueInMs }: SocketWait = JSON.parse(query);
@@ -109,7 +109,7 @@ export class StreamMonitor extends DurableObject<WorkerEnv> implements MonitorOb
   }
 
   /**
-   * Resolves when the waiter has to look, or after `waitMs`. `unknown`: it has to register again. Workers of earlier
+   * Resolves when the waiter has to fetch, or after `waitMs`. `unknown`: it has to register again. Workers of earlier
    * versions wait here.
    */
   async next(group: string, waiter: string, waitMs: number, dueInMs: number | null): Promise<Wake> {
@@ -142,7 +142,7 @@ export class StreamMonitor extends DurableObject<WorkerEnv> implements MonitorOb
     else this.#room.due(group, dueInMs);
   }
 
-  /** There may be something to do for this topic in `inMs`. Safe to repeat. */
+  /** There may be something to do for this topic in `inMs`. Safe to retry. */
   async watch(
     { instance, tenant, topic }: WatchedTopic,
     inMs: number = MAINTENANCE_MS_MIN,

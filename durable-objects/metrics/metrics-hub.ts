@@ -33,7 +33,7 @@ export class MetricsHub extends DurableObject<WorkerEnv> {
   }
 
   /**
-   * Adds the batches that are new; a repeat changes nothing. Stores them before the reply, unless they can wait and the
+   * Adds the batches that are new; a replay changes nothing. Stores them before the reply, unless they can wait and the
    * last write was less than `STORE_EVERY_MS` ago.
    *
    * @returns the number of the isolate's last batch that is stored
@@ -50,7 +50,10 @@ export class MetricsHub extends DurableObject<WorkerEnv> {
     return this.#ledger.totals;
   }
 
-  /** What requests have met, and which looks at the stores the caller shall do. With the totals if it shows gauges. */
+  /**
+   * Returns what requests have observed, and which store probes the caller should run. Includes the totals if the
+   * caller shows gauges.
+   */
   async check(question: Question): Promise<Watched & { readonly totals: Totals }> {
     await this.ping();
     const nowMs = Date.now();
@@ -60,14 +63,14 @@ export class MetricsHub extends DurableObject<WorkerEnv> {
     return { ...watched, totals: question.showsGauges ? this.#ledger.totals : {} };
   }
 
-  /** Takes what such a look has found. */
+  /** Records the results of such a probe. */
   async report(found: Report): Promise<void> {
     const nowMs = Date.now();
     this.#ledger.watch.report(found, nowMs);
     this.#store(nowMs);
   }
 
-  /** Answers when the object and its storage do. */
+  /** Resolves if the object and its storage are available. */
   async ping(): Promise<void> {
     this.ctx.storage.sql.exec("SELECT 1 FROM ledger LIMIT 1");
   }

@@ -32,7 +32,7 @@ needsNoBinding("QuorumKeeper");
 export class QuorumKeeper extends DurableObject<WorkerEnv> {
   readonly #rows: MaintenanceRows;
   readonly #keeper: NodeMaintenance;
-  /** While a round runs: when somebody wants the next one. Null while none runs. */
+  /** While a round runs: the time for which the next one was requested. Null while none runs. */
   #askedForMs: number | null = null;
 
   constructor(ctx: DurableObjectState, env: WorkerEnv) {
@@ -66,7 +66,7 @@ export class QuorumKeeper extends DurableObject<WorkerEnv> {
     await this.#wake(inMs);
   }
 
-  /** Asks for a round in `inMs`, or earlier. */
+  /** Schedules a round in `inMs`, or earlier. */
   async #wake(inMs: number): Promise<void> {
     const atMs = clock() + inMs;
     if (this.#askedForMs !== null) {

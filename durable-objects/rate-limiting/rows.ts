@@ -1,7 +1,8 @@
 /**
  * @module
- * What the object stores: rows of named entries, each with a time to live. Written rows are the price of a check. So all counts
- * of a key share one row, the table has no index, and a row is written only if a step has changed it.
+ * What the object stores: rows of named entries, each with a time to live. A check is billed by the rows that it
+ * writes. So all counts of a key share one row, the table has no index, and a row is written only if a step has changed
+ * it.
  */
 import { readRows, type Sql } from "../sql.ts";
 

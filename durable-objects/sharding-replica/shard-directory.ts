@@ -87,7 +87,7 @@ export class ShardDirectory extends DurableObject<WorkerEnv> {
     return reply;
   }
 
-  /** Takes `MAP_TTL_MS` and some seconds when the old primary does not answer. */
+  /** Takes `MAP_TTL_MS` and a few seconds when the old primary does not respond. */
   async failOver(shard: string): Promise<FailoverReply> {
     // The call may end with its caller and leave the shard without a primary. Then this alarm continues.
     await this.ctx.storage.setAlarm(clock() + WATCHDOG_MS);
@@ -101,8 +101,8 @@ export class ShardDirectory extends DurableObject<WorkerEnv> {
   }
 
   /**
-   * Continues the work that `hasWork()` tells of. The platform may run an alarm more than once; every step may be
-   * repeated.
+   * Continues the work that `hasWork()` reports. The platform may run an alarm more than once; every step is
+   * idempotent.
    */
   override async alarm(): Promise<void> {
     const { storage } = this.ctx;
@@ -113,13 +113,13 @@ export class ShardDirectory extends DurableObject<WorkerEnv> {
     else await storage.deleteAlarm();
   }
 
-  /** An operator has changed something: shards that did not answer are asked again at once. */
+  /** An operator has changed something: shards that did not respond are retried immediately. */
   async #goOn(): Promise<void> {
     await this.ctx.storage.delete(BLOCKED_SINCE);
     await this.ctx.storage.setAlarm(clock());
   }
 
-  /** While something does not answer, waits a quarter of the time for which it has not. */
+  /** While something is unresponsive, backs off by a quarter of the outage so far. */
   async #pauseMs(waitMs: number | null): Promise<number> {
     const { storage } = this.ctx;
     const sinceMs = await storage.get<number>(BLOCKED_SINCE);

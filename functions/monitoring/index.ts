@@ -26,7 +26,10 @@ export function monitoring(options?: MountOptions): Hono {
   return mounted(honoOf(routes), options, paths);
 }
 
-/** Successes count too: the alarm judges the share of failures. Other errors than those of stores and secrets are the app's. */
+/**
+ * Successes count too: the alert is based on the failure rate. Errors that come from neither a store nor a secret are
+ * the app's.
+ */
 function count(
   c: Context,
   { operation, trips = 0, durationMs = 0, error }: MiddlewareOutcome,

@@ -13,7 +13,7 @@ import type { Blocked } from "./blocked-cache.ts";
 import type { Policy } from "./policy.ts";
 import { type LimitSpace, limitKeys } from "./redis/keys.ts";
 
-/** What the pattern needs of its surroundings for one request. */
+/** The pattern's dependencies for one request. */
 export interface LimiterAccess {
   readonly store: LimitStore;
   readonly attempts: Attempts;

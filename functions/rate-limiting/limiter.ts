@@ -43,7 +43,7 @@ export interface LimiterOptions {
 }
 
 export interface Limiter {
-  /** What one request needs. Its deadline begins with this call. */
+  /** What one request needs. Its deadline starts with this call. */
   access(): LimiterAccess;
 }
 

@@ -37,8 +37,8 @@ export interface RateLimitOptions<E extends Env> {
   /**
    * 1 to 8 policies. Several must all be `gcra` or `quota`; a request then counts for all of them or for none.
    *
-   * A function chooses them for each request, such as by the customer's plan. A caller's usage of a `name` is preserved when
-   * `limit` or `burst` change, and with `gcra` also when `windowMs` does.
+   * A function chooses them for each request, such as by the customer's plan. A caller's usage of a `name` is preserved
+   * when `limit` or `burst` change, and with `gcra` even when `windowMs` does.
    */
   readonly policies: InlinePolicies | ((c: Context<E>) => InlinePolicies | Promise<InlinePolicies>);
   /** The id of the caller's API key. Return it only after the key is verified, or each guessed key gets its own limit. */
@@ -100,10 +100,10 @@ export interface RateLimiter<E extends Env> extends MiddlewareHandler<E> {
  * - While the store is unavailable, `onError` decides. `open`: the request is allowed after at most 300 ms, with the header
  *   `Kv-Limiter: fail-open`. `closed`: 503 `limiter_unavailable`. One `closed` policy is enough for a 503.
  * - It takes one round trip to the store, and none for a caller who is known to be over the limit.
- * - A request counts once, also if the same limiter is registered for both the app and the route.
+ * - A request counts once, even if the same limiter is registered for both the app and the route.
  * - Responses carry `RateLimit-Policy` and `RateLimit`. A limiter inside another one adds its policies to these lists.
- * - Put it after `cors()`, which answers the browsers' preflight requests, and after what verifies credentials. Put it before what
- *   reads the body or costs time.
+ * - Put it after `cors()`, which handles browser preflight requests, and after authentication. Put it before anything
+ *   that reads the body or is slow.
  * - It runs in Node, too. There the caller controls `CF-Connecting-IP`, so set `address`.
  *
  * @throws when an option is wrong; a function that returns a wrong `cost` or wrong `policies` makes that request a 500

@@ -30,7 +30,7 @@ export class CurrentSession {
   readonly isGuest: boolean;
   readonly createdAtMs: number;
   readonly absoluteExpiresAtMs: number;
-  /** Asked for each write: the deadline of the first read may be over when a slow route has done its work. */
+  /** Called for each write: the deadline of the first read may have passed by the time a slow route finishes. */
   #access: () => SessionAccess;
   readonly #cart: SessionCart;
   #fields: Map<string, string>;

@@ -1,7 +1,8 @@
 /**
  * @module
- * How much background work one alarm does. Cloudflare ends an invocation after 30 s of CPU, and its clock stands still while
- * an object computes or reads its own rows. So the steps are counted, and the time only bounds calls to R2.
+ * Limits how much background work one alarm does. Cloudflare terminates an invocation after 30 s of CPU, and its clock
+ * stands still while an object computes or reads its own rows. So the steps are counted, and the time only bounds calls
+ * to R2.
  */
 import type { Clock, Sleep } from "../../../shared/kernel/time.ts";
 import type { LsmStore } from "../lsm-store.ts";

@@ -1,8 +1,8 @@
 /**
  * @module
- * The format of a block: entries in the order of their keys. Each entry leaves out the beginning that its key
- * has in common with the previous key. Every sixteenth entry is a restart, which has its whole key, so that a search
- * can begin there (LevelDB, "table_format").
+ * The format of a block: entries in the order of their keys. Each entry omits the prefix that its key shares with the
+ * previous key. Every sixteenth entry is a restart point, which has its whole key, so that a search can begin there
+ * (LevelDB, "table_format").
  *
  *     entry    common varint | rest varint | rest of the key | entry (`entry.ts`)
  *     block    entry ... | place of each restart uint32 ... | restarts uint32 | seal (`checksum.ts`)

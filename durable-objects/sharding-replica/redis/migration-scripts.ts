@@ -1,7 +1,7 @@
 /**
  * @module
- * Typed wrappers of the scripts that the directory runs on the shards. Every call is safe to repeat. A call
- * that arrives after the slot got a newer mark changes nothing.
+ * Typed wrappers of the scripts that the directory runs on the shards. Every call is safe to retry. A call that arrives
+ * after the slot got a newer mark changes nothing.
  */
 import { FENCES_KEPT_MS } from "../../../shared/protocols/records/write-conditions.ts";
 import { memberIn, withExpiring } from "../../../shared/protocols/sharding-replica/expiring.ts";

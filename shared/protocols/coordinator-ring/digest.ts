@@ -1,6 +1,6 @@
 /**
  * @module
- * Tells whether two nodes have the same records of a partition, without listing them.
+ * Checks whether two nodes have the same records of a partition, without listing them.
  *
  * Each ballot is used once in a partition, so the set of ballots identifies the records of a node. The digest has two sums
  * of a pseudo-random number for each ballot. A sum is easy to update when a record changes (Bellare and Micciancio, "A new

@@ -1,6 +1,6 @@
 /**
  * @module
- * What a Worker gives the protocol in this folder, and how the protocol calls several nodes at once.
+ * The dependencies that a Worker injects into this protocol, and its parallel calls to several nodes.
  */
 import type { Attempts, Expired } from "../../kernel/attempts.ts";
 import { UpstreamError } from "../../kernel/errors.ts";

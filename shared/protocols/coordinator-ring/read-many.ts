@@ -1,8 +1,8 @@
 /**
  * @module
- * Linearizable reads of many keys in one round trip. Each node gets one request, with all keys that it leads, and all keys
- * for which it confirms the leader. The rules are those of a single read (`read-quorum.ts`). A key for which one request is
- * not enough is read by itself.
+ * Linearizable reads of many keys in one round trip. Each node gets one request, with all keys that it leads, and all
+ * keys for which it confirms the leader. The rules are those of a single read (`read-quorum.ts`). A key for which one
+ * request is not enough is read individually.
  */
 import { attemptWrite } from "../../kernel/attempts.ts";
 import { UpstreamError } from "../../kernel/errors.ts";

@@ -1,8 +1,8 @@
 /**
  * @module
- * Reads several keys with one request to each node. Each key is judged by itself, as in `read.ts`, and its value is as new
- * as that of a single read. Values that have expired are then deleted together, and keys whose nodes differ are read one by
- * one.
+ * Reads several keys with one request to each node. Each key is evaluated independently, as in `read.ts`, and its value
+ * is as fresh as that of a single read. Values that have expired are then deleted together, and keys whose nodes differ
+ * are read one by one.
  */
 import { deleteExpired, hasExpired, leftMs } from "./expiry.ts";
 import { queryUntilQuorum } from "./query-until-quorum.ts";

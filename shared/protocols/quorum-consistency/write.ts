@@ -1,7 +1,7 @@
 /**
  * @module
- * One write of one key: its precondition is checked against the newest record, and its operation id is stored with
- * the record, so that a repeat is recognised.
+ * One write of one key: its precondition is checked against the newest record, and its operation id is stored with the
+ * record, so that a replay is recognised.
  */
 import { assert } from "../../kernel/assert.ts";
 import { judge, knownOp } from "../records/write-conditions.ts";
