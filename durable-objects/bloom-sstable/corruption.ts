@@ -1,4 +1,4 @@
-/** Locates corrupt stored bytes. No response is ever built from them. */
+/** The location of corrupt stored bytes. No response is ever built from them. */
 export interface CorruptLocation {
   /** Id of the SSTable, or the SQLite table: `wal`, `manifest`, `fences`, `batches` or `ops`. */
   readonly table: string;

@@ -13,11 +13,11 @@ import {
   parseConfiguration,
   QUORUM,
 } from "../../shared/protocols/coordinator-ring/configuration.ts";
-import type { Told } from "../../shared/protocols/coordinator-ring/node-interface.ts";
+import type { NodePartitionStatus } from "../../shared/protocols/coordinator-ring/node-interface.ts";
 import type { PartitionRow } from "./round-context.ts";
 
 /** For each node that answered: what it knows of some partitions, in their order. */
-export type NodeStatuses = ReadonlyMap<string, readonly (Told | null)[]>;
+export type NodeStatuses = ReadonlyMap<string, readonly (NodePartitionStatus | null)[]>;
 
 export type Beginning =
   /** No node knows a ring. */

@@ -7,8 +7,8 @@
 import type { Clock } from "../../shared/kernel/time.ts";
 import { assign, evenlyLed, REPLICAS } from "../../shared/protocols/coordinator-ring/assignment.ts";
 import type {
+  NodePartitionStatus,
   RingMaintenance,
-  Told,
 } from "../../shared/protocols/coordinator-ring/node-interface.ts";
 import { PARTITIONS } from "../../shared/protocols/coordinator-ring/partition.ts";
 import { type Beginning, beginningOf, type NodeStatuses, newestOf, newRow } from "./bootstrap.ts";
@@ -38,7 +38,7 @@ export async function begin(parts: CoordinatorParts): Promise<boolean> {
 }
 
 async function readStatuses({ nodes, configured }: CoordinatorParts): Promise<NodeStatuses> {
-  const statuses = new Map<string, readonly (Told | null)[]>();
+  const statuses = new Map<string, readonly (NodePartitionStatus | null)[]>();
   const look = async ({ id }: { readonly id: string }) => {
     const told = await answerOf(() => nodes.told(id, ALL));
     if (told !== null) statuses.set(id, told);
@@ -130,7 +130,7 @@ export async function end(parts: CoordinatorParts, down: readonly string[]): Pro
   rows.setFacts({ epoch });
   // If a node does not promise, the ring continues with a higher epoch.
   for (const row of rows.partitions) rows.savePartition({ ...row, isFenced: true });
-  const promise = async ([node, told]: [string, readonly (Told | null)[]]) => {
+  const promise = async ([node, told]: [string, readonly (NodePartitionStatus | null)[]]) => {
     const partitions = told.flatMap((known, partition) => {
       const newest = known === null ? null : newestOf(statuses, partition);
       return newest === null ? [] : [{ partition, configuration: { ...newest, epoch } }];
@@ -162,7 +162,7 @@ async function clear(parts: CoordinatorParts, statuses: NodeStatuses): Promise<v
   if (rows.partitions.length > 0) rows.clearPartitions();
   const silent = silentIn(parts, statuses);
   if (silent.length > 0) waitFor(parts, silent);
-  const isEmpty = async ([node, told]: [string, readonly (Told | null)[]]) => {
+  const isEmpty = async ([node, told]: [string, readonly (NodePartitionStatus | null)[]]) => {
     let isClear = true;
     for (const [partition, known] of told.entries()) {
       if (known === null) continue;

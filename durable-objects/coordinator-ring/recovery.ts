@@ -9,7 +9,7 @@
 import { REPLICAS } from "../../shared/protocols/coordinator-ring/assignment.ts";
 import { nodesOf, QUORUM } from "../../shared/protocols/coordinator-ring/configuration.ts";
 import { EMPTY_DIGEST } from "../../shared/protocols/coordinator-ring/digest.ts";
-import type { Told } from "../../shared/protocols/coordinator-ring/node-interface.ts";
+import type { NodePartitionStatus } from "../../shared/protocols/coordinator-ring/node-interface.ts";
 import { newRow } from "./bootstrap.ts";
 import { answerOf } from "./node-calls.ts";
 import { type Change, prepareConfiguration } from "./prepare-configuration.ts";
@@ -32,7 +32,7 @@ export interface Silent {
 
 type Parts = Pick<RoundParts, "ledger" | "nodes" | "newId" | "targetFor">;
 /** What each node knows of the lost partitions. */
-type NodeStatuses = ReadonlyMap<string, ReadonlyMap<number, Told>>;
+type NodeStatuses = ReadonlyMap<string, ReadonlyMap<number, NodePartitionStatus>>;
 
 /** @param configured the nodes in `REDIS_NODES`. Data on others is given up. */
 export async function recover(
@@ -67,7 +67,7 @@ async function readStatuses(
   lost: readonly PartitionRow[],
 ): Promise<NodeStatuses> {
   const partitions = lost.map(({ partition }) => partition);
-  const statuses = new Map<string, ReadonlyMap<number, Told>>();
+  const statuses = new Map<string, ReadonlyMap<number, NodePartitionStatus>>();
   const ask = async (node: string) => {
     const told = await answerOf(() => nodes.told(node, partitions));
     if (told === null) return;

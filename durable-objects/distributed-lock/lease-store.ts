@@ -18,8 +18,8 @@ import {
   type NodeResults,
   queryAll,
   type TooFewNodes,
-  type Verdict,
   type Vote,
+  type VoteOutcome,
   vote,
 } from "./majority-vote.ts";
 import { type Acquired, type AcquireRequest, grantOf } from "./queue/lock-queue.ts";
@@ -43,14 +43,17 @@ export interface Taken extends LockVote {
 
 /** What the nodes say to a step for all locks of a lease. */
 interface LockVote {
-  readonly verdict: Verdict;
+  readonly verdict: VoteOutcome;
   /** The lock that the verdict is about. */
   readonly lock: string;
 }
 
-export type Kept = { readonly trips: number } & ({ readonly kind: "kept" | "lost" } | TooFewNodes);
+export type LeaseRenewal = { readonly trips: number } & (
+  | { readonly kind: "kept" | "lost" }
+  | TooFewNodes
+);
 
-const NO_NODES: Verdict = { kind: "too_few_nodes" };
+const NO_NODES: VoteOutcome = { kind: "too_few_nodes" };
 
 export class LeaseStore {
   readonly #parts: LeaseKeeperParts;
@@ -151,7 +154,7 @@ export class LeaseStore {
   }
 
   /** Extends a held lease to `wantedMs` from now, or to its hold limit. */
-  async keep(lock: string, lease: Lease, wantedMs: number): Promise<Kept> {
+  async keep(lock: string, lease: Lease, wantedMs: number): Promise<LeaseRenewal> {
     const { clock } = this.#parts;
     const startedMs = clock();
     const ttlMs = Math.min(wantedMs, lease.holdEndsAtMs - startedMs);

@@ -26,7 +26,7 @@ import type { Checked } from "./fencing-token-rows.ts";
 import { type Forced, ForcedReleaseLog } from "./forced-release-log.ts";
 import { type LockNode, type SendSteps, WITHOUT_REDIS } from "./lock-node.ts";
 import { type LockPage, LockRows } from "./lock-rows.ts";
-import { type Forcing, type Kept, LockSpace, type Released } from "./lock-space.ts";
+import { type ExtendLeaseResult, type Forcing, LockSpace, type Released } from "./lock-space.ts";
 import type { HeldLocks, LockState } from "./lock-state.ts";
 import { NodeBatcher } from "./node-batcher.ts";
 import type { Acquired, AcquireRequest, CallRef, Effort } from "./queue/lock-queue.ts";
@@ -84,7 +84,7 @@ export class LockServer extends DurableObject<WorkerEnv> {
     lock: string,
     lease: string,
     ttlMs: number | null,
-  ): Promise<Kept & Effort> {
+  ): Promise<ExtendLeaseResult & Effort> {
     return await this.#of(of).heartbeat(lock, lease, ttlMs);
   }
 
@@ -124,12 +124,12 @@ export class LockServer extends DurableObject<WorkerEnv> {
     return this.#rows.check(resource, fence, clock());
   }
 
-  /** Belongs to the list of spaces. Safe to retry. */
+  /** Adds a name to the list of spaces. Safe to retry. */
   async addSpace(space: string): Promise<void> {
     this.ctx.storage.kv.put(space, true);
   }
 
-  /** Of the list of spaces: the names behind `after`, in their order. */
+  /** Lists the names of spaces after `after`, in order. */
   async spaces({ prefix, after, limit }: LockPage): Promise<string[]> {
     const page = this.ctx.storage.kv.list({ prefix, startAfter: after, limit });
     return Array.from(page, ([space]) => space);

@@ -22,7 +22,7 @@ export interface LockSpaceParts extends WaitingLineParts {
   readonly forceLog: ForcedReleaseLog;
 }
 
-export type Kept =
+export type ExtendLeaseResult =
   | { readonly kind: "kept"; readonly expiresInMs: number; readonly holdDeadlineInMs: number }
   | { readonly kind: "not_held" | "hold_limit" }
   | TooFewNodes;
@@ -72,7 +72,11 @@ export class LockSpace {
     }
   }
 
-  async heartbeat(lock: string, lease: string, ttlMs: number | null): Promise<Kept & Effort> {
+  async heartbeat(
+    lock: string,
+    lease: string,
+    ttlMs: number | null,
+  ): Promise<ExtendLeaseResult & Effort> {
     const { clock, rows } = this.#parts;
     const startedMs = clock();
     const slot = this.#leases.slotWith(lock, lease);

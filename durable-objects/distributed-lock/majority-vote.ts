@@ -12,7 +12,7 @@ export interface TooFewNodes {
   readonly refusal?: string;
 }
 
-export type Verdict =
+export type VoteOutcome =
   | { readonly kind: "done" }
   /** Somebody else holds the lock, for at least `leftMs`; null when that is not known. */
   | { readonly kind: "refused"; readonly leftMs: number | null }
@@ -20,7 +20,7 @@ export type Verdict =
 
 export interface Vote {
   /** Resolves as soon as no further answer can change it. */
-  readonly verdict: Promise<Verdict>;
+  readonly verdict: Promise<VoteOutcome>;
   /** Resolves when every node has answered or failed. */
   readonly settled: Promise<void>;
 }
@@ -34,7 +34,7 @@ export function vote(nodes: readonly LockNode[], step: Step, endsAtMs: number): 
   let refused = 0;
   let leftMs: number | null = null;
   const errors: UpstreamError[] = [];
-  const verdict = new Promise<Verdict>((resolve, reject) => {
+  const verdict = new Promise<VoteOutcome>((resolve, reject) => {
     const count = async (answer: Promise<Stepped | UpstreamError>) => {
       const stepped = await answer;
       if (stepped instanceof UpstreamError) errors.push(stepped);

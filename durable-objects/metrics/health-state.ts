@@ -12,9 +12,9 @@
 
 import type {
   Gauge,
-  Place,
   Question,
   Report,
+  ResourceName,
   StatsRequest,
   Watched,
 } from "../../shared/protocols/metrics/health-signals.ts";
@@ -39,8 +39,8 @@ interface State {
   readonly gauges: Map<string, readonly Gauge[]>;
   /** Used since their last survey, the earliest first. */
   readonly patterns: Set<string>;
-  readonly topics: Set<Place>;
-  readonly stores: Set<Place>;
+  readonly topics: Set<ResourceName>;
+  readonly stores: Set<ResourceName>;
   surveyAtMs: number;
   /** The key that the main Redis has had. */
   marker: string | null;
@@ -135,7 +135,7 @@ export class HealthState {
   }
 
   /** @param suspects topics with a stopped group: a lost sign of life must not keep an alarm up */
-  #survey(suspects: readonly Place[], nowMs: number): StatsRequest | null {
+  #survey(suspects: readonly ResourceName[], nowMs: number): StatsRequest | null {
     const state = this.#state;
     if (nowMs - state.surveyAtMs < STATS_EVERY_MS) return null;
     const patterns = [...state.patterns];
@@ -154,9 +154,9 @@ export class HealthState {
     return topics.length === 0 ? null : { patterns: [], topics, stores: [] };
   }
 
-  #withGroups(topics: readonly Place[]): StatsRequest["topics"] {
+  #withGroups(topics: readonly ResourceName[]): StatsRequest["topics"] {
     const known = [...this.#state.groups.values()];
-    const groupsOf = (topic: Place) =>
+    const groupsOf = (topic: ResourceName) =>
       known.flatMap(({ of, group }) => (of === topic ? [group] : []));
     return topics.map((of) => ({ of, groups: groupsOf(of) }));
   }

@@ -6,7 +6,11 @@
  *
  * A group that falls silent after a fetch that may have left messages behind is suspect. One stats request settles it.
  */
-import type { Place, Sign, StoppedGroup } from "../../shared/protocols/metrics/health-signals.ts";
+import type {
+  ResourceName,
+  Sign,
+  StoppedGroup,
+} from "../../shared/protocols/metrics/health-signals.ts";
 
 /** Beyond it, those that were silent longest are forgotten. */
 const GROUPS_MAX = 500;
@@ -63,7 +67,7 @@ export function stoppedOf(groups: Groups, nowMs: number): StoppedGroup[] {
 }
 
 /** The topics of up to `max` groups that are in doubt. Each group is returned once for its silence. */
-export function takeDoubted(groups: Groups, max: number, nowMs: number): Place[] {
+export function takeDoubted(groups: Groups, max: number, nowMs: number): ResourceName[] {
   const doubted = [...groups]
     .filter(([, one]) => one.backlog === "likely" && !hasUnread(one) && isSilent(one, nowMs))
     .slice(0, max);

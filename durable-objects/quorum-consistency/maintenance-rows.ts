@@ -14,7 +14,7 @@ export interface Founding {
   readonly candidates: Readonly<Record<string, string>>;
 }
 
-export interface Facts {
+export interface MaintenanceState {
   /** The nodes have had data. If all are empty later, it was lost. */
   readonly isFounded: boolean;
   readonly founding: Founding | null;
@@ -47,7 +47,7 @@ const SCHEMA = `
   CREATE TABLE IF NOT EXISTS facts (one INTEGER PRIMARY KEY CHECK (one = 1), json TEXT NOT NULL);
 `;
 
-const NOTHING_YET: Facts = {
+const NOTHING_YET: MaintenanceState = {
   isFounded: false,
   founding: null,
   repairFrom: null,
@@ -62,7 +62,7 @@ const NOTHING_YET: Facts = {
 export class MaintenanceRows {
   readonly operations: OperationTable<Operation>;
   readonly #sql: Sql;
-  #facts: Facts;
+  #facts: MaintenanceState;
 
   constructor(sql: Sql) {
     this.#sql = sql;
@@ -72,11 +72,11 @@ export class MaintenanceRows {
     this.#facts = row === undefined ? NOTHING_YET : { ...NOTHING_YET, ...JSON.parse(row.json) };
   }
 
-  get facts(): Facts {
+  get facts(): MaintenanceState {
     return this.#facts;
   }
 
-  note(changed: Partial<Facts>): void {
+  note(changed: Partial<MaintenanceState>): void {
     this.#facts = { ...this.#facts, ...changed };
     this.#sql.exec("INSERT OR REPLACE INTO facts VALUES (1, ?)", JSON.stringify(this.#facts));
   }

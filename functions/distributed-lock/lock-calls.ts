@@ -10,7 +10,7 @@
  */
 
 import type { LockServer } from "../../durable-objects/distributed-lock/lock-server.ts";
-import type { Kept } from "../../durable-objects/distributed-lock/lock-space.ts";
+import type { ExtendLeaseResult } from "../../durable-objects/distributed-lock/lock-space.ts";
 import type {
   Acquired,
   AcquireRequest,
@@ -161,7 +161,7 @@ export async function keep(
   lock: string,
   lease: string,
   ttlMs: number | null,
-): Promise<Kept> {
+): Promise<ExtendLeaseResult> {
   const { clock, deadline, random, sleep } = attempts;
   for (let calls = 1; ; calls += 1) {
     let calledMs = 0;

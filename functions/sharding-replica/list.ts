@@ -16,23 +16,23 @@ import { findNames, type NameQuestion, type NamesReply } from "./redis/list-keys
 import type { Member } from "./redis/records.ts";
 
 /** Where a page begins: with the members of a slot that come after one, or with the whole slot. */
-export interface Place {
+export interface ListPosition {
   readonly slot: number;
   readonly after: string;
 }
 
-export const BEGIN: Place = { slot: 0, after: "" };
+export const BEGIN: ListPosition = { slot: 0, after: "" };
 
 export interface ListedMember extends Member {
   /** Where a page begins that has this member first. */
-  readonly place: Place;
+  readonly place: ListPosition;
 }
 
 export interface NamePage {
   readonly kind: "page";
   readonly members: readonly ListedMember[];
   /** Null after the last page. */
-  readonly next: Place | null;
+  readonly next: ListPosition | null;
   readonly isReset: boolean;
 }
 
@@ -41,7 +41,7 @@ export interface ShardPageRequest {
   readonly prefix: string;
   readonly from: ReadFrom;
   readonly limit: number;
-  readonly place: Place;
+  readonly place: ListPosition;
 }
 
 /** How many members one call looks at, which takes a few milliseconds. */
@@ -87,13 +87,13 @@ export async function findPage(
 
 /** What is known of one slot. It is also the next question about it. */
 class SlotSearch implements NameQuestion {
-  readonly place: Place;
+  readonly place: ListPosition;
   after = 0;
   isDone = false;
   /** A member that is written meanwhile is found twice. */
   readonly #members = new Set<string>();
 
-  constructor(place: Place) {
+  constructor(place: ListPosition) {
     this.place = place;
   }
 

@@ -13,9 +13,9 @@ import { UpstreamError } from "../../shared/kernel/errors.ts";
 import type { ShardKeys } from "../../shared/protocols/sharding-replica/keys.ts";
 import {
   type MappedShard,
-  type Place,
   placeOf,
   type ShardMap,
+  type SlotOwner,
 } from "../../shared/protocols/sharding-replica/shard-map.ts";
 import { stripeOf } from "../../shared/protocols/sharding-replica/slots.ts";
 import type { RedisPort } from "../../shared/redis/port.ts";
@@ -30,7 +30,7 @@ import {
   readersMap,
   type ShardingAccess,
 } from "./context.ts";
-import { type Sight, type Verdict, verdictOn } from "./read-consistency.ts";
+import { type ReadFreshness, type Sight, verdictOn } from "./read-consistency.ts";
 import { chooseReplica, measured } from "./replica-choice.ts";
 
 /** Where a read may be served. `any` treats the primary like one of the replicas. */
@@ -150,7 +150,7 @@ interface Group<TQuery> {
   readonly shard: MappedShard;
   /** The name of the replica's database; null for the primary. */
   readonly replica: string | null;
-  readonly wanted: (PendingQuery<TQuery> & { readonly place: Place })[];
+  readonly wanted: (PendingQuery<TQuery> & { readonly place: SlotOwner })[];
 }
 
 /**
@@ -184,7 +184,7 @@ function byStore<TQuery extends Question>(
 
 interface CheckedResult<TQuery, TResult> {
   readonly wanted: PendingQuery<TQuery>;
-  readonly verdict: Verdict | "failed";
+  readonly verdict: ReadFreshness | "failed";
   readonly answer: Answer<TResult>;
 }
 

@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import type { Mark } from "../../shared/protocols/sharding-replica/slot-marks.ts";
-import { type Expectation, type Verdict, verdictOn } from "./read-consistency.ts";
+import { type Expectation, type ReadFreshness, verdictOn } from "./read-consistency.ts";
 
 const MAP_EPOCH = 9;
 const EXPECTED = { mapEpoch: MAP_EPOCH, since: 5, needs: 100, looks: 0, isStrict: false } as const;
@@ -10,7 +10,7 @@ type Case = readonly [
   name: string,
   sight: readonly [mark: Mark | null, last: number],
   expected: Partial<Expectation> & Pick<Expectation, "role">,
-  verdict: Verdict,
+  verdict: ReadFreshness,
 ];
 
 const CASES: readonly Case[] = [

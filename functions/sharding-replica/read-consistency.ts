@@ -34,9 +34,9 @@ const LOOKS_MAX = 6;
  * - `lost`: the newest map names this primary as the owner, but it has no mark for the slot.
  * - `reset`: show the reply, and report that the session had seen data which is lost.
  */
-export type Verdict = "current" | "behind" | "moved" | "lost" | "reset";
+export type ReadFreshness = "current" | "behind" | "moved" | "lost" | "reset";
 
-export function verdictOn({ mark, last }: Sight, expected: Expectation): Verdict {
+export function verdictOn({ mark, last }: Sight, expected: Expectation): ReadFreshness {
   const { role, mapEpoch, since, needs, looks, isStrict } = expected;
   if (mark === null || mark.epoch < since) {
     if (role === "replica") return "behind";

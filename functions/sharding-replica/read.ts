@@ -17,7 +17,7 @@ export type FoundRecord = NonNullable<ShardRead["found"]> & {
   readonly expiresInMs?: number;
 };
 
-export type Found =
+export type ShardReadResult =
   | {
       readonly kind: "read";
       readonly found: FoundRecord | null;
@@ -27,7 +27,7 @@ export type Found =
 
 export interface Reading {
   /** The result of each key, by `Member.member`. */
-  readonly reads: ReadonlyMap<string, Found>;
+  readonly reads: ReadonlyMap<string, ShardReadResult>;
   /** Data that the session had seen is lost. */
   readonly isReset: boolean;
 }
@@ -46,7 +46,7 @@ export async function readAll(
     ask: (redis, keys, asked, timeoutMs) =>
       readRecords(redis, keys, { members: asked, bytesMax, timeoutMs }),
   });
-  const reads = new Map<string, Found>();
+  const reads = new Map<string, ShardReadResult>();
   for (const [{ member }, answer] of answers) {
     if (answer.kind !== "read") reads.set(member, answer);
     else {

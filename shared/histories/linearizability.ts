@@ -20,7 +20,7 @@ import { searchOrder } from "./search/order-search.ts";
 import { shrink } from "./shrink.ts";
 import type { Trace } from "./state-dependencies.ts";
 
-export type Verdict<Call, Answer> =
+export type LinearizabilityResult<Call, Answer> =
   | { readonly kind: "linearizable" }
   | {
       readonly kind: "violation";
@@ -37,7 +37,7 @@ export function checkLinearizable<State, Call, Answer>(
   model: Model<State, Call, Answer>,
   operations: readonly Operation<Call, Answer>[],
   { stepsMax }: { readonly stepsMax: number },
-): Verdict<Call, Answer> {
+): LinearizabilityResult<Call, Answer> {
   const undecided: string[] = [];
   for (const [key, ofKey] of groupBy(operations, (operation) => operation.key)) {
     const found = searchOrder(model, ofKey, stepsMax);

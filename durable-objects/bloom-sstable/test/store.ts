@@ -24,7 +24,7 @@ export interface TestStoreOptions {
   readonly gatherTime?: GroupCommitWindow;
 }
 
-interface Asked {
+interface TestWrite {
   readonly key: string;
   readonly text: string | null;
   readonly ttlMs?: number | undefined;
@@ -82,7 +82,7 @@ export class TestStore {
     return this.write({ key, text });
   }
 
-  write({ key, text, ttlMs, condition = { kind: "none" } }: Asked): Promise<StoreWritten> {
+  write({ key, text, ttlMs, condition = { kind: "none" } }: TestWrite): Promise<StoreWritten> {
     const value = new Uint8Array(ENCODER.encode(text ?? ""));
     return this.lsm.write({
       key: byteKey(key),

@@ -82,7 +82,7 @@ async function story(
   const seen = new Set<string>();
 
   /** Repeats a call until its answer arrives. */
-  async function answerTo<Told>(call: (store: LsmStore) => Promise<Told>): Promise<Told> {
+  async function answerTo<Result>(call: (store: LsmStore) => Promise<Result>): Promise<Result> {
     for (;;) {
       const asked = store;
       const [told] = await Promise.allSettled([call(asked.lsm)]);

@@ -11,8 +11,8 @@ import {
   nodesOf,
 } from "../../../shared/protocols/coordinator-ring/configuration.ts";
 import type {
+  NodePartitionStatus,
   RingMaintenance,
-  Told,
 } from "../../../shared/protocols/coordinator-ring/node-interface.ts";
 import type { RingNews } from "../../../shared/protocols/coordinator-ring/protocol-context.ts";
 import type { NodeModel } from "../../../shared/protocols/coordinator-ring/test/node-model.ts";
@@ -234,7 +234,7 @@ export class SimulatedCoordinator {
   async #recover(life: number): Promise<void> {
     const { world, port, nodes, partition } = this.#parts;
     while (this.#row === null) {
-      const statuses = new Map<string, readonly (Told | null)[]>();
+      const statuses = new Map<string, readonly (NodePartitionStatus | null)[]>();
       const ask = async (node: string) => {
         try {
           statuses.set(node, await port("coordinator").told(node, [partition]));

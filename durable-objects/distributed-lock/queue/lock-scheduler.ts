@@ -20,7 +20,7 @@ import { WAITERS_MAX } from "../../../shared/protocols/distributed-lock/limits.t
 import { closedForMs, type Lease, leftMs, locksOf } from "../lease.ts";
 import type { LeaseKeeperParts, LeaseStore } from "../lease-store.ts";
 import { NODE_MS, NODE_MS_MAX } from "../lock-node.ts";
-import type { Verdict } from "../majority-vote.ts";
+import type { VoteOutcome } from "../majority-vote.ts";
 import { lockOf, mayShare } from "../semaphore-slots.ts";
 import type { CycleLink } from "./deadlock-detector.ts";
 import {
@@ -157,7 +157,7 @@ export class LockScheduler {
   }
 
   /** Ends a reservation, if it still exists. `found`: what the nodes said when they were asked for the lock. */
-  giveBack(waiter: Waiter, found: Verdict | null = null): void {
+  giveBack(waiter: Waiter, found: VoteOutcome | null = null): void {
     const { lock, owner } = waiter;
     const queue = this.#queues.of(lock);
     if (queue?.taking !== waiter) return;
@@ -324,7 +324,7 @@ export class LockScheduler {
    * Notes that the nodes did not give a lock, and when to ask them again: if another Redlock client holds it, at the latest
    * when its key expires.
    */
-  #obstruct(queue: LockQueue, lock: string, verdict: Verdict): void {
+  #obstruct(queue: LockQueue, lock: string, verdict: VoteOutcome): void {
     const why = verdict.kind === "too_few_nodes" ? verdict : ({ kind: "foreign" } as const);
     const knownMs = verdict.kind === "refused" ? verdict.leftMs : null;
     const probeMs = (times: number) => {

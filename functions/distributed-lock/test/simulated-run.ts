@@ -33,7 +33,7 @@ const WAITS_MAX = 3;
 const STORY_MS = 12_000;
 const SPACE = { instance: "i", tenant: "t", space: "s" };
 
-export interface Told {
+export interface SimulationReport {
   readonly wrongs: readonly string[];
   readonly answers: readonly string[];
 }
@@ -43,7 +43,7 @@ export interface StoryOptions extends SimulatedSpaceOptions {
   readonly isShared?: boolean;
 }
 
-export async function simulatedRun(seed: number, options: StoryOptions): Promise<Told> {
+export async function simulatedRun(seed: number, options: StoryOptions): Promise<SimulationReport> {
   const world = new Simulation(seed, setImmediate);
   const story = new LockStory(world, options, {
     areClocksTrue: seed % 3 !== 0,

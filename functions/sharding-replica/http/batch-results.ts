@@ -9,15 +9,15 @@ import {
   type ReadItem,
   withinReply,
 } from "../../http/key-value/mget-and-list-schema.ts";
-import type { NamePage, Place } from "../list.ts";
-import type { Found } from "../read.ts";
+import type { ListPosition, NamePage } from "../list.ts";
+import type { ShardReadResult } from "../read.ts";
 import type { Written } from "../write.ts";
 import type { MsetReply } from "./schema.ts";
 
 export type WrittenItem = z.output<typeof MsetReply>["items"][number];
 export type ListItem = z.output<typeof ListReply>["items"][number];
 
-export function itemRead(key: string, read: Found | undefined): ReadItem {
+export function itemRead(key: string, read: ShardReadResult | undefined): ReadItem {
   if (read?.kind !== "read") return { key, status: 503 };
   if (read.found === null) return { key, status: 404 };
   const { version, valueBase64, ...record } = read.found;
@@ -28,9 +28,9 @@ export function itemRead(key: string, read: Found | undefined): ReadItem {
 /** A page ends before the first value that does not fit into the reply. */
 export function itemsListed(
   { members, next }: NamePage,
-  reads: ReadonlyMap<string, Found>,
+  reads: ReadonlyMap<string, ShardReadResult>,
   hasValues: boolean,
-): { readonly items: readonly ListItem[]; readonly next: Place | null } {
+): { readonly items: readonly ListItem[]; readonly next: ListPosition | null } {
   const found = members.map(({ member }) => itemRead(keyOf(member), reads.get(member)));
   const fitting = withinReply(found);
   const items: ListItem[] = [];

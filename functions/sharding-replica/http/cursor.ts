@@ -5,17 +5,17 @@
  */
 import { SLOTS } from "../../../shared/protocols/sharding-replica/slots.ts";
 import { keyCursor, keyIn } from "../../http/key-value/key-cursor.ts";
-import type { Place } from "../list.ts";
+import type { ListPosition } from "../list.ts";
 
 const PLACE = /^(\d{1,4})\.(.*)$/;
 
 /** @param prefix the beginning of the listed members, tenant included */
-export function encodeCursor(prefix: string, { slot, after }: Place): string {
+export function encodeCursor(prefix: string, { slot, after }: ListPosition): string {
   return keyCursor(listOf(prefix), `${slot}.${after}`);
 }
 
 /** Null when the text is not a cursor of this list. */
-export function decodeCursor(prefix: string, text: string): Place | null {
+export function decodeCursor(prefix: string, text: string): ListPosition | null {
   const [, slot, after = ""] = PLACE.exec(keyIn(listOf(prefix), text) ?? "") ?? [];
   return slot !== undefined && Number(slot) < SLOTS ? { slot: Number(slot), after } : null;
 }

@@ -15,9 +15,9 @@ import { opOf } from "../../http/request/idempotency-key.ts";
 import { type ReplySize, withReplyMemory } from "../../http/request/reply-memory.ts";
 import { parseSession, Session } from "../consistency-token.ts";
 import { DataLost } from "../directory-calls.ts";
-import { BEGIN, findPage, type Place, type ShardPageRequest } from "../list.ts";
+import { BEGIN, findPage, type ListPosition, type ShardPageRequest } from "../list.ts";
 import type { Unanswered } from "../query-shards.ts";
-import { type Found, type Reading, readAll } from "../read.ts";
+import { type Reading, readAll, type ShardReadResult } from "../read.ts";
 import { NO_VALUES } from "../redis/records.ts";
 import { memberNamed } from "../stored-key.ts";
 import { type Written, writeAll } from "../write.ts";
@@ -79,7 +79,7 @@ export const shardingReplicaRoutes = explaining(explainDataLost, [
     try {
       const { items, next } = await skipEmptyPages(
         access.attempts.deadline,
-        (later: Place | null) =>
+        (later: ListPosition | null) =>
           lookAtKeys(call, session, { prefix, from, limit, place: later ?? place, hasValues }),
       );
       return json({ items, cursor: next === null ? null : encodeCursor(prefix, next) }, 200);
@@ -131,7 +131,10 @@ export const shardingReplicaRoutes = explaining(explainDataLost, [
   ...shardRoutes,
 ]);
 
-function failedKeyOf(call: Call, answers: readonly (Found | Written)[]): JsonReply["failedKey"] {
+function failedKeyOf(
+  call: Call,
+  answers: readonly (ShardReadResult | Written)[],
+): JsonReply["failedKey"] {
   if (answers.some(({ kind }) => kind === "lost")) {
     return { status: 503, code: "data_lost", error: undefined };
   }
@@ -154,7 +157,7 @@ async function lookAtKeys(
   call: Call,
   session: Session,
   { hasValues, ...asked }: ShardPageRequest & { readonly hasValues: boolean },
-): Promise<ScanResult<ListItem, Place>> {
+): Promise<ScanResult<ListItem, ListPosition>> {
   const access = accessOf(call);
   const page = await findPage(access, session, asked);
   if (page.kind !== "page") throw new Unserved(page);
@@ -198,7 +201,7 @@ function tellSession(call: Call, session: Session, servedBy: string): void {
   if (servedBy !== "") call.setHeader("Kv-Served-By", servedBy);
 }
 
-function servedBy(answers: readonly (Found | Written | undefined)[]): string {
+function servedBy(answers: readonly (ShardReadResult | Written | undefined)[]): string {
   const stores = answers.flatMap((answer) => {
     if (answer?.kind === "read") return [`${answer.servedBy.shard}/${answer.servedBy.role}`];
     return answer?.kind === "judged" ? [`${answer.shard}/primary`] : [];

@@ -15,7 +15,7 @@ import type { RedisPort } from "../../../shared/redis/port.ts";
 import { Session } from "../consistency-token.ts";
 import { KNOWN_LOADS, KNOWN_MAP, type KnownMap, type ShardingAccess } from "../context.ts";
 import type { ReadFrom } from "../query-shards.ts";
-import { type Found, readAll } from "../read.ts";
+import { readAll, type ShardReadResult } from "../read.ts";
 import { memberNamed } from "../stored-key.ts";
 import { type Written, writeAll } from "../write.ts";
 
@@ -52,7 +52,11 @@ export interface Isolate {
   request(options?: { readonly deadlineMs?: number }): ShardingAccess;
   put(session: Session, key: string, value: string, more?: PutOptions): Promise<Written>;
   delete(session: Session, key: string): Promise<Written>;
-  get(session: Session, key: string, from?: ReadFrom): Promise<Found & { isReset: boolean }>;
+  get(
+    session: Session,
+    key: string,
+    from?: ReadFrom,
+  ): Promise<ShardReadResult & { isReset: boolean }>;
   /** The value as text, or null when the key does not exist. Throws when no shard served the read. */
   textOf(session: Session, key: string, from?: ReadFrom): Promise<string | null>;
 }

@@ -6,7 +6,7 @@ import { shardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
 import { placeOf } from "../../../shared/protocols/sharding-replica/shard-map.ts";
 import { keyOf } from "../../../shared/redis/keys.ts";
 import type { Session } from "../consistency-token.ts";
-import { BEGIN, findPage, type Place } from "../list.ts";
+import { BEGIN, findPage, type ListPosition } from "../list.ts";
 import { writeRecords } from "../redis/records.ts";
 import { memberNamed } from "../stored-key.ts";
 import { clockedRedis } from "./clocked-redis.ts";
@@ -38,7 +38,7 @@ interface Listing {
 /** All keys, page by page, each through another Worker. */
 async function listed(own: Fixture, { session, prefix, limit = 20, meanwhile }: Listing = {}) {
   const keys: string[] = [];
-  let place: Place | null = BEGIN;
+  let place: ListPosition | null = BEGIN;
   for (let number = 1; place !== null; number += 1) {
     const asked = { prefix: `test:${prefix ?? ""}`, from: "replica", limit, place } as const;
     const page = await findPage(own.isolate().request(), session ?? newSession(), asked);

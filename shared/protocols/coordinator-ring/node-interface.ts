@@ -177,7 +177,7 @@ export interface Listed {
   readonly endsAtMs?: number | undefined;
 }
 
-export interface Told {
+export interface NodePartitionStatus {
   readonly promised: number;
   /** `configurationText` of the newest configuration that the node knows. */
   readonly text: string;
@@ -193,7 +193,10 @@ export interface Admission extends PromiseAsk {
 /** The calls that only the coordinator makes. */
 export interface RingMaintenance extends RingNodes {
   /** What the node knows of each partition. Null for a partition that it does not know. */
-  told(node: string, partitions: readonly number[]): Promise<readonly (Told | null)[]>;
+  told(
+    node: string,
+    partitions: readonly number[],
+  ): Promise<readonly (NodePartitionStatus | null)[]>;
   /** Null while the node has none. Fails if the node accepts no writes. */
   identity(node: string): Promise<Identity | null>;
   /** Gives the node an identity unless it has one. Returns its identity and its time. */

@@ -63,7 +63,7 @@ export function unanswered(
   return new UpstreamError({ dependency: "redis", fault, ...failure });
 }
 
-export interface Asked {
+export interface CallTargets {
   readonly partition: number;
   readonly nodes: readonly string[];
   /** How a node that does not answer is reported. */
@@ -76,7 +76,7 @@ export interface Asked {
  */
 export async function collect<Reply extends { readonly kind: string }>(
   { map, afterReply }: Pick<RingClient, "map" | "afterReply">,
-  { partition, nodes, failure }: Asked,
+  { partition, nodes, failure }: CallTargets,
   ask: (node: string) => Promise<Reply>,
   isEnough: (replies: ReadonlyMap<string, Reply>) => boolean,
 ): Promise<ReadonlyMap<string, Reply>> {

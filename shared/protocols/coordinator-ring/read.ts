@@ -10,7 +10,7 @@ import type { InRing, RingRecord } from "./node-interface.ts";
 import { type RingClient, ringError, unanswered } from "./protocol-context.ts";
 import { readOnce } from "./read-attempt.ts";
 
-export interface Found {
+export interface RingReadResult {
   readonly record: RingRecord;
   readonly configuration: Configuration;
   /** The node that the record comes from. */
@@ -25,7 +25,7 @@ const READS_MAX = 10;
  *
  * @throws UpstreamError, with a RingFault as its `storeCode` if nodes answered but could not return a record
  */
-export async function readRecord(client: RingClient, at: InRing): Promise<Found> {
+export async function readRecord(client: RingClient, at: InRing): Promise<RingReadResult> {
   for (let reads = 0; reads < READS_MAX; reads += 1) {
     const found = await readStored(client, at);
     const { value } = found.record;
@@ -39,7 +39,7 @@ export async function readRecord(client: RingClient, at: InRing): Promise<Found>
   throw ringError("TOO_FEW_REPLICAS", "not_applied");
 }
 
-async function readStored(client: RingClient, at: InRing): Promise<Found> {
+async function readStored(client: RingClient, at: InRing): Promise<RingReadResult> {
   let beyond = 0;
   // Tries as long as a write does, because the partition may be getting a new leader.
   const { reply } = await attemptWrite("redis", client.attempts, async () => {

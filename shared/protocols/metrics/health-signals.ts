@@ -5,7 +5,7 @@
  */
 
 /** A topic or a store of bloom-sstable: `<tenant>/<name>`. */
-export type Place = string;
+export type ResourceName = string;
 
 /** What a request has seen of a topic. Times are by the clock of Redis where it is known. */
 export type TopicSign =
@@ -30,7 +30,7 @@ export type TopicSign =
   | { readonly kind: "gone"; readonly group?: string };
 
 /** `store`: a store of bloom-sstable was used. */
-export type Sign = (TopicSign | { readonly kind: "store" }) & { readonly of: Place };
+export type Sign = (TopicSign | { readonly kind: "store" }) & { readonly of: ResourceName };
 
 /** The counter `failure:<cause>` counts the requests that the service has failed. */
 export const FAILURE = "failure";
@@ -62,7 +62,7 @@ export interface Failing {
 }
 
 export interface StoppedGroup {
-  readonly of: Place;
+  readonly of: ResourceName;
   readonly group: string;
 }
 
@@ -76,8 +76,8 @@ export type Gauge = readonly [
 export interface StatsRequest {
   /** Those that have used a store since the last survey. */
   readonly patterns: readonly string[];
-  readonly topics: readonly { readonly of: Place; readonly groups: readonly string[] }[];
-  readonly stores: readonly Place[];
+  readonly topics: readonly { readonly of: ResourceName; readonly groups: readonly string[] }[];
+  readonly stores: readonly ResourceName[];
 }
 
 export interface Question {

@@ -10,13 +10,13 @@ const POLLS_MAX = 50;
  *
  * @throws NoAgreement
  */
-export async function queryUntilQuorum<Answer extends { readonly kind: string }, Verdict>(
+export async function queryUntilQuorum<Answer extends { readonly kind: string }, Decision>(
   quorum: Quorum,
   question: Question<
     Answer,
-    RoundFailure | { readonly kind: "answered"; readonly verdict: Verdict }
+    RoundFailure | { readonly kind: "answered"; readonly verdict: Decision }
   >,
-): Promise<Verdict> {
+): Promise<Decision> {
   const { attempts } = quorum;
   let reason: RoundFailure["reason"] = "deadline";
   for (let polls = 1; ; polls += 1) {

@@ -34,48 +34,48 @@ export interface Reply<Answer> {
 }
 
 /** `leaning`: this verdict can be used, but one more answer may give a better one. */
-export interface Opinion<Verdict> {
+export interface Opinion<Decision> {
   readonly kind: "final" | "leaning";
-  readonly verdict: Verdict;
+  readonly verdict: Decision;
 }
 
-export interface Question<Answer, Verdict> {
+export interface Question<Answer, Decision> {
   /** How many voters are asked at first. */
   readonly first: number;
   readonly ask: (voter: Voter) => Promise<Answer>;
   /** Called after each reply. Must return an opinion once all voters have replied. */
-  readonly judge: (replies: readonly Reply<Answer>[]) => Opinion<Verdict> | null;
+  readonly judge: (replies: readonly Reply<Answer>[]) => Opinion<Decision> | null;
 }
 
-export interface Polled<Answer, Verdict> {
-  readonly verdict: Verdict;
+export interface Polled<Answer, Decision> {
+  readonly verdict: Decision;
   /** Resolves when every voter that was asked has answered or failed. */
   readonly all: Promise<readonly Reply<Answer>[]>;
 }
 
-export function queryVoters<Answer extends { readonly kind: string }, Verdict>(
+export function queryVoters<Answer extends { readonly kind: string }, Decision>(
   quorum: Quorum,
-  question: Question<Answer, Verdict>,
-): Promise<Polled<Answer, Verdict>> {
+  question: Question<Answer, Decision>,
+): Promise<Polled<Answer, Decision>> {
   return new Promise((resolve, reject) => new Poll(quorum, question, resolve, reject).begin());
 }
 
-class Poll<Answer extends { readonly kind: string }, Verdict> {
+class Poll<Answer extends { readonly kind: string }, Decision> {
   readonly #quorum: Quorum;
-  readonly #question: Question<Answer, Verdict>;
-  readonly #resolve: (polled: Polled<Answer, Verdict>) => void;
+  readonly #question: Question<Answer, Decision>;
+  readonly #resolve: (polled: Polled<Answer, Decision>) => void;
   readonly #reject: (error: unknown) => void;
   readonly #order: readonly Voter[];
   readonly #calls: Promise<void>[] = [];
   readonly #replies: Reply<Answer>[] = [];
-  #opinion: Opinion<Verdict> | null = null;
+  #opinion: Opinion<Decision> | null = null;
   #timer: Timer | null = null;
   #isOver = false;
 
   constructor(
     quorum: Quorum,
-    question: Question<Answer, Verdict>,
-    resolve: (polled: Polled<Answer, Verdict>) => void,
+    question: Question<Answer, Decision>,
+    resolve: (polled: Polled<Answer, Decision>) => void,
     reject: (error: unknown) => void,
   ) {
     this.#quorum = quorum;

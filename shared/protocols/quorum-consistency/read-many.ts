@@ -34,7 +34,7 @@ export interface ManyNames {
 
 type HeldValue = { readonly kind: "holds" } & Timed & Held<ReadValue | null>;
 type Verdicts = readonly ReadVerdict<HeldValue>[];
-type Answered<Verdict> = { readonly kind: "answered"; readonly verdict: Verdict };
+type DecidedPoll<Decision> = { readonly kind: "answered"; readonly verdict: Decision };
 
 /** @throws NoAgreement when the nodes agree on none of the names */
 export async function readMany(
@@ -68,7 +68,7 @@ function judgeAll(
   { voters, attempts }: Quorum,
   names: readonly string[],
   replies: readonly Reply<ReadManyAnswer>[],
-): Opinion<Answered<Verdicts> | RoundFailure> | null {
+): Opinion<DecidedPoll<Verdicts> | RoundFailure> | null {
   const nowMs = attempts.clock();
   const opinions = names.flatMap((_, at) => {
     const ofName = replies.map((reply) => ({ ...reply, answer: answerAt(reply.answer, at) }));

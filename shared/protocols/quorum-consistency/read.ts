@@ -39,10 +39,10 @@ export interface Reading extends ReadRecord {
   readonly differing: readonly Voter[];
 }
 
-type Found = Extract<ReadAnswer, { readonly kind: "holds" }>;
+type RecordReply = Extract<ReadAnswer, { readonly kind: "holds" }>;
 
 /** What the judgement needs of an answer. */
-type FoundHead = Pick<Found, "kind" | "epoch" | "ballot" | "nowMs">;
+type RecordReplyHead = Pick<RecordReply, "kind" | "epoch" | "ballot" | "nowMs">;
 
 /** After so many reads that met a concurrent writer or got no answer, a full round decides. */
 const LOOKS_MAX = 3;
@@ -101,25 +101,25 @@ export async function read(quorum: Quorum, name: string): Promise<Reading> {
   return { record, expiresInMs, acks, repaired, differing: NOBODY };
 }
 
-interface Newest<Found> {
+interface Newest<RecordReply> {
   readonly kind: "newest";
-  readonly found: Found;
+  readonly found: RecordReply;
   readonly holders: readonly Voter[];
 }
 
-interface Same<Found> {
+interface Same<RecordReply> {
   readonly kind: "same";
-  readonly found: Found;
+  readonly found: RecordReply;
   readonly differing: readonly Voter[];
 }
 
-export type ReadVerdict<Found> = Same<Found> | Newest<Found> | RoundFailure;
+export type ReadVerdict<RecordReply> = Same<RecordReply> | Newest<RecordReply> | RoundFailure;
 
-export function judgeReads<Found extends FoundHead>(
-  replies: readonly Reply<Found | NoVote>[],
+export function judgeReads<RecordReply extends RecordReplyHead>(
+  replies: readonly Reply<RecordReply | NoVote>[],
   voters: number,
   nowMs: number,
-): Opinion<ReadVerdict<Found>> | null {
+): Opinion<ReadVerdict<RecordReply>> | null {
   const answers = replies.flatMap(({ answer }) => (answer?.kind === "holds" ? [answer] : []));
   // A voter in an earlier epoch may have been replaced. A full round updates it, or finds that it has no vote.
   const epoch = answers.reduce((latest, answer) => later(latest, answer.epoch), "");
@@ -145,8 +145,8 @@ export function judgeReads<Found extends FoundHead>(
 }
 
 function differingFrom(
-  { epoch, ballot }: FoundHead,
-  replies: readonly Reply<FoundHead | NoVote>[],
+  { epoch, ballot }: RecordReplyHead,
+  replies: readonly Reply<RecordReplyHead | NoVote>[],
   nowMs: number,
 ): readonly Voter[] {
   return replies.flatMap(({ voter, answer }) => {
@@ -159,7 +159,7 @@ function differingFrom(
 async function settled(
   quorum: Quorum,
   name: string,
-  verdict: Same<Found> | Newest<Found>,
+  verdict: Same<RecordReply> | Newest<RecordReply>,
 ): Promise<Reading | null> {
   const found = present(verdict.found);
   if (verdict.kind === "same") {
@@ -174,7 +174,7 @@ async function settled(
 async function finish(
   quorum: Quorum,
   name: string,
-  { found, holders }: Newest<Found>,
+  { found, holders }: Newest<RecordReply>,
 ): Promise<number | null> {
   const voters = quorum.voters.filter((voter) => !holders.includes(voter));
   const proposed = { ...found, expiresAtMs: null };
@@ -204,7 +204,7 @@ export async function readAny(quorum: Quorum, name: string): Promise<ReadRecord>
 }
 
 /** What a node holds, by its own clock. */
-export function present({ record, nowMs }: Pick<Found, "record" | "nowMs">): ReadRecord {
+export function present({ record, nowMs }: Pick<RecordReply, "record" | "nowMs">): ReadRecord {
   const version = versionOf(record);
   return hasExpired(version, nowMs)
     ? { record: withoutContent(record), expiresInMs: null }

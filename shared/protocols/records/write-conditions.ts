@@ -64,7 +64,7 @@ export interface JudgedWrite {
   readonly expiresAtMs: number;
 }
 
-export type Verdict =
+export type WriteDecision =
   | { readonly kind: "answered"; readonly written: RecordWritten }
   | Expired
   /** The precondition does not hold. Save `ops` with the record, and change nothing else. */
@@ -72,7 +72,11 @@ export type Verdict =
   /** Apply the write. Save `ops` and the write itself (`knownOp`) with the record. */
   | { readonly kind: "accepted"; readonly ops: readonly KnownOp[] };
 
-export function judge({ version, ops }: JudgedRecord, write: JudgedWrite, nowMs: number): Verdict {
+export function judge(
+  { version, ops }: JudgedRecord,
+  write: JudgedWrite,
+  nowMs: number,
+): WriteDecision {
   const known = ops.find((op) => op.untilMs >= nowMs && isAnswered(op, write.op));
   if (known !== undefined) return { kind: "answered", written: answerOf(known, write.op) };
   if (nowMs > write.expiresAtMs) return { kind: "expired", storeNowMs: nowMs };

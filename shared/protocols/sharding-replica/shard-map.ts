@@ -33,13 +33,13 @@ export interface MappedShard {
   readonly replicas: readonly string[];
 }
 
-export interface Place {
+export interface SlotOwner {
   readonly slot: number;
   readonly shard: MappedShard;
   readonly since: number;
 }
 
-export function placeOf(map: ShardMap, slot: number): Place {
+export function placeOf(map: ShardMap, slot: number): SlotOwner {
   const shard = map.shards[map.owners[slot] ?? -1];
   if (shard === undefined) throw new RangeError(`slot ${slot} has no shard`);
   return { slot, shard, since: map.since[slot] ?? 0 };

@@ -4,7 +4,7 @@
  * letter.
  */
 
-export type Place =
+export type OrderStatus =
   | { readonly kind: "waiting" }
   | { readonly kind: "held"; readonly by: string }
   /** `id` is that of the dead letter. */
@@ -20,7 +20,7 @@ export interface Order {
   readonly isLate: boolean;
   /** How often workers have received it since it was sent. */
   readonly deliveries: number;
-  readonly at: Place;
+  readonly at: OrderStatus;
   /** From when on the service can deliver it. */
   readonly dueMs: number;
   /** Polls since then that did not bring it. */

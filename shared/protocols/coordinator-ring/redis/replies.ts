@@ -7,7 +7,14 @@ import type { RedisReply } from "../../../redis/port.ts";
 import { expired, integer, list, MalformedReply, nullable, text } from "../../../redis/reply.ts";
 import { judgeReply } from "../../records/conditional-script.ts";
 import { NEVER } from "../ballot.ts";
-import type { InRange, Read, Refusal, RingRecord, Told, WriteReply } from "../node-interface.ts";
+import type {
+  InRange,
+  NodePartitionStatus,
+  Read,
+  Refusal,
+  RingRecord,
+  WriteReply,
+} from "../node-interface.ts";
 
 /** Decodes a reply without content, or a refusal. */
 export function plain<Kind extends string>(done: Kind) {
@@ -109,7 +116,7 @@ function record(reply: RedisReply): RingRecord {
 
 const textOr = (reply: RedisReply | undefined) => nullable(reply, text) ?? "";
 
-export function toldOf(reply: RedisReply): readonly (Told | null)[] {
+export function toldOf(reply: RedisReply): readonly (NodePartitionStatus | null)[] {
   return list(reply).map((entry) => {
     const [promised, configuration, first, second] = list(entry);
     return promised === null || promised === undefined

@@ -79,12 +79,12 @@ export function oneNodeRoutes(node: OneNode) {
   });
 }
 
-type Asked = Pick<Deps, "attempts" | "config" | "newId" | "redisNamed">;
+type OneNodeDeps = Pick<Deps, "attempts" | "config" | "newId" | "redisNamed">;
 
-const keyOf = ({ config }: Asked, { pattern }: OneNode, key: string) =>
+const keyOf = ({ config }: OneNodeDeps, { pattern }: OneNode, key: string) =>
   storeKey({ instance: config.instance, pattern, node: null, tenant: "-" }, key);
 
-function read(deps: Asked, node: OneNode, key: string): Promise<StoredRecord | null> {
+function read(deps: OneNodeDeps, node: OneNode, key: string): Promise<StoredRecord | null> {
   const redis = deps.redisNamed(node.readsFrom);
   return attemptRead(deps.attempts, async (timeoutMs) => {
     const command = ["HMGET", keyOf(deps, node, key), "version", "value", "type"] as const;
@@ -95,7 +95,7 @@ function read(deps: Asked, node: OneNode, key: string): Promise<StoredRecord | n
 }
 
 async function write(
-  deps: Asked,
+  deps: OneNodeDeps,
   node: OneNode,
   { key, content, op, condition }: RecordWrite,
 ): Promise<RecordWritten> {
