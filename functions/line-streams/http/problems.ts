@@ -26,7 +26,7 @@ export const refuse = problemsOf({
     status: 404,
     title: "No such group",
     detail:
-      "The consumer group does not exist. Pass a definition to topic.group(), such as {} for the defaults, or create it with PUT /line-streams/topics/{topic}/groups/{group}.",
+      "The consumer group does not exist. A group of consumers() is created by the topic's first message. For any other, pass a definition to topic.group(), such as {} for the defaults, or create it with PUT /line-streams/topics/{topic}/groups/{group}.",
     outcome: "not_applied",
   },
   no_such_message: {

@@ -44,7 +44,7 @@ export const refuse = problemsOf({
     status: 422,
     title: "Cost too high",
     detail:
-      "The cost exceeds the policy's burst, so this check can never be allowed. Lower the cost, or raise the limit or burst.",
+      "The cost exceeds what the policy allows at once, so it can never be allowed. Lower the cost, or raise the limit or burst.",
     outcome: "not_applied",
   },
   rate_limited: RATE_LIMITED,
