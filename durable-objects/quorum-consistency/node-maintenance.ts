@@ -131,7 +131,7 @@ export class NodeMaintenance {
     if (lost !== undefined) {
       return voting.length < MAJORITY ? BLOCKED : await this.#recover(quorum, lost);
     }
-    return await this.#mend(quorum, voting);
+    return await this.#catchUp(quorum, voting);
   }
 
   /** Whether no round is needed at once, because the next one is planned for the same reason. */
@@ -191,7 +191,7 @@ export class NodeMaintenance {
     return step === "admitted" ? AT_ONCE : BLOCKED;
   }
 
-  async #mend(quorum: KeeperQuorum, voting: readonly RedisNode[]): Promise<Next> {
+  async #catchUp(quorum: KeeperQuorum, voting: readonly RedisNode[]): Promise<Next> {
     const { rows } = this.#parts;
     if (voting.length < quorum.voters.length) return BLOCKED;
     const { clock } = quorum.attempts;

@@ -40,7 +40,9 @@ export async function expectLinesWork(
     for (let time = 1; time <= times; time += 1) {
       for (const { command, printed } of lines) {
         const own = command.replaceAll(" /tmp/", " ./");
-        const { stdout } = await run("bash", ["-c", own], { cwd, env, timeout: LINE_TIMEOUT_MS });
+        // With a socket as its input, as here, bash may otherwise run the user's ~/.bashrc for every line.
+        const args = ["--norc", "-c", own];
+        const { stdout } = await run("bash", args, { cwd, env, timeout: LINE_TIMEOUT_MS });
         expect(stdout.trim(), `${page}, time ${time}: ${command}`).toMatch(printed);
       }
     }

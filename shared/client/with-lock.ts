@@ -37,7 +37,7 @@ import type { Route } from "./routes.ts";
  *   resource refuse a lower one: a holder that was paused may not notice that its lease is over.
  * - `lock` takes a further lock as the same owner, so that a deadlock is detected.
  *
- * @param limitMs of the whole wait. With it, `params.signal` ends only the wait, and a service that is away is an error
+ * @param limitMs of the whole wait. With it, `params.signal` ends only the wait, and an unavailable service is an error
  * @throws LockRefused, the reason of `params.signal`, and whatever `work` throws
  *
  * @example

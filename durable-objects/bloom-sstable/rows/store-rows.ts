@@ -102,7 +102,7 @@ export class StoreRows {
     const known = text === null ? {} : unsealedText<Partial<StoreMetadata>>(text);
     if (known === null) throw damagedText("the metadata row");
     this.#facts = { ...NOTHING_YET, ...known };
-    this.#mendPlaces();
+    this.#repairPlaces();
   }
 
   get facts(): StoreMetadata {
@@ -117,7 +117,7 @@ export class StoreRows {
    * Corrects rows of the log whose number is damaged: each row also contains its own number. Returns whether there were
    * any.
    */
-  #mendPlaces(): boolean {
+  #repairPlaces(): boolean {
     const isMisplaced = "last_sequence <> last_again";
     const rows = [...storedLog(this.#sql, isMisplaced)];
     if (rows.length === 0) return false;
@@ -143,7 +143,7 @@ export class StoreRows {
       return this.#append(group, nowMs);
     } catch (error) {
       // A row with a damaged number may have the number of a new one.
-      if (!this.#mendPlaces()) throw error;
+      if (!this.#repairPlaces()) throw error;
       return this.#append(group, nowMs);
     }
   }
@@ -199,7 +199,7 @@ export class StoreRows {
     copied: Copied,
     changed: Partial<StoreMetadata>,
   ): void {
-    this.#mendPlaces();
+    this.#repairPlaces();
     this.#sql.atomically(() => {
       this.#insert(table, 0);
       this.#sql.run("DELETE FROM wal WHERE last_sequence <= ?", through);

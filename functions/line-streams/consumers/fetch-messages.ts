@@ -76,7 +76,7 @@ export class MessageFetcher {
 
   /**
    * Stores the definition of the group, unless this object has done so. One from `latest` is always stored: if it was deleted,
-   * and were made anew only after the send, it would skip the message. So is a topic's number of partitions, which the
+   * and recreated only after the send, it would skip the message. So is a topic's number of partitions, which the
    * send would otherwise decide. False when there is no topic, and no place for one.
    */
   async define(): Promise<boolean> {

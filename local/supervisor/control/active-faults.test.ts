@@ -55,7 +55,7 @@ describe("the faults of a stack", () => {
   it("are at most 100 that can still hit", async ({ expect }) => {
     const { faults } = board();
     for (let n = 0; n < FAULTS_MAX; n += 1) await faults.add(once);
-    await expect(faults.add(once)).rejects.toThrow(`at most ${FAULTS_MAX}`);
+    await expect(faults.add(once)).rejects.toThrow(`limit of ${FAULTS_MAX}`);
   });
 
   it("do not start to hit again after a restart on request, once they have hit count times", async ({

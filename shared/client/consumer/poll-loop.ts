@@ -39,7 +39,7 @@ export function retryDelayMs(retryMs: number, deliveries: number): number {
   return Math.round(exponentialDelayMs(deliveries - 1, { firstMs: retryMs, maxMs: RETRY_MS_MAX }));
 }
 
-/** Asks a service that is away again and again. Null if `signal` is aborted before there is an answer, which may end `ask`. */
+/** Retries while the service is unavailable. Null if `signal` is aborted before there is a response, which may end `ask`. */
 export async function untilAnswered<Data>(
   ask: () => Promise<{ readonly data?: Data | undefined; readonly error?: Problem | undefined }>,
   onError: ConsumerOptions["onError"],
