@@ -28,7 +28,7 @@ it("compares the working tree with the last commit that differs from it", ({ exp
   expect(titles()).toEqual(["three", "the working tree"]);
   expect(titles({ against: "HEAD~2" })).toEqual(["one", "the working tree"]);
   expect(titles({ commit: "HEAD~" })).toEqual(["one", "two"]);
-  expect(() => titles({ against: "mian" })).toThrow('git cannot find the commit "mian" here');
+  expect(() => titles({ against: "mian" })).toThrow('git cannot find the commit "mian".');
 });
 
 it("gets right answers to every row from two Workers on the same stores", async ({ expect }) => {

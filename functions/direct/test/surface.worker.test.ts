@@ -289,8 +289,11 @@ async function heard(story: Story, kv: Kv) {
   const [told, offered, called] = [[] as string[], new Set<string>(), new Set<string>()];
   const tell = (method: string, what: unknown) => {
     const text = JSON.stringify(what, (key, value) => (BY_CHANCE.test(key) ? typeof value : value));
-    // Other tests take fencing tokens and sign in, too.
-    const isShared = method === "sessionUsers" || (method === "lock" && typeof what === "number");
+    // Other tests take fencing tokens and sign in, too. Their keys decide which page of a scan has ours.
+    const isShared =
+      method === "sessionUsers" ||
+      (method === "lock" && typeof what === "number") ||
+      (method.endsWith(".limited") && "cursor" in Object(what));
     told.push(`${method}: ${isShared ? "" : text}`.replaceAll(name, "NAME"));
   };
   const watched = (object: object, place: string): object =>

@@ -125,7 +125,9 @@ describe("a migration", () => {
     instead = ({ shard }) => (shard === "d" ? unreachable() : undefined);
     await expect(fixture.directory.work()).rejects.toThrow("unreachable");
     const trouble = () => fixture.directory.migration("latest")?.trouble;
-    expect(trouble()).toBe("The Redis database d fails: unreachable.");
+    expect(trouble()).toBe(
+      "The Redis database d is failing (unreachable). Check that it is running and reachable.",
+    );
     fixture.directory.rollBack("latest");
     expect(await finish()).toBe("rolled_back");
     expect(trouble()).toBeNull();

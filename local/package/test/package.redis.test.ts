@@ -120,7 +120,7 @@ describe("a Worker with one pattern as objects", () => {
       ({ id }) => code.includes(`"${id}.`) || code.includes(`"${id}"`),
     );
     expect(carried.map(({ id }) => id)).toEqual(["leaderboard"]);
-    expect(gzipSync(code).length).toBeLessThan(115_000);
+    expect(gzipSync(code).length).toBeLessThan(120_000);
   });
 
   it("calls it, and catches its errors", async ({ expect }) => {

@@ -40,7 +40,7 @@ describe("a stored session whose user id is no longer accepted", () => {
   it("is revoked over HTTP by its id, or by the hash of an id that no URL can carry", async ({
     expect,
   }) => {
-    const { send, legacy } = ownApp(inject("redis"));
+    const { env, send, legacy } = ownApp(inject("redis"));
     const end = (user: string, query = "") =>
       send(`DELETE /session-store/users/${user}/sessions${query}`);
     for (const userId of ["mallory\n", "x".repeat(257)]) {
@@ -48,7 +48,9 @@ describe("a stored session whose user id is no longer accepted", () => {
       expect((await end(encodeURIComponent(userId))).json).toEqual({ ended: 1 });
     }
     await legacy({ userId: ".." });
-    expect((await send("GET /session-store/users")).json.users).toMatchObject([{ userId: ".." }]);
+    const users = [];
+    for await (const user of patternsOf(sessionStore)(env).sessionUsers()) users.push(user.userId);
+    expect(new Set(users)).toEqual(new Set([".."]));
     const hash = createHash("sha256").update("..").digest("hex");
     expect((await end(hash)).json).toEqual({ ended: 0 });
     expect((await end(hash, "?by=hash")).json).toEqual({ ended: 1 });
