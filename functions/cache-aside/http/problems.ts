@@ -15,7 +15,7 @@ export const refuse = problemsOf({
   not_found: {
     status: 404,
     title: "Not found",
-    detail: "There is no item with this id.",
+    detail: "There is no item with this id. Check the id, or create the item first.",
   },
   invalidation_pending: {
     status: 503,

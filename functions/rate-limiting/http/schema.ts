@@ -77,7 +77,7 @@ const calendar = {
 /** Only their types: `parseDefinition` has the rules. */
 export const settings = {
   ...definition,
-  windowMs: z.number().positive().optional().meta({
+  windowMs: z.number().min(1).optional().meta({
     description:
       "The length of the window in milliseconds. A fraction is rounded up. Not for `quota`",
   }),
