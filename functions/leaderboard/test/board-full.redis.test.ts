@@ -27,7 +27,7 @@ describe("a full board", () => {
 async function fill(fixture: Fixture, board: string, members: number): Promise<void> {
   const { redis } = fixture.request({ deadlineMs: 60_000 });
   const script = `local batch = {}
-    for i = 1, ARGV[1] do
+    for i = 1, tonumber(ARGV[1]) do
       batch[#batch + 1] = i
       batch[#batch + 1] = 'm' .. i
       if #batch == 2000 or i == tonumber(ARGV[1]) then

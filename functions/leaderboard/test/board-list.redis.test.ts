@@ -76,7 +76,7 @@ describe("the list of boards", () => {
   it("has every board while keys come and go, in a store that has many", async ({ expect }) => {
     const names = Array.from({ length: 60 }, (_, i) => `board-${100 + i}`);
     const fixture = await fixtureWith(names);
-    const fill = `for i = 1, ARGV[2] do redis.call('SET', ARGV[1] .. i, 1) end`;
+    const fill = `for i = 1, tonumber(ARGV[2]) do redis.call('SET', ARGV[1] .. i, 1) end`;
     const add = (name: string, keys: number) =>
       fixture.request().redis.command(["EVAL", fill, 0, name, keys]);
     await add("first", 3 * KEYS_LOOKED_AT);

@@ -75,7 +75,7 @@ describe("the messages that one group redrives", () => {
     const topic = await calls.newTopic();
     await calls.newGroup(topic, { name: "other" });
     const { redis } = fixture.request();
-    const add = `for i = 1, ARGV[1] do redis.call('XADD', KEYS[1], '*', 'p', '1', 'k', '', 'g', 'group') end`;
+    const add = `for i = 1, tonumber(ARGV[1]) do redis.call('XADD', KEYS[1], '*', 'p', '1', 'k', '', 'g', 'group') end`;
     await redis.command(["EVAL", add, 1, fixture.keys(topic).stream(0), 1_500]);
     await calls.produce(topic, ["a"]);
     // A poll that sat out its wait would find it too, with its last look.

@@ -172,7 +172,7 @@ describe("the maximum", () => {
     await calls.produce(topic, ["a", "b"]);
     const keys = fixture.keys(topic).group("group");
     const { redis } = fixture.request();
-    const fill = `for i = 1, ARGV[1] do redis.call('HSET', KEYS[1], i, '') end`;
+    const fill = `for i = 1, tonumber(ARGV[1]) do redis.call('HSET', KEYS[1], i, '') end`;
     await redis.command(["EVAL", fill, 1, keys.letters, LETTERS_MAX - 1], { timeoutMs: 10_000 });
     expect(told(await calls.take(topic))).toEqual(["a 1", "b 1"]);
     await new Promise((resolve) => setTimeout(resolve, 1_050));

@@ -210,7 +210,7 @@ describe("a long topic", () => {
     };
     const [short, long] = [await calls.newTopic(), await calls.newTopic()];
     for (const topic of [short, long]) await calls.newGroup(topic);
-    const fill = `for i = 1, ARGV[1] do redis.call('XADD', KEYS[1], '*', 'p', '"x"', 'k', '') end`;
+    const fill = `for i = 1, tonumber(ARGV[1]) do redis.call('XADD', KEYS[1], '*', 'p', '"x"', 'k', '') end`;
     await redis.command(["EVAL", fill, 1, fixture.keys(long).stream(0), 100_000], {
       timeoutMs: 10_000,
     });

@@ -167,7 +167,7 @@ describe("a delayed message", () => {
 
   it("is refused when the topic has as many as it may", async ({ expect }) => {
     const topic = await calls.newTopic();
-    const fill = `for i = 1, ARGV[1] do redis.call('ZADD', KEYS[1], '9999999999999', i .. '-0') end`;
+    const fill = `for i = 1, tonumber(ARGV[1]) do redis.call('ZADD', KEYS[1], '9999999999999', i .. '-0') end`;
     const { redis } = fixture.request();
     await redis.command(["EVAL", fill, 1, fixture.keys(topic).delayed, DELAYED_MAX - 1], {
       timeoutMs: 10_000,
