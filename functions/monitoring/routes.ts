@@ -22,11 +22,9 @@ const LIVE = {
 const ReadinessSchema = z.object({
   status: z.enum(["ready", "not_ready"]),
   checkedAt: z.int(),
-  alarms: z
-    .array(z.object({ cause: z.string(), detail: z.string() }))
-    .meta({
-      description: "Active alerts, which need an operator. docs/operations.md explains each cause",
-    }),
+  alarms: z.array(z.object({ cause: z.string(), detail: z.string() })).meta({
+    description: "Active alerts, which need an operator. docs/operations.md explains each cause",
+  }),
   durability: z.enum(["replicated", "single-database"]),
   notPromised: z.array(z.string()).meta({
     description:

@@ -86,12 +86,9 @@ export const HINTS = {
             pending: z
               .int()
               .meta({ description: "Keys that still have to be replayed to the node" }),
-            oldestAt: z
-              .int()
-              .nullable()
-              .meta({
-                description: "When the oldest write was missed, in milliseconds since 1970 UTC",
-              }),
+            oldestAt: z.int().nullable().meta({
+              description: "When the oldest write was missed, in milliseconds since 1970 UTC",
+            }),
             overflowed: z.boolean().meta({
               description:
                 "The node missed too many writes to track, so all records are compared instead",

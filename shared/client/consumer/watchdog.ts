@@ -9,7 +9,7 @@ import { onAbort } from "../abortable.ts";
 const WARNING_INTERVAL_MS = 600_000;
 
 /** A handler has run for longer than its `timeoutMs`. */
-export class HandlerTimeout extends Error {
+class HandlerTimeout extends Error {
   override readonly name = "TimeoutError";
 
   constructor(timeoutMs: number) {

@@ -14,9 +14,7 @@ beforeEach(() => {
 afterEach(() => void vi.restoreAllMocks());
 
 describe("a handler in `consumers`", () => {
-  it("leaves its error in the dead letter, and in the log", async ({
-    expect,
-  }) => {
+  it("leaves its error in the dead letter, and in the log", async ({ expect }) => {
     const cause = new TypeError("no mailbox\n    at secret");
     const handle = () => Promise.reject(new PermanentError("secret", { cause }));
     const { topic, seen, stats } = consumed({ handle });
