@@ -2,8 +2,10 @@ import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
+import { connect, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { createInterface } from "node:readline";
 import { build } from "esbuild";
 import { Redis } from "ioredis";
 import { afterAll, assert, beforeAll, describe, it, onTestFinished } from "vitest";
@@ -63,16 +65,26 @@ async function watchingRedis<Result>(work: () => Promise<Result>) {
   const { main, nodes, shards } = running.stack.redis;
   const databases = [main, ...nodes, ...shards.map(({ primary }) => primary)];
   const connections = databases.map(({ port, token }) => new Redis({ port, password: token }));
-  const monitors = await Promise.all(connections.map((connection) => connection.monitor()));
+  // Plain sockets: ioredis's monitor() fails when another client's command arrives together with its OK.
+  const monitors = databases.map(({ port, token }) => {
+    const socket = connect(port, "127.0.0.1");
+    socket.write(`AUTH ${token}\r\nMONITOR\r\n`);
+    return socket;
+  });
   onTestFinished(() => {
-    for (const connection of [...connections, ...monitors]) connection.disconnect();
+    for (const connection of connections) connection.disconnect();
+    for (const monitor of monitors) monitor.destroy();
   });
   const sources: string[] = [];
-  for (const monitor of monitors) {
-    monitor.on("monitor", (_time, [name = "", source = ""]: string[]) => {
-      if (/^eval(_ro)?$/i.test(name)) sources.push(source);
+  const listen = (input: Socket) =>
+    new Promise<void>((resolve) => {
+      let confirmations = 0;
+      createInterface({ input }).on("line", (line) => {
+        if (line === "+OK" && ++confirmations === 2) resolve();
+        if (/^[^"]*"eval(_ro)?" /i.test(line)) sources.push(line);
+      });
     });
-  }
+  await Promise.all(monitors.map(listen));
   // Now each script is sent with its source once. That is also the worst case for subrequests.
   await Promise.all(connections.map((connection) => connection.script("FLUSH")));
   const count = async () =>
