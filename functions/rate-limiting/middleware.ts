@@ -5,30 +5,27 @@
 import type { Context, Env, MiddlewareHandler } from "hono";
 import { assert } from "../../shared/kernel/assert.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
-import { isolateWide } from "../../shared/kernel/isolate-wide.ts";
 import type { AnyEnv } from "../http/hono/any-env.ts";
 import { checkCallbacks } from "../http/hono/check-callbacks.ts";
 import { watched } from "../http/hono/monitoring-hook.ts";
 import { problemReply } from "../http/problems/problem-reply.ts";
+import { type CallerOptions, callerOf, unitsOf } from "./caller.ts";
 import { check, type Decision, type Undecidable } from "./check.ts";
 import { clientKey, isUserKey } from "./client-key.ts";
 import type { LimiterAccess } from "./context.ts";
 import { retryAfterMsOf } from "./decision.ts";
-import { LISTS, policyHeader, rateLimitHeaders } from "./http/rate-limit-headers.ts";
+import { policyHeader, rateLimitHeaders } from "./http/rate-limit-headers.ts";
 import {
   type InlinePolicies,
   inlinePolicies,
   policiesOfRequest,
 } from "./inline/inline-policies.ts";
 import { limiterOf } from "./limiter.ts";
+import { addHeaders, limited, toldTo, unavailable } from "./middleware-response.ts";
 import type { Policy } from "./policy.ts";
-import { roundUp } from "./round-up.ts";
 import { settleUsage } from "./settle-usage.ts";
 
-/** Identifies the caller. Null, undefined and an empty string mean anonymous. */
-type CallerId = string | null | undefined;
-
-export interface RateLimitOptions<E extends Env> {
+export interface RateLimitOptions<E extends Env> extends CallerOptions<E> {
   /**
    * The store for this request. Default: the Redis database that `env` names with `UPSTASH_REDIS_REST_URL` and
    * `UPSTASH_REDIS_REST_TOKEN`, and without Redis the Durable Objects `LimitCounter`. For another one, keep what `createLimiter` returns, and call its `access()` here.
@@ -41,17 +38,6 @@ export interface RateLimitOptions<E extends Env> {
    * when `limit` or `burst` change, and with `gcra` even when `windowMs` does.
    */
   readonly policies: InlinePolicies | ((c: Context<E>) => InlinePolicies | Promise<InlinePolicies>);
-  /** The id of the caller's API key. Return it only after the key is verified, or each guessed key gets its own limit. */
-  readonly apiKey?: ((c: Context<E>) => CallerId | Promise<CallerId>) | undefined;
-  /** The id of the signed-in user. Return it only after the session is verified. Before a sign-in: the account that is tried. */
-  readonly user?: ((c: Context<E>) => CallerId | Promise<CallerId>) | undefined;
-  /**
-   * The address of the caller, for requests with neither of them. An IPv6 address counts by its first 64 bits. Default: what
-   * Cloudflare has set as `CF-Connecting-IP`. Name your own proxy's header where there is one, and the address of the connection in Node.
-   * Of a list, such as `X-Forwarded-For`, the last address counts: the others come from the caller. Callers without an address share
-   * one limit.
-   */
-  readonly address?: ((c: Context<E>) => string | null | undefined) | undefined;
   /**
    * The units that this request consumes, rounded up. Default: 1. A cost of 0 is allowed even when nothing is left. A cost
    * above the smallest `burst` of the policies is never allowed: 422 `cost_too_high`.
@@ -122,7 +108,6 @@ export interface RateLimiter<E extends Env> extends MiddlewareHandler<E> {
  */
 export function rateLimit<E extends Env = AnyEnv>(options: RateLimitOptions<E>): RateLimiter<E> {
   const { access = (c) => limiterOf(c.env ?? {}).access(), cost = () => 1 } = options;
-  const { address = (c) => c.req.header("CF-Connecting-IP") } = options;
   checkCallbacks(options, CALLBACKS);
   const policiesOf = policySource(options);
   const charges = new WeakMap<Context, Charge>();
@@ -134,11 +119,7 @@ export function rateLimit<E extends Env = AnyEnv>(options: RateLimitOptions<E>):
   const limiter: MiddlewareHandler<E> = async (c, next) => {
     if (counted.has(c)) return await next();
     counted.add(c);
-    const key = clientKey({
-      apiKey: idOf("apiKey", await options.apiKey?.(c)),
-      user: idOf("user", await options.user?.(c)),
-      address: address(c) || undefined,
-    });
+    const key = clientKey(await callerOf(c, options));
     const policies = await policiesOf(c);
     // A table of costs need not have every route.
     const units = unitsOf("cost", (await cost(c)) ?? 1);
@@ -151,16 +132,12 @@ export function rateLimit<E extends Env = AnyEnv>(options: RateLimitOptions<E>):
       if (isPassing) await next();
       else await refuse(c, decision, options.onLimited);
     } finally {
-      // Also when an error of the app passes through here. Its reply gets what is in `c.res`, if there is one.
-      void c.res;
       const told = toldTo(c);
       const headers =
         decision === null || decision.kind === "cost_too_high"
           ? policyHeader(policies, told)
           : rateLimitHeaders(decision, told);
-      for (const [name, value] of Object.entries(headers)) {
-        c.header(name, value, { append: LISTS.has(name) });
-      }
+      addHeaders(c, headers);
     }
   };
   const settle: RateLimiter<E>["settle"] = async (c, used) => {
@@ -193,38 +170,7 @@ function policySource<E extends Env>({
   return () => fixed;
 }
 
-/** The policies that the reply to a request names already, because another limiter has run behind this one. */
-const told = /* @__PURE__ */ isolateWide(
-  "listed-policies@1",
-  () => new WeakMap<Context, Set<string>>(),
-);
-
-function toldTo(c: Context): Set<string> {
-  const names = told.get(c) ?? new Set();
-  told.set(c, names);
-  return names;
-}
-
 const CALLBACKS = ["access", "apiKey", "user", "address", "cost", "onLimited"] as const;
-
-/** The compiler does not see what variables of the app hold. Numbers are ids, and all objects would be the same caller. */
-function idOf(option: "apiKey" | "user", id: unknown): string | undefined {
-  if (id === undefined || id === null || id === "") return undefined;
-  const type = typeof id;
-  assert(
-    type !== "object" && type !== "function",
-    `\`${option}\` must return a string, not an ${type}`,
-  );
-  return String(id);
-}
-
-function unitsOf(name: "cost" | "units", value: number): number {
-  assert(
-    typeof value === "number" && value >= 0 && value <= Number.MAX_SAFE_INTEGER,
-    `\`${name}\` must be a number from 0 to ${Number.MAX_SAFE_INTEGER}, not ${String(value)}`,
-  );
-  return roundUp(value);
-}
 
 /** What a request was charged. */
 interface Charge {
@@ -288,32 +234,11 @@ async function decide(c: Context, ask: () => ReturnType<typeof check>): Promise<
   }
 }
 
-/** The problem `rate_limited`. */
-export const RATE_LIMITED = {
-  status: 429,
-  title: "Too many requests",
-  detail: "The rate limit is exceeded. Try again after the number of seconds in Retry-After.",
-} as const;
-
-function limited(c: Context, retryAfterMs: number): Response {
-  return problemReply(c, { ...RATE_LIMITED, code: "rate_limited", retryAfterMs });
-}
-
 function tooCostly(c: Context): Response {
   return problemReply(c, {
     status: 422,
     code: "cost_too_high",
     title: "Cost too high",
     detail: "This request costs more than the rate limit allows at once. Send a smaller request.",
-  });
-}
-
-function unavailable(c: Context): Response {
-  return problemReply(c, {
-    status: 503,
-    code: "limiter_unavailable",
-    title: "Limiter unavailable",
-    detail:
-      "The rate limiter cannot reach its store, so this route rejects requests for now. Try again later.",
   });
 }

@@ -1,0 +1,50 @@
+/**
+ * @module
+ * What every rate-limiting middleware sends: its headers, and its 429 and 503 responses.
+ */
+import type { Context } from "hono";
+import { isolateWide } from "../../shared/kernel/isolate-wide.ts";
+import { problemReply } from "../http/problems/problem-reply.ts";
+import { LISTS } from "./http/rate-limit-headers.ts";
+
+/** The policies that the reply to a request names already, because another limiter has run behind this one. */
+const told = /* @__PURE__ */ isolateWide(
+  "listed-policies@1",
+  () => new WeakMap<Context, Set<string>>(),
+);
+
+export function toldTo(c: Context): Set<string> {
+  const names = told.get(c) ?? new Set();
+  told.set(c, names);
+  return names;
+}
+
+/** Call it in a `finally`, so that the response of the app's error handler gets the headers too. */
+export function addHeaders(c: Context, headers: Readonly<Record<string, string>>): void {
+  // Hono copies headers to a response that replaces `c.res`, but only if it was read.
+  void c.res;
+  for (const [name, value] of Object.entries(headers)) {
+    c.header(name, value, { append: LISTS.has(name) });
+  }
+}
+
+/** The problem `rate_limited`. */
+export const RATE_LIMITED = {
+  status: 429,
+  title: "Too many requests",
+  detail: "The rate limit is exceeded. Try again after the number of seconds in Retry-After.",
+} as const;
+
+export function limited(c: Context, retryAfterMs: number): Response {
+  return problemReply(c, { ...RATE_LIMITED, code: "rate_limited", retryAfterMs });
+}
+
+export function unavailable(c: Context): Response {
+  return problemReply(c, {
+    status: 503,
+    code: "limiter_unavailable",
+    title: "Limiter unavailable",
+    detail:
+      "The rate limiter cannot reach its store, so this route rejects requests for now. Try again later.",
+  });
+}
