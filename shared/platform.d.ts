@@ -17,6 +17,11 @@ declare class AbortSignal {
   readonly aborted: boolean;
 }
 
+declare class AbortController {
+  readonly signal: AbortSignal;
+  abort(): void;
+}
+
 declare class URL {
   constructor(url: string);
   static canParse(url: string): boolean;

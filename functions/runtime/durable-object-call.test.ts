@@ -1,6 +1,7 @@
 import { describe, it } from "vitest";
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
+import { INITIAL_TIMEOUT_MS } from "../../shared/kernel/round-trip-time.ts";
 import { storeTraffic } from "../../shared/kernel/store-call-counter.ts";
 import { callObject, objectBinding, objectsOf } from "./durable-object-call.ts";
 
@@ -61,7 +62,8 @@ describe("a call to a Durable Object", () => {
 
   it("ends with its own timeout or the deadline, whichever comes first", async ({ expect }) => {
     for (const [deadlineMs, timeoutMs, boundMs] of [
-      [2_000, 300, 300],
+      [2_000, 1_500, 1_500],
+      [2_000, 300, INITIAL_TIMEOUT_MS],
       [200, 300, 200],
     ] as const) {
       const parts = scope(deadlineMs);

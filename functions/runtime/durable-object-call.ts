@@ -6,6 +6,7 @@
  */
 import { exportedNamespace } from "../../shared/config/exported-objects.ts";
 import { readLocationHint } from "../../shared/config/location-hint.ts";
+import { type BoundedCache, boundedCache } from "../../shared/kernel/bounded-cache.ts";
 import type { Deadline } from "../../shared/kernel/deadline.ts";
 import {
   isSubrequestLimit,
@@ -14,9 +15,11 @@ import {
   UpstreamError,
   type UpstreamFault,
 } from "../../shared/kernel/errors.ts";
+import type { RoundTripTime } from "../../shared/kernel/round-trip-time.ts";
 import type { StoreTraffic } from "../../shared/kernel/store-call-counter.ts";
+import { type StoreLink, storeLink } from "../../shared/kernel/store-link.ts";
 import type { After } from "../../shared/kernel/time.ts";
-import { TimedOut, within } from "../../shared/kernel/timeout.ts";
+import { TimedOut } from "../../shared/kernel/timeout.ts";
 import { NotConfigured, notBoundMessage } from "../http/problems/not-configured.ts";
 
 export interface ObjectCallScope {
@@ -26,8 +29,10 @@ export interface ObjectCallScope {
 }
 
 export interface ObjectCallOptions {
-  /** Default: until the deadline, which always counts. */
+  /** The timeout if the object is nearby. One that is farther away gets longer. Default: until the deadline. */
   readonly timeoutMs?: number;
+  /** The longest wait, however far away the object is. The deadline always applies as well. */
+  readonly timeoutMaxMs?: number;
   /** The outcome of a call whose response is lost: `not_applied` for reads. */
   readonly outcome: Outcome;
 }
@@ -74,13 +79,36 @@ export interface NamedObject<Stub> {
 /** @throws UpstreamError when the object does not answer, NotConfigured without the binding */
 export async function askObject<Stub, Reply>(
   scope: ObjectCallScope,
-  { of, objects, name }: NamedObject<Stub>,
+  object: NamedObject<Stub>,
   options: ObjectCallOptions,
   ask: (stub: Stub) => Promise<Reply>,
 ): Promise<Reply> {
-  const stubs = objects(of);
-  if (stubs === null) throw notBound(of);
-  return await callObject(scope, options, () => ask(stubs(name)));
+  const stubs = object.objects(object.of);
+  if (stubs === null) throw notBound(object.of);
+  return await callObject(scope, options, () => ask(stubs(object.name)), linkTo(object));
+}
+
+/** What this isolate has seen of the object. Calls that wait inside it count with their whole duration. */
+export function roundTripTo(object: NamedObject<unknown>): RoundTripTime {
+  return linkTo(object).roundTrip;
+}
+
+/** Each object has its own, because the objects of one class can be in different places. */
+const links = new WeakMap<ObjectLookup, BoundedCache<StoreLink>>();
+
+const LINKS = { entriesMax: 1_000, ttlMs: Number.POSITIVE_INFINITY };
+
+function linkTo({ of, objects, name }: NamedObject<unknown>): StoreLink {
+  const known = links.get(objects) ?? boundedCache<StoreLink>(LINKS);
+  links.set(objects, known);
+  const key = `${of.binding} ${name}`;
+  const link = known.get(key, 0) ?? newLink();
+  known.set(key, link, 0);
+  return link;
+}
+
+function newLink(): StoreLink {
+  return storeLink({ dependency: "durable-object", clock: () => Date.now() });
 }
 
 export function notBound({ binding }: ObjectBinding<unknown>): NotConfigured {
@@ -88,30 +116,34 @@ export function notBound({ binding }: ObjectBinding<unknown>): NotConfigured {
 }
 
 /**
- * Runs one call. An answer that comes too late is dropped.
+ * Runs one call. A response that arrives too late is dropped.
  *
+ * @param link without one, the object counts as never seen before, and gets the initial timeout
  * @throws UpstreamError of the dependency `durable-object`
  */
 export function callObject<Reply>(
   { traffic, deadline, after }: ObjectCallScope,
-  { timeoutMs, outcome }: ObjectCallOptions,
+  options: ObjectCallOptions,
   call: () => Promise<Reply>,
+  link: StoreLink = newLink(),
 ): Promise<Reply> {
-  return traffic.run("durable-object", async () => {
-    const boundMs = Math.min(timeoutMs ?? Number.POSITIVE_INFINITY, deadline.remainingMs());
-    if (boundMs <= 0) throw failure("timeout", "not_applied");
-    const answer = call();
-    try {
-      return await within(after, boundMs, answer);
-    } catch (error) {
-      if (error instanceof TimedOut) throw failure("timeout", outcome);
-      if (isSubrequestLimit(error)) throw failure("refused", "not_applied", SUBREQUESTS);
-      if (isUsedUp(error)) throw failure("refused", "not_applied", "FREE_TIER");
-      throw isOverloaded(error)
-        ? failure("refused", "not_applied")
-        : failure("unreachable", outcome);
-    }
-  });
+  const { timeoutMs = Number.POSITIVE_INFINITY, timeoutMaxMs = Number.POSITIVE_INFINITY } = options;
+  return traffic.run("durable-object", () =>
+    link.request({
+      timeoutMs,
+      timeoutMaxMs: Math.min(timeoutMaxMs, deadline.remainingMs()),
+      after,
+      send: call,
+      failureOf: (error) => failureOf(error, options.outcome),
+    }),
+  );
+}
+
+function failureOf(error: unknown, outcome: Outcome): UpstreamError {
+  if (error instanceof TimedOut) return failure("timeout", outcome);
+  if (isSubrequestLimit(error)) return failure("refused", "not_applied", SUBREQUESTS);
+  if (isUsedUp(error)) return failure("refused", "not_applied", "FREE_TIER");
+  return isOverloaded(error) ? failure("refused", "not_applied") : failure("unreachable", outcome);
 }
 
 /** An overloaded object refuses before it runs anything (Durable Objects docs, "Error handling"). */
