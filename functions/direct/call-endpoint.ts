@@ -119,6 +119,7 @@ class DirectArrival implements Arrival {
   readonly params: Arrival["params"];
   readonly query: Arrival["query"];
   readonly isByKey = false;
+  readonly definition: Arrival["definition"];
   readonly #request: ApiRequest;
   readonly #context: CallContext;
 
@@ -129,6 +130,7 @@ class DirectArrival implements Arrival {
     this.url = request.url;
     this.params = textsOf(input.path, (name) => route.includes(`{${name}}`));
     this.query = textsOf(input.query);
+    this.definition = input.definition;
     this.#request = request;
     this.#context = context;
   }

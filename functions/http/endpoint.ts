@@ -4,6 +4,7 @@
  * before the handler runs (`perform.ts`), names the operation in the metrics, and is printed in the OpenAPI document.
  */
 import type * as z from "zod";
+import type { CarriedDefinition } from "../../shared/client/request.ts";
 import type { Scope } from "../../shared/config/scopes-and-tenants.ts";
 import type { Deps } from "../runtime/deps.ts";
 import type { Refusal } from "./problems/problem.ts";
@@ -67,6 +68,8 @@ export interface Arrival {
   readonly query: Readonly<Record<string, string>> | Refusal;
   /** Whether an API key says who calls, and not the app around the endpoints. */
   readonly isByKey: boolean;
+  /** Only calls of the library have one. */
+  readonly definition?: CarriedDefinition | undefined;
   /** Who calls. Asked only if the endpoint needs a scope. */
   caller(): Principal | Refusal;
   /** @param name as the declarations write it: `Idempotency-Key` */
@@ -81,7 +84,7 @@ export type ArrivedBody = string | Uint8Array<ArrayBuffer> | Refusal;
 
 /** What a handler gets: a call that was checked against its declaration. */
 export interface Call<Params = unknown, Query = unknown, Body = unknown>
-  extends Pick<Arrival, "deps" | "method" | "url" | "header" | "signal"> {
+  extends Pick<Arrival, "deps" | "method" | "url" | "definition" | "header" | "signal"> {
   readonly spec: EndpointSpec;
   /** Who calls. Where the endpoint has no scope: nobody, with an empty tenant. */
   readonly principal: Principal;

@@ -132,6 +132,7 @@ class CheckedCall implements Call {
   readonly deps: Deps;
   readonly method: string;
   readonly url: string;
+  readonly definition: Call["definition"];
   principal = NOBODY;
   credential: object | null = null;
   params: unknown;
@@ -148,6 +149,7 @@ class CheckedCall implements Call {
     this.deps = arrival.deps;
     this.method = arrival.method;
     this.url = arrival.url;
+    this.definition = arrival.definition;
     this.#arrival = arrival;
   }
 

@@ -17,6 +17,20 @@ export interface Input {
   readonly idempotencyKey?: string | undefined;
   readonly deadlineMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
+  /** Reaches only an endpoint that runs in this process. */
+  readonly definition?: CarriedDefinition;
+}
+
+/**
+ * The definition in the caller's code of the board, topic or policy that a call is about (`ensure-definition.ts`). An endpoint
+ * that cannot use it changes nothing, and reports that there is no such board, topic or policy.
+ */
+export interface CarriedDefinition {
+  /** The body of the PUT that stores it. Not validated yet. */
+  readonly body: unknown;
+  readonly revision: number;
+  /** The caller has sent that PUT before. If the stored definition still differs, it has overruled this one. */
+  readonly isStored: boolean;
 }
 
 export interface ApiRequest {

@@ -2,19 +2,31 @@
  * @module
  * Stores the definition of a board, policy, topic or group that is written in the caller's code: on its first use in this process,
  * once a minute while it is in use, and after it was deleted. The service decides by `revision` whether to replace the stored one.
+ *
+ * In the library, a definition can travel with each call. The call then need not wait for the definition to be stored: it is sent
+ * at the same time, and changes nothing unless the store already agrees. Over HTTP the definition is stored first, because an
+ * older service would ignore it.
  */
 
 import { warnOnce } from "../../kernel/warn-once.ts";
 import type { Service } from "../call.ts";
 import { REFRESH_MS, REFRESH_RETRY_MS, STORED_MAX, TRUSTED_MS } from "../limits.ts";
+import type { Problem } from "../problem.ts";
 import type { Input } from "../request.ts";
 import type { Answer } from "../response.ts";
 import type { Route } from "../routes.ts";
 import { type Dispatch, dispatcher } from "./invoke.ts";
 import { roundDurations } from "./options.ts";
 
-/** The definitions that this process has stored, and until when it trusts each. No promises: a Worker cancels them with their request. */
-const stored = new Map<string, number>();
+interface Status {
+  /** False while the first attempt to store it is in flight. */
+  readonly isStored: boolean;
+  /** When to store it again. */
+  readonly dueAtMs: number;
+}
+
+/** The definitions that this process has used. No promises: a Worker cancels them with their request. */
+const statuses = new Map<string, Status>();
 
 export interface Definition {
   /** Raise it with each change: only a higher revision replaces the stored definition. Default: 1. */
@@ -26,17 +38,26 @@ interface Resource {
   readonly route: Route;
   readonly path: Readonly<Record<string, string>>;
   readonly definition: Definition | undefined;
+  /**
+   * Passes the definition to the library's endpoints, as `call.definition`. A function selects the routes that verify it; calls
+   * of the others wait until it is stored.
+   */
+  readonly travels?: true | ((route: Route) => boolean);
 }
 
 /** Wraps `dispatch`, so that the definition is stored before a call needs it. */
 export function ensureDefinition(
   service: Service,
-  { route: putRoute, path, definition }: Resource,
+  { route: putRoute, path, definition, travels }: Resource,
   dispatch: Dispatch = dispatcher(service),
 ): Dispatch {
   if (!definition) return dispatch;
   const { revision = 1, ...body } = roundDurations(definition);
   const id = JSON.stringify([service.url, service.key, path, definition]);
+  const setStatus = (isStored: boolean, forMs: number) => {
+    if (statuses.size >= STORED_MAX && !statuses.has(id)) statuses.clear();
+    statuses.set(id, { isStored, dueAtMs: service.clock() + forMs });
+  };
   /** Returns the failure, if there is one. */
   const store = async ({ deadlineMs, signal }: Input): Promise<Answer | undefined> => {
     const { data, error } = await dispatch(putRoute, {
@@ -51,18 +72,17 @@ export function ensureDefinition(
     else if (error) return { error: { ...error, outcome: "not_applied" } };
     const { definitionRevision } = Object(data);
     if (definitionRevision > revision) warnOnce(overruled(path, { revision, definitionRevision }));
-    if (stored.size >= STORED_MAX) stored.clear();
-    stored.set(id, service.clock() + TRUSTED_MS);
+    setStatus(true, TRUSTED_MS);
     return undefined;
   };
   /** The definition was stored before, so an outage must neither fail the call nor use up its time. A conflict still fails it. */
   const refresh = async ({ deadlineMs = service.deadlineMs, signal }: Input) => {
     // First, so that concurrent calls do not refresh too.
-    stored.set(id, service.clock() + REFRESH_RETRY_MS);
+    setStatus(true, REFRESH_RETRY_MS);
     const failure = await store({ deadlineMs: Math.min(REFRESH_MS, deadlineMs / 4), signal });
     const { status = 0, retryable = false } = failure?.error ?? {};
     if (!retryable && status >= 400 && status < 500) {
-      stored.delete(id);
+      statuses.delete(id);
       return failure;
     }
     if (failure)
@@ -71,16 +91,48 @@ export function ensureDefinition(
       );
     return undefined;
   };
-  const ensure = (input: Input) => {
-    const trustedUntilMs = stored.get(id);
-    if (trustedUntilMs === undefined) return store(input);
-    return service.clock() < trustedUntilMs ? undefined : refresh(input);
+  /** Concurrent calls skip their own attempt. They carry the definition, so they notice if this one has failed. */
+  const storeOnce = (input: Input) => {
+    setStatus(false, REFRESH_MS);
+    return store(input);
+  };
+  // An invalid revision is reported by the PUT alone.
+  const isCarried = travels && service.perform && Number.isSafeInteger(revision) && revision >= 1;
+  const json: unknown = isCarried && JSON.parse(JSON.stringify(body));
+  const send = (route: Route, input: Input, isStored: boolean) =>
+    dispatch(
+      route,
+      isCarried ? { ...input, definition: { body: json, revision, isStored } } : input,
+    );
+  /** An attempt of the first call may still arrive, so the second has the same idempotency key. */
+  const resend = async (route: Route, input: Input, first: Problem, failure?: Answer) => {
+    const { idempotencyKey = input.idempotencyKey, outcome } = first;
+    const result = failure ?? (await send(route, { ...input, idempotencyKey }, true));
+    const isUnknown = outcome === "unknown" && result.error?.outcome === "not_applied";
+    return isUnknown ? { error: { ...result.error, outcome } } : result;
   };
   return async (route, input) => {
-    const result = (await ensure(input)) ?? (await dispatch(route, input));
-    const isMissing = /no_such_(board|policy|topic|group)/.test(`${result.error?.code}`);
-    return isMissing ? ((await store(input)) ?? dispatch(route, input)) : result;
+    const { isStored = false, dueAtMs = 0 } = statuses.get(id) ?? {};
+    const isDue = service.clock() >= dueAtMs;
+    const refreshing = isStored && isDue ? refresh(input) : undefined;
+    if (!isCarried || (travels !== true && !travels(route))) {
+      const failure = await (isStored ? refreshing : store(input));
+      const result = failure ?? (await send(route, input, true));
+      return isMissing(result) ? resend(route, input, result.error, await store(input)) : result;
+    }
+    const storing = !isStored && isDue ? storeOnce(input) : undefined;
+    const [failure, result] = await Promise.all([
+      storing ?? refreshing,
+      send(route, input, isStored),
+    ]);
+    if (!isMissing(result)) return result;
+    return resend(route, input, result.error, failure ?? (await (storing ?? store(input))));
   };
+}
+
+/** For a definition that travels, this also means that the stored one differs. */
+function isMissing(result: Answer): result is Answer & { readonly error: Problem } {
+  return /no_such_(board|policy|topic|group)/.test(`${result.error?.code}`);
 }
 
 function describe(path: Resource["path"]): string {
