@@ -1,6 +1,8 @@
 import { backupRoutes } from "./backup-routes.ts";
 import { bloomSstableRoutes } from "./bloom-sstable/http/routes.ts";
+import { storeTenants } from "./bloom-sstable/tenants.ts";
 import { cacheAsideRoutes } from "./cache-aside/http/routes.ts";
+import { itemTenants } from "./cache-aside/http/tenants.ts";
 import { coordinatorRingRoutes } from "./coordinator-ring/http/routes.ts";
 import { distributedLockRoutes } from "./distributed-lock/http/routes.ts";
 import { baseApp } from "./http/base-app.ts";
@@ -21,7 +23,10 @@ export function createApp(depsFor: DepsFor) {
   return app
     .route("/", honoOf(openApiRoutes(() => app.routes)))
     .route("/", honoOf(monitoringRoutes({ needsApiKeys: true })))
-    .route("/", honoOf(backupRoutes(() => app.routes)))
+    .route(
+      "/",
+      honoOf(backupRoutes(() => app.routes, { stores: storeTenants, items: itemTenants })),
+    )
     .route("/bloom-sstable", honoOf(bloomSstableRoutes))
     .route("/cache-aside", honoOf(cacheAsideRoutes))
     .route("/coordinator-ring", honoOf(coordinatorRingRoutes))

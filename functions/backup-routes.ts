@@ -1,7 +1,6 @@
 /**
  * @module
- * Service-wide routes for backups: list the tenants, and validate a definition. The file is next to `app.ts` because it
- * reads the stores of several patterns.
+ * Routes for backups, in the service and in the tooling mount: list the tenants, and validate a definition.
  */
 import type { RouterRoute } from "hono/types";
 import * as z from "zod";
@@ -9,17 +8,14 @@ import { attemptRead } from "../shared/kernel/attempts.ts";
 import { parseJson } from "../shared/kernel/json/parse-json.ts";
 import { PLAIN_NAME } from "../shared/kernel/name-rule.ts";
 import { isScanCursor, SCAN_START, scanKeys } from "../shared/redis/scan.ts";
-import { listStores } from "./bloom-sstable/store-calls.ts";
-import { storesOf } from "./cache-aside/http/request-context.ts";
-import { listItemTenants } from "./cache-aside/postgres/item-list.ts";
-import { type Arrival, endpoint } from "./http/endpoint.ts";
+import { type Arrival, type Endpoint, endpoint } from "./http/endpoint.ts";
 import { endpointOf } from "./http/hono-routes.ts";
 import { fieldErrors, PLAIN } from "./http/perform.ts";
 import { invalid } from "./http/problems/common-problems.ts";
 import { Refusal } from "./http/problems/problem.ts";
 import { empty, json } from "./http/reply.ts";
 import { NextNames } from "./http/request/names.ts";
-import type { Deps } from "./runtime/deps.ts";
+import { TENANT_PAGE_KEYS, type TenantSource } from "./runtime/tenant-source.ts";
 
 /** The number of a source, and where that goes on. */
 const CURSOR = /^(?:0|1\d*|[23][ -~]*)$/;
@@ -68,12 +64,22 @@ const VALIDATE = {
   problems: { 400: ["bad_body"] },
 } as const;
 
-export const backupRoutes = (routes: () => readonly RouterRoute[]) => [
+/** The sources that belong to one pattern. They are arguments, so that a Worker without the pattern does not bundle it. */
+interface PatternSources {
+  readonly stores: TenantSource | undefined;
+  readonly items: TenantSource | undefined;
+}
+
+export const backupRoutes = (
+  routes: () => readonly RouterRoute[],
+  { stores, items }: PatternSources,
+): Endpoint[] => [
   endpoint("GET /tenants", TENANTS, async ({ deps, principal, query: { cursor } }) => {
+    const sources = [...COMMON_SOURCES, stores, items];
     const at = Number(cursor[0]);
-    const { names = [], next = null } = (await SOURCES[at]?.(deps, cursor.slice(1))) ?? {};
+    const { names = [], next = null } = (await sources[at]?.(deps, cursor.slice(1))) ?? {};
     const tenants = [...new Set(names)].filter((name) => PLAIN_NAME.test(name));
-    const following = at + 1 < SOURCES.length ? `${at + 1}` : null;
+    const following = at + 1 < sources.length ? `${at + 1}` : null;
     const nextCursor = next === null ? following : `${at}${next}`;
     return json({ tenants, cursor: nextCursor, callerTenant: principal.tenant }, 200);
   }),
@@ -92,38 +98,20 @@ export const backupRoutes = (routes: () => readonly RouterRoute[]) => [
   }),
 ];
 
-interface TenantPage {
-  readonly names: readonly string[];
-  readonly next: string | null;
-}
-
-const PAGE_KEYS = 5_000;
 /** `storeKey` of a board, a topic, or the policies. */
 const OF_TENANT =
   /^[^:]+:(?:(?:leaderboard|line-streams):-:|rate-limiting:-:(?=[^:]+:policies$))([^:]+)/;
 
 /** A store that is not configured has no tenants. If its secret is malformed, the export of its patterns says so. */
-const SOURCES: readonly ((deps: Deps, after: string) => Promise<TenantPage | null>)[] = [
+const COMMON_SOURCES: readonly TenantSource[] = [
   async ({ config }) => ({ names: (config.apiKeys ?? []).map(({ tenant }) => tenant), next: null }),
   async (deps, after) => {
     if (deps.isolate.redis === null) return null;
     const glob = `${encodeURIComponent(deps.config.instance)}:[lr]*`;
-    const scan = { from: after || SCAN_START, glob, count: PAGE_KEYS };
+    const scan = { from: after || SCAN_START, glob, count: TENANT_PAGE_KEYS };
     const { keys, next } = await attemptRead(deps.attempts, (timeoutMs) =>
       scanKeys(deps.redis, scan, { timeoutMs }),
     );
     return { names: keys.map((key) => decodeURIComponent(OF_TENANT.exec(key)?.[1] ?? "")), next };
-  },
-  async (deps, after) => {
-    const { names, next } = await listStores(deps, { prefix: "", after, limit: PAGE_KEYS });
-    return { names: names.map((name) => name.replace(/\/.*/, "")), next };
-  },
-  async (deps, after) => {
-    const { databaseUrl, instance } = deps.config;
-    if (databaseUrl === null) return null;
-    const names = await attemptRead(deps.attempts, (timeoutMs) =>
-      listItemTenants(storesOf(deps).postgres, { instance, after }, timeoutMs),
-    );
-    return { names, next: names.at(-1) ?? null };
   },
 ];

@@ -1,6 +1,7 @@
 import type { Pattern } from "../http/hono/pattern-type.ts";
 import { pattern } from "../http/mountable-routes.ts";
 import { bloomSstableRoutes } from "./http/routes.ts";
+import { storeTenants } from "./tenants.ts";
 
 export type { Caller, MountOptions } from "../http/request/principal.ts";
 
@@ -13,4 +14,5 @@ export type { Caller, MountOptions } from "../http/request/principal.ts";
 export const bloomSstable: Pattern<"bloom-sstable"> = /* @__PURE__ */ pattern(
   "bloom-sstable",
   bloomSstableRoutes,
+  { tenants: storeTenants },
 );

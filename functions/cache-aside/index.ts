@@ -1,6 +1,7 @@
 import type { Pattern } from "../http/hono/pattern-type.ts";
 import { pattern } from "../http/mountable-routes.ts";
 import { cacheAsideRoutes } from "./http/routes.ts";
+import { itemTenants } from "./http/tenants.ts";
 
 export type { Caller, MountOptions } from "../http/request/principal.ts";
 
@@ -13,4 +14,5 @@ export type { Caller, MountOptions } from "../http/request/principal.ts";
 export const cacheAside: Pattern<"cache-aside"> = /* @__PURE__ */ pattern(
   "cache-aside",
   cacheAsideRoutes,
+  { tenants: itemTenants },
 );

@@ -141,8 +141,8 @@ export interface ReplySpec {
 export interface CredentialSpec {
   /** Its name among the OpenAPI document's security schemes. */
   readonly scheme: "sessionCookie";
-  /** What it has found, for `call.credential`, or a refusal. Asks no store. */
-  readonly admit: (arrival: Arrival) => object | Refusal;
+  /** What it has found, for `call.credential`, or a refusal. Asks no store. With `tenant`, only that tenant's credentials count. */
+  readonly admit: (arrival: Arrival, tenant?: string) => object | Refusal;
 }
 
 /** A credential that opens one endpoint to callers without an API key. */

@@ -26,7 +26,7 @@ import {
 import { NotConfigured } from "./problems/not-configured.ts";
 import { Refusal } from "./problems/problem.ts";
 import { empty } from "./reply.ts";
-import { type Authentication, authenticate, type Principal } from "./request/auth.ts";
+import { authenticate, type Principal } from "./request/auth.ts";
 import { type HasRoomFor, readBytes, readText } from "./request/body.ts";
 import { decodedRequest } from "./request/content-encoding.ts";
 import { jsonTypeFault } from "./request/media-type.ts";
@@ -105,17 +105,11 @@ class HttpArrival implements Arrival {
   }
 
   caller(): Principal | Refusal {
-    const found = this.#c.get("caller") ?? this.#callerByKey();
-    if (found.kind !== "known") return unauthorized(found.kind, this.header("Authorization"));
-    const tenant = this.isByKey ? this.header("Kv-Tenant") : undefined;
-    return tenant === undefined ? found.principal : inTenant(found.principal, tenant);
-  }
-
-  /** @throws NotConfigured without usable API keys */
-  #callerByKey(): Authentication {
-    const { config, keyring, clock } = this.deps;
-    if (keyring === null) throw new NotConfigured(refusalOf(config));
-    return authenticate(keyring, this.header("Authorization"), clock());
+    const found = this.#c.get("caller");
+    if (found === undefined) return callerByKey(this.#c);
+    return found.kind === "known"
+      ? found.principal
+      : unauthorized(found.kind, this.header("Authorization"));
   }
 
   header(name: string): string | undefined {
@@ -141,6 +135,17 @@ class HttpArrival implements Arrival {
     if (body.kind === "too_large") return tooLarge({ what: "body", bytesMax });
     return body.kind === "not_utf8" ? malformedJson(body.fault) : body.text;
   }
+}
+
+/** @throws NotConfigured without usable API keys */
+export function callerByKey(c: Context<AppEnv>): Principal | Refusal {
+  const { config, keyring, clock } = c.get("deps");
+  if (keyring === null) throw new NotConfigured(refusalOf(config));
+  const authorization = c.req.header("Authorization");
+  const found = authenticate(keyring, authorization, clock());
+  if (found.kind !== "known") return unauthorized(found.kind, authorization);
+  const tenant = c.req.header("Kv-Tenant");
+  return tenant === undefined ? found.principal : inTenant(found.principal, tenant);
 }
 
 /** The key with its scopes in the tenant that `Kv-Tenant` names. */

@@ -6,6 +6,7 @@
 import { Hono, type HonoRequest } from "hono";
 import { basePath } from "hono/route";
 import { depsFor } from "../runtime/deps.ts";
+import type { TenantSource } from "../runtime/tenant-source.ts";
 import type { AppEnv } from "./app-env.ts";
 import { baseApp } from "./base-app.ts";
 import type { Endpoint } from "./endpoint.ts";
@@ -24,13 +25,23 @@ interface Arrival {
   readonly caller: Authentication | undefined;
 }
 
-/** @param routes if there are more than those of the endpoints */
+interface PatternExtras {
+  /** If there are more than those of the endpoints. */
+  readonly routes?: () => Hono<AppEnv>;
+  /** If the pattern keeps tenants' data outside Redis. */
+  readonly tenants?: TenantSource;
+}
+
 export function pattern<Id extends string>(
   id: Id,
   endpoints: readonly Endpoint[],
-  routes: () => Hono<AppEnv> = () => honoOf(endpoints),
+  { routes = () => honoOf(endpoints), tenants }: PatternExtras = {},
 ): Pattern<Id> {
-  return Object.assign((options?: MountOptions) => mounted(routes(), options), { id, endpoints });
+  return Object.assign((options?: MountOptions) => mounted(routes(), options), {
+    id,
+    endpoints,
+    tenants,
+  });
 }
 
 /** @param paths that they answer; default: all */

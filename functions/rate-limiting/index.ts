@@ -22,5 +22,5 @@ export { type RateLimiter, type RateLimitOptions, rateLimit } from "./middleware
 export const rateLimiting: Pattern<"rate-limiting"> = /* @__PURE__ */ pattern(
   "rate-limiting",
   rateLimitingRoutes,
-  routesWithProtected,
+  { routes: routesWithProtected },
 );

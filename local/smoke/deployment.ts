@@ -1,16 +1,48 @@
-/** @module Reads the deployment's status: which databases it lacks, and details for a bug report. */
-import { type ClientOptions, createClient } from "../../shared/client/index.ts";
+/** @module Reads the deployment's status: which patterns it serves, which databases it lacks, and details for a bug report. */
+import { createClient } from "../../shared/client/index.ts";
+import type { PatternId } from "../../shared/patterns.ts";
+import type { Manifest } from "../../shared/tooling.ts";
+import { type Address, findTarget, TargetError } from "../target.ts";
 import type { Database } from "./checks/check.ts";
 
+const DATABASES: readonly Database[] = ["Redis", "Postgres"];
+
 export interface Deployment {
+  /** The base URL of its API. */
+  readonly url: string;
+  /** Null if it is not a tooling mount, and may have any pattern. */
+  readonly patterns: readonly PatternId[] | null;
   /** Databases that it is meant to run without. */
   readonly missing: readonly Database[];
   /** By label. None of them is an address or a secret. */
   readonly facts: Readonly<Record<string, string>>;
 }
 
-/** Never fails: a Worker of the user's own may not have these routes. */
-export async function inspectDeployment(service: ClientOptions): Promise<Deployment> {
+/** Does not fail if nothing usable is found: the Worker may mount single patterns, and otherwise the probes report the cause. */
+export async function inspectDeployment(address: Address): Promise<Deployment> {
+  try {
+    const { url, key, mount } = await findTarget(address);
+    return mount === null ? await inspectService({ url, key }) : describeMount(url, mount);
+  } catch (error) {
+    if (!(error instanceof TargetError) || error.reason === "bad_url") throw error;
+    const found = await inspectService({ ...address, url: error.url ?? address.url });
+    if (error.reason !== "no_mount") return found;
+    const advice = "not found. A Worker of your own needs one, from edge-kv-patterns/tooling";
+    return { ...found, facts: { ...found.facts, "tooling mount": advice } };
+  }
+}
+
+function describeMount(url: string, { patterns, databases }: Manifest): Deployment {
+  const isSet = { Redis: databases.redis, Postgres: databases.postgres };
+  return {
+    url,
+    patterns,
+    missing: DATABASES.filter((database) => !isSet[database]),
+    facts: { "tooling mount": patterns.join(", ") },
+  };
+}
+
+async function inspectService(service: Address): Promise<Deployment> {
   const { request } = createClient(service);
   const [ready, openApi] = await Promise.all([
     request("GET /health/ready"),
@@ -32,7 +64,9 @@ export async function inspectDeployment(service: ClientOptions): Promise<Deploym
     : [`unknown (${ready.error.code})`];
   const dataCenter = ready.response?.headers.get("Cf-Ray")?.split("-")[1];
   return {
-    missing: isWellFormed ? (["Redis", "Postgres"] as const).filter(lacks) : [],
+    url: service.url,
+    patterns: null,
+    missing: isWellFormed ? DATABASES.filter(lacks) : [],
     facts: {
       version: openApi.data
         ? String(Object(openApi.data["info"]).version)

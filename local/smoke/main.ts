@@ -25,7 +25,7 @@ const { options } = readCommandLine({
     target: {
       kind: "text",
       value: "URL",
-      help: "URL of the service (default: the running local stack)",
+      help: "URL of your Worker, its tooling mount, or the service (default: the running local stack)",
     },
     key: {
       kind: "text",
@@ -36,7 +36,7 @@ const { options } = readCommandLine({
       kind: "text",
       value: "A,B",
       isList: true,
-      help: "patterns to check (default: all that the deployment has a database for)",
+      help: "patterns to check (default: all that the deployment serves and has a database for)",
       problem: (list) =>
         list.split(",").every((one) => PATTERNS.some((pattern) => pattern === one))
           ? null
@@ -67,12 +67,12 @@ try {
   const running = readStack(resolve(options.data ?? DATA_DIR));
   const service = serviceOf(running);
   const redis = redisOf(service.url === running?.url ? running : null);
-  const chosen = options.pattern?.split(",") ?? PATTERNS;
   const name = options.suffix === null ? NAME : `${NAME}-${options.suffix}`;
   const signal = stopSignal();
-  const { facts, missing } = await inspectDeployment(service);
+  const { url, patterns, facts, missing } = await inspectDeployment(service);
+  const chosen = options.pattern?.split(",") ?? patterns ?? PATTERNS;
   const outcomes = await runProbes({
-    service,
+    service: { ...service, url },
     probes: PROBES.filter(({ pattern }) => chosen.includes(pattern)),
     name,
     // A pattern that was asked for by name is never skipped.

@@ -173,7 +173,7 @@ describe("npm run smoke", () => {
     expect,
   }) => {
     const url = await deploy({ UPSTASH_REDIS_REST_URL: running.stack.redis.main.url });
-    expect((await inspectDeployment({ url })).missing).toEqual([]);
+    expect((await inspectDeployment({ url, key: "key" })).missing).toEqual([]);
   });
 
   it("names the check that fails, goes on with the others, and cleans up after it", async ({

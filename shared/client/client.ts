@@ -17,7 +17,7 @@ import { clock, fetch as globalFetch, random } from "./platform.ts";
 import { type ClientLockOptions, type HeldLock, withLock } from "./with-lock.ts";
 
 export interface ClientOptions {
-  /** Address of the service, such as `https://kv.example.com`. */
+  /** Address of the service, such as `https://kv.example.com`, or of a tooling mount: `https://app.example.com/_kv`. */
   readonly url: string | undefined;
   /** An API key of the service. Omit it in a browser that has only its session cookie. */
   readonly key?: string | undefined;

@@ -1,4 +1,5 @@
 /** @module What API keys and the callers of mounted routes may do, and whose names and keys they use. */
+import type { PatternId } from "../patterns.ts";
 
 /** To whom names and keys belong where nobody names a tenant, so that programs find what others have stored. */
 export const MAIN_TENANT = "main";
@@ -31,6 +32,10 @@ export function isKeyScope(value: unknown): value is KeyScope {
     SCOPES.some((scope) => scope === value) ||
     (typeof value === "string" && PATTERN_SCOPE.test(value))
   );
+}
+
+export function isPatternId(name: string): name is PatternId {
+  return PATTERN_SCOPE.test(`${name}:read`);
 }
 
 /** Whether the scope names a pattern. */

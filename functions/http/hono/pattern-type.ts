@@ -7,4 +7,6 @@ export interface Pattern<Id extends string> {
   readonly id: Id;
   /** Used only by `patternsOf`. Untyped, so that your compiler need not load their types. */
   readonly endpoints: readonly unknown[];
+  /** Used only by `tooling`, to list the tenants for a backup. */
+  readonly tenants?: unknown;
 }

@@ -7,16 +7,18 @@ import type { BoundedCacheOptions } from "../../../shared/kernel/bounded-cache.t
 import type { Call, CredentialSpec } from "../../http/endpoint.ts";
 import { signingSecretsOf } from "../../runtime/signing-secrets.ts";
 import { cookieContext, cookieIn, openCookie, type SessionCookie } from "../cookie.ts";
+import { storedTenantOf } from "../tenants.ts";
 import { isTrusted } from "./csrf.ts";
 import { refuse } from "./problems.ts";
 
 export const SESSION_COOKIE: CredentialSpec = {
   scheme: "sessionCookie",
-  admit(arrival) {
+  admit(arrival, tenant) {
     const cookie = presentedCookie(arrival);
     if (cookie === "bad_origin") return refuse(cookie);
     if (cookie === null) return refuse("no_session");
-    return new Admitted(cookie);
+    const isForeign = tenant !== undefined && cookie.tenant !== storedTenantOf(tenant);
+    return isForeign ? refuse("no_session") : new Admitted(cookie);
   },
 };
 

@@ -1,0 +1,41 @@
+/** @module Closes every way into the tooling mount other than an API key. */
+import type { MiddlewareHandler } from "hono";
+import { hasScope } from "../../shared/config/scopes-and-tenants.ts";
+import type { AppEnv } from "../http/app-env.ts";
+import type { CredentialSpec, Endpoint } from "../http/endpoint.ts";
+import { callerByKey } from "../http/hono-routes.ts";
+import { missingScope, problemOf } from "../http/problems/common-problems.ts";
+import { NotConfigured } from "../http/problems/not-configured.ts";
+import { Refusal } from "../http/problems/problem.ts";
+import { refused, respond } from "../http/respond.ts";
+
+/** Runs before routing, so that a caller without a key cannot even tell which patterns are served. */
+export const requireApiKey: MiddlewareHandler<AppEnv> = async (c, next) => {
+  let caller: ReturnType<typeof callerByKey>;
+  try {
+    caller = callerByKey(c);
+  } catch (error) {
+    if (!(error instanceof NotConfigured)) throw error;
+    // A Worker may be deployed without keys on purpose. Strangers must not be able to raise its alert.
+    const performed = refused(c, problemOf(error, c.get("deps")));
+    return respond(c, { ...performed, error, judged: null });
+  }
+  return caller instanceof Refusal ? respond(c, refused(c, caller)) : await next();
+};
+
+/**
+ * The endpoint as the mount serves it. A ticket no longer stands in for the key. A session cookie counts only with a key that has
+ * the scope and the session's tenant: otherwise any key, even a public one, would let users edit their own session data.
+ */
+export function keyOnly(endpoint: Endpoint): Endpoint {
+  const { guest: _, credential, ...spec } = endpoint.spec;
+  if (credential === undefined) return { ...endpoint, spec };
+  const scope = spec.mutates ? "write" : "read";
+  const admit: CredentialSpec["admit"] = (arrival) => {
+    const caller = arrival.caller();
+    if (caller instanceof Refusal) return caller;
+    if (!hasScope(caller.scopes, scope, spec.operation)) return missingScope(scope, arrival);
+    return credential.admit(arrival, caller.tenant);
+  };
+  return { ...endpoint, spec: { ...spec, credential: { ...credential, admit } } };
+}

@@ -1,0 +1,39 @@
+/** @module The routes of the tooling mount: the patterns' own endpoints, the backup routes and the manifest. */
+import { Hono } from "hono";
+import { isPatternId } from "../../shared/config/scopes-and-tenants.ts";
+import { MANIFEST_PATH } from "../../shared/tooling.ts";
+import { backupRoutes } from "../backup-routes.ts";
+import type { AppEnv } from "../http/app-env.ts";
+import { below, type Endpoint } from "../http/endpoint.ts";
+import type { Pattern } from "../http/hono/pattern-type.ts";
+import { honoOf } from "../http/hono-routes.ts";
+import { notFound } from "../http/problems/common-problems.ts";
+import { refused, respond } from "../http/respond.ts";
+import type { TenantSource } from "../runtime/tenant-source.ts";
+import { manifestResponse } from "./manifest.ts";
+import { keyOnly, requireApiKey } from "./require-api-key.ts";
+
+export function toolingRoutes(patterns: readonly Pattern<string>[]): Hono<AppEnv> {
+  const byId = new Map(patterns.map((pattern) => [pattern.id, pattern]));
+  const tenantsOf = (id: string) => byId.get(id)?.tenants as TenantSource | undefined;
+  const app = new Hono<AppEnv>();
+  const endpoints = [
+    ...backupRoutes(() => app.routes, {
+      stores: tenantsOf("bloom-sstable"),
+      items: tenantsOf("cache-aside"),
+    }),
+    ...[...byId.values()].flatMap(({ id, endpoints }) =>
+      below(`/${id}`, endpoints as readonly Endpoint[]),
+    ),
+  ];
+  return app
+    .use(requireApiKey)
+    .use(async (c, next) => {
+      const [, id = ""] = c.req.path.split("/", 2);
+      if (!isPatternId(id) || byId.has(id)) return await next();
+      const advice = `This Worker does not serve ${id}. Add it to the \`patterns\` of its tooling mount.`;
+      return respond(c, refused(c, notFound(advice)));
+    })
+    .get(MANIFEST_PATH, (c) => manifestResponse(c, [...byId.keys()].filter(isPatternId)))
+    .route("/", honoOf(endpoints.map(keyOnly)));
+}

@@ -1,0 +1,165 @@
+/**
+ * @module
+ * Finds the API behind `--target`: the tooling mount of a user's Worker, or the full service. It imports no package, so that
+ * the installed package runs it without installing anything.
+ */
+import { PATTERNS, type PatternId } from "../shared/patterns.ts";
+import { MANIFEST_PATH, type Manifest, TOOLING_PATH } from "../shared/tooling.ts";
+
+export interface Address {
+  /** A Worker's URL, the full URL of its tooling mount, or the URL of the service. */
+  readonly url: string;
+  readonly key: string;
+}
+
+export interface Target {
+  /** The base URL for `createClient`, without a trailing slash. */
+  readonly url: string;
+  readonly key: string;
+  readonly patterns: readonly PatternId[];
+  /** Null for the full service. */
+  readonly mount: Manifest | null;
+}
+
+type Reason = "bad_url" | "unreachable" | "no_mount" | "not_configured" | "bad_key";
+
+/** The message is written for the user, and never contains the key. */
+export class TargetError extends Error {
+  override readonly name = "TargetError";
+  readonly reason: Reason;
+  /** The base URL of the API, if it was found but cannot be used. */
+  readonly url: string | undefined;
+
+  constructor(reason: Reason, message: string, url?: string) {
+    super(message);
+    this.reason = reason;
+    this.url = url;
+  }
+}
+
+const TIMEOUT_MS = 15_000;
+
+/**
+ * Follows no redirects, so the key goes only to the origin of `url`.
+ *
+ * @throws TargetError
+ */
+export async function findTarget({ url, key }: Address): Promise<Target> {
+  const base = baseUrlOf(url);
+  if (!/^[!-~]+$/.test(key)) {
+    const problem = key === "" ? "is missing" : "must not contain spaces or line breaks";
+    throw new TargetError("bad_key", `The API key ${problem}. Pass it with --key, or set KV_KEY.`);
+  }
+  // The default path goes first, so that the app's own routes normally see no request.
+  const isOrigin = new URL(base).pathname === "/";
+  const candidates = isOrigin ? [base + TOOLING_PATH, base] : [base, base + TOOLING_PATH];
+  const responses: Reply[] = [];
+  for (const candidate of candidates) {
+    const reply = await get(candidate + MANIFEST_PATH, key);
+    responses.push(reply);
+    if (!reply.isOurs) continue;
+    if (Array.isArray(reply.body.patterns)) {
+      const mount = reply.body as Manifest;
+      return { url: candidate, key, patterns: mount.patterns, mount };
+    }
+    assertAccepted(reply, candidate);
+    if (await isService(candidate, key)) {
+      return { url: candidate, key, patterns: PATTERNS.map(({ id }) => id), mount: null };
+    }
+  }
+  throw noMount(base, responses);
+}
+
+/** @throws TargetError */
+export function baseUrlOf(url: string): string {
+  const parsed = /^https?:\/\/[^?#]+$/i.test(url) && URL.canParse(url) ? new URL(url) : null;
+  if (parsed === null || parsed.username !== "" || parsed.password !== "") {
+    throw new TargetError(
+      "bad_url",
+      "--target must be a URL such as https://app.example.com or http://localhost:8800, without credentials, a query or a fragment.",
+    );
+  }
+  return parsed.href.replace(/\/+$/, "");
+}
+
+interface Reply {
+  readonly status: number;
+  /** Whether this package wrote the response, rather than the user's app or a proxy. */
+  readonly isOurs: boolean;
+  readonly location: string | null;
+  readonly body: Partial<Manifest> & { readonly code?: string; readonly detail?: string };
+}
+
+async function get(url: string, key: string): Promise<Reply> {
+  try {
+    const response = await fetch(url, {
+      headers: { Authorization: `Bearer ${key}` },
+      redirect: "manual",
+      signal: AbortSignal.timeout(TIMEOUT_MS),
+    });
+    const { status, headers } = response;
+    const isOurs = headers.has("Kv-Request-Id");
+    const isJson = isOurs && /json/.test(headers.get("Content-Type") ?? "");
+    const body = isJson ? await response.json() : await response.body?.cancel();
+    return { status, isOurs, location: headers.get("Location"), body: Object(body) };
+  } catch (error) {
+    throw unreachable(url, error);
+  }
+}
+
+export function unreachable(url: string, error: unknown): TargetError {
+  const { cause = error } = Object(error);
+  const { code, message } = Object(cause);
+  return new TargetError(
+    "unreachable",
+    `${new URL(url).origin} did not respond (${typeof code === "string" ? code : message}). Check the URL, and that the Worker is running.`,
+  );
+}
+
+/** Every version of the service has `/metrics`, and checks the key there before the scope. */
+async function isService(url: string, key: string): Promise<boolean> {
+  const reply = await get(`${url}/metrics`, key);
+  if (!reply.isOurs || reply.status === 404) return false;
+  // A service without its metrics object also responds with `not_configured`, and can still be used.
+  if (reply.status === 401 || /\bAPI_KEYS/.test(reply.body.detail ?? ""))
+    assertAccepted(reply, url);
+  return true;
+}
+
+function assertAccepted({ status, body }: Reply, url: string): void {
+  if (status === 401) {
+    throw new TargetError(
+      "bad_key",
+      `${url} rejected the API key. Pass a key from that Worker's API_KEYS with --key, or set KV_KEY.`,
+      url,
+    );
+  }
+  if (body.code === "not_configured") {
+    throw new TargetError("not_configured", `${url} is not configured. ${body.detail}`, url);
+  }
+}
+
+function noMount(url: string, responses: readonly Reply[]): TargetError {
+  const [first] = responses;
+  if (first?.location) {
+    return new TargetError(
+      "no_mount",
+      `${url} redirects to ${first.location.split("?", 1)[0]}. The API key is never sent along a redirect. Pass the final URL with --target, or exempt the tooling mount from the redirect.`,
+    );
+  }
+  if (responses.every(({ status }) => status >= 500)) {
+    return new TargetError(
+      "unreachable",
+      `${url} responded with status ${first?.status}. Check that the Worker is running, and read its logs.`,
+    );
+  }
+  return new TargetError(
+    "no_mount",
+    `${url} has no tooling mount (status ${first?.status}). Add one to the Worker, before any app-wide middleware:
+
+  import { tooling } from "edge-kv-patterns/tooling";
+  app.route("${TOOLING_PATH}", tooling({ patterns: [/* the patterns that you use */] }));
+
+Without Hono, use withTooling. If the mount has another path, include that path in --target.`,
+  );
+}
