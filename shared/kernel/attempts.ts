@@ -13,6 +13,7 @@
 import { exponentialDelayMs } from "./backoff.ts";
 import { type Deadline, WRITE_EXPIRY_MARGIN_MS } from "./deadline.ts";
 import { type Dependency, SUBREQUESTS, UpstreamError } from "./errors.ts";
+import { jitteredPause } from "./jittered-pause.ts";
 import type { Clock, Random, Sleep } from "./time.ts";
 
 export const READ_ATTEMPTS_MAX = 3;
@@ -184,7 +185,7 @@ function timeoutOf(attempt: number, leftMs: number): number {
 
 /** Equal jitter (Brooker, "Exponential Backoff And Jitter"): callers do not all come back at the same moment. */
 async function pause(
-  { sleep, random }: Attempts,
+  attempts: Attempts,
   attempt: number,
   leftMs = Number.POSITIVE_INFINITY,
 ): Promise<void> {
@@ -192,6 +193,6 @@ async function pause(
     firstMs: BACKOFF_FIRST_MS,
     maxMs: BACKOFF_MAX_MS,
   });
-  const pauseMs = ceilingMs / 2 + (random() * ceilingMs) / 2;
-  await sleep(Math.max(0, Math.min(pauseMs, leftMs)));
+  const maxMs = Math.max(0, Math.min(ceilingMs, leftMs));
+  await jitteredPause(attempts, { minMs: Math.min(ceilingMs / 2, maxMs), maxMs });
 }

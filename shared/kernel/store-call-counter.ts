@@ -7,7 +7,7 @@
  * 1. At most `STORE_CALLS_IN_FLIGHT_MAX` calls of a request run at once. The platform would queue a seventh connection
  *    silently; here the queue is visible to tests.
  * 2. A free slot goes to the call that has waited longest.
- * 3. `requests` counts calls to stores. `trips` counts round trips: the length of the longest chain of calls of which each
+ * 3. `requests` counts HTTP requests to stores: a batch is one. `trips` counts round trips: the length of the longest chain of calls of which each
  *    began after the one before had ended. Calls that overlap are one round trip.
  * 4. A Durable Object is not a store: a call to one counts as time only. The object's own store calls for this request
  *    are added with `add`.
@@ -31,6 +31,8 @@ export interface Spent {
 export interface StoreTraffic {
   /** Runs one call to a store when a place is free. */
   run<Reply>(dependency: Dependency, call: () => Promise<Reply>): Promise<Reply>;
+  /** Counts the round trip and the time of a shared request that another count pays for. */
+  join(dependency: Dependency, request: Promise<unknown>): void;
   /** Adds what a Durable Object asked of stores for this request. */
   add(asked: Pick<Spent, "trips" | "requests">): void;
   spent(): Spent;
@@ -67,12 +69,22 @@ class Traffic implements StoreTraffic {
     else if (this.#waiting.length < STORE_CALLS_QUEUED_MAX) {
       await new Promise<void>((resolve) => this.#waiting.push(resolve));
     } else throw new RangeError("too many store calls");
+    if (dependency !== "durable-object") this.#requests += 1;
     const trip = this.#begin(dependency);
     try {
       return await call();
     } finally {
       this.#end(dependency, trip);
+      const next = this.#waiting.shift();
+      if (next === undefined) this.#placesTaken -= 1;
+      else next();
     }
+  }
+
+  join(dependency: Dependency, request: Promise<unknown>): void {
+    const trip = this.#begin(dependency);
+    const end = () => this.#end(dependency, trip);
+    request.then(end, end);
   }
 
   add({ trips, requests }: Pick<Spent, "trips" | "requests">): void {
@@ -96,7 +108,6 @@ class Traffic implements StoreTraffic {
     const isStore = dependency !== "durable-object";
     const trip = isStore ? this.#tripsEnded + 1 : 0;
     this.#trips = Math.max(this.#trips, trip);
-    if (isStore) this.#requests += 1;
     const window = this.#windows[dependency];
     if (window === undefined) this.#windows[dependency] = { calls: 1, sinceMs: this.#clock() };
     else {
@@ -113,8 +124,5 @@ class Traffic implements StoreTraffic {
       const beforeMs = this.#durationMs[dependency] ?? 0;
       this.#durationMs[dependency] = beforeMs + this.#clock() - window.sinceMs;
     }
-    const next = this.#waiting.shift();
-    if (next === undefined) this.#placesTaken -= 1;
-    else next();
   }
 }

@@ -30,6 +30,9 @@ const REFUSED_BEFORE_EXECUTION = new Set([
 /** The plan of the database, or the budget that its owner has set, allows no further commands this month. */
 export const MAX_REQUESTS = "MAX_REQUESTS";
 
+/** A request, or its response, is larger than the plan of the database allows. */
+export const MAX_REQUEST_SIZE = "MAX_REQUEST_SIZE";
+
 /**
  * With these errors Upstash refuses a whole command because of a limit of the plan (Upstash docs, "Troubleshooting"). All of
  * them have the code `ERR`, so they get codes of their own here. `OOM` is what Redis says when it is full.
@@ -39,7 +42,7 @@ const LIMITS: readonly (readonly [start: string, storeCode: string])[] = [
   ["ERR max daily request limit exceeded", MAX_REQUESTS],
   ["ERR max monthly bandwidth limit exceeded", MAX_REQUESTS],
   ["ERR This database has been suspended", MAX_REQUESTS],
-  ["ERR max request size exceeded", "MAX_REQUEST_SIZE"],
+  ["ERR max request size exceeded", MAX_REQUEST_SIZE],
   ["ERR DB capacity quota exceeded", "OOM"],
 ];
 

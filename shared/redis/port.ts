@@ -1,6 +1,9 @@
 /**
  * @module
  * What the patterns need of one Redis database. Strings are UTF-8 text; bytes are encoded as base64 before (`base64.ts`).
+ *
+ * Calls that are made in the same tick share a request, even through different ports. Each still succeeds or fails by itself,
+ * and their order is not guaranteed: await a call before one that depends on it.
  */
 export type RedisReply = string | number | null | readonly RedisReply[];
 

@@ -1,40 +1,32 @@
 /**
  * @module
- * RedisPort over Upstash's REST API, and the only file that talks to `@upstash/redis`.
- *
- * The SDK's own retries, auto-pipelining, deserialization and telemetry are off: it retries commands that are not
- * idempotent, and puts whole commands into its error messages. So is its base64 of replies, which are text (`port.ts`):
- * decoding it costs more than the rest of reading a page.
+ * RedisPort over Upstash's REST API.
  *
  * Invariants:
  *
- * 1. One call sends one request, except that an unknown script is sent again with its source.
- * 2. A call ends at its bound. Its request is aborted there too, except that a store which has responded so far is
- *    called without a signal (that costs a twelfth of a short call): its first request to hang keeps its connection
+ * 1. A call is sent once, in a pipeline with the other calls of its tick, or as a plain command if there are none. It is
+ *    sent again only if Redis does not know its script, or if it is a read whose pipeline was too large.
+ * 2. A call ends at its bound. Its request is aborted with its last call, except that a store which has responded so far
+ *    is called without a signal (that costs a twelfth of a short call): its first request to hang keeps its connection
  *    until the work it belongs to ends.
  * 3. No command, value or store message leaves in an error: only the store's error code does (`classify-error.ts`).
  * 4. While the plan of the database allows no further commands, an isolate calls it once a second, and each call says
  *    so.
  * 5. The primary of a database serves every call that does not say `mayBeBehind`. Its own replicas may serve plain
- *    reads, however far behind they are (Upstash docs, "Consistency"). The SDK's sync token would help against that
- *    within one isolate only: it is off.
+ *    reads, however far behind they are (Upstash docs, "Consistency"). Upstash's sync token would help against that
+ *    within one isolate only: it is not sent.
  */
-import { errors, Redis } from "@upstash/redis/cloudflare";
+import { batcher, type CallScope } from "../kernel/batcher.ts";
 import { type Breaker, breaker } from "../kernel/circuit-breaker.ts";
 import type { Deadline } from "../kernel/deadline.ts";
-import {
-  isSubrequestLimit,
-  type Outcome,
-  SUBREQUESTS,
-  UpstreamError,
-  type UpstreamFault,
-} from "../kernel/errors.ts";
+import { UpstreamError } from "../kernel/errors.ts";
 import type { StoreTraffic } from "../kernel/store-call-counter.ts";
-import { after, type Clock } from "../kernel/time.ts";
-import { within } from "../kernel/timeout.ts";
-import { MAX_REQUESTS, refusalOf } from "./classify-error.ts";
+import type { Clock } from "../kernel/time.ts";
+import { MAX_REQUEST_SIZE, MAX_REQUESTS } from "./classify-error.ts";
+import { type Command, encode, PipelineLimits, sizeOf } from "./pipeline.ts";
 import plainReadSource from "./plain-read.lua";
-import type { RedisArgument, RedisPort, RedisReply } from "./port.ts";
+import type { RedisArgument, RedisCallOptions, RedisPort, RedisReply } from "./port.ts";
+import { failure, restApi } from "./rest-api.ts";
 import { defineScript } from "./script.ts";
 
 export interface UpstashDatabase {
@@ -50,8 +42,8 @@ const ATTEMPT_TIMEOUT_MS = 1_000;
 /** After Upstash has said that the plan allows no further commands, it is asked again after this time. */
 const USED_UP_MS = 1_000;
 
-/** What the SDK adds to an error of the store. */
-const COMMAND_OF_SDK = ", command was: ";
+/** The `storeCode` of calls whose replies were too large together. A retry gets a smaller pipeline. */
+const PIPELINE_SIZE = "PIPELINE_SIZE";
 
 /** The reads that this service sends as commands. `GET` is not among them: it has a form that only primaries take. */
 const PLAIN_READS = new Set(["HGET", "HGETALL", "HMGET", "SMEMBERS", "ZCARD", "ZRANGE", "ZSCORE"]);
@@ -75,41 +67,45 @@ export function upstashDatabase(
   clock: Clock,
 ): RedisDatabase {
   const guard = breaker();
+  const limits = new PipelineLimits(clock);
   let usedUpUntilMs = 0;
-  /** Read by the SDK in the same synchronous turn in which `exec` sets it. */
-  let timeoutMs = ATTEMPT_TIMEOUT_MS;
-  const options = {
-    url,
-    token,
-    retry: { retries: 0 },
-    enableAutoPipelining: false,
-    automaticDeserialization: false,
-    responseEncoding: false,
-    enableTelemetry: false,
-    readYourWrites: false,
-  } as const;
-  const client = new Redis(options);
-  const abortingClient = new Redis({ ...options, signal: () => AbortSignal.timeout(timeoutMs) });
-  const exec = (command: [string, ...RedisArgument[]], boundMs: number): Promise<RedisReply> => {
-    if (!guard.isSuspect()) return within(after, boundMs, client.exec<RedisReply>(command));
-    timeoutMs = boundMs;
-    return abortingClient.exec<RedisReply>(command);
+  const post = restApi({ url, token });
+
+  /** Learns what an error says about the limits of the database. */
+  const noted = (error: UpstreamError, commands: number): UpstreamError => {
+    if (error.storeCode === MAX_REQUESTS) usedUpUntilMs = clock() + USED_UP_MS;
+    if (error.storeCode !== MAX_REQUEST_SIZE || commands === 1) return error;
+    // Pipelines are far below the limit, so the replies exceeded it, and the commands may have run.
+    limits.shrinkBelow(commands);
+    return failure("refused", "unknown", PIPELINE_SIZE);
   };
 
-  const send = async (args: readonly RedisArgument[], boundMs: number): Promise<RedisReply> => {
-    const nowMs = clock();
-    if (nowMs < usedUpUntilMs) throw failure("refused", "not_applied", MAX_REQUESTS);
-    if (!guard.admits(nowMs)) throw notSent("circuit_open");
-    try {
-      const [name, ...rest] = args;
-      const reply = await exec([String(name), ...rest], boundMs);
-      guard.succeeded();
-      return reply;
-    } catch (error) {
-      const failure = failureOf(error);
-      if (failure.storeCode !== SUBREQUESTS) guard.failed(failure.fault, boundMs, clock());
-      if (failure.storeCode === MAX_REQUESTS) usedUpUntilMs = clock() + USED_UP_MS;
-      throw failure;
+  const sendOnce = batcher<Command, RedisReply>({
+    dependency: "redis",
+    breaker: guard,
+    clock,
+    limits: () => limits.current(),
+    sizeOf,
+    async send(commands, signal) {
+      const { length } = commands;
+      try {
+        const replies = await post(encode(commands), guard.isSuspect() ? signal() : null);
+        return replies.map((one) => (one instanceof UpstreamError ? noted(one, length) : one));
+      } catch (error) {
+        throw error instanceof UpstreamError ? noted(error, length) : error;
+      }
+    },
+  });
+
+  const send = async (command: Command, scope: CallScope): Promise<RedisReply> => {
+    for (;;) {
+      if (clock() < usedUpUntilMs) throw failure("refused", "not_applied", MAX_REQUESTS);
+      try {
+        return await sendOnce(command, scope);
+      } catch (error) {
+        // This ends, because pipelines shrink each time, down to a single command.
+        if (!command.isRead || !hasCode(error, PIPELINE_SIZE)) throw error;
+      }
     }
   };
 
@@ -117,30 +113,36 @@ export function upstashDatabase(
     breaker: guard,
     isUsedUp: () => clock() < usedUpUntilMs,
     port({ traffic, deadline }) {
-      const call = (args: readonly RedisArgument[], wantedMs = ATTEMPT_TIMEOUT_MS) =>
-        traffic.run("redis", () => {
-          // Node's AbortSignal takes whole milliseconds only, and a clock may give fractions.
-          const boundMs = Math.floor(Math.min(wantedMs, deadline.remainingMs()));
-          return boundMs > 0 ? send(args, boundMs) : Promise.reject(notSent("timeout"));
-        });
+      const call = (command: Command, options: RedisCallOptions | undefined) =>
+        send(command, { traffic, deadline, timeoutMs: options?.timeoutMs ?? ATTEMPT_TIMEOUT_MS });
       const port: RedisPort = {
         command(args, options) {
           const [name, key, ...rest] = args;
+          const isRead = PLAIN_READS.has(name) || name === "GET" || name === "MGET";
           if (isReplica || options?.mayBeBehind || key === undefined) {
-            return call(args, options?.timeoutMs);
+            return call({ args, isRead }, options);
           }
           if (PLAIN_READS.has(name)) return readByScript(port, [String(key)], args, options);
-          return call(name === "GET" ? ["GETEX", key, ...rest] : args, options?.timeoutMs);
+          return call({ args: name === "GET" ? ["GETEX", key, ...rest] : args, isRead }, options);
         },
         async script(script, keys, args, options) {
-          const suffix = script.isReadOnly && isReplica ? "_RO" : "";
+          const { isReadOnly: isRead, sha1, source } = script;
+          const suffix = isRead && isReplica ? "_RO" : "";
           const rest = [keys.length, ...keys, ...args];
+          const byHash: Command = { args: [`EVALSHA${suffix}`, sha1, ...rest], isRead };
           try {
-            return await call([`EVALSHA${suffix}`, script.sha1, ...rest], options?.timeoutMs);
+            return await call(byHash, options);
           } catch (error) {
-            if (!(error instanceof UpstreamError) || error.storeCode !== "NOSCRIPT") throw error;
-            return await call([`EVAL${suffix}`, script.source, ...rest], options?.timeoutMs);
+            if (!hasCode(error, "NOSCRIPT")) throw error;
           }
+          const bySource: Command = { args: [`EVAL${suffix}`, source, ...rest], isRead };
+          try {
+            return await call({ ...bySource, onceLoaded: byHash.args }, options);
+          } catch (error) {
+            if (!hasCode(error, "NOSCRIPT")) throw error;
+          }
+          // The call that carried the source was rejected before Redis had loaded it.
+          return await call(bySource, options);
         },
       };
       return port;
@@ -148,27 +150,6 @@ export function upstashDatabase(
   };
 }
 
-function notSent(fault: UpstreamFault): UpstreamError {
-  return new UpstreamError({ dependency: "redis", fault, outcome: "not_applied" });
-}
-
-function failureOf(error: unknown): UpstreamError {
-  if (isSubrequestLimit(error)) return failure("refused", "not_applied", SUBREQUESTS);
-  if (error instanceof errors.UpstashJSONParseError) return failure("garbage", "unknown");
-  if (error instanceof errors.UpstashError) {
-    const refusal = refusalOf(error.message.split(COMMAND_OF_SDK, 1)[0] ?? "");
-    if (refusal === null) return failure("unreachable", "unknown");
-    return failure("refused", refusal.outcome, refusal.storeCode);
-  }
-  const isTimeout = error instanceof Error && error.name === "TimeoutError";
-  return failure(isTimeout ? "timeout" : "unreachable", "unknown");
-}
-
-function failure(fault: UpstreamFault, outcome: Outcome, storeCode?: string): UpstreamError {
-  return new UpstreamError({
-    dependency: "redis",
-    fault,
-    outcome,
-    ...(storeCode === undefined ? {} : { storeCode }),
-  });
+function hasCode(error: unknown, storeCode: string): boolean {
+  return error instanceof UpstreamError && error.storeCode === storeCode;
 }

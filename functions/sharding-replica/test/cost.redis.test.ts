@@ -34,19 +34,20 @@ const writeMany = () => {
 };
 
 describe("what a warm call costs", () => {
-  it("is one round trip, and for many keys one call to each shard", async ({ expect }) => {
+  it("is one round trip, and for many keys one request to each database", async ({ expect }) => {
     const session = newSession();
     expect(await tripsOf(redis, () => worker.put(session, "key", "2"))).toBe(1);
     expect(await tripsOf(redis, () => worker.get(session, "key"))).toBe(1);
     expect(await tripsOf(redis, () => worker.delete(session, "key"))).toBe(1);
-    expect(await tripsOf(redis, writeMany)).toBe(3);
+    // The three shards of this test are in one database.
+    expect(await tripsOf(redis, writeMany)).toBe(1);
     const read = () => readAll(worker.request(), newSession(), MEMBERS, "replica");
-    expect(await tripsOf(redis, read)).toBe(3);
+    expect(await tripsOf(redis, read)).toBe(1);
     const asked = { prefix: "test:", from: "replica", limit: 100, place: BEGIN } as const;
     const list = () => findPage(worker.request(), newSession(), asked);
     await list();
     // The first slots have too few keys for a page, so each shard is asked a second time.
-    expect(await tripsOf(redis, list)).toBe(6);
+    expect(await tripsOf(redis, list)).toBe(2);
     // One for each slot, and for each stripe and call.
     expect(await commandsOf(direct, list)).toBe(1_298);
   });

@@ -1,0 +1,68 @@
+/**
+ * @module
+ * What goes into one Redis pipeline. Upstash limits a request and its response to 10 MB each (Upstash docs, "ERR max request
+ * size exceeded").
+ */
+import type { Clock } from "../kernel/time.ts";
+import type { RedisArgument } from "./port.ts";
+
+/** Bounds the response, whose size is not known in advance, and the time that the first command waits for the last. */
+export const PIPELINE_COMMANDS_MAX = 64;
+
+/** In characters. JSON needs at most six bytes for one. */
+export const PIPELINE_SIZE_MAX = 1_000_000;
+
+/** How long pipelines stay smaller after a response was too large. */
+export const SHRUNK_MS = 60_000;
+
+/** Commands that can take long or block. They are sent alone, so that they delay no other call. */
+const SLOW = new Set(["SCAN", "INFO", "REPLICAOF", "WAIT"]);
+
+export interface Command {
+  readonly args: readonly [string, ...RedisArgument[]];
+  /** It changes nothing, so it can be sent twice. */
+  readonly isRead: boolean;
+  /** For an `EVAL`: the `EVALSHA` that replaces it if an earlier command of the pipeline carries the same source. */
+  readonly onceLoaded?: Command["args"];
+}
+
+/** The arguments of each command, with each script's source only once. */
+export function encode(commands: readonly Command[]): readonly Command["args"][] {
+  const loaded = new Set<RedisArgument | undefined>();
+  return commands.map(({ args, onceLoaded }) => {
+    if (onceLoaded === undefined) return args;
+    const [, sha1] = onceLoaded;
+    if (loaded.has(sha1)) return onceLoaded;
+    loaded.add(sha1);
+    return args;
+  });
+}
+
+/** Characters, with the quotes and the comma of each argument. */
+export function sizeOf({ args }: Command): number {
+  if (SLOW.has(args[0])) return Number.POSITIVE_INFINITY;
+  return args.reduce<number>((size, argument) => size + String(argument).length + 3, 0);
+}
+
+/** The limits for one database, which adapt to the size of its responses. */
+export class PipelineLimits {
+  readonly #clock: Clock;
+  #shrunkTo = PIPELINE_COMMANDS_MAX;
+  #shrunkUntilMs = 0;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  current(): { readonly commandsMax: number; readonly sizeMax: number } {
+    const isShrunk = this.#clock() < this.#shrunkUntilMs;
+    const commandsMax = isShrunk ? this.#shrunkTo : PIPELINE_COMMANDS_MAX;
+    return { commandsMax, sizeMax: PIPELINE_SIZE_MAX };
+  }
+
+  /** The response to this many commands was too large. A quarter of the longest pipeline fits even with the largest values. */
+  shrinkBelow(commands: number): void {
+    this.#shrunkTo = Math.min(this.current().commandsMax, Math.ceil(commands / 4));
+    this.#shrunkUntilMs = this.#clock() + SHRUNK_MS;
+  }
+}
