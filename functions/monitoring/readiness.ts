@@ -7,6 +7,7 @@ import { type Config, settingFaults } from "../../shared/config/config.ts";
 import { lockStoreOf } from "../../shared/config/lock-store.ts";
 import { sleep } from "../../shared/kernel/time.ts";
 import type { Watched } from "../../shared/protocols/metrics/health-signals.ts";
+import { VERSION } from "../../shared/version.ts";
 import type { Deps } from "../runtime/deps.ts";
 import { type Alarm, alarmsOf, isSuspect } from "./alerts.ts";
 import { askHub, withMarker } from "./health-check.ts";
@@ -30,6 +31,7 @@ export interface Readiness {
   /** Bindings that cannot be used, in plain words. */
   readonly configuration: readonly string[];
   readonly dependencies: readonly DependencyState[];
+  readonly version: string;
 }
 
 export interface Needs {
@@ -90,6 +92,7 @@ async function readinessOf(deps: Deps, { needsApiKeys }: Needs): Promise<Readine
     notPromised: notPromisedBy(config),
     configuration: settingFaults(config).map(({ sentence }) => sentence),
     dependencies,
+    version: VERSION,
   };
 }
 

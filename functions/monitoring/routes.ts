@@ -41,6 +41,7 @@ const ReadinessSchema = z.object({
       detail: z.string().optional(),
     }),
   ),
+  version: z.string().meta({ description: "The version of edge-kv-patterns that is running" }),
 });
 
 const RETRY_AFTER_MS = 1_000;

@@ -1,5 +1,8 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { describe, it } from "vitest";
 import { nearest, parseCommandLine } from "./command-line.ts";
+import { ROOT } from "./install-location.ts";
 
 const COMMAND = {
   usage: "npm start",
@@ -70,6 +73,11 @@ describe("parseCommandLine", () => {
     [["stray"], 'Unexpected argument "stray".'],
   ] as const)("refuses %j and says %s", ([argv, message], { expect }) => {
     expect(parseCommandLine(COMMAND, argv)).toEqual({ kind: "wrong", message });
+  });
+
+  it("prints the package's version for --version", ({ expect }) => {
+    const text = `${JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8")).version}\n`;
+    expect(parseCommandLine(COMMAND, ["--version"])).toEqual({ kind: "help", text });
   });
 
   it("leaves everything behind -- to the other program, also --help", ({ expect }) => {

@@ -4,6 +4,7 @@
  * types, defaults, `--help`, and errors that name the option that was probably meant.
  */
 import { parseArgs } from "node:util";
+import { VERSION } from "../../shared/version.ts";
 import { askLoopbackDirectly } from "./shell-environment.ts";
 import { withArguments } from "./suggest-command.ts";
 
@@ -73,7 +74,7 @@ export type ParseOutcome<Options extends Readonly<Record<string, OptionSpec>>> =
 /** Exit code of a command that was called with wrong arguments. */
 const EXIT_USAGE = 2;
 
-/** Every command begins here. Returns the arguments of this process. After `--help` (code 0) or a wrong argument (code 2) it prints a text and exits. */
+/** Every command begins here. Returns the arguments of this process. After `--help` or `--version` (code 0) or a wrong argument (code 2) it prints a text and exits. */
 export function readCommandLine<const Options extends Readonly<Record<string, OptionSpec>>>(
   command: CommandSpec<Options>,
   argv: readonly string[] = process.argv.slice(2),
@@ -105,6 +106,7 @@ export function parseCommandLine<const Options extends Readonly<Record<string, O
   const passedOn = split === -1 ? [] : argv.slice(split + 1);
   if (own.includes("--help") || own.includes("-h"))
     return { kind: "help", text: helpText(command) };
+  if (own.includes("--version")) return { kind: "help", text: `${VERSION}\n` };
   const { tokens } = parseArgs({
     args: [...own],
     options: Object.fromEntries(
@@ -237,6 +239,7 @@ function helpText(command: CommandSpec<Readonly<Record<string, OptionSpec>>>): s
     return { left, right: `${spec.help}${fallback}` };
   });
   rows.push({ left: "-h, --help", right: "show this help" });
+  rows.push({ left: "--version", right: "show the version" });
   if (command.operands) rows.unshift({ left: command.operands.name, right: command.operands.help });
   if (command.passedOn !== undefined)
     rows.push({ left: "-- …", right: `arguments ${command.passedOn}` });

@@ -2,6 +2,7 @@ import { readFile } from "node:fs/promises";
 import { Validator } from "@seriousme/openapi-schema-validator";
 import { describe, it } from "vitest";
 import * as z from "zod";
+import { VERSION } from "../../../shared/version.ts";
 import { createApp } from "../../app.ts";
 import { createDepsFor } from "../../runtime/deps.ts";
 import { endpoint } from "../endpoint.ts";
@@ -9,7 +10,7 @@ import { honoOf } from "../hono-routes.ts";
 import { empty } from "../reply.ts";
 import { IDEMPOTENCY_KEY } from "../request/headers.ts";
 import { Name, queryInteger } from "../request/names.ts";
-import { API_VERSION, mountedEndpoints, openApiDocument } from "./document.ts";
+import { mountedEndpoints, openApiDocument } from "./document.ts";
 
 const app = createApp(createDepsFor());
 const ENV = { INSTANCE: "test" } as Env;
@@ -147,7 +148,7 @@ describe("the OpenAPI document", () => {
 
   it("has the version of the package", async ({ expect }) => {
     const manifest = new URL("../../../package.json", import.meta.url);
-    expect(API_VERSION).toBe(JSON.parse(await readFile(manifest, "utf8")).version);
+    expect(VERSION).toBe(JSON.parse(await readFile(manifest, "utf8")).version);
   });
 });
 

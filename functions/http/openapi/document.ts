@@ -5,14 +5,12 @@
 import type { RouterRoute } from "hono/types";
 import { ENOUGH_FOR_ONE_TENANT } from "../../../shared/config/scopes-and-tenants.ts";
 import { PATTERNS } from "../../../shared/patterns.ts";
+import { VERSION } from "../../../shared/version.ts";
 import type { EndpointSpec } from "../endpoint.ts";
 import { endpointOf } from "../hono-routes.ts";
 import { parametersOf } from "./parameters.ts";
 import { COMMON_HEADERS, ProblemSchema, repliesOf } from "./responses.ts";
 import { jsonSchemaOf, type OpenApiDocument, type Operation } from "./spec-types.ts";
-
-/** The same as in package.json. */
-export const API_VERSION = "0.1.0";
 
 const SERVICE_TAG = "service";
 
@@ -56,7 +54,7 @@ export function openApiDocument(endpoints: readonly MountedEndpoint[]): OpenApiD
     openapi: "3.1.1",
     info: {
       title: "edge-kv-patterns",
-      version: API_VERSION,
+      version: VERSION,
       description: DESCRIPTION,
       license: { name: "MIT", identifier: "MIT" },
     },

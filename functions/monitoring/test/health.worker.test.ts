@@ -10,6 +10,7 @@ import {
   vi,
 } from "vitest";
 import { inTime } from "../../../local/testing/within-deadline.ts";
+import { VERSION } from "../../../shared/version.ts";
 import { startShell, withOwnHub } from "../../http/test/app-fixture.ts";
 import { PROBE_MS } from "../probe.ts";
 import type { Readiness } from "../readiness.ts";
@@ -57,6 +58,7 @@ describe("/health/ready", () => {
     expect(readiness).toMatchObject({
       status: "ready",
       durability: "single-database",
+      version: VERSION,
       alarms: [],
       configuration: [],
     });
