@@ -9,20 +9,20 @@
  * 3. The circuit breaker and the limit on open connections count requests, not calls.
  * 4. The calls of a request settle in one tick, also when they time out, so their next steps share a request again.
  */
-import type { Breaker } from "./circuit-breaker.ts";
 import type { Deadline } from "./deadline.ts";
-import { type Dependency, SUBREQUESTS, UpstreamError, type UpstreamFault } from "./errors.ts";
+import { type Dependency, UpstreamError } from "./errors.ts";
 import type { StoreTraffic } from "./store-call-counter.ts";
+import type { StoreLink } from "./store-link.ts";
 import { collectInTick } from "./tick.ts";
-import { after, type Clock, type Timer } from "./time.ts";
+import { after, type Timer } from "./time.ts";
+import { TimedOut } from "./timeout.ts";
 
 /** Timeouts that are at most this far apart fire together. */
 const TIMEOUT_SLACK_MS = 10;
 
 export interface BatchedStore<Command, Reply> {
   readonly dependency: Dependency;
-  readonly breaker: Breaker;
-  readonly clock: Clock;
+  readonly link: StoreLink;
   /** The most that one request may carry now. A larger command is sent alone. */
   limits(): { readonly commandsMax: number; readonly sizeMax: number };
   /** In the unit of `sizeMax`. Infinity for a command that must not share a request. */
@@ -30,25 +30,26 @@ export interface BatchedStore<Command, Reply> {
   /**
    * Sends one request, and returns a reply or an error for each command, in order.
    *
-   * @param signal creates the signal that fires when all calls have timed out
    * @throws UpstreamError when the request fails as a whole
    */
   send(
     commands: readonly Command[],
-    signal: () => AbortSignal,
+    signal: AbortSignal | null,
   ): Promise<readonly (Reply | UpstreamError)[]>;
 }
 
 export interface CallScope {
   readonly traffic: StoreTraffic;
   readonly deadline: Deadline;
-  /** Starts when the request is sent. The deadline bounds it as well. */
+  /** The timeout if the store is nearby (`store-link.ts`). It starts when the request is sent. */
   readonly timeoutMs: number;
+  /** The longest wait, however far away the store is. The deadline always applies as well. */
+  readonly timeoutMaxMs?: number | undefined;
 }
 
 interface Call<Command, Reply> extends CallScope {
   readonly command: Command;
-  /** Only the first result counts. */
+  /** Only the first result or error counts. */
   readonly settle: (result: Reply | UpstreamError) => void;
   readonly reject: (error: unknown) => void;
 }
@@ -60,11 +61,11 @@ export function batcher<Command, Reply>(
   const collect = collectInTick<Call<Command, Reply>>((calls) => {
     for (const batch of split(store, calls)) dispatch(store, batch);
   });
-  return (command, { traffic, deadline, timeoutMs }) =>
+  return (command, scope) =>
     new Promise((resolve, reject) => {
       const settle = (result: Reply | UpstreamError) =>
         result instanceof UpstreamError ? reject(result) : resolve(result);
-      collect({ command, traffic, deadline, timeoutMs, settle, reject });
+      collect({ ...scope, command, settle, reject });
     });
 }
 
@@ -110,78 +111,74 @@ function dispatch<Command, Reply>(
   });
 }
 
-/** Resolves when every call has settled. */
-function exchange<Command, Reply>(
+interface Timed<Command, Reply> {
+  readonly call: Call<Command, Reply>;
+  readonly timeoutMs: number;
+  readonly timeoutMaxMs: number;
+}
+
+/** Sends one request, with the longest timeout of its calls. Resolves when every call has settled. */
+async function exchange<Command, Reply>(
   store: BatchedStore<Command, Reply>,
   batch: readonly Call<Command, Reply>[],
 ): Promise<void> {
-  const { dependency, breaker, clock } = store;
-  const notSent = (fault: UpstreamFault) =>
-    new UpstreamError({ dependency, fault, outcome: "not_applied" });
-  const calls: Bounded<Command, Reply>[] = [];
+  const { dependency, link } = store;
+  const fairMs = link.roundTrip.timeoutMs();
+  const calls: Timed<Command, Reply>[] = [];
   for (const call of batch) {
-    const boundMs = Math.floor(Math.min(call.timeoutMs, call.deadline.remainingMs()));
-    if (boundMs > 0) calls.push({ call, boundMs });
-    else call.settle(notSent("timeout"));
+    const timeoutMaxMs = Math.min(
+      call.timeoutMaxMs ?? Number.POSITIVE_INFINITY,
+      call.deadline.remainingMs(),
+    );
+    if (Math.min(call.timeoutMs, timeoutMaxMs) < 1) {
+      call.settle(new UpstreamError({ dependency, fault: "timeout", outcome: "not_applied" }));
+    } else calls.push({ call, timeoutMs: Math.max(call.timeoutMs, fairMs), timeoutMaxMs });
   }
-  if (calls.length > 0 && breaker.admits(clock())) return request(store, calls);
-  for (const { call } of calls) call.settle(notSent("circuit_open"));
-  return Promise.resolve();
-}
+  if (calls.length === 0) return;
 
-interface Bounded<Command, Reply> {
-  readonly call: Call<Command, Reply>;
-  readonly boundMs: number;
-}
-
-async function request<Command, Reply>(
-  store: BatchedStore<Command, Reply>,
-  calls: readonly Bounded<Command, Reply>[],
-): Promise<void> {
-  const { dependency, breaker, clock } = store;
-  const longestMs = Math.max(...calls.map(({ boundMs }) => boundMs));
-  const timers: Timer[] = [];
-  let controller: AbortController | undefined;
-  const signal = () => {
-    controller ??= new AbortController();
-    return controller.signal;
+  const failureOf = (error: unknown) => {
+    if (error instanceof UpstreamError) return error;
+    const fault = error instanceof TimedOut ? "timeout" : "unreachable";
+    return new UpstreamError({ dependency, fault, outcome: "unknown" });
   };
+  const longest = {
+    timeoutMs: Math.max(...calls.map((one) => Math.min(one.timeoutMs, one.timeoutMaxMs))),
+    timeoutMaxMs: Math.max(...calls.map((one) => one.timeoutMaxMs)),
+  };
+  const timers: Timer[] = [];
+  for (const [ms, due] of shorterTimeouts(calls, longest)) {
+    const timeOut = () => {
+      for (const call of due) call.settle(failureOf(new TimedOut()));
+    };
+    timers.push(after(ms, timeOut));
+  }
+  const commands = calls.map(({ call }) => call.command);
   try {
-    const results = await new Promise<readonly (Reply | UpstreamError)[]>((resolve, reject) => {
-      for (const [boundMs, due] of byTimeout(calls)) {
-        const timeOut = () => {
-          const error = new UpstreamError({ dependency, fault: "timeout", outcome: "unknown" });
-          if (boundMs < longestMs) for (const call of due) call.settle(error);
-          else {
-            reject(error);
-            controller?.abort();
-          }
-        };
-        timers.push(after(boundMs, timeOut));
-      }
-      const commands = calls.map(({ call }) => call.command);
-      store.send(commands, signal).then(resolve, reject);
-    });
-    breaker.succeeded();
+    const send = (signal: AbortSignal | null) => store.send(commands, signal);
+    const results = await link.request({ ...longest, send, failureOf });
     for (const [index, result] of results.entries()) calls[index]?.call.settle(result);
   } catch (error) {
-    if (!(error instanceof UpstreamError)) throw error;
-    if (error.storeCode !== SUBREQUESTS) breaker.failed(error.fault, longestMs, clock());
-    for (const { call } of calls) call.settle(error);
+    for (const { call } of calls) call.reject(error);
   } finally {
     for (const timer of timers) timer.cancel();
   }
 }
 
-/** Groups calls with similar timeouts under the longest of them. */
-function byTimeout<Command, Reply>(
-  calls: readonly Bounded<Command, Reply>[],
+/** The calls that may have to give up before their request does, grouped by similar timeouts. */
+function shorterTimeouts<Command, Reply>(
+  calls: readonly Timed<Command, Reply>[],
+  request: { readonly timeoutMs: number; readonly timeoutMaxMs: number },
 ): ReadonlyMap<number, readonly Call<Command, Reply>[]> {
+  const ends = calls.map(({ call, timeoutMs, timeoutMaxMs }) => {
+    // The link extends the request's timeout while it waits for a connection, up to `timeoutMaxMs`.
+    const isShorter = timeoutMs < request.timeoutMs - TIMEOUT_SLACK_MS;
+    return { call, ms: isShorter ? Math.min(timeoutMs, timeoutMaxMs) : timeoutMaxMs };
+  });
   const groups = new Map<number, Call<Command, Reply>[]>();
-  let groupMs = Number.POSITIVE_INFINITY;
-  for (const { call, boundMs } of [...calls].sort((a, b) => b.boundMs - a.boundMs)) {
-    if (boundMs < groupMs - TIMEOUT_SLACK_MS) {
-      groupMs = boundMs;
+  let groupMs = request.timeoutMaxMs;
+  for (const { call, ms } of ends.sort((a, b) => b.ms - a.ms)) {
+    if (ms < groupMs - TIMEOUT_SLACK_MS) {
+      groupMs = ms;
       groups.set(groupMs, []);
     }
     groups.get(groupMs)?.push(call);

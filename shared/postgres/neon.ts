@@ -15,7 +15,9 @@ import {
   UpstreamError,
   type UpstreamFault,
 } from "../kernel/errors.ts";
+import type { RoundTripTime } from "../kernel/round-trip-time.ts";
 import type { StoreTraffic } from "../kernel/store-call-counter.ts";
+import { storeLink } from "../kernel/store-link.ts";
 import type { Clock } from "../kernel/time.ts";
 import { refusalOf } from "./classify-error.ts";
 import type { PostgresPort, PostgresRow } from "./port.ts";
@@ -40,6 +42,7 @@ const AS_TEXT = { getTypeParser: () => (text: string) => text };
 
 export interface PostgresDatabase {
   readonly breaker: Breaker;
+  readonly roundTrip: RoundTripTime;
   /** A port for one request. */
   port(request: { readonly traffic: StoreTraffic; readonly deadline: Deadline }): PostgresPort;
 }
@@ -51,30 +54,26 @@ export function neonDatabase(connectionString: string, clock: Clock): PostgresDa
   if (connectionString.includes("application_name=plain-http"))
     plainHttp.add(`${hostname}:${port}`);
   const guard = breaker();
+  const link = storeLink({ dependency: "postgres", clock, breaker: guard });
   return {
     breaker: guard,
+    roundTrip: link.roundTrip,
     port: ({ traffic, deadline }) => ({
       query: (text, parameters, options) =>
-        traffic.run("postgres", async () => {
-          const timeoutMs = Math.min(
-            options?.timeoutMs ?? STATEMENT_TIMEOUT_MS,
-            deadline.remainingMs(),
-          );
-          if (timeoutMs <= 0) throw failure("timeout", "not_applied");
-          if (!guard.admits(clock())) throw failure("circuit_open", "not_applied");
-          try {
-            const rows = await sql.query(text, [...parameters], {
-              types: AS_TEXT,
-              fetchOptions: { signal: AbortSignal.timeout(timeoutMs) },
-            });
-            guard.succeeded();
-            return rows as PostgresRow[];
-          } catch (error) {
-            const failed = failureOf(error);
-            if (failed.storeCode !== SUBREQUESTS) guard.failed(failed.fault, timeoutMs, clock());
-            throw failed;
-          }
-        }),
+        traffic.run("postgres", () =>
+          link.request({
+            timeoutMs: options?.timeoutMs ?? STATEMENT_TIMEOUT_MS,
+            timeoutMaxMs: deadline.remainingMs(),
+            async send(signal) {
+              const rows = await sql.query(text, [...parameters], {
+                types: AS_TEXT,
+                fetchOptions: { signal },
+              });
+              return rows as PostgresRow[];
+            },
+            failureOf,
+          }),
+        ),
     }),
   };
 }

@@ -18,8 +18,10 @@ export interface Script {
 }
 
 export interface RedisCallOptions {
-  /** Bound of this one attempt in milliseconds. The caller's deadline bounds it as well. */
+  /** Timeout of this attempt if the store is nearby. One that is farther away gets longer (`store-link.ts`). */
   readonly timeoutMs?: number;
+  /** The longest wait, however far away the store is. The caller's deadline always applies as well. */
+  readonly timeoutMaxMs?: number;
   /** The reply to a reading command may be a moment old: then it costs one command less. */
   readonly mayBeBehind?: true;
 }

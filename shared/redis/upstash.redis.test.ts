@@ -198,7 +198,7 @@ describe("the Upstash adapter", () => {
     const { port } = await connectTo((_, response) => {
       response.writeHead(200, { "Content-Length": "100" }).write('{"result":');
     });
-    const error = await errorOf(port.command(["PING"], { timeoutMs: 100 }));
+    const error = await errorOf(port.command(["PING"], { timeoutMaxMs: 100 }));
     expect(error).toMatchObject({ fault: "timeout", outcome: "unknown" });
   });
 
@@ -206,8 +206,8 @@ describe("the Upstash adapter", () => {
     const { port } = connect();
     inject({ kind: "delay", delayMs: 300 });
     const outcomes = await Promise.all(
-      [50, 2_000, 60].map((timeoutMs) =>
-        port.command(["PING"], { timeoutMs }).catch((error: UpstreamError) => error.fault),
+      [50, 2_000, 60].map((timeoutMaxMs) =>
+        port.command(["PING"], { timeoutMaxMs }).catch((error: UpstreamError) => error.fault),
       ),
     );
     expect(outcomes).toEqual(["timeout", "PONG", "timeout"]);
@@ -252,7 +252,7 @@ describe("the Upstash adapter", () => {
     const { port, breaker } = connect();
     inject({ kind: "delay-response", delayMs: 50, count: 2 * FAILURES_TO_OPEN });
     for (let i = 0; i < 2 * FAILURES_TO_OPEN; i += 1) {
-      expect((await errorOf(port.command(["PING"], { timeoutMs: 10 }))).fault).toBe("timeout");
+      expect((await errorOf(port.command(["PING"], { timeoutMaxMs: 10 }))).fault).toBe("timeout");
     }
     expect(breaker.state(Date.now())).toBe("closed");
   });

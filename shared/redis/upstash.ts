@@ -6,9 +6,7 @@
  *
  * 1. A call is sent once, in a pipeline with the other calls of its tick, or as a plain command if there are none. It is
  *    sent again only if Redis does not know its script, or if it is a read whose pipeline was too large.
- * 2. A call ends at its bound. Its request is aborted with its last call, except that a store which has responded so far
- *    is called without a signal (that costs a twelfth of a short call): its first request to hang keeps its connection
- *    until the work it belongs to ends.
+ * 2. A call ends at its timeout, which follows the round-trip time (`store-link.ts`).
  * 3. No command, value or store message leaves in an error: only the store's error code does (`classify-error.ts`).
  * 4. While the plan of the database allows no further commands, an isolate calls it once a second, and each call says
  *    so.
@@ -20,7 +18,9 @@ import { batcher, type CallScope } from "../kernel/batcher.ts";
 import { type Breaker, breaker } from "../kernel/circuit-breaker.ts";
 import type { Deadline } from "../kernel/deadline.ts";
 import { UpstreamError } from "../kernel/errors.ts";
+import type { RoundTripTime } from "../kernel/round-trip-time.ts";
 import type { StoreTraffic } from "../kernel/store-call-counter.ts";
+import { storeLink } from "../kernel/store-link.ts";
 import type { Clock } from "../kernel/time.ts";
 import { MAX_REQUEST_SIZE, MAX_REQUESTS } from "./classify-error.ts";
 import { type Command, encode, PipelineLimits, sizeOf } from "./pipeline.ts";
@@ -56,6 +56,7 @@ const readByScript = defineScript<[key: string], readonly [string, ...RedisArgum
 /** One database as an isolate sees it: the client and the breaker outlive requests, the port does not. */
 export interface RedisDatabase {
   readonly breaker: Breaker;
+  readonly roundTrip: RoundTripTime;
   /** Whether the plan allowed no further commands when the store was asked last. */
   isUsedUp(): boolean;
   /** A port for one request. */
@@ -67,6 +68,7 @@ export function upstashDatabase(
   clock: Clock,
 ): RedisDatabase {
   const guard = breaker();
+  const link = storeLink({ dependency: "redis", clock, breaker: guard });
   const limits = new PipelineLimits(clock);
   let usedUpUntilMs = 0;
   const post = restApi({ url, token });
@@ -82,14 +84,13 @@ export function upstashDatabase(
 
   const sendOnce = batcher<Command, RedisReply>({
     dependency: "redis",
-    breaker: guard,
-    clock,
+    link,
     limits: () => limits.current(),
     sizeOf,
     async send(commands, signal) {
       const { length } = commands;
       try {
-        const replies = await post(encode(commands), guard.isSuspect() ? signal() : null);
+        const replies = await post(encode(commands), signal);
         return replies.map((one) => (one instanceof UpstreamError ? noted(one, length) : one));
       } catch (error) {
         throw error instanceof UpstreamError ? noted(error, length) : error;
@@ -111,10 +112,13 @@ export function upstashDatabase(
 
   return {
     breaker: guard,
+    roundTrip: link.roundTrip,
     isUsedUp: () => clock() < usedUpUntilMs,
     port({ traffic, deadline }) {
-      const call = (command: Command, options: RedisCallOptions | undefined) =>
-        send(command, { traffic, deadline, timeoutMs: options?.timeoutMs ?? ATTEMPT_TIMEOUT_MS });
+      const call = (
+        command: Command,
+        { timeoutMs = ATTEMPT_TIMEOUT_MS, timeoutMaxMs }: RedisCallOptions = {},
+      ) => send(command, { traffic, deadline, timeoutMs, timeoutMaxMs });
       const port: RedisPort = {
         command(args, options) {
           const [name, key, ...rest] = args;
