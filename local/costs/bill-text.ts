@@ -61,13 +61,13 @@ const dollars = (cents: number) => USD.format(cents / 100);
 
 function totalText({ accounts, cents }: Bill): string {
   const open = accounts.find(({ chosen }) => !chosen.fits);
-  return `${dollars(cents)}${open ? ` without ${open.provider}, whose plans are too small` : ""}`;
+  return `${dollars(cents)}${open ? ` without ${open.name}, whose plans are too small` : ""}`;
 }
 
 function sumText(bill: Bill): string {
   const parts = bill.accounts
     .filter(({ chosen }) => chosen.fits)
-    .map(({ provider, chosen }) => `${provider} ${dollars(chosen.cents)}`);
+    .map(({ name, chosen }) => `${name} ${dollars(chosen.cents)}`);
   return `A MONTH COSTS ${totalText(bill)}: ${parts.join(" + ")}`;
 }
 
@@ -79,7 +79,7 @@ function differenceText(own: Bill, other: Bill): string {
 
 function operationLines({ operations, setup }: Bill): string[] {
   const rows = operations
-    .filter(({ perDay }) => perDay > 0)
+    .filter(({ perDay }) => perDay >= 0.001)
     .map(({ pattern, name, perDay, calls, takes }) => {
       const label = setup.replaced.includes(pattern)
         ? `${ALTERNATIVES[pattern].name}: ${name.replace(", without Redis", "")}`
@@ -106,7 +106,7 @@ function accountLines({ accounts }: Bill): string[] {
     const { plan, lines } = account.chosen;
     return [
       [""],
-      [`${account.provider}, ${plan.name}`, "amount", "included", "beyond that", "cost"],
+      [`${account.name}, ${plan.name}`, "amount", "included", "beyond that", "cost"],
       ...(plan.baseUsd > 0 ? [["  base price", "", "", "", dollars(plan.baseUsd * 100)]] : []),
       ...lines.map(cellsOf),
       ...choiceText(account).map((text) => [`  ${text}`]),
@@ -144,7 +144,7 @@ function choiceText({ chosen, offers }: Account): string[] {
 }
 
 function freeLines(app: App, { accounts, setup }: Bill, measured: Measured): string[] {
-  return accounts.map(({ provider }) => {
+  return [...new Set(accounts.map(({ provider }) => provider))].map((provider) => {
     const room = freeRoom(provider, app, setup, measured);
     if (room === null) return `  ${provider}: any number of requests`;
     const atRest =
@@ -157,7 +157,7 @@ function freeLines(app: App, { accounts, setup }: Bill, measured: Measured): str
   });
 }
 
-function assumptions(app: App, { amounts, operations, setup }: Bill): string[] {
+function assumptions(app: App, { amounts, operations, setup, lockNodes }: Bill): string[] {
   const uses = (...patterns: string[]) =>
     app.uses.some(({ pattern }) => patterns.includes(pattern) && !setup.replaced.includes(pattern));
   const hasRedis = operations.some(({ takes }) => takes.redisCommands);
@@ -181,18 +181,26 @@ function assumptions(app: App, { amounts, operations, setup }: Bill): string[] {
       "The limiter is cheaper in Durable Objects: set RATE_LIMIT_STORE to durable-objects.",
     hasRedis &&
       uses("distributed-lock") &&
+      lockNodes.length === 0 &&
       setup.withoutRedis.includes("distributed-lock") &&
       "Locks are cheaper in Durable Objects alone: set LOCK_STORE to durable-objects.",
-    hasRedis &&
-      uses("coordinator-ring", "quorum-consistency", "sharding-replica", "distributed-lock") &&
-      "There is one Redis database. To survive the loss of one you need more, each with its own plan.",
+    lockNodes.length > 0
+      ? "Locks use three Redis databases, each with its own plan. Everything else uses the first."
+      : hasRedis &&
+        uses("coordinator-ring", "quorum-consistency", "sharding-replica", "distributed-lock") &&
+        "There is one Redis database. To survive its loss you need more, each with its own plan (for locks: --lock-nodes).",
     uses("coordinator-ring", "quorum-consistency") &&
       "coordinator-ring and quorum-consistency keep 3 copies.",
     uses("cache-aside") && `${ASSUMED.cachedPercent} % of cache-aside reads are cache hits.`,
+    uses("cache-aside") &&
+      !app.hasItems &&
+      "kv.cached needs no Postgres, and your own database is extra. With --items, cache-aside stores the data in Postgres.",
     Boolean(amounts.computeHours) &&
       `Each SQL operation keeps Postgres awake for ${NEON.sleepsAfterMinutes} minutes, up to the whole day, with ${NEON.cu} CU.`,
     uses("line-streams") &&
-      `One consumer polls all day for messages, ${app.hasBatches ? "100 at once" : "one at a time (--batches: 100 at once)"}. A consumer in your Worker costs more per message, and nothing while idle.`,
+      (app.isPolling
+        ? `One consumer polls all day for messages, ${app.hasBatches ? "100 at once" : "one at a time (--batches: 100 at once)"}.`
+        : `Messages arrive at random times, and consumers() delivers them to one group. It goes idle after ${ASSUMED.consumerIdleMinutes} minutes without one. With --polling, a program polls instead.`),
   ];
   return texts.filter((text) => text !== false);
 }

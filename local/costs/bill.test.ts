@@ -19,12 +19,15 @@ const app = (requestsPerDay: number, patterns: PatternId[], more: Partial<App> =
   storedKb: 1,
   isService: false,
   hasBatches: false,
+  isPolling: true,
+  hasItems: true,
+  hasLockNodes: false,
   ...more,
 });
 
 const plans = ({ accounts }: Bill) =>
   Object.fromEntries(
-    accounts.map(({ provider, chosen }) => [provider, [chosen.plan.name, chosen.cents / 100]]),
+    accounts.map(({ name, chosen }) => [name, [chosen.plan.name, chosen.cents / 100]]),
   );
 
 describe("the plan of Upstash", () => {
@@ -98,6 +101,37 @@ describe("a month", () => {
   it("has fewer commands with batches, and those of a consumer that waits", ({ expect }) => {
     const { amounts } = billOf(app(10_000, ["line-streams"], { hasBatches: true }), COUNTS);
     expect(amounts.redisCommands).toBeCloseTo(300_000 * 1.22 + 14 * 1_440 * 30);
+  });
+
+  it("has no Postgres for kv.cached, nor for its alternative", ({ expect }) => {
+    const cached = app(100_000, ["cache-aside"], { hasItems: false, writesPercent: 10 });
+    expect(Object.keys(plans(billOf(cached, COUNTS)))).toEqual(["Cloudflare", "Upstash"]);
+    expect(Object.keys(plans(billOf(cached, COUNTS, ["cache-aside"])))).toEqual(["Cloudflare"]);
+  });
+
+  it("with consumers() has no idle cost, and more per message when they are rare", ({ expect }) => {
+    const commands = (perDay: number) => {
+      const { amounts } = billOf(app(perDay, ["line-streams"], { isPolling: false }), COUNTS);
+      return (amounts.redisCommands ?? 0) / (perDay * 30);
+    };
+    const measured = (name: string) =>
+      ["send a message", `deliver to consumers(), ${name}`]
+        .map((operation) => COUNTS["line-streams"]?.[operation]?.redisCommands ?? Number.NaN)
+        .reduce((sum, count) => sum + count);
+    expect(commands(1)).toBeCloseTo(measured("after a pause"), 0);
+    expect(commands(100_000)).toBeCloseTo(measured("one at a time"));
+  });
+
+  it("with three lock nodes has a plan for each, and only one of them is free", ({ expect }) => {
+    // 420,000 commands on each node.
+    expect(plans(billOf(app(2_000, ["distributed-lock"], { hasLockNodes: true }), COUNTS))).toEqual(
+      {
+        Cloudflare: ["Workers Free", 0],
+        Upstash: ["Free", 0],
+        "Upstash (lock node 2)": ["Pay as you go", 0.84],
+        "Upstash (lock node 3)": ["Pay as you go", 0.84],
+      },
+    );
   });
 
   it("with Cloudflare Queues has three operations for a message, and no Redis", ({ expect }) => {

@@ -15,6 +15,8 @@ export interface Bill extends Usage {
 
 export interface Account {
   readonly provider: Provider;
+  /** The provider, and which database it is if there are several. */
+  readonly name: string;
   /** The cheapest that is large enough; if none is, the largest. */
   readonly chosen: Offer;
   readonly offers: readonly Offer[];
@@ -50,10 +52,20 @@ export function billOf(app: App, measured: Measured, replaced: readonly PatternI
 
 function billWith(app: App, setup: Setup, measured: Measured): Bill {
   const usage = usageOf(app, setup, measured);
-  const accounts = (Object.keys(PLANS) as Provider[]).flatMap((provider) => {
-    const offers = PLANS[provider].map((plan) => offerOf(plan, usage.amounts));
-    const chosen = cheapest(offers) ?? offers.at(-1);
-    return chosen?.lines.length ? [{ provider, chosen, offers }] : [];
+  const providers = (Object.keys(PLANS) as Provider[]).map((provider) => ({
+    provider,
+    name: provider,
+    offers: PLANS[provider].map((plan) => offerOf(plan, usage.amounts)),
+  }));
+  // An account has only one free database.
+  const lockNodes = usage.lockNodes.map((amounts, at) => ({
+    provider: "Upstash" as const,
+    name: `Upstash (lock node ${at + 2})`,
+    offers: PLANS.Upstash.slice(1).map((plan) => offerOf(plan, amounts)),
+  }));
+  const accounts = [...providers, ...lockNodes].flatMap((account) => {
+    const chosen = cheapest(account.offers) ?? account.offers.at(-1);
+    return chosen?.lines.length ? [{ ...account, chosen }] : [];
   });
   return { ...usage, setup, accounts, ...sumOf(accounts.map(({ chosen }) => chosen)) };
 }

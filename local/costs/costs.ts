@@ -11,7 +11,8 @@ import { readCommandLine } from "../command/command-line.ts";
 import { ROOT } from "../command/install-location.ts";
 import { adviceText, costsText, logsText } from "./docs-table.ts";
 import { type Measured, measureOperations } from "./measure.ts";
-import { COUNTS, pinnedCounts } from "./recorded-counts.ts";
+import { measureConsumer } from "./measure-consumer.ts";
+import { CONSUMER_COUNTS, COUNTS, pinnedCounts } from "./recorded-counts.ts";
 
 const block = (name: string) =>
   new RegExp(`(?<=<!-- ${name} -->\\n\\n).*?(?=\\n\\n<!-- end of ${name} -->)`, "s");
@@ -38,10 +39,16 @@ if (import.meta.main) {
     summary: "Prints what a million operations of each pattern cost.",
     options: {
       update: { kind: "flag", help: "measure again, and update the counts and the docs" },
+      consumer: { kind: "flag", help: "the same for consumers(), which takes seven minutes" },
     },
   });
-  if (options.update) {
-    writeFileSync(COUNTS, `${JSON.stringify(await measureOperations(), null, 2)}\n`);
+  const record = (path: string, counts: object) =>
+    writeFileSync(path, `${JSON.stringify(counts, null, 2)}\n`);
+  if (options.update) record(COUNTS, await measureOperations());
+  if (options.consumer) {
+    record(CONSUMER_COUNTS, await measureConsumer(pinnedCounts()["line-streams"] ?? {}));
+  }
+  if (options.update || options.consumer) {
     const { path, text } = costsPageWith(pinnedCounts());
     writeFileSync(path, text);
   }

@@ -15,6 +15,7 @@ import { startTestPostgres, startTestRedis } from "../testing/stores.ts";
 import { COUNTS_PATH, type ObjectCounts } from "./object-counters.ts";
 
 export const API_KEY = "costs";
+export const TENANT = "costs";
 
 /** What one operation asks of the accounts. */
 export interface Counts extends ObjectCounts {
@@ -38,17 +39,24 @@ interface CountedWorkerOptions {
   readonly parentDir?: string | null;
   /** With `object-time.ts`. */
   readonly isTimed?: boolean;
+  /** Further variables of the Worker. */
+  readonly bindings?: Readonly<Record<string, string>>;
 }
 
-/** @param hasRedis false: the Worker has no setting of Redis */
+/** @param databases how many Redis databases it has. The first is the main one, and several are its `REDIS_NODES` */
 export async function startCountedWorker(
-  hasRedis: boolean,
-  { port = null, parentDir = null, isTimed = false }: CountedWorkerOptions = {},
+  databases: number,
+  { port = null, parentDir = null, isTimed = false, bindings = {} }: CountedWorkerOptions = {},
 ): Promise<CountedWorker> {
   if (parentDir !== null) await mkdir(parentDir, { recursive: true });
   const dir = await mkdtemp(resolve(parentDir ?? tmpdir(), "costs-"));
-  const [redis, postgres] = await Promise.all([startTestRedis(), startTestPostgres()]);
-  const direct = new Redis(redis.port);
+  const [postgres, ...nodes] = await Promise.all([
+    startTestPostgres(),
+    ...Array.from({ length: databases }, () => startTestRedis()),
+  ]);
+  const [main] = nodes;
+  const voters = nodes.map(({ url, token }, at) => ({ id: `n${at}`, role: "voter", url, token }));
+  const connections = nodes.map(({ port: redisPort }) => new Redis(redisPort));
   const bundleDir = await copyBundle(dir);
   await addCounting(bundleDir, isTimed);
   const worker = await hostWorker(
@@ -56,15 +64,15 @@ export async function startCountedWorker(
       bundleDir,
       persistDir: join(dir, "state"),
       bindings: {
-        ...(hasRedis
-          ? { UPSTASH_REDIS_REST_URL: redis.url, UPSTASH_REDIS_REST_TOKEN: redis.token }
-          : {}),
+        ...(main && { UPSTASH_REDIS_REST_URL: main.url, UPSTASH_REDIS_REST_TOKEN: main.token }),
+        ...(databases > 1 && { REDIS_NODES: JSON.stringify(voters) }),
+        ...bindings,
         DATABASE_URL: postgres.databaseUrl,
         API_KEYS: JSON.stringify([
           {
             id: "costs",
             sha256: createHash("sha256").update(API_KEY).digest("hex"),
-            tenant: "costs",
+            tenant: TENANT,
             scopes: ["read", "write", "admin"],
           },
         ]),
@@ -80,19 +88,21 @@ export async function startCountedWorker(
       const objects = (await response.json()) as ObjectCounts;
       return {
         ...objects,
-        redisRequests: redis.http.counters()["main"]?.requests ?? 0,
-        redisCommands: await commandsSoFar(direct),
+        redisRequests: sum(nodes.map(({ http }) => http.counters()["main"]?.requests ?? 0)),
+        redisCommands: sum(await Promise.all(connections.map(commandsSoFar))),
         sqlStatements: postgres.http.counters().statements,
       };
     },
     async stop() {
       await worker.stop();
-      direct.disconnect();
-      await Promise.all([redis.stop(), postgres.stop()]);
+      for (const connection of connections) connection.disconnect();
+      await Promise.all([postgres, ...nodes].map((store) => store.stop()));
       await rm(dir, { recursive: true, force: true });
     },
   };
 }
+
+const sum = (counts: readonly number[]): number => counts.reduce((all, one) => all + one, 0);
 
 /** Bundles the Worker once more, with `object-counters.ts` around it. */
 async function addCounting(bundleDir: string, isTimed: boolean): Promise<void> {

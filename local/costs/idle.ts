@@ -35,7 +35,7 @@ const { options } = readCommandLine({
 const stop = new AbortController();
 const { signal } = stop;
 for (const name of ["SIGINT", "SIGTERM"]) process.on(name, () => stop.abort());
-const worker = await startCountedWorker(true, {
+const worker = await startCountedWorker(1, {
   port: options.port,
   parentDir: options.data,
   isTimed: true,

@@ -61,7 +61,10 @@ const COMMAND = {
       range: [0, 1_000_000],
       help: "data per customer in each pattern",
     },
-    batches: { kind: "flag", help: "line-streams sends and receives in batches of 100" },
+    polling: { kind: "flag", help: "a program polls for messages; default: consumers()" },
+    batches: { kind: "flag", help: "line-streams sends and polls in batches of 100" },
+    items: { kind: "flag", help: "cache-aside stores items in Postgres; default: kv.cached" },
+    "lock-nodes": { kind: "flag", help: "locks use three Redis databases" },
     service: {
       kind: "flag",
       help: "your app calls the deployed service; default: the patterns run in your Worker",
@@ -113,6 +116,9 @@ const app = {
   storedKb: options.kb,
   isService: options.service,
   hasBatches: options.batches,
+  isPolling: options.polling || options.batches || options.service,
+  hasItems: options.items,
+  hasLockNodes: options["lock-nodes"],
 };
 const used = app.uses.map(({ pattern }) => pattern);
 const replaced = (options.instead?.split(",") ?? []).map(

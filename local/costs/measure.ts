@@ -5,6 +5,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import { getGlobalDispatcher } from "undici";
+import { createClient, type Kv } from "../../shared/client/index.ts";
 import { PATTERNS, type PatternId } from "../../shared/patterns.ts";
 import { API_KEY, type CountedWorker, type Counts, startCountedWorker } from "./counted-worker.ts";
 import { OPERATIONS, type Operation, type Send } from "./operations.ts";
@@ -23,17 +24,21 @@ const SAMPLES = 7;
 /** Work after a reply is done when nothing has changed for so long. */
 const QUIET_MS = 50;
 
-/** The patterns that work differently in a deployment without Redis. They are measured in both. */
-const ALSO_WITHOUT_REDIS: readonly PatternId[] = ["distributed-lock", "rate-limiting"];
+/** The deployments that are measured, each with the patterns whose cost it changes. */
+const DEPLOYMENTS: readonly { databases: number; suffix: string; patterns: PatternId[] }[] = [
+  { databases: 1, suffix: "", patterns: PATTERNS.map(({ id }) => id) },
+  { databases: 3, suffix: ", three nodes", patterns: ["distributed-lock"] },
+  { databases: 0, suffix: ", without Redis", patterns: ["distributed-lock", "rate-limiting"] },
+];
 
 export async function measureOperations(): Promise<Measured> {
   const measured: Record<string, Record<string, OperationCounts>> = {};
-  for (const hasRedis of [true, false]) {
-    const worker = await startCountedWorker(hasRedis);
+  for (const { databases, suffix, patterns } of DEPLOYMENTS) {
+    const worker = await startCountedWorker(databases);
     try {
-      for (const id of hasRedis ? PATTERNS.map(({ id }) => id) : ALSO_WITHOUT_REDIS) {
+      for (const id of patterns) {
         for (const [name, counts] of Object.entries(await measurePattern(worker, id))) {
-          measured[id] = { ...measured[id], [hasRedis ? name : `${name}, without Redis`]: counts };
+          measured[id] = { ...measured[id], [`${name}${suffix}`]: counts };
         }
       }
     } finally {
@@ -41,6 +46,17 @@ export async function measureOperations(): Promise<Measured> {
     }
   }
   return measured;
+}
+
+/** `kv.cached` runs the caller's loader between two requests, so it is measured through the library. */
+function cachedOperations(kv: Kv): Operation[] {
+  const read = () => kv.cached("products", () => ["mug"], { ttlMs: 3_600_000 });
+  const forget = () => kv.forget("products");
+  return [
+    { id: "cached-hit", name: "kv.cached, hit", run: read },
+    { id: "cached-miss", name: "kv.cached, miss", before: forget, run: read },
+    { id: "cached-forget", name: "kv.forget", before: read, run: forget },
+  ];
 }
 
 async function measurePattern(
@@ -53,9 +69,21 @@ async function measurePattern(
     workerRequests += 1;
     return send(call);
   };
+  const kv = createClient({
+    url: worker.url,
+    key: API_KEY,
+    fetch(...request) {
+      workerRequests += 1;
+      return fetch(...request);
+    },
+  });
+  const operations = [
+    ...(pattern === "cache-aside" ? cachedOperations(kv) : []),
+    ...OPERATIONS[pattern](counted, "garden"),
+  ];
   const counts = async () => ({ ...(await settled(worker)), workerRequests });
   const measured: Record<string, OperationCounts> = {};
-  for (const operation of OPERATIONS[pattern](counted, "garden")) {
+  for (const operation of operations) {
     if (operation.name === undefined) continue;
     await operation.prepare?.();
     for (let time = 0; time < WARM_UPS; time += 1) {
@@ -101,7 +129,7 @@ async function settled(worker: CountedWorker): Promise<Counts> {
   }
 }
 
-function eachCount(count: (name: keyof OperationCounts) => number): OperationCounts {
+export function eachCount(count: (name: keyof OperationCounts) => number): OperationCounts {
   return {
     workerRequests: count("workerRequests"),
     objectRequests: count("objectRequests"),

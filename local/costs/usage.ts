@@ -20,6 +20,12 @@ export interface App {
   /** Each call is a request to the deployed service. Else the patterns run in the Worker of the app. */
   readonly isService: boolean;
   readonly hasBatches: boolean;
+  /** A program polls for messages. Otherwise `consumers()` delivers them. */
+  readonly isPolling: boolean;
+  /** cache-aside stores items in Postgres. Otherwise `kv.cached` caches the app's own data. */
+  readonly hasItems: boolean;
+  /** Locks take a majority of three Redis databases. */
+  readonly hasLockNodes: boolean;
 }
 
 /** How the app is built. */
@@ -36,6 +42,8 @@ export const ASSUMED = {
   /** Of a request to Redis and its reply, or of a message in a batch. With tiny values, 0.4 to 1.1 KB were measured. */
   redisKb: 1,
   cachedPercent: 90,
+  /** After so long without a message, `consumers()` has gone idle. */
+  consumerIdleMinutes: 2,
   /** One isolate sends its counts to the metrics hub every 5 s at most. */
   hubCallsPerDayMax: 17_280,
 } as const;
@@ -77,11 +85,13 @@ export type Amounts = Readonly<Partial<Record<Meter, number>>>;
 export interface Usage {
   readonly operations: readonly UsedOperation[];
   readonly amounts: Amounts;
+  /** Of each lock node beside the main database. */
+  readonly lockNodes: readonly Amounts[];
 }
 
 export function usageOf(app: App, setup: Setup, measured: Measured): Usage {
   const operations = app.uses.flatMap(({ pattern, perDay }) =>
-    operationsOf(pattern, app, setup).map(([name, share], place): UsedOperation => {
+    operationsOf({ pattern, perDay }, app, setup).map(([name, share], place): UsedOperation => {
       const counts = measured[pattern]?.[name];
       if (counts === undefined)
         throw new Error(
@@ -89,12 +99,39 @@ export function usageOf(app: App, setup: Setup, measured: Measured): Usage {
         );
       const { workerRequests: calls, ...own } = counts;
       const takes = alternativeOf(pattern, setup)?.takes[place] ?? own;
-      return { pattern, name, perDay: perDay * share, calls, takes };
+      return {
+        pattern,
+        name,
+        perDay: perDay * share,
+        calls,
+        takes: app.hasItems ? takes : { ...takes, sqlStatements: 0 },
+      };
     }),
   );
-  const hasConsumer = app.uses.some(({ pattern }) => pattern === WAITING.pattern);
-  if (hasConsumer && alternativeOf(WAITING.pattern, setup) === null) operations.push(WAITING);
-  return { operations, amounts: { ...workOf(app, operations), ...storedOf(app, setup) } };
+  const isWaiting = app.isPolling && app.uses.some(({ pattern }) => pattern === WAITING.pattern);
+  if (isWaiting && alternativeOf(WAITING.pattern, setup) === null) operations.push(WAITING);
+
+  // The main database is one of the lock nodes, and each of them runs the same commands.
+  const onNodes = operations.filter(({ name }) => name.endsWith(THREE_NODES)).map(perLockNode);
+  const onMain = operations.map((one) => (one.name.endsWith(THREE_NODES) ? perLockNode(one) : one));
+  const onEachNode = workOf(app, onNodes);
+  return {
+    operations,
+    amounts: { ...workOf(app, onMain), ...storedOf(app, setup) },
+    lockNodes: onNodes.length === 0 ? [] : [onEachNode, onEachNode],
+  };
+}
+
+const THREE_NODES = ", three nodes";
+
+function perLockNode(operation: UsedOperation): UsedOperation {
+  const { redisCommands = 0, redisRequests = 0 } = operation.takes;
+  const takes = {
+    ...operation.takes,
+    redisCommands: redisCommands / 3,
+    redisRequests: redisRequests / 3,
+  };
+  return { ...operation, takes };
 }
 
 const alternativeOf = (pattern: PatternId, { replaced }: Setup): Alternative | null =>
@@ -102,9 +139,9 @@ const alternativeOf = (pattern: PatternId, { replaced }: Setup): Alternative | n
 
 /** The measured operations that one use of a pattern is made of, and how often each occurs in it. */
 function operationsOf(
-  pattern: PatternId,
-  { writesPercent, hasBatches }: App,
-  { withoutRedis }: Setup,
+  { pattern, perDay }: App["uses"][number],
+  { writesPercent, hasBatches, isPolling, hasItems, hasLockNodes }: App,
+  { withoutRedis, replaced }: Setup,
 ): readonly (readonly [name: string, share: number])[] {
   const writes = writesPercent / 100;
   const reads = 1 - writes;
@@ -114,6 +151,7 @@ function operationsOf(
       [write, writes],
     ] as const;
   const store = withoutRedis.includes(pattern) ? ", without Redis" : "";
+  const isReplaced = replaced.includes(pattern);
   const batch = hasBatches ? ", 100 at once" : "";
   const cached = ASSUMED.cachedPercent / 100;
   switch (pattern) {
@@ -127,20 +165,26 @@ function operationsOf(
     case "leaderboard":
       return mix("read the top 10", "submit a score");
     case "distributed-lock":
-      return [[`acquire and release${store}`, 1]];
+      return [[`acquire and release${hasLockNodes && !isReplaced ? THREE_NODES : store}`, 1]];
     case "rate-limiting":
       return [[`check${store}`, 1]];
     case "cache-aside":
       return [
-        ["read, cached", reads * cached],
-        ["read, not cached", reads * (1 - cached)],
-        ["write", writes],
+        [hasItems ? "read, cached" : "kv.cached, hit", reads * cached],
+        [hasItems ? "read, not cached" : "kv.cached, miss", reads * (1 - cached)],
+        [hasItems ? "write" : "kv.forget", writes],
       ];
-    case "line-streams":
+    case "line-streams": {
+      const send = [`send a message${batch}`, 1] as const;
+      if (isPolling || isReplaced) return [send, [`receive and acknowledge one${batch}`, 1]];
+      // Of messages that arrive at random times, this share finds the consumer idle.
+      const afterPause = Math.exp((-perDay * ASSUMED.consumerIdleMinutes) / 1_440);
       return [
-        [`send a message${batch}`, 1],
-        [`receive and acknowledge one${batch}`, 1],
+        send,
+        ["deliver to consumers(), after a pause", afterPause],
+        ["deliver to consumers(), one at a time", 1 - afterPause],
       ];
+    }
   }
 }
 
@@ -176,7 +220,7 @@ function workOf(app: App, operations: readonly UsedOperation[]): Amounts {
   };
 }
 
-function storedOf({ uses, customers, storedKb }: App, setup: Setup): Amounts {
+function storedOf({ uses, customers, storedKb, hasItems }: App, setup: Setup): Amounts {
   const stored: Partial<Record<Meter, number>> = {};
   for (const { pattern } of uses) {
     const copies = alternativeOf(pattern, setup)?.stored ?? STORED[pattern] ?? {};
@@ -184,5 +228,5 @@ function storedOf({ uses, customers, storedKb }: App, setup: Setup): Amounts {
       stored[meter] = (stored[meter] ?? 0) + (times * customers * storedKb) / MILLION;
     }
   }
-  return stored;
+  return hasItems ? stored : { ...stored, postgresGb: 0 };
 }

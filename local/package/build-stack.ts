@@ -34,7 +34,7 @@ const JOURNEYS = ["loadtest/journeys/*.ts", "!**/*.{d,test}.ts"];
 const PROGRAMS_OF_STACK = PROGRAMS.filter((path) => !path.includes("pglite"));
 /** Loaded only where they are used, and from the user's project if it has them. */
 const USERS_OWN = ["wrangler", "miniflare"];
-const COUNTS = "local/costs/counts.json";
+const COUNTS = ["local/costs/counts.json", "local/costs/consumer-counts.json"];
 const TEMPLATES = "local/package/init/templates";
 
 rmSync(OUT, { recursive: true, force: true });
@@ -42,7 +42,7 @@ const programs = ["local/package/command", ...COMMANDS.map(({ module }) => modul
 const imports = await compile([...new Set(programs.map((path) => `${path}.ts`)), ...JOURNEYS], OUT);
 for (const command of COMMANDS) checkParts(command);
 for (const { path } of readSchema(ROOT)) copy(path);
-for (const path of [COUNTS, ...REPORT_FILES]) copy(path);
+for (const path of [...COUNTS, ...REPORT_FILES]) copy(path);
 copy(TEMPLATES);
 await buildWorker();
 await buildConsole(ROOT, { dir: join(OUT, "console"), isLocal: false });

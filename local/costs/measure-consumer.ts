@@ -1,0 +1,86 @@
+/**
+ * @module
+ * Counts what it costs to push a message to a consumer. A webhook stands in for `consumers()`: the same Durable Object
+ * delivers to both. The counts depend on when its alarms fire, so they are averages, and no test pins them.
+ */
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { setTimeout as sleep } from "node:timers/promises";
+import { createClient } from "../../shared/client/index.ts";
+import { API_KEY, startCountedWorker, TENANT } from "./counted-worker.ts";
+import { eachCount, type Measured, type OperationCounts } from "./measure.ts";
+
+/** The consumer has cleared its last alarm by then. */
+const WIND_DOWN_MS = 150_000;
+/** Long enough for each message to be delivered and acknowledged on its own. */
+const GAP_MS = 1_000;
+const SPACED_MESSAGES = 120;
+const BACKLOG_BATCHES = 10;
+const BATCH = 100;
+
+/** `sends`: the counts of line-streams without a consumer, which are subtracted. Takes about seven minutes. */
+export async function measureConsumer(sends: Measured[string]): Promise<Measured[string]> {
+  const [one, many] = [sends["send a message"], sends[`send a message, ${BATCH} at once`]];
+  if (!one || !many) throw new Error("Measure the sends of line-streams first.");
+  const [lone, spaced, backlog] = await Promise.all([
+    measureDelivery({ sends: 1, size: 1, each: one }),
+    measureDelivery({ sends: SPACED_MESSAGES, size: 1, each: one }),
+    measureDelivery({ sends: BACKLOG_BATCHES, size: BATCH, each: many }),
+  ]);
+  return {
+    "deliver to consumers(), after a pause": lone,
+    "deliver to consumers(), one at a time": spaced,
+    "deliver to consumers(), in a backlog": backlog,
+  };
+}
+
+interface Traffic {
+  readonly sends: number;
+  /** Messages in each send. */
+  readonly size: number;
+  /** What sending one message costs without a consumer. */
+  readonly each: OperationCounts;
+}
+
+/** The cost per message, from an idle consumer until it is idle again. */
+async function measureDelivery({ sends, size, each }: Traffic): Promise<OperationCounts> {
+  let delivered = 0;
+  const receiver = createServer((request, response) => {
+    delivered += 1;
+    request.resume().on("end", () => response.end());
+  });
+  await once(receiver.listen(0, "127.0.0.1"), "listening");
+  const webhook = {
+    tenant: TENANT,
+    topic: "orders",
+    group: "mails",
+    url: `http://127.0.0.1:${(receiver.address() as AddressInfo).port}/`,
+    secret: `whsec_${Buffer.alloc(32, 1).toString("base64")}`,
+  };
+  const worker = await startCountedWorker(1, { bindings: { WEBHOOKS: JSON.stringify([webhook]) } });
+  try {
+    const topic = createClient({ url: worker.url, key: API_KEY }).topic(webhook.topic, {});
+    // Creates the topic and the group, and loads the scripts.
+    await topic.send(0);
+    await sleep(WIND_DOWN_MS);
+    const before = { ...(await worker.counts()), workerRequests: 0 };
+    for (let sent = 0; sent < sends; sent += 1) {
+      await topic.sendAll(Array.from({ length: size }, (_, payload) => ({ payload })));
+      await sleep(GAP_MS);
+    }
+    await sleep(WIND_DOWN_MS);
+    const messages = sends * size;
+    if (delivered !== 1 + messages) {
+      throw new Error(`${1 + messages} messages were sent, but ${delivered} were delivered.`);
+    }
+    const after = { ...(await worker.counts()), workerRequests: 0 };
+    return eachCount((name) => {
+      const perMessage = (after[name] - before[name]) / messages - each[name];
+      return Math.max(0, Number(perMessage.toFixed(1)));
+    });
+  } finally {
+    await worker.stop();
+    receiver.close();
+  }
+}
