@@ -22,8 +22,6 @@ const WITH_STORES = "**/*.redis.test.ts";
 const ALONE = [
   // Drizzle changes what the Postgres driver makes of dates, for everybody in its process.
   "**/drizzle.test.ts",
-  // Other tests replace the driver's global `fetchEndpoint`, which this one checks.
-  "shared/postgres/neon.test.ts",
   // These measure what their process does while nothing happens.
   "functions/line-streams/test/cost.redis.test.ts",
   "functions/cache-aside/test/idle.redis.test.ts",

@@ -1,7 +1,6 @@
 /**
  * @module
- * The isolate's Postgres client. It is separate from `isolate.ts`, so that only a Worker that uses Postgres bundles its
- * driver (48 KB gzipped).
+ * The isolate's Postgres client. It is separate from `isolate-state.ts`, so that only a Worker that uses Postgres bundles it.
  */
 import { neonDatabase, type PostgresDatabase } from "../../shared/postgres/neon.ts";
 import type { PostgresPort } from "../../shared/postgres/port.ts";

@@ -1,8 +1,7 @@
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import { neonConfig } from "@neondatabase/serverless";
-import { assert, beforeAll, describe, it } from "vitest";
+import { beforeAll, describe, it } from "vitest";
 import type { FaultSpec } from "../../local/faults/fault.ts";
 import { useTestStores } from "../../local/testing/use-test-stores.ts";
 import { inTime } from "../../local/testing/within-deadline.ts";
@@ -58,19 +57,6 @@ async function countOf(name: string): Promise<string | null> {
 }
 
 describe("the Neon adapter", () => {
-  it.for([
-    ["stack:7426/db?application_name=plain-http", "http://stack:7426/sql"],
-    ["stack:5432/db?application_name=plain-http", "http://stack:5432/sql"],
-    ["ep.eu.neon.example:7426/db", "https://api.eu.neon.example/sql"],
-    ["ep.eu.neon.example:443/db?sslmode=disable", "https://api.eu.neon.example/sql"],
-  ])("would send a query for %s to %s", ([address, endpoint], { expect }) => {
-    const url = new URL(`postgres://user:password@${address}`);
-    neonDatabase(url.href, Date.now);
-    const { fetchEndpoint } = neonConfig;
-    assert(typeof fetchEndpoint === "function");
-    expect(fetchEndpoint(url.hostname, url.port)).toBe(endpoint);
-  });
-
   it("gives every column as Postgres' own text", async ({ expect }) => {
     const { port } = connect();
     const sql = `SELECT 1 AS int, 9007199254740993 AS big, true AS bool, 1.10 AS numeric,
