@@ -53,6 +53,7 @@ const EXPOSED_HEADERS = [
   "Kv-Invalidation",
   "Kv-Limiter",
   "Kv-Node",
+  "Kv-Object-Trips",
   "Kv-Repaired",
   "Kv-Request-Id",
   "Kv-Served-By",

@@ -41,7 +41,7 @@ export function requestMiddleware(depsFor: DepsFor): MiddlewareHandler<AppEnv> {
       c.res = respond(c, refused(c, refusal));
     } else await next();
 
-    setHeaders(c, deps, deps.traffic.spent());
+    setHeaders(c, deps);
     const ending = c.get("performed") ?? { status: c.res.status, code: null, error: c.error };
     const operation = operationOf(c);
     const durationMs = performance.now() - startedAtMs;
@@ -57,10 +57,12 @@ function operationOf(c: Context<AppEnv>): string {
   return c.get("endpoint")?.operation ?? UNMATCHED;
 }
 
-function setHeaders(c: Context<AppEnv>, { requestId, config }: Deps, spent: Spent): void {
+function setHeaders(c: Context<AppEnv>, { requestId, config, traffic }: Deps): void {
+  const [spent, objectTrips] = [traffic.spent(), traffic.objectTrips()];
   const { headers } = c.res;
   headers.set("Kv-Request-Id", requestId);
   headers.set("Kv-Cost", `trips=${spent.trips}, requests=${spent.requests}`);
+  if (objectTrips > 0) headers.set("Kv-Object-Trips", String(objectTrips));
   headers.set("Server-Timing", serverTiming(spent));
   headers.set("X-Content-Type-Options", "nosniff");
   if (!headers.has("Cache-Control")) headers.set("Cache-Control", "no-store");

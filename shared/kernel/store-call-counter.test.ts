@@ -74,6 +74,19 @@ describe("the traffic of a request", () => {
     expect(traffic.spent()).toMatchObject({ trips: 1, requests: 2 });
   });
 
+  it("counts sequential calls to objects separately, and overlapping ones once", async ({
+    expect,
+  }) => {
+    const { traffic, call, end } = stage();
+    const overlapping = [call("durable-object"), call("durable-object"), call("redis")];
+    for (const index of [0, 1, 2]) await end(index);
+    await Promise.all(overlapping);
+    const last = call("durable-object");
+    await end(3);
+    await last;
+    expect([traffic.objectTrips(), traffic.spent().trips]).toEqual([2, 1]);
+  });
+
   it("counts calls that overlap as one round trip", async ({ expect }) => {
     const { traffic, call, end } = stage();
     const both = [call(), call()];

@@ -36,6 +36,8 @@ export interface StoreTraffic {
   /** Adds what a Durable Object asked of stores for this request. */
   add(asked: Pick<Spent, "trips" | "requests">): void;
   spent(): Spent;
+  /** Sequential calls to Durable Objects, which `trips` leaves out. Calls that overlap count once. */
+  objectTrips(): number;
 }
 
 export function storeTraffic(clock: Clock): StoreTraffic {
@@ -59,6 +61,7 @@ class Traffic implements StoreTraffic {
   /** Round trips of the longest chain that has begun, and of the longest that has ended. */
   #trips = 0;
   #tripsEnded = 0;
+  #objectTrips = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -104,11 +107,16 @@ class Traffic implements StoreTraffic {
     return { trips: this.#trips, requests: this.#requests, durationMs };
   }
 
+  objectTrips(): number {
+    return this.#objectTrips;
+  }
+
   #begin(dependency: Dependency): number {
     const isStore = dependency !== "durable-object";
     const trip = isStore ? this.#tripsEnded + 1 : 0;
     this.#trips = Math.max(this.#trips, trip);
     const window = this.#windows[dependency];
+    if (!isStore && !window?.calls) this.#objectTrips += 1;
     if (window === undefined) this.#windows[dependency] = { calls: 1, sinceMs: this.#clock() };
     else {
       if (window.calls === 0) window.sinceMs = this.#clock();

@@ -35,6 +35,8 @@ export const COMMON_HEADERS = headerObjects({
   "Kv-Request-Id": "The id of this request in the service's log",
   "Kv-Cost":
     "`trips=N, requests=N`: sequential round trips to stores, and total requests to stores",
+  "Kv-Object-Trips":
+    "Sequential calls to Durable Objects, which `Kv-Cost` does not count. Absent if there were none",
   "Server-Timing":
     "How long the request waited for Redis (`redis`), Postgres (`db`) and Durable Objects (`do`), in milliseconds",
   "Kv-Durability":
@@ -42,7 +44,13 @@ export const COMMON_HEADERS = headerObjects({
   "Retry-After": "Whole seconds, at least 1",
 });
 
-const EVERY_REPLY = referring("Kv-Request-Id", "Kv-Cost", "Server-Timing", "Kv-Durability");
+const EVERY_REPLY = referring(
+  "Kv-Request-Id",
+  "Kv-Cost",
+  "Kv-Object-Trips",
+  "Server-Timing",
+  "Kv-Durability",
+);
 
 const STATUS_TEXT: Readonly<Record<number, string>> = {
   400: "Invalid request",
