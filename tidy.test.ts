@@ -123,6 +123,7 @@ const RULES: readonly Rule[] = [
         !isTest(path) &&
         /^(functions|durable-objects|shared)\//.test(path) &&
         path !== "shared/redis/upstash.ts" &&
+        path !== "functions/rate-limiting/upstash/sdk.ts" &&
         path !== "shared/postgres/neon.ts",
       matches(/from "@(?:upstash\/redis|neondatabase\/serverless)[^"]*"/),
     ),

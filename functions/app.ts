@@ -13,6 +13,7 @@ import { lineStreamsRoutes } from "./line-streams/http/routes.ts";
 import { monitoringRoutes } from "./monitoring/routes.ts";
 import { quorumConsistencyRoutes } from "./quorum-consistency/http/routes.ts";
 import { routesWithProtected } from "./rate-limiting/http/protected-demo-route.ts";
+import { upstashRoute } from "./rate-limiting/upstash/demo-route.ts";
 import type { DepsFor } from "./runtime/deps.ts";
 import { sessionStoreRoutes } from "./session-store/http/routes.ts";
 import { shardingReplicaRoutes } from "./sharding-replica/http/routes.ts";
@@ -35,6 +36,7 @@ export function createApp(depsFor: DepsFor) {
     .route("/line-streams", honoOf(lineStreamsRoutes))
     .route("/quorum-consistency", honoOf(quorumConsistencyRoutes))
     .route("/rate-limiting", routesWithProtected())
+    .route("/rate-limiting", upstashRoute())
     .route("/session-store", honoOf(sessionStoreRoutes))
     .route("/sharding-replica", honoOf(shardingReplicaRoutes));
 }

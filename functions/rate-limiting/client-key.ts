@@ -49,7 +49,7 @@ export function isUserKey(key: string): boolean {
 const IPV4_IN_IPV6 = /^(?:0{0,4}:)*:?ffff:(\d{1,3}(?:\.\d{1,3}){3})$/i;
 
 /** The last address of a list, without the port that some proxies add: it changes with each connection. */
-function lastAddress(text: string): string {
+export function lastAddress(text: string): string {
   const last = text.slice(text.lastIndexOf(",") + 1).trim();
   return /^(?:\[(?<v6>.+)\]|(?<v4>[\d.]+))(?::\d+)?$/.exec(last)?.slice(1).find(Boolean) ?? last;
 }

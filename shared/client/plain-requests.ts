@@ -104,6 +104,12 @@ export const policyCalls = (policy: string, key = "") => ({
   reset: at("DELETE /rate-limiting/policies/{policy}/keys/{key}", { policy, key }),
 });
 
+/** The route behind `@upstash/ratelimit`. */
+export const upstashCheck = (key: string): Call => ({
+  method: "POST",
+  path: `/rate-limiting/upstash?key=${encodeURIComponent(key)}`,
+});
+
 /** All but `begin` need the `cookie`. */
 export const sessionCalls = {
   begin: at("POST /session-store/sessions", {}),

@@ -274,3 +274,20 @@ describe("a key that is limited to patterns", () => {
     });
   });
 });
+
+describe("the route behind @upstash/ratelimit", () => {
+  it("needs an API key, and counts each tenant's keys separately", async ({ expect }) => {
+    const fetch = serviceWith({ ...env, API_KEYS: JSON.stringify([ANN, BOB]) });
+    const url = `http://worker/rate-limiting/upstash?key=${crypto.randomUUID()}`;
+    const post = (key: string) =>
+      fetch(url, { method: "POST", headers: { Authorization: `Bearer ${key}` } });
+    expect((await post("nobody")).status).toBe(401);
+    for (let sent = 0; sent < 4; sent += 1) await post("ann");
+    const [ann, bob] = [await post("ann"), await post("bob")];
+    // 96 if the window has just moved on.
+    expect(ann.headers.get("RateLimit")).toMatch(/^"upstash";r=9[56];/);
+    expect(bob.headers.get("RateLimit")).toMatch(/^"upstash";r=99;/);
+    expect(bob.headers.get("RateLimit-Policy")).toBe('"upstash";q=100;w=60');
+    expect(bob.headers.get("Kv-Cost")).toBe("trips=1, requests=1");
+  });
+});

@@ -39,7 +39,7 @@ const STORE_PROBLEMS = {
   504: ["deadline"],
 } as const;
 
-const LIMIT_HEADERS = {
+export const LIMIT_HEADERS = {
   "RateLimit-Policy": "For each policy: its name, the limit `q` and the window `w` in seconds",
   RateLimit:
     "For each policy: its name, the units that are left (`r` and `a`), and the seconds until more are available, or until a rejected check can be retried (`t` and `w`)",

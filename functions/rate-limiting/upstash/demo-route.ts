@@ -1,0 +1,94 @@
+/**
+ * @module
+ * `POST /rate-limiting/upstash`: a route behind `@upstash/ratelimit`, which the load lab measures beside our limiter. Only the
+ * service has it, so that `rateLimiting()` does not bundle the SDK.
+ */
+import { Ratelimit } from "@upstash/ratelimit";
+import { Hono } from "hono";
+import * as z from "zod";
+import { after } from "../../../shared/kernel/time.ts";
+import { TimedOut, within } from "../../../shared/kernel/timeout.ts";
+import { storeKey } from "../../../shared/redis/keys.ts";
+import type { AppEnv } from "../../http/app-env.ts";
+import type { Call, EndpointSpec } from "../../http/endpoint.ts";
+import { checksOf } from "../../http/hono-routes.ts";
+import { refused, respond } from "../../http/respond.ts";
+import { missingStore } from "../../runtime/deps.ts";
+import { LIMIT_HEADERS } from "../http/endpoints.ts";
+import { refuse } from "../http/problems.ts";
+import { ProtectedReply } from "../http/schema.ts";
+import { sdkMiddleware } from "./middleware.ts";
+import type { SdkLimiter } from "./options.ts";
+import { sdkRedis, timedOut } from "./sdk.ts";
+
+const LIMIT = 100;
+const WINDOW_MS = 60_000;
+
+const Query = z.strictObject({
+  key: z.string().min(1).max(256).optional().meta({
+    description: "The caller to count, within your tenant. Default: your API key",
+  }),
+});
+
+export const UPSTASH: EndpointSpec = {
+  operation: "rate-limiting.upstash",
+  summary:
+    "An example of a route behind @upstash/ratelimit: 100 requests per minute for each key, in a sliding window. Needs Redis",
+  scope: "write",
+  mutates: true,
+  query: Query,
+  replies: {
+    200: { description: "The request was allowed", schema: ProtectedReply, headers: LIMIT_HEADERS },
+  },
+  problems: { 429: ["rate_limited"], 503: ["limiter_unavailable"] },
+};
+
+export function upstashRoute(): Hono<AppEnv> {
+  return new Hono<AppEnv>().post(
+    "/upstash",
+    checksOf(UPSTASH),
+    sdkMiddleware<AppEnv>(
+      {
+        windowMs: WINDOW_MS,
+        onError: "closed",
+        apiKey: (c) => {
+          const { query, principal } = c.get("call");
+          const { key } = Query.parse(query);
+          return key === undefined ? `api-key:${principal.keyId}` : `key:${key}`;
+        },
+        onLimited: (c, retryAfterMs) =>
+          respond(c, refused(c, refuse("rate_limited", { retryAfterMs }))),
+      },
+      (c) => limiterOf(c.get("call")),
+    ),
+    (c) => c.json({ ok: true }, 200),
+  );
+}
+
+const clients = new WeakMap<object, ReturnType<typeof sdkRedis>>();
+
+/** The tenant's limiter. Its calls keep to the request's deadline and count in `Kv-Cost`. */
+function limiterOf({ deps, principal: { tenant } }: Call): SdkLimiter {
+  const { config, traffic, attempts } = deps;
+  if (config.redis === null || config.faults.instance !== null) throw missingStore(config, "redis");
+  const redis = clients.get(config) ?? sdkRedis(config.redis);
+  clients.set(config, redis);
+  const space = { instance: config.instance, pattern: "rate-limiting", node: null, tenant };
+  const ratelimit = new Ratelimit({
+    redis,
+    limiter: Ratelimit.slidingWindow(LIMIT, `${WINDOW_MS} ms`),
+    prefix: storeKey(space, "upstash"),
+    timeout: 0,
+    ephemeralCache: false,
+  });
+  return {
+    limit: (...request) =>
+      traffic
+        .run("redis", () =>
+          within(after, attempts.deadline.remainingMs(), ratelimit.limit(...request)),
+        )
+        .catch((error: unknown) => {
+          throw error instanceof TimedOut ? timedOut() : error;
+        }),
+  };
+}

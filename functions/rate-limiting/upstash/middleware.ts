@@ -1,0 +1,216 @@
+/**
+ * @module
+ * `@upstash/ratelimit` as a middleware for any Hono app.
+ */
+import type { Context, Env, MiddlewareHandler } from "hono";
+import { UpstreamError } from "../../../shared/kernel/errors.ts";
+import { PLAIN_NAME } from "../../../shared/kernel/name-rule.ts";
+import type { AnyEnv } from "../../http/hono/any-env.ts";
+import { checkCallbacks } from "../../http/hono/check-callbacks.ts";
+import { executionContextOf } from "../../http/hono/execution-context.ts";
+import { watched } from "../../http/hono/monitoring-hook.ts";
+import { problemReply } from "../../http/problems/problem-reply.ts";
+import { callerOf, unitsOf } from "../caller.ts";
+import { type Client, clientKey, lastAddress } from "../client-key.ts";
+import { rateLimitHeaders } from "../http/rate-limit-headers.ts";
+import { addHeaders, limited, toldTo, unavailable } from "../middleware-response.ts";
+import type { MiddlewareOptions, SdkLimiter, UpstashRateLimitOptions } from "./options.ts";
+import { failureOf, ratelimitOf, timedOut } from "./sdk.ts";
+
+type SdkRequest = Parameters<SdkLimiter["limit"]>;
+type SdkResult = Awaited<ReturnType<SdkLimiter["limit"]>>;
+
+const DEFAULT_NAME = "upstash";
+/** During an outage every request fails. One log line stands for all failures in this time. */
+const LOG_EVERY_MS = 10_000;
+const NO_ENV = {};
+
+/**
+ * Limits requests with `@upstash/ratelimit`, so an app that already uses the SDK keeps its prefix, counters, deny lists and
+ * analytics. For a new app, prefer `rateLimit` from `edge-kv-patterns/rate-limiting`.
+ *
+ * - The caller is the first of these that is set: `apiKey`, `user`, the address in `CF-Connecting-IP` (IPv6 by its first 64
+ *   bits). The SDK gets that value unchanged as its identifier. Return what you passed to `limit()` so far, and add a prefix
+ *   if a user's id could equal an API key's id or an address.
+ * - The headers and the 429 are those of `rateLimit`.
+ * - With `enableProtection`, an identifier, address, user agent or country on a deny list gets 403 `caller_denied`.
+ * - If Redis fails or the SDK times out, `onError` decides, and the failure is logged. A request that is allowed then has the
+ *   header `Kv-Limiter: fail-open`.
+ * - The SDK's `pending` work, such as analytics, goes to `waitUntil`.
+ * - Limiters with the same `prefix` share their counters, so give each its own.
+ *
+ * @throws TypeError if an option is invalid
+ * @example
+ * import { Ratelimit, upstashRateLimit } from "edge-kv-patterns/upstash-ratelimit";
+ *
+ * // Uses UPSTASH_REDIS_REST_URL and UPSTASH_REDIS_REST_TOKEN of `env`.
+ * app.use("/api/*", upstashRateLimit({ limiter: Ratelimit.slidingWindow(100, "1 m"), prefix: "api" }));
+ *
+ * // Uses your own instance.
+ * app.use("/login", upstashRateLimit({ ratelimit: (env) => createLoginLimiter(env) }));
+ */
+export function upstashRateLimit<E extends Env = AnyEnv>(
+  options: UpstashRateLimitOptions<E>,
+): MiddlewareHandler<E> {
+  checkOptions(options);
+  const create = (env: Context<E>["env"]): SdkLimiter => {
+    if (options.ratelimit === undefined) return ratelimitOf(env ?? NO_ENV, options);
+    return typeof options.ratelimit === "function" ? options.ratelimit(env) : options.ratelimit;
+  };
+  // The SDK caches blocked callers in the instance, so it has to outlive the request.
+  const limiters = new WeakMap<object, SdkLimiter>();
+  return sdkMiddleware(options, ({ env }) => {
+    const limiter = limiters.get(env ?? NO_ENV) ?? create(env);
+    if (typeof limiter?.limit !== "function") {
+      throw new TypeError(
+        "upstashRateLimit: `ratelimit` must return a Ratelimit, and cannot be async",
+      );
+    }
+    limiters.set(env ?? NO_ENV, limiter);
+    return limiter;
+  });
+}
+
+/** The middleware, with a limiter that may depend on the request. */
+export function sdkMiddleware<E extends Env>(
+  options: MiddlewareOptions<E>,
+  limiterOf: (c: Context<E>) => SdkLimiter,
+): MiddlewareHandler<E> {
+  const { name = DEFAULT_NAME, windowMs } = options;
+  const counted = new WeakSet<Context>();
+  const logFailure = failureLog(name);
+  return async (c, next) => {
+    if (counted.has(c)) return await next();
+    counted.add(c);
+    const caller = await callerOf(c, options);
+    const rate = unitsOf("cost", (await options.cost?.(c)) ?? 1);
+    const result = await runSdk(c, limiterOf(c), sdkRequest(c, caller, rate));
+    if (result instanceof UpstreamError) {
+      const { onError = result.fault === "timeout" ? "open" : "closed" } = options;
+      logFailure(result, onError);
+      if (onError === "closed") return unavailable(c);
+      return await next().finally(() =>
+        addHeaders(c, rateLimitHeaders({ kind: "let_pass", policies: [] })),
+      );
+    }
+    if (result.reason === "denyList") return denied(c);
+    const resetMs = Math.max(1, result.reset - Date.now());
+    try {
+      if (result.success) return await next();
+      // Hono copies the headers of outer middleware to a response that replaces `c.res`, but only if it was read.
+      void c.res;
+      c.res = (await options.onLimited?.(c, resetMs)) ?? limited(c, resetMs);
+    } finally {
+      addHeaders(c, headersOf(c, { name, windowMs }, { ...result, resetMs }));
+    }
+  };
+}
+
+function checkOptions<E extends Env>(options: UpstashRateLimitOptions<E>): void {
+  const { ratelimit, limiter, name = DEFAULT_NAME, windowMs = 1, onError = "open" } = options;
+  checkCallbacks(options, ["apiKey", "user", "address", "cost", "onLimited"]);
+  const ignored = SDK_OPTIONS.find((option) => options[option] !== undefined);
+  const problem = [
+    ratelimit === undefined &&
+      typeof limiter !== "function" &&
+      'pass `limiter`, such as Ratelimit.slidingWindow(100, "1 m"), or your own instance as `ratelimit`',
+    ratelimit !== undefined &&
+      typeof ratelimit !== "function" &&
+      typeof ratelimit?.limit !== "function" &&
+      "`ratelimit` must be a Ratelimit, or a function of env that returns one",
+    ratelimit !== undefined &&
+      ignored !== undefined &&
+      `\`${ignored}\` has no effect together with \`ratelimit\`. Pass it to new Ratelimit()`,
+    "redis" in options && "to use your own `redis`, pass a Ratelimit as `ratelimit`",
+    !(typeof name === "string" && PLAIN_NAME.test(name)) &&
+      "`name` must be 1 to 128 characters of A-Z a-z 0-9 . _ ~ : @ -",
+    !(Number.isFinite(windowMs) && windowMs > 0) && "`windowMs` must be a positive number",
+    !["open", "closed"].includes(onError) && '`onError` must be "open" or "closed"',
+  ].find((text) => text !== false);
+  if (problem !== undefined) throw new TypeError(`upstashRateLimit: ${problem}`);
+}
+
+const SDK_OPTIONS = [
+  "limiter",
+  "prefix",
+  "timeout",
+  "analytics",
+  "ephemeralCache",
+  "enableProtection",
+  "denyListThreshold",
+  "dynamicLimits",
+] as const;
+
+/** The identifier lacks the `user:` or `ip:` of our own keys, so that existing counters and deny lists still match. */
+function sdkRequest(c: Context, caller: Client, rate: number): SdkRequest {
+  const key = clientKey(caller);
+  const country: unknown = c.req.raw.cf?.country;
+  // The SDK looks these three up in its deny lists, and skips empty ones.
+  const listed = {
+    ip: lastAddress(caller.address ?? ""),
+    userAgent: c.req.header("User-Agent") ?? "",
+    country: typeof country === "string" ? country : "",
+  };
+  return [key.slice(key.indexOf(":") + 1), { ...listed, rate }];
+}
+
+/** Returns a failure instead of throwing it. The SDK reports its timeout as a success, which is a failure here. */
+function runSdk(
+  c: Context,
+  limiter: SdkLimiter,
+  request: SdkRequest,
+): Promise<SdkResult | UpstreamError> {
+  return watched(c, { operation: "rate-limiting.middleware" }, async () => {
+    const result = await limiter.limit(...request).catch((error: unknown) => {
+      throw failureOf(error);
+    });
+    executionContextOf(c).waitUntil(result.pending.catch(logPendingFailure));
+    if (result.reason === "timeout") throw timedOut();
+    return result;
+  }).catch(failureOf);
+}
+
+function headersOf(
+  c: Context,
+  { name, windowMs = 0 }: { readonly name: string; readonly windowMs: number | undefined },
+  { success: allowed, limit, remaining, resetMs }: SdkResult & { readonly resetMs: number },
+): Readonly<Record<string, string>> {
+  // As in a fixed window, the SDK gives all units back at `reset`.
+  const policy = { name, algorithm: "fixed-window", limit, windowMs, burst: limit } as const;
+  const verdict = { allowed, limit, remaining, resetMs, retryAfterMs: allowed ? 0 : resetMs };
+  const headers = rateLimitHeaders(
+    { kind: "judged", allowed, judged: [{ policy, verdict }] },
+    toldTo(c),
+  );
+  const item = headers["RateLimit-Policy"];
+  // The parameter `w` is optional, and left out if the window is unknown.
+  return item === undefined
+    ? headers
+    : { ...headers, "RateLimit-Policy": item.replace(/;w=0$/, "") };
+}
+
+/** Not a 429, because waiting does not help. */
+function denied(c: Context): Response {
+  return problemReply(c, {
+    status: 403,
+    code: "caller_denied",
+    title: "Caller denied",
+    detail: "This caller is on a deny list.",
+  });
+}
+
+function failureLog(name: string): (failure: UpstreamError, onError: "open" | "closed") => void {
+  let loggedAtMs = Number.NEGATIVE_INFINITY;
+  return ({ message }, onError) => {
+    if (Date.now() - loggedAtMs < LOG_EVERY_MS) return;
+    loggedAtMs = Date.now();
+    const effect = onError === "open" ? "allowed without a limit" : "rejected with 503";
+    console.warn(`upstashRateLimit "${name}" failed (${message}), so requests are ${effect}.`);
+  };
+}
+
+function logPendingFailure(error: unknown): void {
+  console.warn(
+    `upstashRateLimit: background work of the SDK failed, such as updating its IP deny list (${failureOf(error).message}).`,
+  );
+}

@@ -1,0 +1,41 @@
+/** @module The options of `upstashRateLimit`. */
+import type { Ratelimit, RatelimitConfig } from "@upstash/ratelimit";
+import type { Context, Env } from "hono";
+import type { CallerOptions } from "../caller.ts";
+
+/** A `Ratelimit` or a `MultiRegionRatelimit`, from any copy of the SDK. */
+export type SdkLimiter = Pick<Ratelimit, "limit">;
+
+/** The options of `new Ratelimit()`. Its `redis` comes from `env`, and its `timeout` defaults to 2 seconds. */
+export type SdkConfig = Omit<RatelimitConfig, "redis">;
+
+export interface MiddlewareOptions<E extends Env> extends CallerOptions<E> {
+  /** The policy's name in the headers: 1 to 128 characters of `A-Z a-z 0-9 . _ ~ : @ -`. Default: `upstash`. */
+  readonly name?: string | undefined;
+  /** The limiter's window, which the SDK does not expose. It only sets the parameter `w` of `RateLimit-Policy`. */
+  readonly windowMs?: number | undefined;
+  /**
+   * What happens when Redis fails or the SDK times out: `open` allows the request, `closed` responds with 503. The default
+   * follows the SDK: `open` after its timeout, `closed` after an error.
+   */
+  readonly onError?: "open" | "closed" | undefined;
+  /** The units that this request consumes, rounded up: the SDK's `rate`. Default: 1. */
+  readonly cost?: ((c: Context<E>) => number | Promise<number>) | undefined;
+  /** A custom response to a request over the limit. The headers are added to it. */
+  readonly onLimited?:
+    | ((c: Context<E>, retryAfterMs: number) => Response | Promise<Response>)
+    | undefined;
+}
+
+interface OwnInstance<E extends Env> extends Partial<Record<keyof SdkConfig, undefined>> {
+  /** Your own instance, or a function that creates it. The function is called once per isolate. */
+  readonly ratelimit: SdkLimiter | ((env: Context<E>["env"]) => SdkLimiter);
+}
+
+interface FromEnv extends SdkConfig {
+  readonly ratelimit?: undefined;
+}
+
+/** Either `limiter` with any other options of `new Ratelimit()`, or `ratelimit`. */
+export type UpstashRateLimitOptions<E extends Env> = MiddlewareOptions<E> &
+  (FromEnv | OwnInstance<E>);

@@ -1,0 +1,74 @@
+/**
+ * @module
+ * Sets up `@upstash/ratelimit` for a long-lived isolate, and translates its failures.
+ */
+import { Ratelimit } from "@upstash/ratelimit";
+import { Redis } from "@upstash/redis/cloudflare";
+import { readMainRedis } from "../../../shared/config/main-redis.ts";
+import type { WorkerEnv } from "../../../shared/config/read-binding.ts";
+import { isSubrequestLimit, SUBREQUESTS, UpstreamError } from "../../../shared/kernel/errors.ts";
+import { refusalOf } from "../../../shared/redis/classify-error.ts";
+import { NotConfigured } from "../../http/problems/not-configured.ts";
+import { logged } from "../../runtime/middleware-redis.ts";
+import type { SdkConfig, SdkLimiter } from "./options.ts";
+
+/** The SDK's own default is 5 seconds. */
+const TIMEOUT_MS = 2_000;
+const BLOCKED_CALLERS_MAX = 10_000;
+
+/** The SDK removes a blocked caller only when that caller returns, so a plain `Map` grows with every address of a flood. */
+export class BlockedCallers extends Map<string, number> {
+  override set(identifier: string, untilMs: number): this {
+    super.set(identifier, untilMs);
+    const oldest = this.size > BLOCKED_CALLERS_MAX ? this.keys().next().value : undefined;
+    if (oldest !== undefined) this.delete(oldest);
+    return this;
+  }
+}
+
+/**
+ * A client that concurrent requests can share. Retries are off, because a retried check may count twice. Auto-pipelining is
+ * off, because a pipeline that holds commands of several requests is cancelled with the request that sent it.
+ */
+export function sdkRedis({ url, token }: { readonly url: string; readonly token: string }): Redis {
+  return new Redis({
+    url,
+    token,
+    retry: { retries: 0 },
+    enableAutoPipelining: false,
+    enableTelemetry: false,
+  });
+}
+
+/** @throws NotConfigured if `env` names no Redis database */
+export function ratelimitOf(env: WorkerEnv, config: SdkConfig): SdkLimiter {
+  const { redis, faults } = readMainRedis({ ...env });
+  if (redis === null) throw logged(new NotConfigured(faults.redis ?? ""));
+  return new Ratelimit({
+    ...config,
+    redis: sdkRedis(redis),
+    timeout: config.timeout ?? TIMEOUT_MS,
+    ephemeralCache: config.ephemeralCache ?? new BlockedCallers(),
+  });
+}
+
+export function timedOut(): UpstreamError {
+  return new UpstreamError({ dependency: "redis", fault: "timeout", outcome: "unknown" });
+}
+
+/** Keeps only the error code: the SDK's messages contain the command, and so the caller's id. */
+export function failureOf(error: unknown): UpstreamError {
+  if (error instanceof UpstreamError) return error;
+  const rejection = isSubrequestLimit(error)
+    ? ({ storeCode: SUBREQUESTS, outcome: "not_applied" } as const)
+    : refusalOf(redisMessageOf(error));
+  return rejection === null
+    ? new UpstreamError({ dependency: "redis", fault: "unreachable", outcome: "unknown" })
+    : new UpstreamError({ dependency: "redis", fault: "refused", ...rejection });
+}
+
+/** Goes by the error's name, because the user's instance may come from another copy of the SDK. */
+function redisMessageOf(error: unknown): string {
+  const isFromRedis = error instanceof Error && error.name === "UpstashError";
+  return isFromRedis ? error.message.replace(/^Command failed: /, "") : "";
+}
