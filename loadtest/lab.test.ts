@@ -180,6 +180,35 @@ describe("a lab that ends early", () => {
     expect(existsSync(`${pidFile}.cleaned`)).toBe(true);
   });
 
+  it("is completed by --resume after SIGKILL, with its original options", async ({ expect }) => {
+    rmSync(pidFile, { force: true });
+    const out = join(folder, "killed");
+    const { child, ended } = start("lab.ts", args(out, ["--seed", "7"]), "hangs");
+    await expect.poll(() => existsSync(pidFile), { timeout: 30_000 }).toBe(true);
+    const resume = ["--resume", runIn(out).id, "--out", out, "--key", "k"];
+    expect((await start("lab.ts", resume).ended).complained).toContain("is still measuring");
+    child.kill("SIGKILL");
+    await ended;
+    expect(runIn(out).verdict.reasons.at(-1)).toBe("the run is unfinished after 1 of 2 sessions");
+    const k6 = Number(readFileSync(pidFile, "utf8"));
+    await expect.poll(() => isAlive(k6), { timeout: 30_000 }).toBe(false);
+
+    const { said } = await start("lab.ts", resume).ended;
+    expect(said).toContain("resumed once");
+    const { id, seed, sessions, parts, discarded } = runIn(out);
+    expect([seed, sessions.map(({ repeat }) => repeat)]).toEqual([7, [0, 1]]);
+    expect(parts?.map(({ state }) => state)).toEqual(["killed", "finished"]);
+    expect(discarded?.[0]).toEqual({
+      step: 1,
+      name: "leaderboard, repeat 2",
+      part: 0,
+      reason: "the lab was killed",
+    });
+    const summary = JSON.parse(readFileSync(join(out, id, "summary.json"), "utf8"));
+    // One round trip to a store, and one to a Durable Object.
+    expect(summary).toMatchObject({ resumed: 1, patterns: [{ roundTrips: 2 }] });
+  });
+
   it("stops when its terminal closes", async ({ expect }) => {
     rmSync(pidFile, { force: true });
     const { child, ended } = start("lab.ts", args(join(folder, "hangup")), "hangs");

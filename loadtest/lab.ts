@@ -8,10 +8,11 @@ import { DATA_DIR, IS_PACKAGE, makeDataDir, pagePath } from "../local/command/in
 import { stopSignal } from "../local/command/stop-signals.ts";
 import { brokenBound, EXIT_FAILED, EXIT_USAGE, exitCodeOf } from "./exit-code.ts";
 import { discoverJourneys } from "./plan/discover.ts";
-import { type LabOptions, readLabOptions } from "./plan/options.ts";
+import { readLabOptions } from "./plan/options.ts";
+import { isComplete } from "./plan/resume.ts";
 import { guideOfRun } from "./recommendations/guide.ts";
 import { guideText } from "./recommendations/terminal-summary.ts";
-import { type LabResult, runLab } from "./run-lab.ts";
+import { type LabResult, resumeCommand, runLab } from "./run-lab.ts";
 
 const say = (line: string) => process.stdout.write(`${line}\n`);
 
@@ -25,11 +26,11 @@ async function main(): Promise<number> {
   // The results go there.
   if (IS_PACKAGE) makeDataDir(DATA_DIR);
   const result = await runLab(options, say, stopSignal());
-  return result === null ? EXIT_USAGE : conclude(result, options);
+  return result === null ? EXIT_USAGE : conclude(result);
 }
 
 /** Prints the advice and returns the exit code. */
-function conclude({ run, baseline, folder }: LabResult, options: LabOptions): number {
+function conclude({ run, baseline, folder, options }: LabResult): number {
   const guide = guideOfRun(run, baseline);
   say(`\n${guideText(guide)}\n`);
   say(`report  ${relative(".", folder)}/report.html`);
@@ -38,6 +39,8 @@ function conclude({ run, baseline, folder }: LabResult, options: LabOptions): nu
     say(
       `The run is invalid. What to do: ${pagePath("loadtest/README.md")}, "When a run is invalid".`,
     );
+    if (!isComplete(run))
+      say(`To measure the untrustworthy sessions again: ${resumeCommand(folder)}`);
     return EXIT_FAILED;
   }
   const broken = brokenBound(guide, options);

@@ -34,6 +34,7 @@ const options = {
   seed: 1,
   vus: 2,
   compare: null,
+  resume: null,
   repeats: 1,
   limit: { quantile: 0.99, ms: 50 },
   isLimitGiven: false,

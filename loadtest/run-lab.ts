@@ -1,24 +1,34 @@
 /**
  * @module
  * One lab run: selects the journeys, requires confirmation if it costs money, measures every pattern in every repeat,
- * then validates and stores the results.
+ * and stores the results as it goes. With `--resume` it measures only what an earlier run lacks.
  */
 import { randomBytes } from "node:crypto";
-import { existsSync } from "node:fs";
-import { join } from "node:path";
-import { RESULTS_DIR } from "../local/command/install-location.ts";
+import { existsSync, mkdirSync } from "node:fs";
+import { basename, dirname, join, relative, resolve } from "node:path";
+import { commandText, RESULTS_DIR } from "../local/command/install-location.ts";
 import { RunStoppedError } from "../local/command/stop-signals.ts";
+import { quoted, withArguments } from "../local/command/suggest-command.ts";
 import { k6 } from "../local/doctor/k6.ts";
+import { type FolderLock, tryLockFolder } from "../local/supervisor/processes/folder-lock.ts";
 import { PATTERNS } from "../shared/patterns.ts";
-import { judgeRun } from "./checks/check-session.ts";
 import { estimateCost } from "./plan/cost.ts";
-import { type DiscoveredJourney, discoverJourneys } from "./plan/discover.ts";
+import { type DiscoveredJourney, discoverJourneys, discoverSdkJourneys } from "./plan/discover.ts";
 import { choosePatterns, type LabOptions, OptionError } from "./plan/options.ts";
 import { type PlannedSession, planSessions, requestsAtMost } from "./plan/plan.ts";
-import { RUN_FORMAT, RUN_VERSION, type Run } from "./run-file/schema.ts";
-import { RUN_FILE, readRun, writeRun } from "./run-file/store.ts";
-import { fingerprint } from "./runner/machine-info.ts";
+import {
+  isComplete,
+  needsMeasuring,
+  originalOptions,
+  requireSameSetup,
+  settingsOf,
+} from "./plan/resume.ts";
+import { allSessions, Journal } from "./run-file/journal.ts";
+import { type Fingerprint, RUN_FORMAT, RUN_VERSION, type Run } from "./run-file/schema.ts";
+import { BASELINE_FILE, RUN_FILE, readRun, writeRun } from "./run-file/store.ts";
+import { codeSha256, fingerprint } from "./runner/machine-info.ts";
 import { measureSessions } from "./runner/sessions.ts";
+import { waitForOwnStackToStop } from "./runner/stack/own-stack.ts";
 import { namedTarget, requireAnswer, resolveTarget, type Target } from "./runner/target.ts";
 import { readOutages } from "./torture/outages.ts";
 
@@ -27,69 +37,186 @@ export interface LabResult {
   readonly baseline: Run | null;
   /** Folder with `run.json`, `report.html` and the summaries. */
   readonly folder: string;
+  /** Of a resumed run: its original options. */
+  readonly options: LabOptions;
+}
+
+type Say = (line: string) => void;
+type Discover = () => Promise<readonly DiscoveredJourney[]>;
+
+interface Job {
+  readonly options: LabOptions;
+  readonly baseline: Run | null;
+  readonly id: string;
+  readonly folder: string;
+  /** The run that is resumed. */
+  readonly earlier: Run | null;
 }
 
 /**
- * Returns `null` if the run would cost money and `--yes` is missing; the costs have been printed then. If the run is stopped, the
- * sessions measured before are written as an invalid run, and then the error is thrown.
+ * Returns `null` if the run would cost money and `--yes` is missing; the costs have been printed then. If the run is stopped, it
+ * is stored as an invalid run that can be resumed, and then the error is thrown.
  */
 export async function runLab(
-  options: LabOptions,
-  say: (line: string) => void,
+  given: LabOptions,
+  say: Say,
   signal: AbortSignal,
-  discover: () => Promise<readonly DiscoveredJourney[]> = discoverJourneys,
+  discover: Discover = discoverJourneys,
 ): Promise<LabResult | null> {
+  if (given.resume === null) {
+    const { compare, out } = given;
+    const baseline = compare === null ? null : readRun(findRun("--compare", compare, out));
+    const id = runId(new Date());
+    const job = { options: given, baseline, id, folder: join(out, id), earlier: null };
+    return await measure(job, { say, signal, discover });
+  }
+  const path = findRun("--resume", given.resume, given.out);
+  const folder = dirname(path);
+  if (basename(path) !== RUN_FILE) {
+    throw new OptionError(`--resume needs a run in its own folder, as ${RUN_FILE}, not ${path}.`);
+  }
+  const lock = await lockRun(folder);
+  try {
+    const earlier = readRun(path);
+    const options = originalOptions(earlier, given);
+    const baseline = settingsOf(earlier).isCompared ? readRun(join(folder, BASELINE_FILE)) : null;
+    if (!isComplete(earlier)) {
+      return await measure(
+        { options, baseline, id: earlier.id, folder, earlier },
+        { say, signal, discover },
+      );
+    }
+    say(`Run ${earlier.id} is complete, so there is nothing to measure.`);
+    await storeReport(folder, earlier, baseline);
+    return { run: earlier, baseline, folder, options };
+  } finally {
+    await lock.release();
+  }
+}
+
+async function measure(
+  job: Job,
+  {
+    say,
+    signal,
+    discover,
+  }: { readonly say: Say; readonly signal: AbortSignal; readonly discover: Discover },
+): Promise<LabResult | null> {
+  const { options, baseline, id, folder, earlier } = job;
   // The steps up to the first load take some seconds.
   say(`Preparing to measure ${options.target ?? "the local stack"}.`);
   const journeys = choosePatterns(await discover(), options.patterns);
-  const baseline = options.compare === null ? null : readBaseline(options.compare, options.out);
   const targetOptions = { url: options.target, key: options.key, dataDir: options.data };
   const named = namedTarget(targetOptions);
-  const plan = planSessions(journeys, options, named?.kind === "remote");
+  const plan = planSessions(
+    journeys,
+    options,
+    named?.kind === "remote",
+    await discoverSdkJourneys(journeys),
+  );
+  const kept = earlier === null ? [] : allSessions(earlier);
+  const missing = plan.filter(({ step }) => needsMeasuring(kept.find((one) => one.step === step)));
   // Before k6, which may have to be built.
-  if (named?.kind === "remote" && !mayGoAhead(plan, named, options.yes, say)) return null;
+  if (named?.kind === "remote" && !mayGoAhead(missing, named, options.yes, say)) return null;
   if (named !== null) {
     await requireAnswer(named, { isAdmin: journeys.some(({ meta }) => meta.needsAdmin) });
   }
   const generator = await k6(say, signal);
+  if (earlier !== null && named === null) await waitForOwnStackToStop();
+  const environment = await fingerprint(generator.version);
+  if (earlier !== null) requireSameSetup(earlier, environment, codeSha256());
+
   const target = await resolveTarget(targetOptions, say, signal);
+  let lock: FolderLock | null = null;
   try {
-    const startedAt = new Date();
-    const id = runId(startedAt);
-    const folder = join(options.out, id);
-    const environment = await fingerprint(generator.version);
-    const context = { k6Path: generator.path, target, runId: id, seed: options.seed, folder };
-    const { sessions, stopped } = await measureSessions(plan, context, say, signal);
-    const unfinished =
-      stopped === null
-        ? null
-        : `the run ${stopped instanceof RunStoppedError ? "was stopped" : "failed"} after ${sessions.length} of ${plan.length} sessions`;
-    const run: Run = {
-      format: RUN_FORMAT,
-      version: RUN_VERSION,
-      id,
-      startedAt: startedAt.toISOString(),
+    if (earlier === null) {
+      lock = await lockRun(folder);
+      if (baseline !== null) writeRun(join(folder, BASELINE_FILE), baseline);
+    }
+    const start = earlier ?? emptyRun(job, { journeys, target, environment });
+    const journal = new Journal(start, plan, environment, (run) =>
+      writeRun(join(folder, RUN_FILE), run),
+    );
+    say(
+      `Measuring ${missing.length} of ${plan.length} sessions. To continue after an interruption: ${resumeCommand(folder)}`,
+    );
+    const context = {
+      k6Path: generator.path,
+      target,
+      runId: id,
       seed: options.seed,
-      target: { kind: target.kind, name: target.name },
-      fingerprint: environment,
-      limit: options.limit,
-      patterns: journeys.map(measuredPattern),
-      sessions: [...sessions],
-      outages: readOutages(options.out, RESULTS_DIR),
-      verdict: judgeRun(sessions, unfinished),
+      folder,
+      journal,
     };
-    if (sessions.length > 0) await store(folder, run, baseline);
-    if (stopped === null) return { run, baseline, folder };
-    if (sessions.length > 0)
-      say(`The sessions measured so far are stored as an invalid run: ${folder}`);
-    throw stopped;
+    await measureSessions(plan, context, say, signal).catch(async (error: unknown) => {
+      const run = journal.end(error instanceof RunStoppedError ? "stopped" : "failed");
+      if (run.sessions.length > 0) await storeReport(folder, run, baseline);
+      say(`The sessions measured so far are stored. To measure the rest: ${resumeCommand(folder)}`);
+      throw error;
+    });
+    const run = journal.end("finished");
+    await storeReport(folder, run, baseline);
+    return { run, baseline, folder, options };
   } finally {
     await target.close();
+    await lock?.release();
   }
 }
 
-async function store(folder: string, run: Run, baseline: Run | null): Promise<void> {
-  writeRun(join(folder, RUN_FILE), run);
+/** The run's folder is enough to find it, whatever `--out` was. */
+export const resumeCommand = (folder: string): string =>
+  withArguments(commandText("lab"), `--resume ${quoted(relative(".", folder) || ".")}`);
+
+function emptyRun(
+  { id, options, baseline }: Job,
+  {
+    journeys,
+    target,
+    environment,
+  }: {
+    readonly journeys: readonly DiscoveredJourney[];
+    readonly target: Target;
+    readonly environment: Fingerprint;
+  },
+): Run {
+  const { tiers, repeats, vus, isLimitGiven, failOnWorse } = options;
+  return {
+    format: RUN_FORMAT,
+    version: RUN_VERSION,
+    id,
+    startedAt: new Date().toISOString(),
+    seed: options.seed,
+    target: { kind: target.kind, name: target.name },
+    fingerprint: environment,
+    limit: options.limit,
+    settings: {
+      tiers,
+      repeats,
+      vus,
+      isLimitGiven,
+      failOnWorse,
+      isCompared: baseline !== null,
+      target: options.target === null ? null : target.url,
+      codeSha256: codeSha256(),
+    },
+    patterns: journeys.map(measuredPattern),
+    sessions: [],
+    outages: readOutages(options.out, RESULTS_DIR),
+    verdict: { valid: false, reasons: [] },
+  };
+}
+
+/** Two labs must not write one run. The lock of a killed lab is free at once. */
+async function lockRun(folder: string): Promise<FolderLock> {
+  mkdirSync(folder, { recursive: true });
+  const lock = await tryLockFolder(folder);
+  if (lock !== null) return lock;
+  throw new OptionError(
+    `Another lab is still measuring the run in ${folder}. Wait until it ends, or stop it.`,
+  );
+}
+
+async function storeReport(folder: string, run: Run, baseline: Run | null): Promise<void> {
   // The library of the charts takes half a second to load, for which nobody should wait at the start.
   const { writeReport } = await import("./report/write-report.ts");
   writeReport(folder, run, baseline);
@@ -112,16 +239,14 @@ function mayGoAhead(
   return isAgreed;
 }
 
-/** Reads the run of `--compare`: a run.json, its folder, or the name of a folder of results. */
-function readBaseline(name: string, out: string): Run {
+/** `name` is a run.json, its folder, or the name of a folder in `out`. */
+function findRun(option: string, name: string, out: string): string {
   const candidates = [name, join(name, RUN_FILE), join(out, name, RUN_FILE)];
   const path = candidates.find((candidate) => candidate.endsWith(".json") && existsSync(candidate));
-  if (path === undefined) {
-    throw new OptionError(
-      `--compare: there is no run "${name}". Use the name of a folder in ${out}, or the path of a run.json.`,
-    );
-  }
-  return readRun(path);
+  if (path !== undefined) return resolve(path);
+  throw new OptionError(
+    `${option}: there is no run "${name}". Use the name of a folder in ${out}, or the path of a run.json.`,
+  );
 }
 
 /** `20261122-101500-1f2e`: sorts by time; the random part separates runs of the same second. */

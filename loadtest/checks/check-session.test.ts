@@ -45,6 +45,7 @@ describe("the failures of a pattern", () => {
     status: 200,
     trips: 1,
     storeRequests: 1,
+    objectTrips: 0,
     history: [],
     error,
   });

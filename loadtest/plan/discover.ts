@@ -6,7 +6,7 @@
  * lab never runs the code of a journey in its own process.
  */
 import { execFile } from "node:child_process";
-import { readdirSync } from "node:fs";
+import { existsSync, readdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
@@ -65,6 +65,18 @@ export async function discoverJourneys(dir: string = JOURNEYS_DIR): Promise<Disc
     .map((meta, place) => ({ path: files[place] ?? "", meta: checked(meta, files[place] ?? "") }));
   const order = PATTERNS.map((pattern): string => pattern.id);
   return journeys.toSorted((a, b) => order.indexOf(a.meta.pattern) - order.indexOf(b.meta.pattern));
+}
+
+/** The journeys that measure a pattern beside an SDK, for those of `journeys` that have one. */
+export async function discoverSdkJourneys(
+  journeys: readonly DiscoveredJourney[],
+): Promise<DiscoveredJourney[]> {
+  const dir = join(JOURNEYS_DIR, "sdk");
+  const hasOne = ({ meta }: DiscoveredJourney) =>
+    existsSync(join(dir, `${meta.pattern}${CODE_EXTENSION}`));
+  const patterns = journeys.filter(hasOne).map(({ meta }) => meta.pattern);
+  if (patterns.length === 0) return [];
+  return (await discoverJourneys(dir)).filter(({ meta }) => patterns.includes(meta.pattern));
 }
 
 function checked(meta: unknown, file: string): JourneyMeta {

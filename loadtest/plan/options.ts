@@ -104,6 +104,11 @@ const COMMAND = {
       value: "RUN",
       help: "earlier run (folder name or run.json) to compare with",
     },
+    resume: {
+      kind: "text",
+      value: "RUN",
+      help: "interrupted or disturbed run (folder name or run.json) to complete, with its original options",
+    },
     "fail-on-worse": {
       kind: "flag",
       help: "exit with 4 if anything is worse than in the --compare run",
@@ -119,6 +124,7 @@ const COMMAND = {
   more: `Examples:
   ${withArguments(USAGE, "--tier all")}
   ${withArguments(USAGE, "--tier heavy --pattern leaderboard --compare 20261122-101500-1f2e")}
+  ${withArguments(USAGE, "--resume 20261122-101500-1f2e")}
   ${withArguments(USAGE, "--target https://kv.example.com --key KEY --yes")}
   ${withArguments(USAGE, '--slo "p95<20ms" --compare 20261122-101500-1f2e --fail-on-worse')}
 
@@ -126,7 +132,8 @@ Exit codes:
   0  the run is valid
   1  the run is invalid, a pattern failed, or the lab could not finish. With
      --fail-on-worse also: the earlier run's numbers cannot be trusted
-  2  invalid arguments, a target that is unreachable or rejects the key, or --yes is missing
+  2  invalid arguments, a target that is unreachable or rejects the key, --yes is missing,
+     or the run cannot be resumed
   3  --slo was given, and a pattern misses it with one caller
   4  --fail-on-worse was given, and something is worse`,
 } as const satisfies CommandSpec<Record<string, OptionSpec>>;
@@ -148,6 +155,7 @@ export interface LabOptions {
   readonly isLimitGiven: boolean;
   readonly out: string;
   readonly compare: string | null;
+  readonly resume: string | null;
   /** Only with `compare`. */
   readonly failOnWorse: boolean;
   readonly data: string;
@@ -159,8 +167,17 @@ export class OptionError extends Error {
   override readonly name = "OptionError";
 }
 
+/** A run does not store these. */
+const WITH_RESUME = ["resume", "key", "yes", "out", "data"];
+
 export function readLabOptions(argv?: readonly string[]): LabOptions {
-  const { options } = readCommandLine(COMMAND, argv);
+  const { options, given } = readCommandLine(COMMAND, argv);
+  const fixed = [...given].find((name) => !WITH_RESUME.includes(name));
+  if (options.resume !== null && fixed !== undefined) {
+    throw new OptionError(
+      `--${fixed} cannot be used with --resume, which keeps the run's original options.`,
+    );
+  }
   const { tier, pattern, vus, slo, "fail-on-worse": failOnWorse, ...rest } = options;
   if (vus < 1 || vus > VUS_MAX)
     throw new OptionError(`--vus must be between 1 and ${VUS_MAX}, not ${vus}.`);
@@ -186,7 +203,7 @@ export function readLabOptions(argv?: readonly string[]): LabOptions {
 }
 
 /** Without a target the variable is ignored: the local stack has its own key. */
-function keyOfEnvironment(target: string | null): string | null {
+export function keyOfEnvironment(target: string | null): string | null {
   const key = process.env[KEY_VARIABLE];
   return target === null || key === undefined || key === "" ? null : key;
 }

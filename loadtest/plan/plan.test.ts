@@ -3,7 +3,8 @@ import type { DiscoveredJourney } from "./discover.ts";
 import { DEFAULT_LIMIT } from "./options.ts";
 import { drive, planSessions, requestsAtMost, type WantedLoad } from "./plan.ts";
 
-const journeys = (count: number) => Array.from({ length: count }, () => ({}) as DiscoveredJourney);
+const journeys = (count: number) =>
+  Array.from({ length: count }, () => ({ meta: {} }) as DiscoveredJourney);
 const options = { tiers: ["light" as const], vus: 2, limit: DEFAULT_LIMIT, repeats: null };
 
 describe("the plan of a run", () => {

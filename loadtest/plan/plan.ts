@@ -9,6 +9,7 @@ import { STEADY_PARTS, TIERS, type TierId, WORKING_PART } from "../protocol/tier
 import type { Load, Run } from "../run-file/schema.ts";
 import { highest, holdsLimit } from "../statistics/capacity.ts";
 import { singleLoad, sumOf } from "../statistics/load-numbers.ts";
+import { SDK_NAME } from "../statistics/sdk-comparison.ts";
 import type { DiscoveredJourney } from "./discover.ts";
 import { type LabOptions, usualRepeats } from "./options.ts";
 
@@ -29,6 +30,10 @@ export interface WantedLoad {
 export type SendLoad = (wanted: WantedLoad) => Promise<Load>;
 
 export interface PlannedSession extends Pick<LabOptions, "tiers" | "vus" | "limit"> {
+  /** Its position in the plan. */
+  readonly step: number;
+  /** For people: `leaderboard, repeat 2`. */
+  readonly name: string;
   readonly journey: DiscoveredJourney;
   readonly repeat: number;
   readonly repeats: number;
@@ -36,10 +41,13 @@ export interface PlannedSession extends Pick<LabOptions, "tiers" | "vus" | "limi
   readonly hasWarmup: boolean;
   /** It has only one load: the heavier tiers. */
   readonly isLong: boolean;
+  /** It has only one load, in which our limiter and `@upstash/ratelimit` take turns. */
+  readonly isSdk: boolean;
 }
 
 /** Afterwards the code is compiled and the connections to the stores are open. */
 const WARMUP: WantedLoad = { kind: "warm-up", callers: 8, requests: 2_000, forMs: 800 };
+const SDK_TIERS: TierId[] = ["light"];
 const LEVEL_MS = 600;
 /** No callers are added once the limit is broken and an answer takes so long: soon the service would refuse requests. */
 const OVERLOADED_MS = 1_000;
@@ -53,11 +61,14 @@ const STEADY_MS_MAX = 4_000;
 /**
  * The patterns take turns, so that a machine that gets slower treats all alike. Only the lightest tier is repeated. The heavier
  * ones get a last session of their own, so they change no other number.
+ *
+ * @param sdkJourneys comparisons with an SDK, which are part of each repeat
  */
 export function planSessions(
   journeys: readonly DiscoveredJourney[],
   options: Pick<LabOptions, "tiers" | "vus" | "limit" | "repeats">,
   isRemote: boolean,
+  sdkJourneys: readonly DiscoveredJourney[] = [],
 ): PlannedSession[] {
   const { vus, limit } = options;
   const repeats = options.repeats ?? usualRepeats(journeys.length, isRemote);
@@ -69,7 +80,25 @@ export function planSessions(
   ];
   // The Worker of a deployment runs already, and its requests cost money.
   const same = { repeats, vus, limit, hasWarmup: !isRemote };
-  return rounds.flatMap((round) => journeys.map((journey) => ({ journey, ...round, ...same })));
+  const sessions = rounds.flatMap((round) => [
+    ...journeys.map((journey) => ({ journey, ...round, isSdk: false })),
+    ...(round.isLong ? [] : sdkJourneys).map((journey) => ({
+      journey,
+      ...round,
+      tiers: SDK_TIERS,
+      isSdk: true,
+    })),
+  ]);
+  return sessions.map((session, step) => ({ ...session, ...same, step, name: nameOf(session) }));
+}
+
+function nameOf({
+  journey,
+  repeat,
+  isLong,
+  isSdk,
+}: Pick<PlannedSession, "journey" | "repeat" | "isLong" | "isSdk">): string {
+  return `${isSdk ? SDK_NAME : journey.meta.pattern}, ${isLong ? "heavier tiers" : `repeat ${repeat + 1}`}`;
 }
 
 /** Sends the loads of a session. */
@@ -77,7 +106,7 @@ export async function drive(send: SendLoad, plan: PlannedSession): Promise<void>
   const { hasWarmup, tiers, vus, limit } = plan;
   if (hasWarmup) await send(WARMUP);
   const levels = [await send({ kind: "response", tiers, callers: 1, requests: requestsOf(tiers) })];
-  if (plan.isLong) return;
+  if (plan.isLong || plan.isSdk) return;
   for (const callers of levelsUpTo(vus)) {
     const bounds = { forMs: LEVEL_MS, requests: LEVEL_REQUESTS_MAX };
     const level = await send({ kind: "capacity", callers, ...bounds });
@@ -97,8 +126,8 @@ export async function drive(send: SendLoad, plan: PlannedSession): Promise<void>
 }
 
 /** The most requests that a session sends. Each caller opens its connection with one more. */
-export function requestsAtMost({ hasWarmup, isLong, tiers, vus }: PlannedSession): number {
-  const callers = isLong ? [] : [...levelsUpTo(vus), ...STEADY_PARTS.map(() => vus)];
+export function requestsAtMost({ hasWarmup, isLong, isSdk, tiers, vus }: PlannedSession): number {
+  const callers = isLong || isSdk ? [] : [...levelsUpTo(vus), ...STEADY_PARTS.map(() => vus)];
   const timed = sumOf(callers, (count) => count + LEVEL_REQUESTS_MAX);
   return (hasWarmup ? WARMUP.requests + WARMUP.callers : 0) + requestsOf(tiers) + timed;
 }

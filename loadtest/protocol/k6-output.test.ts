@@ -27,6 +27,7 @@ const record: fc.Arbitrary<RequestRecord> = fc.record({
   status: fc.constantFrom(0, 200, 503),
   error: fc.option(fc.stringMatching(/^[a-z0-9_]{1,30}$/), { nil: null }),
   trips: fc.integer({ min: -1, max: 9 }),
+  objectTrips: fc.nat({ max: 9 }),
   storeRequests: fc.integer({ min: -1, max: 9 }),
   history: fc.array(observation, { maxLength: 12 }),
 });

@@ -3,15 +3,15 @@
  * The lines that a journey prints while k6 runs. The lab reads them.
  *
  * ```
- * r,index,startMs,elapsedMs,durationUs,operation,status,error,trips,storeRequests,history
+ * r,index,startMs,elapsedMs,durationUs,operation,status,error,trips,storeRequests,objectTrips,history
  * f,{"name":…,"checked":…,"violations":[…]}             a result of the verification
  * o,atMs,history        writes before the load, acknowledged by atMs; or reads after it, begun at atMs
  * s,["…"]               what the setup obtained from the service
  * ```
  *
  * `index` is the number of the request in the load, and `operation` its index in the operations of the journey. `error` is empty
- * or a code without commas. `trips` and `storeRequests` come from the header `Kv-Cost` (-1 without one). `history` lists what the
- * request read or wrote: `w|key|version|token` or `r|…`, joined by `;`.
+ * or a code without commas. `trips` and `storeRequests` come from the header `Kv-Cost` (-1 without one), `objectTrips` from
+ * `Kv-Object-Trips`. `history` lists what the request read or wrote: `w|key|version|token` or `r|…`, joined by `;`.
  */
 
 /** One value that a request read or wrote. The versions of a key are numbers that only grow. */
@@ -40,6 +40,7 @@ export interface RequestRecord {
   readonly error: string | null;
   readonly trips: number;
   readonly storeRequests: number;
+  readonly objectTrips: number;
   readonly history: readonly Observation[];
 }
 
@@ -76,8 +77,8 @@ const NOTES_MAX = 20;
 
 export function requestLine(record: RequestRecord): string {
   const { index, startMs, elapsedMs, durationUs, operation, status, error } = record;
-  const { trips, storeRequests, history } = record;
-  return `r,${index},${startMs},${elapsedMs},${durationUs},${operation},${status},${error ?? ""},${trips},${storeRequests},${historyText(history)}`;
+  const { trips, storeRequests, objectTrips, history } = record;
+  return `r,${index},${startMs},${elapsedMs},${durationUs},${operation},${status},${error ?? ""},${trips},${storeRequests},${objectTrips},${historyText(history)}`;
 }
 
 export const findingLine = (finding: Finding): string => `f,${JSON.stringify(finding)}`;
@@ -92,7 +93,7 @@ export function parseOutput(text: string): Output {
   for (const line of text.split("\n")) {
     const fields = line.split(",");
     const [kind, atMs, history = ""] = fields;
-    if (kind === "r" && fields.length === 11) output.records.push(parseRequest(fields));
+    if (kind === "r" && fields.length === 12) output.records.push(parseRequest(fields));
     else if (kind === "f" && line.endsWith("}")) output.findings.push(JSON.parse(line.slice(2)));
     else if (kind === "s" && line.endsWith("]")) output.obtained.push(...JSON.parse(line.slice(2)));
     else if (kind === "o") {
@@ -115,7 +116,8 @@ function parseRequest(fields: readonly string[]): RequestRecord {
     error: fields[7] === "" ? null : (fields[7] ?? null),
     trips: at(8),
     storeRequests: at(9),
-    history: parseHistory(fields[10] ?? ""),
+    objectTrips: at(10),
+    history: parseHistory(fields[11] ?? ""),
   };
 }
 

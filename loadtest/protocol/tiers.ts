@@ -1,5 +1,5 @@
 /**
- * The three loads of one caller, with the same numbers of requests as in the source article.
+ * The three loads of one caller, with the same numbers of requests as the reference figures (`report/reference-figures.ts`).
  */
 export const TIERS = [
   { id: "light", requests: 1_000 },

@@ -71,7 +71,7 @@ const within = (value: number | undefined, factor: number): Estimate | undefined
 export const figureNames = (patterns: readonly PatternResult[]): string[] => [
   callersText(callersOf(patterns)),
   "Capacity",
-  "A million cost",
+  "Price per million",
 ];
 
 /** Mean response time, capacity, and the range of prices in `docs/costs.md`. */

@@ -38,12 +38,12 @@ describe("the advice for a job", () => {
       ["rankings", "leaderboard"],
       ["API limits", "rate-limiting"],
       ["logins and carts", "session-store"],
-      ["faster reads of a database", "cache-aside"],
+      ["faster database reads", "cache-aside"],
       ["keys that survive the loss of a database", "quorum-consistency"],
       ["one worker at a time", "distributed-lock"],
       ["messages", "line-streams"],
       ["many small writes to sorted keys", "bloom-sstable"],
-      ["more than one Redis can take", "sharding-replica"],
+      ["more data than one Redis holds", "sharding-replica"],
     ]);
   });
 
@@ -185,7 +185,7 @@ describe("the patterns to avoid at a load", () => {
   });
 });
 
-describe("the guide of the source article", () => {
+describe("the ranking by need", () => {
   const { needs, reliability } = guideOf(whole);
 
   it("is there point by point", ({ expect }) => {

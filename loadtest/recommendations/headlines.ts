@@ -7,11 +7,13 @@ import type { Compared, ComparedMetric, Comparison } from "../statistics/compare
 import { limitText, percentText, rateText, timeText, whole } from "../statistics/format.ts";
 import type { Results } from "../statistics/results.ts";
 import type { Trust } from "../statistics/run-validity.ts";
+import { distanceNote } from "./distance.ts";
 import type { Avoid } from "./patterns-to-avoid.ts";
 
-/** `Trustworthy · 3 repeats · 3 % of the CPU used by others · 0 wrong answers of 120,000` */
+/** `Trustworthy · 3 repeats · 3 % of the CPU used by other programs · 0 wrong responses out of 120,000 · resumed once` */
 export function trustText(trust: Trust): string {
   const { isTrustworthy, repeats, othersPart, answers, wrongAnswers, violations } = trust;
+  const { resumed, discarded } = trust;
   return [
     isTrustworthy ? "Trustworthy" : "NOT TRUSTWORTHY",
     `${repeats} ${repeats === 1 ? "repeat" : "repeats"}`,
@@ -20,17 +22,23 @@ export function trustText(trust: Trust): string {
       : [`${percentText(othersPart)} of the CPU used by other programs`]),
     `${whole(wrongAnswers)} wrong responses out of ${whole(answers)}`,
     ...(violations === 0 ? [] : [`${whole(violations)} failed checks`]),
+    ...(resumed === 0 ? [] : [`resumed ${resumed === 1 ? "once" : `${resumed} times`}`]),
+    ...(discarded.length === 0
+      ? []
+      : [`${discarded.length} ${discarded.length === 1 ? "attempt" : "attempts"} discarded`]),
   ].join(" · ");
 }
 
 /** What the numbers beside the advice are, and what most often limited the capacity. */
-export function figuresNote({ limit, patterns, isDeployment }: Results): string {
+export function figuresNote(results: Results): string {
+  const { limit, patterns, isDeployment } = results;
   const causes = patterns.flatMap(({ capacity }) => capacity?.bottleneck ?? []);
   const count = (cause: string) => causes.filter((one) => one === cause).length;
   const [most] = causes.toSorted((a, b) => count(b) - count(a));
   const cause = most === undefined ? "" : `; bottleneck: mostly ${most}`;
   return [
-    `Times are averages, ${isDeployment ? "with the network" : "without a network: a deployment adds its round trips"}.`,
+    `Times are means, ${isDeployment ? "including the network" : "measured on loopback"}.`,
+    distanceNote(results),
     `Capacity: highest rate with ${limitText(limit)} in this test${cause}.`,
     "Prices: list price per million of the cheapest and the most expensive operation. Most of it is Redis commands, which a fixed plan does not charge for.",
     `Estimate your monthly bill, and compare alternatives: ${commandText("costs")}`,

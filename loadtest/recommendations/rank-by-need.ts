@@ -1,6 +1,6 @@
 /**
  * @module
- * Ranks the patterns by the source article's criteria: five needs, and reliability. A ranking is not a recommendation.
+ * Ranks the patterns by five needs, and by reliability. A ranking is not a recommendation.
  */
 import type { PatternId } from "../../shared/patterns.ts";
 import { rateText, timeText } from "../statistics/format.ts";

@@ -2,6 +2,7 @@
 
 import type { Comparison } from "../statistics/compare.ts";
 import { type Advice, figureNames } from "./advice.ts";
+import { distanceFigures, distanceNames } from "./distance.ts";
 import type { Guide } from "./guide.ts";
 import { avoidText, changedText, changeText, figuresNote, trustText } from "./headlines.ts";
 import { type PatternSummary, type Summary, summaryOf } from "./summary-json.ts";
@@ -19,14 +20,15 @@ export function summaryFiles(guide: Guide): ReadonlyMap<string, string> {
 /** The first screen of the report, for the description of a pull request. */
 function summaryMarkdown({ results, jobs, avoid, comparison }: Guide): string {
   const { run } = results;
+  const figures = [...figureNames(results.patterns), ...distanceNames(results)];
   const paragraphs = [
     `**Load lab: ${escaped(trustText(results.trust))}**`,
     list(results.trust.doubts),
     comparison === null ? "" : changes(comparison),
     [
-      row(["I need …", "Take", "Why", "Alternative", ...figureNames(results.patterns)]),
-      "|---|---|---|---|--:|--:|--:|",
-      ...jobs.map((job) => row(cells(job))),
+      row(["I need …", "Take", "Why", "Alternative", ...figures]),
+      `|---|---|---|---|${"--:|".repeat(figures.length)}`,
+      ...jobs.map((job) => row([...cells(job), ...distanceFigures(results, job.take)])),
     ].join("\n"),
     avoid.length === 0 ? "" : `**Avoid**\n\n${list(avoid.map(avoidText))}`,
     escaped(figuresNote(results)),

@@ -26,6 +26,9 @@ export interface Summary {
   readonly valid: boolean;
   readonly reasons: readonly string[];
   readonly repeats: number;
+  /** How often the run was continued with `--resume`. */
+  readonly resumed: number;
+  readonly discardedAttempts: number;
   /** The limit for response times that defines the capacity. */
   readonly limit: Run["limit"];
   readonly patterns: readonly PatternSummary[];
@@ -53,6 +56,8 @@ export interface PatternSummary {
   readonly p50Ms: number | null;
   readonly p95Ms: number | null;
   readonly p99Ms: number | null;
+  /** Sequential calls to stores and Durable Objects per request. */
+  readonly roundTrips: number | null;
   /** Right answers per second while the limit holds. `null`: it breaks with one caller, or was not measured. */
   readonly capacityPerSecond: Interval | null;
   /** P99 at 70 % of the capacity. */
@@ -95,6 +100,8 @@ export function summaryOf({ results, comparison, ...guide }: Guide): Summary {
     valid: run.verdict.valid,
     reasons: run.verdict.reasons,
     repeats: trust.repeats,
+    resumed: trust.resumed,
+    discardedAttempts: trust.discarded.length,
     limit,
     patterns: patterns.map(patternSummary),
     jobs: guide.jobs.map(({ id, need, take, instead }) => ({
@@ -118,6 +125,7 @@ function patternSummary(result: PatternResult): PatternSummary {
     p50Ms: orNull(response?.p50Ms?.value),
     p95Ms: orNull(response?.p95Ms?.value),
     p99Ms: orNull(response?.p99Ms?.value),
+    roundTrips: result.roundTrips?.isLowerBound ? null : orNull(result.roundTrips?.mean),
     capacityPerSecond: interval(result.capacity?.perSecond),
     p99AtWorkMs: orNull(atWork(result)?.p99Ms?.value),
     answers: result.answers,

@@ -1,6 +1,9 @@
 /** @module The first screen of the report for the terminal, at most 100 columns wide. */
 import type { Comparison } from "../statistics/compare.ts";
+import { timeText } from "../statistics/format.ts";
+import type { Results } from "../statistics/results.ts";
 import { type Advice, figureNames } from "./advice.ts";
+import { distanceText } from "./distance.ts";
 import type { Guide } from "./guide.ts";
 import { avoidText, changedText, changeText, figuresNote, trustText } from "./headlines.ts";
 
@@ -19,20 +22,30 @@ export function guideText(guide: Guide): string {
     ...results.trust.doubts.flatMap((doubt) => wrapped(doubt, "  ")),
     "",
     row("I need …", "Take", figureNames(results.patterns)),
-    ...guide.jobs.flatMap(jobLines),
+    ...guide.jobs.flatMap((job) => jobLines(job, results)),
     "",
     ...wrapped(figuresNote(results), ""),
     "",
+    ...labelled(
+      "LIMITERS",
+      results.limiters.map(({ name, meanMs }) => `${name}: ${timeText(meanMs.value)} per check`),
+    ),
     ...labelled("AVOID", avoid),
     ...(comparison === null ? [] : labelled("CHANGED", changeLines(comparison))),
   ].join("\n");
 }
 
-const jobLines = ({ need, take, reason, figures, instead, otherwise }: Advice): string[] => [
+const jobLines = (
+  { need, take, reason, figures, instead, otherwise }: Advice,
+  results: Results,
+): string[] => [
   row(need, take ?? "nothing", figures),
   ...[
     reason,
-    ...instead.map(({ pattern, difference }) => `Or ${pattern}: ${difference}`),
+    ...(take === null ? [] : [distanceText(results, take)]),
+    ...instead.map(
+      ({ pattern, difference }) => `Or ${pattern}: ${difference} ${distanceText(results, pattern)}`,
+    ),
     `Alternative: ${otherwise}`,
   ].flatMap((text) => wrapped(text, "  ")),
 ];

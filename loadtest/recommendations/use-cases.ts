@@ -56,8 +56,8 @@ export const JOBS: readonly Job[] = [
   },
   {
     id: "database-reads",
-    need: "faster reads of a database",
-    patterns: [["cache-aside", "Its own writes show at once, other programs' within 90 s."]],
+    need: "faster database reads",
+    patterns: [["cache-aside", "Its own writes are visible immediately, others within 90 s."]],
     otherwise: product("cache-aside", "the data rarely changes"),
   },
   {
@@ -98,7 +98,7 @@ export const JOBS: readonly Job[] = [
   },
   {
     id: "beyond-one-redis",
-    need: "more than one Redis can take",
+    need: "more data than one Redis holds",
     patterns: [
       ["sharding-replica", "Add databases without downtime. Losing one can lose its last writes."],
     ],

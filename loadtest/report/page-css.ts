@@ -20,12 +20,12 @@ const TEXT = [
 
 const FIRST_SCREEN = [
   ".verdict{border-left:5px solid var(--good);background:var(--panel);padding:6px 12px;margin:12px 0}",
-  ".example{border:2px solid var(--article);padding:6px 12px;margin:0 0 14px}",
+  ".example{border:2px solid var(--reference);padding:6px 12px;margin:0 0 14px}",
   ".verdict.invalid{border-color:var(--bad)}",
   "#jobs tbody th{font-weight:400;white-space:normal}",
-  "#jobs thead th:first-child{width:14%}#jobs thead th:nth-child(2){width:29%}",
+  "#jobs thead th:first-child{width:12%}#jobs thead th:nth-child(2){width:26%}",
   "#jobs td.number{font-weight:600}#jobs small{font-size:.9em}",
-  "@media (max-width:900px){#jobs td:nth-child(5){white-space:normal;min-width:6.5em}}",
+  "@media (max-width:1000px){#jobs th,#jobs td{padding-right:8px}#jobs td:nth-last-child(2){white-space:normal}}",
   "#needs thead th:last-child,#uses thead th:last-child{width:45%}",
   ".callout details,.callout summary{border:0;padding:0;font-weight:400}",
   ".callout{border-top:1px solid var(--grid);margin:8px 0 0;padding:8px 0 0}",

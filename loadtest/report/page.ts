@@ -10,19 +10,16 @@ import type { Chart } from "./charts/draw.ts";
 import { chartFile, figure } from "./figures.ts";
 import { element, type Markup, trusted } from "./markup.ts";
 import { pageCss } from "./page-css.ts";
-import { articleSection, chartsNote } from "./sections/article-comparison.ts";
+import { discardedSection, partsSection } from "./sections/attempts.ts";
 import { comparisonSection } from "./sections/comparison.ts";
 import { guideSections } from "./sections/guide.ts";
 import { machineSection } from "./sections/machine.ts";
 import { numbersSections } from "./sections/numbers.ts";
+import { chartsNote, referenceSection } from "./sections/reference-comparison.ts";
+import { sdkSection } from "./sections/sdk-comparison.ts";
 import { firstScreen } from "./sections/summary.ts";
 import { section } from "./sections/table.ts";
-import {
-  discardedSection,
-  errorsSection,
-  reliabilitySection,
-  verificationSection,
-} from "./sections/verification.ts";
+import { errorsSection, reliabilitySection, verificationSection } from "./sections/verification.ts";
 import { themeCss } from "./theme.ts";
 
 export interface Report {
@@ -65,6 +62,7 @@ function pageBody(guide: Guide, charts: readonly Chart[]): Markup {
     {},
     firstScreen(guide),
     ...guideSections(guide),
+    sdkSection(results),
     section(
       "charts",
       "Charts",
@@ -75,12 +73,13 @@ function pageBody(guide: Guide, charts: readonly Chart[]): Markup {
       "details",
       "Details",
       comparison && comparisonSection(comparison),
-      discardedSection(results.trust),
+      partsSection(results),
+      discardedSection(results),
       errorsSection(patterns),
       reliabilitySection(guide),
       verificationSection(patterns),
       ...numbersSections(patterns),
-      articleSection(patterns),
+      referenceSection(patterns),
       machineSection(run),
     ),
   );

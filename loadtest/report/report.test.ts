@@ -45,12 +45,12 @@ const firstScreenOf = (html: string): string => html.slice(0, html.indexOf("<h2>
 const NO_NUMBER = /NaN|Infinity|undefined|null/;
 
 describe("the report", () => {
-  it("shows a pattern that the article does not have, without figures of it", ({ expect }) => {
+  it("shows a pattern that the reference does not have, without figures of it", ({ expect }) => {
     const run = JSON.parse(JSON.stringify(small).replaceAll('"cache-aside"', '"counter"'));
     const { html, svgs } = report(run, null);
     expect(svgs.get("1-throughput.svg")).toContain("counter");
     expect(html).not.toMatch(NO_NUMBER);
-    const beside = html.slice(html.indexOf("This run compared with the source article"));
+    const beside = html.slice(html.indexOf("This run compared with the reference figures"));
     expect(beside.match(/>(leaderboard|counter)</g)).toEqual([">leaderboard<"]);
   });
 
@@ -166,6 +166,36 @@ describe("the report", () => {
     }
   });
 
+  it("calculates times for distant stores from the measured round trips", ({ expect }) => {
+    const sessions = small.sessions.map((session) => ({
+      ...session,
+      loads: session.loads.map((load) => ({
+        ...load,
+        roundTrips: 1.5,
+        requests: { ...load.requests, durationUs: load.requests.durationUs.map(() => 2_000) },
+      })),
+    }));
+    expect(firstScreenOf(report({ ...small, sessions }, null).html)).toMatch(
+      /"Round trips">1.50<.*?"Calculated: stores 5 \/ 100 ms away">9.5 \/ 152 ms</,
+    );
+    // Earlier runs did not count calls to Durable Objects.
+    expect(firstScreenOf(report(small, null).html)).toContain('"Round trips">≥ 1.00<');
+  });
+
+  it("shows the SDK beside our limiter, and leaves the patterns' numbers alone", ({ expect }) => {
+    const outcomes = [0, 1].map((operation) => ({ operation, status: 200, error: null }));
+    const requests = { endStepMs: [1, 3], durationUs: [1_000, 3_000], outcome: [0, 1], outcomes };
+    const sdkSessions = small.sessions.map((session) => ({
+      ...session,
+      loads: session.loads.slice(0, 1).map((load) => ({ ...load, requests })),
+    }));
+    const { html, summaries } = report({ ...small, sdkSessions }, null);
+    expect(html).toMatch(
+      />rate-limiting<\/th>.*?"Mean, ms">1<.*?>@upstash\/ratelimit<\/th>.*?"Mean, ms">3</,
+    );
+    expect(summaries).toEqual(report(small, null).summaries);
+  });
+
   it("says at the top why its numbers cannot be trusted", ({ expect }) => {
     const first = firstScreenOf(report(syntheticRun({ disturbed: "cache-aside" }), null).html);
     expect(first).toContain("NOT TRUSTWORTHY");
@@ -207,7 +237,7 @@ describe("the guide below the first screen", () => {
     report(syntheticRun({ patterns, failing }), null).html.split("<section").slice(2);
   const [stores, , uses, cautions, , details] = partsOf("quorum-consistency");
 
-  it("has the uses and the cautions of the source article", ({ expect }) => {
+  it("has the uses and the cautions", ({ expect }) => {
     expect(uses).toMatch(/Web application.*API gateway.*Games.*Finance.*Distributed database/);
     expect(cautions).toMatch(/fencing token.*noeviction/);
   });
@@ -223,7 +253,7 @@ describe("the guide below the first screen", () => {
   it("gives one time for a lost node, and the measured one only with its cause", ({ expect }) => {
     expect(stores).toMatch(/writes wait 1 to 3 s.*until you promote a replica/);
     expect(stores).not.toContain("4.2 s");
-    expect(details).toContain('"After a kill">4.2 s<');
+    expect(details).toContain('"Outage after a kill">4.2 s<');
   });
 });
 

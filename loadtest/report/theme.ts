@@ -9,7 +9,7 @@ const LIGHT = {
   bad: "#b3261e",
   main: "#0b67a8",
   second: "#8fc1e3",
-  article: "#c2500a",
+  reference: "#c2500a",
 };
 
 const DARK: typeof LIGHT = {
@@ -22,7 +22,7 @@ const DARK: typeof LIGHT = {
   bad: "#ff7b72",
   main: "#5eb0ef",
   second: "#2a5f8c",
-  article: "#ff9d5c",
+  reference: "#ff9d5c",
 };
 
 const variables = (palette: typeof LIGHT): string =>

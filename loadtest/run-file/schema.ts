@@ -5,7 +5,8 @@
  *
  * 1. It contains no absolute path, no key, no token and no stored value.
  * 2. It contains every single request, in columns (see `requests`), so any statistic can be computed later.
- * 3. If the meaning of a field changes, `version` rises. Runs of version 1 (`version-1.ts`) are converted when they are read.
+ * 3. If the format changes, `version` rises. Version 2 lacks the fields marked "Since version 3". Runs of version 1
+ *    (`version-1.ts`) are converted when they are read.
  */
 import * as z from "zod";
 import { PATTERNS } from "../../shared/patterns.ts";
@@ -13,7 +14,7 @@ import { CONSISTENCY_LEVELS } from "../protocol/journey-meta.ts";
 import { TIER_IDS } from "../protocol/tiers.ts";
 
 export const RUN_FORMAT = "edge-kv-patterns/run";
-export const RUN_VERSION = 2;
+export const RUN_VERSION = 3;
 
 const patternId = z.enum(PATTERNS.map((pattern) => pattern.id));
 const count = z.int().nonnegative();
@@ -75,6 +76,8 @@ const load = z.strictObject({
   plannedMs: z.number().positive().nullable(),
   /** Older runs only: k6 also sent a ping to the lab before every fifth request of a single caller. */
   pingUs: z.number().positive().nullable().optional(),
+  /** Since version 3, of `response` loads: the mean of sequential calls to stores and Durable Objects. `null`: not reported. */
+  roundTrips: z.number().nonnegative().nullable().optional(),
   /** Start of the load on the clock of `resources.timesMs`. */
   startMs: z.number(),
   requests,
@@ -155,8 +158,11 @@ const session = z.strictObject({
   failures: z.array(z.string()),
   /** Why the numbers cannot be trusted, such as another program that used the CPU. One sentence for each. */
   doubts: z.array(z.string()),
-  /** Why earlier attempts at this session were thrown away. */
-  discarded: z.array(z.string()),
+  /** Version 2 only: why earlier attempts at this session were discarded. */
+  discarded: z.array(z.string()).optional(),
+  /** Since version 3: its position in the plan, and the index of the part that measured it. */
+  step: count.optional(),
+  part: count.optional(),
 });
 
 const verdict = z.strictObject({
@@ -194,9 +200,47 @@ export const outageSchema = z.strictObject({
   commit: z.string().nullable(),
 });
 
+/** What `--resume` needs besides the run's seed, limit and patterns. */
+const settings = z.strictObject({
+  tiers: z.array(z.enum(TIER_IDS)).readonly(),
+  repeats: z.int().positive().nullable(),
+  vus: z.int().positive(),
+  isLimitGiven: z.boolean(),
+  failOnWorse: z.boolean(),
+  /** Whether the folder has a `baseline.json`. */
+  isCompared: z.boolean(),
+  /** The origin of `--target`. */
+  target: z.string().nullable(),
+  /** Identifies what the commit does not: uncommitted code, or the build of an installed package. */
+  codeSha256: z.string(),
+});
+
+/** A session of the plan. */
+const planned = z.strictObject({
+  step: count,
+  /** For people: `leaderboard, repeat 2`. */
+  name: z.string(),
+});
+
+/** One invocation of the lab: the first, or one with `--resume`. */
+const part = z.strictObject({
+  startedAt: z.iso.datetime(),
+  /** When it last wrote this file. */
+  savedAt: z.iso.datetime(),
+  /** A part that has no process any more and still says `running` was killed. The next part records that. */
+  state: z.enum(["running", "finished", "stopped", "failed", "killed"]),
+  /** The attempt in progress. */
+  measuring: planned.nullable(),
+  calibrationMs: fingerprint.shape.calibrationMs,
+  busyBefore: fingerprint.shape.busyBefore,
+});
+
+/** An attempt at a session whose numbers are not in the run. `part` is the index of the part that made it. */
+const discardedAttempt = planned.extend({ part: count, reason: z.string() });
+
 export const runSchema = z.strictObject({
   format: z.literal(RUN_FORMAT),
-  version: z.literal(RUN_VERSION),
+  version: z.literal([2, RUN_VERSION]),
   id: z.string().regex(/^[\w.-]+$/),
   startedAt: z.iso.datetime(),
   seed: z.int(),
@@ -206,12 +250,20 @@ export const runSchema = z.strictObject({
   /** The limit that defines the capacity: this part of the requests must be faster than `ms`. */
   limit: z.strictObject({ quantile: z.number().gt(0).lt(1), ms: z.number().positive() }),
   patterns: z.array(pattern).min(1),
-  sessions: z.array(session).min(1),
+  sessions: z.array(session),
+  /** Since version 3: our limiter and `@upstash/ratelimit` in turns. They count towards no pattern's numbers. */
+  sdkSessions: z.array(session).optional(),
+  /** Since version 3. */
+  settings: settings.optional(),
+  parts: z.array(part).min(1).optional(),
+  discarded: z.array(discardedAttempt).optional(),
   outages: z.array(outageSchema),
   verdict,
 });
 
 export type Run = z.infer<typeof runSchema>;
+export type Settings = z.infer<typeof settings>;
+export type Part = z.infer<typeof part>;
 export type Session = z.infer<typeof session>;
 export type Load = z.infer<typeof load>;
 export type MeasuredPattern = z.infer<typeof pattern>;

@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, renameSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import * as z from "zod";
 import { commandText } from "../../local/command/install-location.ts";
@@ -46,8 +46,10 @@ export function readRun(path: string): Run {
   return parseRun(text, path);
 }
 
-/** Validates the run before writing, so that every stored run can be read. */
+/** Validates the run before writing, so that every stored run can be read. A crash leaves the old file or the new one. */
 export function writeRun(path: string, run: Run): void {
   mkdirSync(dirname(path), { recursive: true });
-  writeFileSync(path, `${JSON.stringify(runSchema.parse(run))}\n`);
+  const draft = `${path}.partial`;
+  writeFileSync(draft, `${JSON.stringify(runSchema.parse(run))}\n`, { flush: true });
+  renameSync(draft, path);
 }

@@ -4,7 +4,7 @@
  */
 import * as z from "zod";
 import { TIER_IDS } from "../protocol/tiers.ts";
-import { RUN_FORMAT, RUN_VERSION, type Run, runSchema, type Session } from "./schema.ts";
+import { RUN_FORMAT, type Run, runSchema, type Session } from "./schema.ts";
 
 const { shape: run } = runSchema;
 const { shape: session } = run.sessions.element;
@@ -49,7 +49,7 @@ const FAILURE = /^(?:errors and wrong answers|this does not hold|failed checks)/
 export const version1Schema = runSchema1.transform(
   ({ version: _, measurements, ...same }): Run => ({
     ...same,
-    version: RUN_VERSION,
+    version: 2,
     limit: LIMIT,
     sessions: measurements.map(sessionOf),
     outages: [],

@@ -7,6 +7,7 @@ import { spawn } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { exitWithThisProcess } from "../../local/supervisor/processes/exit-with-parent.ts";
 import type { DiscoveredJourney } from "../plan/discover.ts";
 import { type Output, parseOutput } from "../protocol/k6-output.ts";
 import { reportsRejectedSetup } from "../protocol/setup-failure.ts";
@@ -66,6 +67,7 @@ export async function runK6(
       killSignal: "SIGKILL",
     },
   );
+  exitWithThisProcess(child);
   let errors = "";
   const note = (text: unknown) => {
     errors = `${errors}${text}`.slice(-ERROR_TEXT_MAX);

@@ -12,6 +12,7 @@ import type { Output, RequestRecord } from "../protocol/k6-output.ts";
 import { toColumns } from "../run-file/requests.ts";
 import type { Load, Session } from "../run-file/schema.ts";
 import { callersText } from "../statistics/format.ts";
+import { mean } from "../statistics/quantile.ts";
 import { type GeneratorOptions, LoadFailedError, runK6 } from "./run-k6.ts";
 import { knownStack } from "./sampler/roles.ts";
 import { startSampler } from "./sampler/sampler.ts";
@@ -103,7 +104,6 @@ async function measure(options: SessionOptions, setUp: Output): Promise<Finished
     resources,
     failures,
     doubts: [...doubts, ...unjudged],
-    discarded: [],
   };
   return { session, notes: outputs.flatMap(({ notes }) => notes), pages: history.pages };
 }
@@ -172,8 +172,17 @@ function loadOf(wanted: WantedLoad, records: readonly RequestRecord[]): Load {
     part,
     plannedMs: forMs,
     startMs,
+    ...(kind === "response" ? { roundTrips: meanRoundTrips(records) } : {}),
     requests: toColumns(ended),
   };
+}
+
+/** Leaves out what the limiter rejected from memory: most callers of its journey are over their limit, and few real ones are. */
+function meanRoundTrips(records: readonly RequestRecord[]): number | null {
+  const counts = records
+    .filter(({ trips, status }) => trips >= 0 && status !== 429)
+    .map(({ trips, objectTrips }) => trips + objectTrips);
+  return counts.length === 0 ? null : mean(counts);
 }
 
 function costByOperation(records: readonly RequestRecord[]): Session["cost"] {

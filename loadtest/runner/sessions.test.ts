@@ -17,25 +17,20 @@ async function kept(timesMax: number, ...sessions: readonly Session[]) {
 }
 
 describe("a session that other programs disturb", () => {
-  it("is measured again, and says so", async ({ expect }) => {
-    expect(await kept(2, disturbed, quiet)).toMatchObject({
-      attempts: 2,
-      doubts: [],
-      discarded: [expect.stringMatching(/^other programs used 3\d % of/)],
-    });
+  it("is measured again", async ({ expect }) => {
+    expect(await kept(2, disturbed, quiet)).toMatchObject({ attempts: 2, doubts: [] });
   });
 
   it("is kept with its doubts if the run may measure no more", async ({ expect }) => {
     const { doubts } = disturbed;
     expect(await kept(2, disturbed, disturbed, disturbed)).toMatchObject({ attempts: 3, doubts });
-    expect(await kept(0, disturbed)).toMatchObject({ attempts: 1, doubts, discarded: [] });
+    expect(await kept(0, disturbed)).toMatchObject({ attempts: 1, doubts });
   });
 
   it("is measured again as long as the run can still be trustworthy, but not on a deployment", ({
     expect,
   }) => {
-    const saved = { ...quiet, discarded: Array(6).fill("other programs used 30 % of the CPU") };
-    expect(timesAgain({ isLong: false }, { kind: "local" }, [saved, saved])).toBe(6);
+    expect(timesAgain({ isLong: false }, { kind: "local" }, [quiet, quiet])).toBe(6);
     expect(timesAgain({ isLong: true }, { kind: "local" }, [])).toBe(2);
     expect(timesAgain({ isLong: false }, { kind: "local" }, [quiet, disturbed])).toBe(0);
     expect(timesAgain({ isLong: false }, { kind: "remote" }, [])).toBe(0);
@@ -48,6 +43,6 @@ describe("a session that other programs disturb", () => {
   });
 
   it("is measured once if nothing disturbs it", async ({ expect }) => {
-    expect(await kept(2, quiet)).toMatchObject({ attempts: 1, discarded: [] });
+    expect(await kept(2, quiet)).toMatchObject({ attempts: 1 });
   });
 });

@@ -7,71 +7,100 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { type Progress, progressLine } from "../../local/command/progress-line.ts";
-import { RunStoppedError } from "../../local/command/stop-signals.ts";
+import { throwIfStopped } from "../../local/command/stop-signals.ts";
 import { disturbedPart } from "../checks/check-session.ts";
+import type { DiscoveredJourney } from "../plan/discover.ts";
 import { drive, type PlannedSession, type WantedLoad } from "../plan/plan.ts";
+import { needsMeasuring } from "../plan/resume.ts";
 import { TIERS } from "../protocol/tiers.ts";
+import type { Journal } from "../run-file/journal.ts";
 import type { Session } from "../run-file/schema.ts";
-import { percent, whole } from "../statistics/format.ts";
+import { whole } from "../statistics/format.ts";
 import { singleLoad } from "../statistics/load-numbers.ts";
 import { OTHERS_MAX } from "../statistics/resources.ts";
+import { SDK_NAME } from "../statistics/sdk-comparison.ts";
 import { LoadFailedError } from "./run-k6.ts";
 import { runSession } from "./run-session.ts";
 import { requireAnswer, type Target } from "./target.ts";
 
-/** How often a session is measured again, to wait out a busy neighbour. A short one takes 20 s, a long one minutes. */
+/** How often a session is measured again, to wait out a busy neighbor. A short one takes 20 s, a long one minutes. */
 const AGAIN_MAX = { short: 6, long: 2 } as const;
+
+const K6_ENDED_EARLY = "k6 ended early, so no load has a result";
 
 export interface SessionsContext {
   readonly k6Path: string;
   readonly target: Target;
   readonly runId: string;
   readonly seed: number;
-  /** The folder of the run. It is created when there is something to store. */
+  /** The folder of the run. */
   readonly folder: string;
+  readonly journal: Journal;
 }
 
-export interface MeasuredSessions {
-  readonly sessions: readonly Session[];
-  /** Why the run ended before all sessions were measured; `null`: it did not. */
-  readonly stopped: unknown;
-}
-
+/**
+ * Measures the sessions of the plan that the journal lacks or cannot trust.
+ *
+ * @throws whatever ends the run early, such as `RunStoppedError`
+ */
 export async function measureSessions(
   plan: readonly PlannedSession[],
   context: SessionsContext,
   say: (line: string) => void,
   signal: AbortSignal,
-): Promise<MeasuredSessions> {
-  const sessions: Session[] = [];
-  const failed = new Set<string>();
-  for (const [place, planned] of plan.entries()) {
-    const { pattern } = planned.journey.meta;
-    if (failed.has(pattern)) continue;
-    const progress = progressLine(`${place + 1}/${plan.length} ${pattern}`);
-    progress.show("preparing");
-    const attempt = (again: number) => {
-      const runId = `${context.runId}-${place}${again === 0 ? "" : `-${again}`}`;
-      return measureOnce(planned, { ...context, runId }, progress, signal);
-    };
-    try {
-      const timesMax = timesAgain(planned, context.target, sessions);
-      const session = await undisturbed(attempt, timesMax, say);
-      sessions.push(session);
-      progress.end();
-      say(describeSession(session, planned));
-      if (isCutShort(session)) failed.add(pattern);
-    } catch (error) {
-      progress.end();
-      if (!(error instanceof LoadFailedError)) return { sessions, stopped: error };
-      if (error.isRefused) failed.add(pattern);
-      sessions.push(withoutLoads(planned, error));
-      say(`  ${pattern}: ${error.message}`);
-      const gone = await whyGone(context.target);
-      if (gone !== null) return { sessions, stopped: gone };
+): Promise<void> {
+  const { journal, target } = context;
+  const measured: Session[] = [];
+  const abandoned = new Set<DiscoveredJourney>();
+  for (const planned of plan) {
+    if (abandoned.has(planned.journey)) continue;
+    if (needsMeasuring(journal.sessionOf(planned))) {
+      const attempt = () =>
+        attemptSession(planned, { ...context, steps: plan.length }, say, signal);
+      const session = await undisturbed(attempt, timesAgain(planned, target, measured), say);
+      if (session !== null) measured.push(session);
     }
+    const kept = journal.sessionOf(planned);
+    if (kept !== undefined && isHopeless(kept)) abandoned.add(planned.journey);
   }
-  return { sessions, stopped: null };
+}
+
+/** Makes one attempt and records it. Returns `null` if k6 delivered no result. */
+async function attemptSession(
+  planned: PlannedSession,
+  { steps, ...context }: SessionsContext & { readonly steps: number },
+  say: (line: string) => void,
+  signal: AbortSignal,
+): Promise<Session | null> {
+  const { journal, target } = context;
+  throwIfStopped(signal);
+  const earlier = journal.begin(planned);
+  // Each attempt has names of its own, because the data of a killed one may still be there.
+  const runId = `${context.runId}-${planned.step}${earlier === 0 ? "" : `-${earlier}`}`;
+  const progress = progressLine(`${planned.step + 1}/${steps} ${planned.name}`);
+  progress.show("preparing");
+  try {
+    const session = await measureOnce(planned, { ...context, runId }, progress, signal).finally(
+      progress.end,
+    );
+    journal.keep(planned, session);
+    say(describeSession(session, planned));
+    return session;
+  } catch (error) {
+    if (!(error instanceof LoadFailedError)) throw error;
+    // A deployment without Redis, or of an earlier version, has no route behind the SDK.
+    const isAbsent = planned.isSdk && error.isRefused && target.stack() === null;
+    const empty = withoutLoads(planned, error);
+    if (journal.sessionOf(planned) !== undefined && !error.isRefused)
+      journal.discard(K6_ENDED_EARLY);
+    else journal.keep(planned, isAbsent ? { ...empty, failures: [] } : empty);
+    say(
+      `  ${planned.name}: ${isAbsent ? "skipped, because the target does not serve its route" : error.message}`,
+    );
+    // Without its target, every further session would fail in the same way. The lab's own stack restarts by itself.
+    if (target.restartWorker === null) await requireAnswer(target, { isAdmin: false });
+    return null;
+  }
 }
 
 /** Never on a deployment, where it would cost more than the user agreed to; and not when the run is untrustworthy already. */
@@ -85,41 +114,25 @@ export function timesAgain(
 }
 
 /**
- * Measures again while other programs use much CPU, and returns the last session. One in which the pattern failed is returned at
+ * Measures again while other programs use much CPU, and returns the last result. One in which the pattern failed is returned at
  * once: a busy machine may show a fault that a quiet one hides.
  */
 export async function undisturbed(
-  attempt: (again: number) => Promise<Session>,
+  attempt: () => Promise<Session | null>,
   timesMax: number,
   say: (line: string) => void,
-): Promise<Session> {
-  let session = await attempt(0);
-  const discarded: string[] = [];
-  while (discarded.length < timesMax) {
-    const others = disturbedPart(session);
-    if (session.failures.length > 0 || others <= OTHERS_MAX) break;
-    const reason = `other programs used ${percent(others)} of the CPU`;
-    say(`  ${session.pattern}: ${reason}, so it is measured again`);
-    // The session before is complete.
-    const next = await attempt(discarded.length + 1).catch((error: unknown) => {
-      if (error instanceof LoadFailedError || error instanceof RunStoppedError) return null;
-      throw error;
-    });
-    if (next === null) break;
-    discarded.push(reason);
-    session = next;
+): Promise<Session | null> {
+  for (let again = 0; ; again += 1) {
+    const session = await attempt();
+    if (session === null || session.failures.length > 0 || again >= timesMax) return session;
+    if (disturbedPart(session) <= OTHERS_MAX) return session;
+    say("    Measuring it again.");
   }
-  return { ...session, discarded };
 }
 
-/** Without its target, every further session would fail in the same way. The lab's own stack restarts by itself. */
-async function whyGone(target: Target): Promise<unknown> {
-  if (target.restartWorker !== null) return null;
-  return requireAnswer(target, { isAdmin: false }).then(
-    () => null,
-    (reason: unknown) => reason,
-  );
-}
+/** Whether further sessions of its journey would only repeat the result. */
+const isHopeless = (session: Session): boolean =>
+  isCutShort(session) || (session.loads.length === 0 && session.doubts.length === 0);
 
 /** One caller did not get all its answers in time. Further repeats would take as long and say no more. */
 const isCutShort = ({ loads }: Session): boolean =>
@@ -179,20 +192,22 @@ function withoutLoads(
     stores: null,
     findings: [],
     resources: null,
-    discarded: [],
     failures: isRefused ? ["it rejected the first requests, so no load could be sent"] : [],
-    doubts: isRefused ? [] : ["k6 ended early, so no load has a result"],
+    doubts: isRefused ? [] : [K6_ENDED_EARLY],
   };
 }
 
 /** The result of one session as text for the terminal. */
-function describeSession(session: Session, { repeat, repeats, isLong }: PlannedSession): string {
+function describeSession(
+  session: Session,
+  { repeat, repeats, isLong, isSdk }: PlannedSession,
+): string {
   const { pattern, loads, failures, doubts } = session;
   const numbers = loads.filter(({ requests }) => requests.durationUs.length > 0).map(singleLoad);
   const alone = numbers.find(({ load }) => load.kind === "response");
   const rates = numbers.flatMap((one) => (one.load.kind === "capacity" ? [one.perSecond] : []));
   const parts = [
-    `  ${pattern.padEnd(20)} ${isLong ? "heavier tiers" : `repeat ${repeat + 1} of ${repeats}`}`,
+    `  ${(isSdk ? SDK_NAME : pattern).padEnd(20)} ${isLong ? "heavier tiers" : `repeat ${repeat + 1} of ${repeats}`}`,
     ...(alone === undefined ? [] : [`one caller ${alone.meanMs.toFixed(2)} ms`]),
     ...(rates.length === 0 ? [] : [`at most ${whole(Math.max(...rates))}/s`]),
   ];

@@ -12,7 +12,9 @@ import { type LoadNumbers, type Repeated, repeatsOf, sumOf, wrongPart } from "./
 import { usdPerMillion } from "./price.ts";
 import { mean } from "./quantile.ts";
 import { type Usage, usageOf } from "./resources.ts";
+import { type RoundTrips, roundTripsOf } from "./round-trips.ts";
 import { type Trust, trustOf } from "./run-validity.ts";
+import { compareWithSdk, type LimiterResult } from "./sdk-comparison.ts";
 
 export interface Results {
   readonly run: Run;
@@ -23,12 +25,15 @@ export interface Results {
   /** Whether a deployment was measured. Rates and times of a test machine say nothing about one. */
   readonly isDeployment: boolean;
   readonly trust: Trust;
+  /** Our limiter and `@upstash/ratelimit`; empty if they were not compared. */
+  readonly limiters: readonly LimiterResult[];
 }
 
 export interface PatternResult {
   readonly pattern: MeasuredPattern;
   /** Lightest first; empty if nothing could be measured. */
   readonly response: readonly ResponseResult[];
+  readonly roundTrips: RoundTrips | null;
   readonly capacity: CapacityResult | null;
   /** At 50, 70 and 90 % of the capacity. */
   readonly steady: readonly SteadyResult[];
@@ -88,13 +93,14 @@ export function resultsOf(run: Run): Results {
     limit,
     isDeployment: target.kind === "remote",
     trust: trustOf(run, patterns),
+    limiters: compareWithSdk(run),
   };
 }
 
 export const atWork = ({ steady }: PatternResult): SteadyResult | null =>
   steady.find(({ part }) => part === WORKING_PART) ?? null;
 
-/** Of the response loads: 1 as in the source article, or 16 in runs of the first format. */
+/** Of the response loads: 1, or 16 in runs of the first format. */
 export const callersOf = (patterns: readonly PatternResult[]): number =>
   patterns.flatMap(({ response }) => response)[0]?.callers ?? 1;
 
@@ -108,6 +114,7 @@ function resultOf(run: Run, pattern: MeasuredPattern): PatternResult {
   return {
     pattern,
     response,
+    roundTrips: roundTripsOf(sessions),
     capacity: capacityOf(groups, run.limit),
     steady: groups.flatMap(steadyOf),
     answers: sumOf(loads, ({ requests }) => requests.outcome.length),

@@ -2,6 +2,7 @@ import type { Run, Session } from "../run-file/schema.ts";
 import { spanOf, sumOf } from "./load-numbers.ts";
 import { mean } from "./quantile.ts";
 import { othersPart } from "./resources.ts";
+import { SDK_NAME } from "./sdk-comparison.ts";
 
 /** Whether the numbers can be trusted. */
 export interface Trust {
@@ -17,25 +18,37 @@ export interface Trust {
   readonly violations: number;
   /** Sentences: doubts of sessions, each with its pattern. */
   readonly doubts: readonly string[];
-  /** Sentences: which repeats were thrown away and measured again, and why. */
+  /** How often the run was continued with `--resume`. */
+  readonly resumed: number;
+  /** One sentence for each attempt whose numbers were discarded. */
   readonly discarded: readonly string[];
 }
 
 type Counts = Pick<Trust, "answers" | "wrongAnswers" | "violations">;
 
-export function trustOf({ sessions, verdict }: Run, patterns: readonly Counts[]): Trust {
+export function trustOf(run: Run, patterns: readonly Counts[]): Trust {
+  const { sessions, sdkSessions = [], parts = [], discarded = [], verdict } = run;
   const others = sessions.flatMap(
     ({ resources, loads }) => (resources && othersPart(resources, loads.map(spanOf))) ?? [],
   );
-  const named = (sentences: (session: Session) => readonly string[]) =>
-    sessions.flatMap((session) =>
+  const named = (
+    of: readonly Session[],
+    sentences: (session: Session) => readonly string[],
+    name?: string,
+  ) =>
+    of.flatMap((session) =>
       sentences(session).map(
-        (sentence) => `${session.pattern}, repeat ${session.repeat + 1}: ${sentence}`,
+        (sentence) => `${name ?? session.pattern}, repeat ${session.repeat + 1}: ${sentence}`,
       ),
     );
-  const told = sessions.flatMap((session) => [...session.failures, ...session.doubts]);
-  const ofRun = verdict.reasons.filter((reason) => !told.some((one) => reason.endsWith(one)));
-  const doubts = [...ofRun, ...named((session) => session.doubts)];
+  const problemsOf = ({ failures, doubts }: Session) => [...failures, ...doubts];
+  const told = [...sessions, ...sdkSessions].flatMap(problemsOf);
+  const doubts = [
+    ...verdict.reasons.filter((reason) => !told.some((one) => reason.endsWith(one))),
+    ...named(sessions, (session) => session.doubts),
+    // No pattern's row would show these failures.
+    ...named(sdkSessions, problemsOf, SDK_NAME),
+  ];
   return {
     isTrustworthy: doubts.length === 0,
     repeats: fewestRepeats(sessions),
@@ -44,7 +57,14 @@ export function trustOf({ sessions, verdict }: Run, patterns: readonly Counts[])
     wrongAnswers: sumOf(patterns, ({ wrongAnswers }) => wrongAnswers),
     violations: sumOf(patterns, ({ violations }) => violations),
     doubts,
-    discarded: named((session) => session.discarded),
+    resumed: Math.max(0, parts.length - 1),
+    discarded: [
+      ...named(sessions, (session) => session.discarded ?? []),
+      ...discarded.map(
+        ({ name, part, reason }) =>
+          `${name}${parts.length > 1 ? `, in part ${part + 1}` : ""}: ${reason}`,
+      ),
+    ],
   };
 }
 

@@ -64,6 +64,7 @@ function linesOf({ first, requests }: Schedule, startMs: number): string[] {
       error: FAKE_K6 === "wrong" && place === 7 ? "wrong_score" : null,
       trips: 1,
       storeRequests: 1,
+      objectTrips: 1,
       history: seen(index),
     });
   });

@@ -29,7 +29,7 @@ import { type Build, PARTS } from "./on-demand-dependencies.ts";
 /** The folder of the package; default: this project. */
 const [PACKAGE = ROOT] = process.argv.slice(2);
 const OUT = resolve(PACKAGE, "dist", "stack");
-const JOURNEYS = ["loadtest/journeys/*.ts", "!**/*.{d,test}.ts"];
+const JOURNEYS = ["loadtest/journeys/*.ts", "loadtest/journeys/sdk/*.ts", "!**/*.{d,test}.ts"];
 /** The other one installs its part itself. */
 const PROGRAMS_OF_STACK = PROGRAMS.filter((path) => !path.includes("pglite"));
 /** Loaded only where they are used, and from the user's project if it has them. */

@@ -210,6 +210,7 @@ function record(outcome: Outcome, { index, startMs, plannedMs }: RequestTiming) 
     error: wrong === null ? null : errorCode(reply, wrong),
     trips: cost ? Number(cost[1]) : -1,
     storeRequests: cost ? Number(cost[2]) : -1,
+    objectTrips: Number(reply.header("Kv-Object-Trips")),
     history: outcome.history ?? [],
   };
 }

@@ -1,6 +1,6 @@
 /**
  * @module
- * The charts of the report. Seven are those of the source article: what one caller gets, with the article's own numbers as marks.
+ * The charts of the report. Seven show what one caller gets, with the reference figures as marks.
  */
 
 import { costRange, dollarsOf } from "../../../local/costs/docs-table.ts";
@@ -16,7 +16,7 @@ import {
   type Results,
   type SteadyResult,
 } from "../../statistics/results.ts";
-import { type ArticleFigures, articleOf } from "../article-baseline.ts";
+import { type ReferenceFigures, referenceOf } from "../reference-figures.ts";
 import type { Chart } from "./draw.ts";
 import { type Line, type Panel, panelsChart } from "./panels.ts";
 import { type Row, rowsChart } from "./rows.ts";
@@ -33,7 +33,7 @@ export function chartsOf({ patterns, limit }: Results): Chart[] {
       note: "Correct responses only. Thin lines are 95 % intervals.",
       better: "higher",
       row: ({ perSecond }) => estimateRow(perSecond, rateText),
-      article: ({ perSecond }) => [perSecond],
+      reference: ({ perSecond }) => [perSecond],
     }),
     barChart(patterns, {
       id: "2-response-time",
@@ -41,13 +41,13 @@ export function chartsOf({ patterns, limit }: Results): Chart[] {
       note: "Milliseconds from sending a request to the end of its response.",
       better: "lower",
       row: ({ meanMs }) => estimateRow(meanMs, (value) => `${ms(value)} ms`),
-      article: ({ meanMs }) => [meanMs],
+      reference: ({ meanMs }) => [meanMs],
     }),
     byLoad(patterns, {
       id: "3-throughput-by-load",
       title: "Responses per second by number of requests",
       estimate: ({ perSecond }) => perSecond,
-      article: ({ perSecond }) => perSecond,
+      reference: ({ perSecond }) => perSecond,
       unit: "/s",
       text: whole,
     }),
@@ -64,23 +64,23 @@ export function chartsOf({ patterns, limit }: Results): Chart[] {
       note: "Milliseconds that 95 % and 99 % of the requests did not exceed.",
       better: "lower",
       row: tailRow,
-      article: ({ p95Ms, p99Ms }) => [p95Ms, p99Ms],
+      reference: ({ p95Ms, p99Ms }) => [p95Ms, p99Ms],
     }),
     barChart(patterns, {
       id: "6-memory",
       title: "Worker memory",
-      note: "Peak resident memory of its process. ◆ is the largest container.",
+      note: "Peak resident memory of its process. ◆ is the reference's largest container.",
       better: "lower",
       row: ({ workerMib: mib }) =>
         mib === null ? NOT_SAMPLED : { ends: [mib], label: `${whole(mib)} MiB` },
-      article: ({ memoryMib }) => [memoryMib],
+      reference: ({ memoryMib }) => [memoryMib],
     }),
     priceChart(patterns),
     byLoad(patterns, {
       id: "7-response-time-by-load",
       title: "Mean response time by number of requests",
       estimate: ({ meanMs }) => meanMs,
-      article: ({ meanMs }) => meanMs,
+      reference: ({ meanMs }) => meanMs,
       unit: " ms",
       text: ms,
     }),
@@ -92,16 +92,16 @@ export function chartsOf({ patterns, limit }: Results): Chart[] {
 interface BarChart extends Pick<Chart, "id" | "title" | "note"> {
   readonly better: "higher" | "lower";
   row(response: ResponseResult): Omit<Row, "name">;
-  article?(figures: ArticleFigures): number[];
+  reference?(figures: ReferenceFigures): number[];
 }
 
 /** A bar for each pattern, from its lightest load of one caller. */
 function barChart(patterns: readonly PatternResult[], chart: BarChart): Chart {
   const rows = patterns.flatMap(({ pattern, response: [response] }) => {
     if (response === undefined) return [];
-    const figures = articleOf(pattern.id, response.tier, response.callers);
-    const article = figures.flatMap((one) => chart.article?.(one) ?? []);
-    return { name: pattern.id, ...chart.row(response), article };
+    const figures = referenceOf(pattern.id, response.tier, response.callers);
+    const reference = figures.flatMap((one) => chart.reference?.(one) ?? []);
+    return { name: pattern.id, ...chart.row(response), reference };
   });
   const { id, title, note } = chart;
   return { id, title, note, ...rowsChart(bestFirst(rows, chart.better)) };
@@ -120,7 +120,7 @@ const estimateRow = (estimate: Estimate, text: (value: number) => string) => ({
   label: text(estimate.value),
 });
 
-/** No chart of the article, but the other half of the question. */
+/** It has no reference figures. */
 function priceChart(patterns: readonly PatternResult[]): Chart {
   const rows = patterns.flatMap(({ pattern: { id } }) => {
     const operations = pinnedCounts()[id];
@@ -157,7 +157,7 @@ interface ByLoad extends Pick<Chart, "id" | "title"> {
   readonly unit: string;
   text(value: number): string;
   estimate(response: ResponseResult): Estimate;
-  article(figures: ArticleFigures): number;
+  reference(figures: ReferenceFigures): number;
 }
 
 /** How much a number depends on the number of requests before it. */
@@ -169,17 +169,17 @@ function byLoad(patterns: readonly PatternResult[], chart: ByLoad): Chart {
       step: STEPS[one.tier],
       value: chart.estimate(one).value,
     }));
-    const article = TIERS.flatMap(({ id }) =>
-      articleOf(pattern.id, id, response[0]?.callers).map((figures) => ({
+    const reference = TIERS.flatMap(({ id }) =>
+      referenceOf(pattern.id, id, response[0]?.callers).map((figures) => ({
         step: STEPS[id],
-        value: chart.article(figures),
+        value: chart.reference(figures),
       })),
     );
     return {
       name: pattern.id,
       note: `${points.map(({ value }) => chart.text(value)).join(" → ")}${chart.unit}`,
       lines: [
-        { style: "article", points: article },
+        { style: "reference", points: reference },
         { style: "main", points },
       ],
     };

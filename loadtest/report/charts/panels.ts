@@ -21,7 +21,7 @@ export interface Panel {
 }
 
 export interface Line {
-  readonly style: "main" | "second" | "ink" | "article";
+  readonly style: "main" | "second" | "ink" | "reference";
   readonly points: readonly Point[];
 }
 
@@ -76,8 +76,8 @@ function drawPanels(
   const at = { fx: "fx", fy: "fy", x: "step", y: "value" };
   const heads = panels.map(({ name, note }, place) => ({ name, note, ...cell(place) }));
   const head = { fx: "fx", fy: "fy", frameAnchor: "top-left", textAnchor: "start" } as const;
-  const measured = lines.filter(({ style }) => style !== "article");
-  const article = lines.filter(({ style }) => style === "article");
+  const measured = lines.filter(({ style }) => style !== "reference");
+  const reference = lines.filter(({ style }) => style === "reference");
   const { limit } = axes;
   const values = [...lines.map(({ value }) => value), limit ?? 0].filter((value) => value > 0);
   const [low, high] = [
@@ -103,7 +103,7 @@ function drawPanels(
       axisX({ tickSize: 0, label: axes.stepLabel, fill: "var(--soft)", ...everywhere }),
       frame({ anchor: "bottom", stroke: "var(--soft)" }),
       limit === undefined ? null : ruleY([limit], { stroke: "var(--bad)", strokeDasharray: "2,3" }),
-      line(article, { ...at, z: "style", stroke: "stroke", strokeDasharray: "5,3" }),
+      line(reference, { ...at, z: "style", stroke: "stroke", strokeDasharray: "5,3" }),
       line(measured, { ...at, z: "style", stroke: "stroke", strokeWidth: 2 }),
       dot(measured, {
         ...at,

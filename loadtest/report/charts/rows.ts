@@ -9,8 +9,8 @@ export interface Row {
   /** Ascending ends of the parts of the bar; at most two. Empty if nothing was measured. */
   readonly ends: readonly number[];
   readonly interval?: Estimate;
-  /** What the source article measured. */
-  readonly article?: readonly number[];
+  /** The reference figures. */
+  readonly reference?: readonly number[];
   /** The numbers in words, in a column at the right. */
   readonly label: string;
 }
@@ -40,7 +40,7 @@ function drawRows(rows: readonly Row[], width: number, rowPx: number): Drawing {
     ends.map((x2, place) => ({ y, x1: ends[place - 1] ?? 0, x2, fill: FILLS[place] ?? "" })),
   );
   const intervals = rows.flatMap(({ interval }, y) => (interval ? [{ y, ...interval }] : []));
-  const article = rows.flatMap(({ article = [] }, y) => article.map((x) => ({ x, y })));
+  const reference = rows.flatMap(({ reference = [] }, y) => reference.map((x) => ({ x, y })));
   const highest = Math.max(1e-9, ...rows.map(endOf));
   const shift = (above - 4) / 2;
   return draw({
@@ -64,13 +64,13 @@ function drawRows(rows: readonly Row[], width: number, rowPx: number): Drawing {
         insetBottom: 5,
       }),
       link(intervals, { x1: "low", x2: "high", y: "y", dy: shift, stroke: "var(--ink)" }),
-      dot(article, {
+      dot(reference, {
         x: "x",
         y: "y",
         dy: shift,
         symbol: "diamond",
         r: 4.5,
-        fill: "var(--article)",
+        fill: "var(--reference)",
         stroke: "var(--paper)",
       }),
       ruleX([0], { stroke: "var(--soft)" }),
@@ -91,5 +91,5 @@ function drawRows(rows: readonly Row[], width: number, rowPx: number): Drawing {
   });
 }
 
-const endOf = ({ ends, interval, article = [] }: Row): number =>
-  Math.max(0, ...ends, ...article, interval?.high ?? 0);
+const endOf = ({ ends, interval, reference = [] }: Row): number =>
+  Math.max(0, ...ends, ...reference, interval?.high ?? 0);

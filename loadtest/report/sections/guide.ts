@@ -23,7 +23,6 @@ const STORES: readonly [PatternId, promise: string, whenANodeFails: string][] = 
 /** `survivor`: the pattern that the run recommends for keys that survive the loss of a database. */
 type Parts = Readonly<Partial<Record<PatternId | "survivor", string>>>;
 
-/** The uses of the source article. */
 const USES: readonly [title: string, Parts, note: string][] = [
   [
     "Web application",
@@ -101,7 +100,7 @@ export function guideSections(guide: Guide): Markup[] {
       ),
       table(
         null,
-        ["Pattern", "Promise", "When a node fails", ...figureNames(patterns).map(number)],
+        ["Pattern", "Guarantee", "When a node fails", ...figureNames(patterns).map(number)],
         stores,
       ),
     ),

@@ -10,10 +10,10 @@ const TOO_FEW = "too few requests";
 const NOT_SAMPLED = "not sampled";
 
 /** Below the number its interval. */
-const withInterval = ({ value, low, high }: Estimate): Markup =>
+export const withInterval = ({ value, low, high }: Estimate): Markup =>
   join([compact(value), element("small", {}, `${compact(low)} to ${compact(high)}`)]);
 
-const percentile = (estimate: Estimate | null): Child =>
+export const percentile = (estimate: Estimate | null): Child =>
   estimate === null ? TOO_FEW : withInterval(estimate);
 
 const sampled = (value: number | null | undefined): string =>
@@ -44,7 +44,9 @@ export function numbersSections(patterns: readonly PatternResult[]): Markup[] {
         USE,
         eachResponse(patterns, useCells),
       ),
-      paragraph("Store requests that are sent concurrently count as one round trip."),
+      paragraph(
+        "Store requests that are sent concurrently count as one round trip. This table leaves out calls to Durable Objects.",
+      ),
       table("Averages per operation", OPERATIONS, patterns.flatMap(operationRows)),
     ),
   ];
@@ -52,7 +54,7 @@ export function numbersSections(patterns: readonly PatternResult[]): Markup[] {
 
 const RESPONSE = [
   "Pattern",
-  ...["Requests", "Callers", "Repeats", "Answers/s", "Mean", "P50", "P95", "P99", "Errors"].map(
+  ...["Requests", "Callers", "Repeats", "Responses/s", "Mean", "P50", "P95", "P99", "Errors"].map(
     number,
   ),
 ];
@@ -102,7 +104,7 @@ function eachResponse(
 const CAPACITY = [
   "Pattern",
   number("Callers"),
-  number("Answers/s"),
+  number("Responses/s"),
   number("Slowest requests, ms"),
   number("Errors"),
   "Limit",
@@ -117,14 +119,14 @@ function capacityRows({ pattern, capacity }: PatternResult): Child[][] {
     withInterval(perSecond),
     limitMs === null ? TOO_FEW : compact(limitMs),
     percent(errorRate, 2),
-    holds ? "holds" : "broken",
+    holds ? "met" : "missed",
     callers === capacity.callers ? (capacity.bottleneck ?? "not found") : "",
   ]);
 }
 
 const STEADY = [
   "Pattern",
-  ...["Of capacity", "Requests/s", "Answers/s", "P50", "P95", "P99"].map(number),
+  ...["Of capacity", "Requests/s", "Responses/s", "P50", "P95", "P99"].map(number),
 ];
 
 const steadyRows = ({ pattern, steady }: PatternResult): Child[][] =>
@@ -141,7 +143,7 @@ const steadyRows = ({ pattern, steady }: PatternResult): Child[][] =>
 const OPERATIONS = [
   "Pattern",
   "Operation",
-  ...["Share", "Round trips", "Store requests"].map(number),
+  ...["Share", "Store round trips", "Store requests"].map(number),
 ];
 
 const operationRows = ({ pattern, operations }: PatternResult): string[][] =>

@@ -1,10 +1,11 @@
 /** @module The first screen: can the numbers be trusted, which pattern for which job, what to avoid, and what changed. */
 import { type Advice, figureNames } from "../../recommendations/advice.ts";
+import { distanceFigures, distanceNames, distanceText } from "../../recommendations/distance.ts";
 import type { Guide } from "../../recommendations/guide.ts";
 import { figuresNote, trustText } from "../../recommendations/headlines.ts";
 import type { Avoid } from "../../recommendations/patterns-to-avoid.ts";
 import type { Run } from "../../run-file/schema.ts";
-import type { PatternResult } from "../../statistics/results.ts";
+import type { Results } from "../../statistics/results.ts";
 import type { Trust } from "../../statistics/run-validity.ts";
 import { element, join, type Markup } from "../markup.ts";
 import { changes } from "./comparison.ts";
@@ -18,7 +19,7 @@ export function firstScreen(guide: Guide): Markup {
     element("h1", {}, "Key-value patterns: which one, and what it costs"),
     element("p", { class: "soft" }, lead(results.run)),
     verdict(results.trust),
-    element("div", { id: "jobs" }, jobsTable(guide.jobs, results.patterns)),
+    element("div", { id: "jobs" }, jobsTable(guide.jobs, results)),
     element("p", { class: "soft" }, figuresNote(results)),
     avoidList(guide.avoid),
     comparison && element("div", { class: "callout" }, changes(comparison)),
@@ -26,14 +27,12 @@ export function firstScreen(guide: Guide): Markup {
 }
 
 function lead({ startedAt, target, fingerprint: { cpuModel, cpus } }: Run): string {
-  const machine = `one machine for stores, Worker and load generator (${cpuModel}, ${cpus} CPUs)`;
+  const machine = `one machine that ran the stores, the Worker and the load generator (${cpuModel}, ${cpus} CPUs)`;
   return `Measured on ${target.kind === "remote" ? target.name : machine}, ${startedAt.slice(0, 10)}`;
 }
 
 function verdict(trust: Trust): Markup {
   const [judgement = "", ...facts] = trustText(trust).split(" · ");
-  const again = trust.discarded.length;
-  if (again > 0) facts.push(`${again} ${again === 1 ? "repeat" : "repeats"} measured again`);
   const [style, color, sign] = trust.isTrustworthy
     ? ["verdict", "good", "✓"]
     : ["verdict invalid", "bad", "✗"];
@@ -69,18 +68,31 @@ function avoidList(avoid: readonly Avoid[]): Markup {
   );
 }
 
-function jobsTable(jobs: readonly Advice[], patterns: readonly PatternResult[]): Markup {
-  const columns = ["I need …", "Take", ...figureNames(patterns).map(number), "Alternative"];
+/** The round trips belong right after the response time, which is the first figure. */
+const afterTime = (
+  [time = "", ...others]: readonly string[],
+  distance: readonly string[],
+): string[] => [time, ...distance, ...others];
+
+function jobsTable(jobs: readonly Advice[], results: Results): Markup {
+  const names = afterTime(figureNames(results.patterns), distanceNames(results));
+  const columns = ["I need …", "Take", ...names.map(number), "Alternative"];
   const rows = jobs.map(({ need, take, reason, figures, instead, otherwise }) => [
     need,
     join([
       take === null ? element("b", {}, "nothing") : patternLinks(take),
       element("small", {}, reason),
       ...instead.map(({ pattern, difference }) =>
-        element("small", {}, "Or ", patternLinks(pattern), `: ${difference}`),
+        element(
+          "small",
+          {},
+          "Or ",
+          patternLinks(pattern),
+          `: ${difference} ${distanceText(results, pattern)}`,
+        ),
       ),
     ]),
-    ...figures,
+    ...afterTime(figures, distanceFigures(results, take)),
     element("small", {}, otherwise),
   ]);
   return table(null, columns, rows);

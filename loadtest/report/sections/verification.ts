@@ -2,7 +2,6 @@ import type { ConsistencyLevel } from "../../protocol/journey-meta.ts";
 import type { Guide } from "../../recommendations/guide.ts";
 import { percent, timeText, whole } from "../../statistics/format.ts";
 import type { PatternResult } from "../../statistics/results.ts";
-import type { Trust } from "../../statistics/run-validity.ts";
 import type { Markup } from "../markup.ts";
 import { details, list, number, paragraph, table } from "./table.ts";
 
@@ -20,7 +19,7 @@ export function verificationSection(patterns: readonly PatternResult[]): Markup 
     "What each pattern guarantees, and what was verified",
     table(
       null,
-      ["Pattern", "Promise", "Requests", "Verified", "Reads"],
+      ["Pattern", "Guarantee", "Workload", "Verified", "Reads"],
       patterns.map(({ pattern }) => [
         pattern.id,
         pattern.promise,
@@ -43,9 +42,13 @@ export const reliabilitySection = ({ reliability }: Guide): Markup =>
       null,
       [
         "Pattern",
-        ...["Rank", "Wrong responses", "Failed checks", "At most (95 %)", "After a kill"].map(
-          number,
-        ),
+        ...[
+          "Rank",
+          "Wrong responses",
+          "Failed checks",
+          "Error rate, upper bound (95 %)",
+          "Outage after a kill",
+        ].map(number),
       ],
       reliability.map(({ pattern, rank, estimate, result }) => [
         pattern,
@@ -57,12 +60,6 @@ export const reliabilitySection = ({ reliability }: Guide): Markup =>
       ]),
     ),
   );
-
-/** Which repeats were disturbed, and measured again; `null`: none. */
-export function discardedSection({ discarded }: Trust): Markup | null {
-  if (discarded.length === 0) return null;
-  return details("Repeats that were measured again", list(discarded));
-}
 
 /** Errors and wrong answers; a pattern with failures says them first. */
 export function errorsSection(patterns: readonly PatternResult[]): Markup {

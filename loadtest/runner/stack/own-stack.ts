@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { commandText, DATA_DIR } from "../../../local/command/install-location.ts";
 import { throwIfStopped } from "../../../local/command/stop-signals.ts";
 import { readStack, type StackFile } from "../../../local/stack-file.ts";
-import { lockDataFolder } from "../../../local/supervisor/processes/folder-lock.ts";
+import { lockDataFolder, lockFolder } from "../../../local/supervisor/processes/folder-lock.ts";
 import { reserveStackPorts } from "../../../local/supervisor/reserved-ports.ts";
 import { StackStartError, spawnStack } from "../../../local/supervisor/spawned-stack.ts";
 
@@ -16,6 +16,8 @@ const LAB_DIR = join(DATA_DIR, "lab");
 
 /** Folders with data; the others keep what was compiled and the secrets. */
 const STORES = ["redis", "postgres", "worker"];
+
+const STOPS_WITHIN_MS = 10_000;
 
 export interface OwnStack {
   stack(): StackFile;
@@ -54,6 +56,12 @@ export async function startOwnStack(
   const first = await spawned.ready(signal);
   say(`The local stack is ready at ${first.url}.`);
   return { stack: () => readStack(dataDir) ?? first, stop: spawned.stop };
+}
+
+/** The stack of a killed run stops by itself within seconds. Waits for that; `startOwnStack` reports one that stays. */
+export async function waitForOwnStackToStop(): Promise<void> {
+  const lock = await lockFolder(LAB_DIR, STOPS_WITHIN_MS).catch(() => null);
+  await lock?.release();
 }
 
 /** Deletes nothing under a stack that has just begun to start. The start after this says then that the folder is in use. */

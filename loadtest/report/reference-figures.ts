@@ -1,17 +1,17 @@
 /**
  * @module
- * What the source article measured: ten patterns in Python with Flask and Redis, one request after the other. The figures come
+ * The reference figures: published measurements of the same ten patterns in Python with Flask and Redis, one request after the other. The figures come
  * from another machine and another stack, so they are shown as marks and never ranked.
  */
 import type { PatternId } from "../../shared/patterns.ts";
 import type { TierId } from "../protocol/tiers.ts";
 
-export const ARTICLE_SOURCE = {
+export const REFERENCE_SOURCE = {
   url: "https://qiita.com/sugiyama404/items/4e0d566ec729a2ef73da",
-  stack: "Python, Flask and Redis",
+  stack: "Python with Flask and Redis",
 } as const;
 
-export interface ArticleFigures {
+export interface ReferenceFigures {
   readonly perSecond: number;
   readonly meanMs: number;
   readonly p95Ms: number;
@@ -21,13 +21,13 @@ export interface ArticleFigures {
 }
 
 /** At 50,000 requests, 99.6 % of those to bloom-sstable failed. */
-export const ARTICLE_ERRORS = { pattern: "bloom-sstable", tier: "heavy", rate: 0.996 } as const;
+export const REFERENCE_ERRORS = { pattern: "bloom-sstable", tier: "heavy", rate: 0.996 } as const;
 
-/** None for a pattern that the article does not have, and for more than one caller, as runs of the first format have. */
-export const articleOf = (id: PatternId, tier: TierId, callers = 1): ArticleFigures[] =>
-  callers === 1 && ARTICLE[id] ? [ARTICLE[id][tier]] : [];
+/** None for a pattern that the reference does not have, and for more than one caller, as runs of the first format have. */
+export const referenceOf = (id: PatternId, tier: TierId, callers = 1): ReferenceFigures[] =>
+  callers === 1 && REFERENCE[id] ? [REFERENCE[id][tier]] : [];
 
-const ARTICLE: Partial<Record<PatternId, Record<TierId, ArticleFigures>>> = {
+const REFERENCE: Partial<Record<PatternId, Record<TierId, ReferenceFigures>>> = {
   "coordinator-ring": {
     light: { perSecond: 300, meanMs: 3.3, p95Ms: 4.9, p99Ms: 5.9, memoryMib: 77 },
     medium: { perSecond: 248, meanMs: 4, p95Ms: 5.3, p99Ms: 6.6, memoryMib: 69 },

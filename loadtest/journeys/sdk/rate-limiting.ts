@@ -1,0 +1,77 @@
+/**
+ * @module
+ * Our limiter beside `@upstash/ratelimit`: both count 100 requests per minute in a sliding window. They take turns request by
+ * request, so a machine that speeds up or slows down affects both alike.
+ */
+import { type Call, policyCalls, upstashCheck } from "../../../shared/client/plain-requests.ts";
+import type { JourneyMeta } from "../../protocol/journey-meta.ts";
+import type { Client } from "../lib/client.ts";
+import { finding, judged, require } from "../lib/expect.ts";
+import { defineJourney, type Run } from "../lib/journey.ts";
+
+export const meta = {
+  pattern: "rate-limiting",
+  workload: "checks that are allowed, by our limiter and by @upstash/ratelimit in turns",
+  verifies: "both allow a caller 100 requests, and then reject",
+  consistency: "eventual",
+  operations: [
+    { id: "check", label: "Our limiter", kind: "write", share: 0.5, storeCommands: 6 },
+    { id: "upstash", label: "@upstash/ratelimit", kind: "write", share: 0.5, storeCommands: 6 },
+  ],
+  sideRequests: 510,
+  sideCommands: 3_100,
+} as const satisfies JourneyMeta;
+
+const LIMIT = 100;
+const POLICY = {
+  algorithm: "sliding-window",
+  limit: LIMIT,
+  windowMs: 60_000,
+  onError: "closed",
+} as const;
+/** More than the limit, because the window slides while a distant deployment is verified. */
+const UNTIL_REJECTED_MAX = 250;
+
+const policyOf = (run: Run) => policyCalls(`lab-${run.id}-sliding`);
+
+function check(run: Run, operation: number, caller: string | number): Call {
+  const key = `lab-${run.id}-${caller}`;
+  return operation === 0 ? policyOf(run).check({ key }) : upstashCheck(key);
+}
+
+export const { options, setup, run, teardown } = defineJourney({
+  meta,
+  setup(service, run) {
+    require(service.sendAll([check(run, 1, "setup")])[0], [200], "calling the SDK's route");
+    require(service.sendAll([policyOf(run).create(POLICY)])[0], [200, 201], "creating a policy");
+    return [];
+  },
+  request(service, run, index) {
+    const operation = index % 2;
+    // Each caller uses half of its limit with each limiter.
+    const reply = service.send(check(run, operation, Math.floor(index / LIMIT)));
+    const outcome = judged(reply, [200], () => ({
+      wrong:
+        reply.header("Ratelimit") === null ? "wrong_answer: the header RateLimit is missing" : null,
+    }));
+    return { operation, ...outcome };
+  },
+  verify(service, run) {
+    const violations = meta.operations.flatMap(({ label }, operation) => {
+      const { allowed, status } = sendUntilRejected(service, check(run, operation, "verify"));
+      return allowed >= LIMIT && status === 429
+        ? []
+        : [`${label} allowed ${allowed} requests, then returned ${status}`];
+    });
+    return { findings: [finding(meta.verifies, meta.operations.length, violations)], final: [] };
+  },
+  // The counters expire after two minutes.
+  cleanUp: (service, run) => void service.sendAll([policyOf(run).delete()]),
+});
+
+function sendUntilRejected(service: Client, call: Call) {
+  for (let allowed = 0; ; allowed += 1) {
+    const { status } = service.send(call);
+    if (status !== 200 || allowed === UNTIL_REJECTED_MAX) return { allowed, status };
+  }
+}

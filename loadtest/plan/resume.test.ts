@@ -1,0 +1,96 @@
+import { describe, it } from "vitest";
+import { report } from "../report/page.ts";
+import { Journal } from "../run-file/journal.ts";
+import type { Run } from "../run-file/schema.ts";
+import { syntheticRun } from "../test/synthetic-run.ts";
+import { readLabOptions } from "./options.ts";
+import { isComplete, needsMeasuring, originalOptions, requireSameSetup } from "./resume.ts";
+
+const old = syntheticRun({
+  patterns: ["leaderboard"],
+  disturbed: "leaderboard",
+  repeats: 2,
+  plannedMs: 50,
+});
+const [disturbed, quiet] = old.sessions.map((session) => ({ ...session, discarded: [] }));
+if (disturbed === undefined || quiet === undefined) throw new Error("there are two sessions");
+const settings = {
+  tiers: ["light", "heavy"],
+  repeats: 2,
+  vus: 4,
+  isLimitGiven: true,
+  failOnWorse: false,
+  isCompared: false,
+  target: "https://kv.example.com",
+  codeSha256: "clean",
+} as const;
+const empty: Run = { ...old, seed: 9, sessions: [], settings };
+const STEP = { step: 0, name: "leaderboard, repeat 1", isSdk: false };
+
+describe("resuming a run", () => {
+  it("takes its original options, and rejects others", ({ expect }) => {
+    expect(originalOptions(empty, readLabOptions(["--resume", "a", "--key", "k"]))).toMatchObject({
+      tiers: ["light", "heavy"],
+      vus: 4,
+      seed: 9,
+      patterns: ["leaderboard"],
+      target: "https://kv.example.com",
+      key: "k",
+    });
+    expect(() => readLabOptions(["--resume", "a", "--tier", "light"])).toThrow(
+      "--tier cannot be used with --resume",
+    );
+    expect(() => originalOptions(old, readLabOptions([]))).toThrow("earlier version of the lab");
+  });
+
+  it.for([
+    [{ commit: "abc" }, "clean", /at commit 0123\w+, and this is abc/],
+    [{}, "edited", /different uncommitted code/],
+    [{ cpus: 8 }, "clean", /and this is Test CPU with 8 CPUs/],
+    [{ versions: { node: "24.0.0", k6: "1.9.0" } }, "clean", /with k6 1.8.1, and this is 1.9.0/],
+  ] as const)("needs the same setup: %j %s", ([change, code, message], { expect }) => {
+    requireSameSetup(empty, empty.fingerprint, "clean");
+    expect(() => requireSameSetup(empty, { ...empty.fingerprint, ...change }, code)).toThrow(
+      message,
+    );
+  });
+
+  it("measures what is missing or disturbed, but never what failed", ({ expect }) => {
+    const failed = { ...disturbed, failures: ["a write was lost"] };
+    expect([undefined, disturbed, quiet, failed].map(needsMeasuring)).toEqual([
+      true,
+      true,
+      false,
+      false,
+    ]);
+  });
+
+  it("records every part and every discarded attempt, and the report shows them", ({ expect }) => {
+    let saved = empty;
+    const nextPart = () =>
+      new Journal(saved, [STEP], empty.fingerprint, (run) => {
+        saved = run;
+      });
+    // Killed during its first attempt.
+    nextPart().begin(STEP);
+    expect(report(saved, null).html).toContain("the run is unfinished after 0 of 1 sessions");
+    const second = nextPart();
+    expect(second.begin(STEP)).toBe(1);
+    second.keep(STEP, disturbed);
+    expect(isComplete(second.end("finished"))).toBe(false);
+    const third = nextPart();
+    expect(third.begin(STEP)).toBe(2);
+    third.keep(STEP, quiet);
+    expect(isComplete(third.end("finished"))).toBe(true);
+
+    expect(saved.discarded?.map(({ part, reason }) => [part, reason])).toEqual([
+      [0, "the lab was killed"],
+      [1, "other programs used 30 % of the CPU"],
+    ]);
+    const { html, summaries } = report(saved, null);
+    for (const text of [html, summaries.get("summary.md")]) {
+      expect(text).toMatch(/Trustworthy.* · resumed 2 times · 2 attempts discarded/);
+    }
+    expect(html).toContain("leaderboard, repeat 1, in part 1: the lab was killed");
+  });
+});

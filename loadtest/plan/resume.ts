@@ -1,0 +1,64 @@
+/**
+ * @module
+ * What `--resume` takes from an earlier run, and what must not have changed since.
+ */
+import { commandText } from "../../local/command/install-location.ts";
+import { allSessions } from "../run-file/journal.ts";
+import type { Fingerprint, Run, Session, Settings } from "../run-file/schema.ts";
+import { keyOfEnvironment, type LabOptions, OptionError } from "./options.ts";
+
+/** `compare` is left to the caller, which knows the run's folder. */
+export function originalOptions(run: Run, given: LabOptions): LabOptions {
+  const { tiers, repeats, vus, isLimitGiven, failOnWorse, target } = settingsOf(run);
+  return {
+    ...given,
+    tiers,
+    repeats,
+    vus,
+    isLimitGiven,
+    failOnWorse,
+    target,
+    key: given.key ?? keyOfEnvironment(target),
+    seed: run.seed,
+    limit: run.limit,
+    patterns: run.patterns.map(({ id }) => id),
+  };
+}
+
+export function settingsOf({ id, settings }: Run): Settings {
+  if (settings !== undefined) return settings;
+  throw new OptionError(
+    `Run ${id} was made by an earlier version of the lab, and cannot be resumed. Start a new run: ${commandText("lab")}`,
+  );
+}
+
+/** A session in which the pattern failed is never repeated: a busy machine may expose a bug that a quiet one hides. */
+export const needsMeasuring = (session: Session | undefined): boolean =>
+  session === undefined || (session.failures.length === 0 && session.doubts.length > 0);
+
+export const isComplete = (run: Run): boolean =>
+  run.parts?.at(-1)?.state === "finished" && !allSessions(run).some(needsMeasuring);
+
+/** @throws OptionError unless the code, the machine and the software versions are those of the run */
+export function requireSameSetup(run: Run, now: Fingerprint, codeSha256: string): void {
+  const then = run.fingerprint;
+  const machineOf = ({ cpuModel, cpus }: Fingerprint) => `${cpuModel} with ${cpus} CPUs`;
+  const names = Object.keys({ ...then.versions, ...now.versions });
+  const changed = names.find((name) => then.versions[name] !== now.versions[name]);
+  const difference = [
+    then.commit !== now.commit &&
+      `at commit ${then.commit ?? "unknown"}, and this is ${now.commit ?? "unknown"}. Check out that commit`,
+    settingsOf(run).codeSha256 !== codeSha256 &&
+      (then.commit === null
+        ? "with another build of the package. Install that version"
+        : "with different uncommitted code (see git status). Restore that code"),
+    machineOf(then) !== machineOf(now) &&
+      `on ${machineOf(then)}, and this is ${machineOf(now)}. Resume it there`,
+    changed !== undefined &&
+      `with ${changed} ${then.versions[changed] ?? "missing"}, and this is ${now.versions[changed] ?? "missing"}. Install that version`,
+  ].find((text) => text !== false);
+  if (difference === undefined) return;
+  throw new OptionError(
+    `Run ${run.id} cannot be resumed: it was measured ${difference}, or start a new run.`,
+  );
+}

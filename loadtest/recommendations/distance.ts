@@ -1,0 +1,47 @@
+/** @module A pattern's round trips in words, and what they mean far from the stores. */
+import { ms } from "../statistics/format.ts";
+import type { PatternResult, Results } from "../statistics/results.ts";
+import { DISTANCES_MS, distantMs, type RoundTrips } from "../statistics/round-trips.ts";
+
+const DISTANCES = `${DISTANCES_MS.join(" / ")} ms`;
+
+/** A deployment's times already include its network, so nothing is calculated for it. */
+export const distanceNames = ({ isDeployment }: Results): string[] =>
+  isDeployment ? ["Round trips"] : ["Round trips", `Calculated: stores ${DISTANCES} away`];
+
+/** One for each of `distanceNames`: `1.20`, `7.7 / 122 ms`. */
+export function distanceFigures(results: Results, id: string | null): string[] {
+  const result = results.patterns.find(({ pattern }) => pattern.id === id);
+  const trips = result?.roundTrips
+    ? bounded(result.roundTrips, result.roundTrips.mean.toFixed(2))
+    : "–";
+  return results.isDeployment ? [trips] : [trips, (result && timesText(result)) ?? "–"];
+}
+
+/** `Round trips: 1.20. Calculated: 7.7 / 122 ms with stores 5 / 100 ms away.` */
+export function distanceText(results: Results, id: string | null): string {
+  const [trips, times] = distanceFigures(results, id);
+  const calculated =
+    times === undefined ? "" : ` Calculated: ${times} with stores ${DISTANCES} away.`;
+  return `Round trips: ${trips}.${calculated}`;
+}
+
+export function distanceNote({ patterns, isDeployment }: Results): string {
+  const counted = patterns.some(({ roundTrips }) => roundTrips?.isLowerBound)
+    ? "Round trips: sequential calls to stores per request. This run did not count Durable Objects, hence ≥."
+    : "Round trips: measured sequential calls to stores and Durable Objects per request, in a warm Worker, without rate-limited requests.";
+  return isDeployment
+    ? counted
+    : `${counted} Calculated, not measured: the mean time plus round trips × distance.`;
+}
+
+function timesText({ response: [lightest], roundTrips }: PatternResult): string | null {
+  if (lightest === undefined || roundTrips === null) return null;
+  return bounded(
+    roundTrips,
+    `${distantMs(lightest.meanMs.value, roundTrips).map(ms).join(" / ")} ms`,
+  );
+}
+
+const bounded = ({ isLowerBound }: RoundTrips, text: string): string =>
+  isLowerBound ? `≥ ${text}` : text;

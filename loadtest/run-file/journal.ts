@@ -1,0 +1,120 @@
+/**
+ * @module
+ * Records a run while it is measured. The run is saved before each attempt at a session, so a lab that is killed loses only
+ * the attempt in progress, and the file says which one that was.
+ *
+ * Every attempt ends up either as a session or in `discarded`.
+ */
+import { judgeRun } from "../checks/check-session.ts";
+import type { PlannedSession } from "../plan/plan.ts";
+import type { Fingerprint, Part, Run, Session } from "./schema.ts";
+
+export type Step = Pick<PlannedSession, "step" | "name" | "isSdk">;
+
+export const allSessions = ({ sessions, sdkSessions = [] }: Run): Session[] => [
+  ...sessions,
+  ...sdkSessions,
+];
+
+export class Journal {
+  readonly #before: Run;
+  readonly #plan: readonly Step[];
+  readonly #save: (run: Run) => void;
+  readonly #sessions: Map<number | undefined, Session>;
+  readonly #discarded: NonNullable<Run["discarded"]>;
+  readonly #earlierParts: readonly Part[];
+  #part: Part;
+
+  /** Starts a new part of `run`. */
+  constructor(
+    run: Run,
+    plan: readonly Step[],
+    { calibrationMs, busyBefore }: Fingerprint,
+    save: (run: Run) => void,
+  ) {
+    const { parts = [], discarded = [] } = run;
+    this.#before = run;
+    this.#plan = plan;
+    this.#save = save;
+    this.#sessions = new Map(allSessions(run).map((session) => [session.step, session]));
+    const lost = parts.flatMap(({ measuring }, part) =>
+      measuring === null ? [] : [{ ...measuring, part, reason: "the lab was killed" }],
+    );
+    this.#discarded = [...discarded, ...lost];
+    this.#earlierParts = parts.map((part) =>
+      part.state === "running" ? { ...part, state: "killed", measuring: null } : part,
+    );
+    const now = new Date().toISOString();
+    this.#part = {
+      startedAt: now,
+      savedAt: now,
+      state: "running",
+      measuring: null,
+      calibrationMs,
+      busyBefore,
+    };
+  }
+
+  sessionOf({ step }: Step): Session | undefined {
+    return this.#sessions.get(step);
+  }
+
+  /** Saves the run. Returns the number of earlier attempts at this session, in all parts. */
+  begin({ step, name }: Step): number {
+    this.#part = { ...this.#part, measuring: { step, name } };
+    this.#write("is unfinished");
+    return (
+      this.#discarded.filter((one) => one.step === step).length + (this.#sessions.has(step) ? 1 : 0)
+    );
+  }
+
+  /** Ends the attempt in progress with a result, which replaces an earlier one. */
+  keep({ step, name }: Step, session: Session): void {
+    const replaced = this.#sessions.get(step);
+    if (replaced !== undefined) {
+      this.#discarded.push({
+        step,
+        name,
+        part: replaced.part ?? 0,
+        reason: replaced.doubts.join("; "),
+      });
+    }
+    this.#sessions.set(step, { ...session, step, part: this.#earlierParts.length });
+    this.#part = { ...this.#part, measuring: null };
+  }
+
+  /** Ends the attempt in progress, if there is one, without a result. */
+  discard(reason: string): void {
+    const { measuring } = this.#part;
+    if (measuring !== null)
+      this.#discarded.push({ ...measuring, part: this.#earlierParts.length, reason });
+    this.#part = { ...this.#part, measuring: null };
+  }
+
+  /** Saves the run for the last time in this part, and returns it. */
+  end(state: "finished" | "stopped" | "failed"): Run {
+    const ending = { finished: null, stopped: "was stopped", failed: "failed" }[state];
+    this.discard(`the run ${ending}`);
+    this.#part = { ...this.#part, state };
+    return this.#write(ending);
+  }
+
+  /** `ending` completes "the run …" if sessions may be missing. */
+  #write(ending: string | null): Run {
+    const sessionsOf = (isSdk: boolean) =>
+      this.#plan.flatMap((step) => (step.isSdk === isSdk && this.sessionOf(step)) || []);
+    const [sessions, sdkSessions] = [sessionsOf(false), sessionsOf(true)];
+    const unfinished =
+      ending && `the run ${ending} after ${this.#sessions.size} of ${this.#plan.length} sessions`;
+    const run: Run = {
+      ...this.#before,
+      sessions,
+      sdkSessions,
+      parts: [...this.#earlierParts, { ...this.#part, savedAt: new Date().toISOString() }],
+      discarded: [...this.#discarded],
+      verdict: judgeRun([...sessions, ...sdkSessions], unfinished),
+    };
+    this.#save(run);
+    return run;
+  }
+}

@@ -1,0 +1,34 @@
+/** @module How many network round trips a request waits for, and how long it would take with distant stores. */
+import type { Session } from "../run-file/schema.ts";
+import { sumOf } from "./load-numbers.ts";
+import { mean } from "./quantile.ts";
+
+/** Round-trip times to a store in the Worker's region, and to one on another continent. */
+export const DISTANCES_MS = [5, 100] as const;
+
+export interface RoundTrips {
+  /** Sequential calls to stores and Durable Objects per request. */
+  readonly mean: number;
+  /** Runs before version 3 did not count calls to Durable Objects. */
+  readonly isLowerBound: boolean;
+}
+
+/** `sessions` are those of one pattern. Like the response time that is shown, it is that of the lightest tier. */
+export function roundTripsOf(sessions: readonly Session[]): RoundTrips | null {
+  const loads = sessions
+    .flatMap((session) => session.loads)
+    .filter(({ kind }) => kind === "response");
+  const counted = loads
+    .filter(({ tier }) => tier === loads[0]?.tier)
+    .flatMap(({ roundTrips }) => roundTrips ?? []);
+  if (counted.length > 0) return { mean: mean(counted), isLowerBound: false };
+  const costs = sessions.flatMap(({ cost }) => cost);
+  const replies = sumOf(costs, (cost) => cost.replies);
+  return replies === 0
+    ? null
+    : { mean: sumOf(costs, ({ trips }) => trips) / replies, isLowerBound: true };
+}
+
+/** The time measured on loopback, plus the distance once for each round trip: one number for each of `DISTANCES_MS`. */
+export const distantMs = (loopbackMs: number, roundTrips: RoundTrips): number[] =>
+  DISTANCES_MS.map((distanceMs) => loopbackMs + roundTrips.mean * distanceMs);

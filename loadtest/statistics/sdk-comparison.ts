@@ -1,0 +1,54 @@
+/** @module Our limiter beside `@upstash/ratelimit`, from the sessions in which they took turns. */
+import type { Load, Run, Session } from "../run-file/schema.ts";
+import { type Estimate, overRepeats, percentileMs } from "./interval.ts";
+import { sumOf } from "./load-numbers.ts";
+
+export const SDK_NAME = "@upstash/ratelimit";
+
+/** In the order of the operations in `journeys/sdk/rate-limiting.ts`. */
+const LIMITERS = ["rate-limiting", SDK_NAME];
+
+export interface LimiterResult {
+  readonly name: string;
+  readonly requests: number;
+  readonly meanMs: Estimate;
+  /** `null`: fewer than ten requests were slower. */
+  readonly p50Ms: Estimate | null;
+  readonly p99Ms: Estimate | null;
+  readonly roundTrips: number | null;
+}
+
+/** Empty if the run has no such sessions. */
+export function compareWithSdk({ sdkSessions = [] }: Run): LimiterResult[] {
+  const loads = sdkSessions.flatMap((session) => session.loads);
+  return LIMITERS.flatMap((name, operation) => {
+    const repeats = loads
+      .map((load) => durationsOf(load, operation))
+      .filter(({ durationsUs }) => durationsUs.length > 0);
+    if (repeats.length === 0) return [];
+    const meansMs = repeats.map(
+      ({ durationsUs }) => durationsUs.reduce((a, b) => a + b) / durationsUs.length / 1_000,
+    );
+    return {
+      name,
+      requests: sumOf(repeats, ({ durationsUs }) => durationsUs.length),
+      meanMs: overRepeats(meansMs),
+      p50Ms: percentileMs(repeats, 0.5),
+      p99Ms: percentileMs(repeats, 0.99),
+      roundTrips: roundTripsOf(sdkSessions, operation),
+    };
+  });
+}
+
+function durationsOf({ requests: { durationUs, outcome, outcomes } }: Load, operation: number) {
+  const own = durationUs.filter(
+    (_, index) => outcomes[outcome[index] ?? -1]?.operation === operation,
+  );
+  return { durationsUs: Float64Array.from(own).sort() };
+}
+
+function roundTripsOf(sessions: readonly Session[], operation: number): number | null {
+  const costs = sessions.flatMap(({ cost }) => cost.filter((one) => one.operation === operation));
+  const replies = sumOf(costs, (cost) => cost.replies);
+  return replies === 0 ? null : sumOf(costs, ({ trips }) => trips) / replies;
+}
