@@ -1,12 +1,24 @@
+export type PatternId =
+  | "coordinator-ring"
+  | "quorum-consistency"
+  | "sharding-replica"
+  | "distributed-lock"
+  | "cache-aside"
+  | "bloom-sstable"
+  | "rate-limiting"
+  | "session-store"
+  | "leaderboard"
+  | "line-streams";
+
 /** The ten patterns as data, for the OpenAPI document and the load lab. */
 export interface Pattern {
   /** Path segment, folder name and key prefix. */
-  readonly id: string;
+  readonly id: PatternId;
   readonly title: string;
   readonly promise: string;
 }
 
-export const PATTERNS = [
+export const PATTERNS: readonly Pattern[] = [
   {
     id: "coordinator-ring",
     title: "Coordinator ring",
@@ -64,6 +76,4 @@ export const PATTERNS = [
     title: "Line streams",
     promise: "Message queues with at-least-once delivery, per-key ordering and dead letters",
   },
-] as const satisfies readonly Pattern[];
-
-export type PatternId = (typeof PATTERNS)[number]["id"];
+];
