@@ -17,3 +17,17 @@ export interface Manifest {
   /** False only if the database is not set. A malformed secret counts as set, so that its errors are reported. */
   readonly databases: { readonly redis: boolean; readonly postgres: boolean };
 }
+
+/** Where the server of the `console` command forwards its page's API calls. */
+export const CONSOLE_API_PATH = "/api";
+
+/** Where that server returns the `ConsoleTarget`. */
+export const CONSOLE_TARGET_PATH = "/target";
+
+/** What the console's page may know about the Worker. It never includes the API key. */
+export interface ConsoleTarget {
+  readonly url: string;
+  readonly patterns: readonly PatternId[];
+  /** Null for the full service. */
+  readonly mount: Manifest | null;
+}

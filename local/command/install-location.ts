@@ -60,6 +60,7 @@ const IN_CHECKOUT = {
   doctor: "npm run doctor",
   costs: "npm run costs",
   deploy: "npm run deploy",
+  console: "npx node local/console/main.ts",
   smoke: "npm run smoke",
   export: "npm run export",
   import: "npm run import",

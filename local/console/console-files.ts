@@ -6,7 +6,7 @@
  * |---|---|
  * | `index.html`, `docs.html`, `_headers` | the console, the API reference, and the security policy of both |
  * | `llms.txt` | the objects on one page |
- * | `console/` | scripts, style and icon; a panel is loaded when it is opened |
+ * | `console/` | scripts, style and icon; a panel is loaded when it is opened. `viewer.html` is the page of the `console` command |
  */
 import { execFile } from "node:child_process";
 import { cp, mkdir, readFile, rm, writeFile } from "node:fs/promises";
@@ -41,6 +41,7 @@ export async function buildConsole(root: string, { dir, isLocal }: ConsoleFiles)
     join(root, "node_modules", ".bin", "esbuild"),
     [
       join(source, "main.tsx"),
+      join(source, "viewer.tsx"),
       join(source, "style.css"),
       join(source, "docs", "main.ts"),
       join(source, "docs", "style.css"),
@@ -61,6 +62,7 @@ export async function buildConsole(root: string, { dir, isLocal }: ConsoleFiles)
   const swaggerUi = join(root, "node_modules", "swagger-ui-dist");
   for (const [from, name, to] of [
     [join(source, "static"), "icon.svg", "console"],
+    [join(source, "static"), "viewer.html", "console"],
     [join(source, "static"), "index.html", ""],
     [join(source, "static"), "docs.html", ""],
     [root, "llms.txt", ""],

@@ -35,6 +35,12 @@ export const COMMANDS: readonly PackageCommand[] = [
     keepsEnvironment: true,
   },
   {
+    name: "console",
+    module: "local/console/main",
+    summary: "browse and edit the data of your Worker, local or deployed",
+    parts: [],
+  },
+  {
     name: "redis",
     module: "local/redis-http/standalone",
     summary: "run only Redis, for @upstash/redis",

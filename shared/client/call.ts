@@ -138,7 +138,7 @@ function finalProblem(
     ...(isUnknown && { outcome: "unknown" }),
     ...(idempotencyKey !== undefined && { idempotencyKey }),
     ...(isOlder && {
-      detail: `${new URL(url).origin} has no operation "${route}". Update the service, or check the address.`,
+      detail: `${new URL(url).origin} has no operation "${route}". Update the service, add the pattern to its tooling mount, or check the address.`,
     }),
   };
 }

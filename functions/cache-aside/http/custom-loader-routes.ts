@@ -56,6 +56,9 @@ const GET_LOADED = {
     cursor: queryInteger({ min: 0, max: Number.MAX_SAFE_INTEGER })
       .optional()
       .meta({ description: "The `cursor` of the previous poll with this `token`" }),
+    peek: z.literal("true").optional().meta({
+      description: "Only read. A miss returns a null `grant`, and makes no other caller wait",
+    }),
   }),
   replies: {
     200: {
@@ -141,8 +144,8 @@ const PUT_LOADED = {
 export const loadedRoutes = [
   endpoint("GET /{id}", GET_LOADED, async (call) => {
     const item = loadedOf(call, call.params.id);
-    const { token, cursor } = call.query;
-    const mayStore = hasScope(call.principal.scopes, "write", call.spec.operation);
+    const { token, cursor, peek } = call.query;
+    const mayStore = !peek && hasScope(call.principal.scopes, "write", call.spec.operation);
     const result =
       token === undefined
         ? await waitForLoaded(readingOf(call.deps), item, { mayStore })

@@ -23,6 +23,7 @@ import { readStats } from "../stats.ts";
 import { type Invalidation, type WriteOutcome, write } from "../write.ts";
 import { MGET_SIZE, manyItemsText, PAGE_SIZE, pageText } from "./batch-responses.ts";
 import { loadedRoutes } from "./custom-loader-routes.ts";
+import { listLoadedRoute } from "./list-loaded-route.ts";
 import { explainOutdatedTables, invalidationPending, refuse } from "./problems.ts";
 import { afterReplyOf, readingOf, sharedOf, storesOf } from "./request-context.ts";
 import { DELETE_ITEM, GET_ITEM, INVALIDATE, LIST_ITEMS, MGET, PUT_ITEM, STATS } from "./schema.ts";
@@ -50,6 +51,7 @@ export const cacheAsideRoutes = explaining(explainOutdatedTables, [
     return writeFor(call, { method: "DELETE", id, value: null, invalidate });
   }),
   endpoint("GET /items/{id}", GET_ITEM, (call) => read(call, call.params.id)),
+  listLoadedRoute,
   ...below("/loaded", loadedRoutes),
   endpoint("POST /mget", MGET, async (call) => {
     const { ids } = call.body;

@@ -3,10 +3,10 @@
  * A panel's environment: the client, fault injection, and loops that pause while the page is hidden.
  */
 import { type ReadonlySignal, signal } from "@preact/signals";
-import { type Client, createClient, type Route } from "../../../shared/client/index.ts";
+import type { Client, Route } from "../../../shared/client/index.ts";
 import { newId } from "../../../shared/client/new-id.ts";
 import type { Input } from "../../../shared/client/request.ts";
-import { exactData, readableTwice } from "../../../shared/kernel/json/lossless-response.ts";
+import { type AnyCall, exactClient } from "../app/exact-client.ts";
 import { type Faults, openFaults } from "../stack/faults.ts";
 import { type Deletion, deleteLeftovers, keepDeletions } from "./cleanup.ts";
 import { type Journal, journalOf } from "./request-log.ts";
@@ -56,8 +56,6 @@ const DELETING_MAX_MS = 1_000;
 const sleep = (ms: number) => new Promise<void>((resolve) => setTimeout(resolve, ms));
 const now = () => performance.now();
 
-type AnyCall = (route: Route, input?: Input) => ReturnType<Client["request"]>;
-
 /** One for the whole page. */
 const paced = paceWithin({ inFlightMax: 6, perSecondMax: 50 }, { now, sleep });
 
@@ -76,18 +74,8 @@ function deleting(work: Promise<void>): void {
  * Without `closed` it is the page's own client. It first deletes what panels have left, so that no list shows it.
  */
 export function pacedClient(key: string, closed?: AbortSignal): Client {
-  const client = createClient({
-    url: location.origin,
-    key,
-    fetch: async (url, init) =>
-      readableTwice(await fetch(url, { ...init, keepalive: closed?.aborted ?? false })),
-  });
-  const send = async (...asked: readonly [route: Route, input?: Input]) => {
-    const answer = await (client.request as AnyCall)(...asked);
-    // Users change what they see, and send it back.
-    const isJson = answer.data !== undefined && !(answer.data instanceof Response);
-    return isJson ? { ...answer, data: await exactData(answer) } : answer;
-  };
+  const client = exactClient({ url: location.origin, key, closed });
+  const send = client.request as AnyCall;
   if (closed === undefined) deleting(deleteLeftovers(send));
   const request = async (route: Route, input?: Input) => {
     if (closed === undefined) await deleted;

@@ -33,6 +33,7 @@ import {
   RESET_USAGE_BY_BODY,
   SETTLE,
 } from "./endpoints.ts";
+import { limiterPoliciesRoute } from "./limiter-policies-route.ts";
 import { limiterRoutes } from "./limiter-routes.ts";
 import { fixedFields, otherPolicy, refuse } from "./problems.ts";
 import { rateLimitHeaders } from "./rate-limit-headers.ts";
@@ -134,6 +135,7 @@ export const rateLimitingRoutes = [
     return empty(204);
   }),
   ...limiterRoutes,
+  limiterPoliciesRoute,
 ];
 
 async function usageReply(call: Call<{ readonly policy: string }>, key: string) {

@@ -81,6 +81,14 @@ export function isInList(policy: Policy): boolean {
   return firsts.has(registryKey(policy.name, policy, "env"));
 }
 
+/** The policies that middleware in this isolate has in lists, each as `<name> <numbers>`. */
+export function declaredCounters(): string[] {
+  return [...firsts].flatMap(([key, { numbers }]) => {
+    const [store, , name] = key.split(" ");
+    return store === "env" ? [`${name} ${numbers}`] : [];
+  });
+}
+
 function registryKey(name: string, definition: PolicyDefinition, store: string): string {
   return `${store} ${hasLevels(definition) ? definition.algorithm : "window"} ${name}`;
 }

@@ -27,6 +27,8 @@ export interface LimitKeys {
   counters(policy: string, since?: number): string;
   /** What follows in those keys: the caller, escaped so that no two callers share a counter. */
   counterId(key: string): string;
+  /** How the keys of all inline levels, quotas and counters begin. */
+  readonly inlinePrefix: string;
   /** string: the answer to a write, kept until no copy of the write can arrive any more. */
   operation(id: string): string;
 }
@@ -45,6 +47,7 @@ export function limitKeys({ instance, tenant, isInline = false }: LimitSpace): L
     counters: (policy, since) =>
       key(isInline ? "inline-counter" : "counter", since ? `${policy} ${since}` : policy),
     counterId: (caller) => key(caller).slice(start),
+    inlinePrefix: key("inline-"),
     operation: (id) => key("operation", id),
   };
 }

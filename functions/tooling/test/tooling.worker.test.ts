@@ -162,11 +162,26 @@ describe("the tooling mount", () => {
     expect(await patterns(env).store("notes").get("a/b")).toBe(2);
     const { data } = await client.request("GET /tenants", { query: { cursor: "2" } });
     expect(data?.tenants).toContain("keyless");
-    await expect(client.leaderboard("x").top()).rejects.toThrow("does not serve leaderboard");
+    await expect(client.leaderboard("x").top()).rejects.toThrow(
+      "add the pattern to its tooling mount",
+    );
     const manifest = await fetch(`${ORIGIN}/admin/kv/tooling`, { headers: bearer("public") });
     expect(await manifest.json()).toMatchObject({ patterns: ["bloom-sstable"], tenant: "main" });
     expect(await (await fetch(`${ORIGIN}/admin/kvetch`, {})).text()).toBe("app");
     expect(worker.scheduled).toBe(scheduled);
+  });
+
+  it("lists the tenant's cached values, and reads one without taking its lease", async ({
+    expect,
+  }) => {
+    await patterns(env).cached("price:é*", () => 42);
+    const read = async (key: string, path: string) =>
+      await (await send(`GET /cache-aside/loaded${path}`, bearer(key))).json();
+    expect(await read("reader", "")).toEqual({ ids: ["price:é*"], cursor: null });
+    expect(await read("neighbor", "")).not.toMatchObject({ ids: ["price:é*"] });
+    expect(await read("owner", "/price:é*?peek=true")).toEqual({ value: 42 });
+    expect(await read("owner", "/missing?peek=true")).toEqual({ grant: null });
+    expect(await read("owner", "/missing")).toEqual({ grant: expect.any(String) });
   });
 
   it("rejects invalid options at startup", ({ expect }) => {

@@ -1,4 +1,6 @@
 /** @module The items, and for operators what the cache does. */
+import { useContext } from "preact/hooks";
+import { linkTo } from "../../app/hash-route.ts";
 import type { DataProps } from "../../app/panels.ts";
 import { Browser } from "../../view/data/browser.tsx";
 import { Command } from "../../view/data/command-button.tsx";
@@ -6,10 +8,36 @@ import { Loaded } from "../../view/data/data-loader.tsx";
 import { jsonIn } from "../../view/data/format-value.ts";
 import { Facts, Fold } from "../../view/data/layout-parts.tsx";
 import { unless412, ValueEditor, valueIn } from "../../view/data/value-editor.tsx";
+import { ViewedTarget } from "../../view/data/viewed-target.ts";
+import { CachedValues } from "./cached-values.tsx";
 
 const ITEM = "/cache-aside/items/{id}";
 
-export function Data({ kv }: DataProps) {
+export function Data({ kv, at: [view] }: DataProps) {
+  const target = useContext(ViewedTarget);
+  if (target === null) return <Items kv={kv} />;
+  if (target.mount?.databases.postgres === false) return <CachedValues kv={kv} />;
+  const shown = view === "items" ? view : "cached";
+  const tab = (name: string, label: string) => (
+    <a
+      href={linkTo("cache-aside", "data", name)}
+      aria-current={name === shown ? "page" : undefined}
+    >
+      {label}
+    </a>
+  );
+  return (
+    <>
+      <nav class="tabs" aria-label="Cache">
+        {tab("cached", "Cached values")}
+        {tab("items", "Items in Postgres")}
+      </nav>
+      {shown === "items" ? <Items kv={kv} under="items" /> : <CachedValues kv={kv} />}
+    </>
+  );
+}
+
+function Items({ kv, ...place }: Pick<DataProps, "kv"> & { readonly under?: string }) {
   const create = (id: string, json: string) => {
     const input = { path: { id }, headers: { "If-None-Match": "*" }, body: jsonIn(json) };
     return unless412(`${id} already exists and was not changed.`, kv.request(`PUT ${ITEM}`, input));
@@ -18,6 +46,7 @@ export function Data({ kv }: DataProps) {
     <>
       <Browser
         title="Items"
+        {...place}
         about="The list comes from Postgres. Choose an item to read it through the cache."
         load={(query) => kv.request("GET /cache-aside/items", { query: { ...query, limit: 20 } })}
         entries={({ items }) =>

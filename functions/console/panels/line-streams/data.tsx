@@ -2,7 +2,7 @@
 
 import type { AnswerOf } from "../../../../shared/client/index.ts";
 import type { DataProps } from "../../app/panels.ts";
-import { Browser } from "../../view/data/browser.tsx";
+import { Browser, type Query } from "../../view/data/browser.tsx";
 import { Command } from "../../view/data/command-button.tsx";
 import { Loaded, Paged } from "../../view/data/data-loader.tsx";
 import { jsonIn } from "../../view/data/format-value.ts";
@@ -24,12 +24,31 @@ type OfTopic = Pick<DataProps, "kv"> & { readonly topic: string };
 type Group = NonNullable<AnswerOf<`GET ${typeof TOPIC}/stats`>["data"]>["groups"][number];
 
 export function Data({ kv }: DataProps) {
+  /** A topic whose statistics fail is still listed, and shows the error when it is opened. */
+  const entryOf = async ({ topic }: { readonly topic: string }) => {
+    const { data } = await kv.request(`GET ${TOPIC}/stats`, { path: { topic } });
+    const dead = data?.groups.reduce((sum, group) => sum + group.dead, 0) ?? 0;
+    return {
+      name: topic,
+      note: dead > 0 ? counted(dead, "dead letter") : undefined,
+      isBad: dead > 0,
+    };
+  };
+  const load = async (query: Query) => {
+    const { data, error } = await kv.request("GET /line-streams/topics", {
+      query: { ...query, limit: 20 },
+    });
+    return {
+      error,
+      data: data && { ...data, entries: await Promise.all(data.topics.map(entryOf)) },
+    };
+  };
   return (
     <Browser
       title="Topics"
       about="Choose a topic to see its groups' lag and dead letters."
-      load={(query) => kv.request("GET /line-streams/topics", { query })}
-      entries={({ topics }) => topics.map(({ topic }) => ({ name: topic }))}
+      load={load}
+      entries={({ entries }) => entries}
     >
       {(topic) => <Topic kv={kv} topic={topic} />}
     </Browser>

@@ -1,14 +1,18 @@
 /** @module The policies, who is limited now, and what a key has used. */
 
+import { useSignal } from "@preact/signals";
+import { useContext } from "preact/hooks";
 import type { AnswerOf } from "../../../../shared/client/index.ts";
 import type { DataProps } from "../../app/panels.ts";
-import { Browser } from "../../view/data/browser.tsx";
+import { Browser, type Query } from "../../view/data/browser.tsx";
 import { Command } from "../../view/data/command-button.tsx";
 import { Loaded } from "../../view/data/data-loader.tsx";
 import { Facts } from "../../view/data/layout-parts.tsx";
+import { ViewedTarget } from "../../view/data/viewed-target.ts";
 import { duration } from "../../view/duration.ts";
 import { unwrap } from "../../view/unwrap.ts";
 import { spanOf } from "./format-window.ts";
+import { entryOf, InlinePolicy, type Listed } from "./inline-policies.tsx";
 
 const POLICY = "/rate-limiting/policies/{policy}";
 
@@ -16,20 +20,47 @@ type Kv = Pick<DataProps, "kv">;
 type Policy = NonNullable<AnswerOf<`GET ${typeof POLICY}`>["data"]>;
 
 export function Data({ kv }: DataProps) {
+  const isViewer = useContext(ViewedTarget) !== null;
+  // Never forgotten: a policy of `kv.limiter` leaves the list when its last caller is reset.
+  const inline = useSignal<ReadonlyMap<string, Listed>>(new Map());
+  const load = async ({ prefix: _, ...query }: Query) => {
+    const [stored, inCode] = await Promise.all([
+      query.cursor === undefined ? kv.request("GET /rate-limiting/policies") : undefined,
+      isViewer ? kv.request("GET /rate-limiting/limiter/policies", { query }) : undefined,
+    ]);
+    // An older service cannot list the policies in code.
+    const error = stored?.error ?? (inCode?.error?.status === 404 ? undefined : inCode?.error);
+    if (error !== undefined) return { error };
+    const { policies: found = [], cursor } = inCode?.data ?? {};
+    inline.value = new Map([
+      ...inline.value,
+      ...found.map((one) => [entryOf(one).name, one] as const),
+    ]);
+    const entries = (stored?.data?.policies ?? []).map((one) => ({
+      name: one.policy,
+      preview: `${one.limit} ${spanOf(one)}`,
+    }));
+    return { data: { entries: [...found.map(entryOf), ...entries], cursor } };
+  };
+  const opened = (policy: string) => {
+    const listed = inline.value.get(policy);
+    if (listed !== undefined) return <InlinePolicy kv={kv} listed={listed} />;
+    // The name of a stored policy has no space.
+    if (policy.includes(" ")) return <p class="soft">No usage of this policy has been found.</p>;
+    return (
+      <Loaded load={() => kv.request(`GET ${POLICY}`, { path: { policy } })}>
+        {(stored) => <StoredPolicy kv={kv} stored={stored} />}
+      </Loaded>
+    );
+  };
   return (
     <Browser
       title="Policies"
       about="Choose a policy to see which keys are limited, and the usage of any key."
-      load={() => kv.request("GET /rate-limiting/policies")}
-      entries={({ policies }) =>
-        policies.map((one) => ({ name: one.policy, preview: `${one.limit} ${spanOf(one)}` }))
-      }
+      load={load}
+      entries={({ entries }) => entries}
     >
-      {(policy) => (
-        <Loaded load={() => kv.request(`GET ${POLICY}`, { path: { policy } })}>
-          {(stored) => <StoredPolicy kv={kv} stored={stored} />}
-        </Loaded>
-      )}
+      {opened}
     </Browser>
   );
 }

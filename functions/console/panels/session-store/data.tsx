@@ -58,7 +58,7 @@ function Sessions({ kv, userId }: Pick<DataProps, "kv"> & { readonly userId: str
           <p class="soft">
             “Last seen” can lag by up to 15 minutes, or by up to a day for long-lived sessions.
           </p>
-          {sessions.length > 1 && (
+          {sessions.length > 0 && (
             <Command
               label="End all sessions"
               isHarmful

@@ -9,9 +9,12 @@ import { useContext, useEffect, useRef } from "preact/hooks";
 import { linkTo, place } from "../../app/hash-route.ts";
 import { Here, Notice } from "./command-button.tsx";
 import { type Answer, Paged, type Pages, refresh } from "./data-loader.tsx";
+import { ViewedTarget } from "./viewed-target.ts";
 
 export interface Entry {
   readonly name: string;
+  /** Shown instead of the name. */
+  readonly label?: string;
   /** Beside the name. */
   readonly note?: string | undefined;
   /** Below it. */
@@ -38,7 +41,7 @@ export interface BrowserProps<Page> {
   readonly under?: string;
   /** A name can be opened also if the list does not have it, or not in its first pages. */
   readonly opensAnyName?: boolean;
-  /** Listing takes many commands, or sets nodes up. On a deployment it waits until somebody searches. */
+  /** Listing takes many commands, or sets nodes up. In a deployed service's own console, it waits until somebody searches. */
   readonly isCostly?: boolean;
   /** Buttons above the list. */
   readonly tools?: ComponentChildren;
@@ -52,7 +55,8 @@ export function Browser<Page extends object>(props: BrowserProps<Page>) {
   const top = [place.value[0] ?? "", "data"];
   const at = [...(outer ?? top), ...(under === undefined ? [] : [under])];
   const open = place.value[at.length];
-  const search = useSignal(isCostly && !LOCAL_STACK ? null : "");
+  const isViewer = useContext(ViewedTarget) !== null;
+  const search = useSignal(isCostly && !LOCAL_STACK && !isViewer ? null : "");
   const prefix = search.value;
   const isFound = ({ name }: Entry) => name.startsWith(prefix ?? "");
   const [list, opened] = [useRef<HTMLElement>(null), useRef<HTMLElement>(null)];
@@ -68,10 +72,10 @@ export function Browser<Page extends object>(props: BrowserProps<Page>) {
     if (text === prefix) refresh();
     search.value = text;
   };
-  const link = ({ name, note, preview, isBad }: Entry) => (
+  const link = ({ name, label = name, note, preview, isBad }: Entry) => (
     <li key={name} class={name === prefix ? "exact" : undefined}>
       <a href={linkTo(...at, name)} aria-current={name === open ? "true" : undefined}>
-        <b>{name}</b> <small class={isBad ? "bad" : undefined}>{note}</small>{" "}
+        <b>{label}</b> <small class={isBad ? "bad" : undefined}>{note}</small>{" "}
         {preview !== undefined && <span>{preview}</span>}
       </a>
     </li>
@@ -142,7 +146,7 @@ export function Browser<Page extends object>(props: BrowserProps<Page>) {
           </a>
           <div class="top">
             <Name>{open}</Name>
-            {outer === null && (
+            {outer === null && !isViewer && (
               <button type="button" class="action" onClick={refresh}>
                 Refresh
               </button>

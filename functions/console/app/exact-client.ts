@@ -1,0 +1,28 @@
+/** @module A client that keeps large JSON numbers exact, because users edit what they see and send it back. */
+import { type Client, createClient, type Route } from "../../../shared/client/index.ts";
+import type { Input } from "../../../shared/client/request.ts";
+import { exactData, readableTwice } from "../../../shared/kernel/json/lossless-response.ts";
+
+export type AnyCall = (route: Route, input?: Input) => ReturnType<Client["request"]>;
+
+interface ExactClientOptions {
+  readonly url: string;
+  readonly key: string;
+  /** Once it is aborted, requests may outlive the page. */
+  readonly closed?: AbortSignal | undefined;
+}
+
+export function exactClient({ url, key, closed }: ExactClientOptions): Client {
+  const client = createClient({
+    url,
+    key,
+    fetch: async (url, init) =>
+      readableTwice(await fetch(url, { ...init, keepalive: closed?.aborted ?? false })),
+  });
+  const request = async (route: Route, input?: Input) => {
+    const answer = await (client.request as AnyCall)(route, input);
+    const isJson = answer.data !== undefined && !(answer.data instanceof Response);
+    return isJson ? { ...answer, data: await exactData(answer) } : answer;
+  };
+  return { ...client, request: request as Client["request"] };
+}

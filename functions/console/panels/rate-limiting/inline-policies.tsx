@@ -1,0 +1,160 @@
+/** @module The policies that an app defines in code, whom they limit, and a reset. */
+import { useSignal } from "@preact/signals";
+import type { AnswerOf } from "../../../../shared/client/index.ts";
+import type { DataProps } from "../../app/panels.ts";
+import { Browser, type Entry } from "../../view/data/browser.tsx";
+import { Command } from "../../view/data/command-button.tsx";
+import { Loaded } from "../../view/data/data-loader.tsx";
+import { Facts } from "../../view/data/layout-parts.tsx";
+import { duration } from "../../view/duration.ts";
+import { spanOf } from "./format-window.ts";
+
+const LIMITER = "/rate-limiting/limiter";
+
+type Kv = Pick<DataProps, "kv">;
+export type Listed = NonNullable<
+  AnswerOf<`GET ${typeof LIMITER}/policies`>["data"]
+>["policies"][number];
+type Policy = Listed["policy"];
+type Caller = NonNullable<
+  AnswerOf<`POST ${typeof LIMITER}/limited`>["data"]
+>["keys"][number]["key"];
+
+/** Several policies can have one name, such as one per plan, so the entry's name has all settings. */
+export function entryOf({ policy, unknown }: Listed): Entry {
+  const limit = unknown === "limit" ? "?" : policy.limit;
+  const hasBurst = "burst" in policy && policy.burst !== policy.limit;
+  const preview = `${limit} ${windowOf(policy)}${hasBurst ? `, burst ${policy.burst}` : ""}`;
+  return { name: `${policy.name} (${policy.algorithm}, ${preview})`, label: policy.name, preview };
+}
+
+function windowOf(policy: Policy): string {
+  return spanOf({ windowMs: 0, ...policy });
+}
+
+export function InlinePolicy({ kv, listed }: Kv & { readonly listed: Listed }) {
+  const entered = useSignal<Policy | null>(null);
+  const policy = entered.value ?? listed.policy;
+  const isLimitKnown = listed.unknown !== "limit" || entered.value !== null;
+  /** The service validates the entry. */
+  const enter = async (changed: Policy) => {
+    const answer = await kv.request(`POST ${LIMITER}/usage`, {
+      body: { policy: changed, key: "-" },
+    });
+    if (answer.error === undefined) entered.value = changed;
+    return answer;
+  };
+  return (
+    <>
+      <Facts
+        of={{
+          "Limit per caller": `${isLimitKnown ? policy.limit : "Unknown"} ${windowOf(policy)}`,
+          Algorithm: policy.algorithm,
+          "Defined in": "your code",
+        }}
+      />
+      {listed.unknown === "limit" && policy.algorithm !== "quota" && (
+        <>
+          {!isLimitKnown && (
+            <p>
+              The store does not record this policy's limit, so every caller with usage is listed.
+              Enter the limit to see only those who have reached it.
+            </p>
+          )}
+          <div class="actions">
+            <Command
+              label="Enter the limit"
+              button="Apply"
+              fields={{ limit: { label: "The limit in your code", kind: "number" } }}
+              run={(text) => {
+                const { name, algorithm, windowMs } = policy;
+                return enter({ name, algorithm, windowMs, limit: Number(text("limit")) });
+              }}
+              done="Applied to this view only."
+            />
+          </div>
+        </>
+      )}
+      {listed.unknown === "timeZone" && policy.algorithm === "quota" && (
+        <>
+          <p>The store does not record this quota's time zone. This view uses {policy.timeZone}.</p>
+          <div class="actions">
+            <Command
+              label="Enter the time zone"
+              button="Apply"
+              fields={{ zone: { label: "The time zone in your code", value: policy.timeZone } }}
+              run={(text) => enter({ ...policy, timeZone: text("zone") })}
+              done="Applied to this view only."
+            />
+          </div>
+        </>
+      )}
+      <Browser
+        title={isLimitKnown ? "Limited callers" : "Callers"}
+        about="Choose a caller to reset their usage. To look up anyone else, search for user:<id>, ip:<address> or key:<id>."
+        load={({ prefix: _, ...from }) =>
+          kv.request(`POST ${LIMITER}/limited`, { body: { ...from, policy } })
+        }
+        entries={({ keys }) =>
+          keys.map(({ key, retryAfterMs }) => ({
+            name: nameOf(key),
+            note: isLimitKnown ? `for ${duration(retryAfterMs)}` : undefined,
+            isBad: isLimitKnown,
+          }))
+        }
+        order={JSON.stringify(policy)}
+        isCostly
+        opensAnyName
+      >
+        {(name) => <Usage kv={kv} policy={policy} name={name} isLimitKnown={isLimitKnown} />}
+      </Browser>
+    </>
+  );
+}
+
+interface UsageProps extends Kv {
+  readonly policy: Policy;
+  readonly name: string;
+  readonly isLimitKnown: boolean;
+}
+
+function Usage({ kv, policy, name, isLimitKnown }: UsageProps) {
+  const body = { policy, key: callerOf(name) };
+  return (
+    <Loaded load={() => kv.request(`POST ${LIMITER}/usage`, { body })}>
+      {({ allowed, remaining, retryAfterMs }) => (
+        <>
+          {!isLimitKnown ? (
+            <p>{allowed ? "No usage in this window." : "Has usage in this window."}</p>
+          ) : allowed ? (
+            <p>Not limited. It may send {remaining} more now.</p>
+          ) : (
+            <p class="bad">Limited. Its next request is allowed in {duration(retryAfterMs)}.</p>
+          )}
+          <div class="actions">
+            <Command
+              label="Reset"
+              isHarmful
+              says={`The usage of ${name} under ${policy.name} is cleared, which restores its full limit.`}
+              run={() => kv.request(`POST ${LIMITER}/reset`, { body })}
+              done={`${name} has its full limit again.`}
+            />
+          </div>
+        </>
+      )}
+    </Loaded>
+  );
+}
+
+function nameOf(caller: Caller): string {
+  if (typeof caller === "string") return `user:${caller}`;
+  return "apiKey" in caller ? `key:${caller.apiKey}` : `ip:${caller.address}`;
+}
+
+/** Without a prefix, a name is an address if it looks like one, and otherwise a user. */
+function callerOf(name: string): Caller {
+  const [, kind, id = ""] = /^(?:(user|key|ip):)?(.*)$/s.exec(name) ?? [];
+  if (kind === "key") return { apiKey: id };
+  const isAddress = kind === "ip" || (kind === undefined && /^\d+(?:\.\d+){3}$/.test(id));
+  return isAddress ? { address: id } : id;
+}

@@ -1,0 +1,128 @@
+/**
+ * @module
+ * Finds the policies that an app defines in code. They are never stored, so they are reconstructed from the middleware that
+ * this isolate created at startup, and from the counters in the store: see `counter-names.ts` for what their names contain.
+ */
+import { attemptRead } from "../../../shared/kernel/attempts.ts";
+import type { ScanPosition } from "../../../shared/protocols/rate-limiting/store-operations.ts";
+import {
+  SCAN_REQUESTS_MAX,
+  type ScanResult,
+  scanPage,
+} from "../../http/key-value/skip-empty-pages.ts";
+import { APP_TENANT } from "../../runtime/middleware-redis.ts";
+import type { LimiterAccess } from "../context.ts";
+import { levelOf, rulesOf } from "../gcra.ts";
+import { ALGORITHMS, type Policy, type PolicyDefinition } from "../policy.ts";
+import { PERIOD_MS } from "../quota/periods.ts";
+import { limitKeys } from "../redis/keys.ts";
+import { declaredCounters } from "./counter-names.ts";
+
+export interface FoundPolicy extends Omit<PolicyDefinition, "onError"> {
+  readonly name: string;
+  /** A setting that the store does not record. It is reported as 1, or as UTC. */
+  readonly unknown?: "limit" | "timeZone";
+}
+
+/** One caller's counter. */
+interface Counter {
+  readonly isQuota: boolean;
+  readonly isWindow: boolean;
+  /** The policy's `counter`. */
+  readonly name: string;
+  readonly key: string;
+}
+
+const REQUESTS_PER_STEP = 2;
+/** Calls to Durable Objects have a separate and much higher limit, so one page can visit all objects of a tenant. */
+const OBJECT_STEPS_MAX = 40;
+
+/** One page. A policy that is charged with different limits, such as one per plan, is found once for each. */
+export async function discoverPolicies(
+  access: LimiterAccess,
+  start: ScanPosition,
+): Promise<ScanResult<FoundPolicy, ScanPosition>> {
+  const { store, attempts, space } = access;
+  const declared = space.tenant === APP_TENANT ? declaredCounters().flatMap(fromNumbers) : [];
+  const prefix = limitKeys(space).inlinePrefix;
+  const step = async (cursor: ScanPosition | null) => {
+    const { names, next } = await attemptRead(attempts, (timeoutMs) =>
+      store.run("scanCounts", { prefix, ...(cursor ?? start) }, timeoutMs),
+    );
+    const counters = names.map((name) => parseCounter(name.slice(prefix.length)));
+    const unnamed = counters.filter(
+      ({ name, isWindow }) =>
+        !isWindow && fromNumbers(name).length === 0 && !declared.some((one) => one.name === name),
+    );
+    const found = [
+      ...counters.flatMap(({ name }) => [...fromNumbers(name), ...fromWindow(name)]),
+      ...(await fromLevels(access, unnamed)),
+    ];
+    return { items: distinct(found), next };
+  };
+  const stepsMax =
+    store.dependency === "redis" ? SCAN_REQUESTS_MAX / REQUESTS_PER_STEP : OBJECT_STEPS_MAX;
+  const { items, next } = await scanPage(attempts.deadline, step, stepsMax);
+  return { items: distinct([...declared, ...items]), next };
+}
+
+/** @param text `<kind>:<counter>:<caller>`, and for a window its number */
+function parseCounter(text: string): Counter {
+  const [kind, name = "", key = ""] = text.split(":").map(decodeURIComponent);
+  return { isQuota: kind === "quota", isWindow: kind === "counter", name, key };
+}
+
+/** @param counter `<name> <algorithm> <limit> <windowMs> <burst>`, and for a quota its time zone */
+function fromNumbers(counter: string): FoundPolicy[] {
+  const [name = "", text, limit, windowMs, burst, timeZone] = counter.split(" ");
+  const algorithm = [...ALGORITHMS, "quota" as const].find((one) => one === text);
+  if (algorithm === undefined) return [];
+  const numbers = { limit: Number(limit), windowMs: Number(windowMs), burst: Number(burst) };
+  return [{ name, algorithm, ...numbers, timeZone }];
+}
+
+/** @param counter `<name> <algorithm>/<windowMs>` */
+function fromWindow(counter: string): FoundPolicy[] {
+  const [name = "", text, windowMs] = counter.split(/[ /]/);
+  const algorithm = ALGORITHMS.find((one) => one === text);
+  if (algorithm === undefined || algorithm === "gcra" || !counter.includes(`${text}/`)) return [];
+  return [{ name, algorithm, limit: 1, windowMs: Number(windowMs), burst: 1, unknown: "limit" }];
+}
+
+/** Older than any real policy, so a level responds to it with the numbers that it was charged under. */
+const OUTDATED = {
+  revision: 0,
+  limit: 1,
+  windowMs: PERIOD_MS.day,
+  burst: 1,
+  onError: "closed",
+} as const;
+
+async function fromLevels(
+  access: LimiterAccess,
+  counters: readonly Counter[],
+): Promise<FoundPolicy[]> {
+  if (counters.length === 0) return [];
+  const probes = counters.map(({ name: counter, key, isQuota }) => {
+    const kind = isQuota
+      ? ({ algorithm: "quota", timeZone: "UTC" } as const)
+      : ({ algorithm: "gcra" } as const);
+    const policy: Policy = { ...OUTDATED, ...kind, name: counter.split(" ", 1).join(""), counter };
+    return { policy, check: { ...rulesOf(levelOf(access, policy, key)), cost: 1 } };
+  });
+  const checks = probes.map(({ check }) => check);
+  const reply = await attemptRead(access.attempts, (timeoutMs) =>
+    access.store.run("judgeLevels", { checks, charges: false }, timeoutMs),
+  );
+  return probes.flatMap(({ policy: { name, algorithm, timeZone } }, i): FoundPolicy[] => {
+    const rate = reply.kind === "stale" ? reply.newer[i] : null;
+    if (!rate) return [];
+    const { limit, windowMs, burst } = rate;
+    const found = { name, algorithm, limit, windowMs, burst, timeZone };
+    return [timeZone === undefined ? found : { ...found, unknown: "timeZone" }];
+  });
+}
+
+function distinct(policies: readonly FoundPolicy[]): FoundPolicy[] {
+  return [...new Map(policies.map((policy) => [JSON.stringify(policy), policy])).values()];
+}

@@ -1,0 +1,67 @@
+/**
+ * @module
+ * The `console` command: opens the console's data views on a Worker with the tooling mount, or on the service. It imports no
+ * package, so that the installed package runs it without installing anything.
+ */
+import { resolve } from "node:path";
+import { readCommandLine } from "../command/command-line.ts";
+import { commandText, DATA_DIR } from "../command/install-location.ts";
+import { onStopSignal } from "../command/stop-signals.ts";
+import { readStack } from "../stack-file.ts";
+import { type Address, findTarget, TargetError } from "../target.ts";
+import { startConsole } from "./server.ts";
+
+const EXIT = { failed: 1, usage: 2 } as const;
+
+const { options } = readCommandLine({
+  usage: commandText("console"),
+  summary: "Opens a console on the data of your Worker, local or deployed, until Ctrl-C.",
+  options: {
+    target: {
+      kind: "text",
+      value: "URL",
+      help: "URL of your Worker, its tooling mount, or the service (default: the running local stack)",
+    },
+    key: {
+      kind: "text",
+      value: "KEY",
+      help: "its API key (default: the environment variable KV_KEY)",
+    },
+    port: {
+      kind: "number",
+      value: "PORT",
+      range: [1, 65_535],
+      help: "the console's port on 127.0.0.1 (default: any free one)",
+    },
+    data: { kind: "text", value: "DIR", help: `as for ${commandText("start")}` },
+  },
+  more: `The Worker needs the mount from edge-kv-patterns/tooling. The key's scopes decide what you can change: read only browses.
+The key stays in this process. The printed link has a token instead, which is valid until the command ends.
+Exit code: 0 stopped, ${EXIT.failed} the Worker or the port cannot be used, ${EXIT.usage} invalid arguments.`,
+});
+
+try {
+  const target = await findTarget(addressOf());
+  const { link, close } = await startConsole({ ...target, port: options.port ?? undefined });
+  onStopSignal(() => void close());
+  const served = target.mount === null ? "the full service" : target.patterns.join(", ");
+  process.stdout.write(
+    `Connected to ${target.url} (${served}).\n\nConsole: ${link}\n\nPress Ctrl-C to stop.\n`,
+  );
+} catch (error) {
+  const isPortTaken = Object(error).code === "EADDRINUSE";
+  const message = error instanceof Error ? error.message : String(error);
+  process.stderr.write(
+    `${isPortTaken ? `Port ${options.port} is in use. Choose another --port, or omit it.` : message}\n`,
+  );
+  const isUsage = error instanceof TargetError && error.reason === "bad_url";
+  process.exitCode = isUsage ? EXIT.usage : EXIT.failed;
+}
+
+function addressOf(): Address {
+  const running = readStack(resolve(options.data ?? DATA_DIR));
+  const url = options.target ?? running?.url;
+  if (url === undefined) throw new TargetError("bad_url", "Pass your Worker's URL with --target.");
+  const key = options.key ?? (url === running?.url ? running.key : process.env["KV_KEY"]);
+  return { url, key: key ?? "" };
+}

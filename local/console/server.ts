@@ -1,0 +1,104 @@
+/**
+ * @module
+ * Serves the console's data views on loopback, and forwards their API calls to a Worker.
+ *
+ * The API key stays in this process. The page authenticates with a random token from the link's fragment, which it sends as a
+ * header. There is no cookie, so a browser never attaches the token to another page's request. The `Host` check stops DNS
+ * rebinding, and the `Origin` check stops cross-origin requests.
+ */
+import { randomBytes, timingSafeEqual } from "node:crypto";
+import { once } from "node:events";
+import { createServer, type IncomingMessage } from "node:http";
+import type { AddressInfo } from "node:net";
+import { CONSOLE_API_PATH, CONSOLE_TARGET_PATH, type ConsoleTarget } from "../../shared/tooling.ts";
+import { type Address, findTarget, type Target, TargetError } from "../target.ts";
+import { forward, problem, type Reply } from "./forward.ts";
+import { loadPages } from "./pages.ts";
+
+export interface ConsoleOptions extends Address {
+  /** Default: any free port. */
+  readonly port?: number | undefined;
+}
+
+export interface RunningConsole {
+  /** Opens the console, signed in. Whoever has it on this machine can use the API key until `close`. */
+  readonly link: string;
+  close(): Promise<void>;
+}
+
+const HOST = "127.0.0.1";
+/** Any port, because it may be forwarded over SSH. */
+const LOOPBACK_HOST = /^(?:127\.0\.0\.1|localhost)(?::\d+)?$/;
+
+const SECURITY_HEADERS = {
+  "Content-Security-Policy":
+    "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
+  "X-Frame-Options": "DENY",
+  "Cross-Origin-Opener-Policy": "same-origin",
+  "Cross-Origin-Resource-Policy": "same-origin",
+  "Referrer-Policy": "no-referrer",
+  "X-Content-Type-Options": "nosniff",
+  "Cache-Control": "no-store",
+};
+
+/** Does not contact the Worker until the page is opened, so the Worker may start later. */
+export async function startConsole({
+  port = 0,
+  ...address
+}: ConsoleOptions): Promise<RunningConsole> {
+  const pages = await loadPages();
+  const token = randomBytes(32).toString("base64url");
+  let target: Target | undefined;
+
+  async function handle(request: IncomingMessage, signal: AbortSignal): Promise<Reply> {
+    const { url: path = "", method, headers } = request;
+    if (!isOwnRequest(request)) {
+      return problem(403, "forbidden", "The console accepts requests only from its own page.");
+    }
+    const page = method === "GET" ? pages.get(path) : undefined;
+    if (page !== undefined) return page;
+    if (!isSame(headers.authorization ?? "", `Bearer ${token}`)) {
+      const detail = "You are not signed in. Open the link that the command printed.";
+      return problem(401, "unauthorized", detail);
+    }
+    if (path === CONSOLE_TARGET_PATH) {
+      // Again for each page load: the Worker may have gained a pattern.
+      target = await findTarget(address);
+      const { url, patterns, mount } = target;
+      const body = JSON.stringify({ url, patterns, mount } satisfies ConsoleTarget);
+      return { status: 200, headers: { "Content-Type": "application/json" }, body };
+    }
+    if (!path.startsWith(`${CONSOLE_API_PATH}/`)) return problem(404, "not_found", "Not found.");
+    target ??= await findTarget(address);
+    return await forward(request, { target, path: path.slice(CONSOLE_API_PATH.length), signal });
+  }
+
+  const server = createServer(async (request, response) => {
+    const gone = new AbortController();
+    response.once("close", () => gone.abort());
+    const { status, headers, body } = await handle(request, gone.signal).catch((error: unknown) =>
+      error instanceof TargetError
+        ? problem(502, error.reason, error.message)
+        : problem(500, "internal", `The console failed: ${String(error)}`),
+    );
+    response.writeHead(status, { ...headers, ...SECURITY_HEADERS }).end(body);
+  });
+  await once(server.listen(port, HOST), "listening");
+  return {
+    link: `http://${HOST}:${(server.address() as AddressInfo).port}/#key=${token}`,
+    async close() {
+      const closed = once(server.close(), "close");
+      server.closeAllConnections();
+      await closed;
+    },
+  };
+}
+
+function isOwnRequest({ headers: { host = "", origin } }: IncomingMessage): boolean {
+  return LOOPBACK_HOST.test(host) && (origin === undefined || origin === `http://${host}`);
+}
+
+function isSame(given: string, expected: string): boolean {
+  const [a, b] = [Buffer.from(given), Buffer.from(expected)];
+  return a.length === b.length && timingSafeEqual(a, b);
+}
