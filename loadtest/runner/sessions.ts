@@ -39,7 +39,7 @@ export interface SessionsContext {
 }
 
 /**
- * Measures the sessions of the plan that the journal lacks or cannot trust.
+ * Measures the sessions of the plan that the journal lacks, and then those that it cannot trust.
  *
  * @throws whatever ends the run early, such as `RunStoppedError`
  */
@@ -51,17 +51,22 @@ export async function measureSessions(
 ): Promise<void> {
   const { journal, target } = context;
   const measured: Session[] = [];
-  const abandoned = new Set<DiscoveredJourney>();
-  for (const planned of plan) {
+  const isKept = (planned: PlannedSession) => !needsMeasuring(journal.sessionOf(planned));
+  const isMissing = (planned: PlannedSession) => journal.sessionOf(planned) === undefined;
+  const endsJourney = (planned: PlannedSession) => isHopeless(journal.sessionOf(planned));
+  const abandoned = new Set(
+    plan
+      .filter(isKept)
+      .filter(endsJourney)
+      .map(({ journey }) => journey),
+  );
+  const untrustworthy = plan.filter((planned) => !isKept(planned) && !isMissing(planned));
+  for (const planned of [...plan.filter(isMissing), ...untrustworthy]) {
     if (abandoned.has(planned.journey)) continue;
-    if (needsMeasuring(journal.sessionOf(planned))) {
-      const attempt = () =>
-        attemptSession(planned, { ...context, steps: plan.length }, say, signal);
-      const session = await undisturbed(attempt, timesAgain(planned, target, measured), say);
-      if (session !== null) measured.push(session);
-    }
-    const kept = journal.sessionOf(planned);
-    if (kept !== undefined && isHopeless(kept)) abandoned.add(planned.journey);
+    const attempt = () => attemptSession(planned, { ...context, steps: plan.length }, say, signal);
+    const session = await undisturbed(attempt, timesAgain(planned, target, measured), say);
+    if (session !== null) measured.push(session);
+    if (endsJourney(planned)) abandoned.add(planned.journey);
   }
 }
 
@@ -131,8 +136,9 @@ export async function undisturbed(
 }
 
 /** Whether further sessions of its journey would only repeat the result. */
-const isHopeless = (session: Session): boolean =>
-  isCutShort(session) || (session.loads.length === 0 && session.doubts.length === 0);
+const isHopeless = (session: Session | undefined): boolean =>
+  session !== undefined &&
+  (isCutShort(session) || (session.loads.length === 0 && session.doubts.length === 0));
 
 /** One caller did not get all its answers in time. Further repeats would take as long and say no more. */
 const isCutShort = ({ loads }: Session): boolean =>
