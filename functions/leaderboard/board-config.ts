@@ -72,6 +72,30 @@ export function parseBoard(text: string): Board {
   };
 }
 
+/** The part of a board's text that `definitionText` wrote. */
+export function storedDefinition({ text }: Board): string {
+  return text.split(" ").slice(2).join(" ");
+}
+
+/** Stand in a guess for the revision: the board must have this definition, or may have any. */
+const [EXACT, ANY] = ["?", "*"];
+
+/** Has the keys of every board in UTC, and leaves scores as they are. `adopt-board.lua` narrows it down. */
+const WIDEST = "2 asc set earliest daily,weekly,monthly dense UTC";
+
+/**
+ * What scripts get instead of a board that the isolate has not cached.
+ *
+ * @param definition as `definitionText` writes it, if the caller's code has one
+ */
+export function guessBoard(definition: string | undefined): Board {
+  return parseBoard(definition === undefined ? `${ANY} 0 ${WIDEST}` : `${EXACT} 0 ${definition}`);
+}
+
+export function isGuess({ revision }: Board): boolean {
+  return revision === EXACT || revision === ANY;
+}
+
 function oneOf<Value extends string>(values: readonly Value[], text: string | undefined): Value {
   const found = values.find((value) => value === text);
   if (found === undefined) throw new MalformedReply();

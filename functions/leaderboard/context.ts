@@ -15,7 +15,7 @@ import {
   withConfig,
 } from "../../shared/redis/cached-config.ts";
 import type { RedisCallOptions, RedisPort } from "../../shared/redis/port.ts";
-import { type Board, parseBoard } from "./board-config.ts";
+import { type Board, guessBoard, parseBoard, storedDefinition } from "./board-config.ts";
 import { type BoardSpace, boardKeys } from "./redis/keys.ts";
 import type { Correction, OtherDay } from "./redis/stale-config.ts";
 import { dayOf } from "./time-windows.ts";
@@ -29,9 +29,15 @@ export interface LeaderboardAccess {
   readonly newId: () => string;
   /** The isolate's cache of configurations, by the key of the board. */
   readonly known: BoundedCache<Board>;
+  /**
+   * The definition in the caller's code, as `definitionText` writes it; null if it is invalid. For this call, a board with
+   * another definition does not exist.
+   */
+  readonly definition?: string | null | undefined;
 }
 
-export const KNOWN_BOARDS: BoundedCacheOptions = { entriesMax: 1_000, ttlMs: 5_000 };
+/** Long, because no script acts on an outdated configuration. */
+export const KNOWN_BOARDS: BoundedCacheOptions = { entriesMax: 1_000, ttlMs: 10 * 60_000 };
 
 export interface NoSuchBoard {
   readonly kind: "no_such_board";
@@ -54,6 +60,21 @@ export function readBoard(
   return readConfig(access, boardConfig(access, name), options);
 }
 
+/** Caches the board that a script has found behind a guess. */
+export function rememberBoard(access: LeaderboardAccess, name: string, board: Board): void {
+  access.known.set(boardKeys(access.space, name).board, board, access.attempts.clock());
+}
+
+/** Whether the board contradicts the definition in the caller's code. */
+export function isOtherBoard({ definition }: LeaderboardAccess, board: Board): boolean {
+  return definition !== undefined && definition !== storedDefinition(board);
+}
+
+interface BoardCallOptions extends RedisCallOptions {
+  /** `send` takes a guess (`isGuess`), so a board that is not cached costs no round trip. */
+  readonly mayGuess?: true;
+}
+
 /**
  * Calls `send` with the board and the day until the store agrees with both.
  *
@@ -62,15 +83,25 @@ export function readBoard(
 export async function withBoard<Reply extends { readonly kind: string }>(
   access: LeaderboardAccess,
   name: string,
-  options: RedisCallOptions,
+  { mayGuess, ...options }: BoardCallOptions,
   send: (board: Board, day: number) => Promise<Reply | Correction>,
 ): Promise<Reply | NoSuchBoard> {
+  const { definition, known } = access;
+  if (definition === null) return { kind: "no_such_board" };
   let nowMs = access.attempts.clock();
-  const reply = await withConfig<Board, Reply>(
+  const config = {
+    ...boardConfig(access, name),
+    guess: mayGuess && (() => guessBoard(definition)),
+  };
+  const cached = known.get(config.key, nowMs);
+  // Only the store can tell that the board differs: it may have been created again.
+  if (cached && isOtherBoard(access, cached)) known.delete(config.key);
+  const reply = await withConfig<Board, Reply | NoSuchBoard>(
     access,
-    boardConfig(access, name),
+    config,
     options,
     async (board) => {
+      if (isOtherBoard(access, board)) return { kind: "no_such_board" };
       const sent = await send(board, dayOf(nowMs, board.timeZone));
       if (!isOtherDay(sent)) return sent;
       nowMs = sent.storeNowMs;

@@ -38,7 +38,7 @@ export interface Stretch {
 /** 16 digits and a colon. */
 const PLACE_CHARACTERS = 17;
 
-export function placeCharacters({ tie }: Pick<Board, "tie">): number {
+function placeCharacters({ tie }: Pick<Board, "tie">): number {
   return tie === "member" ? 0 : PLACE_CHARACTERS;
 }
 

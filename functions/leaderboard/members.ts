@@ -42,6 +42,8 @@ export async function removeMember(
   name: string,
   member: string,
 ): Promise<Removed> {
+  const { definition = "" } = access;
+  if (definition === null) return { kind: "no_such_board" };
   const keys = boardKeys(access.space, name);
   const operation = keys.operation(workerOperationId(access.newId()));
   const { reply } = await attemptWrite("redis", access.attempts, ({ timeoutMs, expiresAtMs }) =>
@@ -57,7 +59,7 @@ export async function removeMember(
           ...ids.map(keys.ranking),
           ...ids.map(keys.scores),
         ],
-        [member, expiresAtMs, expiresAtMs + ANSWER_MARGIN_MS, day, ...ids],
+        [member, expiresAtMs, expiresAtMs + ANSWER_MARGIN_MS, day, ...ids, definition],
         { timeoutMs },
       );
     }),

@@ -24,26 +24,27 @@ export async function rankAmong(
   members: readonly string[],
 ): Promise<Among | NotReadable> {
   const wanted = [...new Set(members)];
-  return await readRanking<Among>(access, name, choice, async (target, timeoutMs) => {
-    const { board, keys, rankingId, day, ending } = target;
-    const reply = await runAmong(
-      access.redis,
-      [keys.board, keys.ranking(rankingId), keys.members, keys.metadata],
-      [board.text, day, board.rankMode, board.tie, rankingId, 0, ...wanted],
-      { timeoutMs },
-    );
-    if (reply.kind !== "among") return reply;
-    const found = reply.found.flatMap((one) => one ?? []).sort(byPlace);
-    const stretch = {
-      total: found.length,
-      from: 0,
-      better: 0,
-      elements: found.map(({ element }) => element),
-      storedScores: found.map(({ storedScore }) => storedScore),
-      metadata: found.map(({ metadata }) => metadata),
-    };
-    const unknown = wanted.filter((_, which) => reply.found[which] === null);
-    return { kind: "among", entries: entriesOf(stretch, board), unknown, ...ending };
+  return await readRanking(access, name, choice, {
+    send: ({ board, keys, rankingId, day }, timeoutMs) =>
+      runAmong(
+        access.redis,
+        [keys.board, keys.ranking(rankingId), keys.members, keys.metadata],
+        [board.text, day, rankingId, 0, ...wanted],
+        { timeoutMs },
+      ),
+    finish(reply, { board, ending }): Among {
+      const found = reply.flatMap((one) => one ?? []).sort(byPlace);
+      const stretch = {
+        total: found.length,
+        from: 0,
+        better: 0,
+        elements: found.map(({ element }) => element),
+        storedScores: found.map(({ storedScore }) => storedScore),
+        metadata: found.map(({ metadata }) => metadata),
+      };
+      const unknown = wanted.filter((_, which) => reply[which] === null);
+      return { kind: "among", entries: entriesOf(stretch, board), unknown, ...ending };
+    },
   });
 }
 

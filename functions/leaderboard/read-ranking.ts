@@ -3,11 +3,10 @@
  * Reading a ranking. Each call runs one script, so all that it returns was true at one instant.
  */
 import type { LeaderboardAccess } from "./context.ts";
-import { type Entry, entriesOf, placeCharacters, type Stretch } from "./entries.ts";
+import { type Entry, entriesOf, type Stretch } from "./entries.ts";
 import { type Cursor, encodeCursor } from "./http/cursor.ts";
 import type { RankingChoice } from "./open-rankings.ts";
 import { runAround, runPage, runRanks } from "./redis/ranking-scripts.ts";
-import type { Correction } from "./redis/stale-config.ts";
 import { type Ending, type NotReadable, readRanking, type Target } from "./resolve-ranking.ts";
 import { mirrored } from "./score-encoding.ts";
 
@@ -47,7 +46,7 @@ export interface StaleCursor {
   readonly kind: "stale_cursor";
 }
 
-/** The best entries, or those after a cursor. One round trip while the board is cached, like all reads here. */
+/** The best entries, or those after a cursor. */
 export async function readTop(
   access: LeaderboardAccess,
   name: string,
@@ -55,12 +54,14 @@ export async function readTop(
   { limit, cursor }: { readonly limit: number; readonly cursor: Cursor | null },
 ): Promise<Page | StaleCursor | NotReadable> {
   const start = cursor === null ? 0 : { storedScore: cursor.storedScore, element: cursor.element };
-  return await readRanking<Page | StaleCursor>(access, name, choice, async (target, timeoutMs) => {
-    const reply = await page(access, target, { start, limit, timeoutMs });
-    const isForeign =
-      cursor !== null &&
-      (cursor.revision !== target.board.revision || cursor.rankingId !== target.rankingId);
-    return reply.kind === "page" && isForeign ? { kind: "stale_cursor" } : reply;
+  return await readRanking(access, name, choice, {
+    send: (target, timeoutMs) => page(access, target, { start, limit, timeoutMs }),
+    finish(stretch, target): Page | StaleCursor {
+      const isForeign =
+        cursor !== null &&
+        (cursor.revision !== target.board.revision || cursor.rankingId !== target.rankingId);
+      return isForeign ? { kind: "stale_cursor" } : pageOf(stretch, target);
+    },
   });
 }
 
@@ -71,9 +72,11 @@ export async function readRange(
   choice: RankingChoice,
   { from, to }: { readonly from: number; readonly to: number },
 ): Promise<Page | NotReadable> {
-  return await readRanking<Page>(access, name, choice, (target, timeoutMs) =>
-    page(access, target, { start: from - 1, limit: to - from + 1, timeoutMs }),
-  );
+  return await readRanking(access, name, choice, {
+    send: (target, timeoutMs) =>
+      page(access, target, { start: from - 1, limit: to - from + 1, timeoutMs }),
+    finish: pageOf,
+  });
 }
 
 /**
@@ -86,15 +89,16 @@ export async function readAround(
   choice: RankingChoice,
   { member, radius }: { readonly member: string; readonly radius: number },
 ): Promise<Page | NoSuchMember | NotReadable> {
-  return await readRanking<Page | NoSuchMember>(access, name, choice, async (target, timeoutMs) => {
-    const { board, keys, rankingId, day } = target;
-    const reply = await runAround(
-      access.redis,
-      [keys.board, keys.ranking(rankingId), keys.metadata, keys.members, keys.scores(rankingId)],
-      [board.text, day, board.rankMode, board.tie, rankingId, member, radius],
-      { timeoutMs },
-    );
-    return reply.kind === "stretch" ? pageOf(reply.stretch, target) : reply;
+  return await readRanking(access, name, choice, {
+    send: ({ board, keys, rankingId, day }, timeoutMs) =>
+      runAround(
+        access.redis,
+        [keys.board, keys.ranking(rankingId), keys.metadata, keys.members, keys.scores(rankingId)],
+        [board.text, day, rankingId, member, radius],
+        { timeoutMs },
+      ),
+    finish: (stretch, target): Page | NoSuchMember =>
+      stretch === null ? { kind: "no_such_member" } : pageOf(stretch, target),
   });
 }
 
@@ -113,14 +117,14 @@ export async function readRank(
   choice: RankingChoice,
   member: string,
 ): Promise<Rank | NoSuchMember | NotReadable> {
-  return await readRanking<Rank | NoSuchMember>(access, name, choice, async (target, timeoutMs) => {
-    const reply = await ranks(access, target, { members: [member], countsEntries: 1, timeoutMs });
-    if (reply.kind !== "ranks") return reply;
-    const [found = null] = reply.found;
-    if (found === null) return { kind: "no_such_member" };
-    const { rank, storedScore } = found;
-    const score = mirrored(storedScore, target.board.order);
-    return { kind: "rank", rank, score, total: reply.total ?? 0, ...target.ending };
+  return await readRanking(access, name, choice, {
+    send: (target, timeoutMs) =>
+      ranks(access, target, { members: [member], countsEntries: 1, timeoutMs }),
+    finish({ found: [found = null], total }, { board, ending }): Rank | NoSuchMember {
+      if (found === null) return { kind: "no_such_member" };
+      const score = mirrored(found.storedScore, board.order);
+      return { kind: "rank", rank: found.rank, score, total: total ?? 0, ...ending };
+    },
   });
 }
 
@@ -131,15 +135,16 @@ export async function readRanks(
   choice: RankingChoice,
   members: readonly string[],
 ): Promise<Ranks | NotReadable> {
-  return await readRanking<Ranks>(access, name, choice, async (target, timeoutMs) => {
-    const reply = await ranks(access, target, { members, countsEntries: 0, timeoutMs });
-    if (reply.kind !== "ranks") return reply;
-    const entries = members.map((member, i) => {
-      const found = reply.found[i] ?? null;
-      if (found === null) return { member, rank: null, score: null };
-      return { member, rank: found.rank, score: mirrored(found.storedScore, target.board.order) };
-    });
-    return { kind: "ranks", entries, ...target.ending };
+  return await readRanking(access, name, choice, {
+    send: (target, timeoutMs) => ranks(access, target, { members, countsEntries: 0, timeoutMs }),
+    finish(reply, { board, ending }): Ranks {
+      const entries = members.map((member, i) => {
+        const found = reply.found[i] ?? null;
+        if (found === null) return { member, rank: null, score: null };
+        return { member, rank: found.rank, score: mirrored(found.storedScore, board.order) };
+      });
+      return { kind: "ranks", entries, ...ending };
+    },
   });
 }
 
@@ -157,12 +162,12 @@ function ranks(
   return runRanks(
     access.redis,
     [keys.board, keys.ranking(rankingId), keys.members, keys.scores(rankingId)],
-    [board.text, day, board.rankMode, board.tie, rankingId, countsEntries, ...members],
+    [board.text, day, rankingId, countsEntries, ...members],
     { timeoutMs },
   );
 }
 
-async function page(
+function page(
   access: LeaderboardAccess,
   target: Target,
   {
@@ -175,19 +180,18 @@ async function page(
     readonly limit: number;
     readonly timeoutMs: number;
   },
-): Promise<Page | Correction> {
+) {
   const { board, keys, rankingId, day } = target;
   const place =
     typeof start === "number"
       ? ([start, "", ""] as const)
       : (["", start.storedScore, start.element] as const);
-  const reply = await runPage(
+  return runPage(
     access.redis,
     [keys.board, keys.ranking(rankingId), keys.metadata, keys.scores(rankingId)],
-    [board.text, day, board.rankMode, placeCharacters(board), limit, ...place],
+    [board.text, day, limit, ...place],
     { timeoutMs },
   );
-  return reply.kind === "stretch" ? pageOf(reply.stretch, target) : reply;
 }
 
 function pageOf(stretch: Stretch, { board, rankingId, ending }: Target): Page {

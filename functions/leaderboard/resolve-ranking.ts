@@ -4,11 +4,19 @@
  */
 import { attemptRead } from "../../shared/kernel/attempts.ts";
 import type { Board } from "./board-config.ts";
-import { type LeaderboardAccess, type NoSuchBoard, readBoard, withBoard } from "./context.ts";
+import {
+  isOtherBoard,
+  type LeaderboardAccess,
+  type NoSuchBoard,
+  readBoard,
+  rememberBoard,
+  withBoard,
+} from "./context.ts";
 import { chosenPeriod, chosenRankingId, type RankingChoice } from "./open-rankings.ts";
 import { type BoardKeys, boardKeys } from "./redis/keys.ts";
+import type { Read } from "./redis/ranking-scripts.ts";
 import type { Correction } from "./redis/stale-config.ts";
-import { spanOf } from "./time-windows.ts";
+import { dayOf, spanOf } from "./time-windows.ts";
 
 /** One ranking of a board, by the cached configuration. */
 export interface Target {
@@ -33,29 +41,61 @@ export interface NoSuchWindow {
 
 export type NotReadable = NoSuchBoard | NoSuchWindow;
 
-/** Calls `send` with the chosen ranking until the store agrees with the board and the day. */
-export async function readRanking<Reply extends { readonly kind: string }>(
+interface RankingRead<Reply, Result> {
+  /** Runs the script. The board of its target may be a guess. */
+  readonly send: (target: Target, timeoutMs: number) => Promise<Read<Reply> | Correction>;
+  /** Interprets the reply by the stored board. */
+  readonly finish: (reply: Reply, target: Target) => Result;
+}
+
+/**
+ * Reads the chosen ranking. One round trip, unless the cached board or the day is outdated, or a guess has missed that the
+ * board's time zone is in another period than UTC.
+ */
+export async function readRanking<Reply, Result extends { readonly kind: string }>(
   access: LeaderboardAccess,
   name: string,
   choice: RankingChoice,
-  send: (target: Target, timeoutMs: number) => Promise<Reply | Correction>,
-): Promise<Reply | NotReadable> {
+  { send, finish }: RankingRead<Reply, Result>,
+): Promise<Result | NotReadable> {
   const keys = boardKeys(access.space, name);
   return await attemptRead(access.attempts, (timeoutMs) =>
-    withBoard<Reply | NoSuchWindow>(access, name, { timeoutMs }, async (board, day) => {
-      const rankingId = chosenRankingId(board, choice, day);
-      if (rankingId === null) return await missingWindow(access, name, board, timeoutMs);
-      const period = chosenPeriod(choice, day, board.timeZone);
-      const target = {
-        board,
-        keys,
-        rankingId,
-        day: period === null ? "" : spanOf(day, board.timeZone),
-      };
-      const ending = period === null ? {} : { endsAtMs: period.endsAtMs };
-      return await send({ ...target, ending }, timeoutMs);
-    }),
+    withBoard<Result | NotReadable>(
+      access,
+      name,
+      { timeoutMs, mayGuess: true },
+      async (board, day) => {
+        const target = targetOf(keys, board, choice, day);
+        if (target === null) return await missingWindow(access, name, board, timeoutMs);
+        const read = await send(target, timeoutMs);
+        if (read.kind !== "read") return read;
+        if (read.adopted === undefined) return finish(read.reply, target);
+        const { board: stored, storeNowMs } = read.adopted;
+        rememberBoard(access, name, stored);
+        if (isOtherBoard(access, stored)) return { kind: "no_such_board" };
+        const storedDay = choice.window === undefined ? day : dayOf(storeNowMs, stored.timeZone);
+        const actual = targetOf(keys, stored, choice, storedDay);
+        if (actual === null) return { kind: "no_such_window" };
+        if (actual.rankingId !== target.rankingId) return { kind: "stale", text: stored.text };
+        return finish(read.reply, actual);
+      },
+    ),
   );
+}
+
+/** Null when the board has no such window. */
+function targetOf(
+  keys: BoardKeys,
+  board: Board,
+  choice: RankingChoice,
+  day: number,
+): Target | null {
+  const rankingId = chosenRankingId(board, choice, day);
+  if (rankingId === null) return null;
+  const period = chosenPeriod(choice, day, board.timeZone);
+  if (period === null) return { board, keys, rankingId, day: "", ending: {} };
+  const ending = { endsAtMs: period.endsAtMs };
+  return { board, keys, rankingId, day: spanOf(day, board.timeZone), ending };
 }
 
 /** The cached board has no such window. The stored one may have it, if the board was deleted and created again. */

@@ -16,7 +16,7 @@
 import { attemptWrite } from "../../shared/kernel/attempts.ts";
 import { type CallerOperation, operationOf } from "../../shared/kernel/idempotency.ts";
 import type { Board } from "./board-config.ts";
-import { type LeaderboardAccess, type NoSuchBoard, withBoard } from "./context.ts";
+import { type LeaderboardAccess, type NoSuchBoard, rememberBoard, withBoard } from "./context.ts";
 import { closedRankingIds, openRankings } from "./open-rankings.ts";
 import { fingerprint } from "./redis/fingerprint.ts";
 import { boardKeys } from "./redis/keys.ts";
@@ -34,7 +34,8 @@ export interface Ambiguous {
 }
 
 /**
- * Submits 1 to 100 scores, all or none. One round trip while the isolate has the board cached, else two.
+ * Submits 1 to 100 scores, all or none. One round trip. It takes two if the cached board is outdated, or if the board has
+ * windows in a time zone that neither the cache nor the caller's definition has named.
  *
  * @param caller null when the request has no idempotency key: the caller's own repeats then count again
  */
@@ -46,12 +47,15 @@ export async function submitScores(
 ): Promise<Submitted | Ambiguous> {
   const keys = boardKeys(access.space, name);
   const operation = operationOf(access.newId(), caller, () => fingerprint(submissions));
-  const { reply, wasAmbiguous } = await attemptWrite("redis", access.attempts, (attempt) =>
-    withBoard(access, name, attempt, (board, day) => {
-      const { timeoutMs, expiresAtMs } = attempt;
-      const change = { ...changeOf(board, day), submissions, operation };
-      return sendSubmit(access.redis, keys, { ...change, expiresAtMs, timeoutMs });
-    }),
+  const onAdopted = (board: Board) => rememberBoard(access, name, board);
+  const { reply, wasAmbiguous } = await attemptWrite(
+    "redis",
+    access.attempts,
+    ({ timeoutMs, expiresAtMs }) =>
+      withBoard(access, name, { timeoutMs, mayGuess: true }, (board, day) => {
+        const change = { ...changeOf(board, day), submissions, operation };
+        return sendSubmit(access.redis, keys, { ...change, expiresAtMs, timeoutMs, onAdopted });
+      }),
   );
   return reply.kind === "no_such_board" && wasAmbiguous ? { kind: "ambiguous" } : reply;
 }

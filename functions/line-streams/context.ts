@@ -19,7 +19,7 @@ import type { Monitor } from "../../shared/protocols/waiting/monitor.ts";
 import { type CachedConfig, type Stale, withConfig } from "../../shared/redis/cached-config.ts";
 import type { RedisCallOptions, RedisPort } from "../../shared/redis/port.ts";
 import { type Group, parseGroup } from "./group-config.ts";
-import { parseTopic, type Topic } from "./topic-config.ts";
+import { type CarriedTopic, parseTopic, type Topic } from "./topic-config.ts";
 
 /** What the pattern needs of its surroundings for one request. */
 export interface StreamsAccess {
@@ -33,6 +33,8 @@ export interface StreamsAccess {
   /** Cached configuration, by key. */
   readonly topics: BoundedCache<Topic>;
   readonly groups: BoundedCache<Group>;
+  /** The topic's definition in the caller's code; null if it is invalid. Whoever has one creates the topic with it. */
+  readonly definition?: CarriedTopic | null | undefined;
   /** The groups in which consumers rest (`idle-poll.ts`), by key. */
   readonly idle: BoundedCache<IdleState>;
   readonly random: Random;
@@ -70,6 +72,10 @@ export interface IdleState {
 export interface GroupName {
   readonly topic: string;
   readonly group: string;
+}
+
+export interface NoSuchTopic {
+  readonly kind: "no_such_topic";
 }
 
 export interface NoSuchGroup {

@@ -6,7 +6,7 @@ import { attemptRead, attemptWrite } from "../../shared/kernel/attempts.ts";
 import { ANSWER_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
 import { rememberConfig } from "../../shared/redis/cached-config.ts";
 import { decodedRead, integer, list, nullable, text } from "../../shared/redis/reply.ts";
-import { groupConfig, keysOf, type StreamsAccess, tell } from "./context.ts";
+import { groupConfig, keysOf, type NoSuchTopic, type StreamsAccess, tell } from "./context.ts";
 import {
   GROUPS_MAX,
   type GroupDefinition,
@@ -24,6 +24,7 @@ export type GroupPut =
       readonly kind: "created" | "changed" | "unchanged" | "differs" | "same_revision";
       readonly group: StoredGroup;
     }
+  | NoSuchTopic
   | { readonly kind: "too_many_groups" }
   | { readonly kind: "too_many_topics" };
 

@@ -19,6 +19,8 @@
  * 8. A retry whose computed delay has shrunk is a replay too (`delayed-retry.ts`).
  */
 import { attemptWrite, type Expired, type WriteAttempt } from "../../shared/kernel/attempts.ts";
+import { UpstreamError } from "../../shared/kernel/errors.ts";
+import { hash32 } from "../../shared/kernel/hash32.ts";
 import {
   ANSWER_MARGIN_MS,
   CALLER_ANSWER_MS,
@@ -28,12 +30,25 @@ import {
   workerOperationId,
 } from "../../shared/kernel/idempotency.ts";
 import type { Again, Stale } from "../../shared/redis/cached-config.ts";
-import { keysOf, type StreamsAccess, scheduleMaintenance, tell } from "./context.ts";
+import {
+  keysOf,
+  type NoSuchTopic,
+  type StreamsAccess,
+  scheduleMaintenance,
+  tell,
+} from "./context.ts";
 import { fingerprintOf, isDelayed, isRetryOf, type NewMessage } from "./delayed-retry.ts";
 import { type MessagePosition, producedAtOf } from "./message-id.ts";
 import { type Cancelled, runCancel, runDelay } from "./redis/delayed/delay-script.ts";
 import { type Appended, runProduce } from "./redis/produce-script.ts";
-import { LENGTH_MAX, partitionOfKey, type Topic } from "./topic-config.ts";
+import {
+  hasLimits,
+  isGuess,
+  LENGTH_MAX,
+  partitionOfKey,
+  partitionsOf,
+  type Topic,
+} from "./topic-config.ts";
 import { withTopic } from "./topics.ts";
 
 /** Messages of one call. */
@@ -68,10 +83,10 @@ export interface Delayed {
   readonly isReplay: boolean;
 }
 
-export type Produced = Appended | Delayed | { readonly kind: "too_many_topics" };
+export type Produced = Appended | Delayed | NoSuchTopic | { readonly kind: "too_many_topics" };
 
 /**
- * Appends 1 to 100 messages, all or none. One round trip while the topic is cached. If one of them has a delay, all are kept
+ * Appends 1 to 100 messages, all or none. One round trip, whether or not the topic is cached. If one of them has a delay, all are kept
  * until they are due; then a second round trip may be needed, which learns the names of the groups.
  *
  * @param idempotencyKey null when the caller's repeats cannot be recognised
@@ -90,13 +105,17 @@ export async function produce(
   const startedAtMs = access.attempts.clock();
   const written = await access.announced(name, () =>
     attemptWrite("redis", access.attempts, (attempt) =>
-      withTopic(access, name, attempt, (topic) =>
+      withTopic(access, name, { timeoutMs: attempt.timeoutMs, mayGuess: true }, (topic) =>
         send(access, { name, topic, messages, operation, keyless, startedAtMs }, attempt),
       ),
     ),
   );
   if (written === null) return { kind: "too_many_topics" };
-  const { reply } = written;
+  const { reply, wasAmbiguous } = written;
+  // An earlier attempt may have been applied, or may still arrive.
+  if (reply.kind === "no_such_topic" && wasAmbiguous) {
+    throw new UpstreamError({ dependency: "redis", fault: "timeout", outcome: "unknown" });
+  }
   if (reply.kind === "idempotency_mismatch") {
     const { kind, earlier } = reply;
     if (earlier === undefined || !isRetryOf(earlier, messages)) return { kind };
@@ -123,7 +142,8 @@ export async function cancel(
   access: StreamsAccess,
   name: string,
   idempotencyKey: string,
-): Promise<Cancelled> {
+): Promise<Cancelled | NoSuchTopic> {
+  if (access.definition === null) return { kind: "no_such_topic" };
   const keys = keysOf(access, name);
   const operation = keys.operation(workerOperationId(access.newId()));
   const sent = keys.operation(callerOperationId(SCOPE, idempotencyKey));
@@ -155,17 +175,20 @@ async function append(
 ): Promise<Appended | Stale | Expired> {
   const keys = keysOf(access, name);
   const { partitions, touched } = partitionsFor(messages, topic, keyless);
-  const { retentionMs } = topic;
-  if (retentionMs !== null) scheduleMaintenance(access, name, { of: topic, inMs: retentionMs });
-  const idle = idleUntilMs.get(topic) ?? new Map<number, number>();
-  idleUntilMs.set(topic, idle);
+  const maintain = (of: Topic) => {
+    if (of.retentionMs !== null) scheduleMaintenance(access, name, { of, inMs: of.retentionMs });
+  };
+  maintain(topic);
   const nowMs = access.attempts.clock();
-  const isIdle = touched.every((partition) => nowMs < (idle.get(partition) ?? 0));
+  const isIdle = touched.every(
+    (partition) => nowMs < (idleUntilMs.get(topic)?.get(partition) ?? 0),
+  );
   const reply = await runProduce(
     access.redis,
     [
       keys.operation(operation.id),
       ...touched.flatMap((partition) => [keys.stream(partition), keys.mark(partition)]),
+      ...(isGuess(topic) ? [keys.topic] : []),
     ],
     [
       topic.text,
@@ -185,8 +208,14 @@ async function append(
     { timeoutMs },
   );
   if (reply.kind === "stale" || reply.kind === "expired") return reply;
-  const { idleMs, ...answer } = reply;
-  if (idleMs !== null) for (const partition of touched) idle.set(partition, nowMs + idleMs);
+  const { idleMs, adopted, ...answer } = reply;
+  const stored = adopted ? rememberTopic(access, name, adopted) : topic;
+  if (adopted) maintain(stored);
+  if (idleMs !== null && answer.kind === "appended") {
+    const idle = idleUntilMs.get(stored) ?? new Map<number, number>();
+    idleUntilMs.set(stored, idle);
+    for (const { partition } of answer.places) idle.set(partition, nowMs + idleMs);
+  }
   return answer;
 }
 
@@ -197,11 +226,11 @@ async function delay(
 ): Promise<Appended | Stale | Expired | Again> {
   const keys = keysOf(access, name);
   const { partitions, touched } = partitionsFor(messages, topic, keyless);
-  const { maxLength, retentionMs } = topic;
   // Whoever appends the messages does not trim.
-  if (maxLength !== null || retentionMs !== null) {
-    scheduleMaintenance(access, name, { of: topic, inMs: retentionMs ?? 0 });
-  }
+  const maintain = (of: Topic) => {
+    if (hasLimits(of)) scheduleMaintenance(access, name, { of, inMs: of.retentionMs ?? 0 });
+  };
+  maintain(topic);
   const groups = groupNames.get(topic) ?? "";
   // A key of the user's own can cancel the messages, so its answer is kept for as much longer as they wait.
   const isOwn = operation.answerMs === CALLER_ANSWER_MS;
@@ -218,6 +247,7 @@ async function delay(
       keys.topic,
       ...groups.split(" ").flatMap((group) => (group === "" ? [] : keys.group(group).group)),
       ...touched.map(keys.stream),
+      ...(isGuess(topic) ? [keys.topic] : []),
     ],
     [
       topic.text,
@@ -237,13 +267,35 @@ async function delay(
     ],
     { timeoutMs },
   );
-  if (reply.kind !== "groups") return reply;
-  groupNames.set(topic, reply.names);
-  return { kind: "again" };
+  if (reply.kind === "stale" || reply.kind === "expired") return reply;
+  if (reply.kind === "groups") {
+    groupNames.set(topic, reply.names);
+    return { kind: "again" };
+  }
+  const { adopted, ...answer } = reply;
+  if (adopted) {
+    const stored = rememberTopic(access, name, adopted);
+    groupNames.set(stored, groups);
+    maintain(stored);
+  }
+  return answer;
 }
 
-/** The partition of each message, and all of them once. */
+/** Caches the topic behind a guess. Concurrent sends end up with one object, by which its maintenance is scheduled once. */
+function rememberTopic(access: StreamsAccess, name: string, topic: Topic): Topic {
+  const [key, nowMs] = [keysOf(access, name).topic, access.attempts.clock()];
+  const cached = access.topics.get(key, nowMs);
+  if (cached?.text === topic.text) return cached;
+  access.topics.set(key, topic, nowMs);
+  return topic;
+}
+
+/** The partition of each message, and all of them once. For a guess: what the script divides by the stored number, and all. */
 function partitionsFor(messages: readonly NewMessage[], topic: Topic, keyless: number) {
+  if (isGuess(topic)) {
+    const hashes = messages.map(({ key }) => (key === null ? keyless : hash32(key)));
+    return { partitions: hashes, touched: partitionsOf(topic) };
+  }
   const partitions = messages.map(({ key }) =>
     key === null ? keyless % topic.partitions : partitionOfKey(key, topic.partitions),
   );

@@ -53,6 +53,7 @@ export interface TopicStats {
 
 /** Null when there is no such topic. Two round trips: the first finds out which groups there are. */
 export async function readStats(access: StreamsAccess, name: string): Promise<TopicStats | null> {
+  if (access.definition === null) return null;
   const keys = keysOf(access, name);
   return await attemptRead(access.attempts, async (timeoutMs) => {
     for (let rounds = 0; rounds < ROUNDS_MAX; rounds += 1) {

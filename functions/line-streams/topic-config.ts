@@ -8,6 +8,7 @@
  * the stored one, so a Worker never acts on an outdated configuration.
  */
 import { hash32 } from "../../shared/kernel/hash32.ts";
+import { PARTITIONS_MAX } from "../../shared/protocols/line-streams/limits.ts";
 import { integer, MalformedReply } from "../../shared/redis/reply.ts";
 
 export {
@@ -30,6 +31,13 @@ export interface TopicLimits {
 /** What the caller decides. */
 export interface TopicDefinition extends TopicLimits {
   readonly partitions: number;
+}
+
+/** The definition in the caller's code, which has come with a call. */
+export interface CarriedTopic extends TopicLimits {
+  readonly partitions: number | undefined;
+  /** The caller has stored it before, so other limits have overruled it. Until then, a call needs these limits. */
+  readonly isStored: boolean;
 }
 
 export interface Topic extends TopicDefinition {
@@ -67,6 +75,24 @@ export function parseTopic(text: string): Topic {
   };
 }
 
+/** Stands in a guess for the revision. */
+const GUESS = "?";
+
+/**
+ * What a send gets instead of a topic that the isolate has not cached. It passes the keys of all these partitions, and
+ * `produce.lua` chooses among them.
+ */
+export function guessTopic(carried: CarriedTopic | undefined): Topic {
+  const partitions = carried?.partitions ?? PARTITIONS_MAX;
+  const limits = carried === undefined || carried.isStored ? "" : limitsText(carried);
+  const text = `${GUESS} ${partitions} ${limits}`;
+  return { revision: GUESS, createdAtMs: 0, partitions, maxLength: null, retentionMs: null, text };
+}
+
+export function isGuess({ revision }: Topic): boolean {
+  return revision === GUESS;
+}
+
 /** @param definitionRevision 0 if there is none */
 export function storedTopic(topic: Topic, definitionRevision: number): StoredTopic {
   return { ...topic, ...(definitionRevision > 0 && { definitionRevision }) };
@@ -84,7 +110,7 @@ export function partitionsOf({ partitions }: Pick<TopicDefinition, "partitions">
   return Array.from({ length: partitions }, (_, partition) => partition);
 }
 
-/** The partition of a key. Never change this function: messages with one key would lose their order. */
+/** The partition of a key. Never change this function, which `produce.lua` repeats: messages with one key would lose their order. */
 export function partitionOfKey(key: string, partitions: number): number {
   return hash32(key) % partitions;
 }

@@ -14,16 +14,20 @@ import {
 } from "../../shared/redis/cached-config.ts";
 import type { RedisCallOptions, RedisReply } from "../../shared/redis/port.ts";
 import { decodedRead, integer, list, text } from "../../shared/redis/reply.ts";
-import { keysOf, type StreamsAccess, tell, topicConfig } from "./context.ts";
+import { keysOf, type NoSuchTopic, type StreamsAccess, tell, topicConfig } from "./context.ts";
 import { rowsOf } from "./redis/reply-rows.ts";
 import {
+  type PutMode,
   runIndexTopics,
   runListTopics,
   runPutTopic,
   type TopicPut,
 } from "./redis/topics/topic-scripts.ts";
 import {
+  guessTopic,
   hasLimits,
+  isGuess,
+  limitDifferences,
   limitsText,
   PARTITIONS_DEFAULT,
   partitionsOf,
@@ -42,7 +46,7 @@ export interface TopicSettings extends TopicLimits {
 
 /**
  * Creates a topic, or changes its limits. `differs` when it has another number of partitions: then nothing has changed. One
- * round trip, or two if the number of partitions is omitted, unusual and not cached.
+ * round trip, or two if the limits change and the number of partitions is omitted, unusual and not cached.
  *
  * @param definitionRevision from 1. With it, only a definition with a lower one or with none is replaced: a topic with a higher
  * one is `unchanged`, and other limits with an equal one are `same_revision`. Without it, the stored one stays
@@ -53,8 +57,9 @@ export async function putTopic(
   settings: TopicSettings,
   definitionRevision = 0,
 ): Promise<TopicPut> {
+  const mode = settings.partitions === undefined ? "limits" : "change";
   const putWith = (partitions: number) =>
-    put(access, name, { ...settings, partitions }, { mode: "change", definitionRevision });
+    put(access, name, { ...settings, partitions }, { mode, definitionRevision });
   if (settings.partitions !== undefined) return await putWith(settings.partitions);
   const cached = access.topics.get(keysOf(access, name).topic, access.attempts.clock());
   const first = await putWith(cached?.partitions ?? PARTITIONS_DEFAULT);
@@ -64,21 +69,50 @@ export async function putTopic(
 /** How often one call may find no topic and create it. */
 const CREATIONS_MAX = 2;
 
-/** Calls `send` with the cached topic until the store agrees with it. Creates the topic if there is none. */
+interface TopicCallOptions extends RedisCallOptions {
+  /** `send` takes a guess (`isGuess`), so a topic that is not cached costs no round trip. */
+  readonly mayGuess?: true;
+}
+
+/**
+ * Calls `send` with the cached topic until the store agrees with it. Creates the topic if there is none, unless the call carries
+ * a definition: `no_such_topic` tells its caller to store that, as it does if the topic does not have its limits yet.
+ */
 export async function withTopic<Reply extends { readonly kind: string }>(
   access: StreamsAccess,
   name: string,
-  options: RedisCallOptions,
+  { mayGuess, ...options }: TopicCallOptions,
   send: (topic: Topic) => Promise<Reply | Stale | Again>,
-): Promise<Reply | { readonly kind: "too_many_topics" }> {
+): Promise<Reply | NoSuchTopic | { readonly kind: "too_many_topics" }> {
+  const { definition } = access;
+  if (definition === null) return NO_SUCH_TOPIC;
+  const config = {
+    ...topicConfig(access, name),
+    guess: mayGuess && (() => guessTopic(definition)),
+  };
+  const lacksLimits = (topic: Topic) =>
+    definition?.isStored === false &&
+    !isGuess(topic) &&
+    limitDifferences(topic, definition).length > 0;
+  const cached = access.topics.get(config.key, access.attempts.clock());
+  // Only the store can tell: the definition is being stored right now.
+  if (cached && lacksLimits(cached)) access.topics.delete(config.key);
   for (let creations = 0; creations <= CREATIONS_MAX; creations += 1) {
-    const reply = await withConfig(access, topicConfig(access, name), options, send);
+    const reply = await withConfig<Topic, Reply | NoSuchTopic>(
+      access,
+      config,
+      options,
+      async (topic) => (lacksLimits(topic) ? NO_SUCH_TOPIC : await send(topic)),
+    );
     if (reply !== null) return reply;
+    if (definition !== undefined) return NO_SUCH_TOPIC;
     const made = await ensureTopic(access, name);
     if (made.kind === "too_many_topics") return made;
   }
   throw new UpstreamError({ dependency: "redis", fault: "refused", outcome: "not_applied" });
 }
+
+const NO_SUCH_TOPIC: NoSuchTopic = { kind: "no_such_topic" };
 
 /** Creates a topic with default limits unless there is one. */
 function ensureTopic(access: StreamsAccess, name: string): Promise<TopicPut> {
@@ -90,7 +124,7 @@ async function put(
   access: StreamsAccess,
   name: string,
   definition: TopicDefinition,
-  { mode, definitionRevision }: { mode: "change" | "keep"; definitionRevision: number },
+  { mode, definitionRevision }: { mode: PutMode; definitionRevision: number },
 ): Promise<TopicPut> {
   const keys = keysOf(access, name);
   const operation = keys.operation(workerOperationId(access.newId()));

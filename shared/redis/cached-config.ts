@@ -5,6 +5,9 @@
  * A script is given the cached configuration and compares it with the stored one in the same step in which it works.
  * When they differ it does nothing and returns the stored one. So a stale cache costs one round trip, and never leads
  * to a wrong result.
+ *
+ * An isolate that has nothing cached can send a guess instead of reading the configuration first. A script that
+ * supports this works with the stored configuration if the guess covers it, and returns it along with its result.
  */
 import type { Attempts, Expired } from "../kernel/attempts.ts";
 import type { BoundedCache } from "../kernel/bounded-cache.ts";
@@ -40,6 +43,8 @@ export interface CachedConfig<Config> {
   /** Reads the stored text. */
   readonly command: readonly [string, ...RedisArgument[]];
   readonly parse: (text: string) => Config;
+  /** What `withConfig` sends when nothing is cached. Without it, the configuration is read first. */
+  readonly guess?: (() => Config) | undefined;
 }
 
 export interface ConfigAccess {
@@ -61,6 +66,7 @@ export async function withConfig<Config, Reply extends { readonly kind: string }
 ): Promise<Reply | null> {
   let config: Config | null =
     cached.cache.get(cached.key, access.attempts.clock()) ??
+    cached.guess?.() ??
     (await readConfig(access, cached, options));
   for (let corrections = 0; corrections <= CORRECTIONS_MAX; corrections += 1) {
     if (config === null) return null;

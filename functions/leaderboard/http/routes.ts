@@ -26,7 +26,7 @@ import {
 import { exactMetadata } from "./exact-metadata.ts";
 import { differing, refuse } from "./problems.ts";
 import { rankingRoutes } from "./ranking-routes.ts";
-import { accessOf } from "./request-context.ts";
+import { accessOf, definitionIn } from "./request-context.ts";
 import { scoreRoutes, unacceptable } from "./score-routes.ts";
 
 export const leaderboardRoutes = [
@@ -40,8 +40,7 @@ export const leaderboardRoutes = [
   }),
   endpoint("PUT /boards/{board}", PUT_BOARD, async (call) => {
     const { board } = call.params;
-    const { dense, ...body } = call.body;
-    const wanted = dense ? { ...body, rankMode: "dense" as const } : body;
+    const wanted = definitionIn(call.body);
     const created = await createBoard(accessOf(call), board, wanted);
     switch (created.kind) {
       case "created":

@@ -5,6 +5,7 @@
 import type { RedisReply } from "../../../shared/redis/port.ts";
 import { integer, list, MalformedReply, nullable, text } from "../../../shared/redis/reply.ts";
 import { defineScript, joinedSource } from "../../../shared/redis/script.ts";
+import { type Board, parseBoard } from "../board-config.ts";
 import type { Stretch } from "../entries.ts";
 import { isScore } from "../score-encoding.ts";
 import aroundSource from "./around.lua";
@@ -12,96 +13,98 @@ import memberScoresSource from "./member-scores.lua";
 import pageSource from "./page.lua";
 import amongSource from "./rank-among.lua";
 import ranksSource from "./ranks.lua";
+import readBoardSource from "./read-board.lua";
 import { type Correction, correctionOf } from "./stale-config.ts";
 
-/** The cached board, the day (empty for the all-time ranking), and how ranks are counted. */
-type Guard = [board: string, day: string, rankMode: string];
+/** The cached board or a guess, and the day (empty for the all-time ranking). */
+type Guard = [board: string, day: string];
 
-interface RankingReply {
-  readonly kind: "stretch";
-  readonly stretch: Stretch;
+export interface Read<Reply> {
+  readonly kind: "read";
+  readonly reply: Reply;
+  /** After a guess: the stored board, and the store's time if the script has checked the day. */
+  readonly adopted?: { readonly board: Board; readonly storeNowMs: number };
 }
 
 /** Entries from a position on, or those after an entry: then `position` is empty. */
 export const runPage = defineScript<
   [board: string, ranking: string, metadata: string, scores: string],
-  [
-    ...Guard,
-    placeCharacters: number,
-    limit: number,
-    position: number | "",
-    storedScore: number | "",
-    element: string,
-  ],
-  RankingReply | Correction
->(pageSource, (reply) => stretchOf(reply) ?? corrected(reply));
+  [...Guard, limit: number, position: number | "", storedScore: number | "", element: string],
+  Read<Stretch> | Correction
+>(joinedSource(readBoardSource, pageSource), (reply) => readOf(reply, stretchOf));
 
-/** A member's entry and its neighbours. */
+/** A member's entry and its neighbours; null if the ranking has no such member. */
 export const runAround = defineScript<
   [board: string, ranking: string, metadata: string, members: string, scores: string],
-  [...Guard, tie: string, rankingId: string, member: string, radius: number],
-  RankingReply | { readonly kind: "no_such_member" } | Correction
->(aroundSource, (reply) => {
-  const [kind] = list(reply);
-  return kind === "no_such_member" ? { kind } : (stretchOf(reply) ?? corrected(reply));
-});
+  [...Guard, rankingId: string, member: string, radius: number],
+  Read<Stretch | null> | Correction
+>(joinedSource(readBoardSource, aroundSource), (reply) =>
+  readOf(reply, (fields) => (fields[0] === "no_such_member" ? null : stretchOf(fields))),
+);
 
 /** What `member-scores.lua` takes. */
-type MembersWanted = [
-  ...Guard,
-  tie: string,
-  rankingId: string,
-  countsEntries: 0 | 1,
-  ...members: string[],
-];
+type MembersWanted = [...Guard, rankingId: string, countsEntries: 0 | 1, ...members: string[]];
 
-/** Rank and score of each member, in the order of the call. `total` is null unless it was asked for. */
+export interface FoundRanks {
+  /** In the order of the call. */
+  readonly found: readonly ({ readonly rank: number; readonly storedScore: number } | null)[];
+  /** Null unless it was asked for. */
+  readonly total: number | null;
+}
+
+/** Rank and score of each member. */
 export const runRanks = defineScript<
   [board: string, ranking: string, members: string, scores: string],
   MembersWanted,
-  | {
-      readonly kind: "ranks";
-      readonly found: readonly ({ readonly rank: number; readonly storedScore: number } | null)[];
-      readonly total: number | null;
-    }
-  | Correction
->(joinedSource(memberScoresSource, ranksSource), (reply) => {
-  const [kind, flat, total] = list(reply);
-  if (kind !== "ranks") return corrected(reply);
-  const found = pairs(list(flat)).map(([rank, score]) =>
-    rank === null ? null : { rank: integer(rank), storedScore: storedScoreOf(score) },
-  );
-  return { kind, found, total: nullable(total, integer) };
-});
+  Read<FoundRanks> | Correction
+>(joinedSource(readBoardSource, memberScoresSource, ranksSource), (reply) =>
+  readOf(reply, ([kind, flat, total]) => {
+    if (kind !== "ranks") throw new MalformedReply();
+    const found = pairs(list(flat)).map(([rank, score]) =>
+      rank === null ? null : { rank: integer(rank), storedScore: storedScoreOf(score) },
+    );
+    return { found, total: nullable(total, integer) };
+  }),
+);
+
+interface FoundMember {
+  readonly element: string;
+  readonly storedScore: number;
+  readonly metadata: string | null;
+}
 
 /** What the ranking has of each member, in the order of the call; null for those who are not in it. */
 export const runAmong = defineScript<
   [board: string, ranking: string, members: string, metadata: string],
   MembersWanted,
-  | {
-      readonly kind: "among";
-      readonly found: readonly ({
-        readonly element: string;
-        readonly storedScore: number;
-        readonly metadata: string | null;
-      } | null)[];
-    }
-  | Correction
->(joinedSource(memberScoresSource, amongSource), (reply) => {
-  const [kind, elements, scores, metadata] = list(reply);
-  if (kind !== "among") return corrected(reply);
-  const [elementOf, metadataOf] = [list(elements), list(metadata)];
-  const found = list(scores).map((score, which) =>
-    score === null
-      ? null
-      : {
-          element: text(elementOf[which]),
-          storedScore: storedScoreOf(score),
-          metadata: nullable(metadataOf[which], text),
-        },
-  );
-  return { kind, found };
-});
+  Read<readonly (FoundMember | null)[]> | Correction
+>(joinedSource(readBoardSource, memberScoresSource, amongSource), (reply) =>
+  readOf(reply, ([kind, elements, scores, metadata]) => {
+    if (kind !== "among") throw new MalformedReply();
+    const [elementOf, metadataOf] = [list(elements), list(metadata)];
+    return list(scores).map((score, which) =>
+      score === null
+        ? null
+        : {
+            element: text(elementOf[which]),
+            storedScore: storedScoreOf(score),
+            metadata: nullable(metadataOf[which], text),
+          },
+    );
+  }),
+);
+
+/** Decodes what `read-board.lua` makes of a script's reply. */
+function readOf<Reply>(
+  reply: RedisReply,
+  decode: (fields: readonly RedisReply[]) => Reply,
+): Read<Reply> | Correction {
+  const [kind, inner, board, nowMs] = list(reply);
+  if (kind === "stale" || kind === "day") return corrected(reply);
+  if (kind !== "adopted") return { kind: "read", reply: decode(list(reply)) };
+  const adopted = { board: parseBoard(text(board)), storeNowMs: integer(nowMs) };
+  return { kind: "read", reply: decode(list(inner)), adopted };
+}
 
 function corrected(reply: RedisReply): Correction {
   const correction = correctionOf(reply);
@@ -109,9 +112,8 @@ function corrected(reply: RedisReply): Correction {
   return correction;
 }
 
-function stretchOf(reply: RedisReply): RankingReply | null {
-  const [kind, total, from, better, entries, metadata] = list(reply);
-  if (kind !== "page") return null;
+function stretchOf([kind, total, from, better, entries, metadata]: readonly RedisReply[]): Stretch {
+  if (kind !== "page") throw new MalformedReply();
   const elements: string[] = [];
   const storedScores: number[] = [];
   for (const [i, part] of list(entries).entries()) {
@@ -119,15 +121,12 @@ function stretchOf(reply: RedisReply): RankingReply | null {
     else storedScores.push(storedScoreOf(part));
   }
   return {
-    kind: "stretch",
-    stretch: {
-      total: integer(total),
-      from: integer(from),
-      better: integer(better),
-      elements,
-      storedScores,
-      metadata: list(metadata).map((value) => nullable(value, text)),
-    },
+    total: integer(total),
+    from: integer(from),
+    better: integer(better),
+    elements,
+    storedScores,
+    metadata: list(metadata).map((value) => nullable(value, text)),
   };
 }
 

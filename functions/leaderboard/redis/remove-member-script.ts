@@ -9,7 +9,13 @@ export type Removed = { readonly kind: "removed" } | NoSuchBoard;
 
 export const runRemoveMember = defineScript<
   [operation: string, board: string, metadata: string, members: string, ...rankings: string[]],
-  [member: string, expiresAtMs: number, answerUntilMs: number, day: number, ...ids: string[]],
+  [
+    member: string,
+    expiresAtMs: number,
+    answerUntilMs: number,
+    day: number,
+    ...idsThenDefinition: string[],
+  ],
   Removed | OtherDay | Expired
 >(removeSource, (reply) => {
   const [kind] = list(reply);

@@ -11,7 +11,7 @@
 -- ARGV[2]    expires_at_ms
 -- ARGV[3]    answer_until_ms
 -- ARGV[4]    the UTC day of the periods
--- ARGV[5..]  ranking ids, in the order of KEYS
+-- ARGV[5..]  ranking ids, in the order of KEYS. Last, the definition that the board must have, or ''
 --
 -- Returns { 'removed' | 'no_such_board' }; or, without any change, { 'expired', now } or { 'day', now }.
 -- Retry: returns the stored result and removes no newer score. On a full store, the operation is recorded after the
@@ -30,6 +30,11 @@ if math.floor(now / 86400000) ~= tonumber(ARGV[4]) then
   return { 'day', now }
 end
 
+local definition = ARGV[#ARGV]
+if board and definition ~= '' and definition ~= string.match(board, '^%S+ %S+ (.*)$') then
+  board = false
+end
+local last = #ARGV - 1
 local answer = board and 'removed' or 'no_such_board'
 
 local function remember()
@@ -46,7 +51,7 @@ if board then
         element_in[ARGV[4 + i]] = ARGV[1]
       end
     end
-    for i = 12, zone ~= '' and #ARGV or 0 do
+    for i = 12, zone ~= '' and last or 0 do
       element_in[ARGV[i]] = ARGV[1]
     end
   else
@@ -56,14 +61,14 @@ if board then
     end
     redis.call('HDEL', KEYS[4], ARGV[1])
   end
-  for i = 5, #ARGV do
+  for i = 5, last do
     local element = element_in[ARGV[i]]
     local score = element and rank_mode == 'dense' and redis.call('ZSCORE', KEYS[i], element)
     if element then
       redis.call('ZREM', KEYS[i], element)
     end
     if score and redis.call('ZCOUNT', KEYS[i], score, score) == 0 then
-      redis.call('ZREMRANGEBYSCORE', KEYS[i + #ARGV - 4], score, score)
+      redis.call('ZREMRANGEBYSCORE', KEYS[i + last - 4], score, score)
     end
   end
   redis.call('HDEL', KEYS[3], ARGV[1])

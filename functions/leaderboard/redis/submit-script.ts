@@ -6,12 +6,13 @@ import type { Expired } from "../../../shared/kernel/attempts.ts";
 import { ANSWER_MARGIN_MS, type Operation } from "../../../shared/kernel/idempotency.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { integer, list, text } from "../../../shared/redis/reply.ts";
-import { defineScript } from "../../../shared/redis/script.ts";
-import type { Board, Mode } from "../board-config.ts";
+import { defineScript, joinedSource } from "../../../shared/redis/script.ts";
+import { type Board, type Mode, parseBoard } from "../board-config.ts";
 import type { Ranking } from "../open-rankings.ts";
 import { mirrored } from "../score-encoding.ts";
 import type { Submission } from "../submission/submission.ts";
 import { spanOf } from "../time-windows.ts";
+import adoptSource from "./adopt-board.lua";
 import type { BoardKeys } from "./keys.ts";
 import { type Correction, correctionOf } from "./stale-config.ts";
 import submitSource from "./submit.lua";
@@ -22,6 +23,13 @@ export type SubmitOutcome =
   | (Answer & { readonly isReplay: boolean })
   /** The idempotency key was used with other scores. */
   | { readonly kind: "idempotency_mismatch" };
+
+/** What a submit with a guess returns. */
+interface Adopted {
+  readonly kind: "adopted";
+  readonly board: Board;
+  readonly outcome: SubmitOutcome;
+}
 
 export interface SubmitCall {
   readonly board: Board;
@@ -37,15 +45,17 @@ export interface SubmitCall {
   readonly membersMax: number;
   readonly expiresAtMs: number;
   readonly timeoutMs: number;
+  /** Gets the stored board if `board` is a guess. */
+  readonly onAdopted?: (board: Board) => void;
 }
 
-export function sendSubmit(
+export async function sendSubmit(
   redis: RedisPort,
   keys: BoardKeys,
   call: SubmitCall,
 ): Promise<SubmitOutcome | Correction | Expired> {
   const { board, day, rankings, submissions, operation, expiresAtMs, timeoutMs } = call;
-  return runSubmit(
+  const reply = await runSubmit(
     redis,
     [
       keys.operation(operation.id),
@@ -79,6 +89,9 @@ export function sendSubmit(
     ],
     { timeoutMs },
   );
+  if (reply.kind !== "adopted") return reply;
+  call.onAdopted?.(reply.board);
+  return reply.outcome;
 }
 
 const runSubmit = defineScript<
@@ -106,10 +119,11 @@ const runSubmit = defineScript<
     order: string,
     ...rankingsThenScores: (string | number)[],
   ],
-  SubmitOutcome | Correction | Expired
->(submitSource, (reply) => {
-  const [kind, answer, isReplay] = list(reply);
+  SubmitOutcome | Adopted | Correction | Expired
+>(joinedSource(adoptSource, submitSource), (reply) => {
+  const [kind, answer, isReplay, board] = list(reply);
   if (kind === "mismatch") return { kind: "idempotency_mismatch" };
-  if (kind === "answer") return { ...parseAnswer(text(answer)), isReplay: integer(isReplay) === 1 };
-  return correctionOf(reply);
+  if (kind !== "answer") return correctionOf(reply);
+  const outcome = { ...parseAnswer(text(answer)), isReplay: integer(isReplay) === 1 };
+  return board ? { kind: "adopted", board: parseBoard(text(board)), outcome } : outcome;
 });

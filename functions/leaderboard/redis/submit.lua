@@ -7,7 +7,7 @@
 -- KEYS[4]     members
 -- KEYS[5]     sequence
 -- KEYS[6..]   rankings: all-time, then the windows. With dense ranks, the scores of each ranking follow
--- ARGV[1]     board as cached by the Worker
+-- ARGV[1]     board as cached by the Worker, or a guess (adopt-board.lua)
 -- ARGV[2]     expires_at_ms
 -- ARGV[3]     answer_until_ms
 -- ARGV[4]     refusal_until_ms
@@ -22,8 +22,9 @@
 -- ARGV[13]    order
 -- ARGV[14..]  per ranking: id, expires_at_ms (0 for never). Then per score: member, stored score, metadata or ''
 --
--- Returns { 'answer', text, replayed } (submit-result.ts describes the text), or an OOM error if the store is full; or,
---   without any change, { 'mismatch' }, { 'stale', board }, { 'expired', now } or { 'day', now }.
+-- Returns { 'answer', text, replayed, the board behind a guess } (submit-result.ts describes the text), or an OOM error
+--   if the store is full; or, without any change, { 'mismatch' }, { 'stale', board }, { 'expired', now } or
+--   { 'day', now }.
 -- Retry: returns the stored result. After the board was reset or deleted, it counts as a new submit.
 --
 -- TTLs: the operation lives until answer_until_ms (refusal_until_ms if rejected) and a window until its expires_at_ms.
@@ -32,6 +33,8 @@
 -- A record in `members` is `<score> <place> <id>;...`, with one part per ranking. entries.ts describes the elements. No
 -- member can be named `\255`, which is not valid UTF-8. That field holds `<last place used> <revision>` in `members`
 -- and `<revision>` in `metadata`.
+--
+-- Needs from adopt-board.lua: adopt
 
 local seen = redis.call('MGET', KEYS[1], KEYS[2], KEYS[5])
 if seen[1] and seen[2] then
@@ -51,6 +54,7 @@ if seen[1] and seen[2] then
     return { 'answer', answer, is_own and 0 or 1 }
   end
 end
+local is_adopted = seen[2] ~= ARGV[1] and adopt(seen[2])
 if seen[2] ~= ARGV[1] then
   return { 'stale', seen[2] }
 end
@@ -68,7 +72,7 @@ local revision = string.match(ARGV[1], '^%S+')
 
 local function finish(answer, until_ms)
   redis.call('SET', KEYS[1], ARGV[5] .. ' ' .. ARGV[6] .. '@' .. revision .. ' ' .. answer, 'PXAT', until_ms)
-  return { 'answer', answer, 0 }
+  return { 'answer', answer, 0, is_adopted and seen[2] }
 end
 
 local is_dense = ARGV[10] == 'dense'

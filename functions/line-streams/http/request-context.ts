@@ -16,12 +16,14 @@ import {
 } from "../context.ts";
 import type { Group } from "../group-config.ts";
 import type { Topic } from "../topic-config.ts";
+import { TopicBody } from "./schema.ts";
 
 interface Caller {
   readonly deps: Deps;
   readonly principal: Pick<Call["principal"], "tenant">;
   /** A ticket. */
   readonly credential?: Call["credential"];
+  readonly definition?: Call["definition"];
 }
 
 /** What a request gives to the pattern. */
@@ -74,6 +76,15 @@ class RequestAccess implements StreamsAccess {
 
   get groups(): BoundedCache<Group> {
     return this.#deps.caches.named("line-streams.groups", KNOWN_GROUPS);
+  }
+
+  get definition(): StreamsAccess["definition"] {
+    if (this.#caller.definition === undefined) return undefined;
+    const { body, isStored } = this.#caller.definition;
+    const { data } = TopicBody.safeParse(body);
+    if (data === undefined) return null;
+    const { partitions, maxLength = null, retentionMs = null } = data;
+    return { partitions, maxLength, retentionMs, isStored };
   }
 
   get idle(): BoundedCache<IdleState> {

@@ -108,6 +108,7 @@ export const lineStreamsRoutes = [
       case "already_cancelled":
       case "backlog_full":
       case "delayed_full":
+      case "no_such_topic":
       case "partition_full":
       case "too_many_topics":
         return refuse(produced.kind);
@@ -134,6 +135,7 @@ export const lineStreamsRoutes = [
         return refuse("group_differs", { errors: differing(put.group, wanted) });
       case "same_revision":
         return refuse(put.kind, otherGroup({ topic, group }, put.group, wanted));
+      case "no_such_topic":
       case "too_many_groups":
       case "too_many_topics":
         return refuse(put.kind);

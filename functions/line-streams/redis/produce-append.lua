@@ -14,7 +14,14 @@
 -- Retry: see produce.lua.
 --
 -- Needs from produce-trim.lua: trim
--- Needs from produce.lua: calm_ms, finish, full, is_expired, now, revision
+-- Needs from produce.lua: adopted, assign_partitions, calm_ms, finish, full, is_expired, now, revision
+
+if adopted then
+  local length_max, retention_ms = string.match(adopted, '(%S+) (%S+)$')
+  ARGV[7] = length_max == '-' and ARGV[7] or length_max
+  ARGV[8] = retention_ms == '-' and '0' or retention_ms
+  assign_partitions(10, 4)
+end
 
 local adding, ids = {}, {}
 calm_ms = ARGV[7] ~= '0' and 60000

@@ -6,6 +6,7 @@ import { integer, list, MalformedReply, nullable, text } from "../../../shared/r
 import { defineScript } from "../../../shared/redis/script.ts";
 import type { EarlierSend } from "../delayed-retry.ts";
 import type { MessagePosition } from "../message-id.ts";
+import { parseTopic, type Topic } from "../topic-config.ts";
 import produceSource from "./produce.lua";
 import appendSource from "./produce-append.lua";
 import trimSource from "./produce-trim.lua";
@@ -33,6 +34,11 @@ export type Appended =
   /** With `earlier` if the idempotency key belongs to a delayed send. */
   | { readonly kind: "idempotency_mismatch"; readonly earlier?: EarlierSend | undefined };
 
+export interface Adopted {
+  /** The stored topic, if the script was given a guess and has worked with it. */
+  readonly adopted: Topic | null;
+}
+
 interface IdleState {
   /** For how long the partitions have nothing to trim. Null when the script did not look. */
   readonly idleMs: number | null;
@@ -53,7 +59,7 @@ export const runProduce = defineScript<
     trimMax: number,
     ...messages: (string | number)[],
   ],
-  (Appended & IdleState) | Stale | Expired
+  (Appended & Adopted & IdleState) | Stale | Expired
 >(PRODUCE_SOURCE, (reply) => {
   const produced = producedOf(reply);
   if (produced.kind === "stale" || produced.kind === "expired") return produced;
@@ -62,7 +68,14 @@ export const runProduce = defineScript<
 });
 
 /** Reads what `produce.lua` says that its scripts return. */
-export function producedOf(reply: RedisReply): Appended | Stale | Expired {
+export function producedOf(reply: RedisReply): (Appended & Adopted) | Stale | Expired {
+  const outcome = outcomeOf(reply);
+  if (outcome.kind === "stale" || outcome.kind === "expired") return outcome;
+  const [, , , , , topic] = list(reply);
+  return { ...outcome, adopted: topic ? parseTopic(text(topic)) : null };
+}
+
+function outcomeOf(reply: RedisReply): Appended | Stale | Expired {
   const [kind, answer, isReplay, isAwaited] = list(reply);
   if (kind === "mismatch") return { kind: "idempotency_mismatch", earlier: earlierSendOf(reply) };
   if (kind === "already_cancelled") return { kind };

@@ -4,19 +4,24 @@
 --
 -- KEYS[1]  operation: lives until answer_until_ms (refusal_until_ms if rejected); no other key has a TTL
 -- KEYS[3]  mark
--- ARGV[1]  topic config as cached by the Worker
+-- ARGV[1]  topic config as cached by the Worker, or a guess: `? <partitions> <limits or ''>`
 -- ARGV[2]  expires_at_ms
 -- ARGV[3]  answer_until_ms
 -- ARGV[4]  refusal_until_ms
 -- ARGV[5]  fingerprint
 -- ARGV[6]  nonce
 --
--- Returns { 'answer', text, replayed, whether a poll may be waiting, ms during which there is nothing to trim }. The
---   text is `<partition> <id>;... <revision of the topic>` or the name of a rejection. Without any change, it returns
---   { 'mismatch', the stored operation, now }, { 'already_cancelled' }, { 'stale', topic } or { 'expired', now }.
+-- Returns { 'answer', text, replayed, whether a poll may be waiting, ms during which there is nothing to trim, the
+--   topic behind a guess }. The text is `<partition> <id>;... <revision of the topic>` or the name of a rejection.
+--   Without any change, it returns { 'mismatch', the stored operation, now }, { 'already_cancelled' },
+--   { 'stale', topic } or { 'expired', now }.
 -- Retry: returns the stored result, unless the topic has been recreated since.
 --
--- Defines: calm_ms, finish, full, is_expired, now, revision
+-- With a guess, KEYS has the keys of that many partitions, in order, and ends with the topic. The stored topic is used
+-- if it has no more partitions, and the guessed limits if there are any. Messages then have a hash instead of their
+-- partition, which assign_partitions replaces.
+--
+-- Defines: adopted, assign_partitions, calm_ms, finish, full, is_expired, now, revision
 
 local known = redis.call('GET', KEYS[1])
 local mark = redis.call('HMGET', KEYS[3], 'config', 'waiting')
@@ -26,6 +31,20 @@ local fingerprint, nonce, answer = string.match(known or '- - -', '^(%S+) (%S+) 
 -- A rejected request stays rejected, because a duplicate may still arrive. Another request with this key may try again.
 if string.find(',' .. nonce .. ',', ',' .. ARGV[6] .. ',', 1, true) then
   return { 'answer', answer, 0, 1 }
+end
+local adopted = false
+local partitions_max, guessed_limits = string.match(ARGV[1], '^%? (%d+) (.*)$')
+if partitions_max then
+  mark[1] = redis.call('HGET', KEYS[#KEYS], 'config')
+  local partitions, limits = string.match(mark[1] or '', '^1 %S+ %d+ (%d+) (.*)$')
+  if
+    limits
+    and tonumber(partitions) <= tonumber(partitions_max)
+    and (guessed_limits == '' or guessed_limits == limits)
+  then
+    adopted = mark[1]
+    ARGV[1] = adopted
+  end
 end
 if mark[1] ~= ARGV[1] then
   return { 'stale', mark[1] }
@@ -58,6 +77,16 @@ if known and appended_to == revision then
 end
 local calm_ms = false
 
+-- ARGV has `size` values per message from `first` on, beginning with the index of its partition and the partition.
+local function assign_partitions(first, size)
+  local partitions = tonumber(string.match(adopted, '^%S+ %S+ %S+ (%d+)'))
+  for at = first, #ARGV, size do
+    local partition = tonumber(ARGV[at + 1]) % partitions
+    ARGV[at] = string.format('%.0f', partition + 1)
+    ARGV[at + 1] = string.format('%.0f', partition)
+  end
+end
+
 local function is_expired()
   return now > tonumber(ARGV[2])
 end
@@ -70,7 +99,8 @@ local function finish(text, until_ms)
     'PXAT',
     until_ms
   )
-  return { 'answer', text, 0, (now or 0) < tonumber(mark[2] or 0) and 1 or 0, calm_ms and math.floor(calm_ms) }
+  local is_awaited = (now or 0) < tonumber(mark[2] or 0)
+  return { 'answer', text, 0, is_awaited and 1 or 0, calm_ms and math.floor(calm_ms), adopted }
 end
 
 -- The reply when the store has rejected a write, because it or one of its records is full (100 MB on Upstash).

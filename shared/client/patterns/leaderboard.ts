@@ -170,7 +170,8 @@ function leaderboard(
   definition: LeaderboardDefinition | undefined,
 ): Leaderboard {
   const path = { board };
-  const invoke = invoker(ensureDefinition(service, { route: `PUT ${BOARD}`, path, definition }));
+  const resource = { route: `PUT ${BOARD}`, path, definition, travels: true } as const;
+  const invoke = invoker(ensureDefinition(service, resource));
   return {
     submit(member, score, options) {
       const [call, fields] = splitOptions(options);

@@ -3,7 +3,7 @@ import type { Stale } from "../../../../shared/redis/cached-config.ts";
 import { expired, integer, list, text } from "../../../../shared/redis/reply.ts";
 import { defineScript, joinedSource } from "../../../../shared/redis/script.ts";
 import produceSource from "../produce.lua";
-import { type Appended, producedOf } from "../produce-script.ts";
+import { type Adopted, type Appended, producedOf } from "../produce-script.ts";
 import appendDueSource from "./append-due.lua";
 import cancelSource from "./cancel.lua";
 import delaySource from "./delay.lua";
@@ -28,7 +28,7 @@ export const runDelay = defineScript<
     groups: string,
     ...messages: (string | number)[],
   ],
-  Appended | OtherGroups | Stale | Expired
+  (Appended & Adopted) | OtherGroups | Stale | Expired
 >(joinedSource(appendDueSource, produceSource, delaySource), (reply) => {
   const [kind, names] = list(reply);
   return kind === "groups" ? { kind, names: text(names) } : producedOf(reply);

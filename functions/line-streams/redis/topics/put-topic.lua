@@ -15,7 +15,7 @@
 -- ARGV[5]     expires_at_ms
 -- ARGV[6]     answer_until_ms
 -- ARGV[7]     topics_max
--- ARGV[8]     'keep' to leave an existing topic unchanged
+-- ARGV[8]     'keep' to leave an existing topic unchanged; 'limits' if its partitions may differ while no limit changes
 -- ARGV[9]     revision of the definition, or 0: then the stored one is not compared, and stays
 --
 -- Returns { 'created' | 'changed' | 'unchanged' | 'differs' | 'same_revision', revision of its definition or 0,
@@ -41,7 +41,7 @@ if config then
   local head, partitions, limits = string.match(config, '^(1 %S+ %S+) (%S+) (.*)$')
   if ARGV[8] == 'keep' or wanted > 0 and wanted < tonumber(defined) then
     answer = 'unchanged'
-  elseif partitions ~= ARGV[3] then
+  elseif partitions ~= ARGV[3] and (ARGV[8] ~= 'limits' or limits ~= ARGV[4]) then
     answer = 'differs'
   elseif limits ~= ARGV[4] and wanted > 0 and not is_newer then
     answer = 'same_revision'

@@ -15,6 +15,9 @@ export type TopicPut =
     }
   | { readonly kind: "too_many_topics" };
 
+/** `keep` leaves an existing topic as it is. With `limits`, the caller does not care about its number of partitions. */
+export type PutMode = "change" | "limits" | "keep";
+
 /** Creates a topic, or changes its limits. */
 export const runPutTopic = defineScript<
   [
@@ -34,7 +37,7 @@ export const runPutTopic = defineScript<
     expiresAtMs: number,
     answerUntilMs: number,
     topicsMax: number,
-    mode: "change" | "keep",
+    mode: PutMode,
     definitionRevision: number,
   ],
   TopicPut | Expired
