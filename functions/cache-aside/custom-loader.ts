@@ -12,8 +12,10 @@
  *    a `loadMs`, and only its `freshUntilMs` tells whether it has expired.
  */
 import { attemptRead } from "../../shared/kernel/attempts.ts";
+import type { Entry } from "./entry.ts";
+import { expectHit, lookUp } from "./lookup.ts";
 import { POLLS_MAX, type Reading, waitForOther } from "./read.ts";
-import { dropEntry, fillItem, type Grant, getEntry, releaseItem } from "./redis/cache.ts";
+import { dropEntry, fillItem, type Grant, releaseItem } from "./redis/cache.ts";
 import type { ItemRef } from "./redis/keys.ts";
 import { acquireLoaderLease } from "./redis/loader-lease.ts";
 
@@ -24,8 +26,8 @@ const VERSION = "0";
 const handoverMs = (loadMs: number) => Math.ceil(loadMs / 4) + 2_000;
 
 export type LoadedResult =
-  /** JSON text, exactly as the caller that loaded it sent it. */
-  | { readonly kind: "value"; readonly text: string }
+  /** JSON text, exactly as the caller that loaded it sent it, and the time until it expires. */
+  | { readonly kind: "value"; readonly text: string; readonly ttlMs: number }
   /** This caller must load it. */
   | { readonly kind: "granted"; readonly grant: Grant }
   /** Nothing is cached, and this caller may not store anything. */
@@ -33,7 +35,10 @@ export type LoadedResult =
   /** Another caller is loading it. Pass `cursor` to the next poll. */
   | { readonly kind: "loading"; readonly cursor: number };
 
-type Loading = Pick<Reading, "redis" | "attempts" | "random" | "newId" | "count">;
+type Loading = Pick<
+  Reading,
+  "redis" | "attempts" | "random" | "newId" | "count" | "clock" | "expectedHits"
+>;
 
 export interface LoadedPoll {
   readonly mayStore: boolean;
@@ -43,19 +48,32 @@ export interface LoadedPoll {
   readonly cursor?: number | undefined;
 }
 
-/** Reads the value, or grants the load to one of many callers. Never waits. A hit is one command, a later poll one request. */
+/** Reads the value, or grants the load to one of many callers. Never waits. Usually one request (`lookup.ts`). */
 export async function pollLoaded(
   loading: Loading,
   item: ItemRef,
   { mayStore, token, cursor }: LoadedPoll,
 ): Promise<LoadedResult> {
   const { redis, attempts, count } = loading;
-  const expired = cursor ?? (await readCached(loading, item));
-  if (typeof expired !== "number") return expired;
+  const lease = (expired: number, timeoutMs: number) =>
+    acquireLoaderLease(redis, item, { token, expired, timeoutMs });
+  const first =
+    cursor === undefined
+      ? await attemptRead(attempts, (timeoutMs) =>
+          lookUp(loading, item, { lease: mayStore ? () => lease(0, timeoutMs) : null, timeoutMs }),
+        )
+      : undefined;
+  const cached = first?.kind === "entry" ? first.entry : null;
+  if (cached !== null && (cached.loadMs === 0 || cached.freshUntilMs > attempts.clock())) {
+    count("hits");
+    return valueIn(cached, attempts.clock());
+  }
   if (!mayStore) return { kind: "none" };
-  const leased = await attemptRead(attempts, (timeoutMs) =>
-    acquireLoaderLease(redis, item, { token, expired, timeoutMs }),
-  );
+  const expired = cursor ?? cached?.loadedAtMs ?? 0;
+  const leased =
+    first?.kind === "granted" || first?.kind === "held"
+      ? first
+      : await attemptRead(attempts, (timeoutMs) => lease(expired, timeoutMs));
   if (leased.kind === "granted") {
     count("misses");
     return { kind: "granted", grant: { token, grant: leased.grant } };
@@ -63,23 +81,17 @@ export async function pollLoaded(
   if (leased.kind === "entry") {
     if (leased.entry !== null) {
       count("coalesced");
-      return { kind: "value", text: leased.entry.value };
+      expectHit(loading, item, leased.entry);
+      return valueIn(leased.entry, attempts.clock());
     }
     await attemptRead(attempts, (timeoutMs) => dropEntry(redis, item, timeoutMs));
   }
   return { kind: "loading", cursor: expired };
 }
 
-/** Returns the value, or on a miss the cursor for its polls. */
-async function readCached(
-  { redis, attempts, count }: Loading,
-  item: ItemRef,
-): Promise<LoadedResult | number> {
-  const cached = await attemptRead(attempts, (timeoutMs) => getEntry(redis, item, timeoutMs));
-  if (typeof cached === "string") return 0;
-  if (cached.loadMs > 0 && cached.freshUntilMs <= attempts.clock()) return cached.loadedAtMs;
-  count("hits");
-  return { kind: "value", text: cached.value };
+function valueIn({ value, loadedAtMs, freshUntilMs }: Entry, nowMs: number): LoadedResult {
+  const ttlMs = Math.max(0, freshUntilMs - Math.max(nowMs, loadedAtMs));
+  return { kind: "value", text: value, ttlMs };
 }
 
 /** Polls until the request's deadline, for callers that do not poll themselves. */
@@ -108,10 +120,11 @@ export interface LoadedValue {
 
 /** Stores a value. Returns false if the id was invalidated since the load began, or another caller has stored a value. */
 export async function storeLoaded(
-  { redis, attempts, count }: Pick<Loading, "redis" | "attempts" | "count">,
+  loading: Omit<Loading, "random" | "newId">,
   item: ItemRef,
   { grant, text, ttlMs, loadMs }: LoadedValue,
 ): Promise<boolean> {
+  const { redis, attempts, count } = loading;
   if (ttlMs === 0) {
     await attemptRead(attempts, () => releaseItem(redis, item, grant));
     return false;
@@ -130,6 +143,8 @@ export async function storeLoaded(
   const isStored = await attemptRead(attempts, () =>
     fillItem(redis, item, { ...grant, entry, keptMs }),
   );
-  if (isStored) count("fills");
-  return isStored;
+  if (!isStored) return false;
+  count("fills");
+  expectHit(loading, item, entry);
+  return true;
 }

@@ -1,6 +1,6 @@
 /**
  * @module
- * Reads an item through the cache. A hit is one GET. On a miss one read loads the item from Postgres, and the
+ * Reads an item through the cache. A hit is one request (`lookup.ts`). On a miss one read loads the item from Postgres, and the
  * others wait for it.
  *
  * Invariants:
@@ -15,19 +15,20 @@
 import { attemptRead } from "../../shared/kernel/attempts.ts";
 import { exponentialDelayMs } from "../../shared/kernel/backoff.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
+import { jitteredPause } from "../../shared/kernel/jittered-pause.ts";
 import type { Deps } from "../runtime/deps.ts";
 import type { Entry } from "./entry.ts";
 import { freshnessOf, lifetimeOf } from "./freshness.ts";
+import { expectHit, type Found, type LookingUp, lookUp } from "./lookup.ts";
 import type { Settler } from "./outbox-scheduler.ts";
 import { loadItem, type StoredItem } from "./postgres/items.ts";
 import type { Gate } from "./postgres-read-limit.ts";
 import {
-  type Cached,
+  atMost,
   dropEntry,
   type Filling,
   fillItem,
   type Grant,
-  getEntry,
   leaseItem,
   releaseItem,
 } from "./redis/cache.ts";
@@ -53,6 +54,7 @@ export const POLLS_MAX = 200;
 export const LOAD_RESERVE_MS = 100;
 
 export interface Reading extends Pick<Deps, "clock" | "random" | "newId">, ReadStores {
+  readonly expectedHits: LookingUp["expectedHits"];
   readonly afterReply: AfterReply;
   readonly gate: Gate;
   readonly count: (what: Count) => void;
@@ -80,9 +82,13 @@ export type ItemResult =
 
 /** Reads an item; one with version null when it does not exist. */
 export async function readItem(reading: Reading, item: ItemRef): Promise<ItemResult> {
-  const cached = await cachedEntry(reading, item);
-  if (cached === "down") return await readDirectly(reading, item);
-  if (typeof cached === "string") return await loadOrWait(reading, item, cached);
+  const token = reading.newId();
+  const found = await firstLookup(reading, item, token);
+  if (found === "down") return await readDirectly(reading, item);
+  if (found.kind !== "entry" || found.entry === null) {
+    return await loadOrWait(reading, item, token, found);
+  }
+  const cached = found.entry;
   switch (freshnessOf(cached, reading.clock(), reading.random)) {
     case "early":
       renewLater(reading, item);
@@ -95,7 +101,7 @@ export async function readItem(reading: Reading, item: ItemRef): Promise<ItemRes
     case "last_resort":
       return await renewNow(reading, item, cached);
     case "gone":
-      return await loadOrWait(reading, item, "unusable");
+      return await loadOrWait(reading, item, token, { kind: "entry", entry: null });
   }
 }
 
@@ -112,33 +118,47 @@ export function answer(reading: Reading, entry: Entry, source: Source): ItemResu
   return { kind: "item", entry, source };
 }
 
-async function cachedEntry(reading: Reading, item: ItemRef): Promise<Cached | "down"> {
+async function firstLookup(
+  reading: Reading,
+  item: ItemRef,
+  token: string,
+): Promise<Found | "down"> {
+  const timeoutMs = halfOfTimeLeft(reading);
+  const lease = () => leaseItem(reading.redis, item, { token, mode: "absent", timeoutMs });
   try {
-    return await getEntry(reading.redis, item, halfOfTimeLeft(reading));
+    return await lookUp(reading, item, { lease, ...atMost(timeoutMs) });
   } catch (error) {
     if (error instanceof UpstreamError) return "down";
     throw error;
   }
 }
 
-/** One read loads the item. The others wait until it is cached, and after `LEASE_MS` the next one loads it too. */
+/**
+ * One read loads the item. The others wait until it is cached, and after `LEASE_MS` the next one loads it too.
+ *
+ * @param first what the first request has found. An entry there is unusable
+ */
 async function loadOrWait(
   reading: Reading,
   item: ItemRef,
-  cached: "none" | "unusable",
+  token: string,
+  first: Found,
 ): Promise<ItemResult> {
   const { redis, attempts } = reading;
-  const token = reading.newId();
+  const lease = () =>
+    attemptRead(attempts, () =>
+      leaseItem(redis, item, { token, mode: "absent", timeoutMs: halfOfTimeLeft(reading) }),
+    );
+  const hasLeased = first.kind === "granted" || first.kind === "held";
   try {
-    if (cached === "unusable") await dropEntry(redis, item, halfOfTimeLeft(reading));
+    if (first.kind === "entry") await dropEntry(redis, item, halfOfTimeLeft(reading));
     for (let poll = 0; poll < POLLS_MAX; poll += 1) {
-      const leased = await attemptRead(attempts, () =>
-        leaseItem(redis, item, { token, mode: "absent", timeoutMs: halfOfTimeLeft(reading) }),
-      );
+      const leased = poll === 0 && hasLeased ? first : await lease();
       if (leased.kind === "granted") {
         return await loadAndFill(reading, item, { token, grant: leased.grant });
       }
       if (leased.kind === "entry" && leased.entry !== null) {
+        expectHit(reading, item, leased.entry);
         return answer(reading, leased.entry, poll === 0 ? "hit" : "collapsed");
       }
       if (!(await waitForOther(reading, poll))) break;
@@ -159,7 +179,7 @@ export async function waitForOther(
   if (leftMs <= 0) return false;
   const maxMs = Math.min(POLL_MAX_MS * POLL_GROWTH ** poll, leftMs);
   const ceilingMs = exponentialDelayMs(poll, { firstMs: POLL_FIRST_MS, maxMs });
-  await attempts.sleep(ceilingMs / 2 + (random() * ceilingMs) / 2);
+  await jitteredPause({ ...attempts, random }, { minMs: ceilingMs / 2, maxMs: ceilingMs });
   return true;
 }
 
@@ -214,12 +234,14 @@ export interface Loaded {
 }
 
 async function fill(
-  { count }: Reading,
+  reading: Reading,
   { redis, attempts }: ReadStores,
   item: ItemRef,
   filling: Filling,
 ): Promise<void> {
-  if (await attemptRead(attempts, () => fillItem(redis, item, filling))) count("fills");
+  if (!(await attemptRead(attempts, () => fillItem(redis, item, filling)))) return;
+  reading.count("fills");
+  expectHit(reading, item, filling.entry);
 }
 
 /** Reads from Postgres without the cache. The gate limits this, because every read now costs a query. */
@@ -243,7 +265,10 @@ export async function throughGate<Result>(
       }
     }
     if (attempts.deadline.remainingMs() <= LOAD_RESERVE_MS) break;
-    await attempts.sleep(GATE_PAUSE_MS / 2 + (random() * GATE_PAUSE_MS) / 2);
+    await jitteredPause(
+      { ...attempts, random },
+      { minMs: GATE_PAUSE_MS / 2, maxMs: GATE_PAUSE_MS },
+    );
   }
   return null;
 }

@@ -50,6 +50,8 @@ export function patternsOf<Id extends keyof PatternMembers>(
   };
 }
 
+const REDIS_SETTINGS = ["UPSTASH_REDIS_REST_URL", "UPSTASH_REDIS_REST_TOKEN"];
+
 /** What the client calls instead of a deployed service. */
 export function serviceOf(
   given: readonly Pattern<string>[],
@@ -62,6 +64,7 @@ export function serviceOf(
       // Names the data, for the definitions that were stored in it.
       url: `kv://${Reflect.get(scope.env, "INSTANCE")}/${principal.tenant}`,
       key: undefined,
+      database: REDIS_SETTINGS.map((name) => Reflect.get(scope.env, name)),
       deadlineMs: options.deadlineMs ?? DEADLINE_MS,
       fetch,
       clock,

@@ -27,6 +27,8 @@ export interface Service {
   /** Without a slash at the end. */
   readonly url: string;
   readonly key: string | undefined;
+  /** In the library, the settings that tell apart two Redis databases with the same `url` here. */
+  readonly database?: readonly unknown[];
   readonly deadlineMs: number;
   readonly fetch: Fetch;
   /** Milliseconds that never go back, like those of `performance`. */

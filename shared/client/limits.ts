@@ -56,6 +56,9 @@ export const EXTENSIONS_A_TIME = 3;
 export const CACHED_MS = 60_000;
 /** One request takes no more. */
 export const FORGOTTEN_MAX = 1_000;
+/** What an isolate keeps in memory for reads with `maxStaleMs`. */
+export const LOCAL_BYTES_MAX: number = 8 * 1024 * 1024;
+export const LOCAL_COPIES_MAX = 5_000;
 
 // Methods
 

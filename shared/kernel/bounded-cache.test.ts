@@ -22,6 +22,16 @@ describe("a bounded cache", () => {
     expect([cache.get("a", 1), cache.get("b", 1), cache.get("c", 1)]).toEqual([3, undefined, 4]);
   });
 
+  it("removes the oldest entries until a new one fits into its bytes", ({ expect }) => {
+    const cache = boundedCache<number>({ entriesMax: 9, ttlMs: 100, bytesMax: 10 });
+    const kept = () => [..."abcde"].filter((key) => cache.get(key, 0) !== undefined).join("");
+    for (const key of "aabc") cache.set(key, 0, 0, 3);
+    expect(kept()).toBe("abc");
+    cache.set("d", 0, 0, 7);
+    cache.set("e", 0, 0, 11);
+    expect(kept()).toBe("cd");
+  });
+
   it("removes nothing when an entry is set again", ({ expect }) => {
     const cache = boundedCache<number>({ entriesMax: 2, ttlMs: 100 });
     cache.set("a", 1, 0);

@@ -7,36 +7,50 @@
 export interface BoundedCacheOptions {
   readonly entriesMax: number;
   readonly ttlMs: number;
+  /** Limits the sum of the sizes that `set` was given. */
+  readonly bytesMax?: number;
 }
 
 export interface BoundedCache<Value> {
   get(key: string, nowMs: number): Value | undefined;
-  /** When the cache is full, the oldest entry goes. */
-  set(key: string, value: Value, nowMs: number): void;
+  /** When the cache is full, the oldest entries go. A value larger than `bytesMax` is not stored. */
+  set(key: string, value: Value, nowMs: number, bytes?: number): void;
   delete(key: string): void;
 }
 
+interface Entry<Value> {
+  readonly value: Value;
+  readonly sinceMs: number;
+  readonly bytes: number;
+}
+
 export function boundedCache<Value>(options: BoundedCacheOptions): BoundedCache<Value> {
-  const entries = new Map<string, { readonly value: Value; readonly sinceMs: number }>();
+  const { entriesMax, ttlMs, bytesMax = Number.POSITIVE_INFINITY } = options;
+  const entries = new Map<string, Entry<Value>>();
+  let usedBytes = 0;
+  const remove = (key: string) => {
+    usedBytes -= entries.get(key)?.bytes ?? 0;
+    entries.delete(key);
+  };
   return {
     get(key, nowMs) {
       const entry = entries.get(key);
       if (entry === undefined) return undefined;
       const ageMs = nowMs - entry.sinceMs;
-      if (ageMs >= 0 && ageMs < options.ttlMs) return entry.value;
-      entries.delete(key);
+      if (ageMs >= 0 && ageMs < ttlMs) return entry.value;
+      remove(key);
       return undefined;
     },
-    set(key, value, nowMs) {
-      entries.delete(key);
-      if (entries.size >= options.entriesMax) {
-        const oldest = entries.keys().next();
-        if (!oldest.done) entries.delete(oldest.value);
+    set(key, value, nowMs, bytes = 0) {
+      remove(key);
+      if (bytes > bytesMax) return;
+      for (const oldest of entries.keys()) {
+        if (entries.size < entriesMax && usedBytes + bytes <= bytesMax) break;
+        remove(oldest);
       }
-      entries.set(key, { value, sinceMs: nowMs });
+      entries.set(key, { value, sinceMs: nowMs, bytes });
+      usedBytes += bytes;
     },
-    delete(key) {
-      entries.delete(key);
-    },
+    delete: remove,
   };
 }

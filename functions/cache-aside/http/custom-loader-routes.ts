@@ -59,12 +59,16 @@ const GET_LOADED = {
     peek: z.literal("true").optional().meta({
       description: "Only read. A miss returns a null `grant`, and makes no other caller wait",
     }),
+    withTtl: z.literal("true").optional().meta({ description: "Return `ttlMs` with the value" }),
   }),
   replies: {
     200: {
       description: "The value; or a `grant`: load the value; or a `cursor`: poll again",
       schema: z.object({
         value: Value,
+        ttlMs: z.int().min(0).optional().meta({
+          description: "With `withTtl`: the time until the value expires",
+        }),
         grant: z.string().nullable().optional().meta({
           description:
             "Load the value, then store it with this grant. Null: it cannot be cached, because it is too large or the API key may not write",
@@ -144,7 +148,7 @@ const PUT_LOADED = {
 export const loadedRoutes = [
   endpoint("GET /{id}", GET_LOADED, async (call) => {
     const item = loadedOf(call, call.params.id);
-    const { token, cursor, peek } = call.query;
+    const { token, cursor, peek, withTtl } = call.query;
     const mayStore = !peek && hasScope(call.principal.scopes, "write", call.spec.operation);
     const result =
       token === undefined
@@ -152,7 +156,7 @@ export const loadedRoutes = [
         : await pollLoaded(readingOf(call.deps), item, { mayStore, token, cursor });
     switch (result.kind) {
       case "value":
-        return jsonText(result.text);
+        return jsonText(withTtl ? textWithTtl(result) : result.text);
       case "granted":
         return json({ grant: `${result.grant.token}.${result.grant.grant}` }, 200);
       case "none":
@@ -181,6 +185,12 @@ export const loadedRoutes = [
 function loadedOf(call: Call, id: string): ItemRef {
   const { config } = call.deps;
   return { instance: config.instance, tenant: call.principal.tenant, id, kind: "loaded" };
+}
+
+/** Adds a field to the stored JSON object without parsing its value. */
+function textWithTtl({ text, ttlMs }: { readonly text: string; readonly ttlMs: number }): string {
+  const fields = text.slice(text.indexOf("{") + 1).trimStart();
+  return `{"ttlMs":${ttlMs}${fields.startsWith("}") ? "" : ","}${fields}`;
 }
 
 function grantOf(text: string): Grant {

@@ -1,7 +1,9 @@
 import type { Config } from "../../../shared/config/config.ts";
+import { boundedCache } from "../../../shared/kernel/bounded-cache.ts";
 import type { PostgresPort } from "../../../shared/postgres/port.ts";
 import type { Deps, Stores } from "../../runtime/deps.ts";
 import { postgresPort } from "../../runtime/postgres.ts";
+import { EXPECTED_HITS } from "../lookup.ts";
 import { createOutboxScheduler } from "../outbox-scheduler.ts";
 import { installed, installState } from "../postgres/auto-migrate.ts";
 import { createReadLimit } from "../postgres-read-limit.ts";
@@ -16,6 +18,7 @@ function createShared() {
   return {
     gate: createReadLimit(DIRECT_READS_MAX),
     schema: installState(),
+    expectedHits: boundedCache<number>(EXPECTED_HITS),
     settler: createOutboxScheduler(),
   };
 }
@@ -66,6 +69,7 @@ class RequestReading implements Reading {
   readonly newId: Reading["newId"];
   readonly afterReply: AfterReply;
   readonly gate: Reading["gate"];
+  readonly expectedHits: Reading["expectedHits"];
   readonly settler: Shared["settler"];
   readonly count: Reading["count"];
 
@@ -78,6 +82,7 @@ class RequestReading implements Reading {
     this.newId = deps.newId;
     this.afterReply = afterReplyOf(deps);
     this.gate = shared.gate;
+    this.expectedHits = shared.expectedHits;
     this.settler = shared.settler;
     this.count = (what) => deps.countEvent(SUBJECT, what);
   }

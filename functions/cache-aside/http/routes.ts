@@ -1,3 +1,4 @@
+import { evicting } from "../../../shared/client/cache/local-copies.ts";
 import { attemptRead } from "../../../shared/kernel/attempts.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { NAME } from "../../../shared/kernel/name-rule.ts";
@@ -13,6 +14,7 @@ import { opOf } from "../../http/request/idempotency-key.ts";
 import { isUnchanged, preconditionOf } from "../../http/request/precondition.ts";
 import { withReplyMemory } from "../../http/request/reply-memory.ts";
 import type { Entry } from "../entry.ts";
+import { expectMiss } from "../lookup.ts";
 import { listItems } from "../postgres/item-list.ts";
 import { TOO_MANY_OPS } from "../postgres/items.ts";
 import { readItem, type Source } from "../read.ts";
@@ -65,8 +67,8 @@ export const cacheAsideRoutes = explaining(explainOutdatedTables, [
     const { redis, attempts } = call.deps;
     const ids = new Set(call.body.ids);
     const items = [...ids].map((id) => itemOf(call, id));
-    const invalidated = await attemptRead(attempts, (timeoutMs) =>
-      invalidateAndCount(redis, items, timeoutMs),
+    const invalidated = await invalidating(call, [...ids], () =>
+      attemptRead(attempts, (timeoutMs) => invalidateAndCount(redis, items, timeoutMs)),
     );
     return json({ invalidated }, 200);
   }),
@@ -80,6 +82,13 @@ export const cacheAsideRoutes = explaining(explainOutdatedTables, [
 
 function itemOf(call: Call, id: string): ItemRef {
   return { instance: call.deps.config.instance, tenant: call.principal.tenant, id };
+}
+
+/** Runs work that invalidates the ids in Redis, and drops what this isolate remembers of them. */
+function invalidating<Result>(call: Call, ids: readonly string[], work: () => Promise<Result>) {
+  const { expectedHits } = sharedOf(call.deps);
+  for (const id of ids) expectMiss(expectedHits, itemOf(call, id));
+  return evicting(ids, work);
 }
 
 interface WriteCall {
@@ -103,7 +112,8 @@ async function writeFor(call: Call, { method, id, value, invalidate }: WriteCall
   const writing = { ...storesOf(deps), afterReply, settler };
   const change = { item: itemOf(call, id), value, op, condition };
   try {
-    return writeReply(call, id, await outliving(call.deps, write(writing, change, invalidate)));
+    const written = invalidating(call, [id], () => write(writing, change, invalidate));
+    return writeReply(call, id, await outliving(call.deps, written));
   } catch (error) {
     if (!(error instanceof UpstreamError) || error.storeCode !== TOO_MANY_OPS) throw error;
     return refuse("too_many_ops", { outcome: error.outcome });

@@ -7,6 +7,7 @@ import type { RedisPort } from "../../../shared/redis/port.ts";
 import { decodedRead, integer, list } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
 import {
+  atMost,
   type Cached,
   cachedOf,
   type Filling,
@@ -29,7 +30,7 @@ export async function getEntries(
   timeoutMs: number,
 ): Promise<readonly Cached[]> {
   const replies = await decodedRead(async () =>
-    list(await redis.command(["MGET", ...items.map(dataKey)], { timeoutMs })),
+    list(await redis.command(["MGET", ...items.map(dataKey)], atMost(timeoutMs))),
   );
   return items.map((_, i) => cachedOf(replies[i] ?? null));
 }
@@ -83,7 +84,7 @@ export function leaseItems(
     redis,
     requests.flatMap(({ item }) => [dataKey(item), leaseKey(item)]),
     requests.flatMap(({ mode }) => [token, LEASE_MS, LEASE_KEPT_MS, mode]),
-    { timeoutMs },
+    atMost(timeoutMs),
   );
 }
 

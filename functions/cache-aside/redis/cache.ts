@@ -10,7 +10,7 @@
  * 2. For `LEASE_MS` after a grant no other read gets one. So many reads of a missing item make one query.
  */
 
-import type { RedisPort, RedisReply } from "../../../shared/redis/port.ts";
+import type { RedisCallOptions, RedisPort, RedisReply } from "../../../shared/redis/port.ts";
 import { integer, list, MalformedReply, text } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
 import { decodeEntry, type Entry, encodeEntry } from "../entry.ts";
@@ -26,15 +26,20 @@ export const LEASE_MS = 1_500;
 /** How long a grant is valid: callers may load what takes minutes (`custom-loader.ts`). */
 export const LEASE_KEPT_MS = 300_000;
 
+/** A timeout that is not extended for a distant store, because the read needs the rest of its time for Postgres. */
+export function atMost(timeoutMs: number): RedisCallOptions {
+  return { timeoutMs, timeoutMaxMs: timeoutMs };
+}
+
 /** `unusable`: the key holds something else than an entry of this format. */
 export type Cached = Entry | "none" | "unusable";
 
 export async function getEntry(
   redis: RedisPort,
   item: ItemRef,
-  timeoutMs: number,
+  options: RedisCallOptions,
 ): Promise<Cached> {
-  return cachedOf(await redis.command(["GET", dataKey(item)], { timeoutMs }));
+  return cachedOf(await redis.command(["GET", dataKey(item)], options));
 }
 
 export function cachedOf(reply: RedisReply): Cached {
@@ -63,9 +68,12 @@ export interface LeaseRequest {
 /** Asks for the right to load the item. Safe to send twice. */
 export function leaseItem(redis: RedisPort, item: ItemRef, request: LeaseRequest): Promise<Leased> {
   const { token, mode, timeoutMs } = request;
-  return runLease(redis, [dataKey(item), leaseKey(item)], [token, LEASE_MS, LEASE_KEPT_MS, mode], {
-    timeoutMs,
-  });
+  return runLease(
+    redis,
+    [dataKey(item), leaseKey(item)],
+    [token, LEASE_MS, LEASE_KEPT_MS, mode],
+    atMost(timeoutMs),
+  );
 }
 
 const runLease = defineScript<

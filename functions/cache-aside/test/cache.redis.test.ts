@@ -34,7 +34,7 @@ const entry: Entry = {
 
 const lease = (item: ItemRef, token: string, mode: "absent" | "refresh" = "absent") =>
   leaseItem(redis, item, { token, mode, timeoutMs });
-const get = (item: ItemRef) => getEntry(redis, item, timeoutMs);
+const get = (item: ItemRef) => getEntry(redis, item, { timeoutMs });
 const fill = (item: ItemRef, grant: Grant, filled = entry) =>
   fillItem(redis, item, { ...grant, entry: filled, keptMs: 60_000 });
 

@@ -27,7 +27,7 @@ describe("the number of commands that Redis runs", () => {
       });
       spent[name] = [requests, commands];
     }
-    expect(spent).toEqual({ hit: [1, 1], write: [1, 1], miss: [3, 8], deletion: [1, 1] });
+    expect(spent).toEqual({ hit: [1, 1], write: [1, 1], miss: [2, 7], deletion: [1, 1] });
   });
 
   it("is what the README says for ten items at once", async ({ expect }) => {

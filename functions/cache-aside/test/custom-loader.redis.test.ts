@@ -31,7 +31,7 @@ describe("a value that callers load", () => {
         expect(await get("a")).toMatchObject({ status: 200, text });
       });
     });
-    expect({ miss, hit, requests }).toEqual({ miss: 8, hit: 1, requests: 1 });
+    expect({ miss, hit, requests }).toEqual({ miss: 7, hit: 1, requests: 1 });
   });
 
   it("expires so long after its load began", async ({ expect }) => {
@@ -70,7 +70,7 @@ describe("a value that callers load", () => {
     const requests = await tripsOf(redis, async () => {
       grant = await grantOf("g");
     });
-    expect(requests).toBe(2);
+    expect(requests).toBe(1);
     expect((await put("g", `grant=${earlier}`, '{"value":"old"}')).text).toBe('{"stored":false}');
     expect((await put("g", `grant=${grant}`, '{"value":"new"}')).text).toBe('{"stored":true}');
   });

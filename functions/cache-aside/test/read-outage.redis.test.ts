@@ -53,8 +53,11 @@ describe("without Redis", () => {
   it("a miss is loaded from Postgres if Redis fails before it grants the lease", async ({
     expect,
   }) => {
-    const { item } = await written("dies-between");
+    const { item } = await cached("dies-between");
     const service = isolate();
+    // A read that expects a hit requests the lease separately.
+    await service.read(item);
+    await isolate().put(item, '"v"');
     stores.redis.faults.add({ target: "main", kind: "drop-request", skip: 1 });
     expect(seen(await service.read(item))).toBe('bypass "v"');
   });

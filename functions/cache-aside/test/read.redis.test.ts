@@ -20,7 +20,7 @@ describe("a read", () => {
     expect(service.counts).toMatchObject({ misses: 1, hits: 1, fills: 1, databaseQueries: 1 });
   });
 
-  it("costs one round trip to Redis for a hit; for a miss two, and one to Postgres", async ({
+  it("costs one round trip to Redis for a hit; for a miss one, one to Postgres, and one after the reply", async ({
     expect,
   }) => {
     const { item, service } = await cached("trips");
@@ -32,7 +32,7 @@ describe("a read", () => {
     await service.put(item, '"w"');
     await service.settled();
     const miss = await asked(service, () => service.read(item));
-    expect(miss.inAll).toEqual({ redis: 3, postgres: 1 });
+    expect(miss.inAll).toEqual({ redis: 2, postgres: 1 });
     expect(miss.inReply.postgres).toBe(1);
   });
 

@@ -3,6 +3,7 @@
  * Runs cache-aside without HTTP on real stores. Each call is a request with its own deadline. A test can set the clock
  * ahead, and wait for work after the reply.
  */
+import { boundedCache } from "../../../shared/kernel/bounded-cache.ts";
 import { deadlineAfter } from "../../../shared/kernel/deadline.ts";
 import { storeTraffic } from "../../../shared/kernel/store-call-counter.ts";
 import { type Clock, sleep } from "../../../shared/kernel/time.ts";
@@ -11,6 +12,7 @@ import type { Precondition } from "../../../shared/protocols/records/write-types
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { upstashDatabase } from "../../../shared/redis/upstash.ts";
 import { opOf } from "../../http/request/idempotency-key.ts";
+import { EXPECTED_HITS, expectMiss } from "../lookup.ts";
 import { createOutboxScheduler } from "../outbox-scheduler.ts";
 import { installed, installState } from "../postgres/auto-migrate.ts";
 import { createReadLimit, type Gate } from "../postgres-read-limit.ts";
@@ -48,6 +50,7 @@ export type Service = ReturnType<typeof createService>;
 export function createService(addresses: Addresses, options: ServiceOptions = {}) {
   const isolate = createIsolate(addresses, options);
   const { clock, random, newId, stores, afterReply, gate, settler, counts } = isolate;
+  const expectedHits = boundedCache<number>(EXPECTED_HITS);
 
   const change = (
     method: "PUT" | "DELETE",
@@ -62,6 +65,7 @@ export function createService(addresses: Addresses, options: ServiceOptions = {}
   ): Promise<WriteOutcome> => {
     const op = opOf({ method, idempotencyKey, body: value ?? "" }, newId);
     const writing = { ...stores(deadlineMs), afterReply, settler };
+    expectMiss(expectedHits, item);
     return write(writing, { item, value, op, condition }, invalidation);
   };
   const count = (what: Count) => {
@@ -69,11 +73,13 @@ export function createService(addresses: Addresses, options: ServiceOptions = {}
   };
 
   const readingOf = (deadlineMs?: number): Reading => {
-    return { ...stores(deadlineMs), clock, random, newId, afterReply, gate, settler, count };
+    const shared = { gate, settler, expectedHits };
+    return { ...stores(deadlineMs), ...shared, clock, random, newId, afterReply, count };
   };
 
   return {
     ...isolate,
+    expectedHits,
     read: (item: ItemRef, deadlineMs?: number): Promise<ItemResult> =>
       readItem(readingOf(deadlineMs), item),
     readMany: (items: readonly ItemRef[], deadlineMs?: number): Promise<BatchResults> =>

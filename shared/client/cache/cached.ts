@@ -12,11 +12,18 @@ import { CACHED_MS, FORGOTTEN_MAX } from "../limits.ts";
 import { clock } from "../platform.ts";
 import { type Problem, Refused } from "../problem.ts";
 import { awaitValueOrGrant, holdLease, LOAD_MS_MAX } from "./lease.ts";
+import { evicting, type LocalScope, readLocally } from "./local-copies.ts";
 import { storedCacheId } from "./stored-id.ts";
 
 export interface CachedOptions extends CallOptions {
   /** How long the value is cached, counted from the start of its load. Default: a minute. */
   readonly ttlMs?: number | undefined;
+  /**
+   * Lets the call return a copy from this isolate's memory, without any request, if the copy was read less than this long ago. A
+   * `forget` in another isolate then takes up to this long to show; one in this isolate shows at once. A copy also ends with the
+   * value's TTL. Default: 0, which always reads the shared cache.
+   */
+  readonly maxStaleMs?: number | undefined;
   /**
    * Limits each request to the cache, and the wait for another caller's load, after which this caller loads too. By default it
    * waits for as long as that load runs, at most five minutes.
@@ -29,18 +36,25 @@ export interface CachedOptions extends CallOptions {
 /**
  * Returns the cached value. On a miss, calls `load` and caches its result.
  *
- * @throws Refused if the service rejects the id, the API key or `ttlMs`, and whatever `load` throws
+ * @throws Refused if the service rejects the id, the API key or `ttlMs`, if `maxStaleMs` is invalid, and whatever `load` throws
  */
 export async function cached<Value>(
   request: TypedCall,
   givenId: string,
   load: () => Value | PromiseLike<Value>,
-  { ttlMs = CACHED_MS, ...options }: CachedOptions = {},
+  { ttlMs = CACHED_MS, maxStaleMs = 0, ...options }: CachedOptions = {},
+  scope?: LocalScope,
 ): Promise<JsonOf<Value>> {
+  if (!Number.isFinite(maxStaleMs) || maxStaleMs < 0) throw badMaxStale(maxStaleMs);
   const id = await storedCacheId(givenId);
-  const { data, error } = await awaitValueOrGrant(request, id, options);
+  options.signal?.throwIfAborted();
+  const local = scope && maxStaleMs > 0 ? readLocally(scope, id, maxStaleMs) : undefined;
+  if (local?.json !== undefined) return JSON.parse(local.json).value;
+  const withTtl = local && "true";
+  const { data, error } = await awaitValueOrGrant(request, id, { ...options, withTtl });
   throwRefusal(error);
   const isCached = data && data.grant === undefined && data.cursor === undefined;
+  if (isCached && data.ttlMs) local?.keep(JSON.stringify({ value: data.value }), data.ttlMs);
   if (isCached) return data.value as JsonOf<Value>;
   const grant = data?.grant;
   // The cache is unavailable, the wait is over, or this caller may not store anything.
@@ -71,9 +85,16 @@ export async function cached<Value>(
     throw reason;
   }
   const stored = await store(loaded, ttlMs);
+  if (stored.data?.stored) local?.keep(JSON.stringify(loaded), ttlMs);
   // For example, the value is too large. Then others are told not to wait for it.
   if (stored.error?.retryable === false) throwRefusal((await store({ grant: null }, ttlMs)).error);
   return loaded.value;
+}
+
+function badMaxStale(given: unknown): Refused {
+  const shown = typeof given === "string" ? `"${given}"` : String(given);
+  const detail = `maxStaleMs must be a finite number of milliseconds, 0 or more, not ${shown}.`;
+  return new Refused({ code: "bad_query", status: 400, retryable: false, detail });
 }
 
 interface Loaded<Value> {
@@ -87,10 +108,18 @@ async function loadJson<Value>(load: () => Value | PromiseLike<Value>): Promise<
 
 /** @throws Refused if the service did not confirm the invalidation. Retry the call */
 export async function forget(request: TypedCall, ids: string | readonly string[]): Promise<void> {
-  const all = await Promise.all([ids].flat().map(storedCacheId));
-  while (all.length > 0) {
+  const given = [ids].flat();
+  // Most ids are stored as they are given, so their copies are gone before this function first yields.
+  await evicting(given, async () => {
+    const all = await Promise.all(given.map(storedCacheId));
+    await evicting(all, () => invalidate(request, all));
+  });
+}
+
+async function invalidate(request: TypedCall, ids: readonly string[]): Promise<void> {
+  for (let from = 0; from < ids.length; from += FORGOTTEN_MAX) {
     const { error } = await request("POST /cache-aside/invalidate", {
-      body: { ids: all.splice(0, FORGOTTEN_MAX) },
+      body: { ids: ids.slice(from, from + FORGOTTEN_MAX) },
     });
     if (error) throw new Refused(error);
   }

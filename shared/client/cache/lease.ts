@@ -36,7 +36,7 @@ type Lookup = AnswerOf<"GET /cache-aside/loaded/{id}">;
 export async function awaitValueOrGrant(
   request: TypedCall,
   id: string,
-  { deadlineMs, signal }: CallOptions,
+  { deadlineMs, signal, withTtl }: CallOptions & { readonly withTtl?: "true" | undefined },
 ): Promise<Lookup> {
   const startedAtMs = clock();
   const token = newId();
@@ -46,8 +46,11 @@ export async function awaitValueOrGrant(
     const input = { path: { id }, deadlineMs, signal };
     const result = await request("GET /cache-aside/loaded/{id}", {
       ...input,
-      query: { token, cursor },
+      query: { token, cursor, withTtl },
     });
+    // An older service reports no TTL. Its values are not copied.
+    if (result.error?.code === "bad_query" && withTtl)
+      return await awaitValueOrGrant(request, id, { deadlineMs, signal });
     // An older service takes no token, and waits within the request.
     if (result.error?.code === "bad_query")
       return await request("GET /cache-aside/loaded/{id}", input);

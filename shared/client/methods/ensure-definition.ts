@@ -53,7 +53,7 @@ export function ensureDefinition(
 ): Dispatch {
   if (!definition) return dispatch;
   const { revision = 1, ...body } = roundDurations(definition);
-  const id = JSON.stringify([service.url, service.key, path, definition]);
+  const id = JSON.stringify([service.url, service.key, service.database, path, definition]);
   const setStatus = (isStored: boolean, forMs: number) => {
     if (statuses.size >= STORED_MAX && !statuses.has(id)) statuses.clear();
     statuses.set(id, { isStored, dueAtMs: service.clock() + forMs });

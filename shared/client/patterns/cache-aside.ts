@@ -16,6 +16,7 @@ export interface CacheAsideApi {
    *
    * @example
    * const user = await kv.cached(`user:${id}`, () => db.findUser(id), { ttlMs: 300_000 });
+   * const flags = await kv.cached("flags", () => db.flags(), { maxStaleMs: 5_000 }); // may come from memory
    */
   cached<Value>(
     id: string,
@@ -23,7 +24,8 @@ export interface CacheAsideApi {
     options?: CachedOptions,
   ): Promise<JsonOf<Value>>;
   /**
-   * Invalidates cached values. Call it after changing the data that `load` reads: no later read gets an older value.
+   * Invalidates cached values. Call it after changing the data that `load` reads: no later read gets an older value,
+   * except in another isolate within its `maxStaleMs`.
    *
    * @example
    * await db.updateUser(id, changes);
@@ -47,8 +49,10 @@ export interface Items<Stored = unknown> extends Values<object, object, Stored> 
 export function cacheAsideApi(service: Service): CacheAsideApi {
   const dispatch = dispatcher(service);
   const request = requester(dispatch);
+  const { url, key, database, clock } = service;
+  const scope = { name: () => JSON.stringify([url, key, database]), clock };
   return {
-    cached: (id, load, options) => cached(request, id, load, roundDurations(options)),
+    cached: (id, load, options) => cached(request, id, load, roundDurations(options), scope),
     forget: (ids) => forget(request, ids),
     items: withTyped(valuesOf(dispatch, "/cache-aside/items/{id}")),
   };

@@ -7,7 +7,7 @@ import type { CallOptions } from "../call-types.ts";
 import { type ConsumeOptions, consume } from "../consumer/consume.ts";
 import type { Message, Work } from "../consumer/poll-loop.ts";
 import type { JsonOf } from "../json-of.ts";
-import { type Definition, ensureDefinition } from "../methods/ensure-definition.ts";
+import type { Definition } from "../methods/ensure-definition.ts";
 import { type Dispatch, invoker, nullOn, requester } from "../methods/invoke.ts";
 import {
   type IdempotentOptions,
@@ -17,7 +17,7 @@ import {
   splitOptions,
 } from "../methods/options.ts";
 import { type PageOptions, type Pages, paginate } from "../methods/pages.ts";
-import { type TopicDefinition, topicDispatcher } from "./topic-definition.ts";
+import { groupDispatcher, type TopicDefinition, topicDispatcher } from "./topic-definition.ts";
 
 export interface LineStreamsApi {
   /**
@@ -62,6 +62,7 @@ export interface Topic<Payload = unknown> {
   stats(options?: CallOptions): Promise<TopicStats>;
   /**
    * Returns a consumer group. Each group receives every message. With a `definition`, the group is created on first use.
+   * An empty one creates it with the defaults, and leaves an existing group as it is.
    * Pass `{}` for the default settings.
    *
    * @example
@@ -265,11 +266,7 @@ function groupOf(
   path: { readonly topic: string; readonly group: string },
   definition: GroupDefinition | undefined,
 ): Group {
-  const dispatch = ensureDefinition(
-    service,
-    { route: `PUT ${GROUP}`, path, definition },
-    topicDispatch,
-  );
+  const dispatch = groupDispatcher(service, topicDispatch, path, definition);
   const invoke = invoker(dispatch);
   return {
     consume(work, options) {

@@ -1,6 +1,6 @@
 /**
  * @module
- * Stores the definition that `kv.topic` was given. An earlier send may already have created the topic with another number of
+ * Stores the definitions of a topic and its groups. An earlier send may already have created the topic with another number of
  * partitions. That cannot change, and must not stop the topic from getting its retention, so it is logged.
  */
 import { warnOnce } from "../../kernel/warn-once.ts";
@@ -31,7 +31,7 @@ export function topicDispatcher(
 ): Dispatch {
   const dispatch = dispatcher(service);
   // An empty definition must not remove the limits that someone else has set.
-  if (Object.values(definition ?? {}).every((value) => value === undefined)) return dispatch;
+  if (isEmpty(definition ?? {})) return dispatch;
   const resource = {
     route: "PUT /line-streams/topics/{topic}",
     path: { topic },
@@ -48,4 +48,28 @@ export function topicDispatcher(
       body: { ...Object(input.body), partitions: undefined },
     });
   });
+}
+
+export function groupDispatcher(
+  service: Service,
+  dispatch: Dispatch,
+  path: { readonly topic: string; readonly group: string },
+  definition: Definition | undefined,
+): Dispatch {
+  const putRoute = "PUT /line-streams/topics/{topic}/groups/{group}";
+  if (!definition || !isEmpty(definition)) {
+    return ensureDefinition(service, { route: putRoute, path, definition }, dispatch);
+  }
+  // An empty definition only creates a missing group. It stores no revision, so that any real definition replaces it.
+  return async (route, input) => {
+    const result = await dispatch(route, input);
+    if (result.error?.code !== "no_such_group") return result;
+    const { deadlineMs, signal } = input;
+    const { error } = await dispatch(putRoute, { path, body: {}, deadlineMs, signal });
+    return error ? { error: { ...error, outcome: "not_applied" } } : await dispatch(route, input);
+  };
+}
+
+function isEmpty(definition: Definition): boolean {
+  return Object.values(definition).every((value) => value === undefined);
 }

@@ -3,9 +3,12 @@
  * Runs readers, writers and other events as actors of a schedule on real stores, and checks the promise of the pattern
  * after every step.
  */
+
+import { boundedCache } from "../../../../shared/kernel/bounded-cache.ts";
 import { opOf } from "../../../http/request/idempotency-key.ts";
 import { encodeEntry } from "../../entry.ts";
 import { STALE_IF_ERROR_MS } from "../../freshness.ts";
+import { EXPECTED_HITS } from "../../lookup.ts";
 import { drainOutbox } from "../../outbox.ts";
 import { createReadLimit } from "../../postgres-read-limit.ts";
 import { readItem } from "../../read.ts";
@@ -225,7 +228,8 @@ function spawnReader(world: World, actor: string): void {
     const request = requestOf(world, actor, null, () => {
       startedAt = begin();
     });
-    const found = await readItem({ ...request, gate: createReadLimit(1), count: () => {} }, item);
+    const isolate = { gate: createReadLimit(1), expectedHits: boundedCache<number>(EXPECTED_HITS) };
+    const found = await readItem({ ...request, ...isolate, count: () => {} }, item);
     oldestAllowed.delete(actor);
     if (found.kind !== "item") return;
     const { version, value } = found.entry;

@@ -1,0 +1,71 @@
+/**
+ * @module
+ * The first request of a read. The lease script reads the entry and, on a miss, takes the lease in the same round trip. But a hit
+ * costs two commands that way, and a plain GET only one. So an isolate remembers which entries it expects to be cached, and reads
+ * those with GET. A wrong expectation costs a round trip or a command, and never changes a result.
+ */
+import type { BoundedCache, BoundedCacheOptions } from "../../shared/kernel/bounded-cache.ts";
+import { UpstreamError } from "../../shared/kernel/errors.ts";
+import type { RedisCallOptions } from "../../shared/redis/port.ts";
+import type { Deps } from "../runtime/deps.ts";
+import type { Entry } from "./entry.ts";
+import { STALE_IF_ERROR_MS } from "./freshness.ts";
+import { getEntry, type Leased } from "./redis/cache.ts";
+import { dataKey, type ItemRef } from "./redis/keys.ts";
+
+export const EXPECTED_HITS: BoundedCacheOptions = {
+  entriesMax: 5_000,
+  ttlMs: Number.POSITIVE_INFINITY,
+};
+
+export interface LookingUp extends Pick<Deps, "redis" | "clock"> {
+  /** Until when each entry that this isolate has read or stored stays in Redis, by key. */
+  readonly expectedHits: BoundedCache<number>;
+}
+
+/** `none`: nothing is cached, and no lease was requested. */
+export type Found = Leased | { readonly kind: "none" };
+
+interface Lookup extends RedisCallOptions {
+  /** Runs the lease script. Null for a caller that may not store anything. */
+  readonly lease: (() => Promise<Leased>) | null;
+}
+
+export async function lookUp(
+  looking: LookingUp,
+  item: ItemRef,
+  { lease, ...options }: Lookup,
+): Promise<Found> {
+  const { redis, clock, expectedHits } = looking;
+  const get = async (): Promise<Found> => {
+    const cached = await getEntry(redis, item, options);
+    if (cached === "none") return { kind: "none" };
+    return { kind: "entry", entry: cached === "unusable" ? null : cached };
+  };
+  const orGet = (error: unknown) => {
+    // A database that is full or read-only rejects the script, and still serves hits.
+    if (error instanceof UpstreamError && error.fault === "refused") return get();
+    throw error;
+  };
+  const key = dataKey(item);
+  const isExpected = clock() < (expectedHits.get(key, clock()) ?? 0);
+  const found = await (isExpected || lease === null ? get() : lease().catch(orGet));
+  if (found.kind === "entry" && found.entry !== null) expectHit(looking, item, found.entry);
+  else expectedHits.delete(key);
+  return found;
+}
+
+/** The entry is in Redis now. */
+export function expectHit(
+  { clock, expectedHits }: Omit<LookingUp, "redis">,
+  item: ItemRef,
+  { version, freshUntilMs }: Entry,
+): void {
+  const staleMs = item.kind === "loaded" || version === null ? 0 : STALE_IF_ERROR_MS;
+  expectedHits.set(dataKey(item), freshUntilMs + staleMs, clock());
+}
+
+/** The item and the loaded value of this id are being invalidated. */
+export function expectMiss(expectedHits: LookingUp["expectedHits"], item: ItemRef): void {
+  for (const kind of ["item", "loaded"] as const) expectedHits.delete(dataKey({ ...item, kind }));
+}

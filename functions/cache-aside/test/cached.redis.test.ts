@@ -1,0 +1,169 @@
+/**
+ * @module
+ * What `kv.cached` costs, and its copies in memory. Each `env` object is a new isolate, except that they all share those copies.
+ */
+import { beforeAll, beforeEach, describe, it, vi } from "vitest";
+import { commandsOf, tripsOf } from "../../../local/testing/store-costs.ts";
+import { useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { type PatternsOptions, patternsOf } from "../../direct/patterns-of.ts";
+import { cacheAside } from "../index.ts";
+import { keysOf } from "../redis/keys.ts";
+
+const { redis, direct } = useTestStores("redis");
+const patterns = patternsOf(cacheAside);
+
+const cold = (settings: object = {}, options?: PatternsOptions) =>
+  patterns(
+    { UPSTASH_REDIS_REST_URL: redis.url, UPSTASH_REDIS_REST_TOKEN: redis.token, ...settings },
+    { tenant: "acme", ...options },
+  );
+
+async function costOf(work: () => Promise<unknown>) {
+  let requests = 0;
+  const commands = await commandsOf(direct, async () => {
+    requests = await tripsOf(redis, work);
+  });
+  return { requests, commands };
+}
+
+let id = "";
+beforeEach(() => {
+  id = crypto.randomUUID();
+});
+
+// The first call of a script sends its source.
+beforeAll(async () => void (await cold().cached("scripts", () => 1)));
+
+describe("kv.cached", () => {
+  it("takes two requests for a miss, and one command for a hit that it expects", async ({
+    expect,
+  }) => {
+    const [one, other] = [cold(), cold()];
+    const costs = [];
+    for (const kv of [one, one, other, other])
+      costs.push(await costOf(() => kv.cached(id, () => 1)));
+    await one.forget(id);
+    costs.push(await costOf(() => one.cached(id, () => 1)));
+    expect(costs).toEqual([
+      { requests: 2, commands: 7 },
+      { requests: 1, commands: 1 },
+      { requests: 1, commands: 2 },
+      { requests: 1, commands: 1 },
+      { requests: 2, commands: 7 },
+    ]);
+  });
+
+  it("takes two requests for twenty misses", async ({ expect }) => {
+    const kv = cold();
+    const ids = Array.from({ length: 20 }, (_, n) => `${id}-${n}`);
+    expect(await tripsOf(redis, () => Promise.all(ids.map((one) => kv.cached(one, () => 1))))).toBe(
+      2,
+    );
+  });
+
+  it("serves hits to a cold isolate from a full database", async ({ expect, onTestFinished }) => {
+    await cold().cached(id, () => "cached");
+    await direct.config("SET", "maxmemory", "1");
+    onTestFinished(async () => void (await direct.config("SET", "maxmemory", "0")));
+    expect(await cold().cached(id, () => "loaded")).toBe("cached");
+  });
+});
+
+describe("maxStaleMs", () => {
+  const STALE = { maxStaleMs: 5_000 };
+  let nowMs = 0;
+  beforeEach(() => {
+    nowMs = Math.ceil(performance.now());
+    const clock = vi.spyOn(performance, "now").mockImplementation(() => nowMs);
+    return () => clock.mockRestore();
+  });
+
+  /** As another isolate would. */
+  const forgetElsewhere = () => direct.del(...keysOf({ instance: "main", tenant: "acme", id }));
+
+  it("serves a private copy without a request, only to calls that allow it", async ({ expect }) => {
+    (await cold().cached(id, () => ["old"], STALE)).push("changed");
+    await forgetElsewhere();
+    const cost = await costOf(async () => {
+      (await cold().cached(id, () => ["new"], STALE)).push("changed");
+      expect(await cold().cached(id, () => ["new"], STALE)).toEqual(["old"]);
+    });
+    expect(cost).toEqual({ requests: 0, commands: 0 });
+    expect(await cold().cached(id, () => ["new"])).toEqual(["new"]);
+  });
+
+  it("counts the age from before the read", async ({ expect }) => {
+    const slowly = () => {
+      nowMs += 4_000;
+      return "old";
+    };
+    await cold().cached(id, slowly, STALE);
+    await forgetElsewhere();
+    nowMs += 999;
+    expect(await cold().cached(id, () => "new", STALE)).toBe("old");
+    nowMs += 1;
+    expect(await cold().cached(id, () => "new", STALE)).toBe("new");
+  });
+
+  it.for([0, 600_000])("ends with the TTL of a load with %i", async (maxStaleMs, { expect }) => {
+    const long = { maxStaleMs: 600_000, ttlMs: 600_000 };
+    await cold().cached(id, () => undefined, { ttlMs: 60_000, maxStaleMs });
+    await cold().cached(id, () => "new", long);
+    await forgetElsewhere();
+    nowMs += 30_000;
+    expect(await cold().cached(id, () => "new", long)).toBe(undefined);
+    nowMs += 30_000;
+    expect(await cold().cached(id, () => "new", long)).toBe("new");
+  });
+
+  it("keeps tenants, instances and databases apart", async ({ expect }) => {
+    await cold().cached(id, () => "mine", STALE);
+    await forgetElsewhere();
+    const others = [
+      cold({}, { tenant: "other" }),
+      cold({ INSTANCE: "other" }),
+      cold({ UPSTASH_REDIS_REST_URL: `${redis.url}/` }),
+    ];
+    for (const kv of others) expect(await kv.cached(id, () => "theirs", STALE)).toBe("theirs");
+    expect(await cold().cached(id, () => "new", STALE)).toBe("mine");
+  });
+
+  it("drops a copy when this isolate invalidates it, by either API", async ({ expect }) => {
+    const [kv, long] = [cold(), id.repeat(9)];
+    for (const one of [id, long]) {
+      await kv.cached(one, () => 1, STALE);
+      await cold().forget(one);
+      expect(await kv.cached(one, () => 2, STALE)).toBe(2);
+    }
+    await cold().request("POST /cache-aside/invalidate", { body: { ids: [id] } });
+    expect(await kv.cached(id, () => 3, STALE)).toBe(3);
+  });
+
+  it("keeps nothing of a read that was in flight during a forget", async ({ expect }) => {
+    await cold().cached(id, () => "old");
+    const { fetch } = globalThis;
+    vi.spyOn(globalThis, "fetch").mockImplementationOnce(async (...request) => {
+      const response = await fetch(...request);
+      await cold().forget(id);
+      return response;
+    });
+    expect(await cold().cached(id, () => "new", STALE)).toBe("old");
+    expect(await cold().cached(id, () => "new", STALE)).toBe("new");
+  });
+
+  it("keeps no more than its bytes", async ({ expect }) => {
+    const large = "x".repeat(250_000);
+    for (let n = 0; n < 17; n += 1) await cold().cached(`${id}-${n}`, () => large, STALE);
+    const requestsFor = (n: number) =>
+      tripsOf(redis, () => cold().cached(`${id}-${n}`, () => "", STALE));
+    expect([await requestsFor(1), await requestsFor(0)]).toEqual([0, 1]);
+  });
+
+  it.for([-1, Number.NaN, Number.POSITIVE_INFINITY, "5", null])(
+    "rejects %s",
+    async (maxStaleMs, { expect }) => {
+      const reading = cold().cached(id, () => 1, { maxStaleMs: maxStaleMs as number });
+      await expect(reading).rejects.toThrow("maxStaleMs must be a finite number");
+    },
+  );
+});

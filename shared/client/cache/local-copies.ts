@@ -1,0 +1,99 @@
+/**
+ * @module
+ * Copies of cached values in this isolate's memory, for reads with `maxStaleMs`.
+ *
+ * Invariants:
+ *
+ * 1. A copy's age counts from before the read that returned it was sent, and it ends with the value's TTL.
+ * 2. Copies are JSON text, so callers share no object.
+ * 3. A copy is valid only while its id has the generation that it had before that read. An eviction deletes the generation, so it
+ *    also covers reads in flight. Generations go by id alone: whoever invalidates need not know through which client the id was
+ *    read, and another tenant's copy of the same id is merely read again.
+ */
+import { type BoundedCache, boundedCache } from "../../kernel/bounded-cache.ts";
+import { isolateWide } from "../../kernel/isolate-wide.ts";
+import { LOCAL_BYTES_MAX, LOCAL_COPIES_MAX } from "../limits.ts";
+
+interface Copy {
+  readonly json: string;
+  readonly generation: object;
+  readonly readAtMs: number;
+  readonly expiresAtMs: number;
+}
+
+interface Memory {
+  readonly copies: BoundedCache<Copy>;
+  readonly generations: BoundedCache<object>;
+}
+
+const BOUNDS = { entriesMax: LOCAL_COPIES_MAX, ttlMs: Number.POSITIVE_INFINITY };
+
+/** Shared by all copies of the package, so that the invalidations of one reach the others. */
+const memory = /* @__PURE__ */ isolateWide<Memory>("local-copies@1", () => ({
+  copies: boundedCache({ ...BOUNDS, bytesMax: LOCAL_BYTES_MAX }),
+  generations: boundedCache(BOUNDS),
+}));
+
+export interface LocalScope {
+  /** Tells apart the databases, instances, tenants and API keys of one isolate. */
+  readonly name: () => string;
+  readonly clock: () => number;
+}
+
+export interface LocalRead {
+  /** The copy, if it is recent enough. */
+  readonly json: string | undefined;
+  /** Keeps what the cache has returned since this read began, unless the id was evicted in between. */
+  keep(json: string, ttlMs: number): void;
+}
+
+/** Begins a read. Call it before any request is sent. */
+export function readLocally(
+  { name, clock }: LocalScope,
+  id: string,
+  maxStaleMs: number,
+): LocalRead {
+  const { copies, generations } = memory;
+  const readAtMs = clock();
+  const key = `${name()} ${id}`;
+  const generation = generations.get(id, readAtMs) ?? {};
+  generations.set(id, generation, readAtMs);
+  const current = () => {
+    const copy = copies.get(key, clock());
+    return copy?.generation === generation ? copy : undefined;
+  };
+  const copy = current();
+  const isUsable = copy && readAtMs - copy.readAtMs < maxStaleMs && readAtMs < copy.expiresAtMs;
+  return {
+    json: isUsable ? copy.json : undefined,
+    keep(json, ttlMs) {
+      const isEvicted = generations.get(id, clock()) !== generation;
+      const isOvertaken = (current()?.readAtMs ?? readAtMs) > readAtMs;
+      if (isEvicted || isOvertaken) return;
+      // A string takes up to two bytes per character.
+      const bytes = 2 * (key.length + json.length);
+      copies.set(
+        key,
+        { json, generation, readAtMs, expiresAtMs: readAtMs + ttlMs },
+        readAtMs,
+        bytes,
+      );
+    },
+  };
+}
+
+/** Runs an invalidation. Evicts the copies at once, and again afterwards: until then a read may still get the old value. */
+export async function evicting<Result>(
+  ids: readonly string[],
+  invalidate: () => Promise<Result>,
+): Promise<Result> {
+  const evict = () => {
+    for (const id of ids) memory.generations.delete(id);
+  };
+  evict();
+  try {
+    return await invalidate();
+  } finally {
+    evict();
+  }
+}
