@@ -286,3 +286,41 @@ describe("the Neon adapter", () => {
     expect(await countOf("once")).toBe("1");
   });
 });
+
+describe("the statements of one tick", () => {
+  const CAST = "SELECT $1::int AS n";
+
+  /** The value or the error code of each statement, and the number of requests. */
+  async function together(statements: readonly (readonly [string, string])[], isRead = true) {
+    const { port, traffic } = connect().portFor(60_000);
+    const results = await Promise.all(
+      statements.map(([text, value]) =>
+        port.query(text, [value], { isRead, timeoutMs: 30_000 }).then(
+          ([row]) => row?.["n"],
+          (error: UpstreamError) => error.storeCode,
+        ),
+      ),
+    );
+    return [...results, traffic.spent().requests];
+  }
+
+  const casts = (...values: string[]) => values.map((value) => [CAST, value] as const);
+
+  it("share a request only if they are reads", async ({ expect }) => {
+    expect(await together(casts("1", "2", "3"))).toEqual(["1", "2", "3", 1]);
+    expect(await together(casts("1", "2", "3"), false)).toEqual(["1", "2", "3", 3]);
+  });
+
+  it("do not fail because of a neighbor", async ({ expect }) => {
+    expect(await together(casts("1", "two", "3"))).toEqual(["1", "22P02", "3", 4]);
+    const missing = ["SELECT $1 FROM missing", "1"] as const;
+    expect(await together([missing, ...casts("2")])).toEqual(["42P01", "2", 3]);
+    inject({ kind: "error", count: 1, status: 507, message: "response is too large" });
+    expect(await together(casts("1", "2"))).toEqual(["1", "2", 3]);
+  });
+
+  it("are not sent again after an error that applies to all of them", async ({ expect }) => {
+    const missing = ["SELECT $1 FROM missing", "1"] as const;
+    expect(await together([missing, missing])).toEqual(["42P01", "42P01", 1]);
+  });
+});

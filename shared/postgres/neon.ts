@@ -1,4 +1,11 @@
-/** @module PostgresPort over Neon's SQL-over-HTTP: timeouts, the circuit breaker, and what a failure means. */
+/**
+ * @module
+ * PostgresPort over Neon's SQL-over-HTTP: timeouts, the circuit breaker, and what a failure means.
+ *
+ * The reads of one tick share a request. Writes never do, because Neon runs a batch as one transaction: a write would hold its
+ * row lock while it waits for its neighbors, could deadlock with another batch, and could commit after it has expired.
+ */
+import { batcher } from "../kernel/batcher.ts";
 import { type Breaker, breaker } from "../kernel/circuit-breaker.ts";
 import type { Deadline } from "../kernel/deadline.ts";
 import {
@@ -14,10 +21,29 @@ import { storeLink } from "../kernel/store-link.ts";
 import type { Clock } from "../kernel/time.ts";
 import { refusalOf } from "./classify-error.ts";
 import type { PostgresPort, PostgresRow } from "./port.ts";
-import { readResult, type SqlEndpoint, sqlEndpointOf, statementBody } from "./sql-over-http.ts";
+import {
+  readResult,
+  requestOf,
+  type SqlEndpoint,
+  type Statement,
+  sqlEndpointOf,
+} from "./sql-over-http.ts";
 
 /** Bound of one statement when its caller names none. */
 const STATEMENT_TIMEOUT_MS = 2_000;
+
+/** Neon's limit on a response is 10 MB on some plans, which this many of the largest items fit into. */
+export const BATCH_STATEMENTS_MAX = 32;
+
+/** In characters. */
+const BATCH_SIZE_MAX = 1_000_000;
+
+/** The `storeCode` of reads whose batch has failed, perhaps because of another statement. Each is then sent alone. */
+const NEIGHBOR_FAILED = "NEIGHBOR_FAILED";
+
+interface Query extends Statement {
+  readonly mayShare: boolean;
+}
 
 export interface PostgresDatabase {
   readonly breaker: Breaker;
@@ -30,48 +56,60 @@ export function neonDatabase(connectionString: string, clock: Clock): PostgresDa
   const endpoint = sqlEndpointOf(connectionString);
   const guard = breaker();
   const link = storeLink({ dependency: "postgres", clock, breaker: guard });
+  const send = batcher<Query, readonly PostgresRow[]>({
+    dependency: "postgres",
+    link,
+    limits: () => ({ commandsMax: BATCH_STATEMENTS_MAX, sizeMax: BATCH_SIZE_MAX }),
+    sizeOf: ({ text, parameters, mayShare }) =>
+      mayShare ? text.length + String(parameters).length : Number.POSITIVE_INFINITY,
+    send: (queries, signal) => execute(endpoint, queries, signal),
+  });
   return {
     breaker: guard,
     roundTrip: link.roundTrip,
     port: ({ traffic, deadline }) => ({
-      query: (text, parameters, options) =>
-        traffic.run("postgres", () =>
-          link.request({
-            timeoutMs: options?.timeoutMs ?? STATEMENT_TIMEOUT_MS,
-            timeoutMaxMs: deadline.remainingMs(),
-            send: (signal) => execute(endpoint, statementBody(text, parameters), signal),
-            failureOf,
-          }),
-        ),
+      async query(text, parameters, { timeoutMs = STATEMENT_TIMEOUT_MS, isRead = false } = {}) {
+        const scope = { traffic, deadline, timeoutMs };
+        try {
+          return await send({ text, parameters, mayShare: isRead }, scope);
+        } catch (error) {
+          if (!(error instanceof UpstreamError) || error.storeCode !== NEIGHBOR_FAILED) throw error;
+          return await send({ text, parameters, mayShare: false }, scope);
+        }
+      },
     }),
   };
 }
 
 async function execute(
-  { url, headers }: SqlEndpoint,
-  body: string,
+  endpoint: SqlEndpoint,
+  statements: readonly Statement[],
   signal: AbortSignal | null,
-): Promise<PostgresRow[]> {
+): Promise<readonly (readonly PostgresRow[])[]> {
+  const init = { method: "POST", ...requestOf(endpoint, statements), signal } as const;
   // biome-ignore lint/style/noRestrictedGlobals: this is the adapter of the store
-  const response = await fetch(url, { method: "POST", headers, body, signal }).catch((error) => {
+  const response = await fetch(endpoint.url, init).catch((error) => {
     if (isSubrequestLimit(error)) throw failure("refused", "not_applied", SUBREQUESTS);
-    throw failure(isTimeout(error) ? "timeout" : "unreachable", "unknown");
+    throw failure("unreachable", "unknown");
   });
-  const result = await readResult(response);
+  const result = await readResult(response, statements.length).catch(() => {
+    throw failure("garbage", "unknown");
+  });
   if (result.kind === "rows") return result.rows;
   const refusal = refusalOf(result.message, result.sqlState);
   if (refusal === null) throw failure("unreachable", "unknown");
+  if (!appliesToAll(refusal.storeCode, statements)) {
+    throw failure("refused", "not_applied", NEIGHBOR_FAILED);
+  }
   throw failure(refusal.fault, refusal.outcome, refusal.storeCode);
 }
 
-function failureOf(error: unknown): UpstreamError {
-  if (error instanceof UpstreamError) return error;
-  return failure(isTimeout(error) ? "timeout" : "garbage", "unknown");
-}
-
-/** The signal of the statement fires before the reply as well as in the middle of it. */
-function isTimeout(error: unknown): boolean {
-  return error instanceof Error && error.name === "TimeoutError";
+/** Whether each statement would have failed like this on its own, as with a wrong password or a missing table. */
+function appliesToAll(storeCode: string | undefined, statements: readonly Statement[]): boolean {
+  if (statements.length === 1 || storeCode === undefined) return true;
+  // SQLSTATE class 22 is about a value. Other errors of Postgres are about the text of a statement, or about the server.
+  if (storeCode === "RESPONSE_SIZE" || storeCode.startsWith("22")) return false;
+  return !/^\d/.test(storeCode) || statements.every(({ text }) => text === statements[0]?.text);
 }
 
 function failure(fault: UpstreamFault, outcome: Outcome, storeCode?: string): UpstreamError {

@@ -1,6 +1,6 @@
 import { neon, neonConfig } from "@neondatabase/serverless";
 import { it, onTestFinished } from "vitest";
-import { sqlEndpointOf, statementBody } from "./sql-over-http.ts";
+import { requestOf, sqlEndpointOf } from "./sql-over-http.ts";
 
 it.for([
   ["stack:7426/db?application_name=plain-http", "http://stack:7426/sql"],
@@ -31,11 +31,18 @@ it("builds the same request as Neon's driver", async ({ expect }) => {
   const requests: object[] = [];
   neonConfig.fetchFunction = async (url: string, { headers, body }: RequestInit) => {
     requests.push({ url, headers, body });
-    return Response.json({ fields: [], rows: [] });
+    return Response.json({ fields: [], rows: [], results: [] });
   };
 
-  await neon(address).query("SELECT $1", parameters);
+  const sql = neon(address);
+  const query = () => sql.query("SELECT $1", parameters);
+  await query();
+  await sql.transaction([query(), query()], { readOnly: true });
 
-  const body = statementBody("SELECT $1", parameters);
-  expect(requests).toEqual([{ ...sqlEndpointOf(address), body }]);
+  const endpoint = sqlEndpointOf(address);
+  const statement = { text: "SELECT $1", parameters };
+  expect(requests).toEqual([
+    { ...endpoint, ...requestOf(endpoint, [statement]) },
+    { ...endpoint, ...requestOf(endpoint, [statement, statement]) },
+  ]);
 });

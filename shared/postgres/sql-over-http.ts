@@ -1,6 +1,6 @@
 /**
  * @module
- * One statement over Neon's SQL-over-HTTP, sent as `@neondatabase/serverless` sends it (`sql-over-http.test.ts` compares
+ * Statements over Neon's SQL-over-HTTP, sent as `@neondatabase/serverless` sends them (`sql-over-http.test.ts` compares
  * the two). The driver itself includes all of `pg` and cannot be tree-shaken: it would add 48 KiB gzipped to a Worker.
  */
 import type { PostgresParameter, PostgresRow } from "./port.ts";
@@ -10,8 +10,14 @@ export interface SqlEndpoint {
   readonly headers: Readonly<Record<string, string>>;
 }
 
+export interface Statement {
+  readonly text: string;
+  readonly parameters: readonly PostgresParameter[];
+}
+
 export type SqlResult =
-  | { readonly kind: "rows"; readonly rows: PostgresRow[] }
+  /** The rows of each statement. */
+  | { readonly kind: "rows"; readonly rows: PostgresRow[][] }
   /** `message` is in the driver's format, which `classify-error.ts` reads. */
   | { readonly kind: "rejected"; readonly message: string; readonly sqlState?: string | undefined };
 
@@ -47,12 +53,24 @@ export function sqlEndpointOf(connectionString: string): SqlEndpoint {
   };
 }
 
-export function statementBody(query: string, parameters: readonly PostgresParameter[]): string {
-  return JSON.stringify({ query, params: parameters.map(parameterText) });
+/** Several statements become one read-only transaction. */
+export function requestOf(
+  { headers }: SqlEndpoint,
+  statements: readonly Statement[],
+): { readonly headers: SqlEndpoint["headers"]; readonly body: string } {
+  const queries = statements.map(({ text, parameters }) => ({
+    query: text,
+    params: parameters.map(parameterText),
+  }));
+  if (queries.length === 1) return { headers, body: JSON.stringify(queries[0]) };
+  return {
+    headers: { ...headers, "Neon-Batch-Read-Only": "true" },
+    body: JSON.stringify({ queries }),
+  };
 }
 
 /** Leaves every column as the text that Postgres sent. @throws if the body is incomplete or malformed */
-export async function readResult(response: SqlResponse): Promise<SqlResult> {
+export async function readResult(response: SqlResponse, statements: number): Promise<SqlResult> {
   const text = await response.text();
   if (response.status === 400) {
     const { message, code } = JSON.parse(text) as Partial<Record<string, string | null>>;
@@ -62,12 +80,15 @@ export async function readResult(response: SqlResponse): Promise<SqlResult> {
     const message = `Server error (HTTP status ${response.status}): ${text}`;
     return { kind: "rejected", message };
   }
-  const { fields, rows } = JSON.parse(text) as RowsBody;
+  const body = JSON.parse(text) as RowsBody & { readonly results: readonly RowsBody[] };
+  const results = statements === 1 ? [body] : body.results;
+  if (results.length !== statements) throw new TypeError("a result is missing");
+  return { kind: "rows", rows: results.map(rowsOf) };
+}
+
+function rowsOf({ fields, rows }: RowsBody): PostgresRow[] {
   const names = fields.map(({ name }) => name);
-  return {
-    kind: "rows",
-    rows: rows.map((row) => Object.fromEntries(names.map((name, at) => [name, row[at] ?? null]))),
-  };
+  return rows.map((row) => Object.fromEntries(names.map((name, at) => [name, row[at] ?? null])));
 }
 
 /** A list becomes an array literal (PostgreSQL docs, "Array Input and Output Syntax"). */

@@ -14,6 +14,7 @@
 import type { Attempts } from "../../../shared/kernel/attempts.ts";
 import { type BoundedCache, boundedCache } from "../../../shared/kernel/bounded-cache.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
+import { jitteredPause } from "../../../shared/kernel/jittered-pause.ts";
 import type { PostgresPort } from "../../../shared/postgres/port.ts";
 import SCHEMA from "./schema.sql";
 
@@ -62,9 +63,10 @@ export function installState(): InstallState {
 export function installed(
   postgres: PostgresPort,
   state: InstallState,
-  { clock, sleep }: Pick<Attempts, "clock" | "sleep">,
+  attempts: Pick<Attempts, "clock" | "random" | "sleep">,
   onEmptied: () => void = () => {},
 ): PostgresPort {
+  const { clock } = attempts;
   const { progress } = state;
   const install = async () => {
     progress.set(STATE, "running", clock());
@@ -102,7 +104,7 @@ export function installed(
           if (isFailed || look === LOOKS_MAX) throw schemaMissing();
         }
         if (progress.get(STATE, clock()) === undefined) await install();
-        else await sleep(LOOK_AGAIN_MS);
+        else await jitteredPause(attempts, { minMs: LOOK_AGAIN_MS, maxMs: LOOK_AGAIN_MS });
       }
     },
   };

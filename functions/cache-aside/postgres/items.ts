@@ -144,7 +144,7 @@ async function load(
   postgres: PostgresPort,
   { which, parameters, timeoutMs }: Loading,
 ): Promise<readonly PostgresRow[]> {
-  const query = (text: string) => postgres.query(text, parameters, { timeoutMs });
+  const query = (text: string) => postgres.query(text, parameters, { timeoutMs, isRead: true });
   try {
     return await query(`${LOAD} AND ${which} AND ${FROM_NEW}`);
   } catch (error) {
