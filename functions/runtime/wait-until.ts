@@ -5,6 +5,7 @@
  * It comes from `cloudflare:workers`, which no bundler may see imported here. Frameworks bundle routes for Node: webpack and
  * Vite 7 then fail the build, and Turbopack replaces the import with an error. An app's tests in Node cannot load it either.
  */
+import { shareInTick } from "../../shared/kernel/tick.ts";
 import { warnOnce } from "../../shared/kernel/warn-once.ts";
 
 export type WaitUntil = (work: Promise<unknown>) => void;
@@ -19,9 +20,13 @@ interface NodeProcess {
 
 const MODULE = "cloudflare:workers";
 
+/** Each import ends in a tick of its own, which would keep parallel calls from sharing a request. */
+const sharedImport = /* @__PURE__ */ shareInTick<WorkersModule | undefined>();
+
 /** The result applies to whichever request calls it. Outside a Worker it does nothing: work continues by itself there. */
 export async function findWaitUntil(): Promise<WaitUntil> {
-  const waitUntil = builtin(MODULE)?.waitUntil ?? (await imported(MODULE))?.waitUntil;
+  const waitUntil =
+    builtin(MODULE)?.waitUntil ?? (await sharedImport(MODULE, () => imported(MODULE)))?.waitUntil;
   if (waitUntil === undefined && "WebSocketPair" in globalThis) {
     warnOnce(
       "edge-kv-patterns cannot load waitUntil from cloudflare:workers, so work after the response may be cancelled: consumers start late, and a lock may stay held until it expires. Add the compatibility flag nodejs_compat.",

@@ -2,9 +2,9 @@
  * @module
  * Groups what happens in one tick: the microtasks that run before the event loop continues.
  *
- * A tick belongs to one request. The runtime drains the microtask queue before it runs another request, and resumes code that
- * awaits another request's promise in a tick of its own. So module-level state that is emptied within the tick never mixes
- * requests. A timer would, and it would also delay a lone call.
+ * All I/O of a tick belongs to one request. The runtime drains the microtask queue before it runs another request, and resumes
+ * code that awaits another request's promise in a tick of its own. So module-level state that is emptied within the tick
+ * never mixes requests. A timer would, and it would also delay a lone call.
  */
 
 /**
