@@ -24,7 +24,7 @@ function run(script: string, ...argv: readonly string[]): Promise<Said> {
 
 const SCRIPTS = [
   "start.ts",
-  "dev.ts",
+  "dev/service.ts",
   "exec/main.ts",
   "test.ts",
   "check.ts",

@@ -10,17 +10,20 @@ import {
   cpSync,
   existsSync,
   mkdtempSync,
+  readdirSync,
   readFileSync,
   rmSync,
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { promisify } from "node:util";
-import { afterAll, beforeAll, describe, it, vi } from "vitest";
+import { parseEnv, promisify } from "node:util";
+import { afterAll, beforeAll, describe, it, onTestFinished, vi } from "vitest";
 import { type Client, createClient } from "../../shared/client/index.ts";
 import { readableTwice } from "../../shared/kernel/json/lossless-response.ts";
+import { devVarsOf } from "../supervisor/worker/worker-bindings.ts";
 import { freeBases, type StartedStack, startStack } from "../testing/started-stack.ts";
+import { startWorkerProcesses } from "../testing/worker-processes.ts";
 import { type Backup, exportAll, importAll } from "./full-backup.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "backup-"));
@@ -253,6 +256,58 @@ describe("a backup", () => {
     expect(await exportAll(without("DATABASE_URL"))).toMatchObject({ isComplete: true });
     await expect(exportAll(without("UPSTASH_REDIS_REST_TOKEN"))).rejects.toThrow("No backup");
   });
+
+  it("fails if Redis has a token but no URL", async ({ expect }) => {
+    const bindings = parseEnv(readFileSync(devVarsOf(join(folder, "data")), "utf8"));
+    const { API_KEYS = "" } = bindings;
+    const workers = await startWorkerProcesses({ API_KEYS, UPSTASH_REDIS_REST_TOKEN: "token" }, [
+      {},
+    ]);
+    onTestFinished(workers.stop);
+    const backup = backupIn("half", {
+      tenants: ["main"],
+      patterns: ["leaderboard"],
+      clientOf: () => createClient({ url: workers.urls[0] ?? "", key: running.stack.key }),
+    });
+    await expect(exportAll(backup)).rejects.toThrow(
+      /REST_URL is not set\..* No backup was written/,
+    );
+  });
+
+  it("has only the patterns of a tooling mount, and names the others", async ({ expect }) => {
+    const databases = { redis: true, postgres: true };
+    const mount = {
+      patterns: ["rate-limiting"],
+      instance: "local",
+      tenant: "main",
+      scopes: [],
+      databases,
+    } as const;
+    const { text } = await exportAll(backupIn("mounted", { tenants: ["main"], mount }));
+    expect(readdirSync(join(folder, "mounted", "main"))).toEqual(["rate-limiting.jsonl"]);
+    expect(text).toMatch(/Not exported, because .* leaderboard/);
+    await expect(importAll(backupIn("backup", { mount }))).rejects.toThrow(
+      "mount does not list leaderboard",
+    );
+  });
+
+  it.for([
+    ["export.ts", "--all"],
+    ["import.ts", "--all"],
+    ["../smoke/main.ts"],
+    ["../console/main.ts"],
+  ])(
+    "%s does not use the stack in a project with its own Worker",
+    async ([script = "", ...args], { expect }) => {
+      const cwd = mkdtempSync(join(folder, "project-"));
+      writeFileSync(join(cwd, "wrangler.jsonc"), "{}");
+      const line = [join(import.meta.dirname, script), ...args, "--data", join(folder, "data")];
+      await expect(promisify(execFile)(process.execPath, line, { cwd })).rejects.toMatchObject({
+        code: 2,
+        stderr: expect.stringMatching(`its own Worker.*--target ${running.stack.url}`),
+      });
+    },
+  );
 
   it("of a misspelled tenant is an error", async ({ expect }) => {
     const backup = backupIn("typo", { tenants: ["mian"], patterns: ["rate-limiting"] });

@@ -17,6 +17,7 @@ import { dirname, join } from "node:path";
 import * as z from "zod";
 import type { Client } from "../../shared/client/index.ts";
 import { hash32 } from "../../shared/kernel/hash32.ts";
+import type { Manifest } from "../../shared/tooling.ts";
 import type { Copy } from "./export-file.ts";
 import { type Part, ServiceFailed } from "./pattern-adapter.ts";
 import { storesAt } from "./patterns/key-values.ts";
@@ -28,6 +29,8 @@ export interface Backup extends Copy {
   readonly clientOf: (tenant?: string) => Client;
   /** The tenant of the API key. An older service does not report it. */
   readonly keyTenant?: string | undefined;
+  /** What the target serves, if it is a Worker's tooling mount rather than the full service. */
+  readonly mount?: Manifest | null;
   /** Only these; null for all. */
   readonly tenants: readonly string[] | null;
   readonly patterns: readonly CopiedPattern[] | null;
@@ -74,9 +77,10 @@ export async function exportAll(backup: Backup): Promise<Ended> {
     rmSync(partial, { recursive: true });
   }
   mkdirSync(partial, { recursive: true, mode: 0o700 });
+  const patterns = backup.patterns ?? servedBy(backup);
   const files: Listed[] = [];
   for (const tenant of tenants) {
-    for (const pattern of backup.patterns ?? COPIED_NAMES) {
+    for (const pattern of patterns) {
       let source = { tenant, pattern, store: "" };
       try {
         const stores = pattern === "bloom-sstable" ? await storesAt(backup.clientOf(tenant)) : [""];
@@ -91,7 +95,7 @@ export async function exportAll(backup: Backup): Promise<Ended> {
         }
       } catch (error) {
         const missing = missingDatabase(error);
-        if (missing === undefined)
+        if (missing === undefined || (await isPartlyConfigured(backup, missing)))
           throw new Error(`${failure(source, error)} No backup was written.`);
         say(`Skipping ${pattern}: ${missing} is not set.`);
       }
@@ -101,7 +105,33 @@ export async function exportAll(backup: Backup): Promise<Ended> {
   const index = { format: 1, createdAt: new Date().toISOString(), recordsResets: true, files };
   writeFileSync(join(partial, INDEX), `${JSON.stringify(index, null, 2)}\n`);
   renameSync(partial, folder);
-  return { isComplete: true, text: `${folder} has ${summaryOf(files)}\n${leftOutOf(backup)}` };
+  const notices = [...unservedNotice(backup), leftOutOf({ ...backup, patterns })];
+  return { isComplete: true, text: [`${folder} has ${summaryOf(files)}`, ...notices].join("\n") };
+}
+
+function servedBy({ mount }: Backup): CopiedPattern[] {
+  return COPIED_NAMES.filter((name) => mount?.patterns.includes(name) ?? true);
+}
+
+/** The Worker may use a pattern that its mount does not list. */
+function unservedNotice(backup: Backup): string[] {
+  const unserved = COPIED_NAMES.filter((name) => !servedBy(backup).includes(name));
+  if (backup.patterns !== null || unserved.length === 0) return [];
+  return [
+    `Not exported, because the Worker's tooling mount does not list them: ${unserved.join(", ")}.`,
+  ];
+}
+
+export function notServed(pattern: string): string {
+  return `The Worker's tooling mount does not list ${pattern}. Add it to the mount's patterns.`;
+}
+
+/** A Redis token without its URL is a mistake, not a deployment without Redis. Skipping its patterns would lose their data. */
+async function isPartlyConfigured({ mount, clientOf }: Backup, missing: string): Promise<boolean> {
+  if (missing !== "UPSTASH_REDIS_REST_URL") return false;
+  if (mount) return mount.databases.redis;
+  const { alarms = [] } = (await clientOf().request("GET /health/ready")).data ?? {};
+  return alarms.some(({ cause, detail }) => cause === "wrong_secret" && detail.includes(missing));
 }
 
 /** A tenant that was named and has no records must at least exist. */
@@ -131,6 +161,10 @@ export async function importAll(backup: Backup): Promise<Ended> {
   for (const source of files.toSorted((one, other) => placeOf(other) - placeOf(one))) {
     const { pattern } = source;
     if (failures.some((one) => one.isDown && one.pattern === pattern)) continue;
+    if (!servedBy(backup).includes(pattern)) {
+      failures.push({ pattern, text: notServed(pattern), isDown: true });
+      continue;
+    }
     try {
       const file = join(folder, pathOf(source));
       const done = await fileAt(backup, { ...source, legacyBackupAtMs }).importFrom({
@@ -148,7 +182,8 @@ export async function importAll(backup: Backup): Promise<Ended> {
     }
   }
   const tenants = files.map(({ tenant }) => tenant);
-  const notices = [leftOutOf(backup), ...otherTenantsNotice(tenants, backup.keyTenant)];
+  const leftOut = leftOutOf({ ...backup, patterns: backup.patterns ?? servedBy(backup) });
+  const notices = [leftOut, ...otherTenantsNotice(tenants, backup.keyTenant)];
   if (failures.length > 0) {
     for (const notice of notices) say(notice);
     const patterns = new Set(failures.map(({ pattern }) => pattern));

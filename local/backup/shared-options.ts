@@ -4,12 +4,18 @@ import { type Client, createClient } from "../../shared/client/index.ts";
 import { readableTwice } from "../../shared/kernel/json/lossless-response.ts";
 import { PLAIN_NAME, PLAIN_NAME_RULE } from "../../shared/kernel/name-rule.ts";
 import type { Parsed } from "../command/command-line.ts";
-import { commandText, DATA_DIR } from "../command/install-location.ts";
+import {
+  findService,
+  KEY_VARIABLE,
+  ServiceNotFoundError,
+  TARGET_HELP,
+} from "../command/find-service.ts";
+import { commandText } from "../command/install-location.ts";
 import { progressLine } from "../command/progress-line.ts";
 import { onStopSignal } from "../command/stop-signals.ts";
-import { readStack } from "../stack-file.ts";
+import { findTarget, type Target, TargetError } from "../target.ts";
 import type { Copy } from "./export-file.ts";
-import type { Backup, Ended } from "./full-backup.ts";
+import { type Backup, type Ended, notServed } from "./full-backup.ts";
 import { isTooOld, ServiceFailed } from "./pattern-adapter.ts";
 import {
   COPIED_NAMES,
@@ -20,8 +26,6 @@ import {
 } from "./patterns/patterns.ts";
 import { copyName } from "./progress-file.ts";
 
-/** The API key, for those who do not want it in the list of processes. */
-const KEY_VARIABLE = "KV_KEY";
 const NAMES: readonly string[] = COPIED_NAMES;
 const WITH_STORES = "bloom-sstable";
 const EXIT_USAGE = 2;
@@ -47,7 +51,7 @@ export const COPY_OPTIONS = {
   target: {
     kind: "text",
     value: "URL",
-    help: "URL of the service (default: the running local stack)",
+    help: TARGET_HELP,
   },
   key: {
     kind: "text",
@@ -114,7 +118,8 @@ export async function runCopy(params: CopyArguments, work: CopyWork): Promise<vo
     if (!(error instanceof Error)) throw error;
     const isPassing = error instanceof ServiceFailed && error.isPassing;
     say(isPassing ? `${error.message} Run the command again to resume.` : error.message);
-    process.exitCode = error instanceof CopyArgumentError ? EXIT_USAGE : 1;
+    process.exitCode =
+      error instanceof CopyArgumentError || error instanceof ServiceNotFoundError ? EXIT_USAGE : 1;
   }
 }
 
@@ -129,8 +134,10 @@ async function start(
   if (misfit !== undefined) throw new CopyArgumentError(misfit);
   if (operands.length > 1)
     throw new CopyArgumentError(`Expected one file, got ${operands.length}.`);
-  const { url, key } = serviceOf(options);
   const needsOperator = options.all || tenants !== null;
+  const { url, key, mount } = await targetOf(options, needsOperator);
+  const unserved = patterns?.find((name) => mount?.patterns.includes(name) === false);
+  if (unserved !== undefined) throw new Error(notServed(unserved));
   const keyTenant = needsOperator ? await expectOperator(clientOf({ url, key })) : undefined;
   const repeat = options.anew ? "anew" : options.unchecked ? "unchecked" : undefined;
   const [pattern] = patterns ?? [];
@@ -144,6 +151,7 @@ async function start(
       patterns,
       tenants,
       keyTenant,
+      mount,
       clientOf: inTenant,
     });
   }
@@ -195,17 +203,28 @@ async function expectOperator(client: Client): Promise<string | undefined> {
   return data.callerTenant;
 }
 
-function serviceOf({ target, key, data }: Options) {
-  const given = key ?? process.env[KEY_VARIABLE];
-  const running = readStack(resolve(data ?? DATA_DIR));
-  if (target !== null) {
-    const known = running?.url === target ? running.key : undefined;
-    return { url: target, key: given ?? known ?? "" };
+/** `needsOperator`: the command uses routes that only the tooling mount and the full service have. */
+async function targetOf(
+  options: Options,
+  needsOperator: boolean,
+): Promise<Omit<Target, "patterns">> {
+  const { target, data } = options;
+  const key = options.key ?? (target === null ? null : (process.env[KEY_VARIABLE] ?? null));
+  const service = findService({ target, key, data });
+  // Rejects a malformed URL or key as a usage error.
+  clientOf(service);
+  const unchecked = { ...service, mount: null };
+  if (service.stack !== null) return unchecked;
+  try {
+    const found = await findTarget(service);
+    // The URL as it was typed identifies an interrupted copy.
+    return found.mount === null ? unchecked : found;
+  } catch (error) {
+    // A Worker without the mount may still serve one pattern's own routes.
+    const isUnmounted = error instanceof TargetError && error.reason === "no_mount";
+    if (isUnmounted && !needsOperator && target !== null) return unchecked;
+    throw error;
   }
-  if (running !== null) return running;
-  throw new CopyArgumentError(
-    `No local stack is running. Start one with ${commandText("start")}, or pass a service's URL with --target.`,
-  );
 }
 
 function clientOf({ url, key }: { readonly url: string; readonly key: string }, tenant?: string) {

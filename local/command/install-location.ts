@@ -14,7 +14,8 @@ export const IS_PACKAGE = CODE_EXTENSION === ".js";
 /** The folder that holds `local/`, `loadtest/` and `shared/`. */
 export const ROOT = join(import.meta.dirname, "..", "..");
 
-const OF_PACKAGE = ".edge-kv-patterns";
+/** The name of the data folder in a user's project. */
+export const OF_PACKAGE = ".edge-kv-patterns";
 
 /** The data folder without `--data`. That of the package is in the folder where the user typed the command. */
 export const DATA_DIR = IS_PACKAGE ? resolve(OF_PACKAGE) : join(ROOT, ".local");
@@ -50,6 +51,8 @@ export function programPath(program: Program): string {
 /** The commands of the package, as a user of a checkout types them. */
 const IN_CHECKOUT = {
   start: "npm start",
+  // `npm run dev` runs the service itself.
+  dev: "npx node local/dev/main.ts",
   local: "npm run local",
   redis: "npm run redis",
   postgres: "npm run postgres",

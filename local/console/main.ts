@@ -3,12 +3,11 @@
  * The `console` command: opens the console's data views on a Worker with the tooling mount, or on the service. It imports no
  * package, so that the installed package runs it without installing anything.
  */
-import { resolve } from "node:path";
 import { readCommandLine } from "../command/command-line.ts";
-import { commandText, DATA_DIR } from "../command/install-location.ts";
+import { findService, ServiceNotFoundError, TARGET_HELP } from "../command/find-service.ts";
+import { commandText } from "../command/install-location.ts";
 import { onStopSignal } from "../command/stop-signals.ts";
-import { readStack } from "../stack-file.ts";
-import { type Address, findTarget, TargetError } from "../target.ts";
+import { findTarget, TargetError } from "../target.ts";
 import { startConsole } from "./server.ts";
 
 const EXIT = { failed: 1, usage: 2 } as const;
@@ -20,7 +19,7 @@ const { options } = readCommandLine({
     target: {
       kind: "text",
       value: "URL",
-      help: "URL of your Worker, its tooling mount, or the service (default: the running local stack)",
+      help: TARGET_HELP,
     },
     key: {
       kind: "text",
@@ -41,7 +40,7 @@ Exit code: 0 stopped, ${EXIT.failed} the Worker or the port cannot be used, ${EX
 });
 
 try {
-  const target = await findTarget(addressOf());
+  const target = await findTarget(findService(options));
   const { link, close } = await startConsole({ ...target, port: options.port ?? undefined });
   onStopSignal(() => void close());
   const served = target.mount === null ? "the full service" : target.patterns.join(", ");
@@ -54,14 +53,8 @@ try {
   process.stderr.write(
     `${isPortTaken ? `Port ${options.port} is in use. Choose another --port, or omit it.` : message}\n`,
   );
-  const isUsage = error instanceof TargetError && error.reason === "bad_url";
+  const isUsage =
+    error instanceof ServiceNotFoundError ||
+    (error instanceof TargetError && error.reason === "bad_url");
   process.exitCode = isUsage ? EXIT.usage : EXIT.failed;
-}
-
-function addressOf(): Address {
-  const running = readStack(resolve(options.data ?? DATA_DIR));
-  const url = options.target ?? running?.url;
-  if (url === undefined) throw new TargetError("bad_url", "Pass your Worker's URL with --target.");
-  const key = options.key ?? (url === running?.url ? running.key : process.env["KV_KEY"]);
-  return { url, key: key ?? "" };
 }

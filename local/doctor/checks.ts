@@ -3,6 +3,7 @@ import { accessSync, constants, existsSync, statfsSync } from "node:fs";
 import { dirname } from "node:path";
 import { commandText } from "../command/install-location.ts";
 import { withArguments } from "../command/suggest-command.ts";
+import { readApp } from "../dev/app-file.ts";
 import { NODE_MIN } from "../package/on-demand-dependencies.ts";
 import { readStack } from "../stack-file.ts";
 import { basesProblem, type PortBases, takenPorts, takenPortsAdvice } from "../supervisor/ports.ts";
@@ -71,6 +72,8 @@ async function portsFinding({ dataDir, bases, argv = [] }: Examined): Promise<Fi
   const stack = readStack(dataDir);
   if (stack !== null)
     return fine("ports", `in use by the stack running at ${stack.url} (pid ${stack.pid})`);
+  const app = readApp(dataDir);
+  if (app !== null) return fine("ports", `dev is running your app at ${new URL(app.url).origin}`);
   const taken = await takenPorts(portUses(bases, false));
   if (taken.length === 0) return fine("ports", `${span} are free`);
   const typed = { usage: commandText("start"), argv };

@@ -1,4 +1,3 @@
-import { randomUUID } from "node:crypto";
 import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -14,7 +13,7 @@ function run(program: string, ...args: readonly string[]) {
   onTestFinished(() => rmSync(DIR, { recursive: true, force: true }));
   const stop = new AbortController();
   const said: string[] = [];
-  const env = { ...process.env, DIR, INSTANCE: randomUUID() };
+  const env = { ...process.env, DIR };
   const say = (line: string) => void said.push(line);
   const read = (file: string) =>
     existsSync(join(DIR, file)) ? readFileSync(join(DIR, file), "utf8") : "";

@@ -3,16 +3,18 @@
  * Runs the user's command, and ends whatever it has started.
  *
  * 1. It has a process group of its own. So Ctrl-C reaches it once, from here, and its children can be found.
- * 2. On Linux, a child that has left the group is found by the `INSTANCE` of the run in its environment.
+ * 2. On Linux, a child that has left the group is found by a variable in its environment that identifies the run.
  * 3. What does not end within 5 s of being asked is killed.
  */
 import { spawn } from "node:child_process";
+import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { constants } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { exitWithThisProcess } from "../supervisor/processes/exit-with-parent.ts";
 import { groupOf, signal, startedWith } from "../supervisor/processes/process-identity.ts";
 
+const RUN_VARIABLE = "EDGE_KV_PATTERNS_RUN";
 const GRACE_MS = 5000;
 const POLL_MS = 25;
 /** As shells have them. */
@@ -23,15 +25,24 @@ const EXIT_SIGNAL_BASE = 128;
 export interface Command {
   readonly program: string;
   readonly args: readonly string[];
-  readonly env: NodeJS.ProcessEnv & { readonly INSTANCE: string };
+  readonly env: NodeJS.ProcessEnv;
   /** Its reason is the name of the signal to pass on. */
   readonly stopped: AbortSignal;
   readonly say: (line: string) => void;
+  /** Receives what it writes to stdout. Without this, it inherits stdout. */
+  readonly onOutput?: (text: string) => void;
 }
 
 /** Resolves with its exit code, when it and its children have ended. */
-export async function runCommand({ program, args, env, stopped, say }: Command): Promise<number> {
-  const child = spawn(program, args, { env, stdio: "inherit", detached: true });
+export async function runCommand(command: Command): Promise<number> {
+  const { program, args, env, stopped, say, onOutput } = command;
+  const run = randomUUID();
+  const child = spawn(program, args, {
+    env: { ...env, [RUN_VARIABLE]: run },
+    stdio: ["inherit", onOutput ? "pipe" : "inherit", "inherit"],
+    detached: true,
+  });
+  if (onOutput) child.stdout?.setEncoding("utf8").on("data", onOutput);
   exitWithThisProcess(child);
   const { pid } = child;
   if (pid === undefined) {
@@ -53,7 +64,7 @@ export async function runCommand({ program, args, env, stopped, say }: Command):
   const [code, name] = (await once(child, "exit")) as [number, null] | [null, NodeJS.Signals];
   process.off("SIGWINCH", onResize);
   stopped.removeEventListener("abort", onStop);
-  await endChildren(pid, { mark: `INSTANCE=${env.INSTANCE}`, wereAsked: stopped.aborted });
+  await endChildren(pid, { mark: `${RUN_VARIABLE}=${run}`, wereAsked: stopped.aborted });
   return name === null ? code : exitCodeOf(name);
 }
 

@@ -35,7 +35,7 @@ export interface Run {
 
 export interface StackOfRun {
   /** For the command. */
-  readonly variables: Readonly<Record<string, string>> & { readonly INSTANCE: string };
+  readonly variables: Readonly<Record<string, string>>;
   stop(): Promise<void>;
 }
 

@@ -63,10 +63,13 @@ const build: Build = { version, ...parts, code: hashOf(OUT) };
 writeFileSync(join(OUT, "build.json"), JSON.stringify(build));
 
 /** In a checkout every import works, so only this shows that a command lacks a part. */
-function checkParts({ name, module, parts }: PackageCommand): void {
+function checkParts({ name, module, parts, optionalParts = [] }: PackageCommand): void {
   const started = parts.includes("miniflare") ? PROGRAMS_OF_STACK : [];
   const files = [module, ...started].map((path) => `${path}.js`);
-  const installed = [...USERS_OWN, ...parts.flatMap((part) => PARTS[part].packages)];
+  const installed = [
+    ...USERS_OWN,
+    ...[...parts, ...optionalParts].flatMap((part) => PARTS[part].packages),
+  ];
   const lost = packagesOf(files, imports).find((one) => !installed.includes(one));
   if (lost !== undefined)
     throw new Error(

@@ -8,6 +8,8 @@ export interface PackageCommand {
   readonly summary: string;
   /** What is installed for it. Without `node` it must run on Node 20. */
   readonly parts: readonly PartName[];
+  /** What it installs itself, when the project turns out to need it. */
+  readonly optionalParts?: readonly PartName[];
   /** It runs a program of the user, which is to get the user's own Node. */
   readonly keepsEnvironment?: true;
 }
@@ -20,6 +22,14 @@ export const COMMANDS: readonly PackageCommand[] = [
     module: "local/package/init/main",
     summary: "scaffold a Worker with a rate limiter and a lock, and optionally more patterns",
     parts: [],
+  },
+  {
+    name: "dev",
+    module: "local/dev/main",
+    summary: "run your Worker with the stores that it needs, and a console for its data",
+    parts: ["libraries", "node"],
+    optionalParts: ["redis", "postgres"],
+    keepsEnvironment: true,
   },
   {
     name: "start",

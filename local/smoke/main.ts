@@ -3,11 +3,11 @@
  * `npm run smoke`: proves a deployment with a timed write and read, and checks of each pattern. It imports no package, so that the
  * installed package runs it without installing anything.
  */
-import { resolve } from "node:path";
 import { readCommandLine } from "../command/command-line.ts";
-import { commandText, DATA_DIR } from "../command/install-location.ts";
+import { findService, TARGET_HELP } from "../command/find-service.ts";
+import { commandText } from "../command/install-location.ts";
 import { stopSignal } from "../command/stop-signals.ts";
-import { readStack, type StackFile } from "../stack-file.ts";
+import type { StackFile } from "../stack-file.ts";
 import { inspectDeployment } from "./deployment.ts";
 import { NAME, PROBES } from "./probes.ts";
 import { probeRedis, type RedisAddress } from "./redis-probes.ts";
@@ -25,7 +25,7 @@ const { options } = readCommandLine({
     target: {
       kind: "text",
       value: "URL",
-      help: "URL of your Worker, its tooling mount, or the service (default: the running local stack)",
+      help: TARGET_HELP,
     },
     key: {
       kind: "text",
@@ -64,9 +64,9 @@ Exit code: 0 all patterns work, ${EXIT.failed} a pattern failed, ${EXIT.usage} i
 });
 
 try {
-  const running = readStack(resolve(options.data ?? DATA_DIR));
-  const service = serviceOf(running);
-  const redis = redisOf(service.url === running?.url ? running : null);
+  const { stack, ...service } = findService(options);
+  if (!service.key) throw new Error("The API key is missing. Pass it with --key, or set KV_KEY.");
+  const redis = redisOf(stack);
   const name = options.suffix === null ? NAME : `${NAME}-${options.suffix}`;
   const signal = stopSignal();
   const { url, patterns, facts, missing } = await inspectDeployment(service);
@@ -94,16 +94,4 @@ function redisOf(local: StackFile | null): RedisAddress | null {
   const token = process.env["UPSTASH_REDIS_REST_TOKEN"];
   if (!token) throw new Error("--redis needs the database's token in UPSTASH_REDIS_REST_TOKEN.");
   return { url: options.redis, token };
-}
-
-function serviceOf(running: StackFile | null): { readonly url: string; readonly key: string } {
-  const url = options.target ?? running?.url;
-  if (url === undefined) {
-    throw new Error(
-      `No local stack is running. Pass a service's URL with --target, or start a stack with ${commandText("start")}.`,
-    );
-  }
-  const key = options.key ?? (url === running?.url ? running.key : process.env["KV_KEY"]);
-  if (!key) throw new Error("The API key is missing. Pass it with --key, or set KV_KEY.");
-  return { url, key };
 }

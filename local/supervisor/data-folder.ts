@@ -6,6 +6,7 @@ import { join } from "node:path";
 const SIGNATURES: Readonly<Record<string, RegExp>> = {
   "secrets.json": /"postgresPassword"|^\{\s*"key"\s*:\s*"[^"]*"\s*\}$/,
   "stack.json": /"faults"/,
+  "app.json": /"pid"/,
   "lock.json": /"pid"/,
   "processes.json": /"pid"|^\[\]$/,
   tenant: /^[\w.-]+$/,

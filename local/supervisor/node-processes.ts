@@ -1,14 +1,11 @@
 /**
  * @module
  * How the Node processes of the stack are started: the gateway (redis-http of every Redis, and the replication
- * relays), neon-http, and the host of the Worker.
+ * relays) and the host of the Worker.
  */
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { type Program, programPath } from "../command/install-location.ts";
-import { builtInServer } from "../neon-http/built-in/server.ts";
-import type { NeonHttpConfig } from "../neon-http/main.ts";
-import { sqlPort } from "./ports.ts";
 import type { ProcessPlan } from "./processes/managed-process.ts";
 import type { Launch } from "./processes/running-process.ts";
 import type { GatewayConfig } from "./redis-gateway.ts";
@@ -23,7 +20,7 @@ const NODE_FLAGS = ["--max-semi-space-size=2", "--disable-warning=ExperimentalWa
  * Makes glibc return freed memory to the system, because these processes need much more memory to start than to run.
  * Saves 70 MiB; has no effect on other systems. Not for the gateway, which allocates large values all the time.
  */
-const LEAN_MALLOC = {
+export const LEAN_MALLOC = {
   MALLOC_ARENA_MAX: "1",
   MALLOC_MMAP_THRESHOLD_: "65536",
   MALLOC_TRIM_THRESHOLD_: "65536",
@@ -69,32 +66,6 @@ export function gatewayPlan(settings: NodePlanSettings): ProcessPlan {
   };
 }
 
-/** The built-in server, unless `LOCAL_POSTGRES_URL` names another one, and neon-http. */
-export function postgresPlans(settings: NodePlanSettings): {
-  readonly server: ProcessPlan | null;
-  readonly neonHttp: ProcessPlan;
-} {
-  const { bases, secrets } = settings.around;
-  const { LOCAL_POSTGRES_URL = "" } = process.env;
-  const main = { user: "local", database: "local" };
-  const folder = join(settings.dataDir, "postgres");
-  const server = LOCAL_POSTGRES_URL === "" ? builtInServer({ folder, main }) : null;
-  const config: NeonHttpConfig = {
-    port: sqlPort(bases.redisPort),
-    password: secrets.postgresPassword,
-    server: server === null ? LOCAL_POSTGRES_URL : { socketFolder: server.socketFolder, main },
-  };
-  const env = { ...LEAN_MALLOC, NEON_HTTP: JSON.stringify(config) };
-  return {
-    server: server && { ...server.plan, partOf: "postgres" },
-    neonHttp: {
-      id: "postgres",
-      kind: "postgres",
-      launch: () => nodeChild(settings, "local/neon-http/main", env),
-    },
-  };
-}
-
 /** `consoleDir`: default: no console. */
 export function workerPlan(
   settings: NodePlanSettings,
@@ -129,7 +100,7 @@ export function workerPlan(
   };
 }
 
-function nodeChild(
+export function nodeChild(
   { dataDir }: NodePlanSettings,
   program: Program,
   env: Readonly<Record<string, string>>,

@@ -133,7 +133,7 @@ export async function areFree(first: number, count: number): Promise<boolean> {
 }
 
 /** Whether the port cannot be used: something listens on it, or the system refuses it. */
-function isTaken(port: number): Promise<boolean> {
+export function isTaken(port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const server = createServer();
     server.once("error", () => resolve(true));

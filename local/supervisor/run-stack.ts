@@ -3,11 +3,12 @@
  * Runs a stack in the foreground of a terminal: prints what happens, and stops it at Ctrl-C.
  */
 import { cp, rm } from "node:fs/promises";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { LOCALHOST } from "../../shared/config/origins.ts";
 import { DATA_DIR, IS_PACKAGE, makeDataDir, ROOT } from "../command/install-location.ts";
 import { onStopSignal } from "../command/stop-signals.ts";
 import { addFaults, buildConsole, SWAGGER_UI } from "../console/console-files.ts";
+import { appInstance } from "../dev/app-instance.ts";
 import { ensureRedisServer } from "../doctor/redis-server.ts";
 import { workerPlan } from "./node-processes.ts";
 import { whenLauncherGone } from "./processes/exit-with-parent.ts";
@@ -39,8 +40,12 @@ export async function runStack(options: RunStackOptions): Promise<void> {
   say(`Starting ${isSingleDatabase ? "one Redis" : "13 Redis servers"}, Postgres and the Worker …`);
   const stopped = stopOnSignals(say);
   try {
+    // A checkout runs the service itself in `wrangler dev`, and a package runs the user's Worker there.
+    const projectDir = dirname(devVarsPath ?? ".dev.vars");
+    const devInstance = IS_PACKAGE ? await appInstance({ dataDir, projectDir }) : "dev";
     await serveStack({
       ...options,
+      devInstance,
       origins: options.origins ?? [LOCALHOST],
       worker: options.worker ?? ((plan, ended) => bundledWorker(options, plan, ended, say)),
       ...(devVarsPath === null ? {} : { devVarsPath }),
@@ -48,7 +53,8 @@ export async function runStack(options: RunStackOptions): Promise<void> {
       say,
       onReady: (file, hasDevVars) => {
         say(stackSummary({ file, dataDir, tookMs: performance.now() - startedAtMs }));
-        if (IS_PACKAGE) say(ownWorkerVariables(file, dataDir, hasDevVars ? devVarsPath : null));
+        const written = hasDevVars ? devVarsPath : null;
+        if (IS_PACKAGE) say(ownWorkerVariables(file, { dataDir, written, instance: devInstance }));
       },
     });
   } catch (error) {

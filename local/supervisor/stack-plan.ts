@@ -5,7 +5,7 @@
 import { join } from "node:path";
 import type { StackFile, StackRedis } from "../stack-file.ts";
 import { tenantOf } from "./data-tenant.ts";
-import { gatewayPlan, type NodePlanSettings, postgresPlans } from "./node-processes.ts";
+import { gatewayPlan, type NodePlanSettings } from "./node-processes.ts";
 import { isolatePort, type PortBases } from "./ports.ts";
 import type { ProcessPlan, ProcessSnapshot } from "./processes/managed-process.ts";
 import { redisPlan } from "./redis-process.ts";
@@ -24,7 +24,6 @@ export interface StackPlan {
   readonly around: Surroundings;
   readonly redis: readonly ProcessPlan[];
   readonly gateway: ProcessPlan;
-  readonly postgres: ReturnType<typeof postgresPlans>;
 }
 
 export interface StackShape {
@@ -65,7 +64,6 @@ export function planStack(
       }),
     ),
     gateway: gatewayPlan(settings),
-    postgres: postgresPlans(settings),
   };
 }
 

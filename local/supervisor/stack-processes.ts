@@ -4,6 +4,7 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { ActiveFaults } from "./control/active-faults.ts";
+import type { PostgresPlans } from "./postgres-plans.ts";
 import {
   ManagedProcess,
   type ProcessEvent,
@@ -35,16 +36,23 @@ export class StackProcesses {
   readonly #ended = new AbortController();
   #watcher: Watcher | null = null;
 
-  /** Starts nothing. */
-  constructor({ around, gateway, postgres, redis }: StackPlan, dataDir: string) {
+  /** Starts nothing. `postgres` is null for a stack without Postgres. */
+  constructor(
+    { around, gateway, redis }: StackPlan,
+    postgres: PostgresPlans | null,
+    dataDir: string,
+  ) {
     this.#dataDir = dataDir;
-    const server = postgres.server && this.#add(postgres.server);
+    const server = postgres?.server && this.#add(postgres.server);
     this.faults = new ActiveFaults(
       allRedis(around.topology).map(({ id, replication }) => ({
         id,
         canLag: replication !== null,
       })),
-      { gateway: this.#add(gateway), postgres: this.#add(after(server, postgres.neonHttp)) },
+      {
+        gateway: this.#add(gateway),
+        postgres: postgres && this.#add(after(server ?? null, postgres.neonHttp)),
+      },
     );
     for (const plan of redis) this.#add(plan);
   }

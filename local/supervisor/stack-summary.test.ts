@@ -48,7 +48,7 @@ describe("stackSummary", () => {
 
 describe("the variables for a Worker of the user", () => {
   it("have the names of a deployment's, and say where all of them are", ({ expect }) => {
-    const text = ownWorkerVariables(FILE, "data", null);
+    const text = ownWorkerVariables(FILE, { dataDir: "data", written: null, instance: "dev" });
     expect(text.split("\n")).toEqual([
       expect.stringContaining("URL is not your own Worker"),
       expect.stringContaining("--env-file data/dev.vars"),
@@ -60,8 +60,17 @@ describe("the variables for a Worker of the user", () => {
     ]);
   });
 
+  it("leave the Worker its own INSTANCE unless it has older data", ({ expect }) => {
+    const text = ownWorkerVariables(FILE, { dataDir: "data", written: null, instance: null });
+    expect(text).not.toContain("INSTANCE");
+  });
+
   it("need no copying when --dev-vars has written them", ({ expect }) => {
-    const text = ownWorkerVariables(FILE, "data", ".dev.vars");
+    const text = ownWorkerVariables(FILE, {
+      dataDir: "data",
+      written: ".dev.vars",
+      instance: null,
+    });
     expect(text).toContain("are in .dev.vars");
     expect(text).not.toMatch(/copy|UPSTASH/);
   });

@@ -52,8 +52,15 @@ function formerTenant({ tenant }: StackFile): string {
  */
 export function ownWorkerVariables(
   { redis, postgres }: StackFile,
-  dataDir: string,
-  written: string | null,
+  {
+    dataDir,
+    written,
+    instance,
+  }: {
+    readonly dataDir: string;
+    readonly written: string | null;
+    readonly instance: string | null;
+  },
 ): string {
   const apart =
     "URL is not your own Worker, which has its own port and data but accepts the same KEY.";
@@ -62,8 +69,7 @@ export function ownWorkerVariables(
   const file = relative(".", devVarsOf(dataDir));
   return `${apart}
 For your own Worker, copy these lines into its .dev.vars, or run: npx wrangler dev --env-file ${file}
-INSTANCE='dev'
-UPSTASH_REDIS_REST_URL='${redis.main.url}'
+${instance === null ? "" : `INSTANCE='${instance}'\n`}UPSTASH_REDIS_REST_URL='${redis.main.url}'
 UPSTASH_REDIS_REST_TOKEN='${redis.main.token}'
 DATABASE_URL='${postgres.url}'
 `;

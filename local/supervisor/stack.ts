@@ -23,6 +23,7 @@ import {
   takenPorts,
   takenPortsMessage,
 } from "./ports.ts";
+import { postgresPlans } from "./postgres-plans.ts";
 import { lockDataFolder } from "./processes/folder-lock.ts";
 import type { ProcessPlan } from "./processes/managed-process.ts";
 import { endLeftovers } from "./processes/orphans.ts";
@@ -60,6 +61,8 @@ export interface StackOptions {
   readonly host?: string | null;
   /** Where to leave the Worker's bindings for a bare `wrangler dev`; absent: nowhere. */
   readonly devVarsPath?: string;
+  /** The `INSTANCE` among those bindings; default: `dev`. With null there is none, so the Worker keeps its own. */
+  readonly devInstance?: string | null;
   /** Makes the Worker's process while the stores start. `ended` fires when it is not needed any more. */
   readonly worker: (plan: StackPlan, ended: AbortSignal) => Promise<ProcessPlan>;
   /** What the user typed to start it. */
@@ -105,7 +108,7 @@ async function serve(plan: StackPlan, told: Surroundings, options: StackOptions)
   const { root, dataDir, devVarsPath, stopped, say } = options;
   const { around } = plan;
   const untilStopped = once(stopped, "abort");
-  const processes = new StackProcesses(plan, dataDir);
+  const processes = new StackProcesses(plan, postgresPlans({ around, dataDir }), dataDir);
   const applySchema = () =>
     applyLocalSchema(root, { url: databaseUrl(around), sqlUrl: sqlUrl(around.bases) });
   let control: { readonly close: () => Promise<void> } | null = null;
@@ -144,7 +147,7 @@ async function serve(plan: StackPlan, told: Surroundings, options: StackOptions)
     const stopping = processes.stop();
     removeStackFile(dataDir);
     for (const path of [devVarsOf(dataDir), ...(devVarsPath === undefined ? [] : [devVarsPath])])
-      for (const note of removeDevVars(path, workerBindings(told, "dev"))) say(note);
+      for (const note of removeDevVars(path, devBindings(told, options))) say(note);
     await Promise.all([control?.close(), stopping]);
   }
 }
@@ -163,8 +166,13 @@ async function untilAllLinked(
   }
 }
 
-function leaveDevVars(around: Surroundings, { dataDir, devVarsPath, say }: StackOptions): boolean {
-  const bindings = workerBindings(around, "dev");
+function devBindings(around: Surroundings, { devInstance = "dev" }: StackOptions) {
+  return workerBindings(around, devInstance);
+}
+
+function leaveDevVars(around: Surroundings, options: StackOptions): boolean {
+  const { dataDir, devVarsPath, say } = options;
+  const bindings = devBindings(around, options);
   const add = (path: string) => {
     const { isWritten, notes } = addDevVars(path, bindings);
     for (const note of notes) say(note);

@@ -17,7 +17,7 @@ export function stackOf(dataDir: string): StackFile {
 
 /** The result of one command, or `error: …` with Redis's text. */
 export async function callRedis(
-  { url, token }: StackRedis,
+  { url, token }: Pick<StackRedis, "url" | "token">,
   ...command: string[]
 ): Promise<unknown> {
   const response = await fetch(url, {

@@ -45,10 +45,23 @@ export class NotConfigured extends BrandedError {
   }
 }
 
+/** The settings that the `dev` command provides, and the option that ensures it. */
+const DEV_OPTIONS: Readonly<Record<string, string>> = {
+  UPSTASH_REDIS_REST_URL: " --with redis",
+  DATABASE_URL: " --with postgres",
+  API_KEYS: "",
+  SESSION_SECRETS: "",
+};
+
 /** The sentence about a malformed setting states the rule, which is enough. */
 function withRemedy({ kind, name, sentence }: SettingFault): string {
   if (kind === "malformed") return sentence;
-  return `${sentence} Set it with \`npx wrangler secret put ${name}\`, and for \`wrangler dev\` in .dev.vars.`;
+  const option = DEV_OPTIONS[name];
+  const locally =
+    option === undefined
+      ? "and for `wrangler dev` in .dev.vars."
+      : `or for local development run \`npx edge-kv-patterns dev${option}\`, which provides it.`;
+  return `${sentence} Set it with \`npx wrangler secret put ${name}\`, ${locally}`;
 }
 
 /** The message for a Durable Object class that the Worker does not have. */

@@ -12,7 +12,7 @@ const { options, operands } = readCommandLine({
   // Without npx: outside a project that has the package, npx would ask a registry for this name.
   usage: "edge-kv-patterns init",
   summary:
-    "Scaffolds a small Worker with a rate limiter and a lock. It needs no account and no secrets.",
+    "Scaffolds a small Worker with a rate limiter, a lock, the tooling mount and a test. It needs no account and no secrets.",
   operands: { name: "folder", help: "the project folder (default: the current one)" },
   options: {
     with: {

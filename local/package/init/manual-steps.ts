@@ -8,9 +8,11 @@ import {
   IGNORED,
   IMMEDIATE_UPDATES,
   joiningLines,
+  nameOf,
   objectsOf,
   type PatternId,
   PUBLIC_FETCH_FLAG,
+  patternImport,
 } from "./project-files.ts";
 
 export interface ProjectFile {
@@ -18,6 +20,9 @@ export interface ProjectFile {
   readonly path: string;
   readonly text: string;
 }
+
+/** In the order in which wrangler looks for them. */
+export const CONFIGS = ["wrangler.json", "wrangler.jsonc", "wrangler.toml"];
 
 /** Before it, a Worker does not find a Durable Object without a binding. */
 const DATE_MIN = "2025-11-17";
@@ -84,7 +89,35 @@ export function missingInMain(main: ProjectFile, ids: readonly PatternId[]): str
   return [step(`Add to ${main.path}, where \`app\` is your Hono app:`, lines)];
 }
 
-export function isImported(main: ProjectFile, id: PatternId): boolean {
+export function hasMount({ text }: ProjectFile): boolean {
+  return active(text).includes("edge-kv-patterns/tooling");
+}
+
+export function mountMissingInMain(main: ProjectFile): string[] {
+  if (hasMount(main) || isImported(main, "tooling")) return [];
+  const lines = [
+    `import tooling from "${wayToSources(main)}/tooling";`,
+    'app.route("/", tooling);',
+  ];
+  return [
+    step(
+      `For the console and backups, add to ${main.path}, before any app-wide middleware:`,
+      lines,
+    ),
+  ];
+}
+
+/** @param mount the file that calls `tooling` */
+export function missingInMount(mount: ProjectFile, ids: readonly PatternId[]): string[] {
+  const missing = ids.filter((id) => !active(mount.text).includes(`edge-kv-patterns/${id}`));
+  if (missing.length === 0) return [];
+  const names = missing.map(nameOf).join(", ");
+  return [
+    step(`In ${mount.path}, add ${names} to the mount's patterns:`, missing.map(patternImport)),
+  ];
+}
+
+export function isImported(main: ProjectFile, id: PatternId | "tooling"): boolean {
   return [`${id}"`, `${id}'`, `${id}.`].some((end) =>
     active(main.text).includes(`${wayToSources(main)}/${end}`),
   );
@@ -102,7 +135,7 @@ function wayToSources(main: ProjectFile): string {
 }
 
 /** Without the lines that are comments. */
-function active(text: string): string {
+export function active(text: string): string {
   return text.replace(/^\s*(?:#|\/\/).*$/gm, "");
 }
 

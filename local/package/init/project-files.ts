@@ -4,6 +4,7 @@
  * `src/index.ts` joins them. So a project gets one more pattern by a new file and a few lines.
  */
 import type { PATTERNS } from "../../../shared/patterns.ts";
+import { TOOLING_PATH } from "../../../shared/tooling.ts";
 
 export type PatternId = (typeof PATTERNS)[number]["id"];
 
@@ -37,12 +38,20 @@ export const PORT = 8800;
 
 /** The oldest Node that this wrangler runs on. */
 export const WRANGLER = { range: "^4.173.1", node: "22.19" } as const;
+const NODE_RANGE = "^24.21.0";
 const HONO_RANGE = "^4.12.0";
 
+/** What `npm test` needs. */
+export const TEST_TOOLS = { "@types/node": "^24.19.2", vitest: "^5.1.1" } as const;
+
 export const SCRIPTS = {
-  dev: "wrangler dev",
-  stack: "edge-kv-patterns start --dev-vars .dev.vars",
+  dev: "edge-kv-patterns dev",
+  test: "vitest run",
+  testWithRedis: "edge-kv-patterns exec --single-database -- vitest run",
 } as const;
+
+export const TOOLING_MODULE = "src/tooling.ts";
+export const TEST_MODULE = "test/worker.test.ts";
 
 export const IGNORED = ["node_modules", ".wrangler", ".dev.vars"] as const;
 
@@ -59,16 +68,28 @@ export function objectsOf(ids: readonly PatternId[]): string[] {
   return ids.flatMap((id) => TEMPLATES[id].object ?? []);
 }
 
-/** @param source how the project depends on this package */
-export function packageJson(name: string, source: string, ids: readonly PatternId[]): string {
-  const stack = needsStack(ids) ? { stack: SCRIPTS.stack } : {};
+interface NewPackage {
+  readonly name: string;
+  /** How the project depends on this package. */
+  readonly source: string;
+  readonly ids: readonly PatternId[];
+  /** The user's Node is too old for wrangler and vitest, so the project gets its own. */
+  readonly needsNode: boolean;
+}
+
+export function testScript(ids: readonly PatternId[]): string {
+  return needsStack(ids) ? SCRIPTS.testWithRedis : SCRIPTS.test;
+}
+
+export function packageJson({ name, source, ids, needsNode }: NewPackage): string {
+  const node = needsNode ? { node: NODE_RANGE } : {};
   return json({
     name,
     private: true,
     type: "module",
-    scripts: { dev: SCRIPTS.dev, ...stack, deploy: "wrangler deploy" },
+    scripts: { dev: SCRIPTS.dev, test: testScript(ids), deploy: "wrangler deploy" },
     dependencies: { "edge-kv-patterns": source, hono: HONO_RANGE },
-    devDependencies: { wrangler: WRANGLER.range },
+    devDependencies: { ...TEST_TOOLS, ...node, wrangler: WRANGLER.range },
     // npm warns of install scripts that are not named, or skips them.
     allowScripts: { esbuild: true, node: true, workerd: true },
   });
@@ -118,15 +139,67 @@ export function indexModule(ids: readonly PatternId[]): string {
   const { imports, exports, routes } = joiningLines(ids, ".");
   return `import { Hono } from "hono";
 ${imports.join("\n")}
+import tooling from "./tooling";
 
 // Durable Objects. wrangler.toml declares each of them.
 ${exports.join("\n")}
 
 const app = new Hono();
+// Keep this first, so that app-wide middleware does not apply to it.
+app.route("/", tooling);
 ${routes.join("\n")}
 
 export default app;
 `;
+}
+
+export function toolingModule(ids: readonly PatternId[]): string {
+  return `${ids.map(patternImport).join("\n")}
+import { tooling } from "edge-kv-patterns/tooling";
+
+// The console, export, import and smoke commands reach your data here. List every pattern that you use.
+// It requires an API key: \`npm run dev\` provides one, and a deployment without API_KEYS serves nothing.
+export default tooling({
+  path: "${TOOLING_PATH}",
+  patterns: [${ids.map(nameOf).join(", ")}],
+});
+`;
+}
+
+export function testModule(configPath: string, ids: readonly PatternId[]): string {
+  const requests = ids.map((id) => {
+    const [method, path] = TEMPLATES[id].request.split(" ");
+    return `  expect(await statusOf("${method}", "${path}")).toBe(200);`;
+  });
+  return `import { afterAll, beforeAll, expect, it } from "vitest";
+import { createTestHarness } from "wrangler";
+
+// Runs the real Worker, with empty storage. The variables of the test run take precedence over .dev.vars.
+const secrets = process.env as Record<string, string>;
+const worker = createTestHarness({ workers: [{ configPath: "${configPath}", secrets }] });
+
+beforeAll(() => worker.listen(), 60_000);
+afterAll(() => worker.close());
+
+async function statusOf(method: string, path: string) {
+  const response = await worker.fetch(path, { method });
+  const body = await response.text();
+  if (response.status >= 500) console.error(body);
+  return response.status;
+}
+
+it("serves a request with each pattern", { timeout: 30_000 }, async () => {
+${requests.join("\n")}
+});
+`;
+}
+
+export function nameOf(id: PatternId): string {
+  return id.replace(/-(.)/g, (_, letter: string) => letter.toUpperCase());
+}
+
+export function patternImport(id: PatternId): string {
+  return `import { ${nameOf(id)} } from "edge-kv-patterns/${id}";`;
 }
 
 /** @param from the way from the main module to `src` */
@@ -134,7 +207,6 @@ export function joiningLines(
   ids: readonly PatternId[],
   from: string,
 ): Readonly<Record<"imports" | "exports" | "routes", readonly string[]>> {
-  const nameOf = (id: string) => id.replace(/-(.)/g, (_, letter: string) => letter.toUpperCase());
   return {
     imports: ids.map((id) => `import ${nameOf(id)} from "${from}/${id}";`),
     exports: ids.flatMap((id) =>

@@ -33,7 +33,7 @@ describe("a new project", () => {
     expect(init().isComplete).toBe(true);
     const { dependencies, devDependencies } = manifest();
     expect(dependencies).toEqual({ "edge-kv-patterns": GIT, hono: expect.any(String) });
-    expect(Object.keys(devDependencies)).toEqual(["wrangler"]);
+    expect(Object.keys(devDependencies)).toEqual(["@types/node", "vitest", "wrangler"]);
   });
 
   it("gets a copy of the tarball that the package came from", ({ expect }) => {
@@ -57,12 +57,13 @@ describe("a new project", () => {
     expect(said).toContain(`cd '${root}/My "App"'\n`);
   });
 
-  it("has the script of the stack only if a pattern needs Redis", ({ expect }) => {
-    const [alone, withRedis] = [machine(), machine()];
-    expect(alone.init({ patterns: ["bloom-sstable"] }).said).not.toContain("stack");
-    expect(alone.manifest().scripts.stack).toBeUndefined();
-    expect(withRedis.init({ patterns: ["leaderboard"] }).said).toContain("npm run stack");
-    expect(withRedis.manifest().scripts.stack).toBe("edge-kv-patterns start --dev-vars .dev.vars");
+  it.for([
+    ["bloom-sstable", "vitest run"],
+    ["leaderboard", "edge-kv-patterns exec --single-database -- vitest run"],
+  ] as const)("with %s runs its test as: %s", ([pattern, test], { expect }) => {
+    const { init, manifest } = machine();
+    init({ patterns: [pattern] });
+    expect(manifest().scripts).toMatchObject({ dev: "edge-kv-patterns dev", test });
   });
 
   it.for([
@@ -70,7 +71,11 @@ describe("a new project", () => {
     ["22.9.0", true],
     ["22.19.0", false],
   ] as const)("on Node %s needs another Node: %s", ([nodeVersion, isOld], { expect }) => {
-    expect(machine().init({ nodeVersion }).said.includes("--save-dev node@24")).toBe(isOld);
+    const { init, manifest } = machine();
+    expect(init({ nodeVersion }).said).toContain("\n  npm install\n  npm run dev\n");
+    expect("node" in manifest().devDependencies).toBe(isOld);
+    const existing = machine({ "app/package.json": "{}" }).init({ nodeVersion });
+    expect(/--save-dev .* node@24/.test(existing.said)).toBe(isOld);
   });
 });
 
@@ -93,9 +98,10 @@ describe("a project that is there", () => {
     for (const line of [
       '"LockServer": { "type": "durable-object", "storage": "sqlite" }',
       'export { LockServer } from "../src/distributed-lock";',
+      'import tooling from "../src/tooling";',
       "src/distributed-lock.ts already exists with your own content.",
       "Add to .gitignore:\n  .wrangler\n  .dev.vars\n",
-      `npm install 'edge-kv-patterns@${GIT}' hono@4\n  npx wrangler dev --port 8800\n`,
+      `npm install 'edge-kv-patterns@${GIT}' hono@4\n  npx edge-kv-patterns dev --port 8800\n`,
     ])
       expect(said).toContain(line);
   });
@@ -127,7 +133,9 @@ describe("a project that is there", () => {
     const own = { "app/package.json": '{"dependencies":{"edge-kv-patterns":"file:../kv.tgz"}}' };
     const { said, isComplete } = machine(own).init();
     expect(isComplete).toBe(true);
-    expect(said).toContain("npm install hono@4\n  npm install --save-dev wrangler@4\n");
+    expect(said).toContain(
+      "npm install hono@4\n  npm install --save-dev wrangler@4 @types/node vitest\n",
+    );
   });
 
   it("is told only what is new, when the command has written it before", ({ expect }) => {
@@ -138,6 +146,14 @@ describe("a project that is there", () => {
     const { said } = init({ patterns: ["coordinator-ring"] });
     expect(said).toContain("Add to the end of wrangler.toml:\n  [exports.RingCoordinator]\n");
     expect(said).toContain('app.route("/", coordinatorRing);');
+    expect(said).toContain("In src/tooling.ts, add coordinatorRing to the mount's patterns");
+    expect(said).toContain("change the test script in package.json to:\n  edge-kv-patterns exec");
     expect(said).not.toContain("LockServer");
+  });
+
+  it("gets a mount with the patterns that it already has", ({ expect }) => {
+    const { init, read } = machine({ "app/src/index.ts": 'import wins from "./leaderboard";' });
+    expect(init().said).toContain('import tooling from "./tooling";');
+    expect(read("app/src/tooling.ts")).toContain("[rateLimiting, distributedLock, leaderboard]");
   });
 });

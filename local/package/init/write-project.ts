@@ -4,13 +4,17 @@
  */
 import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, posix, relative, resolve } from "node:path";
-import { quoted } from "../../command/suggest-command.ts";
+import { quoted, withArguments } from "../../command/suggest-command.ts";
 import {
+  CONFIGS,
   fieldOf,
+  hasMount,
   isImported,
   missingInConfig,
   missingInIgnored,
   missingInMain,
+  missingInMount,
+  mountMissingInMain,
   type ProjectFile,
   recommendedForConfig,
   step,
@@ -34,8 +38,6 @@ export interface InitOutcome {
   readonly isComplete: boolean;
 }
 
-/** In the order in which wrangler looks for them. */
-const CONFIGS = ["wrangler.json", "wrangler.jsonc", "wrangler.toml"];
 const TEMPLATES_DIR = join(import.meta.dirname, "templates");
 
 /** @throws an error with a message for the user */
@@ -56,16 +58,23 @@ export function writeProject(options: InitOptions): InitOutcome {
   const mainPath = posix.normalize((config && fieldOf(config, "main")) ?? "src/index.ts");
   const [main, ignored] = [read(mainPath), read(".gitignore")];
 
-  files.set("package.json", project.packageJson(name, source, ids));
+  const needsNode =
+    options.nodeVersion.localeCompare(project.WRANGLER.node, "en", { numeric: true }) < 0 &&
+    dependencyOf(manifest, "node") === undefined;
+  const isNewWorker = main === undefined && mainPath === "src/index.ts";
+  const ownMain = isNewWorker ? undefined : (main ?? { path: mainPath, text: "" });
+
+  files.set("package.json", project.packageJson({ name, source, ids, needsNode }));
   files.set(config?.path ?? "wrangler.toml", project.wranglerToml(name, ids));
   files.set("tsconfig.json", project.TSCONFIG);
   files.set(".gitignore", `${project.IGNORED.join("\n")}\n`);
   if (mainPath === "src/index.ts") files.set(mainPath, project.indexModule(ids));
+  if (isNewWorker)
+    files.set(project.TEST_MODULE, project.testModule(config?.path ?? "wrangler.toml", ids));
   const byHand = [
     ...(config ? missingInConfig(config, ids) : []),
-    ...(main || !files.has(mainPath)
-      ? missingInMain(main ?? { path: mainPath, text: "" }, ids)
-      : []),
+    ...(ownMain ? missingInMain(ownMain, ids) : []),
+    ...addMount(files, { main: ownMain, module: read(project.TOOLING_MODULE), ids }),
     ...(ignored ? missingInIgnored(ignored) : []),
   ];
   for (const id of ids) {
@@ -94,9 +103,40 @@ export function writeProject(options: InitOptions): InitOutcome {
     ...list("Left unchanged:", left),
     ...byHand,
     ...(config ? recommendedForConfig(config) : []),
-    ...nextSteps(options, { ids, manifest, source, hasPort }),
+    ...nextSteps(options, { ids, manifest, source, hasPort, needsNode, hasNewTest: isNewWorker }),
   ];
   return { said: `${said.join("\n\n")}\n`, isComplete: byHand.length === 0 };
+}
+
+interface MountFiles {
+  /** The main module, unless it is new. */
+  readonly main: ProjectFile | undefined;
+  /** What is at `TOOLING_MODULE` already. */
+  readonly module: ProjectFile | undefined;
+  readonly ids: readonly project.PatternId[];
+}
+
+/** Adds the tooling mount unless the project has one. Returns the steps that are left to the user. */
+function addMount(
+  files: Map<string, string | Buffer>,
+  { main, module, ids }: MountFiles,
+): string[] {
+  if (main && hasMount(main)) return missingInMount(main, ids);
+  const known = Object.keys(project.TEMPLATES) as project.PatternId[];
+  const earlier = known.filter((id) => main && isImported(main, id));
+  const text = project.toolingModule([...new Set([...ids, ...earlier])]);
+  if (module && !hasMount(module))
+    return [
+      step(
+        `${module.path} already exists with your own content. Save this under another name, and route to it:`,
+        [text.trimEnd()],
+      ),
+    ];
+  files.set(project.TOOLING_MODULE, text);
+  return [
+    ...(module ? missingInMount(module, ids) : []),
+    ...(main ? mountMissingInMain(main) : []),
+  ];
 }
 
 /** Returns how the project depends on this package. A tarball is copied, so that the project also installs elsewhere. */
@@ -135,49 +175,57 @@ interface Written {
   readonly manifest: Manifest | null;
   readonly source: string;
   readonly hasPort: boolean;
+  readonly needsNode: boolean;
+  readonly hasNewTest: boolean;
 }
 
 /** No comment stands behind a command: zsh and cmd would pass its words to `npm install`. */
 function nextSteps({ folder, nodeVersion }: InitOptions, written: Written): string[] {
-  const { ids, manifest, hasPort } = written;
+  const { ids, manifest, hasPort, needsNode, hasNewTest } = written;
   const { SCRIPTS, PORT, WRANGLER } = project;
-  const run = (script: keyof typeof SCRIPTS) =>
-    manifest === null || manifest.scripts?.[script] === SCRIPTS[script]
-      ? `npm run ${script}`
-      : `npx ${SCRIPTS[script]}`;
-  const dev = hasPort ? run("dev") : `npx ${SCRIPTS.dev} --port ${PORT}`;
-  const needsNode =
-    nodeVersion.localeCompare(WRANGLER.node, "en", { numeric: true }) < 0 &&
-    dependencyOf(manifest, "node") === undefined;
-  const nodeNote = `Wrangler needs Node ${WRANGLER.node} or later, but this is ${nodeVersion}. The node@24 package below gives the project its own Node.`;
-  const prepare = [
+  const hasDevScript = manifest === null || manifest.scripts?.["dev"] === SCRIPTS.dev;
+  const run = hasDevScript ? "npm run dev" : `npx ${SCRIPTS.dev}`;
+  const dev = hasPort ? run : withArguments(run, `--port ${PORT}`);
+  const nodeNote = `Wrangler needs Node ${WRANGLER.node} or later, but this is ${nodeVersion}. So the project gets its own Node, from the npm package node@24.`;
+  const start = [
     ...(resolve(folder) === resolve() ? [] : [`cd ${quoted(folder)}`]),
-    ...installs(written, needsNode),
+    ...installs(written),
+    dev,
   ];
-  const start = project.needsStack(ids)
-    ? [
-        step("Next:", prepare),
-        step("Start Redis, and leave it running. The first start installs Postgres, 70 MB:", [
-          run("stack"),
-        ]),
-        step("When it is ready, in another terminal:", [dev]),
-      ]
-    : [step("Next:", [...prepare, dev])];
+  const test = project.testScript(ids);
+  const outgrowsScript = manifest?.scripts?.["test"] === SCRIPTS.test && test !== SCRIPTS.test;
+  const testing = [
+    ...(hasNewTest
+      ? [step("To run the test:", [manifest === null ? "npm test" : `npx ${test}`])]
+      : []),
+    ...(outgrowsScript
+      ? [step("To give your tests a Redis, change the test script in package.json to:", [test])]
+      : []),
+  ];
   const requests = ids.map((id) => {
     const [method, path] = project.TEMPLATES[id].request.split(" ");
     return `curl ${method === "GET" ? "" : `-X ${method} `}http://localhost:${PORT}${path}`;
   });
-  return [...(needsNode ? [nodeNote] : []), ...start, step("Then try:", requests)];
+  return [
+    ...(needsNode ? [nodeNote] : []),
+    step("Next:", start),
+    step("Then try:", requests),
+    ...testing,
+  ];
 }
 
 /** Where there was a `package.json`, npm adds what is missing in it. */
-function installs({ manifest, source }: Written, needsNode: boolean): string[] {
+function installs({ manifest, source, needsNode, hasNewTest }: Written): string[] {
   const lacks = (name: string) => manifest !== null && dependencyOf(manifest, name) === undefined;
   const needed = [
     ...(lacks("edge-kv-patterns") ? [quoted(`edge-kv-patterns@${source}`)] : []),
     ...(lacks("hono") ? ["hono@4"] : []),
   ];
-  const tools = [...(lacks("wrangler") ? ["wrangler@4"] : []), ...(needsNode ? ["node@24"] : [])];
+  const tools = [
+    ...(lacks("wrangler") ? ["wrangler@4"] : []),
+    ...(hasNewTest ? Object.keys(project.TEST_TOOLS).filter(lacks) : []),
+    ...(needsNode && manifest !== null ? ["node@24"] : []),
+  ];
   const commands = [
     ...(needed.length > 0 ? [`npm install ${needed.join(" ")}`] : []),
     ...(tools.length > 0 ? [`npm install --save-dev ${tools.join(" ")}`] : []),

@@ -1,13 +1,18 @@
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { existsSync } from "node:fs";
+import { mkdtemp, readFile, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { afterAll, beforeAll, describe, expect, inject, it, onTestFinished } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { createClient } from "../../../shared/client/index.ts";
 import { PATTERNS } from "../../../shared/patterns.ts";
 import { ROOT } from "../../command/install-location.ts";
 import { QUIET_WRANGLER } from "../../command/shell-environment.ts";
+import { readApp } from "../../dev/app-file.ts";
+import { appInstance } from "../../dev/app-instance.ts";
+import { childrenOf, commandLines } from "../../supervisor/processes/process-identity.ts";
 import { freeBases } from "../../testing/started-stack.ts";
 import { type InstalledPackage, installPackage } from "./installed-package.ts";
 
@@ -25,61 +30,107 @@ beforeAll(async () => {
   const empty = await mkdtemp(join(tmpdir(), "empty-"));
   installed = await installPackage(empty);
   await rm(empty, { recursive: true });
+  for (const name of ["wrangler", "vitest"])
+    await symlink(join(ROOT, "node_modules", name), join(installed.folder, "node_modules", name));
 });
 
 afterAll(() => installed?.remove());
 
-/** Runs `wrangler dev` until the test ends. */
+/** Runs a command of the package in a project, as its user would. */
+const command = (project: string, module: string, ...args: readonly string[]) =>
+  run(process.execPath, [join(ROOT, "local", module), ...args], {
+    cwd: join(installed.folder, project),
+  });
+
+/** Runs `dev` until it is stopped, or the test ends. */
 async function dev(project: string) {
-  const { port } = await freeBases();
-  const child = spawn(tool("wrangler"), ["dev", "--port", `${port}`, "--inspector-port", "0"], {
+  const { port, redisPort } = await freeBases();
+  const args = ["--port", `${port}`, "--redis-port", `${redisPort}`, "--", "--inspector-port", "0"];
+  const child = spawn(process.execPath, [join(ROOT, "local/dev/main.ts"), ...args], {
     cwd: join(installed.folder, project),
     env: { ...process.env, ...QUIET_WRANGLER },
   });
-  const ended = once(child, "exit");
-  onTestFinished(async () => {
-    child.kill("SIGINT");
-    await ended;
-  });
+  const ended = once(child, "close");
+  const stop = (signal: NodeJS.Signals) => {
+    child.kill(signal);
+    return ended;
+  };
+  onTestFinished(async () => void (await stop("SIGINT")));
   let said = "";
   for (const stream of [child.stdout, child.stderr])
     stream.setEncoding("utf8").on("data", (text: string) => {
       said += text;
     });
-  await expect.poll(() => said, WITHIN).toMatch(/Ready on|ERROR/);
-  expect(said).not.toContain("ERROR");
+  await expect.poll(() => child.exitCode !== null || /Ctrl-C|ERROR/.test(said), WITHIN).toBe(true);
+  expect(said).toContain(`App        http://localhost:${port}\n`);
   const call = async (method: string, path: string) => {
     const reply = await fetch(`http://localhost:${port}${path}`, { method });
     return { status: reply.status, body: await reply.text() };
   };
-  return { call, said: () => said };
+  const dataDir = join(installed.folder, project, ".edge-kv-patterns");
+  const processes = descendantsOf(child.pid ?? 0);
+  const running = (name: string) =>
+    commandLines().filter(({ pid, line }) => processes.includes(pid) && line.includes(name));
+  return { call, dataDir, ended, running, stop, said: () => said };
+}
+
+function descendantsOf(pid: number): number[] {
+  return childrenOf(pid).flatMap((child) => [child, ...descendantsOf(child)]);
 }
 
 describe("the project that init writes", () => {
-  it("limits and locks with wrangler alone", async () => {
+  it("limits and locks without any store, and passes its own test", async () => {
     await init("small");
-    const { call } = await dev("small");
+    const projectDir = join(installed.folder, "small");
+    // As earlier versions of `start` told users to.
+    const own = "INSTANCE='dev'\n";
+    await writeFile(join(projectDir, ".dev.vars"), own);
+    const { call, said, running, stop } = await dev("small");
     const fence = async () => JSON.parse((await call("POST", "/invoices")).body).fence;
     expect(await fence()).toBeLessThan(await fence());
     // A busy machine may let some pass uncounted, and the limit refills meanwhile.
     await expect.poll(async () => (await call("GET", "/")).status, WITHIN).toBe(429);
+    expect([...running("redis"), ...running("postgres")]).toEqual([]);
+    expect(said()).toMatch(/Console +http:\/\/\S+\n {2}API +\S+\/_kv /);
+    await expect(command("small", "dev/main.ts")).rejects.toThrow("dev is already running");
+
+    expect(await stop("SIGHUP")).toEqual([0, null]);
+    expect(running("workerd")).toEqual([]);
+    expect(await readFile(join(projectDir, ".dev.vars"), "utf8")).toBe(own);
+    // The Durable Objects alone show which instance the project has used.
+    expect(await appInstance({ dataDir: projectDir, projectDir })).toBe("dev");
+    await rm(join(projectDir, ".dev.vars"));
+    const env = { PATH: process.env["PATH"], ...QUIET_WRANGLER, NO_COLOR: "1" };
+    const { stdout } = await run(tool("vitest"), ["run"], { cwd: projectDir, env });
+    expect(stdout).toMatch(/Tests +1 passed/);
   });
 
-  it("has right types with every pattern, and answers each request that init prints", async () => {
+  it("with every pattern has the right types, serves each request, and can be backed up", async () => {
     const [first, ...others] = PATTERNS.map(({ id }) => id);
     const { stdout } = await init("all", "--with", `${first}`, "--with", others.join(","));
     await run(tool("tsc"), ["-p", join(installed.folder, "all")]).catch(({ stdout: faults }) =>
       expect.unreachable(faults),
     );
-    const bindings = { ...inject("workerBindings"), INSTANCE: `init-${crypto.randomUUID()}` };
-    const lines = Object.entries(bindings).map(([name, value]) => `${name}='${value}'\n`);
-    await writeFile(join(installed.folder, "all", ".dev.vars"), lines.join(""));
-    const { call, said } = await dev("all");
+    const { call, said, dataDir, running, ended } = await dev("all");
     const requests = [...stdout.matchAll(/curl (?:-X (\w+) )?http:\/\/localhost:\d+(\S+)/g)];
     expect(requests).toHaveLength(PATTERNS.length);
     for (const [, method = "GET", path = ""] of requests)
       expect({ path, ...(await call(method, path)) }, said()).toMatchObject({ path, status: 200 });
     await expect.poll(said, WITHIN).toMatch(/Mailing.*mug/s);
+    expect(running("postgres")).toEqual([]);
+
+    await command("all/src", "backup/export.ts", "--all", "../backup");
+    const app = readApp(dataDir) ?? expect.unreachable();
+    const kv = createClient(app);
+    await Promise.all([kv.store("visits").delete("home"), kv.ring.delete("visits")]);
+    const target = ["--target", new URL(app.url).origin];
+    await command("all", "backup/import.ts", "--all", "backup", ...target);
+    expect([await kv.store("visits").get("home"), await kv.ring.get("visits")]).toEqual([1, 1]);
+
+    for (const { pid } of running("wrangler.js")) process.kill(pid, "SIGKILL");
+    expect(await ended).toEqual([137, null]);
+    expect([...running("workerd"), ...running("redis")]).toEqual([]);
+    expect(existsSync(join(installed.folder, "all", ".dev.vars"))).toBe(false);
   });
 });
 

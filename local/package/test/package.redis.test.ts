@@ -360,7 +360,7 @@ describe("a Worker that lacks a binding", () => {
   const cases = [
     ["/api/hello", /^UPSTASH_REDIS_REST_URL is not set\. .*secret put UPSTASH_REDIS_REST_URL/],
     ["/api/hello", /Or count without Redis: LIMIT_COUNTER is not bound\. Export LimitCounter/],
-    ["/my/theme", /^UPSTASH_REDIS_REST_URL is not set\. /],
+    ["/my/theme", /^UPSTASH_REDIS_REST_URL is not set\. .*edge-kv-patterns dev --with redis/],
     ["/leaderboard/boards/a", /^API_KEYS is not set\. /],
   ] as const;
 

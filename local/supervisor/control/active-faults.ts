@@ -22,13 +22,13 @@ const POSTGRES = "postgres";
 export class ActiveFaults {
   readonly #targets: readonly FaultTarget[];
   readonly #gateway: FaultCarrier;
-  readonly #postgres: FaultCarrier;
+  readonly #postgres: FaultCarrier | null;
   #rules: FaultEngine | null = null;
   #faults: readonly Fault[] = [];
 
   constructor(
     redisTargets: readonly FaultTarget[],
-    processes: { readonly gateway: FaultCarrier; readonly postgres: FaultCarrier },
+    processes: { readonly gateway: FaultCarrier; readonly postgres: FaultCarrier | null },
   ) {
     this.#targets = [...redisTargets, { id: POSTGRES, canLag: false }];
     this.#gateway = processes.gateway;
@@ -48,7 +48,7 @@ export class ActiveFaults {
   async list(): Promise<readonly Fault[]> {
     const told = await Promise.all(
       [this.#gateway, this.#postgres].map((process) =>
-        process.ask({ type: "list-faults" }).catch(() => null),
+        process?.ask({ type: "list-faults" }).catch(() => null),
       ),
     );
     const listed = this.#faults.map((fault) => {
@@ -96,7 +96,10 @@ export class ActiveFaults {
 
   async #pushAll(): Promise<void> {
     // One that is down is brought up to date when it is back.
-    await Promise.allSettled([this.push(this.#gateway), this.push(this.#postgres)]);
+    await Promise.allSettled([
+      this.push(this.#gateway),
+      this.#postgres && this.push(this.#postgres),
+    ]);
   }
 
   #isCarriedBy({ target }: Fault, isPostgres: boolean): boolean {

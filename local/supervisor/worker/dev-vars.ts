@@ -60,6 +60,16 @@ export function removeDevVars(path: string, bindings: Bindings): readonly string
   }
 }
 
+/** The variables that the user has set in the file, without those of any stack. Empty if there is no such file. */
+export function userVariables(path: string): Bindings {
+  const isFile = fs.statSync(path, { throwIfNoEntry: false })?.isFile();
+  const user = userContent(isFile ? read(path) : null, () => true);
+  const text = Buffer.from(withoutLegacyLines(user.text, []), ENCODING).toString();
+  return Object.fromEntries(
+    scanEnvFile(text).entries.map(({ name, rawValue }) => [name, unquoted(rawValue)]),
+  );
+}
+
 function add(path: string, bindings: Bindings): readonly string[] {
   const content = read(path);
   const user = userContent(content, () => true);

@@ -44,12 +44,12 @@ export const plainHttpMark = (host: string): string =>
   host === LOOPBACK ? "" : "?application_name=plain-http";
 
 /**
- * `instance` is the prefix of every key in the stores, so that two Workers can share them. With `client`, a fault can
- * select the requests of this Worker.
+ * `instance` is the prefix of every key in the stores, so that two Workers can share them; null leaves it unset. With
+ * `client`, a fault can select the requests of this Worker.
  */
 export function workerBindings(
   around: Surroundings,
-  instance: string,
+  instance: string | null,
   client: string | null = null,
 ): Readonly<Record<string, string>> {
   const { topology, secrets } = around;
@@ -73,7 +73,7 @@ export function workerBindings(
     ),
   };
   return {
-    INSTANCE: instance,
+    ...(instance === null ? {} : { INSTANCE: instance }),
     UPSTASH_REDIS_REST_URL: urlOf(topology.main),
     UPSTASH_REDIS_REST_TOKEN: secrets.tokens[topology.main.id] ?? "",
     ...(topology.nodes.length > 0 ? spread : {}),

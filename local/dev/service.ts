@@ -1,17 +1,17 @@
 /**
  * @module
- * `npm run dev`: the Worker in `wrangler dev`, which reloads it after every change. It uses the stores of the stack
+ * `npm run dev` in a checkout: the service in `wrangler dev`, which reloads it after every change. It uses the stores of the stack
  * that runs on the data folder; if none runs, it starts the stores and stops them with itself.
  */
 import { resolve } from "node:path";
-import { originsIn } from "../shared/config/origins.ts";
-import { readCommandLine } from "./command/command-line.ts";
-import { CORS_OPTION } from "./command/cors-option.ts";
-import { DATA_DIR, ROOT } from "./command/install-location.ts";
-import { readStack } from "./stack-file.ts";
-import { devPort } from "./supervisor/ports.ts";
-import { runStack } from "./supervisor/run-stack.ts";
-import { runWranglerDev, wranglerDevPlan } from "./supervisor/worker/wrangler-dev.ts";
+import { originsIn } from "../../shared/config/origins.ts";
+import { readCommandLine } from "../command/command-line.ts";
+import { CORS_OPTION } from "../command/cors-option.ts";
+import { DATA_DIR, ROOT } from "../command/install-location.ts";
+import { readStack } from "../stack-file.ts";
+import { devPort } from "../supervisor/ports.ts";
+import { runStack } from "../supervisor/run-stack.ts";
+import { runWranglerDev, wranglerDevPlan } from "../supervisor/worker/wrangler-dev.ts";
 
 const PORT_DEFAULT = 8787;
 

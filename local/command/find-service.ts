@@ -1,0 +1,72 @@
+/**
+ * @module
+ * Decides whose data a command works on. In a project with its own Worker that is never the stack's service by default, because
+ * the service is another instance and the command would appear to succeed. It imports no package.
+ */
+import { resolve } from "node:path";
+import { readApp } from "../dev/app-file.ts";
+import { appDataDir, findProject } from "../dev/project.ts";
+import { readStack, type StackFile } from "../stack-file.ts";
+import { commandText, DATA_DIR } from "./install-location.ts";
+
+/** The API key, for those who do not want it in the list of processes. */
+export const KEY_VARIABLE = "KV_KEY";
+
+/** The help text of `--target`. */
+export const TARGET_HELP =
+  "URL of your Worker or of the service (default: the app that dev is running, or else the local stack)";
+
+export interface ServiceOptions {
+  readonly target: string | null;
+  readonly key: string | null;
+  readonly data: string | null;
+}
+
+export interface FoundService {
+  /** Not checked yet: pass it to `findTarget`. */
+  readonly url: string;
+  /** Empty if there is none. */
+  readonly key: string;
+  /** The local stack, if `url` is its service. */
+  readonly stack: StackFile | null;
+}
+
+/** The message is written for the user. */
+export class ServiceNotFoundError extends Error {
+  override readonly name = "ServiceNotFoundError";
+}
+
+/** For a local app or stack, its own key takes precedence over `KV_KEY`, which usually belongs to a deployment. @throws ServiceNotFoundError */
+export function findService({ target, key, data }: ServiceOptions): FoundService {
+  const app = readApp(appDataDir(data));
+  const stack = readStack(resolve(data ?? DATA_DIR));
+  if (target !== null) {
+    const local = [app, stack].find((one) => one !== null && isSameServer(one.url, target));
+    return {
+      url: app !== null && local === app && new URL(target).pathname === "/" ? app.url : target,
+      key: key ?? local?.key ?? process.env[KEY_VARIABLE] ?? "",
+      stack: local === stack ? stack : null,
+    };
+  }
+  if (app !== null) return { url: app.url, key: key ?? app.key, stack: null };
+  if (findProject() !== null) {
+    const service =
+      stack === null
+        ? ""
+        : ` The running stack's service has separate data: to use that, pass --target ${stack.url}`;
+    throw new ServiceNotFoundError(
+      `This project has its own Worker, which is not running under dev. Start it with ${commandText("dev")}, or pass its URL with --target.${service}`,
+    );
+  }
+  if (stack !== null) return { url: stack.url, key: key ?? stack.key, stack };
+  throw new ServiceNotFoundError(
+    `No local stack is running. Start one with ${commandText("start")}, or pass a service's URL with --target.`,
+  );
+}
+
+function isSameServer(...urls: readonly [string, string]): boolean {
+  const [first, second] = urls.map((url) =>
+    URL.canParse(url) ? new URL(url).origin.replace("//localhost:", "//127.0.0.1:") : null,
+  );
+  return first === second;
+}

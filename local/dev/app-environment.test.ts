@@ -1,0 +1,92 @@
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { parseEnv } from "node:util";
+import { describe, it, onTestFinished } from "vitest";
+import { readConfig } from "../../shared/config/config.ts";
+import { callRedis } from "../testing/stack-calls.ts";
+import { freeBases } from "../testing/started-stack.ts";
+import { openEnvironment } from "./app-environment.ts";
+import { appInstance } from "./app-instance.ts";
+import type { Store } from "./app-needs.ts";
+import { variablesFile } from "./app-variables.ts";
+
+const OWN_KEYS = JSON.stringify([
+  { id: "local", sha256: "a".repeat(64), tenant: "main", scopes: ["read"] },
+]);
+
+function projectWith(files: Readonly<Record<string, string>> = {}) {
+  const dir = mkdtempSync(join(tmpdir(), "dev-"));
+  onTestFinished(() => rmSync(dir, { recursive: true }));
+  for (const [path, text] of Object.entries({ "data/.gitignore": "*", ...files })) {
+    mkdirSync(dirname(join(dir, path)), { recursive: true });
+    writeFileSync(join(dir, path), text);
+  }
+  const dataDir = join(dir, "data");
+  const open = async (stores: readonly Store[] = [], args: readonly string[] = []) =>
+    openEnvironment({
+      project: { dir, config: files["wrangler.toml"] ?? "" },
+      file: variablesFile(dir, args),
+      dataDir,
+      stores,
+      isSingleDatabase: false,
+      redisPort: (await freeBases()).redisPort,
+      typed: { usage: "dev", argv: [] },
+      stopped: new AbortController().signal,
+      say: () => undefined,
+    });
+  return { dir, dataDir, open, read: (path: string) => readFileSync(join(dir, path), "utf8") };
+}
+
+describe("the variables of dev", () => {
+  it("add to the user's own, which keep working", async ({ expect }) => {
+    const own = `API_KEYS='${OWN_KEYS}'\nUPSTASH_REDIS_REST_URL=https://redis.example\nDATABASE_URL=mine\n`;
+    const { open, read, dataDir } = projectWith({
+      ".dev.vars": own,
+      "wrangler.toml": 'SESSION_SECRETS = "mine"',
+    });
+    const { variables, close } = await open(["redis-nodes", "postgres"]);
+    const { apiKeys } = readConfig(parseEnv(read(".dev.vars")));
+    expect(apiKeys?.map(({ id }) => id)).toEqual(["local", "edge-kv-local", "edge-kv-page"]);
+    expect(
+      Object.keys(variables).filter((name) => /REDIS|DATABASE|SECRETS|INSTANCE/.test(name)),
+    ).toEqual([]);
+    expect(existsSync(join(dataDir, "redis"))).toBe(false);
+    await close();
+    expect(read(".dev.vars")).toBe(own);
+  });
+
+  it.for([
+    [".env", [], ".env.local"],
+    [".dev.vars.staging", ["--env", "staging"], ".dev.vars.staging"],
+    ["mine.env", ["--env-file=mine.env"], "mine.env"],
+  ] as const)("do not hide %s", async ([own, args, written], { expect }) => {
+    const { open, read, dir } = projectWith({ [own]: "SESSION_SECRETS=mine\n" });
+    const { variables, close } = await open([], args);
+    expect(read(written)).toContain("API_KEYS=");
+    expect(variables).not.toHaveProperty("SESSION_SECRETS");
+    expect(existsSync(join(dir, ".dev.vars"))).toBe(false);
+    await close();
+  });
+});
+
+describe("local data", () => {
+  it("stays visible when Redis is added, and that of an earlier version is found", async ({
+    expect,
+  }) => {
+    const counter = `.wrangler/state/v3/do/app-LimitCounter/${"0".repeat(64)}.sqlite`;
+    const { open, dir, dataDir } = projectWith({ [counter]: "" });
+    const { variables, close } = await open(["redis"]);
+    const { UPSTASH_REDIS_REST_URL: url = "", UPSTASH_REDIS_REST_TOKEN: token = "" } = variables;
+    // As a Worker stored it under `start --dev-vars`.
+    await callRedis({ url, token }, "SET", "dev:leaderboard:-:main:wins", "1").finally(close);
+    expect(readConfig(variables)).toMatchObject({
+      instance: "main",
+      limitStore: { kind: "objects" },
+      databaseUrl: null,
+    });
+    expect(await appInstance({ dataDir, projectDir: dir })).toBe(null);
+    rmSync(join(dataDir, "app-instance"));
+    expect(await appInstance({ dataDir, projectDir: dir })).toBe("dev");
+  });
+});

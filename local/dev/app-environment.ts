@@ -1,0 +1,131 @@
+/** @module Provides everything that the app needs while `dev` runs: its stores, and its variables in the file that Wrangler reads. */
+import { existsSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { parseEnv } from "node:util";
+import { readStack, type StackFile } from "../stack-file.ts";
+import { loadSecrets } from "../supervisor/secrets.ts";
+import { addDevVars, removeDevVars } from "../supervisor/worker/dev-vars.ts";
+import { devVarsOf, workerBindings } from "../supervisor/worker/worker-bindings.ts";
+import { appInstance, hasObjectsOf, LEGACY_INSTANCE } from "./app-instance.ts";
+import { STORES, type Store } from "./app-needs.ts";
+import { type StoresOptions, startStores } from "./app-stores.ts";
+import {
+  appVariables,
+  isExternal,
+  undeclaredSecrets,
+  type Variables,
+  type VariablesFile,
+} from "./app-variables.ts";
+import { type Project, setsVariable } from "./project.ts";
+
+export interface EnvironmentOptions extends StoresOptions {
+  readonly project: Project;
+  readonly file: VariablesFile;
+  /** `--single-database` */
+  readonly isSingleDatabase: boolean;
+}
+
+export interface AppEnvironment {
+  /** The API key that has every scope. */
+  readonly key: string;
+  /** What was added to the user's variables. */
+  readonly variables: Variables;
+  /** Removes the variables and stops the stores. */
+  close(): Promise<void>;
+}
+
+/** Uses the stores of a stack that is already running on the data folder. Rejects with a message for the user. */
+export async function openEnvironment(options: EnvironmentOptions): Promise<AppEnvironment> {
+  const { dataDir, project, file, say } = options;
+  const instance = await appInstance({ dataDir, projectDir: project.dir });
+  const isLegacy = (file.own["INSTANCE"] ?? instance) === LEGACY_INSTANCE;
+  const stores = localStores(options, isLegacy);
+  const running = readStack(dataDir);
+  const source =
+    running === null ? await ownStores({ ...options, stores }) : sharedStores(running, options);
+  const variables = {
+    ...appVariables(
+      { ...(instance === null ? {} : { INSTANCE: instance }), ...source.variables },
+      { project, own: file.own, stores },
+    ),
+    ...(stores.includes("redis") && !isLegacy ? limiterSetting(options) : {}),
+  };
+  const { isWritten, notes } = addDevVars(file.path, variables);
+  const close = async () => {
+    for (const note of removeDevVars(file.path, variables)) say(note);
+    await source.stop();
+  };
+  if (!isWritten) {
+    await close();
+    throw new Error(notes.join("\n"));
+  }
+  for (const note of notes) say(note);
+  const undeclared = undeclaredSecrets(project, variables);
+  if (undeclared.length > 0)
+    say(
+      `Wrangler passes on only the secrets that its configuration declares. Add to secrets.required those that your app needs: ${undeclared.join(", ")}`,
+    );
+  return { key: source.key, variables, close };
+}
+
+/** What the app needs and the user does not provide, in the layout that its existing data has. */
+function localStores(options: EnvironmentOptions, isLegacy: boolean): Store[] {
+  const { dataDir, project, file, say } = options;
+  const needed = new Set(options.stores);
+  const hasRedisData = (id: string) => existsSync(join(dataDir, "redis", id));
+  if (needed.has("redis-nodes")) needed.add("redis");
+  // `start` always provided Redis, so the rate limiter stored its policies there.
+  if (isLegacy && hasRedisData("main") && !setsVariable(project, "RATE_LIMIT_STORE"))
+    needed.add("redis");
+  const wasSingleDatabase = isLegacy && hasRedisData("main") && !hasRedisData("node-1");
+  if (options.isSingleDatabase || wasSingleDatabase) needed.delete("redis-nodes");
+  const { tokens, postgresPassword } = loadSecrets(dataDir, []);
+  return STORES.filter((store) => {
+    if (!needed.has(store)) return false;
+    if (!isExternal(store, file.own, [postgresPassword, ...Object.values(tokens)])) return true;
+    if (store !== "redis-nodes")
+      say(
+        `Not starting ${store === "redis" ? "Redis" : "Postgres"}, because your variables configure it.`,
+      );
+    return false;
+  });
+}
+
+/** By default the rate limiter moves to Redis as soon as there is one, which would hide its policies and counts. */
+function limiterSetting({ project, file, say }: EnvironmentOptions): Variables {
+  const isChosen = "RATE_LIMIT_STORE" in file.own || setsVariable(project, "RATE_LIMIT_STORE");
+  if (isChosen || !hasObjectsOf(project.dir, "LimitCounter")) return {};
+  say(
+    'The rate limiter keeps using its local data in Durable Objects. For the same in a deployment, set RATE_LIMIT_STORE to "durable-objects" in the vars of your Wrangler configuration.',
+  );
+  return { RATE_LIMIT_STORE: "durable-objects" };
+}
+
+interface StoreSource {
+  readonly key: string;
+  /** Those of all stores, without `INSTANCE`. */
+  readonly variables: Variables;
+  stop(): Promise<void>;
+}
+
+async function ownStores(options: StoresOptions): Promise<StoreSource> {
+  const { around, stop } = await startStores(options);
+  return { key: around.secrets.key, variables: workerBindings(around, null), stop };
+}
+
+function sharedStores(running: StackFile, { dataDir, file, say }: EnvironmentOptions): StoreSource {
+  say(`Using the running stack's stores (pid ${running.pid}).`);
+  const parsed = Object.entries(parseEnv(readFileSync(devVarsOf(dataDir), "utf8")));
+  const ofStack = Object.fromEntries(parsed.map(([name, value = ""]) => [name, value]));
+  const { INSTANCE: _, ...variables } = ofStack;
+  // With `--dev-vars` the stack has lines in the same file. Ours replace them, so they are put back afterwards.
+  const { token } = running.redis.main;
+  const hasStackLines =
+    existsSync(file.path) &&
+    readFileSync(file.path, "utf8").includes(token) &&
+    file.own["UPSTASH_REDIS_REST_TOKEN"] !== token;
+  const stop = async () => {
+    if (hasStackLines && readStack(dataDir)?.pid === running.pid) addDevVars(file.path, ofStack);
+  };
+  return { key: running.key, variables, stop };
+}

@@ -1,0 +1,47 @@
+import { describe, it } from "vitest";
+import { mountPaths, neededStores } from "./app-needs.ts";
+
+const ALL_TEN = 'import { patterns } from "edge-kv-patterns";';
+const from = (entry: string, names = "one") =>
+  `import { ${names} } from "edge-kv-patterns/${entry}";`;
+
+describe("the stores that an app needs", () => {
+  it.for<[string[], string[]]>([
+    [[from("rate-limiting"), from("distributed-lock"), from("bloom-sstable")], []],
+    [[ALL_TEN, 'kv.lock("a", () => order.items.map(total))'], []],
+    [[from("session-store", "secondaryStorage, type SecondaryStorage")], []],
+    [['import type { A } from "edge-kv-patterns/leaderboard";'], []],
+    [[from("client"), 'client.topic("orders")'], []],
+    [[from("session-store", "type SessionVariables,\n session")], ["redis"]],
+    [[from("consumers")], ["redis"]],
+    [["await import('edge-kv-patterns/leaderboard')"], ["redis"]],
+    [[ALL_TEN, 'patterns(c.env)\n  .topic<Order>("orders")'], ["redis"]],
+    [[ALL_TEN, 'kv.request("GET /leaderboard/boards")'], ["redis"]],
+    [[from("cache-aside"), 'kv.cached("a", () => order.items.length)'], ["redis"]],
+    [
+      [ALL_TEN, "const { items } = patterns(env);"],
+      ["redis", "postgres"],
+    ],
+    [
+      [ALL_TEN, "secondaryStorage(patterns(env).quorum)"],
+      ["redis", "redis-nodes"],
+    ],
+    [["neon(env.DATABASE_URL)"], ["postgres"]],
+    [['export * from "edge-kv-patterns/worker";'], ["redis", "redis-nodes", "postgres"]],
+  ])("%j: %j", ([sources, stores], { expect }) => {
+    expect(neededStores(sources, "")).toEqual(stores);
+  });
+
+  it("include Redis if the configuration selects it", ({ expect }) => {
+    expect(neededStores([], '"RATE_LIMIT_STORE": "redis"')).toEqual(["redis"]);
+  });
+});
+
+describe("the path of the tooling mount", () => {
+  it.for([
+    'app.route("/admin/kv", tooling({ patterns }))',
+    'withTooling({ fetch }, { patterns, path: "/admin/kv" })',
+  ])("is found in %s", (line, { expect }) => {
+    expect(mountPaths([`${from("tooling")}\n${line}`])).toEqual(["/admin/kv", "/_kv"]);
+  });
+});

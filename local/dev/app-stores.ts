@@ -1,0 +1,118 @@
+/**
+ * @module
+ * The stores of `dev`: the processes of `start`, on the same data, but only those that the app needs and without the service.
+ */
+import { once } from "node:events";
+import { LOCALHOST } from "../../shared/config/origins.ts";
+import { IS_PACKAGE, ROOT } from "../command/install-location.ts";
+import { throwIfStopped } from "../command/stop-signals.ts";
+import type { TypedCommand } from "../command/suggest-command.ts";
+import { ensureRedisServer } from "../doctor/redis-server.ts";
+import { installParts } from "../package/install-dependencies.ts";
+import {
+  basesProblem,
+  type PortBases,
+  sqlPort,
+  takenPorts,
+  takenPortsMessage,
+} from "../supervisor/ports.ts";
+import { lockDataFolder } from "../supervisor/processes/folder-lock.ts";
+import { endLeftovers } from "../supervisor/processes/orphans.ts";
+import { reserveStackPorts } from "../supervisor/reserved-ports.ts";
+import { applyLocalSchema } from "../supervisor/schema.ts";
+import { planStack, type StackPlan } from "../supervisor/stack-plan.ts";
+import { StackProcesses } from "../supervisor/stack-processes.ts";
+import { portUses } from "../supervisor/topology.ts";
+import { databaseUrl, type Surroundings, sqlUrl } from "../supervisor/worker/worker-bindings.ts";
+import type { Store } from "./app-needs.ts";
+
+/** The same as for `start`, so that addresses copied from there keep working. */
+const DEFAULT_BASES: PortBases = { port: 8787, redisPort: 7400 };
+
+export interface StoresOptions {
+  readonly dataDir: string;
+  readonly stores: readonly Store[];
+  /** Null: the default ports, or any free ones if those are in use. */
+  readonly redisPort: number | null;
+  readonly typed: TypedCommand;
+  readonly stopped: AbortSignal;
+  readonly say: (line: string) => void;
+}
+
+export interface StartedStores {
+  readonly around: Surroundings;
+  stop(): Promise<void>;
+}
+
+/** Rejects with a message for the user, and then leaves nothing running. */
+export async function startStores(options: StoresOptions): Promise<StartedStores> {
+  const { dataDir, stores, stopped, say } = options;
+  const shape = {
+    isSingleDatabase: !stores.includes("redis-nodes"),
+    isolatesAheadMs: [],
+    origins: [LOCALHOST],
+  };
+  if (stores.length === 0)
+    return { around: planStack(dataDir, DEFAULT_BASES, shape).around, stop: async () => {} };
+  if (stores.includes("redis") && !(await ensureRedisServer(say)))
+    throw new Error("The app was not started, because it needs Redis.");
+  if (IS_PACKAGE)
+    await installParts(
+      ROOT,
+      stores.filter((store) => store !== "redis-nodes"),
+      stopped,
+    );
+  const lock = await lockDataFolder(dataDir, "started by dev");
+  try {
+    const leftovers = await endLeftovers(dataDir);
+    if (leftovers.length > 0)
+      say(`Stopped processes left over from a killed run: ${leftovers.join(", ")}`);
+    const plan = planStack(dataDir, await chooseBases(options), shape);
+    const processes = await startProcesses(plan, options);
+    return { around: plan.around, stop: () => processes.stop().finally(lock.release) };
+  } catch (error) {
+    await lock.release();
+    throw error;
+  }
+}
+
+async function chooseBases({ stores, redisPort, typed }: StoresOptions): Promise<PortBases> {
+  const first = redisPort ?? DEFAULT_BASES.redisPort;
+  // No service runs, so its port only has to be valid.
+  const bases = { redisPort: first, port: first < 30_000 ? 60_000 : DEFAULT_BASES.port };
+  const problem = basesProblem(bases);
+  if (problem !== null) throw new Error(problem);
+  const uses = portUses(bases, !stores.includes("redis-nodes")).filter(
+    ({ port, option }) =>
+      option === "--redis-port" && stores.includes(port === sqlPort(first) ? "postgres" : "redis"),
+  );
+  const taken = await takenPorts(uses);
+  if (taken.length === 0) return bases;
+  if (redisPort === null) return (await reserveStackPorts()).bases;
+  throw new Error(await takenPortsMessage(taken, bases, typed));
+}
+
+async function startProcesses(plan: StackPlan, options: StoresOptions): Promise<StackProcesses> {
+  const { dataDir, stores, stopped, say } = options;
+  const { around } = plan;
+  // Its packages are installed only for apps that need them.
+  const postgres = stores.includes("postgres")
+    ? (await import("../supervisor/postgres-plans.ts")).postgresPlans({ around, dataDir })
+    : null;
+  throwIfStopped(stopped);
+  const processes = new StackProcesses(plan, postgres, dataDir);
+  const address = { url: databaseUrl(around), sqlUrl: sqlUrl(around.bases) };
+  try {
+    const starting = Promise.all([
+      stores.includes("redis") && processes.startRedis(),
+      postgres && processes.startPostgres().then(() => applyLocalSchema(ROOT, address)),
+    ]);
+    await Promise.race([starting, once(stopped, "abort")]);
+    throwIfStopped(stopped);
+  } catch (error) {
+    await processes.stop();
+    throw error;
+  }
+  processes.watch({ say, onNewPid: () => undefined });
+  return processes;
+}

@@ -1,0 +1,50 @@
+/** @module Waits for the app that `dev` has started, and finds its tooling mount. */
+import { setTimeout as sleep } from "node:timers/promises";
+import { TOOLING_PATH } from "../../shared/tooling.ts";
+import { findTarget, TargetError } from "../target.ts";
+import type { RunningApp } from "./app-file.ts";
+
+/** Some servers announce their URL before they listen, or compile on the first request. */
+const RETRY_FOR_MS = 15_000;
+const RETRY_EVERY_MS = 250;
+
+export interface MountSearch {
+  readonly origin: string;
+  /** Most likely first. */
+  readonly paths: readonly string[];
+  readonly key: string;
+  readonly stopped: AbortSignal;
+}
+
+export interface FoundMount {
+  /** Without a mount, it has the most likely URL: the user can add one while `dev` runs. */
+  readonly app: RunningApp;
+  /** A message for the user, or null if the mount works. */
+  readonly problem: string | null;
+}
+
+export async function findMount({ origin, paths, key, stopped }: MountSearch): Promise<FoundMount> {
+  const giveUpAtMs = performance.now() + RETRY_FOR_MS;
+  for (;;) {
+    const errors: TargetError[] = [];
+    for (const path of paths) {
+      try {
+        const { url } = await findTarget({ url: origin + path, key });
+        return { app: { url, key }, problem: null };
+      } catch (error) {
+        if (!(error instanceof TargetError)) throw error;
+        errors.push(error);
+      }
+    }
+    const [error] = errors;
+    if (error?.reason !== "unreachable" || stopped.aborted || performance.now() > giveUpAtMs) {
+      // Here the user passes no --target.
+      const problem = error?.message.replace(
+        "include that path in --target",
+        "pass it with --mount",
+      );
+      return { app: { url: origin + (paths[0] ?? TOOLING_PATH), key }, problem: problem ?? null };
+    }
+    await sleep(RETRY_EVERY_MS);
+  }
+}

@@ -1,0 +1,238 @@
+/**
+ * @module
+ * `npx edge-kv-patterns dev`: runs the user's Worker with the stores that it needs, and a console for its data. Everything stops
+ * when the app's command ends, at Ctrl-C, or when the terminal is closed.
+ */
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { readCommandLine } from "../command/command-line.ts";
+import { commandText, makeDataDir, OF_PACKAGE } from "../command/install-location.ts";
+import { STOP_SIGNALS, throwIfStopped } from "../command/stop-signals.ts";
+import { suggestCommand, withArguments } from "../command/suggest-command.ts";
+import { startConsole } from "../console/server.ts";
+import { runCommand } from "../exec/run-command.ts";
+import { checkDataFolder } from "../supervisor/data-folder.ts";
+import { isTaken } from "../supervisor/ports.ts";
+import { whenLauncherGone } from "../supervisor/processes/exit-with-parent.ts";
+import { tryLockFolder } from "../supervisor/processes/folder-lock.ts";
+import { type AppCommand, appCommand, optionOf, urlWatcher } from "./app-command.ts";
+import { type AppEnvironment, openEnvironment } from "./app-environment.ts";
+import { readApp, removeApp, writeApp } from "./app-file.ts";
+import { mountPaths, neededStores, STORES } from "./app-needs.ts";
+import { appSummary } from "./app-summary.ts";
+import { variablesFile } from "./app-variables.ts";
+import { findMount } from "./find-mount.ts";
+import { appDataDir, configuredPort, findProject, type Project, readProject } from "./project.ts";
+import { readSources } from "./sources.ts";
+
+const USAGE = commandText("dev");
+const URL_HINT_AFTER_MS = 30_000;
+const FREE_PORT_TRIES = 100;
+
+const argv = process.argv.slice(2);
+const { options, passedOn } = readCommandLine(
+  {
+    usage: USAGE,
+    summary:
+      "Runs your Worker in wrangler dev or another command, with the stores that it needs and a console for its data.",
+    options: {
+      port: {
+        kind: "number",
+        value: "N",
+        range: [1, 65_535],
+        help: "port of the app. Wrangler gets it as --port, another command as PORT",
+      },
+      with: {
+        kind: "text",
+        value: "STORES",
+        isList: true,
+        help: `also start these, if your sources do not show that you need them: ${STORES.join(", ")}`,
+        problem: (list) =>
+          list.split(",").every((name) => STORES.some((store) => store === name))
+            ? null
+            : `must be one or more of ${STORES.join(", ")}`,
+      },
+      "single-database": {
+        kind: "flag",
+        help: "start one Redis even for kv.ring, kv.quorum and kv.shards",
+      },
+      "redis-port": {
+        kind: "number",
+        value: "N",
+        help: "first of 32 ports for the stores (default 7400, or any free ports)",
+      },
+      mount: {
+        kind: "text",
+        value: "PATH",
+        help: "path of the tooling mount, if it is not found",
+        problem: (path) => (/^\/[^?#\s]+$/.test(path) ? null : "must be a path such as /admin/kv"),
+      },
+      data: {
+        kind: "text",
+        value: "DIR",
+        help: `folder for the stores' data and keys (default ${OF_PACKAGE})`,
+      },
+    },
+    passedOn: `form the command to run, or are options for wrangler dev: ${withArguments(USAGE, "-- vite")}`,
+    more: "The variables are added to your .dev.vars while it runs. Your own lines stay, and take precedence.",
+  },
+  // Some package managers remove the first `--`.
+  argv[0]?.startsWith("-") ? argv : ["--", ...argv],
+);
+const typed = { usage: USAGE, argv };
+const dataDir = appDataDir(options.data);
+const say = (line: string) => void process.stdout.write(`${line}\n`);
+const complain = (error: unknown) =>
+  void process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);
+// Writing to a closed terminal fails, and everything must still stop.
+process.stderr.on("error", () => undefined);
+const stop = new AbortController();
+const stopped = stop.signal;
+for (const signal of STOP_SIGNALS) process.on(signal, () => stop.abort(signal));
+whenLauncherGone(() => stop.abort("SIGTERM"));
+
+try {
+  process.exitCode = await dev();
+} catch (error) {
+  if (!stopped.aborted) {
+    complain(error);
+    process.exitCode = 1;
+  }
+}
+if (stopped.aborted) say("\nStopped. Your data is kept.");
+// A request to the app may still be waiting for its timeout.
+process.stdout.write("", () => process.exit());
+
+async function dev(): Promise<number> {
+  const project = projectOf();
+  const command = appCommand(passedOn, options.port);
+  makeDataDir(dataDir);
+  checkDataFolder(dataDir);
+  const lock = await tryLockFolder(join(dataDir, "app"));
+  if (lock === null) {
+    const url = readApp(dataDir)?.url;
+    const where = url === undefined ? "" : ` at ${new URL(url).origin}`;
+    throw new Error(`dev is already running in this project${where}. Stop it with Ctrl-C first.`);
+  }
+  try {
+    if (command.isWrangler) await expectFreePort(command, project);
+    const sources = readSources(project.dir);
+    const requested = STORES.filter((store) => options.with?.split(",").includes(store));
+    const file = variablesFile(project.dir, passedOn);
+    const environment = await openEnvironment({
+      project,
+      file,
+      dataDir,
+      stores: [...neededStores(sources, project.config), ...requested],
+      isSingleDatabase: options["single-database"],
+      redisPort: options["redis-port"],
+      typed,
+      stopped,
+      say,
+    });
+    try {
+      throwIfStopped(stopped);
+      const paths = options.mount === null ? mountPaths(sources) : [options.mount];
+      return await runApp(command, { environment, paths, variablesPath: file.path });
+    } finally {
+      removeApp(dataDir);
+      await environment.close();
+    }
+  } finally {
+    await lock.release();
+  }
+}
+
+function projectOf(): Project {
+  const path = optionOf(passedOn, "--config", "-c") ?? "";
+  if (/\.(?:toml|jsonc?)$/.test(path) && existsSync(path)) return readProject(path);
+  const project = findProject();
+  if (project !== null) return project;
+  // Another command may configure its Worker in a different way.
+  if (passedOn.length > 0) return { dir: process.cwd(), config: "" };
+  throw new Error(
+    `There is no Wrangler configuration in ${process.cwd()}. Run this in your Worker's folder, or create a Worker with the init command. To run the ready-made service, use ${commandText("start")}.`,
+  );
+}
+
+/** Without a fixed port, Wrangler picks a free one itself. */
+async function expectFreePort({ args }: AppCommand, project: Project): Promise<void> {
+  const port = Number(optionOf(args, "--port") ?? configuredPort(project) ?? 0);
+  if (!port || !(await isTaken(port))) return;
+  let free = port + 1;
+  while (free < port + FREE_PORT_TRIES && (await isTaken(free))) free += 1;
+  const example = passedOn.some((one) => one.startsWith("--port"))
+    ? `--port ${free}`
+    : suggestCommand(typed, { port: free });
+  throw new Error(
+    `Port ${port} (the app) is in use. Stop the program that uses it, or choose another: ${example}`,
+  );
+}
+
+interface AppRun {
+  readonly environment: AppEnvironment;
+  /** Where the tooling mount may be. */
+  readonly paths: readonly string[];
+  readonly variablesPath: string;
+}
+
+/** Resolves with the exit code for this process, once the command and its children have ended. */
+async function runApp(
+  command: AppCommand,
+  { environment, paths, variablesPath }: AppRun,
+): Promise<number> {
+  const { key, variables } = environment;
+  const ended = new AbortController();
+  const announce = async (origin: string) => {
+    clearTimeout(hint);
+    const { app, problem } = await findMount({ origin, paths, key, stopped: ended.signal });
+    const { link } = await startConsole(app);
+    if (ended.signal.aborted || stopped.aborted) return;
+    writeApp(dataDir, app);
+    say(
+      appSummary({
+        origin,
+        app,
+        consoleLink: link,
+        mountProblem: problem,
+        variables,
+        variablesPath,
+        dataDir,
+      }),
+    );
+  };
+  const watch = urlWatcher((origin) => void announce(origin).catch(complain));
+  const hint = setTimeout(
+    () =>
+      say(
+        "The command has not printed a URL yet, so there is no console. If it never does, pass its port with --port.",
+      ),
+    URL_HINT_AFTER_MS,
+  );
+  const port = command.isWrangler ? null : options.port;
+  if (port !== null) watch(`Ready on http://localhost:${port}\n`);
+  const exitCode = await runCommand({
+    ...command,
+    env: {
+      // Its output passes through this process, so it does not see the terminal.
+      ...(process.stdout.isTTY && process.stdout.hasColors() ? { FORCE_COLOR: "1" } : {}),
+      ...process.env,
+      ...variables,
+      ...(port === null ? {} : { PORT: String(port) }),
+    },
+    stopped,
+    say: complain,
+    onOutput: (text) => {
+      process.stdout.write(text);
+      watch(text);
+    },
+  });
+  ended.abort();
+  clearTimeout(hint);
+  if (stopped.aborted) return 0;
+  if (exitCode !== 0)
+    complain(
+      `The app's command exited with code ${exitCode}, so everything was stopped. Your data is kept.`,
+    );
+  return exitCode;
+}

@@ -1,0 +1,35 @@
+/** @module How Postgres and neon-http are started. Importing this module needs the Postgres packages. */
+import { join } from "node:path";
+import { builtInServer } from "../neon-http/built-in/server.ts";
+import type { NeonHttpConfig } from "../neon-http/main.ts";
+import { LEAN_MALLOC, type NodePlanSettings, nodeChild } from "./node-processes.ts";
+import { sqlPort } from "./ports.ts";
+import type { ProcessPlan } from "./processes/managed-process.ts";
+
+export interface PostgresPlans {
+  readonly server: ProcessPlan | null;
+  readonly neonHttp: ProcessPlan;
+}
+
+/** The built-in server, unless `LOCAL_POSTGRES_URL` names another one, and neon-http. */
+export function postgresPlans(settings: NodePlanSettings): PostgresPlans {
+  const { bases, secrets } = settings.around;
+  const { LOCAL_POSTGRES_URL = "" } = process.env;
+  const main = { user: "local", database: "local" };
+  const folder = join(settings.dataDir, "postgres");
+  const server = LOCAL_POSTGRES_URL === "" ? builtInServer({ folder, main }) : null;
+  const config: NeonHttpConfig = {
+    port: sqlPort(bases.redisPort),
+    password: secrets.postgresPassword,
+    server: server === null ? LOCAL_POSTGRES_URL : { socketFolder: server.socketFolder, main },
+  };
+  const env = { ...LEAN_MALLOC, NEON_HTTP: JSON.stringify(config) };
+  return {
+    server: server && { ...server.plan, partOf: "postgres" },
+    neonHttp: {
+      id: "postgres",
+      kind: "postgres",
+      launch: () => nodeChild(settings, "local/neon-http/main", env),
+    },
+  };
+}
