@@ -29,10 +29,10 @@ export function distanceText(results: Results, id: string | null): string {
 export function distanceNote({ patterns, isDeployment }: Results): string {
   const counted = patterns.some(({ roundTrips }) => roundTrips?.isLowerBound)
     ? "Round trips: sequential calls to stores per request. This run did not count Durable Objects, hence ≥."
-    : "Round trips: measured sequential calls to stores and Durable Objects per request, in a warm Worker, without rate-limited requests.";
+    : "Round trips: sequential calls to stores and Durable Objects per request, measured in a warm Worker, excluding 429s.";
   return isDeployment
     ? counted
-    : `${counted} Calculated, not measured: the mean time plus round trips × distance.`;
+    : `${counted} Calculated, not measured: the mean time plus ${DISTANCES_MS.join(" or ")} ms for each round trip.`;
 }
 
 function timesText({ response: [lightest], roundTrips }: PatternResult): string | null {

@@ -9,7 +9,6 @@ import { promisify } from "node:util";
 import { type Progress, progressLine } from "../../local/command/progress-line.ts";
 import { throwIfStopped } from "../../local/command/stop-signals.ts";
 import { disturbedPart } from "../checks/check-session.ts";
-import type { DiscoveredJourney } from "../plan/discover.ts";
 import { drive, type PlannedSession, type WantedLoad } from "../plan/plan.ts";
 import { needsMeasuring } from "../plan/resume.ts";
 import { TIERS } from "../protocol/tiers.ts";

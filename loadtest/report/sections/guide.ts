@@ -61,7 +61,7 @@ const CAUTIONS = [
   "Set up the alert described in docs/operations.md.",
 ];
 
-export function guideSections(guide: Guide): Markup[] {
+export function guideSections(guide: Guide): (Markup | null)[] {
   const { patterns } = guide.results;
   const survivor = guide.jobs.find(({ id }) => id === "survival")?.take ?? "quorum-consistency";
   const failed = (id: string): Child =>
@@ -92,18 +92,20 @@ export function guideSections(guide: Guide): Markup[] {
   ]);
   const watch = guide.watch.map(({ metric, alarm }) => [element("code", {}, metric), ` ${alarm}`]);
   return [
-    section(
-      "alternatives",
-      "General-purpose key-value patterns",
-      paragraph(
-        `coordinator-ring and quorum-consistency survive the loss of a database only with ${DATABASES}.`,
-      ),
-      table(
-        null,
-        ["Pattern", "Guarantee", "When a node fails", ...figureNames(patterns).map(number)],
-        stores,
-      ),
-    ),
+    stores.length === 0
+      ? null
+      : section(
+          "alternatives",
+          "General-purpose key-value patterns",
+          paragraph(
+            `coordinator-ring and quorum-consistency survive the loss of a database only with ${DATABASES}.`,
+          ),
+          table(
+            null,
+            ["Pattern", "Guarantee", "When a node fails", ...figureNames(patterns).map(number)],
+            stores,
+          ),
+        ),
     section(
       "needs",
       "What matters most to you?",

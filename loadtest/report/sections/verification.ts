@@ -36,7 +36,7 @@ export const reliabilitySection = ({ reliability }: Guide): Markup =>
   details(
     "Ranking by reliability",
     paragraph(
-      "Patterns share a rank if their errors could be due to chance. The last column is from the torture command: the longest wait for a write while nodes were killed. That is the easy case: a node that hangs is noticed later.",
+      "Patterns share a rank if their errors could be due to chance. The last column comes from the torture command: the longest wait for a write while nodes were killed. A node that hangs takes longer to detect.",
     ),
     table(
       null,
