@@ -319,6 +319,13 @@ describe("the statements of one tick", () => {
     expect(await together(casts("1", "2"))).toEqual(["1", "2", 3]);
   });
 
+  it("all fail if the response is lost, and ignore a duplicate", async ({ expect }) => {
+    inject({ kind: "drop-response", count: 1 });
+    expect(await together(casts("1", "2"))).toEqual([null, null, 1]);
+    inject({ kind: "duplicate", count: 1, delayMs: 1 });
+    expect(await together(casts("1", "2"))).toEqual(["1", "2", 1]);
+  });
+
   it("are not sent again after an error that applies to all of them", async ({ expect }) => {
     const missing = ["SELECT $1 FROM missing", "1"] as const;
     expect(await together([missing, missing])).toEqual(["42P01", "42P01", 1]);
