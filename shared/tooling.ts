@@ -11,6 +11,8 @@ export const MANIFEST_PATH = "/tooling";
 /** What a mount serves, and what the caller's API key may do there. */
 export interface Manifest {
   readonly patterns: readonly PatternId[];
+  /** Of this package, as the Worker has bundled it. */
+  readonly version: string;
   readonly instance: string;
   readonly tenant: string;
   readonly scopes: readonly KeyScope[];

@@ -1,6 +1,7 @@
 import type { Context } from "hono";
 import type { PatternId } from "../../shared/patterns.ts";
 import type { Manifest } from "../../shared/tooling.ts";
+import { VERSION } from "../../shared/version.ts";
 import type { AppEnv } from "../http/app-env.ts";
 import { callerByKey } from "../http/hono-routes.ts";
 import { Refusal } from "../http/problems/problem.ts";
@@ -13,6 +14,7 @@ export function manifestResponse(c: Context<AppEnv>, patterns: readonly PatternI
   const { instance, isWithoutRedis, faults } = c.get("deps").config;
   const manifest: Manifest = {
     patterns,
+    version: VERSION,
     instance,
     tenant: caller.tenant,
     scopes: [...caller.scopes],

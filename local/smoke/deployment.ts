@@ -32,13 +32,13 @@ export async function inspectDeployment(address: Address): Promise<Deployment> {
   }
 }
 
-function describeMount(url: string, { patterns, databases }: Manifest): Deployment {
+function describeMount(url: string, { patterns, version, databases }: Manifest): Deployment {
   const isSet = { Redis: databases.redis, Postgres: databases.postgres };
   return {
     url,
     patterns,
     missing: DATABASES.filter((database) => !isSet[database]),
-    facts: { "tooling mount": patterns.join(", ") },
+    facts: { version, "tooling mount": patterns.join(", ") },
   };
 }
 

@@ -58,6 +58,7 @@ export function Data({ kv }: DataProps) {
       title="Policies"
       about="Choose a policy to see which keys are limited, and the usage of any key."
       load={load}
+      headingOf={(name) => name.split(" ", 1).join("")}
       entries={({ entries }) => entries}
     >
       {opened}

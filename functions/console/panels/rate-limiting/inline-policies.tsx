@@ -22,20 +22,23 @@ type Caller = NonNullable<
 
 /** Several policies can have one name, such as one per plan, so the entry's name has all settings. */
 export function entryOf({ policy, unknown }: Listed): Entry {
-  const limit = unknown === "limit" ? "?" : policy.limit;
   const hasBurst = "burst" in policy && policy.burst !== policy.limit;
-  const preview = `${limit} ${windowOf(policy)}${hasBurst ? `, burst ${policy.burst}` : ""}`;
+  const preview = `${limitOf(policy, unknown)}${hasBurst ? `, burst ${policy.burst}` : ""}`;
   return { name: `${policy.name} (${policy.algorithm}, ${preview})`, label: policy.name, preview };
 }
 
-function windowOf(policy: Policy): string {
-  return spanOf({ windowMs: 0, ...policy });
+function limitOf(policy: Policy, unknown: Listed["unknown"]): string {
+  if (policy.algorithm !== "quota") {
+    return unknown ? `window of ${duration(policy.windowMs)}` : `${policy.limit} ${spanOf(policy)}`;
+  }
+  return `${policy.limit} a ${policy.period}${unknown ? "" : ` (${policy.timeZone})`}`;
 }
 
 export function InlinePolicy({ kv, listed }: Kv & { readonly listed: Listed }) {
   const entered = useSignal<Policy | null>(null);
   const policy = entered.value ?? listed.policy;
-  const isLimitKnown = listed.unknown !== "limit" || entered.value !== null;
+  const unknown = entered.value === null ? listed.unknown : undefined;
+  const isLimitKnown = unknown !== "limit";
   /** The service validates the entry. */
   const enter = async (changed: Policy) => {
     const answer = await kv.request(`POST ${LIMITER}/usage`, {
@@ -48,7 +51,7 @@ export function InlinePolicy({ kv, listed }: Kv & { readonly listed: Listed }) {
     <>
       <Facts
         of={{
-          "Limit per caller": `${isLimitKnown ? policy.limit : "Unknown"} ${windowOf(policy)}`,
+          "Limit per caller": `${isLimitKnown ? "" : "unknown, "}${limitOf(policy, unknown)}`,
           Algorithm: policy.algorithm,
           "Defined in": "your code",
         }}

@@ -43,6 +43,8 @@ export interface BrowserProps<Page> {
   readonly opensAnyName?: boolean;
   /** Listing takes many commands, or sets nodes up. In a deployed service's own console, it waits until somebody searches. */
   readonly isCostly?: boolean;
+  /** The heading of the open one. Default: its name. */
+  readonly headingOf?: (name: string) => string;
   /** Buttons above the list. */
   readonly tools?: ComponentChildren;
   /** What is shown of the open one. */
@@ -145,7 +147,7 @@ export function Browser<Page extends object>(props: BrowserProps<Page>) {
             ← {title}
           </a>
           <div class="top">
-            <Name>{open}</Name>
+            <Name>{props.headingOf?.(open) ?? open}</Name>
             {outer === null && !isViewer && (
               <button type="button" class="action" onClick={refresh}>
                 Refresh
