@@ -93,8 +93,11 @@ const RULES: readonly Rule[] = [
     reason:
       "whoever imports one pattern gets nothing of the others; what two of them need is in shared/",
     broken: perFile(
-      // `functions/direct/` and `functions/monitoring/` join them all.
-      (path) => isCode(path) && !["direct", "monitoring"].includes(patternOf(path) ?? "direct"),
+      // `functions/direct/` and `functions/monitoring/` join them all, and so do the tests of `functions/tooling/`.
+      (path) =>
+        isCode(path) &&
+        !path.startsWith("functions/tooling/test/") &&
+        !["direct", "monitoring"].includes(patternOf(path) ?? "direct"),
       ({ path, text }) => {
         const others = PATTERN_IDS.filter((id) => id !== patternOf(path));
         return others.find((id) => new RegExp(`from "[^"]*/${id}/`).test(text)) ?? null;

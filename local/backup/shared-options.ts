@@ -10,10 +10,10 @@ import {
   ServiceNotFoundError,
   TARGET_HELP,
 } from "../command/find-service.ts";
+import { findTarget, type Target, TargetError } from "../command/find-target.ts";
 import { commandText } from "../command/install-location.ts";
 import { progressLine } from "../command/progress-line.ts";
 import { onStopSignal } from "../command/stop-signals.ts";
-import { findTarget, type Target, TargetError } from "../target.ts";
 import type { Copy } from "./export-file.ts";
 import { type Backup, type Ended, notServed } from "./full-backup.ts";
 import { isTooOld, ServiceFailed } from "./pattern-adapter.ts";

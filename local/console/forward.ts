@@ -1,7 +1,7 @@
 /** @module Forwards one API call of the console's page to the Worker, with the API key in place of the page's token. */
 import type { IncomingMessage } from "node:http";
 import { buffer } from "node:stream/consumers";
-import { type Target, unreachable } from "../target.ts";
+import { type Target, unreachable } from "../command/find-target.ts";
 
 export interface Reply {
   readonly status: number;
@@ -11,18 +11,19 @@ export interface Reply {
 
 interface Forwarding {
   readonly target: Target;
+  readonly tenant: string | undefined;
   /** Below the target's base URL, with the query. */
   readonly path: string;
   readonly signal: AbortSignal;
 }
 
 /** Cookies cross in neither direction: browsers share them between all ports of localhost. */
-const REQUEST_HEADERS = /^(?:content-type|idempotency-key|if-match|if-none-match|kv-.*)$/;
+const REQUEST_HEADERS = /^(?:content-type|idempotency-key|if-match|if-none-match|kv-(?!tenant).*)$/;
 const RESPONSE_HEADERS = /^(?:age|content-type|etag|idempotency-replayed|retry-after|kv-.*)$/;
 
 export async function forward(
   request: IncomingMessage,
-  { target, path, signal }: Forwarding,
+  { target, tenant, path, signal }: Forwarding,
 ): Promise<Reply> {
   // Parsing resolves `..`, which would otherwise take the key to the app's own routes.
   const url = new URL(target.url + path).href;
@@ -37,7 +38,11 @@ export async function forward(
   try {
     const response = await fetch(url, {
       method,
-      headers: { ...Object.fromEntries(headers), Authorization: `Bearer ${target.key}` },
+      headers: {
+        ...Object.fromEntries(headers),
+        ...(tenant !== undefined && { "Kv-Tenant": tenant }),
+        Authorization: `Bearer ${target.key}`,
+      },
       body: body.length === 0 ? null : body,
       redirect: "manual",
       signal,

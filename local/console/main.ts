@@ -3,11 +3,12 @@
  * The `console` command: opens the console's data views on a Worker with the tooling mount, or on the service. It imports no
  * package, so that the installed package runs it without installing anything.
  */
+import { PLAIN_NAME, PLAIN_NAME_RULE } from "../../shared/kernel/name-rule.ts";
 import { readCommandLine } from "../command/command-line.ts";
 import { findService, ServiceNotFoundError, TARGET_HELP } from "../command/find-service.ts";
+import { findTarget, TargetError } from "../command/find-target.ts";
 import { commandText } from "../command/install-location.ts";
 import { onStopSignal } from "../command/stop-signals.ts";
-import { findTarget, TargetError } from "../target.ts";
 import { startConsole } from "./server.ts";
 
 const EXIT = { failed: 1, usage: 2 } as const;
@@ -26,6 +27,12 @@ const { options } = readCommandLine({
       value: "KEY",
       help: "its API key (default: the environment variable KV_KEY)",
     },
+    tenant: {
+      kind: "text",
+      value: "NAME",
+      help: "a tenant other than the API key's own. Needs the operator scope",
+      problem: (name) => (PLAIN_NAME.test(name) ? null : PLAIN_NAME_RULE),
+    },
     port: {
       kind: "number",
       value: "PORT",
@@ -41,7 +48,11 @@ Exit code: 0 stopped, ${EXIT.failed} the Worker or the port cannot be used, ${EX
 
 try {
   const target = await findTarget(findService(options));
-  const { link, close } = await startConsole({ ...target, port: options.port ?? undefined });
+  const { link, close } = await startConsole({
+    ...target,
+    port: options.port ?? undefined,
+    tenant: options.tenant ?? undefined,
+  });
   onStopSignal(() => void close());
   const served = target.mount === null ? "the full service" : target.patterns.join(", ");
   process.stdout.write(

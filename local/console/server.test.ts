@@ -3,7 +3,7 @@ import { createServer, type IncomingMessage, request } from "node:http";
 import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
 import { beforeAll, describe, it } from "vitest";
-import { findTarget } from "../target.ts";
+import { findTarget } from "../command/find-target.ts";
 import { startConsole } from "./server.ts";
 
 const key = "the-api-key";
@@ -30,7 +30,7 @@ let signedIn: Record<string, string>;
 beforeAll(async () => {
   await once(worker.listen(0, "127.0.0.1"), "listening");
   url = `http://127.0.0.1:${(worker.address() as AddressInfo).port}`;
-  const running = await startConsole({ url, key });
+  const running = await startConsole({ url, key, tenant: "shop" });
   link = new URL(running.link);
   signedIn = { Authorization: `Bearer ${link.hash.slice("#key=".length)}` };
   return async () => {
@@ -66,6 +66,13 @@ describe("the console's server", () => {
       undefined,
       undefined,
     ]);
+  });
+
+  it("works in the tenant that it was started with, whatever the page sends", async ({
+    expect,
+  }) => {
+    await get(BOARDS, { ...signedIn, "Kv-Tenant": "other" });
+    expect(received.at(-1)?.headers["kv-tenant"]).toBe("shop");
   });
 
   it("forwards nothing for another page, without the token, or outside the mount", async ({

@@ -11,13 +11,15 @@ import { once } from "node:events";
 import { createServer, type IncomingMessage } from "node:http";
 import type { AddressInfo } from "node:net";
 import { CONSOLE_API_PATH, CONSOLE_TARGET_PATH, type ConsoleTarget } from "../../shared/tooling.ts";
-import { type Address, findTarget, type Target, TargetError } from "../target.ts";
+import { type Address, findTarget, type Target, TargetError } from "../command/find-target.ts";
 import { forward, problem, type Reply } from "./forward.ts";
 import { loadPages } from "./pages.ts";
 
 export interface ConsoleOptions extends Address {
   /** Default: any free port. */
   readonly port?: number | undefined;
+  /** Default: the API key's own. Any other needs the `operator` scope. */
+  readonly tenant?: string | undefined;
 }
 
 export interface RunningConsole {
@@ -44,6 +46,7 @@ const SECURITY_HEADERS = {
 /** Does not contact the Worker until the page is opened, so the Worker may start later. */
 export async function startConsole({
   port = 0,
+  tenant,
   ...address
 }: ConsoleOptions): Promise<RunningConsole> {
   const pages = await loadPages();
@@ -64,13 +67,19 @@ export async function startConsole({
     if (path === CONSOLE_TARGET_PATH) {
       // Again for each page load: the Worker may have gained a pattern.
       target = await findTarget(address);
-      const { url, patterns, mount } = target;
+      const { url, patterns } = target;
+      const mount = target.mount && { ...target.mount, tenant: tenant ?? target.mount.tenant };
       const body = JSON.stringify({ url, patterns, mount } satisfies ConsoleTarget);
       return { status: 200, headers: { "Content-Type": "application/json" }, body };
     }
     if (!path.startsWith(`${CONSOLE_API_PATH}/`)) return problem(404, "not_found", "Not found.");
     target ??= await findTarget(address);
-    return await forward(request, { target, path: path.slice(CONSOLE_API_PATH.length), signal });
+    return await forward(request, {
+      target,
+      tenant,
+      path: path.slice(CONSOLE_API_PATH.length),
+      signal,
+    });
   }
 
   const server = createServer(async (request, response) => {

@@ -1,7 +1,7 @@
 /** @module Waits for the app that `dev` has started, and finds its tooling mount. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { TOOLING_PATH } from "../../shared/tooling.ts";
-import { findTarget, TargetError } from "../target.ts";
+import { findTarget, TargetError } from "../command/find-target.ts";
 import type { RunningApp } from "./app-file.ts";
 
 /** Some servers announce their URL before they listen, or compile on the first request. */

@@ -2,7 +2,7 @@
 import { createClient } from "../../shared/client/index.ts";
 import type { PatternId } from "../../shared/patterns.ts";
 import type { Manifest } from "../../shared/tooling.ts";
-import { type Address, findTarget, TargetError } from "../target.ts";
+import { type Address, findTarget, TargetError } from "../command/find-target.ts";
 import type { Database } from "./checks/check.ts";
 
 const DATABASES: readonly Database[] = ["Redis", "Postgres"];

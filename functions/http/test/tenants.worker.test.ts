@@ -86,13 +86,14 @@ const isReadiness = ({ operationId }: Operation) => operationId === "service.rea
 const idsOf = (answers: readonly ExampleAnswer[]) =>
   answers.map(({ operation }) => operation.operationId);
 
-/** The state of nodes, which can change at any time. */
-const OF_NODES = /\.(?:events|get-shards|locate|partitions|replicas|ring)$/;
+/** The state of nodes and what is about to expire, which can change at any time. */
+const VOLATILE =
+  /\.(?:events|get-shards|limiter-policies|list-loaded|locate|partitions|replicas|ring)$/;
 
 /** What a tenant reads, by operation. */
 async function readingsOf(fetch: Fetch, key: string): Promise<ReadonlyMap<string, string>> {
   const only = (operation: Operation, method: string) =>
-    method === "get" && scopeOf(operation) === "read" && !OF_NODES.test(operation.operationId);
+    method === "get" && scopeOf(operation) === "read" && !VOLATILE.test(operation.operationId);
   const answers = await tryExamples({ fetch, key, only });
   return new Map(
     answers.map(({ operation, status, text }) => [operation.operationId, `${status} ${text}`]),

@@ -3,8 +3,8 @@
  * Finds the API behind `--target`: the tooling mount of a user's Worker, or the full service. It imports no package, so that
  * the installed package runs it without installing anything.
  */
-import { PATTERNS, type PatternId } from "../shared/patterns.ts";
-import { MANIFEST_PATH, type Manifest, TOOLING_PATH } from "../shared/tooling.ts";
+import { PATTERNS, type PatternId } from "../../shared/patterns.ts";
+import { MANIFEST_PATH, type Manifest, TOOLING_PATH } from "../../shared/tooling.ts";
 
 export interface Address {
   /** A Worker's URL, the full URL of its tooling mount, or the URL of the service. */
