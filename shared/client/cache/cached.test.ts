@@ -52,6 +52,14 @@ describe("`cached`", () => {
     }
   });
 
+  it("keeps no copy of a value whose TTL an older service does not report", async ({ expect }) => {
+    const scope = { name: () => "older", clock: () => 0 };
+    for (const value of [1, 2]) {
+      const { request } = answering(refusal("bad_query"), { data: { value } });
+      expect(await cached(request, "a", () => 0, { maxStaleMs: 1_000 }, scope)).toBe(value);
+    }
+  });
+
   it("keeps nothing as an answer: `undefined` and `null`", async ({ expect }) => {
     for (const value of [undefined, null]) {
       const { request, sent } = answering(GRANTED, STORED);
