@@ -32,12 +32,12 @@ async function failureOf(call: Promise<unknown>) {
 }
 
 describe("a submit", () => {
-  it("is reported as not applied when the board could not be read", async ({ expect }) => {
+  it("has an unknown outcome in a cold isolate too, whose first request is the write", async ({ expect }) => {
     const board = await warmBoard();
     redis.faults.add({ target: "main", kind: "refuse" });
     const cold = createCalls(fixture.another());
     const failure = await failureOf(cold.submit(board, [["ann", 5]], { deadlineMs: 400 }));
-    expect(failure).toMatchObject({ outcome: "not_applied" });
+    expect(failure).toMatchObject({ outcome: "unknown" });
   });
 });
 
