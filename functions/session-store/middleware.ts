@@ -11,7 +11,7 @@ import { joinHeaders } from "../http/hono/raw-response-headers.ts";
 import type { SessionAccess } from "./context.ts";
 import { setCookie } from "./cookie.ts";
 import { CurrentSession } from "./current-session.ts";
-import { envAccess } from "./http/env-context.ts";
+import { envAccess, sessionDeadlines } from "./http/env-context.ts";
 import { refuseAfter, refuseBefore } from "./http/middleware-problems.ts";
 import {
   admittedOrigins,
@@ -36,6 +36,11 @@ export interface SessionOptions<E extends SessionEnv> {
    * own deadline.
    */
   readonly access?: ((c: Context<E>) => SessionAccess) | undefined;
+  /**
+   * How long each read or write of the session may take, including retries, before the response is 503. From 200 to 10,000 ms.
+   * Default: 2 s. Within it, each attempt's timeout follows the round-trip time to Redis. A custom `access` sets its own deadline.
+   */
+  readonly deadlineMs?: number | undefined;
   /**
    * Origins whose pages may send state-changing requests, besides the app's own. They may also sign in with `adopt`
    * in the routes behind this middleware. Default: `SESSION_ORIGINS` in `env`. In Node behind a proxy that terminates TLS, list the
@@ -140,13 +145,15 @@ export function session<E extends SessionEnv>(
   const accessOf: (c: Context<E>) => SessionAccess = options.access ?? envAccess;
   // Not `accessOf`: each copy of the package has its own `envAccess`.
   const source = options.access ?? "env";
-  const { origins, optional } = options;
+  const { origins, optional, deadlineMs } = options;
+  checkDeadline(options);
   const letPass: SessionOptions<E>["onNoSession"] = (_, next) => next();
   const onNoSession = options.onNoSession ?? (optional === true ? letPass : undefined);
   checkCallbacks(options, ["access", "onNoSession"]);
   const serve = async (c: Context<E>, next: Next): Promise<void> => {
     if (!isFromPageOf(c, origins)) return refuseBefore(c, "bad_origin");
     admittedOrigins.set(c, origins);
+    if (deadlineMs !== undefined) sessionDeadlines.set(c, deadlineMs);
     // A `session()` around this one has read the session, and will store it. One with other stores has another session.
     if (currentSessions.get(c) && readWith.get(c) === source) return await next();
     readWith.set(c, source);
@@ -176,6 +183,26 @@ export function session<E extends SessionEnv>(
     setCurrent(c, outer.current);
     readWith.set(c, outer.access);
   };
+}
+
+/** A write expires 100 ms before its deadline, so a shorter one would leave it almost no time. */
+const DEADLINE_MS_MIN = 200;
+const DEADLINE_MS_MAX = 10_000;
+
+function checkDeadline({ deadlineMs, access }: { deadlineMs?: unknown; access?: unknown }): void {
+  if (deadlineMs === undefined) return;
+  if (access !== undefined) {
+    throw new TypeError("`deadlineMs` has no effect with `access`, which sets its own deadline");
+  }
+  if (
+    typeof deadlineMs === "number" &&
+    deadlineMs >= DEADLINE_MS_MIN &&
+    deadlineMs <= DEADLINE_MS_MAX
+  )
+    return;
+  throw new RangeError(
+    `\`deadlineMs\` must be a number from ${DEADLINE_MS_MIN} to ${DEADLINE_MS_MAX}, not ${String(deadlineMs)}`,
+  );
 }
 
 /**

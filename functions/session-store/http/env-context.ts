@@ -6,6 +6,7 @@ import {
   type WorkerEnv,
 } from "../../../shared/config/read-binding.ts";
 import { SESSION_SECRETS, type SessionSecret } from "../../../shared/config/session-secrets.ts";
+import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
 import { executionContextOf } from "../../http/hono/execution-context.ts";
 import { watcher } from "../../http/hono/monitoring-hook.ts";
 import { NotConfigured } from "../../http/problems/not-configured.ts";
@@ -14,10 +15,16 @@ import { newId } from "../../runtime/new-id.ts";
 import type { SessionAccess } from "../context.ts";
 import { SESSION_POLICY } from "../lifetime-policy.ts";
 
-/** The longest time that a request waits for its session. */
+/** The longest time that a request waits for its session, unless `session()` sets another. */
 const DEADLINE_MS = 2_000;
 /** How long work after the reply may take; the platform ends it after 30 s. */
 const AFTER_REPLY_MS = 10_000;
+
+/** The `deadlineMs` of the `session()` that a request has passed through. It applies to a sign-in behind it too. */
+export const sessionDeadlines: WeakMap<Context, number> = /* @__PURE__ */ isolateWide(
+  "session-deadlines@1",
+  () => new WeakMap<Context, number>(),
+);
 
 /**
  * The sessions of a Worker, from the bindings in its `env`: `UPSTASH_REDIS_REST_URL`, `UPSTASH_REDIS_REST_TOKEN`,
@@ -38,7 +45,7 @@ function accessOf(c: Context): SessionAccess {
   const env: WorkerEnv = c.env ?? {};
   const { instance, forWork } = appRedis(env);
   return {
-    ...forWork(DEADLINE_MS),
+    ...forWork(Math.ceil(sessionDeadlines.get(c) ?? DEADLINE_MS)),
     instance,
     secrets: secretsOf(env),
     policy: SESSION_POLICY,
