@@ -6,19 +6,29 @@
  * result.
  */
 import { DurableObject } from "cloudflare:workers";
+import { exportedNamespace } from "../../shared/config/exported-objects.ts";
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";
 import type {
   CallOf,
+  GuessedStep,
   ReplyOf,
   StepName,
+  VerifiedReply,
 } from "../../shared/protocols/rate-limiting/store-operations.ts";
 import { needsNoBinding } from "../binding-fallback.ts";
 import { wakeBy } from "../set-alarm.ts";
+import { type Run, runIfExpected } from "./expected-policy.ts";
 import { STEPS } from "./operations.ts";
 import { createRows, Rows, sweep } from "./rows.ts";
 
 /** How long after a write old rows are deleted. A deletion costs a written row, which a caller who comes back before saves. */
 const SWEEP_AFTER_MS = 3_600_000;
+
+const BINDING = "LIMIT_COUNTER";
+
+interface Peers {
+  getByName(name: string): { readonly run: Run };
+}
 
 needsNoBinding("LimitCounter");
 
@@ -40,6 +50,22 @@ export class LimitCounter extends DurableObject<WorkerEnv> {
       this.#isSweepPlanned = true;
     }
     return reply;
+  }
+
+  /**
+   * Runs a check by a guessed policy. The policies are in another object, which is usually much closer to this one than to the
+   * Worker. Null if this object cannot reach its peers.
+   */
+  async runIfExpected<Name extends StepName>(
+    guessed: GuessedStep<Name>,
+  ): Promise<VerifiedReply<Name> | null> {
+    const peers: Peers | undefined =
+      exportedNamespace<Peers>(BINDING) ?? Reflect.get(this.env, BINDING);
+    if (peers === undefined) return null;
+    return await runIfExpected(guessed, {
+      policies: (step, call) => peers.getByName(guessed.policiesObject).run(step, call),
+      counts: (step, call) => this.run(step, call),
+    });
   }
 
   /** After the last write it rings an hour later, and again when the last row is over. */

@@ -2,9 +2,9 @@
  * @module
  * Caches the checks that this isolate has rejected, so that a flood of them costs no round trip.
  *
- * It rejects from memory only if the algorithm says exactly when the check may pass, only until then, and at most for
+ * It rejects from memory only if the store has said exactly when the check may pass, only until then, and at most for
  * `BLOCKED_MS_MAX`, so that changes from other isolates soon take effect. A cached rejection also holds for a higher
- * cost, which gets its own retry delay. It does not hold for a newer policy, for other limits of the same revision
+ * cost, if that cost's retry delay follows from it. It does not hold for a newer policy, for other limits of the same revision
  * (another plan), or after this isolate has changed the usage.
  */
 import {
@@ -17,6 +17,7 @@ import { shortHash } from "../../shared/kernel/short-hash.ts";
 import type { CheckResult, Judged } from "./decision.ts";
 import { retryAfterMsOf } from "./decision.ts";
 import { isGcra, type Policy } from "./policy.ts";
+import type { LimitSpace } from "./redis/keys.ts";
 
 const BLOCKED_MS_MAX = 1_000;
 
@@ -54,10 +55,10 @@ export function memoryKey(levels: readonly string[]): string {
  * Whether this verdict may be remembered. Not if its times come from reservations: a settlement ends those at any moment, and
  * their times say nothing about a higher cost.
  */
-export function saysExactlyWhen({ policy, verdict }: Judged, cost: number): boolean {
+function saysExactlyWhen({ policy, verdict }: Judged, cost: number): boolean {
   const { allowed, resetMs, retryAfterMs } = verdict;
   if (policy.algorithm === "quota") return allowed || retryAfterMs === resetMs;
-  if (!isGcra(policy)) return policy.algorithm === "fixed-window";
+  if (!isGcra(policy)) return true;
   return Math.abs(drainMsOf(cost, policy, resetMs) - retryAfterMs) <= 1;
 }
 
@@ -70,12 +71,39 @@ export function recall(
 ): readonly Judged[] | null {
   const remembered = blocked.get(memoryKey(levels), nowMs);
   if (remembered === undefined) return null;
-  const isOutdated = levels.some((level) => {
-    const change = blocked.get(changeKey(level), nowMs);
-    if (change !== undefined && change.toldAtMs > remembered.sentAtMs) return true;
-    return (corrections.get(changeKey(level), nowMs) ?? -1) >= remembered.sentAtMs;
-  });
-  return isOutdated ? null : stillBlocked(remembered, asked, nowMs);
+  const hasChanged = levels.some(
+    (level) => (blocked.get(changeKey(level), nowMs)?.toldAtMs ?? -1) > remembered.sentAtMs,
+  );
+  if (hasChanged || wasCorrected(blocked, levels, remembered.sentAtMs, nowMs)) return null;
+  return stillBlocked(remembered, asked, nowMs);
+}
+
+/** Whether a rejection may be cached. */
+export function isExact({ judged, costs }: Blocked): boolean {
+  return judged.every((one, i) => saysExactlyWhen(one, costs[i] ?? 0));
+}
+
+/** The verdicts for a check that has waited for this rejection, or null if it did not hold when that check arrived. */
+export function sharedRejection(
+  rejection: Blocked,
+  asked: readonly CheckInput[],
+  arrivedAtMs: number,
+): readonly Judged[] | null {
+  const { judged, costs, sentAtMs, toldAtMs } = rejection;
+  const holds = isExact(rejection)
+    ? arrivedAtMs - sentAtMs < Math.min(holdsForMs(judged), BLOCKED_MS_MAX)
+    : arrivedAtMs <= sentAtMs && asked.every(({ cost }, i) => cost === costs[i]);
+  return holds ? stillBlocked({ ...rejection, sentAtMs: toldAtMs }, asked, toldAtMs) : null;
+}
+
+/** A rejection by these says nothing about the retry delay of a higher cost, or about the next window. */
+function isOpaque({ algorithm }: Pick<Policy, "algorithm">): boolean {
+  return algorithm === "sliding-window" || algorithm === "token-bucket";
+}
+
+function holdsForMs(judged: readonly Judged[]): number {
+  const ends = judged.flatMap(({ policy, verdict }) => (isOpaque(policy) ? verdict.resetMs : []));
+  return Math.min(retryAfterMsOf(judged), ...ends);
 }
 
 /**
@@ -88,10 +116,7 @@ export function noteChange(
   nowMs: number,
 ): void {
   blocked.delete(memoryKey(levels));
-  for (const level of levels) {
-    const change = { judged: [], costs: [], revisions: [], sentAtMs: nowMs, toldAtMs: nowMs };
-    blocked.set(changeKey(level), change, nowMs);
-  }
+  for (const level of levels) blocked.set(changeKey(level), markAt(nowMs), nowMs);
 }
 
 /** When levels were last reset or settled. The middleware and `kv.limiter` each have their own cache of rejections. */
@@ -99,9 +124,36 @@ const corrections = /* @__PURE__ */ isolateWide("limiter-corrections@1", () =>
   boundedCache<number>(BLOCKED),
 );
 
-/** Invalidates the rejections by this level in every cache of the isolate. */
-export function noteCorrection(level: string, nowMs: number): void {
-  corrections.set(changeKey(level), nowMs, nowMs);
+/** Notes a reset or a settlement, which invalidates the rejections by this level in every cache that can have one. */
+export function noteCorrection(
+  { blocked, space }: { readonly blocked: BoundedCache<Blocked>; readonly space: LimitSpace },
+  level: string,
+  nowMs: number,
+): void {
+  noteChange(blocked, [level], nowMs);
+  blocked.set(correctionKey(level), markAt(nowMs), nowMs);
+  if (space.isInline) corrections.set(changeKey(level), nowMs, nowMs);
+}
+
+/** Whether this isolate has reset or settled one of these levels at or after `sinceMs`. */
+export function wasCorrected(
+  blocked: BoundedCache<Blocked>,
+  levels: readonly string[],
+  sinceMs: number,
+  nowMs: number,
+): boolean {
+  return levels.some((level) => {
+    const here = blocked.get(correctionKey(level), nowMs)?.toldAtMs ?? -1;
+    return Math.max(here, corrections.get(changeKey(level), nowMs) ?? -1) >= sinceMs;
+  });
+}
+
+function markAt(nowMs: number): Blocked {
+  return { judged: [], costs: [], revisions: [], sentAtMs: nowMs, toldAtMs: nowMs };
+}
+
+function correctionKey(level: string): string {
+  return memoryKey(["corrected", level]);
 }
 
 /** Checks are never remembered under this name, because no level is called `changed`. */
@@ -119,10 +171,11 @@ export function stillBlocked(
     const isCheaper = cost < (costs[i] ?? Number.POSITIVE_INFINITY);
     const newerBy = policy.revision - (revisions[i] ?? 0);
     const isOtherPlan = NUMBERS.some((number) => policy[number] !== judged[i]?.policy[number]);
-    return isCheaper || newerBy > 0 || (newerBy === 0 && isOtherPlan);
+    const isOtherCost = isCheaper || (isOpaque(policy) && cost !== costs[i]);
+    return isOtherCost || newerBy > 0 || (newerBy === 0 && isOtherPlan);
   });
   const goneMs = Math.floor(nowMs - toldAtMs);
-  if (isOther || goneMs < 0 || nowMs - sentAtMs >= retryAfterMsOf(judged)) return null;
+  if (isOther || goneMs < 0 || nowMs - sentAtMs >= holdsForMs(judged)) return null;
   return judged.map(({ policy, verdict }, i) => {
     const later = {
       ...verdict,

@@ -7,25 +7,34 @@
  *
  * 1. A check is sent once. If its response is lost, its cost stays charged, so one unit never admits two requests.
  * 2. Several checks are one decision: all are charged, or none.
- * 3. When all policies are `open`, the store has `OPEN_BUDGET_MS` to respond, and then the check passes. When one is
- *    `closed`, the store has until shortly before the deadline, and then the check fails.
+ * 3. When all policies are `open`, each call to the store gets `OPEN_BUDGET_MS`, or as long as that store needs from here
+ *    (`store-link.ts`), and then the check passes. When one is `closed`, the store has until shortly before the deadline, and
+ *    then the check fails. A configured `timeoutMs` replaces both.
  */
 import { UpstreamError } from "../../shared/kernel/errors.ts";
+import { TIMEOUT_MAX_MS } from "../../shared/kernel/round-trip-time.ts";
+import type { Timeouts } from "../../shared/kernel/store-link.ts";
 import { warnOnce } from "../../shared/kernel/warn-once.ts";
 import type { Hold, Rate } from "../../shared/protocols/rate-limiting/store-operations.ts";
-import { memoryKey, noteChange, recall, saysExactlyWhen } from "./blocked-cache.ts";
-import { type LimiterAccess, timeLeft } from "./context.ts";
+import { keepAlive } from "../runtime/wait-until.ts";
+import { type Blocked, isExact, memoryKey, noteChange, recall } from "./blocked-cache.ts";
+import { type LimiterAccess, timeLeft, WrongGuess } from "./context.ts";
 import type { Judged } from "./decision.ts";
+import { takeTurn } from "./exhausted-keys.ts";
 import { type GcraCheck, judgeGcra, levelOf } from "./gcra.ts";
-import { doubtPolicy, knownPolicies, lastKnownPolicies } from "./policies.ts";
-import { costMax, hasLevels, isGcra, type Policy } from "./policy.ts";
+import { type CarriedPolicy, guessPolicy } from "./guess-policy.ts";
+import { cachedPolicy, doubtPolicy, knownPolicies, lastKnownPolicies } from "./policies.ts";
+import { costMax, hasLevels, type Policy } from "./policy.ts";
 import { judgeWindow, windowPort } from "./windows/windows.ts";
 
-/** How long a decision waits for the store when all policies are `open`. */
+/** How long a call waits for a store nearby when all policies are `open`. */
 export const OPEN_BUDGET_MS = 300;
 
 /** How long before the deadline a decision gives up when a policy is `closed`, so that the reply still arrives. */
 export const REFUSAL_MS = 400;
+
+/** The highest `timeoutMs` that can be configured. With `REFUSAL_MS` it fits into the longest deadline. */
+export const CHECK_TIMEOUT_MS_MAX = 9_000;
 
 /** Checks in one decision. */
 export const CHECKS_MAX = 8;
@@ -53,28 +62,69 @@ export type Undecidable =
   | { readonly kind: "not_reservable"; readonly which: number }
   | { readonly kind: "cost_too_high"; readonly which: number; readonly costMax: number };
 
+export interface CheckOptions {
+  /** Reserves the costs instead of charging them. */
+  readonly hold?: Hold | undefined;
+  /** When the time that the decision may take began. Default: now. */
+  readonly startedAtMs?: number;
+}
+
 /**
- * Decides by stored policies. One round trip while the isolate has them cached, and none while it knows that the check
- * cannot pass yet.
+ * Decides by stored policies. One round trip while the isolate has them cached or can guess the only one, and none while it knows
+ * that the check cannot pass yet.
  *
- * @param hold reserves the costs instead of charging them
- * @throws UpstreamError when the store does not answer, and a policy is `closed` or was never read by this isolate
+ * @returns also `no_such_policy` while a `carried` definition that differs from the stored policy has yet to be stored
+ * @throws UpstreamError when the store does not answer, and a policy is `closed` or unknown to this isolate
  */
 export async function checkNamed(
   access: LimiterAccess,
   named: readonly NamedCheck[],
   hold?: Hold,
+  carried?: CarriedPolicy,
+): Promise<Decision | Undecidable> {
+  const options = { hold, startedAtMs: access.attempts.clock() };
+  const decision =
+    (await checkByGuess(access, named, carried, options)) ??
+    (await checkByStored(access, named, options));
+  return decision.kind === "judged" && !decision.allowed
+    ? (neverPasses(named, decision.judged) ?? decision)
+    : decision;
+}
+
+/** Null if there is no need to guess, or if the guess was wrong. */
+async function checkByGuess(
+  access: LimiterAccess,
+  [only, ...others]: readonly NamedCheck[],
+  carried: CarriedPolicy | undefined,
+  options: CheckOptions,
+): Promise<Decision | Undecidable | null> {
+  if (only === undefined || others.length > 0) return null;
+  const guess = guessPolicy(access, only.policy, carried);
+  if (guess === null) return null;
+  try {
+    const checks = [{ ...only, policy: guess.policy }];
+    const decision = await check({ ...access, store: guess.store }, checks, options);
+    // The stored policy may allow what the guess does not.
+    if (decision.kind === "judged" || decision.kind === "let_pass") return decision;
+  } catch (error) {
+    if (!(error instanceof WrongGuess)) throw error;
+  }
+  return carried?.isStored === false ? { kind: "no_such_policy", which: 0 } : null;
+}
+
+async function checkByStored(
+  access: LimiterAccess,
+  named: readonly NamedCheck[],
+  options: CheckOptions,
 ): Promise<Decision | Undecidable> {
   const names = named.map(({ policy }) => policy);
-  const startedAtMs = access.attempts.clock();
   const last = lastKnownPolicies(access, names).filter((policy) => policy !== undefined);
-  const isKnown = last.length === names.length;
+  const known = last.length === names.length ? last : [];
   let policies: readonly (Policy | null)[];
   try {
-    policies = await knownPolicies(access, names, budgetMs(access, isKnown ? last : []));
+    policies = await knownPolicies(access, names, timeoutsOf(access, known, options));
   } catch (error) {
-    if (error instanceof UpstreamError && isKnown) return onFailure(last, error);
-    throw error;
+    return await onFailure(known, error);
   }
   const checks: Check[] = [];
   for (const [which, { key, cost }] of named.entries()) {
@@ -82,10 +132,7 @@ export async function checkNamed(
     if (!policy) return { kind: "no_such_policy", which };
     checks.push({ policy, key, cost });
   }
-  const decision = await check(access, checks, startedAtMs, hold);
-  return decision.kind === "judged" && !decision.allowed
-    ? (neverPasses(named, decision.judged) ?? decision)
-    : decision;
+  return await check(access, checks, options);
 }
 
 /** The check may have been judged by a newer policy than the cached one, with a smaller burst. */
@@ -97,48 +144,67 @@ function neverPasses(named: readonly NamedCheck[], judged: readonly Judged[]): U
   return null;
 }
 
-/** Decides by the policies given. `startedAtMs` is when the time that the decision may take began. */
+/** Decides by the policies given. */
 export async function check(
   access: LimiterAccess,
   checks: readonly Check[],
-  startedAtMs = access.attempts.clock(),
-  hold?: Hold,
+  options: CheckOptions = {},
 ): Promise<Decision | Undecidable> {
+  const { hold } = options;
   for (const [which, { policy, cost }] of checks.entries()) {
     if (checks.length > 1 && !hasLevels(policy)) return { kind: "not_combinable", which };
     if (hold && !hasLevels(policy)) return { kind: "not_reservable", which };
     const max = costMax(policy);
     if (cost > max) return { kind: "cost_too_high", which, costMax: max };
   }
-  const sinceMs = access.attempts.clock();
+  const { clock } = access.attempts;
+  const policies = checks.map(({ policy }) => policy);
   const asked = checks.map(({ policy, key, cost }) => ({ ...levelOf(access, policy, key), cost }));
   const levels = asked.map(({ level }) => level);
-  const blocked = recall(access.blocked, levels, checks, sinceMs);
+  // A cached rejection may be by a policy that has changed since.
+  const mustBeFresh = policies.some(isGuess);
+  const blocked = mustBeFresh ? null : recall(access.blocked, levels, checks, clock());
   if (blocked) return { kind: "judged", allowed: false, judged: blocked };
+
+  const timeout = timeoutsOf(access, policies, options);
+  const waitMsMax = timeout().timeoutMaxMs / 2;
+  const turn = await takeTurn(access, { levels, checks, waitMsMax, mustBeFresh });
+  if (turn.kind === "rejected") return { kind: "judged", allowed: false, judged: turn.judged };
+  const sentAtMs = clock();
+  let judged: readonly JudgedBy[];
   try {
-    const policies = checks.map(({ policy }) => policy);
-    const spentMs = isOpen(policies) ? sinceMs - startedAtMs : 0;
-    const leftMs = timeLeft(access.attempts.clock, budgetMs(access, policies) - spentMs);
-    const judged = await judge(access, { checks, asked, hold }, leftMs);
-    const allowed = judged.every(({ verdict }) => verdict.allowed);
-    const toldAtMs = access.attempts.clock();
-    if (allowed) {
-      // Others must now wait longer. A window ends when it ends.
-      if (policies.some(isGcra)) noteChange(access.blocked, levels, toldAtMs);
-    } else if (judged.every((one, i) => saysExactlyWhen(one, checks[i]?.cost ?? 0))) {
-      const costs = checks.map(({ cost }) => cost);
-      const revisions = judged.map(({ policy }) => policy.revision);
-      const refusal = { judged, costs, revisions, sentAtMs: sinceMs, toldAtMs };
-      access.blocked.set(memoryKey(levels), refusal, sinceMs);
-    }
-    return { kind: "judged", allowed, judged };
+    judged = await judge(access, { checks, asked, hold }, timeout);
   } catch (error) {
-    if (!(error instanceof UpstreamError)) throw error;
-    return onFailure(
-      checks.map(({ policy }) => policy),
-      error,
-    );
+    turn.end(null);
+    return await onFailure(policies, error);
   }
+  const result: Blocked = {
+    judged,
+    costs: checks.map(({ cost }) => cost),
+    revisions: judged.map(({ policy }) => revisionOf(access, policy)),
+    sentAtMs,
+    toldAtMs: clock(),
+  };
+  turn.end(result);
+  const allowed = judged.every(({ verdict }) => verdict.allowed);
+  if (allowed) {
+    // Others must now wait longer. A fixed window ends when it ends.
+    if (!policies.every(hasFixedEnd)) noteChange(access.blocked, levels, result.toldAtMs);
+  } else if (isExact(result)) access.blocked.set(memoryKey(levels), result, sentAtMs);
+  return { kind: "judged", allowed, judged };
+}
+
+function hasFixedEnd({ algorithm }: Policy): boolean {
+  return algorithm === "fixed-window" || algorithm === "quota";
+}
+
+function isGuess({ revision }: Policy): boolean {
+  return revision === 0;
+}
+
+/** A guess that the store has confirmed is cached with its real revision. */
+function revisionOf(access: LimiterAccess, policy: Policy): number {
+  return isGuess(policy) ? (cachedPolicy(access, policy.name)?.revision ?? 0) : policy.revision;
 }
 
 /** `policy` is the one that judged, which may be newer than the one of the check. */
@@ -156,14 +222,14 @@ interface Judging {
 async function judge(
   access: LimiterAccess,
   { checks, asked, hold }: Judging,
-  leftMs: () => number,
+  timeout: () => Timeouts,
 ): Promise<readonly JudgedBy[]> {
   const [first] = checks;
   if (first !== undefined && !hasLevels(first.policy)) {
-    const verdict = await judgeWindow(windowPort(access, leftMs), first);
+    const verdict = await judgeWindow(windowPort(access, timeout), first);
     return [{ policy: first.policy, verdict }];
   }
-  const reply = await judgeGcra(access.store, asked, { leftMs, charges: hold ?? true });
+  const reply = await judgeGcra(access.store, asked, { timeout, charges: hold ?? true });
   if (reply.wasStale) {
     for (const [i, { policy }] of checks.entries()) {
       if (access.space.isInline) warnIfOverruled(policy, reply.rates[i]);
@@ -189,13 +255,25 @@ function isOpen(policies: readonly Policy[]): boolean {
   return policies.length > 0 && policies.every(({ onError }) => onError === "open");
 }
 
-function budgetMs({ attempts }: LimiterAccess, policies: readonly Policy[]): number {
-  if (isOpen(policies)) return OPEN_BUDGET_MS;
-  const leftMs = attempts.deadline.remainingMs();
-  return Math.max(leftMs - REFUSAL_MS, Math.floor(leftMs / 2));
+/** Returns the timeouts for each next call of a decision. */
+function timeoutsOf(
+  { attempts: { clock, deadline }, timeoutMs }: LimiterAccess,
+  policies: readonly Policy[],
+  { startedAtMs = clock() }: CheckOptions,
+): () => Timeouts {
+  const untilDeadlineMs = deadline.remainingMs();
+  const budgetMs = Math.min(
+    Math.max(untilDeadlineMs - REFUSAL_MS, Math.floor(untilDeadlineMs / 2)),
+    (timeoutMs ?? Number.POSITIVE_INFINITY) - (clock() - startedAtMs),
+  );
+  const leftMs = timeLeft(clock, budgetMs);
+  const nearbyMs = timeoutMs === undefined && isOpen(policies) ? OPEN_BUDGET_MS : budgetMs;
+  return () => ({ timeoutMs: nearbyMs, timeoutMaxMs: leftMs() });
 }
 
-function onFailure(policies: readonly Policy[], error: UpstreamError): Decision {
-  if (!isOpen(policies)) throw error;
+async function onFailure(policies: readonly Policy[], error: unknown): Promise<Decision> {
+  if (!(error instanceof UpstreamError) || !isOpen(policies)) throw error;
+  // If the store has only become slower, its late response corrects the timeout. The runtime would cancel it with the request.
+  if (error.fault === "timeout") await keepAlive(TIMEOUT_MAX_MS);
   return { kind: "let_pass", policies };
 }

@@ -2,9 +2,11 @@ import { type Attempts, attemptWrite, type Expired } from "../../shared/kernel/a
 import type { BoundedCache, BoundedCacheOptions } from "../../shared/kernel/bounded-cache.ts";
 import type { Dependency } from "../../shared/kernel/errors.ts";
 import { ANSWER_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
+import type { Timeouts } from "../../shared/kernel/store-link.ts";
 import type { Clock } from "../../shared/kernel/time.ts";
 import type {
   CallOf,
+  ExpectedPolicy,
   Once,
   ReplyOf,
   StepName,
@@ -26,22 +28,39 @@ export interface LimiterAccess {
   readonly lastKnown: BoundedCache<Policy>;
   /** Refused checks that cannot pass yet. */
   readonly blocked: BoundedCache<Blocked>;
+  /** How long a check waits for the store. Default: it follows the round-trip time. */
+  readonly timeoutMs?: number | undefined;
 }
 
 /** Redis (`redis/redis-store.ts`) or Durable Objects (`durable-object/object-store.ts`). All that decides is above this. */
 export interface LimitStore {
   readonly dependency: Dependency;
   /**
-   * Sends one step once. Without `timeoutMs` it may take until the deadline.
+   * Sends one step once. Without `timeout` it may take until the deadline.
    *
    * @throws UpstreamError
    */
   run<Name extends StepName>(
     step: Name,
     call: CallOf<Name>,
-    timeoutMs?: number,
+    timeout?: Timeout,
   ): Promise<ReplyOf<Name>>;
+  /** The same store for one check by a guessed policy. Its `run` throws `WrongGuess` unless that is the stored one. */
+  expecting(expected: ExpectedPolicy, onStored: OnStored): LimitStore;
 }
+
+/** A number is the timeout for a store nearby, and only the deadline limits that of one far away. */
+export type Timeout = number | Timeouts;
+
+export function timeoutOptions(timeout: Timeout | undefined): Partial<Timeouts> {
+  return typeof timeout === "number" ? { timeoutMs: timeout } : (timeout ?? {});
+}
+
+/** Receives the text of the stored policy, or null if there is none. */
+export type OnStored = (text: string | null) => Promise<void>;
+
+/** The store could not confirm a guessed policy, and has counted nothing. */
+export class WrongGuess extends Error {}
 
 /** After this time every isolate knows a change of a policy. */
 const POLICY_TTL_MS = 5_000;

@@ -21,7 +21,7 @@ import type {
   LevelRules,
   Rate,
 } from "../../shared/protocols/rate-limiting/store-operations.ts";
-import type { LimiterAccess, LimitStore } from "./context.ts";
+import type { LimiterAccess, LimitStore, Timeout } from "./context.ts";
 import type { CheckResult } from "./decision.ts";
 import { type Policy, periodOf } from "./policy.ts";
 import { knownPeriods } from "./quota/periods.ts";
@@ -71,8 +71,8 @@ export interface GcraVerdicts {
 export const CORRECTIONS_MAX = 3;
 
 export interface GcraOptions {
-  /** Milliseconds that are left for all round trips together. */
-  readonly leftMs?: () => number;
+  /** The timeout of the next round trip. */
+  readonly timeout?: () => Timeout;
   /** False to look only: then nothing changes. A hold reserves the costs. */
   readonly charges: boolean | Hold;
 }
@@ -86,14 +86,14 @@ export interface GcraOptions {
 export async function judgeGcra(
   store: LimitStore,
   given: readonly GcraCheck[],
-  { charges, leftMs }: GcraOptions,
+  { charges, timeout }: GcraOptions,
 ): Promise<GcraVerdicts> {
   let checks = given;
   let wasStale = false;
   for (let corrections = 0; corrections <= CORRECTIONS_MAX; corrections += 1) {
     const rates = checks.map(({ rate }) => rate);
     const asked = checks.map((check) => ({ ...rulesOf(check), cost: check.cost }));
-    const reply = await store.run("judgeLevels", { checks: asked, charges }, leftMs?.());
+    const reply = await store.run("judgeLevels", { checks: asked, charges }, timeout?.());
     if (reply.kind === "judged") {
       const verdicts = reply.verdicts.map(({ allowed, ...rest }, i) => {
         return { allowed, limit: rates[i]?.limit ?? 0, ...rest };

@@ -18,13 +18,14 @@ import { type ObjectLookup, objectsOf } from "../runtime/durable-object-call.ts"
 import { APP_TENANT, logged, mainDatabase, PLATFORM } from "../runtime/middleware-redis.ts";
 import { newId } from "../runtime/new-id.ts";
 import { BLOCKED, type Blocked } from "./blocked-cache.ts";
+import { REFUSAL_MS } from "./check.ts";
 import { LAST_KNOWN, type LimiterAccess, POLICIES } from "./context.ts";
 import { countsInObjects, objectStore } from "./durable-object/object-store.ts";
 import type { Policy } from "./policy.ts";
 import type { LimitSpace } from "./redis/keys.ts";
 import { redisStore } from "./redis/redis-store.ts";
 
-/** The longest time that a request waits for the limiter. */
+/** The longest time that a request waits for the limiter, unless `timeoutMs` is longer. */
 const DEADLINE_MS = 2_000;
 
 export interface LimiterOptions {
@@ -43,8 +44,12 @@ export interface LimiterOptions {
 }
 
 export interface Limiter {
-  /** What one request needs. Its deadline starts with this call. */
-  access(): LimiterAccess;
+  /**
+   * What one request needs. Its deadline starts with this call.
+   *
+   * @param timeoutMs like the option of `rateLimit`. Pass it here if it exceeds 1.6 s, which the default deadline leaves a check
+   */
+  access(timeoutMs?: number): LimiterAccess;
 }
 
 /**
@@ -75,14 +80,15 @@ function newLimiter(options: LimiterOptions): Limiter {
   const { space = { instance: place.instance, tenant: APP_TENANT } } = options;
   const memory = limiterMemory();
   return {
-    access() {
-      const [deadline, traffic] = [deadlineAfter(clock, DEADLINE_MS), storeTraffic(clock)];
+    access(timeoutMs) {
+      const deadlineMs = Math.max(DEADLINE_MS, (timeoutMs ?? 0) + REFUSAL_MS);
+      const [deadline, traffic] = [deadlineAfter(clock, deadlineMs), storeTraffic(clock)];
       const attempts = { deadline, clock, random, sleep };
       const store =
         "objects" in place
           ? objectStore({ objects: place.objects, traffic, attempts, newId: id, after }, space)
           : redisStore(place.database.port({ traffic, deadline }), space);
-      return { store, attempts, space, newId: id, ...memory };
+      return { store, attempts, space, newId: id, timeoutMs, ...memory };
     },
   };
 }

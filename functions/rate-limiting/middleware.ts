@@ -10,7 +10,7 @@ import { checkCallbacks } from "../http/hono/check-callbacks.ts";
 import { watched } from "../http/hono/monitoring-hook.ts";
 import { problemReply } from "../http/problems/problem-reply.ts";
 import { type CallerOptions, callerOf, unitsOf } from "./caller.ts";
-import { check, type Decision, type Undecidable } from "./check.ts";
+import { CHECK_TIMEOUT_MS_MAX, check, type Decision, type Undecidable } from "./check.ts";
 import { clientKey, isUserKey } from "./client-key.ts";
 import type { LimiterAccess } from "./context.ts";
 import { retryAfterMsOf } from "./decision.ts";
@@ -43,6 +43,14 @@ export interface RateLimitOptions<E extends Env> extends CallerOptions<E> {
    * above the smallest `burst` of the policies is never allowed: 422 `cost_too_high`.
    */
   readonly cost?: ((c: Context<E>) => number | Promise<number>) | undefined;
+  /**
+   * How long a request waits for the store before `onError` decides, from 1 to 9,000 ms. By default an `open` policy waits about
+   * three times the round-trip time that this isolate has measured: at least 300 ms, at most 1.6 s, and 1.2 s before the first
+   * response. A `closed` policy waits 1.6 s.
+   *
+   * A value below the real round-trip time turns an `open` limiter off, so set it only if latency matters more than the limit.
+   */
+  readonly timeoutMs?: number | undefined;
   /** A custom response to a request over the limit. The headers are added to it. */
   readonly onLimited?:
     | ((c: Context<E>, retryAfterMs: number) => Response | Promise<Response>)
@@ -83,7 +91,7 @@ export interface RateLimiter<E extends Env> extends MiddlewareHandler<E> {
  *
  * - It counts by the first of these that is set: `apiKey`, `user`, the address in `CF-Connecting-IP` (IPv6 by its first 64 bits).
  *   It never reads `X-Forwarded-For`, which any caller can write.
- * - While the store is unavailable, `onError` decides. `open`: the request is allowed after at most 300 ms, with the header
+ * - While the store is unavailable, `onError` decides. `open`: the request is allowed after `timeoutMs`, with the header
  *   `Kv-Limiter: fail-open`. `closed`: 503 `limiter_unavailable`. One `closed` policy is enough for a 503.
  * - It takes one round trip to the store, and none for a caller who is known to be over the limit.
  * - A request counts once, even if the same limiter is registered for both the app and the route.
@@ -107,14 +115,20 @@ export interface RateLimiter<E extends Env> extends MiddlewareHandler<E> {
  * }));
  */
 export function rateLimit<E extends Env = AnyEnv>(options: RateLimitOptions<E>): RateLimiter<E> {
-  const { access = (c) => limiterOf(c.env ?? {}).access(), cost = () => 1 } = options;
+  const { timeoutMs } = options;
+  checkTimeout(timeoutMs);
+  const { access = (c) => limiterOf(c.env ?? {}).access(timeoutMs), cost = () => 1 } = options;
   checkCallbacks(options, CALLBACKS);
   const policiesOf = policySource(options);
   const charges = new WeakMap<Context, Charge>();
   const counted = new WeakSet<Context>();
   const inlineAccess = (c: Context<E>): LimiterAccess => {
     const given = access(c);
-    return { ...given, space: { ...given.space, isInline: true } };
+    return {
+      ...given,
+      space: { ...given.space, isInline: true },
+      timeoutMs: timeoutMs ?? given.timeoutMs,
+    };
   };
   const limiter: MiddlewareHandler<E> = async (c, next) => {
     if (counted.has(c)) return await next();
@@ -158,6 +172,14 @@ export function rateLimit<E extends Env = AnyEnv>(options: RateLimitOptions<E>):
     return settle(c, 0);
   };
   return Object.assign(limiter, { settle, reset });
+}
+
+function checkTimeout(timeoutMs: number | undefined): void {
+  if (timeoutMs === undefined) return;
+  if (typeof timeoutMs === "number" && timeoutMs >= 1 && timeoutMs <= CHECK_TIMEOUT_MS_MAX) return;
+  throw new RangeError(
+    `\`timeoutMs\` must be a number from 1 to ${CHECK_TIMEOUT_MS_MAX}, not ${String(timeoutMs)}`,
+  );
 }
 
 /** A list is checked once, when the limiter is made. */

@@ -8,7 +8,7 @@
 import { attemptRead } from "../../shared/kernel/attempts.ts";
 import type { PolicyRow } from "../../shared/protocols/rate-limiting/store-operations.ts";
 import { decodedRead } from "../../shared/redis/reply.ts";
-import { type LimiterAccess, timeLeft, writeOnce } from "./context.ts";
+import { type LimiterAccess, type Timeout, writeOnce } from "./context.ts";
 import {
   continuityOf,
   definitionText,
@@ -86,7 +86,7 @@ export async function readPolicy(
 /** Reads the policy from the cache, else from the store. */
 export async function knownPolicy(access: LimiterAccess, name: string): Promise<Policy | null> {
   return await attemptRead(access.attempts, async (timeoutMs) => {
-    const [policy = null] = await knownPolicies(access, [name], timeoutMs);
+    const [policy = null] = await knownPolicies(access, [name], () => timeoutMs);
     return policy;
   });
 }
@@ -103,15 +103,19 @@ export async function listPolicies(access: LimiterAccess): Promise<readonly Stor
 export async function knownPolicies(
   access: LimiterAccess,
   names: readonly string[],
-  timeoutMs: number,
+  timeout: () => Timeout,
 ): Promise<readonly (Policy | null)[]> {
-  const nowMs = access.attempts.clock();
-  const known = names.map((name) => access.policies.get(cacheKey(access, name), nowMs));
+  const known = names.map((name) => cachedPolicy(access, name));
   const unknown = names.filter((_, i) => known[i] === undefined);
   if (unknown.length === 0) return known.map((policy) => policy ?? null);
-  const fetched = await fetchPolicies(access, unknown, timeoutMs);
+  const fetched = await fetchPolicies(access, unknown, timeout);
   const byName = new Map(fetched.map((policy) => [policy?.name, policy]));
   return names.map((name, i) => known[i] ?? byName.get(name) ?? null);
+}
+
+/** The policy, if the isolate has read it recently enough to use it unchecked. */
+export function cachedPolicy(access: LimiterAccess, name: string): Policy | undefined {
+  return access.policies.get(cacheKey(access, name), access.attempts.clock());
 }
 
 /** The policies as the isolate knew them last, for when the store does not answer. */
@@ -143,13 +147,12 @@ function storedPolicy(name: string, row: PolicyRow): StoredPolicy {
 
 /** A replica that is behind may answer, which saves a command. So the primary is asked before a policy is missing. */
 async function storedTexts(
-  { store, attempts }: LimiterAccess,
+  { store }: LimiterAccess,
   names: readonly string[],
-  timeoutMs: number,
+  timeout: () => Timeout,
 ): Promise<readonly (string | null)[]> {
-  const leftMs = timeLeft(attempts.clock, timeoutMs);
   const read = (mayBeBehind: boolean) =>
-    decodedRead(() => store.run("policyTexts", { names, mayBeBehind }, leftMs()));
+    decodedRead(() => store.run("policyTexts", { names, mayBeBehind }, timeout()));
   const texts = await read(true);
   return texts.includes(null) && store.dependency === "redis" ? await read(false) : texts;
 }
@@ -157,19 +160,26 @@ async function storedTexts(
 async function fetchPolicies(
   access: LimiterAccess,
   names: readonly string[],
-  timeoutMs: number,
+  timeout: () => Timeout,
 ): Promise<readonly (Policy | null)[]> {
   const sinceMs = access.attempts.clock();
-  const texts = await storedTexts(access, names, timeoutMs);
+  const texts = await storedTexts(access, names, timeout);
   return await decodedRead(async () =>
-    names.map((name, i) => {
-      const text = texts[i] ?? null;
-      const policy = text === null ? null : parsePolicy(name, text);
-      if (policy === null) forget(access, name);
-      else remember(access, policy, sinceMs);
-      return policy;
-    }),
+    names.map((name, i) => rememberText(access, name, texts[i] ?? null, sinceMs)),
   );
+}
+
+/** Caches what the store has. @throws MalformedReply when this version cannot read it */
+export function rememberText(
+  access: LimiterAccess,
+  name: string,
+  text: string | null,
+  sinceMs: number,
+): Policy | null {
+  const policy = text === null ? null : parsePolicy(name, text);
+  if (policy === null) forget(access, name);
+  else remember(access, policy, sinceMs);
+  return policy;
 }
 
 /** @param sinceMs when the store was asked: the policy may have changed before the answer came */

@@ -20,7 +20,7 @@ import {
   type SettleReply,
   weighted,
 } from "../../shared/protocols/rate-limiting/store-operations.ts";
-import { noteChange, noteCorrection } from "./blocked-cache.ts";
+import { noteCorrection } from "./blocked-cache.ts";
 import type { LimiterAccess } from "./context.ts";
 import type { CheckResult } from "./decision.ts";
 import { byClock, CORRECTIONS_MAX, holdIdOf, levelOf, neverAgreed, rulesOf } from "./gcra.ts";
@@ -64,8 +64,7 @@ export async function settleUsage(
     settle(access, callOf(access, settlement, operation, attempt)),
   );
   const { level } = levelOf(access, policy, key);
-  noteChange(access.blocked, [level], access.attempts.clock());
-  if (access.space.isInline) noteCorrection(level, access.attempts.clock());
+  noteCorrection(access, level, access.attempts.clock());
   return reply;
 }
 

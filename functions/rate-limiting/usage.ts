@@ -12,7 +12,7 @@ import {
   type ScanResult,
   scanPage,
 } from "../http/key-value/skip-empty-pages.ts";
-import { noteChange, noteCorrection } from "./blocked-cache.ts";
+import { noteCorrection } from "./blocked-cache.ts";
 import { type LimiterAccess, timeLeft, writeOnce } from "./context.ts";
 import type { CheckResult } from "./decision.ts";
 import { judgeGcra, levelOf } from "./gcra.ts";
@@ -102,10 +102,7 @@ export async function resetUsage(
     const counts = windows.length > 0 ? windows : levels;
     return access.store.run("reset", { ...once, key, counts }, timeoutMs);
   });
-  for (const level of levels) {
-    noteChange(access.blocked, [level], clock());
-    if (access.space.isInline) noteCorrection(level, clock());
-  }
+  for (const level of levels) noteCorrection(access, level, clock());
 }
 
 /** Evaluates checks of cost 1 that have one algorithm, and changes nothing. */
@@ -116,7 +113,7 @@ async function peek(access: LimiterAccess, lookups: readonly Lookup[]): Promise<
     const leftMs = timeLeft(access.attempts.clock, timeoutMs);
     if (!hasLevels(first.policy)) return await peekWindows(windowPort(access, leftMs), lookups);
     const checks = lookups.map(({ policy, key }) => ({ ...levelOf(access, policy, key), cost: 1 }));
-    return (await judgeGcra(access.store, checks, { leftMs, charges: false })).verdicts;
+    return (await judgeGcra(access.store, checks, { timeout: leftMs, charges: false })).verdicts;
   });
   return lookups.map((lookup, i) => {
     const verdict = verdicts[i];

@@ -18,7 +18,7 @@ import {
 import type { RoundTripTime } from "../../shared/kernel/round-trip-time.ts";
 import type { StoreTraffic } from "../../shared/kernel/store-call-counter.ts";
 import { type StoreLink, storeLink } from "../../shared/kernel/store-link.ts";
-import type { After } from "../../shared/kernel/time.ts";
+import type { After, Clock } from "../../shared/kernel/time.ts";
 import { TimedOut } from "../../shared/kernel/timeout.ts";
 import { NotConfigured, notBoundMessage } from "../http/problems/not-configured.ts";
 
@@ -26,6 +26,8 @@ export interface ObjectCallScope {
   readonly traffic: StoreTraffic;
   readonly deadline: Deadline;
   readonly after: After;
+  /** Measures round trips. Default: the platform's. */
+  readonly clock?: Clock;
 }
 
 export interface ObjectCallOptions {
@@ -85,7 +87,12 @@ export async function askObject<Stub, Reply>(
 ): Promise<Reply> {
   const stubs = object.objects(object.of);
   if (stubs === null) throw notBound(object.of);
-  return await callObject(scope, options, () => ask(stubs(object.name)), linkTo(object));
+  return await callObject(
+    scope,
+    options,
+    () => ask(stubs(object.name)),
+    linkTo(object, scope.clock),
+  );
 }
 
 /** What this isolate has seen of the object. Calls that wait inside it count with their whole duration. */
@@ -98,17 +105,17 @@ const links = new WeakMap<ObjectLookup, BoundedCache<StoreLink>>();
 
 const LINKS = { entriesMax: 1_000, ttlMs: Number.POSITIVE_INFINITY };
 
-function linkTo({ of, objects, name }: NamedObject<unknown>): StoreLink {
+function linkTo({ of, objects, name }: NamedObject<unknown>, clock?: Clock): StoreLink {
   const known = links.get(objects) ?? boundedCache<StoreLink>(LINKS);
   links.set(objects, known);
   const key = `${of.binding} ${name}`;
-  const link = known.get(key, 0) ?? newLink();
+  const link = known.get(key, 0) ?? newLink(clock);
   known.set(key, link, 0);
   return link;
 }
 
-function newLink(): StoreLink {
-  return storeLink({ dependency: "durable-object", clock: () => Date.now() });
+function newLink(clock: Clock = () => Date.now()): StoreLink {
+  return storeLink({ dependency: "durable-object", clock });
 }
 
 export function notBound({ binding }: ObjectBinding<unknown>): NotConfigured {

@@ -6,6 +6,7 @@
  * Vite 7 then fail the build, and Turbopack replaces the import with an error. An app's tests in Node cannot load it either.
  */
 import { shareInTick } from "../../shared/kernel/tick.ts";
+import { sleep } from "../../shared/kernel/time.ts";
 import { warnOnce } from "../../shared/kernel/warn-once.ts";
 
 export type WaitUntil = (work: Promise<unknown>) => void;
@@ -33,6 +34,11 @@ export async function findWaitUntil(): Promise<WaitUntil> {
     );
   }
   return waitUntil ?? (() => {});
+}
+
+/** Keeps the current request's pending calls running for `ms`, even after its response. Outside a Worker they do so anyway. */
+export async function keepAlive(ms: number): Promise<void> {
+  if ("WebSocketPair" in globalThis) (await findWaitUntil())(sleep(ms));
 }
 
 /** Needs Node.js compatibility, which most frameworks turn on. */

@@ -68,7 +68,7 @@ export const TRUSTED_MS = 60_000;
 export const REFRESH_MS = 1_000;
 export const REFRESH_RETRY_MS = 10_000;
 export const STORED_MAX = 1_000;
-/** How long a limiter that lets requests pass on errors holds them up. */
+/** How long a fail-open limiter waits for the service, beyond the time that its calls usually take. */
 export const OPEN_MS = 1_000;
 export const UPDATES_MAX = 50;
 /** By so much the longest pause of `update` grows with each attempt. */

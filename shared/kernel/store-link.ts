@@ -28,11 +28,14 @@ export interface StoreLinkOptions {
   readonly breaker?: Breaker;
 }
 
-export interface StoreRequest<Reply> {
+export interface Timeouts {
   /** The timeout if the store is nearby. A store that is farther away gets longer. */
   readonly timeoutMs: number;
   /** The most that the caller can wait, such as the time until its deadline. */
   readonly timeoutMaxMs: number;
+}
+
+export interface StoreRequest<Reply> extends Timeouts {
   /** Default: the platform's timer. */
   readonly after?: After;
   readonly send: (signal: AbortSignal | null) => Promise<Reply>;

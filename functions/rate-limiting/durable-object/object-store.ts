@@ -11,8 +11,11 @@ import { hash32 } from "../../../shared/kernel/hash32.ts";
 import { warnOnce } from "../../../shared/kernel/warn-once.ts";
 import type {
   CallOf,
+  ExpectedPolicy,
+  GuessedStep,
   ReplyOf,
   StepName,
+  VerifiedReply,
 } from "../../../shared/protocols/rate-limiting/store-operations.ts";
 import { NotConfigured } from "../../http/problems/not-configured.ts";
 import {
@@ -23,9 +26,16 @@ import {
   type ObjectLookup,
   objectBinding,
 } from "../../runtime/durable-object-call.ts";
-import { type LimitStore, timeLeft } from "../context.ts";
+import {
+  type LimitStore,
+  type OnStored,
+  type Timeout,
+  timeLeft,
+  timeoutOptions,
+  WrongGuess,
+} from "../context.ts";
 import { holdIdOf } from "../gcra.ts";
-import type { LimitSpace } from "../redis/keys.ts";
+import { type LimitSpace, limitKeys } from "../redis/keys.ts";
 
 /** Never change it: where a count is stored depends on it. */
 const OBJECTS = 32;
@@ -35,6 +45,9 @@ const HOLD_MS = 10_000;
 
 export interface LimitCounterStub {
   run<Name extends StepName>(step: Name, call: CallOf<Name>): Promise<ReplyOf<Name>>;
+  runIfExpected<Name extends StepName>(
+    guessed: GuessedStep<Name>,
+  ): Promise<VerifiedReply<Name> | null>;
 }
 
 const LIMIT_COUNTER: ObjectBinding<LimitCounterStub> = objectBinding("LIMIT_COUNTER");
@@ -68,39 +81,74 @@ export interface ObjectWork extends Omit<ObjectCallScope, "deadline"> {
   readonly newId: () => string;
 }
 
-export function objectStore(work: ObjectWork, { instance, tenant }: LimitSpace): LimitStore {
+export function objectStore(work: ObjectWork, space: LimitSpace): LimitStore {
   const { objects, traffic, after, attempts, newId } = work;
-  const ask: LimitStore["run"] = (step, call, timeoutMs = Number.POSITIVE_INFINITY) => {
-    const name = `${instance}/${tenant}/${objectFor(call)}`;
+  const nameOf = (object: number | "policies") => `${space.instance}/${space.tenant}/${object}`;
+  const send = <Reply>(
+    call: CallOf<StepName>,
+    timeout: Timeout | undefined,
+    method: (stub: LimitCounterStub) => Promise<Reply>,
+  ) => {
     const isRead = "charges" in call ? !call.charges : !("operation" in call);
     return askObject(
-      { traffic, after, deadline: attempts.deadline },
-      { of: LIMIT_COUNTER, objects, name },
-      { timeoutMs, outcome: isRead ? "not_applied" : "unknown" },
-      (stub) => stub.run(step, call),
+      { traffic, after, deadline: attempts.deadline, clock: attempts.clock },
+      { of: LIMIT_COUNTER, objects, name: nameOf(objectFor(call)) },
+      { ...timeoutOptions(timeout), outcome: isRead ? "not_applied" : "unknown" },
+      method,
     );
   };
+  const ask: LimitStore["run"] = (step, call, timeout) =>
+    send(call, timeout, (stub) => stub.run(step, call));
   const apart: { readonly [Name in StepName]?: Run<Name> } = {
-    judgeLevels(call, timeoutMs = Number.POSITIVE_INFINITY) {
-      const leftMs = timeLeft(attempts.clock, timeoutMs);
-      return judgeTogether((part) => ask("judgeLevels", part, leftMs()), call, newId);
+    judgeLevels(call, timeout) {
+      const { timeoutMs = Number.POSITIVE_INFINITY, timeoutMaxMs = Number.POSITIVE_INFINITY } =
+        timeoutOptions(timeout);
+      const leftMs = timeLeft(attempts.clock, timeoutMaxMs);
+      const judge: Run<"judgeLevels"> = (part) =>
+        ask("judgeLevels", part, { timeoutMs, timeoutMaxMs: leftMs() });
+      return judgeTogether(judge, call, newId);
     },
-    async scanCounts(call, timeoutMs) {
-      const { names, next } = await ask("scanCounts", call, timeoutMs);
+    async scanCounts(call, timeout) {
+      const { names, next } = await ask("scanCounts", call, timeout);
       const part = Number(call.part) + 1;
       return { names, next: next ?? (part < OBJECTS ? { part: String(part), after: "" } : null) };
     },
   };
-  return {
+  const expecting = (expected: ExpectedPolicy, onStored: OnStored): LimitStore => ({
+    ...store,
+    async run(step, call, timeout) {
+      const policiesObject = nameOf("policies");
+      const counters = limitKeys(space).counters(expected.name);
+      const guessed = { step, call, expected, policiesObject, counters };
+      const verified = await send(call, timeout, (stub) => runIfExpected(stub, guessed));
+      if (verified === null) throw new WrongGuess();
+      await onStored(verified.text);
+      if (verified.reply === null) throw new WrongGuess();
+      return verified.reply;
+    },
+  });
+  const store: LimitStore = {
     dependency: "durable-object",
-    run: (step, call, timeoutMs) => apart[step]?.(call, timeoutMs) ?? ask(step, call, timeoutMs),
+    run: (step, call, timeout) => apart[step]?.(call, timeout) ?? ask(step, call, timeout),
+    expecting,
   };
+  return store;
 }
 
-type Run<Name extends StepName> = (
-  call: CallOf<Name>,
-  timeoutMs?: number,
-) => Promise<ReplyOf<Name>>;
+/** During a deployment the object may still run a version without this method, which the runtime reports as a TypeError. */
+async function runIfExpected<Name extends StepName>(
+  stub: LimitCounterStub,
+  guessed: GuessedStep<Name>,
+): Promise<VerifiedReply<Name> | null> {
+  try {
+    return await stub.runIfExpected(guessed);
+  } catch (error) {
+    if (error instanceof TypeError && error.message.includes("runIfExpected")) return null;
+    throw error;
+  }
+}
+
+type Run<Name extends StepName> = (call: CallOf<Name>, timeout?: Timeout) => Promise<ReplyOf<Name>>;
 
 function objectFor(call: CallOf<StepName>): number | "policies" {
   if ("checks" in call) return objectOf(call.checks[0]?.key ?? "");

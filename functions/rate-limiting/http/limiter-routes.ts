@@ -28,17 +28,18 @@ import { cursorOf, positionOf } from "./schema.ts";
 
 export const limiterRoutes: readonly Endpoint[] = [
   endpoint("POST /limiter/check", LIMITER_CHECK, async (call) => {
-    const { policy, key, cost } = call.body;
-    const decision = await check(inlineAccessOf(call), [{ policy: charged(policy), key, cost }]);
+    const { policy, key, cost, timeoutMs } = call.body;
+    const access = { ...inlineAccessOf(call), timeoutMs };
+    const decision = await check(access, [{ policy: charged(policy), key, cost }]);
     return checkReply(decision, fieldsOf(policy.name, "body.policy"));
   }),
   endpoint("POST /limiter/reserve", LIMITER_RESERVE, async (call) => {
-    const { policy, key, cost, ttlMs } = call.body;
-    const access = inlineAccessOf(call);
+    const { policy, key, cost, ttlMs, timeoutMs } = call.body;
+    const access = { ...inlineAccessOf(call), timeoutMs };
     const reservation = access.newId();
     const hold = { id: holdIdOf(reservation), ttlMs };
     const checks = [{ policy: charged(policy), key, cost }];
-    const decision = await check(access, checks, access.attempts.clock(), hold);
+    const decision = await check(access, checks, { hold });
     return reserveReply(decision, fieldsOf(policy.name, "body.policy"), reservation);
   }),
   endpoint("POST /limiter/settle", LIMITER_SETTLE, (call) =>

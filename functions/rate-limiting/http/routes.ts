@@ -3,11 +3,14 @@
  * The routes of the limiter. Each parses the request, makes one call into the pattern and chooses a status.
  */
 
+import type * as z from "zod";
+import type { Hold } from "../../../shared/protocols/rate-limiting/store-operations.ts";
 import { type Call, endpoint } from "../../http/endpoint.ts";
 import { empty, json } from "../../http/reply.ts";
-import { checkNamed } from "../check.ts";
+import { checkNamed, type Decision, type Undecidable } from "../check.ts";
 import { holdIdOf } from "../gcra.ts";
 import {
+  cachedPolicy,
   deletePolicy,
   knownPolicy,
   listPolicies,
@@ -47,7 +50,7 @@ import {
   undecidable,
   verdictsOf,
 } from "./replies.ts";
-import { cursorOf, positionOf } from "./schema.ts";
+import { type CheckBody, cursorOf, PolicyBody, positionOf } from "./schema.ts";
 
 export const rateLimitingRoutes = [
   endpoint("GET /policies", LIST_POLICIES, async (call) =>
@@ -77,12 +80,12 @@ export const rateLimitingRoutes = [
   }),
   endpoint("POST /policies/{policy}/check", CHECK, async (call) => {
     const { policy } = call.params;
-    const decision = await checkNamed(accessOf(call), [{ policy, ...call.body }]);
+    const decision = await checkOne(call);
     return checkReply(decision, fieldsOf(policy));
   }),
   endpoint("POST /check", CHECK_ALL, async (call) => {
-    const { checks } = call.body;
-    const decision = await checkNamed(accessOf(call), checks);
+    const { checks, timeoutMs } = call.body;
+    const decision = await checkNamed({ ...accessOf(call), timeoutMs }, checks);
     if (isUndecidable(decision)) {
       const at = (which: number) => `body.checks.${which}`;
       return undecidable(decision, {
@@ -97,10 +100,10 @@ export const rateLimitingRoutes = [
   }),
   endpoint("POST /policies/{policy}/reserve", RESERVE, async (call) => {
     const { policy } = call.params;
-    const { key, cost, ttlMs } = call.body;
+    const { ttlMs } = call.body;
     const reservation = call.deps.newId();
     const hold = { id: holdIdOf(reservation), ttlMs };
-    const decision = await checkNamed(accessOf(call), [{ policy, key, cost }], hold);
+    const decision = await checkOne(call, hold);
     return reserveReply(decision, fieldsOf(policy), reservation);
   }),
   endpoint("POST /policies/{policy}/settle", SETTLE, async (call) => {
@@ -137,6 +140,24 @@ export const rateLimitingRoutes = [
   ...limiterRoutes,
   limiterPoliciesRoute,
 ];
+
+async function checkOne(
+  call: Call<{ readonly policy: string }, unknown, z.output<typeof CheckBody>>,
+  hold?: Hold,
+): Promise<Decision | Undecidable> {
+  const { key, cost, timeoutMs } = call.body;
+  const access = { ...accessOf(call), timeoutMs };
+  const named = [{ policy: call.params.policy, key, cost }];
+  if (call.definition === undefined) return await checkNamed(access, named, hold);
+  const { body, isStored } = call.definition;
+  // A cached policy needs no guess, which saves parsing the definition for each check.
+  if (isStored && cachedPolicy(access, call.params.policy))
+    return await checkNamed(access, named, hold);
+  const { data: definition } = PolicyBody.safeParse(body);
+  // The attempt to store an invalid definition reports what is wrong with it.
+  if (definition === undefined) return { kind: "no_such_policy", which: 0 };
+  return await checkNamed(access, named, hold, { definition, isStored });
+}
 
 async function usageReply(call: Call<{ readonly policy: string }>, key: string) {
   const access = accessOf(call);

@@ -8,7 +8,7 @@ import { isScanCursor } from "../../../shared/redis/scan.ts";
 import { DefinitionRevision } from "../../http/definition-revision.ts";
 import { implicitConstraint } from "../../http/openapi/implicit-constraint.ts";
 import { EXAMPLE, Name, NextNames, pageCursor, TimeZone } from "../../http/request/names.ts";
-import { CHECKS_MAX } from "../check.ts";
+import { CHECK_TIMEOUT_MS_MAX, CHECKS_MAX } from "../check.ts";
 import { storable } from "../client-key.ts";
 import { parseDefinition, type SettingIssue } from "../parse-definition.ts";
 import { ALGORITHMS, hasBurst, ON_ERROR } from "../policy.ts";
@@ -55,7 +55,7 @@ const WindowMs = z.int().min(1).meta({
 
 const OnError = z.enum(ON_ERROR).meta({
   description:
-    "What happens while the store is unavailable. `closed` (the default): checks fail with 503 shortly before the deadline. `open`: checks are allowed after 300 ms",
+    "What happens while the store is unavailable. `closed` (the default): checks fail with 503 shortly before the deadline. `open`: checks are allowed after 300 ms, or after about three round trips if the store is far away",
 });
 
 const Burst = Units.meta({
@@ -130,13 +130,22 @@ export const PolicyReply = z.strictObject({
 
 export const PoliciesReply = z.strictObject({ policies: z.array(PolicyReply) });
 
-export const checkFields = { cost: Cost.default(1).transform(roundUp) };
+const costField = { cost: Cost.default(1).transform(roundUp) };
+
+const timeoutField = {
+  timeoutMs: z.number().min(1).max(CHECK_TIMEOUT_MS_MAX).optional().meta({
+    description:
+      "How long to wait for the store before `onError` decides. The deadline applies as well. Default: it follows the round-trip time",
+  }),
+};
+
+export const checkFields = { ...costField, ...timeoutField };
 
 export const CheckBody = z.strictObject({ key: Key, ...checkFields });
 
 export const ChecksBody = z.strictObject({
   checks: z
-    .array(z.strictObject({ policy: Name, key: Key, ...checkFields }))
+    .array(z.strictObject({ policy: Name, key: Key, ...costField }))
     .min(1)
     .max(CHECKS_MAX)
     .refine(
@@ -145,6 +154,7 @@ export const ChecksBody = z.strictObject({
       { error: "must not contain the same policy and key twice" },
     )
     .meta(implicitConstraint({ uniqueItems: true })),
+  ...timeoutField,
 });
 
 const RESERVATION_MS = 300_000;
@@ -164,6 +174,7 @@ export const reserveFields = {
         "When an unsettled reservation is released. It is rounded up, to at least 1. Default: 5 minutes",
     })
     .transform((ttlMs) => Math.max(1, roundUp(ttlMs))),
+  ...timeoutField,
 };
 
 export const ReserveBody = z.strictObject({ key: Key, ...reserveFields });

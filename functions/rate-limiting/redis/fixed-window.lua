@@ -10,6 +10,8 @@
 -- Retry: charges again, so a check is sent only once.
 --
 -- It increments first and rolls back a denied request, so an allowed one takes a single command.
+--
+-- Needs from expected-policy.lua: with_policy
 
 local limit, cost = tonumber(ARGV[1]), tonumber(ARGV[3])
 local used = redis.call('INCRBY', KEYS[1], ARGV[3])
@@ -17,6 +19,6 @@ if used == cost then
   redis.call('PEXPIRE', KEYS[1], ARGV[2])
 end
 if used <= limit then
-  return { 1, used }
+  return with_policy({ 1, used })
 end
-return { 0, redis.call('DECRBY', KEYS[1], ARGV[3]) }
+return with_policy({ 0, redis.call('DECRBY', KEYS[1], ARGV[3]) })

@@ -11,9 +11,14 @@
 --   0 0 0 }, or { 'clock', now } if `periods` does not include the current period.
 -- Retry: charges again, so a check is sent only once.
 --
+-- Needs from expected-policy.lua: stored_revision, stored_since, with_policy
 -- Needs from gcra-state.lua: read_level
 -- Needs from gcra-decision.lua: storing, verdict, wait_ms
 
+if stored_revision and ARGV[1] == '0' then
+  ARGV[1] = stored_revision
+  ARGV[2] = stored_since
+end
 local time = redis.call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
 local levels = redis.call('MGET', unpack(KEYS))
@@ -25,7 +30,7 @@ local passes = true
 for i = 1, #KEYS do
   local check = read_level(levels[i], now, unpack(ARGV, 8 * i - 7, 8 * i - 1))
   if not check.level then
-    return { 'clock', now }
+    return with_policy({ 'clock', now })
   end
   for part = 1, 4 do
     newer[#newer + 1] = check.newer and check.newer[part] or 0
@@ -36,7 +41,7 @@ for i = 1, #KEYS do
   checks[i] = check
 end
 if is_stale then
-  return newer
+  return with_policy(newer)
 end
 local reply = { 'judged', passes and 1 or 0 }
 local is_peek = ARGV[#ARGV] == '0'
@@ -59,4 +64,4 @@ for i, check in ipairs(checks) do
     reply[#reply + 1] = fact
   end
 end
-return reply
+return with_policy(reply)

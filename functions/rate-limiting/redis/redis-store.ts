@@ -3,8 +3,10 @@
  * The limiter's store in Redis: for each step its script, with the order of its arguments and the form of its reply.
  */
 import type { Expired } from "../../../shared/kernel/attempts.ts";
+import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import {
   type CallOf,
+  type ExpectedPolicy,
   KEEP_MS_MIN,
   KEYS_LOOKED_AT,
   type LevelRules,
@@ -30,9 +32,10 @@ import {
 } from "../../../shared/redis/reply.ts";
 import { scanKeys } from "../../../shared/redis/scan.ts";
 import { defineScript, joinedSource } from "../../../shared/redis/script.ts";
-import type { LimitStore } from "../context.ts";
+import { type LimitStore, type OnStored, timeoutOptions, WrongGuess } from "../context.ts";
 import bucketSource from "./bucket-state.lua";
 import deletePolicySource from "./delete-policy.lua";
+import expectedPolicySource from "./expected-policy.lua";
 import fixedWindowSource from "./fixed-window.lua";
 import gcraSource from "./gcra.lua";
 import verdictSource from "./gcra-decision.lua";
@@ -51,17 +54,20 @@ import slidingWindowSource from "./sliding-window.lua";
 import tokenBucketSource from "./token-bucket.lua";
 
 export function redisStore(redis: RedisPort, space: LimitSpace): LimitStore {
-  return {
+  const storeWith = (guess: Target["guess"]): LimitStore => ({
     dependency: "redis",
-    run: (step, call, timeoutMs) =>
-      STEPS[step](call, { redis, space, options: timeoutMs === undefined ? {} : { timeoutMs } }),
-  };
+    run: (step, call, timeout) =>
+      STEPS[step](call, { redis, space, guess, options: timeoutOptions(timeout) }),
+    expecting: (expected, onStored) => storeWith({ expected, onStored }),
+  });
+  return storeWith(null);
 }
 
 interface Target {
   readonly redis: RedisPort;
   readonly space: LimitSpace;
   readonly options: RedisCallOptions;
+  readonly guess: { readonly expected: ExpectedPolicy; readonly onStored: OnStored } | null;
 }
 
 type Send<Name extends StepName> = (call: CallOf<Name>, target: Target) => Promise<ReplyOf<Name>>;
@@ -76,12 +82,50 @@ function script<Name extends StepName>(
   return (call, { redis, space, options }) => run(redis, ...given(call, space), options);
 }
 
+/** A script that decides a check. It can verify a guessed policy first (expected-policy.lua). */
+function checkScript<Name extends StepName>(
+  source: string,
+  given: (call: CallOf<Name>) => readonly [string[], RedisArgument[]],
+  decode: (reply: readonly RedisReply[]) => ReplyOf<Name>,
+): Send<Name> {
+  const run = defineScript(joinedSource(expectedPolicySource, source), list);
+  return async (call, { redis, space, options, guess }) => {
+    const [keys, args] = given(call);
+    if (guess === null) {
+      const reply = await run(redis, keys, [...args, ""], options);
+      return decodedWrite(() => decode(reply));
+    }
+    const { name, since, definition, timeZone } = guess.expected;
+    // Only the names of counters and buckets depend on `since`.
+    const expected = `${name} ${"checks" in call ? "*" : since} ${definition} ${timeZone}`;
+    const reply = await run(
+      redis,
+      [...keys, limitKeys(space).policies],
+      [...args, expected],
+      options,
+    );
+    await guess.onStored(decodedWrite(() => text(reply.at(-1))) || null);
+    if (reply[0] === "other_policy") throw new WrongGuess();
+    return decodedWrite(() => decode(reply.slice(0, -1)));
+  };
+}
+
+/** A check whose reply cannot be read may have been counted. */
+function decodedWrite<Result>(decode: () => Result): Result {
+  try {
+    return decode();
+  } catch (error) {
+    if (!(error instanceof MalformedReply)) throw error;
+    throw new UpstreamError({ dependency: "redis", fault: "garbage", outcome: "unknown" });
+  }
+}
+
 const LEVEL_SOURCE = joinedSource(quotaSource, levelSource, verdictSource);
 
 const GCRA_SOURCE: string = joinedSource(LEVEL_SOURCE, gcraSource);
 
 const STEPS: { readonly [Name in StepName]: Send<Name> } = {
-  judgeLevels: script<"judgeLevels">(
+  judgeLevels: checkScript<"judgeLevels">(
     GCRA_SOURCE,
     ({ checks, charges }) => [
       checks.map(({ level }) => level),
@@ -93,12 +137,12 @@ const STEPS: { readonly [Name in StepName]: Send<Name> } = {
     ],
     (reply) => corrected(reply) ?? judged(reply),
   ),
-  fixedWindow: script<"fixedWindow">(
+  fixedWindow: checkScript<"fixedWindow">(
     fixedWindowSource,
     ({ counter, limit, windowMs, cost }) => [[counter], [limit, windowMs, cost]],
     ([passes, used]) => ({ allowed: integer(passes) === 1, used: integer(used) }),
   ),
-  slidingWindow: script<"slidingWindow">(
+  slidingWindow: checkScript<"slidingWindow">(
     slidingWindowSource,
     ({ counter, previous, limit, windowMs, cost, nowMs }) => [
       [counter, previous],
@@ -108,7 +152,7 @@ const STEPS: { readonly [Name in StepName]: Send<Name> } = {
       return { allowed: integer(passes) === 1, used: integer(used), usedBefore: integer(before) };
     },
   ),
-  tokenBucket: script<"tokenBucket">(
+  tokenBucket: checkScript<"tokenBucket">(
     joinedSource(bucketSource, tokenBucketSource),
     ({ bucket, limit, windowMs, burst, nowMs, cost, base = 0 }) => [
       [bucket],

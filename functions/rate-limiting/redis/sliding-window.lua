@@ -11,6 +11,8 @@
 --
 -- Returns { 1 if allowed, units used in this window, units used in the previous one }.
 -- Retry: charges again, so a check is sent only once.
+--
+-- Needs from expected-policy.lua: with_policy
 
 local limit = tonumber(ARGV[1])
 local window = tonumber(ARGV[2])
@@ -18,10 +20,10 @@ local cost = tonumber(ARGV[3])
 local counters = redis.call('MGET', KEYS[1], KEYS[2])
 local used, before = tonumber(counters[1] or 0), tonumber(counters[2] or 0)
 if math.floor((1 - ARGV[4] / window) * before) + used + cost > limit then
-  return { 0, used, before }
+  return with_policy({ 0, used, before })
 end
 used = redis.call('INCRBY', KEYS[1], ARGV[3])
 if used == cost then
   redis.call('PEXPIRE', KEYS[1], window * 2 + 1000)
 end
-return { 1, used, before }
+return with_policy({ 1, used, before })

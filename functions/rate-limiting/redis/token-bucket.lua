@@ -12,6 +12,7 @@
 -- Returns { 1 if allowed, tokens, refilled_at_ms }.
 -- Retry: charges again, so a check is sent only once.
 --
+-- Needs from expected-policy.lua: with_policy
 -- Needs from bucket-state.lua: read_bucket, storing
 
 local limit = tonumber(ARGV[1])
@@ -22,10 +23,10 @@ local cost = tonumber(ARGV[5])
 local base = tonumber(ARGV[6])
 local tokens, refilled_at = read_bucket(KEYS[1], limit, window, burst, now, base)
 if tokens < cost then
-  return { 0, tokens, refilled_at }
+  return with_policy({ 0, tokens, refilled_at })
 end
 tokens = tokens - cost
 for _, command in ipairs(storing(KEYS[1], tokens, refilled_at, limit, window, burst, base)) do
   redis.call(unpack(command))
 end
-return { 1, tokens, refilled_at }
+return with_policy({ 1, tokens, refilled_at })

@@ -5,10 +5,10 @@ import { inTime } from "../../../local/testing/within-deadline.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { checkNamed, OPEN_BUDGET_MS, REFUSAL_MS } from "../check.ts";
 import { readPolicy } from "../policies.ts";
-import type { Algorithm } from "../policy.ts";
+import { ALGORITHMS } from "../policy.ts";
 import { readUsage, resetUsage } from "../usage.ts";
 import { createCalls } from "./calls.ts";
-import { createFixture, type Fixture } from "./fixture.ts";
+import { createFixture, type Fixture, MONTH_MS } from "./fixture.ts";
 import { itOnBoth, roundTrips } from "./stores/both-stores.ts";
 
 const HOUR_MS = 3_600_000;
@@ -110,19 +110,17 @@ describe("a check that cannot pass yet", () => {
     expect(await trips(() => ask([wide, narrow], "bob"))).toBe(1);
   });
 
-  itOnBoth(
-    "always asks the store when the algorithm cannot say when it may pass",
-    async ({ expect }) => {
-      const trip = async (algorithm: Algorithm) => {
-        const policy = await calls.newPolicy({ algorithm, limit: 1, windowMs: HOUR_MS });
-        await calls.passes(policy, 2);
-        return await trips(() => calls.check(policy));
-      };
-      expect(await trip("sliding-window")).toBe(1);
-      expect(await trip("token-bucket")).toBe(1);
-      expect(await trip("fixed-window")).toBe(0);
-    },
-  );
+  itOnBoth("is rejected from memory with every algorithm", async ({ expect }) => {
+    for (const algorithm of ALGORITHMS) {
+      const policy = await calls.newPolicy({ algorithm, limit: 2, windowMs: MONTH_MS });
+      await calls.check(policy, "ann", 2);
+      await calls.check(policy);
+      expect(await trips(() => calls.check(policy))).toBe(0);
+      // Only the store knows how long these make a higher cost wait.
+      const isOpaque = algorithm === "sliding-window" || algorithm === "token-bucket";
+      expect(await trips(() => calls.check(policy, "ann", 2))).toBe(isOpaque ? 1 : 0);
+    }
+  });
 
   it("never gets a time from memory that is too short, however slow the store was", async ({
     expect,
@@ -245,7 +243,7 @@ describe("a store that does not answer", () => {
     fixture.setAhead(60_000);
     redis.faults.add({ target: "main", kind: "refuse" });
     expect(await ask([open])).toMatchObject({ kind: "let_pass" });
-    await expect(ask([closed])).rejects.toMatchObject({ outcome: "not_applied" });
+    await expect(ask([closed])).rejects.toMatchObject({ fault: "unreachable" });
     await expect(ask([open, "never-seen"])).rejects.toThrow();
     fixture.setAhead(601_000);
     await expect(ask([open])).rejects.toThrow();

@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
-import { checkNamed, OPEN_BUDGET_MS } from "../check.ts";
+import { checkNamed } from "../check.ts";
 import { createCalls } from "./calls.ts";
 import { createFixture } from "./fixture.ts";
 import { itOnBoth, roundTrips } from "./stores/both-stores.ts";
@@ -22,7 +22,7 @@ describe("a decision when the store knows a newer policy", () => {
     await ask("warm", 1);
     await newer.change(policy, { ...HOURLY, limit: 5, windowMs: 2 * HOUR_MS });
     await newer.check(policy);
-    return { policy, ask };
+    return { policy, stale, ask };
   }
 
   itOnBoth("names the newer policy, also from memory", async ({ expect }) => {
@@ -41,10 +41,12 @@ describe("a decision when the store knows a newer policy", () => {
     expect(await ask("ann", 6)).toEqual(never);
   });
 
-  it("has one time budget for both round trips", async ({ expect }) => {
-    const { ask } = await staleIsolate();
-    redis.faults.add({ target: "main", kind: "delay", delayMs: (OPEN_BUDGET_MS * 2) / 3 });
+  it("has one configured timeout for both round trips", async ({ expect }) => {
+    const { policy, stale } = await staleIsolate();
+    redis.faults.add({ target: "main", kind: "delay", delayMs: 200 });
     // Each alone would be answered in time.
-    expect(await ask("ann", 1)).toMatchObject({ kind: "let_pass" });
+    const access = { ...stale.request(), timeoutMs: 300 };
+    const decision = await checkNamed(access, [{ policy, key: "ann", cost: 1 }]);
+    expect(decision).toMatchObject({ kind: "let_pass" });
   });
 });

@@ -8,7 +8,7 @@
  */
 import type { Clock } from "../../../shared/kernel/time.ts";
 import { refilled, weighted } from "../../../shared/protocols/rate-limiting/store-operations.ts";
-import type { LimiterAccess, LimitStore } from "../context.ts";
+import type { LimiterAccess, LimitStore, Timeout } from "../context.ts";
 import type { CheckResult } from "../decision.ts";
 import type { Policy } from "../policy.ts";
 import { type LimitKeys, limitKeys } from "../redis/keys.ts";
@@ -23,22 +23,22 @@ export interface WindowCheck {
 /** What a check of these algorithms needs. */
 export interface WindowPort {
   readonly store: LimitStore;
-  /** Milliseconds that are left for the call. */
-  readonly leftMs: () => number;
+  /** The timeout of the next round trip. */
+  readonly timeout: () => Timeout;
   readonly keys: LimitKeys;
   readonly clock: Clock;
 }
 
 export function windowPort(
   { store, space, attempts }: LimiterAccess,
-  leftMs: () => number,
+  timeout: () => Timeout,
 ): WindowPort {
-  return { store, leftMs, keys: limitKeys(space), clock: attempts.clock };
+  return { store, timeout, keys: limitKeys(space), clock: attempts.clock };
 }
 
 /** What checks of cost 1 would return. They must have one algorithm. Charges nothing. One round trip. */
 export async function peekWindows(
-  { store, keys, clock, leftMs }: WindowPort,
+  { store, keys, clock, timeout }: WindowPort,
   checks: readonly Omit<WindowCheck, "cost">[],
 ): Promise<CheckResult[]> {
   const nowMs = Math.floor(clock());
@@ -47,7 +47,7 @@ export async function peekWindows(
     return names.map((name) => ({ key: check.key, name }));
   });
   const areBuckets = checks[0]?.policy.algorithm === "token-bucket";
-  const stored = await store.run("readWindows", { checks: reads, areBuckets }, leftMs());
+  const stored = await store.run("readWindows", { checks: reads, areBuckets }, timeout());
   return checks.map(({ policy }, i) => {
     if (areBuckets) {
       const value = stored[i];
@@ -82,7 +82,7 @@ export function windowKeys(
 
 /** Judges a check, and charges it if it passes. One round trip. A call without an answer may have charged. */
 export async function judgeWindow(
-  { store, keys, clock, leftMs }: WindowPort,
+  { store, keys, clock, timeout }: WindowPort,
   { policy, key, cost }: WindowCheck,
 ): Promise<CheckResult> {
   const { algorithm, limit, windowMs, burst } = policy;
@@ -92,17 +92,17 @@ export async function judgeWindow(
     counterKey(keys, policy, key, Math.floor(nowMs / windowMs) - ago);
   switch (algorithm) {
     case "fixed-window": {
-      const counted = await store.run("fixedWindow", { ...call, counter: counter(0) }, leftMs());
+      const counted = await store.run("fixedWindow", { ...call, counter: counter(0) }, timeout());
       return fixedVerdict(policy, { ...counted, nowMs });
     }
     case "sliding-window": {
       const counters = { counter: counter(0), previous: counter(1) };
-      const counted = await store.run("slidingWindow", { ...call, ...counters }, leftMs());
+      const counted = await store.run("slidingWindow", { ...call, ...counters }, timeout());
       return slidingVerdict(policy, { ...counted, cost, nowMs });
     }
     case "token-bucket": {
       const stored = { bucket: bucketKey(keys, policy, key), burst, base: bucketBase(policy) };
-      const counted = await store.run("tokenBucket", { ...call, ...stored }, leftMs());
+      const counted = await store.run("tokenBucket", { ...call, ...stored }, timeout());
       return bucketVerdict(policy, { ...counted, cost, nowMs });
     }
     case "gcra":

@@ -43,12 +43,14 @@ interface Resource {
    * of the others wait until it is stored.
    */
   readonly travels?: true | ((route: Route) => boolean);
+  /** Recognizes a result that was given without the store. Such a call does not wait for the definition to be stored. */
+  readonly isOutage?: (result: Answer) => boolean;
 }
 
 /** Wraps `dispatch`, so that the definition is stored before a call needs it. */
 export function ensureDefinition(
   service: Service,
-  { route: putRoute, path, definition, travels }: Resource,
+  { route: putRoute, path, definition, travels, isOutage }: Resource,
   dispatch: Dispatch = dispatcher(service),
 ): Dispatch {
   if (!definition) return dispatch;
@@ -121,10 +123,12 @@ export function ensureDefinition(
       return isMissing(result) ? resend(route, input, result.error, await store(input)) : result;
     }
     const storing = !isStored && isDue ? storeOnce(input) : undefined;
-    const [failure, result] = await Promise.all([
-      storing ?? refreshing,
-      send(route, input, isStored),
-    ]);
+    const put = storing ?? refreshing;
+    // An abort rejects both.
+    put?.catch(() => {});
+    const result = await send(route, input, isStored);
+    if (isOutage?.(result)) return result;
+    const failure = await put;
     if (!isMissing(result)) return result;
     return resend(route, input, result.error, failure ?? (await (storing ?? store(input))));
   };

@@ -81,6 +81,7 @@ export type {
   Limiter,
   LimiterKey,
   LimiterPolicy,
+  LimitOptions,
   QuotaRule,
   RateLimit,
   RateLimitDefinition,

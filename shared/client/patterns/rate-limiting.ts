@@ -4,9 +4,9 @@
  */
 import type { Service } from "../call.ts";
 import type { CallOptions } from "../call-types.ts";
-import { OPEN_MS } from "../limits.ts";
 import { type Definition, ensureDefinition } from "../methods/ensure-definition.ts";
-import { type Dispatch, dispatcher, invoker } from "../methods/invoke.ts";
+import { failOpen, hasFailedOpen } from "../methods/fail-open.ts";
+import { type Dispatch, dispatcher, type Invoke, invoker } from "../methods/invoke.ts";
 import { type IdempotentOptions, splitOptions } from "../methods/options.ts";
 import { type PageOptions, type Pages, paginate } from "../methods/pages.ts";
 import { newId } from "../new-id.ts";
@@ -21,12 +21,23 @@ export interface RateLimitingApi {
    * @example
    * const api = kv.limiter({ name: "api", algorithm: "gcra", limit: PER_MINUTE[user.plan], windowMs: 60_000 });
    */
-  limiter(policy: LimiterPolicy): Limiter;
+  limiter(policy: LimiterPolicy, options?: LimitOptions): Limiter;
   /**
    * Returns the rate limit of a stored policy, which operators can change without a deployment. With a `definition`, the policy
    * is created on first use, and replaced when `revision` is higher than the stored one.
    */
-  rateLimit(policy: string, definition?: RateLimitDefinition): RateLimit;
+  rateLimit(policy: string, definition?: RateLimitDefinition, options?: LimitOptions): RateLimit;
+}
+
+export interface LimitOptions {
+  /**
+   * How long `check` and `reserve` wait for the store before `onError` decides, from 1 to 9,000 ms. By default an `open` policy
+   * waits about three times the round-trip time that the isolate has measured: at least 300 ms, and 1.2 s before the first
+   * response. A `closed` policy waits until shortly before the deadline.
+   *
+   * A value below the real round-trip time turns an `open` limiter off, so set it only if latency matters more than the limit.
+   */
+  readonly timeoutMs?: number | undefined;
 }
 
 export interface RateLimit<Key = string, ListedKey = string> {
@@ -109,12 +120,12 @@ export interface QuotaRule extends Pick<RateRule, "limit" | "onError"> {
   burst?: undefined;
 }
 
-export interface CheckOptions extends CallOptions {
+export interface CheckOptions extends CallOptions, LimitOptions {
   /** The units that this request uses, rounded up. Default: 1. */
   readonly cost?: number | undefined;
 }
 
-export interface ReserveOptions extends CallOptions {
+export interface ReserveOptions extends CallOptions, LimitOptions {
   /** The units are refunded after this time, unless they were settled. Default: 5 minutes. */
   readonly ttlMs?: number | undefined;
 }
@@ -151,28 +162,32 @@ export type LimitedPage<Key = string> = { keys: LimitedKey<Key>[]; cursor: strin
 
 export function rateLimitingApi(service: Service): RateLimitingApi {
   return {
-    limiter: (policy) => limiter(service, policy),
-    rateLimit: (policy, definition) => rateLimit(service, policy, definition),
+    limiter: (policy, options) => limiter(service, policy, options),
+    rateLimit: (policy, definition, options) => rateLimit(service, policy, definition, options),
   };
 }
 
 const LIMITER = "/rate-limiting/limiter";
 
-function limiter(service: Service, given: LimiterPolicy): Limiter {
+function limiter(
+  service: Service,
+  given: LimiterPolicy,
+  defaults: LimitOptions | undefined,
+): Limiter {
   const policy = policyFields(given);
   const dispatch = dispatcher(service);
   const invoke = invoker(dispatch);
-  const invokeOr = (fields: () => object) => invoker(failOpen(dispatch, policy, fields));
+  const invokeOr = (fields: () => object) => checkInvoker(service, dispatch, policy, fields);
   return {
     check(key, options) {
       const [call, fields] = splitOptions(options);
-      const body = { ...fields, policy, key: keyFields(key) };
+      const body = { ...withDefaults(fields, defaults), policy, key: keyFields(key) };
       return invokeOr(() => ({}))(`POST ${LIMITER}/check`, { ...call, body });
     },
 
     reserve(key, cost, options) {
       const [call, fields] = splitOptions(options);
-      const body = { ...fields, policy, key: keyFields(key), cost };
+      const body = { ...withDefaults(fields, defaults), policy, key: keyFields(key), cost };
       return invokeOr(unheldReservation)(`POST ${LIMITER}/reserve`, { ...call, body });
     },
 
@@ -234,21 +249,28 @@ function rateLimit(
   service: Service,
   policy: string,
   definition: RateLimitDefinition | undefined,
+  defaults: LimitOptions | undefined,
 ): RateLimit {
   const path = { policy };
-  const dispatch = ensureDefinition(service, { route: `PUT ${POLICY}`, path, definition });
+  const dispatch = ensureDefinition(service, {
+    route: `PUT ${POLICY}`,
+    path,
+    definition,
+    travels: (route) => route === `POST ${POLICY}/check` || route === `POST ${POLICY}/reserve`,
+    isOutage: hasFailedOpen,
+  });
   const invoke = invoker(dispatch);
-  const invokeOr = (fields: () => object) => invoker(failOpen(dispatch, definition, fields));
+  const invokeOr = (fields: () => object) => checkInvoker(service, dispatch, definition, fields);
   return {
     check(key, options) {
       const [call, fields] = splitOptions(options);
-      const body = { ...fields, key: idOf(key) };
+      const body = { ...withDefaults(fields, defaults), key: idOf(key) };
       return invokeOr(() => ({}))(`POST ${POLICY}/check`, { ...call, path, body });
     },
 
     reserve(key, cost, options) {
       const [call, fields] = splitOptions(options);
-      const body = { ...fields, key: idOf(key), cost };
+      const body = { ...withDefaults(fields, defaults), key: idOf(key), cost };
       return invokeOr(unheldReservation)(`POST ${POLICY}/reserve`, { ...call, path, body });
     },
 
@@ -286,29 +308,23 @@ function fitsInPath(key: string): boolean {
   return !/^\.\.?$|[\ud800-\udfff]|^.{513}/su.test(key);
 }
 
-/**
- * With `onError: "open"`, turns a temporary failure into an allowed result. The service does so itself only for checks and
- * reservations, and only if it is reachable and knows the policy.
- *
- * @param fields what the method's result has beyond that of a check
- */
-function failOpen(
+/** Unknown options stay among the fields, so that the service rejects a misspelled one. */
+function withDefaults<Fields extends LimitOptions>(
+  fields: Fields,
+  defaults: LimitOptions | undefined,
+): Fields {
+  return { ...defaults, ...fields, timeoutMs: fields.timeoutMs ?? defaults?.timeoutMs };
+}
+
+/** @param fields what the method's result has beyond that of a check, should it fail open */
+function checkInvoker(
+  service: Service,
   dispatch: Dispatch,
   rule: Pick<RateRule, "limit" | "onError"> | undefined,
   fields: () => object,
-): Dispatch {
-  if (rule?.onError !== "open") return dispatch;
-  return async (route, input) => {
-    const result = await dispatch(route, { ...input, deadlineMs: input.deadlineMs ?? OPEN_MS });
-    if (!result.error?.retryable) return result;
-    console.warn(
-      `${route} failed and may not be counted. The policy's onError is "open", so the call continues. ${result.error.detail}`,
-    );
-    const { limit } = rule;
-    return {
-      data: { allowed: true, limit, remaining: 0, resetMs: 0, retryAfterMs: 0, ...fields() },
-    };
-  };
+): Invoke {
+  if (rule?.onError !== "open") return invoker(dispatch);
+  return invoker(failOpen(service, dispatch, { limit: rule.limit, fields }));
 }
 
 /** It holds nothing, but its settlement is charged once, like that of an expired reservation. */

@@ -39,6 +39,32 @@ export type StepName = keyof Steps;
 export type CallOf<Name extends StepName> = Steps[Name]["call"];
 export type ReplyOf<Name extends StepName> = Steps[Name]["reply"];
 
+/** The stored policy as a check has guessed it. The store fills in a `revision` of 0, and its `since`. */
+export interface ExpectedPolicy extends Named {
+  readonly definition: string;
+  /** Of a quota, else empty. */
+  readonly timeZone: string;
+  /** What the names of the call's counters contain, or 0. */
+  readonly since: number;
+}
+
+/** A check that an object runs only if the stored policy is the expected one. */
+export interface GuessedStep<Name extends StepName> {
+  readonly step: Name;
+  readonly call: CallOf<Name>;
+  readonly expected: ExpectedPolicy;
+  readonly policiesObject: string;
+  /** How the names of the policy's counters start, without `since`. */
+  readonly counters: string;
+}
+
+export interface VerifiedReply<Name extends StepName> {
+  /** The stored policy, if there is one. */
+  readonly text: string | null;
+  /** Null if the guess was wrong, and nothing was done. */
+  readonly reply: ReplyOf<Name> | null;
+}
+
 /** A level is kept at least until every isolate knows the newest policy (`POLICY_TTL_MS`). */
 export const KEEP_MS_MIN = 6_000;
 

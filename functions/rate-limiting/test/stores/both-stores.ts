@@ -3,6 +3,10 @@
  * Runs the tests of the promise on Redis and on Durable Objects.
  */
 import { it, type TestContext } from "vitest";
+import {
+  type Run,
+  runIfExpected,
+} from "../../../../durable-objects/rate-limiting/expected-policy.ts";
 import { STEPS } from "../../../../durable-objects/rate-limiting/operations.ts";
 import { createRows, Rows } from "../../../../durable-objects/rate-limiting/rows.ts";
 import { type MemorySql, memorySql } from "../../../../local/testing/memory-sql.ts";
@@ -46,20 +50,30 @@ export class TestObjects {
 
   /** For the `env` of a Worker. */
   bindings(way: Way = {}): object {
+    const runIn =
+      (name: string): Run =>
+      async (step, call) => {
+        const rows = new Rows(this.#sqlOf(name), Date.now());
+        const nowMs = (way.storeClock ?? Date.now)();
+        const reply = STEPS[step]({ rows, nowMs }, structuredClone(call));
+        if (this.isFull) throw new Error("Exceeded allowed rows in Durable Objects free tier.");
+        if (rows.save()) this.spent.writes += 1;
+        return reply;
+      };
+    const carry = <Reply>(step: string, work: () => Promise<Reply>) => {
+      const send = () => {
+        this.spent.calls += 1;
+        return work();
+      };
+      const options = { timeoutMs: 60_000, isRead: step === "readPolicies" };
+      return way.carry?.("durable-object", send, options) ?? send();
+    };
     const getByName = (name: string): LimitCounterStub => ({
-      run: (step, call) => {
-        const send = async () => {
-          this.spent.calls += 1;
-          const rows = new Rows(this.#sqlOf(name), Date.now());
-          const nowMs = (way.storeClock ?? Date.now)();
-          const reply = STEPS[step]({ rows, nowMs }, structuredClone(call));
-          if (this.isFull) throw new Error("Exceeded allowed rows in Durable Objects free tier.");
-          if (rows.save()) this.spent.writes += 1;
-          return reply;
-        };
-        const options = { timeoutMs: 60_000, isRead: step === "readPolicies" };
-        return way.carry?.("durable-object", send, options) ?? send();
-      },
+      run: (step, call) => carry(step, () => runIn(name)(step, call)),
+      runIfExpected: (guessed) =>
+        carry(guessed.step, () =>
+          runIfExpected(guessed, { policies: runIn(guessed.policiesObject), counts: runIn(name) }),
+        ),
     });
     return { LIMIT_COUNTER: { getByName } };
   }

@@ -14,6 +14,8 @@ import { describe, it, vi } from "vitest";
 import { SWEEP_ROWS_MAX } from "../../../../durable-objects/rate-limiting/rows.ts";
 import { hash32 } from "../../../../shared/kernel/hash32.ts";
 import { patterns } from "../../../direct/index.ts";
+import { objectBinding, objectsOf } from "../../../runtime/durable-object-call.ts";
+import type { LimitCounterStub } from "../../durable-object/object-store.ts";
 import { createLimiter } from "../../limiter.ts";
 import { rateLimit } from "../../middleware.ts";
 
@@ -35,6 +37,36 @@ function appOn(bindings: object) {
 }
 
 describe("a limiter without Redis", () => {
+  it("verifies a definition in the call that counts, through the object with the policies", async ({
+    expect,
+  }) => {
+    const bindings = newEnv();
+    const rule = { ...HOURLY, algorithm: "token-bucket" } as const;
+    await patterns(bindings).rateLimit("api", rule).check("ann");
+    const calls: string[] = [];
+    const getByName = (name: string) => {
+      const stub: LimitCounterStub =
+        objectsOf(bindings)(objectBinding<LimitCounterStub>("LIMIT_COUNTER"))?.(name) ??
+        expect.unreachable();
+      const recording: LimitCounterStub = {
+        run(step, call) {
+          calls.push(step);
+          return stub.run(step, call);
+        },
+        runIfExpected(guessed) {
+          calls.push(`guessed ${guessed.step}`);
+          return stub.runIfExpected(guessed);
+        },
+      };
+      return recording;
+    };
+    // Another `env` is another isolate, and another revision is a definition that it has not stored.
+    const cold = patterns({ ...bindings, LIMIT_COUNTER: { getByName } });
+    const result = await cold.rateLimit("api", { ...rule, revision: 2 }).check("ann");
+    expect(result).toMatchObject({ allowed: true, remaining: 8 });
+    expect(calls.sort()).toEqual(["guessed tokenBucket", "putPolicy"]);
+  });
+
   it("lets exactly the limit pass, though its objects are killed in between", async ({
     expect,
   }) => {

@@ -1,0 +1,59 @@
+/**
+ * @module
+ * Saves the round trip that reads a stored policy. A check goes by a guess instead: the policy as the isolate knew it last, or the
+ * definition in the caller's code. The store compares the guess with the stored policy, and counts nothing if they differ.
+ */
+import { decodedRead } from "../../shared/redis/reply.ts";
+import type { LimiterAccess, LimitStore } from "./context.ts";
+import { cachedPolicy, lastKnownPolicies, rememberText } from "./policies.ts";
+import { definitionText, type Policy, type PolicyDefinition, parsePolicy } from "./policy.ts";
+
+/** The definition that `kv.rateLimit` was given. */
+export interface CarriedPolicy {
+  readonly definition: PolicyDefinition;
+  /** Until the isolate has stored it, it may be about to replace the stored policy, which therefore must not be applied. */
+  readonly isStored: boolean;
+}
+
+export interface Guess {
+  /** Its revision is 0, which tells the store to fill in the stored one. */
+  readonly policy: Policy;
+  /** Its checks throw `WrongGuess` if the guess is wrong, and cache the stored policy. */
+  readonly store: LimitStore;
+}
+
+/** Null if the cached policy applies, or if there is nothing to go by. */
+export function guessPolicy(
+  access: LimiterAccess,
+  name: string,
+  carried: CarriedPolicy | undefined,
+): Guess | null {
+  const isUsable = (policy: Policy | undefined): policy is Policy =>
+    policy !== undefined && (carried?.isStored !== false || isSame(policy, carried.definition));
+  if (isUsable(cachedPolicy(access, name))) return null;
+  const [last] = lastKnownPolicies(access, [name]);
+  const known = isUsable(last) ? last : carried?.definition;
+  if (known === undefined) return null;
+  const since = last?.since;
+  const policy = { ...known, name, revision: 0, ...(since !== undefined && { since }) };
+  const expected = {
+    name,
+    definition: definitionText(policy),
+    timeZone: policy.timeZone ?? "",
+    since: since ?? 0,
+  };
+  const sinceMs = access.attempts.clock();
+  const store = access.store.expecting(expected, (text) =>
+    decodedRead(async () => {
+      const stored = text === null ? undefined : parsePolicy(name, text);
+      // What is about to be replaced must not displace the result of its replacement, which may have arrived first.
+      if (carried?.isStored !== false || isUsable(stored))
+        rememberText(access, name, text, sinceMs);
+    }),
+  );
+  return { policy, store };
+}
+
+function isSame(a: PolicyDefinition, b: PolicyDefinition): boolean {
+  return definitionText(a) === definitionText(b) && a.timeZone === b.timeZone;
+}

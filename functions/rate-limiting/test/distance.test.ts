@@ -1,0 +1,154 @@
+/**
+ * @module
+ * The limiter far from its store, in virtual time. The store is the real logic of `LimitCounter`; what is tested here lies above
+ * the store, and is the same for Redis.
+ */
+import { describe, it } from "vitest";
+import { virtualTime } from "../../../shared/kernel/test/virtual-time.ts";
+import { check } from "../check.ts";
+import { ALGORITHMS, type Policy, type PolicyDefinition } from "../policy.ts";
+import { resetUsage } from "../usage.ts";
+import { createFixture, definitionOf, MONTH_MS, type Way } from "./fixture.ts";
+import { TestObjects } from "./stores/both-stores.ts";
+
+const NEVER = 1e9;
+
+const NO_REDIS = { url: "http://127.0.0.1:1", token: "unused" };
+
+function setUp(definition: Partial<PolicyDefinition>, roundTripMs: number) {
+  // In the future, because rows expire by the clock of the machine.
+  const { clock, after, sleep, advance } = virtualTime(Date.UTC(2100, 0, 1));
+  const network = { roundTripMs };
+  const carry: Way["carry"] = async (_, send) => {
+    const oneWayMs = network.roundTripMs / 2;
+    await sleep(oneWayMs);
+    const reply = await send();
+    await sleep(oneWayMs);
+    return reply;
+  };
+  const store = new TestObjects();
+  const lookup = store.lookup({ storeClock: clock, carry });
+  const objects = { spent: store.spent, lookup: () => lookup };
+  const fixture = createFixture(NO_REDIS, { clock, sleep, after, objects });
+  const policy: Policy = { ...definitionOf(definition), name: "api", revision: 1 };
+  const start = async (cost = 1, timeoutMs?: number) => {
+    const startMs = clock();
+    const decision = await check({ ...fixture.request(), timeoutMs }, [
+      { policy, key: "ann", cost },
+    ]);
+    const judged = decision.kind === "judged" && (decision.allowed ? "allowed" : "rejected");
+    return { result: judged || decision.kind, tookMs: clock() - startMs };
+  };
+  const finish = async <Result>(work: Promise<Result>, ms = 3 * roundTripMs) => {
+    await advance(ms);
+    return await work;
+  };
+  const exhaust = async () => {
+    await finish(start(policy.burst), roundTripMs);
+    await finish(start(), roundTripMs);
+  };
+  /** Returns how many were allowed, and how many calls reached the store. */
+  const flood = async (count: number, everyMs: number) => {
+    const before = store.spent.calls;
+    const checks: ReturnType<typeof start>[] = [];
+    for (let i = 0; i < count; i += 1) {
+      checks.push(start());
+      if (everyMs > 0) await advance(everyMs);
+    }
+    const results = await finish(Promise.all(checks), 10 * roundTripMs);
+    const allowed = results.filter(({ result }) => result !== "rejected").length;
+    return { allowed, calls: store.spent.calls - before };
+  };
+  return { network, fixture, policy, start, finish, exhaust, flood, advance };
+}
+
+describe("a flood of checks for an exhausted key", () => {
+  it.for(ALGORITHMS)(
+    "costs one call a second while nothing can pass: %s",
+    async (algorithm, { expect }) => {
+      const { exhaust, flood } = setUp({ algorithm, windowMs: MONTH_MS }, 100);
+      await exhaust();
+      expect(await flood(300, 10)).toEqual({ allowed: 0, calls: 3 });
+    },
+  );
+
+  it.for(ALGORITHMS)(
+    "lets pass what the limit allows, in few more calls: %s",
+    async (algorithm, { expect }) => {
+      const { exhaust, flood } = setUp({ algorithm, limit: 4, windowMs: 1_000 }, 100);
+      await exhaust();
+      const { allowed, calls } = await flood(320, 10);
+      expect(allowed).toBeGreaterThanOrEqual(algorithm === "sliding-window" ? 10 : 12);
+      expect(calls).toBeLessThanOrEqual(3 * allowed);
+    },
+  );
+
+  it("keeps up with a limit that regains several units per round trip", async ({ expect }) => {
+    const { flood } = setUp({ limit: 50, windowMs: 1_000, burst: 5 }, 100);
+    await flood(10, 0);
+    const { allowed, calls } = await flood(400, 5);
+    expect(allowed).toBeGreaterThanOrEqual(100);
+    expect(calls).toBeLessThan(200);
+  });
+
+  it("sends a burst at once when its units are back", async ({ expect }) => {
+    const { exhaust, start, finish, advance } = setUp({ limit: 10, windowMs: 5_000 }, 100);
+    await exhaust();
+    await advance(5_000);
+    const burst = await finish(Promise.all(Array.from({ length: 10 }, () => start())));
+    expect(burst).toEqual(Array(10).fill({ result: "allowed", tookMs: 100 }));
+  });
+
+  it("lets a whole burst pass a second after another isolate's reset", async ({ expect }) => {
+    const { exhaust, flood, finish, fixture, policy } = setUp({ windowMs: MONTH_MS }, 100);
+    await exhaust();
+    await finish(resetUsage(fixture.another().request(), [policy], "ann"), 1_000);
+    expect((await flood(30, 0)).allowed).toBe(10);
+  });
+
+  it("does not share a rejection from before this isolate's own reset", async ({ expect }) => {
+    const { exhaust, start, finish, advance, network, fixture, policy } = setUp(
+      { windowMs: MONTH_MS },
+      100,
+    );
+    await exhaust();
+    await advance(1_000);
+    const before = start();
+    await advance(60);
+    network.roundTripMs = 10;
+    await finish(resetUsage(fixture.request(), [policy], "ann"), 10);
+    const results = await finish(Promise.all([before, start()]));
+    expect(results.map(({ result }) => result)).toEqual(["rejected", "allowed"]);
+  });
+
+  it("does not wait long for a check that never ends", async ({ expect }) => {
+    const { exhaust, start, finish, advance, network } = setUp({ windowMs: MONTH_MS }, 100);
+    await exhaust();
+    await advance(1_000);
+    network.roundTripMs = NEVER;
+    void start();
+    await advance(1);
+    network.roundTripMs = 100;
+    expect(await finish(start(), 600)).toEqual({ result: "rejected", tookMs: 503 });
+  });
+});
+
+describe("a limiter that fails open", () => {
+  const OPEN = { limit: 2, windowMs: MONTH_MS, onError: "open" } as const;
+
+  it.for([150, 350, 1_000])("keeps limiting at %i ms", async (roundTripMs, { expect }) => {
+    const { flood } = setUp(OPEN, roundTripMs);
+    expect((await flood(10, 1_100)).allowed).toBe(2);
+  });
+
+  it("fails open after 300 ms when a store nearby stops responding, or after `timeoutMs`", async ({
+    expect,
+  }) => {
+    const { start, finish, network } = setUp(OPEN, 2);
+    await finish(start());
+    network.roundTripMs = NEVER;
+    expect(await finish(Promise.all([start(), start(1, 50), start(1, 5_000)]), 5_000)).toEqual(
+      [300, 50, 5_000].map((tookMs) => ({ result: "let_pass", tookMs })),
+    );
+  });
+});

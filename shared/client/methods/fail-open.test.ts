@@ -1,0 +1,69 @@
+import { describe, it, vi } from "vitest";
+import type { Service } from "../call.ts";
+import type { Answer } from "../response.ts";
+import { failOpen } from "./fail-open.ts";
+
+const ALLOWED = { data: { allowed: true, limit: 5, remaining: 4, resetMs: 9, retryAfterMs: 0 } };
+const UNCOUNTED = { data: { ...ALLOWED.data, remaining: 0, resetMs: 0 } };
+const DOWN = {
+  error: { code: "deadline", status: 504, retryable: true, detail: "Too late." },
+} as const;
+
+function setUp() {
+  let nowMs = 0;
+  const service: Service = {
+    url: `https://${crypto.randomUUID()}.test`,
+    key: undefined,
+    deadlineMs: 10_000,
+    fetch,
+    clock: () => nowMs,
+    random: () => 0,
+  };
+  /** Returns the deadline that the call was given, and its result. */
+  return async (takesMs: number, answer: Answer, body: object = {}) => {
+    let deadlineMs: number | undefined;
+    const dispatch = failOpen(
+      service,
+      async (_, input) => {
+        deadlineMs = input.deadlineMs;
+        nowMs += takesMs;
+        return answer;
+      },
+      { limit: 5, fields: () => ({}) },
+    );
+    const result = await dispatch("POST /rate-limiting/limiter/check", { body });
+    return { deadlineMs, result };
+  };
+}
+
+describe("a limiter that fails open", () => {
+  it("waits as long as its calls have taken, and generously while it does not know", async ({
+    expect,
+  }) => {
+    const [near, far] = [setUp(), setUp()];
+    expect((await near(2, ALLOWED)).deadlineMs).toBe(2_200);
+    expect((await near(2, ALLOWED)).deadlineMs).toBe(1_006);
+    expect((await near(2, ALLOWED, { timeoutMs: 5_000 })).deadlineMs).toBe(6_006);
+    await near(10_000, { data: { allowed: false } });
+    expect((await near(2, ALLOWED)).deadlineMs).toBe(2_200);
+    await far(350, ALLOWED);
+    await far(0, { data: { allowed: false } });
+    expect((await far(350, ALLOWED)).deadlineMs).toBe(2_050);
+  });
+
+  it("allows every call during an outage, and warns once in ten seconds", async ({
+    expect,
+    onTestFinished,
+  }) => {
+    const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
+    onTestFinished(() => warn.mockRestore());
+    const call = setUp();
+    for (let i = 0; i <= 100; i += 1) {
+      expect((await call(100, i % 2 === 0 ? DOWN : UNCOUNTED)).result).toEqual(UNCOUNTED);
+    }
+    expect(warn.mock.calls.flat()).toEqual([
+      expect.stringMatching(/so the call continues\. Too late\.$/),
+      expect.stringMatching(/\(99 more since the last warning\)$/),
+    ]);
+  });
+});

@@ -1,0 +1,83 @@
+/**
+ * @module
+ * What a limiter with `onError: "open"` does when its call fails. The service fails open by itself only for checks and
+ * reservations, and only if it is reachable and knows the policy.
+ */
+import { boundedCache } from "../../kernel/bounded-cache.ts";
+import {
+  INITIAL_TIMEOUT_MS,
+  type RoundTripEstimator,
+  roundTripEstimator,
+} from "../../kernel/round-trip-time.ts";
+import { throttledWarning } from "../../kernel/warn-throttled.ts";
+import type { Service } from "../call.ts";
+import { OPEN_MS } from "../limits.ts";
+import type { Answer } from "../response.ts";
+import type { Dispatch } from "./invoke.ts";
+
+/** How long calls have taken, by service. An estimate expires, so one that is too short to ever see a response ends too. */
+const estimates = /* @__PURE__ */ boundedCache<RoundTripEstimator>({
+  entriesMax: 100,
+  ttlMs: 10_000,
+});
+
+const warnings = /* @__PURE__ */ boundedCache<(message: string) => void>({
+  entriesMax: 100,
+  ttlMs: Number.POSITIVE_INFINITY,
+});
+
+export interface OpenLimiter {
+  readonly limit: number;
+  /** What the method's result has beyond that of a check. */
+  readonly fields: () => object;
+}
+
+/** Wraps `dispatch`, so that a temporary failure becomes an allowed result. */
+export function failOpen(
+  service: Service,
+  dispatch: Dispatch,
+  { limit, fields }: OpenLimiter,
+): Dispatch {
+  return async (route, input) => {
+    const startedAtMs = service.clock();
+    const estimate = estimates.get(service.url, startedAtMs);
+    const { timeoutMs } = Object(input.body);
+    // The service rejects an invalid `timeoutMs`, so it must get the call.
+    const storeMs = timeoutMs > 0 ? Number(timeoutMs) : 0;
+    const { deadlineMs = OPEN_MS + storeMs + (estimate?.timeoutMs() ?? INITIAL_TIMEOUT_MS) } =
+      input;
+    const result = await dispatch(route, { ...input, deadlineMs });
+    // A rejection may have come from memory, which says nothing about the distance.
+    if (Object(result.data).allowed) observe(service, service.clock() - startedAtMs);
+    const hasFailed = result.error?.retryable === true;
+    if (hasFailed || hasFailedOpen(result)) {
+      const reason = result.error?.detail ?? "The store did not respond in time.";
+      warn(
+        service,
+        `${route} failed and may not be counted. The policy's onError is "open", so the call continues. ${reason}`,
+      );
+    }
+    if (!hasFailed) return result;
+    return {
+      data: { allowed: true, limit, remaining: 0, resetMs: 0, retryAfterMs: 0, ...fields() },
+    };
+  };
+}
+
+/** Whether the service has allowed a check without its store. With nothing remaining, a real result has a time until its reset. */
+export function hasFailedOpen({ data }: Answer): boolean {
+  const { allowed, remaining, resetMs } = Object(data);
+  return allowed === true && remaining === 0 && resetMs === 0;
+}
+
+function observe({ url, clock }: Service, elapsedMs: number): void {
+  const estimate = estimates.get(url, clock()) ?? roundTripEstimator();
+  estimate.observe(elapsedMs);
+  estimates.set(url, estimate, clock());
+}
+
+function warn({ url, clock }: Service, message: string): void {
+  const log = warnings.get(url, 0) ?? throttledWarning(clock);
+  warnings.set(url, log, 0);
+  log(message);
+}

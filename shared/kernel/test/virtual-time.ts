@@ -1,0 +1,44 @@
+/**
+ * @module
+ * A clock and timers that move only when a test says so.
+ */
+import type { After, Clock, Sleep } from "../time.ts";
+
+/** The longest chain of promises that may lie between two timers. */
+const MICROTASKS_MAX = 200;
+
+export interface VirtualTime {
+  readonly clock: Clock;
+  readonly after: After;
+  readonly sleep: Sleep;
+  /** Fires the timers that become due, in order, and lets the promises behind each one settle. */
+  advance(ms: number): Promise<void>;
+}
+
+export function virtualTime(startMs = 0): VirtualTime {
+  let nowMs = startMs;
+  const timers = new Set<{ readonly atMs: number; readonly work: () => void }>();
+  const after: After = (ms, work) => {
+    const timer = { atMs: nowMs + ms, work };
+    timers.add(timer);
+    return { cancel: () => void timers.delete(timer) };
+  };
+  return {
+    clock: () => nowMs,
+    after,
+    sleep: (ms) => new Promise((resolve) => after(ms, resolve)),
+    async advance(ms) {
+      const endMs = nowMs + ms;
+      for (;;) {
+        for (let i = 0; i < MICROTASKS_MAX; i += 1) await undefined;
+        const atMs = Math.min(...[...timers].map((timer) => timer.atMs));
+        if (atMs > endMs) break;
+        nowMs = atMs;
+        for (const timer of [...timers]) {
+          if (timer.atMs === atMs && timers.delete(timer)) timer.work();
+        }
+      }
+      nowMs = endMs;
+    },
+  };
+}

@@ -1,0 +1,23 @@
+/**
+ * @module
+ * Warnings about an outage. They apply to every request while it lasts, so only one per interval is logged.
+ */
+import type { Clock } from "./time.ts";
+
+export const WARNING_INTERVAL_MS = 10_000;
+
+/** Returns a function that logs a warning, unless it has just logged one. The next one says how many were skipped. */
+export function throttledWarning(clock: Clock): (message: string) => void {
+  let warnedAtMs = Number.NEGATIVE_INFINITY;
+  let skipped = 0;
+  return (message) => {
+    const nowMs = clock();
+    if (nowMs >= warnedAtMs && nowMs - warnedAtMs < WARNING_INTERVAL_MS) {
+      skipped += 1;
+      return;
+    }
+    console.warn(skipped === 0 ? message : `${message} (${skipped} more since the last warning)`);
+    warnedAtMs = nowMs;
+    skipped = 0;
+  };
+}
