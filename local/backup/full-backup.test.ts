@@ -279,6 +279,7 @@ describe("a backup", () => {
     const mount = {
       patterns: ["rate-limiting"],
       instance: "local",
+      version: "0.2.0",
       tenant: "main",
       scopes: [],
       databases,
