@@ -194,7 +194,8 @@ describe("a lab that ends early", () => {
     await expect.poll(() => isAlive(k6), { timeout: 30_000 }).toBe(false);
 
     const { said } = await start("lab.ts", resume).ended;
-    expect(said).toContain("resumed once");
+    expect(said).toContain("CPU use of other programs unknown");
+    expect(said.replaceAll("\n", " ")).toContain("resumed once");
     const { id, seed, sessions, parts, discarded } = runIn(out);
     expect([seed, sessions.map(({ repeat }) => repeat)]).toEqual([7, [0, 1]]);
     expect(parts?.map(({ state }) => state)).toEqual(["killed", "finished"]);

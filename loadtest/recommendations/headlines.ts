@@ -17,9 +17,9 @@ export function trustText(trust: Trust): string {
   return [
     isTrustworthy ? "Trustworthy" : "NOT TRUSTWORTHY",
     `${repeats} ${repeats === 1 ? "repeat" : "repeats"}`,
-    ...(othersPart === null
-      ? []
-      : [`${percentText(othersPart)} of the CPU used by other programs`]),
+    othersPart === null
+      ? "CPU use of other programs unknown"
+      : `${percentText(othersPart)} of the CPU used by other programs`,
     `${whole(wrongAnswers)} wrong responses out of ${whole(answers)}`,
     ...(violations === 0 ? [] : [`${whole(violations)} failed checks`]),
     ...(resumed === 0 ? [] : [`resumed ${resumed === 1 ? "once" : `${resumed} times`}`]),
