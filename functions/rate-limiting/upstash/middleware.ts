@@ -10,6 +10,7 @@ import { checkCallbacks } from "../../http/hono/check-callbacks.ts";
 import { executionContextOf } from "../../http/hono/execution-context.ts";
 import { watched } from "../../http/hono/monitoring-hook.ts";
 import { problemReply } from "../../http/problems/problem-reply.ts";
+import { PLATFORM } from "../../runtime/middleware-redis.ts";
 import { callerOf, unitsOf } from "../caller.ts";
 import { type Client, clientKey, lastAddress } from "../client-key.ts";
 import { rateLimitHeaders } from "../http/rate-limit-headers.ts";
@@ -94,7 +95,7 @@ export function sdkMiddleware<E extends Env>(
       );
     }
     if (result.reason === "denyList") return denied(c);
-    const resetMs = Math.max(1, result.reset - Date.now());
+    const resetMs = Math.max(1, result.reset - PLATFORM.clock());
     try {
       if (result.success) return await next();
       // Hono copies the headers of outer middleware to a response that replaces `c.res`, but only if it was read.
@@ -202,8 +203,8 @@ function denied(c: Context): Response {
 function failureLog(name: string): (failure: UpstreamError, onError: "open" | "closed") => void {
   let loggedAtMs = Number.NEGATIVE_INFINITY;
   return ({ message }, onError) => {
-    if (Date.now() - loggedAtMs < LOG_EVERY_MS) return;
-    loggedAtMs = Date.now();
+    if (PLATFORM.clock() - loggedAtMs < LOG_EVERY_MS) return;
+    loggedAtMs = PLATFORM.clock();
     const effect = onError === "open" ? "allowed without a limit" : "rejected with 503";
     console.warn(`upstashRateLimit "${name}" failed (${message}), so requests are ${effect}.`);
   };
