@@ -118,16 +118,14 @@ const RULES: readonly Rule[] = [
     example: [{ path: "durable-objects/lock-server/x.ts", text: "" }],
   },
   {
-    name: "only an adapter imports a store's SDK",
-    reason: "one place decides about the retries, timeouts and error texts of an SDK",
+    name: "only the @upstash/ratelimit entry point imports a store's SDK",
+    reason: "the SDKs cannot be tree-shaken, and would add 70 KiB gzipped to every Worker",
     broken: perFile(
       (path) =>
         isCode(path) &&
         !isTest(path) &&
         /^(functions|durable-objects|shared)\//.test(path) &&
-        path !== "shared/redis/upstash.ts" &&
-        path !== "functions/rate-limiting/upstash/sdk.ts" &&
-        path !== "shared/postgres/neon.ts",
+        path !== "functions/rate-limiting/upstash/sdk.ts",
       matches(/from "@(?:upstash\/redis|neondatabase\/serverless)[^"]*"/),
     ),
     example: [{ path: "functions/x.ts", text: 'import { Redis } from "@upstash/redis";' }],

@@ -1,3 +1,4 @@
+import { bloomSstableApi } from "../../shared/client/patterns/bloom-sstable.ts";
 import type { Pattern } from "../http/hono/pattern-type.ts";
 import { pattern } from "../http/mountable-routes.ts";
 import { bloomSstableRoutes } from "./http/routes.ts";
@@ -11,8 +12,8 @@ export type { Caller, MountOptions } from "../http/request/principal.ts";
  * @example
  * app.route("/bloom-sstable", bloomSstable());
  */
-export const bloomSstable: Pattern<"bloom-sstable"> = /* @__PURE__ */ pattern(
-  "bloom-sstable",
-  bloomSstableRoutes,
-  { tenants: storeTenants },
-);
+export const bloomSstable: Pattern<"bloom-sstable"> = /* @__PURE__ */ pattern("bloom-sstable", {
+  endpoints: () => bloomSstableRoutes,
+  methods: bloomSstableApi,
+  tenants: storeTenants,
+});

@@ -1,3 +1,4 @@
+import { cacheAsideApi } from "../../shared/client/patterns/cache-aside.ts";
 import type { Pattern } from "../http/hono/pattern-type.ts";
 import { pattern } from "../http/mountable-routes.ts";
 import { cacheAsideRoutes } from "./http/routes.ts";
@@ -11,8 +12,8 @@ export type { Caller, MountOptions } from "../http/request/principal.ts";
  * @example
  * app.route("/cache-aside", cacheAside());
  */
-export const cacheAside: Pattern<"cache-aside"> = /* @__PURE__ */ pattern(
-  "cache-aside",
-  cacheAsideRoutes,
-  { tenants: itemTenants },
-);
+export const cacheAside: Pattern<"cache-aside"> = /* @__PURE__ */ pattern("cache-aside", {
+  endpoints: () => cacheAsideRoutes,
+  methods: cacheAsideApi,
+  tenants: itemTenants,
+});

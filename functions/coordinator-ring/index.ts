@@ -1,3 +1,4 @@
+import { coordinatorRingApi } from "../../shared/client/patterns/replicated-keys.ts";
 import type { Pattern } from "../http/hono/pattern-type.ts";
 import { pattern } from "../http/mountable-routes.ts";
 import { coordinatorRingRoutes } from "./http/routes.ts";
@@ -12,5 +13,8 @@ export type { Caller, MountOptions } from "../http/request/principal.ts";
  */
 export const coordinatorRing: Pattern<"coordinator-ring"> = /* @__PURE__ */ pattern(
   "coordinator-ring",
-  coordinatorRingRoutes,
+  {
+    endpoints: () => coordinatorRingRoutes,
+    methods: coordinatorRingApi,
+  },
 );

@@ -12,18 +12,18 @@ import { outliving } from "../http/client-disconnect.ts";
 import type { Arrival, ArrivedBody, Endpoint } from "../http/endpoint.ts";
 import { account, type Performed, perform } from "../http/perform.ts";
 import { tooLarge } from "../http/problems/common-problems.ts";
-import { NotConfigured } from "../http/problems/not-configured.ts";
 import { type Problem, problemParts } from "../http/problems/problem-reply.ts";
 import type { Principal } from "../http/request/auth.ts";
 import type { HasRoomFor } from "../http/request/body.ts";
 import { Overloaded } from "../http/request/overloaded.ts";
 import { isUtf8Within } from "../http/request/utf8-text.ts";
 import { type Deps, depsFor } from "../runtime/deps.ts";
-import { findWaitUntil } from "../runtime/wait-until.ts";
+import { findWaitUntil, keepAlive } from "../runtime/wait-until.ts";
+import { missingPattern } from "./missing-patterns.ts";
 
 export interface DirectScope {
-  /** By route, as the client names it. */
-  readonly endpoints: ReadonlyMap<string, Endpoint>;
+  /** The endpoints of each pattern by route, as the client names it. */
+  readonly endpoints: ReadonlyMap<string, () => ReadonlyMap<string, Endpoint>>;
   readonly env: WorkerEnv;
   readonly principal: Principal;
 }
@@ -35,10 +35,16 @@ export async function callEndpoint(
   deadlineMs: number,
   signal: AbortSignal | undefined,
 ): Promise<Answer> {
-  const endpoint = endpoints.get(request.route);
-  if (endpoint === undefined) return missingPattern(request.route);
-  waitUntil ??= await findWaitUntil();
+  const [, id = ""] = request.route.split("/", 2);
+  const endpoint = endpoints.get(id)?.().get(request.route);
+  if (endpoint === undefined) return { error: missingPattern(id) };
+  // An abort ends the call at once, and cannot wait for the lookup.
+  if (signal !== undefined) await findWaitUntil();
   signal?.throwIfAborted();
+  let registering: Promise<void> | undefined;
+  const waitUntil = (work: Promise<unknown>) => {
+    registering = keepAlive(work) ?? registering;
+  };
   const startedAtMs = performance.now();
   const { operation, takesBytes = false } = endpoint.spec;
   const deps = depsFor(env, { deadlineMs, waitUntil, operation: () => operation });
@@ -47,32 +53,24 @@ export async function callEndpoint(
     account(deps, operation, performed, performance.now() - startedAtMs);
     // A lock or messages, for a caller who has stopped waiting.
     if (performed.reply.kind === "late" && signal?.aborted) performed.reply.giveBack();
-    return answerFrom(performed, request);
+    const result = answerFrom(performed, request);
+    return registering === undefined ? result : registering.then(() => result);
   });
   if (signal === undefined) return await answer;
   return await new Promise((resolve, reject) => {
     const unlisten = onAbort(signal, () => {
-      deps.waitUntil(answer);
+      waitUntil(answer);
       reject(signal.reason);
     });
     answer.then(resolve, reject).finally(unlisten);
   });
 }
 
-export function missingPattern(route: string): Answer {
-  const [, id] = route.split("/");
-  const advice = `Pass the pattern ${id} to patternsOf. Operations outside the ten patterns need a deployed service.`;
-  return errorOf(new NotConfigured(advice).problem);
-}
-
 /** `outliving`, for the request in which it is called. */
 export async function outlivingRequest<Result>(work: () => Promise<Result>): Promise<Result> {
-  waitUntil ??= await findWaitUntil();
+  const waitUntil = await findWaitUntil();
   return await outliving({ waitUntil }, work());
 }
-
-/** Keeps the request alive in which it is called. */
-let waitUntil: Deps["waitUntil"] | undefined;
 
 function answerFrom({ reply, headers }: Performed, { method }: ApiRequest): Answer {
   switch (reply.kind) {

@@ -7,19 +7,16 @@
 import type { Service } from "../../shared/client/call.ts";
 import { DEADLINE_MS } from "../../shared/client/limits.ts";
 import { requester } from "../../shared/client/methods/invoke.ts";
-import {
-  type Kv,
-  kvOf,
-  type PatternMembers,
-  type RequestApi,
-} from "../../shared/client/patterns/create-kv.ts";
+import type { Kv, PatternMembers, RequestApi } from "../../shared/client/patterns/create-kv.ts";
 import { clock, fetch, random } from "../../shared/client/platform.ts";
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";
+import { once } from "../../shared/kernel/once.ts";
 import type { Endpoint } from "../http/endpoint.ts";
 import type { Pattern } from "../http/hono/pattern-type.ts";
 import { type Caller, principalOf } from "../http/request/principal.ts";
 import { assertEnv } from "../runtime/assert-env.ts";
 import { callEndpoint, outlivingRequest } from "./call-endpoint.ts";
+import { missingMembers } from "./missing-patterns.ts";
 import { routeDispatcher } from "./request.ts";
 
 export interface PatternsOptions extends Pick<Caller, "tenant"> {
@@ -38,16 +35,30 @@ export function patternsOf<Id extends keyof PatternMembers>(
   ...given: readonly Pattern<Id>[]
 ): (env: unknown, options?: PatternsOptions) => Pick<Kv, PatternMembers[Id]> & RequestApi<Id> {
   const serviceIn = serviceOf(given);
-  return (env, options = {}) => {
-    assertEnv(env, "patterns(env)");
+  const missing = missingMembers(given.map(({ id }) => id));
+  const membersIn = (env: WorkerEnv, options: PatternsOptions): object => {
     const service = serviceIn(env, options);
-    const kv = kvOf(service);
+    const apis = given.map(({ methods }) => methods(service as never));
+    const { lock, ...kv }: Partial<Kv> = Object.assign({}, ...apis);
     const caller = callerOf(options);
     const request = requester(routeDispatcher(service, { patterns: given, env, caller }));
-    // Else the work would stop half-way, and the lock would stay held.
-    const lock: Kv["lock"] = (...given) => outlivingRequest(() => kv.lock(...given));
-    return { ...kv, lock, request };
+    return { ...kv, ...(lock && { lock: outlivingLock(lock) }), request };
   };
+  const withoutOptions = new WeakMap<WorkerEnv, object>();
+  return (env, options) => {
+    assertEnv(env, "patterns(env)");
+    const members =
+      options === undefined
+        ? (withoutOptions.get(env) ?? membersIn(env, {}))
+        : membersIn(env, options);
+    if (options === undefined) withoutOptions.set(env, members);
+    return Object.assign(Object.create(missing), members);
+  };
+}
+
+/** Otherwise the work would stop half-way when its request ends, and the lock would stay held. */
+function outlivingLock(lock: Kv["lock"]): Kv["lock"] {
+  return (...given) => outlivingRequest(() => lock(...given));
 }
 
 const REDIS_SETTINGS = ["UPSTASH_REDIS_REST_URL", "UPSTASH_REDIS_REST_TOKEN"];
@@ -56,7 +67,7 @@ const REDIS_SETTINGS = ["UPSTASH_REDIS_REST_URL", "UPSTASH_REDIS_REST_TOKEN"];
 export function serviceOf(
   given: readonly Pattern<string>[],
 ): (env: unknown, options: PatternsOptions) => Service {
-  const endpoints = new Map(given.flatMap(byRoute));
+  const endpoints = new Map(given.map(endpointsById));
   return (env, options) => {
     const principal = principalOf(callerOf(options));
     const scope = { endpoints, env: (env ?? {}) as WorkerEnv, principal };
@@ -79,12 +90,15 @@ function callerOf(options: PatternsOptions): Caller {
   return { ...options, scopes: ["read", "write", "admin"] };
 }
 
-function byRoute(pattern: Pattern<string>): [route: string, Endpoint][] {
+function endpointsById(pattern: Pattern<string>): [id: string, () => Map<string, Endpoint>] {
   if (pattern?.endpoints === undefined) {
     throw new TypeError(
       "patternsOf takes the patterns themselves, without calling them: patternsOf(leaderboard)",
     );
   }
-  const endpoints = pattern.endpoints as readonly Endpoint[];
-  return endpoints.map((one) => [`${one.method} /${pattern.id}${one.path}`, one]);
+  const byRoute = once(() => {
+    const endpoints = pattern.endpoints() as readonly Endpoint[];
+    return new Map(endpoints.map((one) => [`${one.method} /${pattern.id}${one.path}`, one]));
+  });
+  return [pattern.id, byRoute];
 }

@@ -11,7 +11,7 @@ import type { WorkerEnv } from "../../shared/config/read-binding.ts";
 import type { Pattern } from "../http/hono/pattern-type.ts";
 import type { Caller } from "../http/request/principal.ts";
 import { findWaitUntil } from "../runtime/wait-until.ts";
-import { missingPattern } from "./call-endpoint.ts";
+import { missingPattern } from "./missing-patterns.ts";
 
 /** Requests need an absolute URL. They never leave the isolate. */
 const ORIGIN = "https://patterns.invalid";
@@ -32,7 +32,7 @@ export function routeDispatcher(
 ): Dispatch {
   return async (route, input) => {
     const pattern = patterns.find(({ id }) => route.includes(` /${id}/`));
-    if (pattern === undefined) return missingPattern(route);
+    if (pattern === undefined) return { error: missingPattern(route.split("/")[1]) };
     const waitUntil = await findWaitUntil();
     const context: ExecutionContext = { waitUntil, passThroughOnException() {}, props: {} };
     const fetch: Fetch = async (url, init) => {

@@ -1,3 +1,4 @@
+import { distributedLockApi } from "../../shared/client/patterns/distributed-lock.ts";
 import type { Pattern } from "../http/hono/pattern-type.ts";
 import { pattern } from "../http/mountable-routes.ts";
 import { distributedLockRoutes } from "./http/routes.ts";
@@ -12,5 +13,8 @@ export type { Caller, MountOptions } from "../http/request/principal.ts";
  */
 export const distributedLock: Pattern<"distributed-lock"> = /* @__PURE__ */ pattern(
   "distributed-lock",
-  distributedLockRoutes,
+  {
+    endpoints: () => distributedLockRoutes,
+    methods: distributedLockApi,
+  },
 );

@@ -6,6 +6,7 @@
 import type * as z from "zod";
 import type { CarriedDefinition } from "../../shared/client/request.ts";
 import type { Scope } from "../../shared/config/scopes-and-tenants.ts";
+import { once } from "../../shared/kernel/once.ts";
 import type { Deps } from "../runtime/deps.ts";
 import type { Refusal } from "./problems/problem.ts";
 import type { JsonReply, OtherReply, Reply } from "./reply.ts";
@@ -19,16 +20,18 @@ export interface Endpoint {
   readonly method: Method;
   /** Below the path of its pattern, with `{name}` for each parameter. */
   readonly path: string;
+  /** A getter: in the package, reading it builds the endpoint's schemas. */
   readonly spec: EndpointSpec;
   /** Takes only a call that was checked against `spec`. */
   readonly handle: (call: Call) => Reply | Promise<Reply>;
   /** The problem for an error that only its pattern knows; null for any other. */
-  readonly explain?: (error: unknown, spec: EndpointSpec) => Refusal | null;
+  readonly explain?: ((error: unknown, spec: EndpointSpec) => Refusal | null) | undefined;
 }
 
 /**
  * Joins a declaration and its handler. The compiler checks the handler's JSON against the schemas of `spec.replies`.
  *
+ * @param spec the package's build wraps it in a function, which is called when the endpoint is first used
  * @example
  * endpoint("GET /boards/{board}", GET_BOARD, async (call) => {
  *   const found = await find(accessOf(call), call.params.board);
@@ -37,16 +40,46 @@ export interface Endpoint {
  */
 export function endpoint<const Spec extends EndpointSpec>(
   route: `${Method} /${string}`,
-  spec: Spec,
+  spec: Spec | (() => Spec),
   handle: (call: CallOf<Spec>) => NoInfer<ReplyOf<Spec> | Promise<ReplyOf<Spec>>>,
 ): Endpoint {
   const [method, path] = route.split(" ") as [Method, string];
-  return { method, path, spec, handle: handle as Endpoint["handle"] };
+  const specOf = typeof spec === "function" ? once(spec) : () => spec;
+  return withSpec({ method, path, handle: handle as Endpoint["handle"] }, specOf);
+}
+
+function withSpec(
+  { method, path, handle, explain }: Omit<Endpoint, "spec">,
+  specOf: () => EndpointSpec,
+): Endpoint {
+  return {
+    method,
+    path,
+    handle,
+    explain,
+    get spec() {
+      return specOf();
+    },
+  };
+}
+
+/** The same endpoint with another declaration, which is made when it is first read. */
+export function mapSpec(one: Endpoint, map: (spec: EndpointSpec) => EndpointSpec): Endpoint {
+  return withSpec(
+    one,
+    once(() => map(one.spec)),
+  );
+}
+
+/** Unlike a spread, it does not read `spec`. */
+function changed(one: Endpoint, change: Partial<Pick<Endpoint, "path" | "explain">>): Endpoint {
+  const { method, path, handle, explain } = one;
+  return withSpec({ method, path, handle, explain, ...change }, () => one.spec);
 }
 
 /** The same endpoints below a path. */
 export function below(path: `/${string}`, endpoints: readonly Endpoint[]): Endpoint[] {
-  return endpoints.map((one) => ({ ...one, path: `${path}${one.path}` }));
+  return endpoints.map((one) => changed(one, { path: `${path}${one.path}` }));
 }
 
 /** The same endpoints, which also answer errors that only their pattern knows. */
@@ -54,7 +87,7 @@ export function explaining(
   explain: NonNullable<Endpoint["explain"]>,
   endpoints: readonly Endpoint[],
 ): Endpoint[] {
-  return endpoints.map((one) => ({ ...one, explain }));
+  return endpoints.map((one) => changed(one, { explain }));
 }
 
 /** A call as its transport hands it over. Nothing of it is checked yet. */
@@ -153,6 +186,10 @@ export interface GuestSpec {
   readonly admit: (arrival: Arrival) => Pick<Call, "principal" | "credential"> | Refusal | null;
 }
 
+/**
+ * `summary`, `example`, `replies` and `problems` are only for the OpenAPI document and the compiler. The package's build
+ * removes them, like every `description` and `.meta()`, so no other code may read them.
+ */
 export interface EndpointSpec {
   /** `pattern.verb`: the operation's name in metrics and OpenAPI. */
   readonly operation: string;
@@ -182,6 +219,8 @@ export interface EndpointSpec {
   readonly isBodyOptional?: boolean;
   /** The body is bytes of any type, handed on as they are; `body` is not given then. */
   readonly takesBytes?: true;
+  /** The response has the `Content-Type` that the writer of the value chose. */
+  readonly returnsStoredType?: true;
   /** Default 4 MiB. */
   readonly bodyBytesMax?: number;
   /** How deep a JSON body may be nested. Default 128. */

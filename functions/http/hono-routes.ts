@@ -37,8 +37,8 @@ import { refused, respond } from "./respond.ts";
 export function honoOf(endpoints: readonly Endpoint[]): Hono<AppEnv> {
   const app = new Hono<AppEnv>();
   for (const endpoint of endpoints) {
-    const { method, path, spec } = endpoint;
-    const handler = declared(spec, async (c) => respond(c, await performOver(c, endpoint)));
+    const { method, path } = endpoint;
+    const handler = declared(endpoint, async (c) => respond(c, await performOver(c, endpoint)));
     app.on(method, path.replace(/\{(\w+)\}/g, ":$1"), handler);
   }
   return app;
@@ -46,7 +46,7 @@ export function honoOf(endpoints: readonly Endpoint[]): Hono<AppEnv> {
 
 /** Only the checks of a declaration without a body, before middlewares of Hono. These read `c.get("call")`. */
 export function checksOf(spec: EndpointSpec): MiddlewareHandler<AppEnv> {
-  return declared(spec, async (c, next) => {
+  return declared({ spec }, async (c, next) => {
     const handle = (call: Call) => {
       c.set("call", call);
       return empty(204);
@@ -59,16 +59,18 @@ export function checksOf(spec: EndpointSpec): MiddlewareHandler<AppEnv> {
 /** Under which a handler of Hono has its declaration, for the OpenAPI document. */
 const ENDPOINT: unique symbol = Symbol("endpoint");
 
+type Declared = Pick<Endpoint, "spec">;
+
 function declared(
-  spec: EndpointSpec,
+  endpoint: Declared,
   handler: MiddlewareHandler<AppEnv>,
 ): MiddlewareHandler<AppEnv> {
-  return Object.assign(handler, { [ENDPOINT]: spec });
+  return Object.assign(handler, { [ENDPOINT]: endpoint });
 }
 
 /** The declaration that a route carries; null for plain middleware. */
 export function endpointOf(route: Pick<RouterRoute, "handler">): EndpointSpec | null {
-  return (route.handler as { readonly [ENDPOINT]?: EndpointSpec })[ENDPOINT] ?? null;
+  return (route.handler as { readonly [ENDPOINT]?: Declared })[ENDPOINT]?.spec ?? null;
 }
 
 function performOver(c: Context<AppEnv>, endpoint: Performable): Performed | Promise<Performed> {

@@ -5,6 +5,7 @@
  */
 import { Hono, type HonoRequest } from "hono";
 import { basePath } from "hono/route";
+import type { Service } from "../../shared/client/call.ts";
 import { depsFor } from "../runtime/deps.ts";
 import type { TenantSource } from "../runtime/tenant-source.ts";
 import type { AppEnv } from "./app-env.ts";
@@ -25,23 +26,21 @@ interface Arrival {
   readonly caller: Authentication | undefined;
 }
 
-interface PatternExtras {
+interface PatternParts {
+  /** A function, so that a Worker builds the endpoints of a pattern only when it uses them. */
+  readonly endpoints: () => readonly Endpoint[];
+  /** The pattern's members of `Kv`. */
+  readonly methods: (service: Service) => object;
   /** If there are more than those of the endpoints. */
   readonly routes?: () => Hono<AppEnv>;
   /** If the pattern keeps tenants' data outside Redis. */
   readonly tenants?: TenantSource;
 }
 
-export function pattern<Id extends string>(
-  id: Id,
-  endpoints: readonly Endpoint[],
-  { routes = () => honoOf(endpoints), tenants }: PatternExtras = {},
-): Pattern<Id> {
-  return Object.assign((options?: MountOptions) => mounted(routes(), options), {
-    id,
-    endpoints,
-    tenants,
-  });
+export function pattern<Id extends string>(id: Id, parts: PatternParts): Pattern<Id> {
+  const { endpoints, methods, routes = () => honoOf(endpoints()), tenants } = parts;
+  const mount = (options?: MountOptions) => mounted(routes(), options);
+  return Object.assign(mount, { id, endpoints, methods, tenants });
 }
 
 /** @param paths that they answer; default: all */

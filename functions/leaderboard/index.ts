@@ -1,3 +1,4 @@
+import { leaderboardApi } from "../../shared/client/patterns/leaderboard.ts";
 import type { Pattern } from "../http/hono/pattern-type.ts";
 import { pattern } from "../http/mountable-routes.ts";
 import { leaderboardRoutes } from "./http/routes.ts";
@@ -10,7 +11,7 @@ export type { Caller, MountOptions } from "../http/request/principal.ts";
  * @example
  * app.route("/leaderboard", leaderboard());
  */
-export const leaderboard: Pattern<"leaderboard"> = /* @__PURE__ */ pattern(
-  "leaderboard",
-  leaderboardRoutes,
-);
+export const leaderboard: Pattern<"leaderboard"> = /* @__PURE__ */ pattern("leaderboard", {
+  endpoints: () => leaderboardRoutes,
+  methods: leaderboardApi,
+});

@@ -1,3 +1,4 @@
+import { lineStreamsApi } from "../../shared/client/patterns/line-streams.ts";
 import type { Pattern } from "../http/hono/pattern-type.ts";
 import { pattern } from "../http/mountable-routes.ts";
 import { lineStreamsRoutes } from "./http/routes.ts";
@@ -10,7 +11,7 @@ export type { Caller, MountOptions } from "../http/request/principal.ts";
  * @example
  * app.route("/line-streams", lineStreams());
  */
-export const lineStreams: Pattern<"line-streams"> = /* @__PURE__ */ pattern(
-  "line-streams",
-  lineStreamsRoutes,
-);
+export const lineStreams: Pattern<"line-streams"> = /* @__PURE__ */ pattern("line-streams", {
+  endpoints: () => lineStreamsRoutes,
+  methods: lineStreamsApi,
+});

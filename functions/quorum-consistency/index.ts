@@ -1,3 +1,4 @@
+import { quorumConsistencyApi } from "../../shared/client/patterns/replicated-keys.ts";
 import type { Pattern } from "../http/hono/pattern-type.ts";
 import { pattern } from "../http/mountable-routes.ts";
 import { quorumConsistencyRoutes } from "./http/routes.ts";
@@ -12,5 +13,8 @@ export type { Caller, MountOptions } from "../http/request/principal.ts";
  */
 export const quorumConsistency: Pattern<"quorum-consistency"> = /* @__PURE__ */ pattern(
   "quorum-consistency",
-  quorumConsistencyRoutes,
+  {
+    endpoints: () => quorumConsistencyRoutes,
+    methods: quorumConsistencyApi,
+  },
 );

@@ -3,6 +3,7 @@
  * The limiter for your own Hono app: a middleware, and the routes of the service.
  */
 
+import { rateLimitingApi } from "../../shared/client/patterns/rate-limiting.ts";
 import type { Pattern } from "../http/hono/pattern-type.ts";
 import { pattern } from "../http/mountable-routes.ts";
 import { routesWithProtected } from "./http/protected-demo-route.ts";
@@ -19,8 +20,8 @@ export { type RateLimiter, type RateLimitOptions, rateLimit } from "./middleware
  * @example
  * app.route("/rate-limiting", rateLimiting());
  */
-export const rateLimiting: Pattern<"rate-limiting"> = /* @__PURE__ */ pattern(
-  "rate-limiting",
-  rateLimitingRoutes,
-  { routes: routesWithProtected },
-);
+export const rateLimiting: Pattern<"rate-limiting"> = /* @__PURE__ */ pattern("rate-limiting", {
+  endpoints: () => rateLimitingRoutes,
+  methods: rateLimitingApi,
+  routes: routesWithProtected,
+});

@@ -24,10 +24,29 @@ const MODULE = "cloudflare:workers";
 /** Each import ends in a tick of its own, which would keep parallel calls from sharing a request. */
 const sharedImport = /* @__PURE__ */ shareInTick<WorkersModule | undefined>();
 
+let found: WaitUntil | undefined;
+
+/**
+ * Keeps the current request alive until `work` has ended. The runtime's function is looked up only here, because loading
+ * `process` for it takes a quarter of an isolate's first request, and most calls have no such work.
+ *
+ * @returns a promise if the lookup is still running. Await it before the request can end.
+ */
+export function keepAlive(work: Promise<unknown>): Promise<void> | undefined {
+  found ??= builtin(MODULE)?.waitUntil;
+  if (found === undefined) return findWaitUntil().then((waitUntil) => waitUntil(work));
+  found(work);
+  return undefined;
+}
+
 /** The result applies to whichever request calls it. Outside a Worker it does nothing: work continues by itself there. */
 export async function findWaitUntil(): Promise<WaitUntil> {
-  const waitUntil =
-    builtin(MODULE)?.waitUntil ?? (await sharedImport(MODULE, () => imported(MODULE)))?.waitUntil;
+  found ??= builtin(MODULE)?.waitUntil ?? (await importedWaitUntil());
+  return found;
+}
+
+async function importedWaitUntil(): Promise<WaitUntil> {
+  const waitUntil = (await sharedImport(MODULE, () => imported(MODULE)))?.waitUntil;
   if (waitUntil === undefined && "WebSocketPair" in globalThis) {
     warnOnce(
       "edge-kv-patterns cannot load waitUntil from cloudflare:workers, so work after the response may be cancelled: consumers start late, and a lock may stay held until it expires. Add the compatibility flag nodejs_compat.",

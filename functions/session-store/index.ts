@@ -3,6 +3,7 @@
  * Sessions for your own Hono app: a middleware, and the routes of the service.
  */
 
+import { sessionStoreApi } from "../../shared/client/patterns/session-store.ts";
 import type { Pattern } from "../http/hono/pattern-type.ts";
 import { pattern } from "../http/mountable-routes.ts";
 import { sessionStoreRoutes } from "./http/routes.ts";
@@ -23,7 +24,7 @@ export { type SessionOptions, type SessionVariables, session } from "./middlewar
  * @example
  * app.route("/session-store", sessionStore());
  */
-export const sessionStore: Pattern<"session-store"> = /* @__PURE__ */ pattern(
-  "session-store",
-  sessionStoreRoutes,
-);
+export const sessionStore: Pattern<"session-store"> = /* @__PURE__ */ pattern("session-store", {
+  endpoints: () => sessionStoreRoutes,
+  methods: sessionStoreApi,
+});

@@ -1,3 +1,4 @@
+import { shardingReplicaApi } from "../../shared/client/patterns/replicated-keys.ts";
 import type { Pattern } from "../http/hono/pattern-type.ts";
 import { pattern } from "../http/mountable-routes.ts";
 import { shardingReplicaRoutes } from "./http/routes.ts";
@@ -12,5 +13,8 @@ export type { Caller, MountOptions } from "../http/request/principal.ts";
  */
 export const shardingReplica: Pattern<"sharding-replica"> = /* @__PURE__ */ pattern(
   "sharding-replica",
-  shardingReplicaRoutes,
+  {
+    endpoints: () => shardingReplicaRoutes,
+    methods: shardingReplicaApi,
+  },
 );

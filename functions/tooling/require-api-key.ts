@@ -2,7 +2,12 @@
 import type { MiddlewareHandler } from "hono";
 import { hasScope } from "../../shared/config/scopes-and-tenants.ts";
 import type { AppEnv } from "../http/app-env.ts";
-import type { CredentialSpec, Endpoint } from "../http/endpoint.ts";
+import {
+  type CredentialSpec,
+  type Endpoint,
+  type EndpointSpec,
+  mapSpec,
+} from "../http/endpoint.ts";
 import { callerByKey } from "../http/hono-routes.ts";
 import { missingScope, problemOf } from "../http/problems/common-problems.ts";
 import { NotConfigured } from "../http/problems/not-configured.ts";
@@ -28,8 +33,11 @@ export const requireApiKey: MiddlewareHandler<AppEnv> = async (c, next) => {
  * the scope and the session's tenant: otherwise any key, even a public one, would let users edit their own session data.
  */
 export function keyOnly(endpoint: Endpoint): Endpoint {
-  const { guest: _, credential, ...spec } = endpoint.spec;
-  if (credential === undefined) return { ...endpoint, spec };
+  return mapSpec(endpoint, keyOnlySpec);
+}
+
+function keyOnlySpec({ guest: _, credential, ...spec }: EndpointSpec): EndpointSpec {
+  if (credential === undefined) return spec;
   const scope = spec.mutates ? "write" : "read";
   const admit: CredentialSpec["admit"] = (arrival) => {
     const caller = arrival.caller();
@@ -37,5 +45,5 @@ export function keyOnly(endpoint: Endpoint): Endpoint {
     if (!hasScope(caller.scopes, scope, spec.operation)) return missingScope(scope, arrival);
     return credential.admit(arrival, caller.tenant);
   };
-  return { ...endpoint, spec: { ...spec, credential: { ...credential, admit } } };
+  return { ...spec, credential: { ...credential, admit } };
 }

@@ -23,7 +23,7 @@ export function toolingRoutes(patterns: readonly Pattern<string>[]): Hono<AppEnv
       items: tenantsOf("cache-aside"),
     }),
     ...[...byId.values()].flatMap(({ id, endpoints }) =>
-      below(`/${id}`, endpoints as readonly Endpoint[]),
+      below(`/${id}`, endpoints() as readonly Endpoint[]),
     ),
   ];
   return app

@@ -1,18 +1,22 @@
 /**
  * @module
- * Builds the part of the npm package that others import. Each file of the source that an entry needs becomes one file in
- * `dist/`, so that whoever imports one pattern gets nothing of the others. Types are made from annotations alone, which takes
- * seconds instead of half a minute.
+ * Builds the part of the npm package that others import: a small file for each entry point, and the code in a few chunks
+ * that they share. `library/` makes sure that a Worker gets only what it uses from those.
  */
 import { readFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { build } from "tsdown";
+import { build, type InlineConfig } from "tsdown";
 import { stripLua } from "../../shared/redis/strip-lua.ts";
 import { ROOT } from "../command/install-location.ts";
 import { prebuiltReference, REFERENCE_SOURCE } from "../console/api-reference.ts";
+import { chunkNames } from "./library/chunks.ts";
+import { lightStart } from "./library/plugin.ts";
 
 /** The folder of the package; default: this project. */
 const [PACKAGE = ROOT] = process.argv.slice(2);
+
+const ZOD_LICENSE = `/*\n${await readFile(join(ROOT, "node_modules", "zod", "LICENSE"), "utf8")}*/`;
+const SQL_COMMENT_OR_INDENT = /^ *(?:--.*)?/gm;
 
 /** The sources of the entries in package.json: `./dist/functions/leaderboard/index.js` is made from the `.ts` file there. */
 async function entries(): Promise<string[]> {
@@ -23,7 +27,7 @@ async function entries(): Promise<string[]> {
   return files.map((file) => file.replace("./dist/", "").replace(/\.js$/, ".ts"));
 }
 
-await build({
+const common = {
   config: false,
   cwd: ROOT,
   root: ROOT,
@@ -32,25 +36,65 @@ await build({
   tsconfig: "local/package/tsconfig.json",
   platform: "neutral",
   target: "es2023",
-  unbundle: true,
-  // A constant that is written into another file leaves an import behind that does nothing, and bundlers warn of it.
-  inputOptions: { optimization: { inlineConst: false } },
   loader: { ".lua": "text", ".sql": "text" },
+  checks: { pluginTimings: false },
+  report: false,
+  logLevel: "warn",
+} satisfies InlineConfig;
+
+// One declaration file for each source file, so that "go to definition" shows a short file with its documentation. They are
+// made from annotations alone, which takes seconds instead of half a minute.
+await build({
+  ...common,
+  unbundle: true,
   deps: { neverBundle: [/^cloudflare:/] },
+  dts: { generator: "oxc", dtsOnly: true },
+});
+
+const withEffects = new Set<string>();
+const roots = {
+  library: join(ROOT, "functions", "direct", "index.ts"),
+  client: join(ROOT, "shared", "client", "index.ts"),
+};
+
+await build({
+  ...common,
+  clean: false,
+  dts: false,
+  deps: { neverBundle: [/^cloudflare:/], alwaysBundle: ["zod"], onlyBundle: ["zod"] },
+  inputOptions: {
+    // A constant that is written into another file leaves an import behind that does nothing, and bundlers warn of it.
+    optimization: { inlineConst: false },
+    preserveEntrySignatures: "allow-extension",
+  },
+  outputOptions: {
+    banner: ({ name }) => (name === "zod" ? ZOD_LICENSE : ""),
+    chunkFileNames: "chunks/[name].js",
+    // It would run after the plugin, and remove its annotations.
+    minify: false,
+    codeSplitting: {
+      includeDependenciesRecursively: false,
+      groups: [{ name: chunkNames(roots, withEffects) }],
+    },
+  },
   plugins: [
     {
       name: "strip-lua",
       load: async (id) => (id.endsWith(".lua") ? stripLua(await readFile(id, "utf8")) : null),
     },
     {
+      name: "strip-sql",
+      load: async (id) =>
+        id.endsWith(".sql")
+          ? (await readFile(id, "utf8")).replace(SQL_COMMENT_OR_INDENT, "")
+          : null,
+    },
+    {
       name: "prebuilt-api-reference",
       load: (id) => (resolve(id) === join(ROOT, REFERENCE_SOURCE) ? prebuiltReference(ROOT) : null),
     },
+    lightStart(withEffects),
   ],
-  dts: { generator: "oxc" },
-  checks: { pluginTimings: false },
-  report: false,
-  logLevel: "warn",
 });
 
 // The client in one file, for pages without a bundler. Bundlers get the modules above instead: a Worker that imports both

@@ -24,15 +24,17 @@ export interface PageRun {
   readonly control?: string;
   /** How often all lines run, one time after the other. */
   readonly times: number;
+  /** Lines that contain it are skipped. */
+  readonly except?: string;
 }
 
 /** Runs the lines of a page in their order. Each must print what the page says. */
 export async function expectLinesWork(
   expect: ExpectStatic,
   page: string,
-  { url, key, control, times }: PageRun,
+  { url, key, control, times, except }: PageRun,
 ): Promise<void> {
-  const lines = await linesOf(page);
+  const lines = (await linesOf(page)).filter(({ command }) => !except || !command.includes(except));
   // For the files that a page keeps in /tmp: another test may run the same page at this moment.
   const cwd = await mkdtemp(join(tmpdir(), "page-"));
   const env = { ...process.env, URL: url, KEY: key, CONTROL: control };

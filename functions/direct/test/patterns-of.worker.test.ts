@@ -34,6 +34,15 @@ describe("what is passed instead of env", () => {
   });
 });
 
+it("has only the methods of the given patterns, and names the pattern of any other", ({
+  expect,
+}) => {
+  const kv = patternsOf(leaderboard)(env);
+  expect(Object.keys(kv)).toEqual(["leaderboard", "request"]);
+  // @ts-expect-error: this pattern was not given
+  expect(() => kv.topic("orders")).toThrow(/^not_configured: Pass the pattern line-streams to/);
+});
+
 it("`request` reaches only the given patterns, in the given tenant", async ({ expect }) => {
   const kv = patternsOf(leaderboard)(env, { tenant: crypto.randomUUID() });
   await kv.leaderboard("arena", { mode: "best" }).submit("ada", 1);

@@ -6,7 +6,9 @@ export interface Pattern<Id extends string> {
   (options?: MountOptions): Hono;
   readonly id: Id;
   /** Used only by `patternsOf`. Untyped, so that your compiler need not load their types. */
-  readonly endpoints: readonly unknown[];
+  readonly endpoints: () => readonly unknown[];
+  /** Used only by `patternsOf`. */
+  readonly methods: (service: never) => object;
   /** Used only by `tooling`, to list the tenants for a backup. */
   readonly tenants?: unknown;
 }

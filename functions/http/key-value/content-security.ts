@@ -32,8 +32,7 @@ const RUNS = /^(?:script|xslt|\w*worker|\w*worklet)$/;
 
 /** No response header stops a script that has a JavaScript type, so the request for one is rejected. Null for any other. */
 export function rejectScriptLoad(call: Call): Refusal | null {
-  const returnsStoredType = call.spec.replies[200]?.contentType === "*/*";
-  if (!returnsStoredType) return null;
+  if (!call.spec.returnsStoredType) return null;
   // Older browsers send only the second one.
   const name = ["Sec-Fetch-Dest", "Service-Worker"].find((one) =>
     RUNS.test(call.header(one) ?? ""),

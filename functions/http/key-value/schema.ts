@@ -119,6 +119,7 @@ export function keyValueSpecs<ReadQuery extends z.ZodType, Param extends string 
       params,
       query: readQuery,
       headers: [IF_NONE_MATCH, ...headers],
+      returnsStoredType: true,
       replies: {
         200: {
           description: "The value, with the Content-Type that it was written with",

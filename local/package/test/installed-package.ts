@@ -3,7 +3,7 @@
  * The package in an empty folder, packed and installed as a user has it.
  */
 import { execFile } from "node:child_process";
-import { cpSync, existsSync, readFileSync } from "node:fs";
+import { cpSync, existsSync, globSync, readFileSync } from "node:fs";
 import { cp, mkdir, mkdtemp, readFile, rename, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -22,6 +22,7 @@ const RECIPE = [
   "tsconfig.base.json",
   "local/console/api-reference.ts",
   "local/package/build.ts",
+  ...globSync("local/package/library/*.ts", { cwd: ROOT }).sort(),
   "local/package/tsconfig.json",
   "local/package/test/installed-package.ts",
 ];

@@ -97,30 +97,46 @@ describe("the installed package", () => {
   it("contains no path of the machine that packed it", ({ expect }) => {
     expect(machinePathsIn(installed.folder)).toEqual([]);
   });
+});
 
-  it("adds little to a Worker that only has the limiter", async ({ expect }) => {
-    const { code, packages } = await installed.bundle("limiter.ts");
-    const ofUpstash = ["@upstash/redis", "uncrypto"];
-    expect(packages).toEqual(["@noble/hashes", "edge-kv-patterns", "hono", ...ofUpstash].sort());
-    expect(gzipSync(code).length).toBeLessThan(60_000);
-  });
+describe("what a Worker carries", () => {
+  /** Each is part of something that the library must leave out. */
+  const NEVER_BUNDLED = {
+    "a summary": "Read an item through the cache",
+    "a description": "Changes with every write",
+    "a response schema": '["closed","open","half_open"]',
+    "zod's JSON Schema code": "draft-2020-12",
+    "zod's unused formats": "ZodEmoji",
+    "a Lua comment": "-- KEYS",
+    "an SQL comment": "-- The items",
+  };
 
-  it("adds the driver of Postgres only to a Worker that has cache-aside", async ({ expect }) => {
-    const { packages } = await installed.bundle("without-postgres.ts");
-    expect(packages).toContain("@upstash/redis");
-    expect(packages).not.toContain("@neondatabase/serverless");
+  it.for([
+    ["limiter.ts", 36],
+    ["objects.ts", 90],
+    ["cache.ts", 80],
+    ["all-patterns.ts", 240],
+  ] as const)(
+    "%s: at most %i KiB gzipped, without SDKs and API docs",
+    async ([file, kibMax], { expect }) => {
+      const { code, packages } = await installed.bundle(file);
+      expect(packages).toEqual(["@noble/hashes", "edge-kv-patterns", "hono"]);
+      expect(Object.entries(NEVER_BUNDLED).filter(([, text]) => code.includes(text))).toEqual([]);
+      expect(gzipSync(code).length / 1024).toBeLessThanOrEqual(kibMax);
+    },
+  );
+
+  it("has no zod with only the limiter", async ({ expect }) => {
+    expect((await installed.bundle("limiter.ts")).code).not.toContain("ZodType");
   });
 });
 
 describe("a Worker with one pattern as objects", () => {
-  it("has no other pattern", async ({ expect }) => {
-    const { code, packages } = await installed.bundle("objects.ts");
-    expect(packages).not.toContain("@neondatabase/serverless");
-    const carried = PATTERNS.filter(
-      ({ id }) => code.includes(`"${id}.`) || code.includes(`"${id}"`),
-    );
+  it("has neither the endpoints nor the methods of another pattern", async ({ expect }) => {
+    const { code } = await installed.bundle("objects.ts");
+    const carried = PATTERNS.filter(({ id }) => code.includes(`"${id}.`));
     expect(carried.map(({ id }) => id)).toEqual(["leaderboard"]);
-    expect(gzipSync(code).length).toBeLessThan(120_000);
+    expect(code).not.toMatch(/deadLetters|Neon-Connection-String/);
   });
 
   it("calls it, and catches its errors", async ({ expect }) => {
@@ -245,7 +261,9 @@ describe("a Worker with the installed package", () => {
   for (const { id } of PATTERNS) {
     it(`serves ${id} as the service does`, async ({ expect }) => {
       const page = `functions/${id}/README.md`;
-      await expectLinesWork(expect, page, { url: origin, key: inject("apiKey"), times: 1 });
+      // Only the service has this route.
+      const except = "/rate-limiting/upstash";
+      await expectLinesWork(expect, page, { url: origin, key: inject("apiKey"), times: 1, except });
     });
   }
 });

@@ -1,0 +1,45 @@
+/**
+ * @module
+ * What happens if code uses a pattern that was not passed to `patternsOf`. The types rule that out, but JavaScript has none.
+ */
+import type { PatternMembers } from "../../shared/client/patterns/create-kv.ts";
+import { KvError, type Problem } from "../../shared/client/problem.ts";
+import { NotConfigured } from "../http/problems/not-configured.ts";
+import { problemParts } from "../http/problems/problem-reply.ts";
+
+const PATTERN_OF_MEMBER: { [Id in keyof PatternMembers as PatternMembers[Id]]: Id } = {
+  store: "bloom-sstable",
+  cached: "cache-aside",
+  forget: "cache-aside",
+  items: "cache-aside",
+  ring: "coordinator-ring",
+  lock: "distributed-lock",
+  leaderboard: "leaderboard",
+  topic: "line-streams",
+  quorum: "quorum-consistency",
+  limiter: "rate-limiting",
+  rateLimit: "rate-limiting",
+  sessions: "session-store",
+  sessionUsers: "session-store",
+  shards: "sharding-replica",
+};
+
+export function missingPattern(id: string | undefined): Problem {
+  const advice = `Pass the pattern ${id} to patternsOf. Operations outside the ten patterns need a deployed service.`;
+  return JSON.parse(problemParts(new NotConfigured(advice).problem).body);
+}
+
+/** A prototype on which the members of all other patterns throw a `KvError`. */
+export function missingMembers(givenIds: readonly string[]): object {
+  const missing = Object.entries(PATTERN_OF_MEMBER).filter(([, id]) => !givenIds.includes(id));
+  if (missing.length === 0) return Object.prototype;
+  const prototype = {};
+  for (const [member, id] of missing) {
+    Object.defineProperty(prototype, member, {
+      get() {
+        throw new KvError(missingPattern(id));
+      },
+    });
+  }
+  return prototype;
+}

@@ -1,0 +1,57 @@
+/**
+ * @module
+ * Decides which modules share a file in `dist/`. Test runners load a package file by file, so there should be few. Each module
+ * is in exactly one of them, so its state exists once, whichever entry points an app imports.
+ */
+import { relative } from "node:path";
+import type { Rolldown } from "tsdown";
+import { ROOT } from "../../command/install-location.ts";
+
+type Graph = Pick<Rolldown.ChunkingContext, "getModuleInfo">;
+
+export interface Roots {
+  /** The source of `edge-kv-patterns`. */
+  readonly library: string;
+  /** The source of `edge-kv-patterns/client`, which runs without Hono and outside of Workers. */
+  readonly client: string;
+}
+
+/**
+ * Returns a function that names the chunk of a module. For null, the bundler groups it by the entry points that import it.
+ *
+ * @param withEffects modules that do something when they are loaded. Each gets its own file, which a bundler drops if the app
+ *   uses none of its exports.
+ */
+export function chunkNames(
+  roots: Roots,
+  withEffects: ReadonlySet<string>,
+): (id: string, graph: Graph) => string | null {
+  const reached = new Map<string, ReadonlySet<string>>();
+  const reachedFrom = (id: string, graph: Graph): ReadonlySet<string> => {
+    const found = reached.get(id) ?? importsOf(id, graph);
+    reached.set(id, found);
+    return found;
+  };
+  return (id, graph) => {
+    const path = relative(ROOT, id).replaceAll("\\", "/");
+    if (path.includes("node_modules/zod/")) return "zod";
+    if (withEffects.has(id)) return /([^/]+)\.ts$/.exec(path)?.[1] ?? null;
+    // In a common chunk, such a module would make two files import each other.
+    const isApart = (one: string) => withEffects.has(one) || graph.getModuleInfo(one)?.isEntry;
+    if ([...reachedFrom(id, graph)].some(isApart)) return null;
+    if (reachedFrom(roots.client, graph).has(id)) return "client";
+    const isOfLibrary = reachedFrom(roots.library, graph).has(id);
+    if (path.startsWith("functions/")) return isOfLibrary ? "patterns" : null;
+    // Durable Objects import `shared`, and must not get Hono with it.
+    return isOfLibrary ? "shared" : "objects";
+  };
+}
+
+/** The module, and all that it imports directly or indirectly. */
+function importsOf(id: string, graph: Graph): ReadonlySet<string> {
+  const found = new Set([id]);
+  for (const one of found) {
+    for (const next of graph.getModuleInfo(one)?.importedIds ?? []) found.add(next);
+  }
+  return found;
+}

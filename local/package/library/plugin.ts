@@ -1,0 +1,102 @@
+/**
+ * @module
+ * The build step that keeps a Worker from carrying or building what it does not call. It applies the transforms of this
+ * folder, none of which changes what a call returns.
+ */
+import { readdirSync, readFileSync } from "node:fs";
+import { join, resolve, sep } from "node:path";
+import { transform } from "esbuild";
+import type { Rolldown } from "tsdown";
+import { ROOT } from "../../command/install-location.ts";
+import { lazySchemas, type SchemaNames } from "./lazy-schemas.ts";
+import { omitApiDocs } from "./omit-api-docs.ts";
+import { pureConstants } from "./pure-constants.ts";
+import { slimZod, ZOD_SCHEMAS } from "./slim-zod.ts";
+import { splitDestructuring } from "./split-destructuring.ts";
+import type { Program } from "./syntax.ts";
+
+const FUNCTIONS = join(ROOT, "functions") + sep;
+const ONCE = join(ROOT, "shared", "kernel", "once.ts");
+
+/** @param withEffects receives the modules that have a top-level statement, such as a call */
+export function lightStart(withEffects: Set<string>): Rolldown.Plugin {
+  const exported = new Map<string, SchemaNames>();
+  return {
+    name: "light-start",
+    async transform(source, id) {
+      if (ZOD_SCHEMAS.test(id)) return slimZod(source, this.parse(source), schemaUsers());
+      if (!id.endsWith(".ts")) return null;
+      let code = await javaScriptOf(source);
+      if (this.parse(code).body.some(({ type }) => type === "ExpressionStatement"))
+        withEffects.add(id);
+      code = splitDestructuring(code, this.parse(code));
+      // The schemas in `shared/` check the configuration, which every first request reads.
+      if (!resolve(id).startsWith(FUNCTIONS)) return { code, moduleType: "js" };
+      code = omitApiDocs(code, this.parse(code));
+      const program = this.parse(code);
+      const imported = await importedNames(program, async (specifier) => {
+        const target = await this.resolve(specifier, id);
+        if (target === null || target.external) return undefined;
+        await this.load(target);
+        return exported.get(target.id);
+      });
+      const isEager = this.getModuleInfo(id)?.isEntry ?? false;
+      const result = lazySchemas(code, program, { imported, oncePath: ONCE, isEager });
+      exported.set(id, result);
+      return { code: result.code, moduleType: "js" };
+    },
+    renderChunk(code, { fileName, isEntry }) {
+      if (!isEntry && /^import .* from "\.\.\//m.test(code)) {
+        throw new Error(
+          `${fileName} imports an entry point. Assign that code to a chunk in chunks.ts.`,
+        );
+      }
+      // Bundlers ignore such an import because of `"sideEffects": false`, and warn about it.
+      const withoutBareImports = code.replace(/^import "\.[^"]*";\n/gm, "");
+      return pureConstants(withoutBareImports, this.parse(withoutBareImports));
+    },
+  };
+}
+
+/** esbuild also renames every variable that shadows another, which `lazySchemas` relies on. */
+async function javaScriptOf(source: string): Promise<string> {
+  return (
+    await transform(source, { loader: "ts", format: "esm", target: "es2023", treeShaking: false })
+  ).code;
+}
+
+/** Which of a module's imports lead to zod. */
+async function importedNames(
+  { body }: Program,
+  namesOf: (specifier: string) => Promise<SchemaNames | undefined>,
+): Promise<SchemaNames> {
+  const lazy: string[] = [];
+  const builders: string[] = [];
+  for (const statement of body) {
+    if (statement.type !== "ImportDeclaration") continue;
+    const { source, specifiers } = statement;
+    const names = source.value.startsWith(".") ? await namesOf(source.value) : undefined;
+    for (const specifier of specifiers) {
+      const local = specifier.local.name;
+      const isNamed =
+        specifier.type === "ImportSpecifier" && specifier.imported.type === "Identifier";
+      const name = isNamed ? Reflect.get(specifier.imported, "name") : "";
+      if (names?.lazy.includes(name)) lazy.push(local);
+      if (names?.builders.includes(name) || source.value === "zod") builders.push(local);
+    }
+  }
+  return { lazy, builders };
+}
+
+function schemaUsers(): string {
+  return ["functions", "shared"]
+    .flatMap((folder) => readdirSync(join(ROOT, folder), { recursive: true, withFileTypes: true }))
+    .map(({ parentPath, name }) => join(parentPath, name))
+    .filter(
+      (path) =>
+        path.endsWith(".ts") &&
+        !/\.test\.ts$|[\\/](?:test|openapi)[\\/]/.test(path.slice(ROOT.length)),
+    )
+    .map((path) => readFileSync(path, "utf8"))
+    .join("\n");
+}

@@ -1,0 +1,29 @@
+// Prints what importing the library costs: the files that it loads, and the zod schemas that it builds.
+import { registerHooks } from "node:module";
+
+let files = 0;
+registerHooks({
+  load(url, context, next) {
+    if (url.includes("/node_modules/edge-kv-patterns/") || url.includes("/zod/")) files += 1;
+    return next(url, context);
+  },
+});
+
+let schemas = 0;
+// zod calls it for every schema and check.
+globalThis.__zod_globalConfig = {
+  postProcessor() {
+    schemas += 1;
+  },
+};
+
+const { patterns } = await import("edge-kv-patterns");
+const { lineStreams } = await import("edge-kv-patterns/line-streams");
+lineStreams();
+const atStart = schemas;
+// Without a database it fails, but only after its input has been validated.
+await patterns({})
+  .leaderboard("arena")
+  .top()
+  .catch(() => {});
+console.log(JSON.stringify({ files, atStart, forOneCall: schemas - atStart }));

@@ -1,0 +1,88 @@
+/** @module The package's build rewrites the library (`../library/`). It must do less work, and validate exactly as the source does. */
+import { execFile } from "node:child_process";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { promisify } from "node:util";
+import { afterAll, beforeAll, it } from "vitest";
+import type { Endpoint, EndpointSpec } from "../../../functions/http/endpoint.ts";
+import { PLAIN } from "../../../functions/http/perform.ts";
+import { PATTERNS } from "../../../shared/patterns.ts";
+import { ROOT } from "../../command/install-location.ts";
+import { type InstalledPackage, installPackage } from "./installed-package.ts";
+
+let installed: InstalledPackage;
+
+beforeAll(async () => {
+  installed = await installPackage(join(import.meta.dirname, "app"));
+});
+
+afterAll(() => installed?.remove());
+
+it("loads few files, and builds only the schemas that a call needs", async ({ expect }) => {
+  const options = { cwd: installed.folder };
+  const { stdout } = await promisify(execFile)(process.execPath, ["start-up.mjs"], options);
+  const { files, atStart, forOneCall } = JSON.parse(stdout);
+  expect(files).toBeLessThanOrEqual(20);
+  // Those of the configuration.
+  expect(atStart).toBeLessThanOrEqual(150);
+  expect(forOneCall).toBeGreaterThan(0);
+  expect(forOneCall).toBeLessThanOrEqual(50);
+});
+
+it.for(PATTERNS)("validates the input of $id as the source does", async ({ id }, { expect }) => {
+  const dist = join(installed.folder, "node_modules", "edge-kv-patterns", "dist");
+  const source = await specsIn(join(ROOT, "functions", id, "index.ts"));
+  const packed = await specsIn(join(dist, "functions", id, "index.js"));
+  expect(packed).toHaveLength(source.length);
+  for (const [at, spec] of source.entries()) {
+    const inputs = inputsFor(spec);
+    expect(behaviorOf(packed[at] ?? spec, inputs)).toEqual(behaviorOf(spec, inputs));
+  }
+});
+
+async function specsIn(file: string): Promise<EndpointSpec[]> {
+  const exported: { endpoints?: () => Endpoint[] }[] = Object.values(
+    await import(pathToFileURL(file).href),
+  );
+  return exported.flatMap(({ endpoints }) => endpoints?.() ?? []).map(({ spec }) => spec);
+}
+
+const VALUES = [
+  null,
+  true,
+  -1,
+  1,
+  1.5,
+  1e300,
+  "",
+  "1",
+  "a",
+  "a b",
+  "x".repeat(300),
+  [],
+  ["a"],
+  [{}],
+  {},
+];
+
+/** The endpoint's example, with each field of its schemas set to values of every type. */
+function inputsFor({ params, query, body, example }: EndpointSpec): unknown[] {
+  const fields = [params, query, body].flatMap((schema) => Object.keys(Object(schema).shape ?? {}));
+  const changed = [...fields, ...Object.keys(Object(example)), "unknown"].flatMap((field) =>
+    VALUES.flatMap((value) => [{ [field]: value }, { ...Object(example), [field]: value }]),
+  );
+  return [example, ...VALUES, ...changed];
+}
+
+/** Everything of a declaration that decides a response. */
+function behaviorOf(spec: EndpointSpec, inputs: readonly unknown[]) {
+  const { summary, example, replies, problems, params, query, body, headers, ...rest } = spec;
+  const results = [params, query, body].map((schema) =>
+    inputs.map((input) => {
+      const result = schema?.safeParse(input, PLAIN);
+      return JSON.stringify(result?.error?.issues ?? result?.data);
+    }),
+  );
+  const rules = headers?.map(({ name, pattern, rule }) => [name, pattern, rule]);
+  return { fields: Object.keys(rest), json: JSON.stringify(rest), rules, results };
+}
