@@ -30,7 +30,7 @@ const Query = z.strictObject({
   }),
 });
 
-export const UPSTASH: EndpointSpec = {
+const UPSTASH: EndpointSpec = {
   operation: "rate-limiting.upstash",
   summary:
     "An example of a route behind @upstash/ratelimit: 100 requests per minute for each key, in a sliding window. Needs Redis",
