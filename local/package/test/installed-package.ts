@@ -32,7 +32,10 @@ const execute = promisify(execFile);
 export interface InstalledPackage {
   readonly folder: string;
   /** Checks the types of the files in it, those of the package included. Resolves with what the compiler says. */
-  readonly typeFaults: (moduleResolution: "bundler" | "nodenext") => Promise<string>;
+  readonly typeFaults: (
+    moduleResolution: "bundler" | "nodenext",
+    options?: object,
+  ) => Promise<string>;
   /** Bundles a file as `wrangler deploy` does, once. */
   readonly bundle: (file: string) => Promise<Bundle>;
   readonly remove: () => Promise<void>;
@@ -55,7 +58,7 @@ export async function installPackage(app: string): Promise<InstalledPackage> {
   const bundles = new Map<string, Promise<Bundle>>();
   return {
     folder,
-    typeFaults: (moduleResolution) => typeFaults(folder, moduleResolution),
+    typeFaults: (moduleResolution, options) => typeFaults(folder, moduleResolution, options),
     bundle: (file) => {
       const made = bundles.get(file) ?? bundle(folder, file);
       bundles.set(file, made);
@@ -108,6 +111,7 @@ async function run(program: string, args: readonly string[], cwd: string): Promi
 async function typeFaults(
   folder: string,
   moduleResolution: "bundler" | "nodenext",
+  options: object = {},
 ): Promise<string> {
   const compilerOptions = {
     target: "es2023",
@@ -119,6 +123,8 @@ async function typeFaults(
     exactOptionalPropertyTypes: true,
     skipLibCheck: false,
     noEmit: true,
+    allowImportingTsExtensions: true,
+    ...options,
   };
   const config = join(folder, `tsconfig.${moduleResolution}.json`);
   await writeFile(config, JSON.stringify({ compilerOptions, include: ["*.ts"] }));
@@ -140,7 +146,7 @@ async function bundle(folder: string, file: string): Promise<Bundle> {
     format: "esm",
     target: "es2024",
     conditions: ["workerd", "worker", "browser"],
-    external: ["cloudflare:*"],
+    external: ["cloudflare:*", "node:*"],
   });
   const [output] = Object.values(metafile.outputs);
   const names = Object.entries(output?.inputs ?? {}).flatMap(([path, { bytesInOutput }]) => {
