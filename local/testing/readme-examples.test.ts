@@ -10,7 +10,7 @@ import { freeBases, type StartedStack, startStack } from "./started-stack.ts";
 
 const ROOT = resolve(import.meta.dirname, "../..");
 /** The lines of the examples need their apps, which another test starts. */
-const PAGES = execFileSync("git", ["grep", "-l", "curl ", "--", "*.md", ":!examples"], {
+const PAGES = execFileSync("git", ["grep", "-l", "curl ", "--", "*.md", "*/curl-examples.sh", ":!examples"], {
   cwd: ROOT,
   encoding: "utf8",
 })
@@ -32,7 +32,7 @@ afterAll(async () => {
 });
 
 // At the same time, because each page has names of its own and some of them wait.
-describe.concurrent("the curl lines of the pages", () => {
+describe.concurrent("the curl examples", () => {
   it("are all lines that can be run", async ({ expect }) => {
     for (const page of PAGES) {
       expect([page, (await linesOf(page)).length]).toEqual([page, await curlsIn(page)]);

@@ -1,7 +1,7 @@
 /**
  * @module
- * Runs the curl lines of a Markdown page as a reader would. A line stands alone in a `sh` block; a `json` block behind it
- * says what it prints, with `…` for any value and `[…]` for any list.
+ * Runs the curl examples of a Markdown page or a `curl-examples.sh`. In a page, each stands alone in a `sh` block, and a `json`
+ * block after it gives the output. In a script, a `# prints:` line does. `…` matches any value and `[…]` any list.
  */
 import { execFile } from "node:child_process";
 import { mkdtemp, readFile, rm } from "node:fs/promises";
@@ -13,6 +13,9 @@ import type { ExpectStatic } from "vitest";
 const ROOT = resolve(import.meta.dirname, "../..");
 /** Ends a line that asks again and again, which would outlive its test. */
 const LINE_TIMEOUT_MS = 50_000;
+
+const IN_PAGE = /^```sh\n(.*curl .+)\n```(?:\n\n```json\n(.+)\n```)?$/gm;
+const IN_SCRIPT = /^(?!#)(.*curl .+)(?:\n# prints: (.+))?$/gm;
 
 const run = promisify(execFile);
 
@@ -60,7 +63,7 @@ export interface PageLine {
 
 export async function linesOf(page: string): Promise<readonly PageLine[]> {
   const text = await readFile(join(ROOT, page), "utf8");
-  const blocks = text.matchAll(/^```sh\n(.*curl .+)\n```(?:\n\n```json\n(.+)\n```)?$/gm);
+  const blocks = text.matchAll(page.endsWith(".sh") ? IN_SCRIPT : IN_PAGE);
   return [...blocks].map(([, command = "", printed = ""]) => {
     const pattern = printed
       .replace(/[.*+?^${}()|[\]\\]/g, "\\$&")
