@@ -260,7 +260,7 @@ describe("a Worker with the installed package", () => {
 
   for (const { id } of PATTERNS) {
     it(`serves ${id} as the service does`, async ({ expect }) => {
-      const page = `functions/${id}/README.md`;
+      const page = `functions/${id}/test/curl-examples.sh`;
       // Only the service has this route.
       const except = "/rate-limiting/upstash";
       await expectLinesWork(expect, page, { url: origin, key: inject("apiKey"), times: 1, except });
