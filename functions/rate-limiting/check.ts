@@ -16,7 +16,7 @@ import { TIMEOUT_MAX_MS } from "../../shared/kernel/round-trip-time.ts";
 import type { Timeouts } from "../../shared/kernel/store-link.ts";
 import { warnOnce } from "../../shared/kernel/warn-once.ts";
 import type { Hold, Rate } from "../../shared/protocols/rate-limiting/store-operations.ts";
-import { keepAlive } from "../runtime/wait-until.ts";
+import { keepAliveFor } from "../runtime/wait-until.ts";
 import { type Blocked, isExact, memoryKey, noteChange, recall } from "./blocked-cache.ts";
 import { type LimiterAccess, timeLeft, WrongGuess } from "./context.ts";
 import type { Judged } from "./decision.ts";
@@ -274,6 +274,6 @@ function timeoutsOf(
 async function onFailure(policies: readonly Policy[], error: unknown): Promise<Decision> {
   if (!(error instanceof UpstreamError) || !isOpen(policies)) throw error;
   // If the store has only become slower, its late response corrects the timeout. The runtime would cancel it with the request.
-  if (error.fault === "timeout") await keepAlive(TIMEOUT_MAX_MS);
+  if (error.fault === "timeout") await keepAliveFor(TIMEOUT_MAX_MS);
   return { kind: "let_pass", policies };
 }

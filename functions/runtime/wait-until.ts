@@ -56,7 +56,7 @@ async function importedWaitUntil(): Promise<WaitUntil> {
 }
 
 /** Keeps the current request's pending calls running for `ms`, even after its response. Outside a Worker they do so anyway. */
-export async function keepAlive(ms: number): Promise<void> {
+export async function keepAliveFor(ms: number): Promise<void> {
   if ("WebSocketPair" in globalThis) (await findWaitUntil())(sleep(ms));
 }
 
