@@ -151,6 +151,12 @@ export class LockRows {
     this.#sql.exec("UPDATE server SET waitsUntilMs = ?", this.#waitsUntilMs);
   }
 
+  /** Records that nobody is waiting. */
+  clearWaits(): void {
+    this.#waitsUntilMs = 0;
+    this.#sql.exec("UPDATE server SET waitsUntilMs = 0");
+  }
+
   /** Keeps the place in line of a request whose wait has ended, so that it survives a restart too. */
   keepPlace({ lock, owner, request }: RequestRef, arrivedAtMs: number, nowMs: number): void {
     if (Math.abs(nowMs - this.#placesForgottenAtMs) > PLACES_FORGOTTEN_MS) {

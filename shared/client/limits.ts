@@ -31,6 +31,8 @@ export const FAILURES_MAX = 6;
 /** A heartbeat is sent after a third of the remaining lease, so two may be lost. */
 export const BEATS_A_LEASE = 3;
 export const BEAT_MS_MIN = 20;
+/** A heartbeat times out no sooner than after this many of the last round trip. */
+export const ROUND_TRIPS_PER_BEAT = 2;
 /** How long an answer may take although the lease may have ended: to a release, and to a heartbeat that comes late. */
 export const ANSWER_MS_MIN = 1_000;
 
@@ -73,6 +75,9 @@ export const OPEN_MS = 1_000;
 export const UPDATES_MAX = 50;
 /** By so much the longest pause of `update` grows with each attempt. */
 export const PAUSE_MS = 10;
+/** Far from the store, its longest pause is as long as this many reads, which is about two attempts, up to the maximum. */
+export const UPDATE_PAUSE_READS = 6;
+export const UPDATE_PAUSE_MS_MAX = 2_000;
 /** The longest wait for a change that the service allows. */
 export const WATCH_WAIT_MS = 50_000;
 /** Between two waits: a key that changes all the time is read ten times a second. */

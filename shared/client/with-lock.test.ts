@@ -85,6 +85,20 @@ describe("a wait with a limit", () => {
   });
 });
 
+describe("a lease of one second", () => {
+  it.for([250, 350])("is kept at a round-trip time of %i ms", async (roundTripMs, { expect }) => {
+    const ttlMs = 1_000;
+    const lease = { ...GRANT, waitedMs: roundTripMs, expiresInMs: ttlMs - roundTripMs };
+    const far = () => new Promise((resolve) => setTimeout(resolve, roundTripMs, json(lease)));
+    const { service } = serviceWith({ acquire: [far], heartbeat: [far] });
+    const isLost = await withLock(service, { ...OPTIONS, ttlMs }, async ({ signal }) => {
+      await new Promise((resolve) => setTimeout(resolve, 4 * ttlMs));
+      return signal.aborted;
+    });
+    expect(isLost).toBe(false);
+  });
+});
+
 describe("`held.lock`", () => {
   const long = () => json({ ...GRANT, expiresInMs: 3_600_000 });
   const short = () => json(GRANT);

@@ -17,6 +17,7 @@ import {
   LEASE_MS,
   LOCK_WAIT_MS,
   REQUEST_TIMEOUT_MS,
+  ROUND_TRIPS_PER_BEAT,
 } from "./limits.ts";
 import { isEmptyList, roundDurations } from "./methods/options.ts";
 import { storedName } from "./methods/stored-name.ts";
@@ -281,18 +282,26 @@ async function beat(
   const heartbeat: LockRequest = [`POST ${LOCK}/heartbeat`, input];
   let { data, endsAtMs } = granted;
   const leftMs = () => endsAtMs - clock();
+  // The grant may have waited in line. What its lease lost on the way is the round trip.
+  let roundTripMs = Math.min(granted.tookMs, Math.max(0, ttlMs - leftMs()));
   try {
     while (!over.aborted) {
-      // Nothing here takes longer than the lease, and a heartbeat that hangs does not delay the next one.
-      const beatMs = Math.min(leftMs(), Math.max(BEAT_MS_MIN, leftMs() / BEATS_A_LEASE));
+      // The response has to arrive before the lease ends, so a distant caller renews earlier.
+      const spareMs = leftMs() - roundTripMs;
+      const beatMs = Math.min(leftMs(), Math.max(BEAT_MS_MIN, spareMs / BEATS_A_LEASE));
       const hasHeartbeatThread = heartbeatThread?.(lease, ttlMs, ...heartbeat) ?? false;
       const lateMs = await pauseHolding(beatMs, { clock, signal: over }, ttlMs);
       if (over.aborted) break;
       // The stand-in may have extended the lease while this thread was blocked. Then only the service knows when it ends.
       const isUncertain = hasHeartbeatThread && lateMs > beatMs;
-      const timeoutMs = isUncertain ? ANSWER_MS_MIN : Math.min(leftMs(), beatMs);
+      // Nothing here takes longer than the lease, and a heartbeat that hangs leaves time for the next one.
+      const expectedMs = Math.max(beatMs, ROUND_TRIPS_PER_BEAT * roundTripMs);
+      const timeoutMs = isUncertain ? ANSWER_MS_MIN : Math.min(leftMs(), expectedMs);
       const result = await sendOnce(service, heartbeat, { timeoutMs, signal: over });
-      if (!result.error) data = result.data;
+      if (!result.error) {
+        data = result.data;
+        roundTripMs = result.tookMs;
+      }
       endsAtMs = Math.max(endsAtMs, result.endsAtMs);
       if (result.error?.status === 409 || leftMs() <= 0) {
         // The last lease ends a little before the hold limit, because clocks differ.
@@ -321,6 +330,8 @@ interface LeaseResult {
    * however late the answer arrived.
    */
   readonly endsAtMs: number;
+  /** From sending the request until its response, including any wait in line. */
+  readonly tookMs: number;
 }
 
 /** Sends a request once. It never hangs, whatever `fetch` does. `timeoutMs` comes on top of the request's wait. */
@@ -335,5 +346,6 @@ async function sendOnce(
     ? await send(service, request, { timeoutMs: request.waitMs + timeoutMs, signal })
     : badPath(route, input);
   const { waitedMs = 0, expiresInMs = 0 } = Object(data);
-  return { data: Object(data), error, endsAtMs: sentAtMs + waitedMs + expiresInMs };
+  const endsAtMs = sentAtMs + waitedMs + expiresInMs;
+  return { data: Object(data), error, endsAtMs, tookMs: service.clock() - sentAtMs };
 }

@@ -8,14 +8,15 @@
  *    leases that are held or whose delay lasts.
  * 2. Everything that may free a lock calls `advance`, so that every waiter is served in its turn or gets a response.
  * 3. Waiters are in memory only. After a restart the callers retry and report how long they have waited. Until they
- *    have, every lock stays closed, so that nobody who came later is served first.
+ *    have, every lock stays closed, so that nobody who came later is served first. The rows say whether anybody was
+ *    waiting, so a space without waiters opens at once.
  * 4. Waiting costs no request to a node. The first waiter polls the nodes only when another Redlock client holds the
  *    lock.
  * 5. A request that is retried soon after its wait has ended gets its queue position back, which is persisted.
  */
 
 import { exponentialDelayMs } from "../../../shared/kernel/backoff.ts";
-import type { After, Random } from "../../../shared/kernel/time.ts";
+import type { After, Random, Timer } from "../../../shared/kernel/time.ts";
 import { WAITERS_MAX } from "../../../shared/protocols/distributed-lock/limits.ts";
 import { closedForMs, type Lease, leftMs, locksOf } from "../lease.ts";
 import type { LeaseKeeperParts, LeaseStore } from "../lease-store.ts";
@@ -38,6 +39,8 @@ import { RetryAfter } from "./retry-after.ts";
 
 /** Callers ask again within this time after a restart. */
 const GATHER_MS = 250;
+/** How long all queues must be empty before the rows say so. Intermittent contention then costs few writes. */
+const IDLE_MS = 1_000;
 /** Pauses between two questions to nodes that did not give a lock. */
 const PROBE_MS_MIN = 50;
 const PROBE_MS_MAX = 1_000;
@@ -55,6 +58,7 @@ export class LockScheduler {
   readonly #expected = new ReservedPositions();
   /** Shortly after a restart: callers that waited before may not have asked again yet. */
   #mayBeMissing: boolean;
+  #idleTimer: Timer | null = null;
 
   constructor(parts: WaitingLineParts, leases: LeaseStore) {
     this.#parts = parts;
@@ -115,7 +119,7 @@ export class LockScheduler {
     else {
       this.advance(lock);
       waiter.hasWaited = this.#queues.of(lock)?.taking !== waiter;
-      this.#parts.rows.noteWait(waiter.waitsUntilMs);
+      if (waiter.hasWaited) this.#noteWait(waiter);
     }
     return answer;
   }
@@ -181,6 +185,7 @@ export class LockScheduler {
     const first = queue.waiters[0];
     if (first === undefined) {
       this.#queues.close(lock);
+      this.#noteIdleSoon();
       return;
     }
     if (this.#mayBeMissing || queue.obstacle?.isFresh) return;
@@ -204,6 +209,22 @@ export class LockScheduler {
       queue.taking = null;
       first.fail(error);
       this.advance(lock);
+    });
+  }
+
+  #noteWait({ waitsUntilMs }: Waiter): void {
+    this.#idleTimer?.cancel();
+    this.#idleTimer = null;
+    this.#parts.rows.noteWait(waitsUntilMs);
+  }
+
+  /** Most waits end long before their limit. Records that, so that the next start does not hold locks back for them. */
+  #noteIdleSoon(): void {
+    const { rows, clock, after } = this.#parts;
+    if (this.#queues.waiting > 0 || rows.waitsUntilMs <= clock()) return;
+    this.#idleTimer ??= after(IDLE_MS, () => {
+      this.#idleTimer = null;
+      if (this.#queues.waiting === 0) rows.clearWaits();
     });
   }
 
@@ -309,7 +330,7 @@ export class LockScheduler {
       return;
     }
     const isTriedOnceMore = hasTooFew && queue.obstacle?.times === 1;
-    if (!first.isOver) this.#parts.rows.noteWait(first.waitsUntilMs);
+    if (!first.isOver) this.#noteWait(first);
     else if (!isTriedOnceMore) this.#turnAway(first);
     // Somebody with an earlier place may come back and be served instead.
     else first.timer = this.#parts.after(NODE_MS_MAX, () => this.#endWait(first));

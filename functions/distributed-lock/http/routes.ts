@@ -114,11 +114,14 @@ export const distributedLockRoutes = [
   endpoint("POST /{space}/locks/{name}/heartbeat", HEARTBEAT, async (call) => {
     const { name } = call.params;
     const { lease, ttlMs = null } = call.body;
+    const { clock } = call.deps;
+    const startedMs = clock();
     const kept = await keep(accessOf(call), name, lease, ttlMs);
     if (kept.kind === "too_few_nodes") return refuse(kept.kind, limitOf(kept));
     if (kept.kind !== "kept") return refuse(kept.kind);
     const { expiresInMs, holdDeadlineInMs } = kept;
-    return json({ expiresInMs, holdDeadlineInMs }, 200);
+    const waitedMs = Math.max(0, clock() - startedMs);
+    return json({ expiresInMs, waitedMs, holdDeadlineInMs }, 200);
   }),
   endpoint("GET /{space}/locks", LIST, async (call) => {
     const { cursor: after, ...page } = call.query;

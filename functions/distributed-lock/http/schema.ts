@@ -72,16 +72,18 @@ const optionFields = {
   }),
 };
 
+const Waited = z.int().meta({
+  description:
+    "How long the service took to respond. The lease is valid for at least waitedMs + expiresInMs after you sent the request, however late the response arrives",
+});
+
 /** @param places where other Redlock clients find what was acquired */
 function grantWith<Places extends z.ZodRawShape>(places: Places) {
   return z.object({
     lease: z.string(),
     fence: Fence,
     expiresInMs: ExpiresIn,
-    waitedMs: z.int().meta({
-      description:
-        "How long the service took to respond. The lease is valid for at least waitedMs + expiresInMs after you sent the request, however late the response arrives",
-    }),
+    waitedMs: Waited,
     heartbeatMs: z.int().meta({
       description: "How long to wait between two heartbeats, in milliseconds",
     }),
@@ -163,7 +165,11 @@ export const HEARTBEAT = {
   replies: {
     200: {
       description: "The lease is still held, with all its locks",
-      schema: z.object({ expiresInMs: ExpiresIn, holdDeadlineInMs: HoldDeadlineIn }),
+      schema: z.object({
+        expiresInMs: ExpiresIn,
+        waitedMs: Waited,
+        holdDeadlineInMs: HoldDeadlineIn,
+      }),
     },
   },
   problems: { 409: ["not_held", "hold_limit"], ...NODES_PROBLEMS },

@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { FORMS, NODES } from "./simulated-space.ts";
-import { newSpace, SPACE, TTL_MS } from "./space-fixture.ts";
+import { newSpace, SPACE, storiesIn, TTL_MS } from "./space-fixture.ts";
 
 describe.for(FORMS)("%s, waiting for a lock", (form) => {
   it("is counted exactly, also where only the first thousand are listed", async ({ expect }) => {
@@ -257,4 +257,51 @@ describe("nodes that refuse everything for good", () => {
     };
     await world.run(story());
   });
+});
+
+describe.for(FORMS)("%s, after a restart", (form) => {
+  const tell = storiesIn(memorySql, form);
+  const waiting = { waitMs: 30_000 };
+
+  it("a free lock is granted at once if nobody was waiting", ({ expect }) =>
+    tell(async ({ world, space, take, granted, give }) => {
+      const msAfterRestart = async () => {
+        space.restart();
+        const startedMs = world.clock();
+        await give((await granted(take("cid", waiting))).lease);
+        return world.clock() - startedMs;
+      };
+      await give((await granted(take("ann", waiting))).lease);
+      expect(await msAfterRestart(), "never contended").toBeLessThan(100);
+
+      const first = await granted(take("ann", waiting));
+      const second = granted(take("bob", waiting));
+      await world.sleep(100);
+      await give(first.lease);
+      await give((await second).lease);
+      await world.sleep(2_000);
+      expect(await msAfterRestart(), "contended earlier").toBeLessThan(100);
+    }));
+
+  it("a waiter is served before a newcomer, also if the queue was empty just before it came", ({
+    expect,
+  }) =>
+    tell(async ({ world, space, take, granted, give }) => {
+      const first = await granted(take("ann", waiting));
+      const second = granted(take("bob", waiting));
+      await world.sleep(100);
+      await give(first.lease);
+      const { lease } = await second;
+      const order: string[] = [];
+      const turn = async (owner: string) => {
+        const held = await granted(take(owner, waiting));
+        order.push(owner);
+        await give(held.lease);
+      };
+      const waiter = turn("waiter");
+      await world.sleep(2_000);
+      space.restart();
+      await Promise.all([give(lease), turn("newcomer"), waiter]);
+      expect(order).toEqual(["waiter", "newcomer"]);
+    }));
 });
