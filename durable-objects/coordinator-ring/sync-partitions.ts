@@ -3,6 +3,7 @@
  * Copies data between the nodes of many partitions at once. Nodes with the same digest have the same data, so only
  * partitions with different digests are copied. One call to a node speaks for all its partitions.
  */
+import { isBeyondPlan } from "../../shared/kernel/errors.ts";
 import {
   type Configuration,
   hasQuorum,
@@ -133,16 +134,27 @@ async function copyPartition(
   const { ledger } = parts;
   const known = knownBy(pass, digests);
   let after = row.pass?.others.join() === others.join() ? row.pass.after : "";
+  const resumedAt = after;
   for (;;) {
     const page = { partition, configuration, others, known, after, limit: parts.pageKeys };
-    const copied: Copied | null = await answerOf(() => copyPage(parts, page));
+    const copied: Copied | "limited" | null = await answerOf(() =>
+      copyPage(parts, page).catch(atSubrequestLimit),
+    );
     if (copied === null || !isCurrent(parts, row)) return "failed";
-    if (copied.after === null) return "done";
-    after = copied.after;
-    if (parts.hasTime()) continue;
+    if (copied !== "limited") {
+      if (copied.after === null) return "done";
+      after = copied.after;
+      if (parts.hasTime()) continue;
+    } else if (after === resumedAt) return "more";
     ledger.save({ ...ledger.row(partition), pass: { after, others } });
     return "more";
   }
+}
+
+/** The subrequest limit ends a round like its time limit: no node has failed, and the next round has a new budget. */
+function atSubrequestLimit(error: unknown): "limited" {
+  if (isBeyondPlan(error)) return "limited";
+  throw error;
 }
 
 /** Returns whether any partition is complete. */

@@ -1,5 +1,10 @@
 import { describe, it } from "vitest";
 import { memorySql } from "../../local/testing/memory-sql.ts";
+import { handOff } from "../../shared/protocols/quorum-consistency/repair.ts";
+import { stripeOf } from "../../shared/protocols/quorum-consistency/stripe.ts";
+import { Cluster } from "../../shared/protocols/quorum-consistency/test/cluster.ts";
+import { write } from "../../shared/protocols/quorum-consistency/write.ts";
+import { Simulation } from "../../shared/testing/simulation/simulation.ts";
 import { MaintenanceRows } from "./maintenance-rows.ts";
 import { NodeMaintenance } from "./node-maintenance.ts";
 
@@ -66,5 +71,73 @@ describe("the removal of deleted records", () => {
     const json = JSON.stringify({ ...before, collectedAtMs: START_MS, lostNodes: 0, awaited: [] });
     sql.exec("INSERT INTO facts VALUES (1, ?)", json);
     expect(keeperOn(sql).rows.facts).toMatchObject({ isFounded: true, collectAtMs: 0 });
+  });
+});
+
+describe("on the Free plan", () => {
+  /** Node c has missed these records. `catchUp` runs rounds of at most 50 requests until none is due at once. */
+  async function withMissed(names: readonly string[]) {
+    const world = new Simulation(1, setImmediate);
+    const cluster = new Cluster(world);
+    const process = cluster.process("keeper");
+    const quorum = () => {
+      const { voters, ...rest } = cluster.quorum(process, 20_000);
+      const unused = () => Promise.reject(new Error("this test deletes nothing"));
+      const kept = voters.map((node) => {
+        const look = async () => (await node.standing()).kind;
+        return { ...node, look, resign: unused, discard: unused };
+      });
+      return { ...rest, voters: kept };
+    };
+    cluster.network.stop("c");
+    const asked = {
+      content: { valueBase64: "", contentType: "" },
+      condition: { kind: "none" },
+      op: { id: "w", body: "", nonce: "" },
+    } as const;
+    await world.run(Promise.all(names.map((name) => write(quorum(), name, asked))));
+    await world.run(world.sleep(100));
+    cluster.network.start("c");
+    const rows = new MaintenanceRows(memorySql());
+    const keeper = new NodeMaintenance({ rows, quorum, newId: () => "id" });
+    const catchUp = async () => {
+      for (let rounds = 0; rounds < 300; rounds += 1) {
+        cluster.requestsMax = cluster.requests + 50;
+        const next = await world.run(keeper.round());
+        await world.run(world.sleep(20));
+        if (next.inMs !== 0) return next;
+      }
+      return "no progress";
+    };
+    return { world, cluster, quorum, keeper, catchUp };
+  }
+
+  const DONE = { inMs: null, isBlocked: false };
+
+  it("hints are replayed without a pause, and none is lost", async ({ expect }) => {
+    const names = Array.from({ length: 40 }, (_, at) => `key-${at}`);
+    const { world, cluster, quorum, catchUp } = await withMissed(names);
+    const { voters } = quorum();
+    await world.run(Promise.all(names.map((name) => handOff(voters, name, voters.slice(2)))));
+    expect(await catchUp()).toEqual(DONE);
+    expect(cluster.nodes.get("c")?.registers.size).toBe(names.length);
+  });
+
+  it("a repair gets through a stripe that takes more requests to list than a round has", async ({
+    expect,
+  }) => {
+    const { cluster, keeper, catchUp } = await withMissed(["key"]);
+    const [a, , c] = cluster.nodes.values();
+    const register = a?.registers.get("key");
+    if (register === undefined) throw new Error("the write has failed");
+    for (let at = 0, added = 0; added < 2_000; at += 1) {
+      if (stripeOf(`${at}`) !== stripeOf("key")) continue;
+      for (const node of cluster.nodes.values()) node.registers.set(`${at}`, register);
+      added += 1;
+    }
+    const id = keeper.begin("repair", "");
+    expect(await catchUp()).toEqual(DONE);
+    expect(keeper.operation(id)?.detail).toBe("1 records were brought up to date.");
+    expect(c?.registers.has("key")).toBe(true);
   });
 });

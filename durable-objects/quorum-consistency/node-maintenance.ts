@@ -12,7 +12,8 @@
  *    missing (`repair.ts`).
  * 5. *Collect* tombstones (`collect-tombstones.ts`), until none are left.
  *
- * A round may stop anywhere: the next one resumes from the stored rows and the nodes' state.
+ * A round may stop anywhere: the next one resumes from the stored rows and the nodes' state. On the Free plan,
+ * the subrequest limit ends most rounds. That is no outage: the next round follows at once, with a new budget.
  */
 import { newBallot } from "../../shared/protocols/quorum-consistency/ballot.ts";
 import {
@@ -20,7 +21,7 @@ import {
   collect,
 } from "../../shared/protocols/quorum-consistency/collect-tombstones.ts";
 import { epochAfter } from "../../shared/protocols/quorum-consistency/epoch.ts";
-import type { Standing } from "../../shared/protocols/quorum-consistency/node-interface.ts";
+import type { Node, Standing } from "../../shared/protocols/quorum-consistency/node-interface.ts";
 import { MAJORITY } from "../../shared/protocols/quorum-consistency/query-voters.ts";
 import {
   beginRecovery,
@@ -28,13 +29,21 @@ import {
   type KeepingQuorum,
 } from "../../shared/protocols/quorum-consistency/recover-node.ts";
 import type { RedisNode } from "../../shared/protocols/quorum-consistency/redis/redis-node.ts";
-import { repairStripe, replayHints } from "../../shared/protocols/quorum-consistency/repair.ts";
+import {
+  handOff,
+  type RepairProgress,
+  repairStripe,
+  replayHints,
+} from "../../shared/protocols/quorum-consistency/repair.ts";
+import { isOutOfSubrequests } from "../../shared/protocols/quorum-consistency/round-failure.ts";
 import { STRIPES } from "../../shared/protocols/quorum-consistency/stripe.ts";
 import { VOTERS } from "../../shared/protocols/quorum-consistency/voters.ts";
 import type { MaintenanceRows, Operation } from "./maintenance-rows.ts";
 
+type KeptNode = Node & Pick<RedisNode, "look" | "resign" | "discard">;
+
 interface KeeperQuorum extends KeepingQuorum {
-  readonly voters: readonly RedisNode[];
+  readonly voters: readonly KeptNode[];
 }
 
 export interface KeeperParts {
@@ -70,6 +79,10 @@ export class NodeMaintenance {
   readonly #parts: KeeperParts;
   /** How often `deleted` was called. */
   #deletions = 0;
+  /** Progress within the current group of stripes, which may need more requests than one round has. */
+  #scan: { readonly step: string; readonly progress: RepairProgress } | null = null;
+  /** A hint that the last round removed and had no request left for. */
+  #interruptedHint: { readonly node: string; readonly name: string } | null = null;
 
   constructor(parts: KeeperParts) {
     this.#parts = parts;
@@ -101,6 +114,15 @@ export class NodeMaintenance {
 
   /** Does what is due. */
   async round(): Promise<Next> {
+    try {
+      return await this.#round();
+    } catch (error) {
+      if (!isOutOfSubrequests(error)) throw error;
+      return AT_ONCE;
+    }
+  }
+
+  async #round(): Promise<Next> {
     const { rows } = this.#parts;
     const quorum = this.#parts.quorum();
     // REDIS_NODES is wrong. An operation without nodes would seem to succeed.
@@ -176,7 +198,7 @@ export class NodeMaintenance {
   }
 
   /** Gives a node its vote back. Stores each step. */
-  async #recover(quorum: KeeperQuorum, lost: RedisNode): Promise<Next> {
+  async #recover(quorum: KeeperQuorum, lost: KeptNode): Promise<Next> {
     const { rows, newId } = this.#parts;
     const { clock } = quorum.attempts;
     const untilMs = clock() + STEPS_MS;
@@ -185,22 +207,27 @@ export class NodeMaintenance {
     while (typeof step !== "string") {
       rows.note({ recovery: step });
       if (clock() >= untilMs) return AT_ONCE;
-      step = await continueRecovery(quorum, step);
+      const { cursors } = this.#progressOf(`recovery ${step.epoch} ${step.settled}`);
+      step = await continueRecovery(quorum, step, cursors);
     }
     rows.note({ recovery: null, ...(step === "admitted" ? { repairFrom: 0 } : {}) });
     return step === "admitted" ? AT_ONCE : BLOCKED;
   }
 
-  async #catchUp(quorum: KeeperQuorum, voting: readonly RedisNode[]): Promise<Next> {
+  async #catchUp(quorum: KeeperQuorum, voting: readonly KeptNode[]): Promise<Next> {
     const { rows } = this.#parts;
     if (voting.length < quorum.voters.length) return BLOCKED;
     const { clock } = quorum.attempts;
     const untilMs = clock() + STEPS_MS;
     let [isAllReplayed, movedInAll] = [true, 0];
     const replay = rows.operations.running().filter(({ kind }) => kind === "replay");
+    await this.#restoreHint(quorum);
     for (const { id } of quorum.voters) {
-      const { moved, isDone, isOverflowed } = await replayHints(quorum, id, untilMs);
-      if (isOverflowed) rows.note({ repairFrom: 0 });
+      const { moved, isDone, isOverflowed, interruptedAt } = await replayHints(quorum, id, untilMs);
+      if (isOverflowed) {
+        rows.note({ repairFrom: 0 });
+        this.#scan = null;
+      }
       isAllReplayed &&= isDone;
       movedInAll += moved;
       for (const operation of replay.filter(({ node }) => node === "" || node === id)) {
@@ -211,6 +238,10 @@ export class NodeMaintenance {
           total: before.total + moved,
         });
       }
+      if (interruptedAt !== undefined) {
+        this.#interruptedHint = { node: id, name: interruptedAt };
+        return AT_ONCE;
+      }
     }
     if (isAllReplayed)
       for (const { id } of replay) this.#end(id, "All missed writes were replayed.");
@@ -220,6 +251,24 @@ export class NodeMaintenance {
     if (isAllReplayed) return await this.#collect(quorum);
     // A node may answer and yet take no record, because it is full.
     return movedInAll > 0 ? AT_ONCE : BLOCKED;
+  }
+
+  async #restoreHint({ voters }: KeeperQuorum): Promise<void> {
+    if (this.#interruptedHint === null) return;
+    const { node, name } = this.#interruptedHint;
+    await handOff(
+      voters,
+      name,
+      voters.filter(({ id }) => id === node),
+    );
+    this.#interruptedHint = null;
+  }
+
+  /** The progress that earlier rounds have made with this step. It is lost on a restart, which only repeats some work. */
+  #progressOf(step: string): RepairProgress {
+    if (this.#scan?.step !== step)
+      this.#scan = { step, progress: { cursors: new Map(), moved: 0 } };
+    return this.#scan.progress;
   }
 
   /** A record was deleted, or expires. What is left of it is removed in `inMs`, or earlier together with others. */
@@ -262,12 +311,13 @@ export class NodeMaintenance {
     if (from === null) return false;
     const until = Math.min(STRIPES, from + STRIPES_AT_ONCE);
     const stripes = Array.from({ length: until - from }, (_, at) => from + at);
-    const counts = await Promise.all(stripes.map((stripe) => repairStripe(quorum, stripe)));
-    const behind = counts.reduce((sum, count) => sum + count, 0);
+    const progress = this.#progressOf(`repair ${operation?.id ?? ""} ${from}`);
+    await Promise.all(stripes.map((stripe) => repairStripe(quorum, stripe, progress)));
+    this.#scan = null;
     if (operation === undefined) rows.note({ repairFrom: until < STRIPES ? until : null });
     else {
       // The stored row has the running count only in `detail`, so the sentence must start with it.
-      const found = Number(operation.detail.split(" ")[0] || 0) + behind;
+      const found = Number(operation.detail.split(" ")[0] || 0) + progress.moved;
       rows.operations.save({
         ...operation,
         moved: until,
@@ -308,6 +358,6 @@ export class NodeMaintenance {
   }
 }
 
-async function standingOf(node: RedisNode): Promise<Standing["kind"] | null> {
+async function standingOf(node: KeptNode): Promise<Standing["kind"] | null> {
   return await node.look().catch(() => null);
 }

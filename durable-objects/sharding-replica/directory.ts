@@ -4,7 +4,7 @@
  * it every few seconds, and whenever a shard reports that their map is stale.
  */
 import type { StoreShard } from "../../shared/config/databases.ts";
-import { UpstreamError } from "../../shared/kernel/errors.ts";
+import { isBeyondPlan, UpstreamError } from "../../shared/kernel/errors.ts";
 import type { Clock, Sleep } from "../../shared/kernel/time.ts";
 import { shardKeys } from "../../shared/protocols/sharding-replica/keys.ts";
 import { placeOf, type ShardMap } from "../../shared/protocols/sharding-replica/shard-map.ts";
@@ -214,6 +214,8 @@ export class Directory {
         this.#troubles.clear();
         return waitMs ?? (this.hasWork() ? RETRY_MS : null);
       } catch (error) {
+        // No shard is failing, and the next alarm has a new budget.
+        if (isBeyondPlan(error)) return 0;
         if (error instanceof SourceLost) {
           const text = `Shard ${error.shard} has lost the data of some slots. Restore its Redis database, or accept the loss: POST /sharding-replica/bootstrap.`;
           this.#troubles.set(error.shard, text);
@@ -283,7 +285,7 @@ function watched(redis: () => RedisPort, note: (error: UpstreamError | null) => 
       note(null);
       return reply;
     } catch (error) {
-      if (error instanceof UpstreamError) note(error);
+      if (error instanceof UpstreamError && !isBeyondPlan(error)) note(error);
       throw error;
     }
   };

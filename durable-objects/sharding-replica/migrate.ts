@@ -5,7 +5,7 @@
  *
  * Everything is decided from rows. This code may stop at any moment, and the next call continues.
  */
-import { UpstreamError } from "../../shared/kernel/errors.ts";
+import { isBeyondPlan, UpstreamError } from "../../shared/kernel/errors.ts";
 import {
   MAP_TTL_MS,
   WRITE_ATTEMPT_MS_MAX,
@@ -95,7 +95,7 @@ const forget: Work = async (movers, { target, slots }) => {
   try {
     await empty(movers, target, slots);
   } catch (error) {
-    if (!(error instanceof UpstreamError)) throw error;
+    if (!(error instanceof UpstreamError) || isBeyondPlan(error)) throw error;
   }
   for (const slot of slots) movers.rows.endMove(slot);
 };

@@ -6,6 +6,7 @@ import type { Attempts } from "../../shared/kernel/attempts.ts";
 import { exponentialDelayMs } from "../../shared/kernel/backoff.ts";
 import type { BoundedCache } from "../../shared/kernel/bounded-cache.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
+import { jitteredPause } from "../../shared/kernel/jittered-pause.ts";
 import { type ShardKeys, shardKeys } from "../../shared/protocols/sharding-replica/keys.ts";
 import {
   MAP_TTL_MS,
@@ -57,6 +58,13 @@ export async function currentMap(access: ShardingAccess): Promise<ShardMap> {
   return known.map;
 }
 
+/** The cached map if `currentMap` would wait for a new one, which is usually the same. Otherwise null. */
+export function expiredMap({ maps, attempts }: ShardingAccess): ShardMap | null {
+  const nowMs = attempts.clock();
+  const known = maps.get(MAP, nowMs);
+  return known !== undefined && nowMs - known.askedAtMs >= MAP_TTL_MS ? known.map : null;
+}
+
 function renew(access: ShardingAccess, known: KnownMap): void {
   if (access.afterReply === undefined) return;
   access.maps.set(MAP, { ...known, isBeingRenewed: true }, known.askedAtMs);
@@ -104,6 +112,11 @@ export function pauseBeforeMs(round: number): number {
   return round === 0
     ? 0
     : exponentialDelayMs(round, { firstMs: PAUSE_FIRST_MS, maxMs: PAUSE_MAX_MS });
+}
+
+/** Parallel calls of one request share the timer, and then the requests that follow. */
+export function pauseTogether({ attempts }: ShardingAccess, ms: number): Promise<void> {
+  return jitteredPause(attempts, { minMs: ms, maxMs: ms });
 }
 
 /** @throws UpstreamError while the shard has no primary, because another one is being promoted */

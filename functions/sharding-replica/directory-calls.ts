@@ -2,8 +2,10 @@
  * @module
  * Calls to the shard directory, the Durable Object that knows which shard owns which slots.
  */
+import type { MapReply } from "../../durable-objects/sharding-replica/directory.ts";
 import type { ShardDirectory } from "../../durable-objects/sharding-replica/shard-directory.ts";
 import type { Outcome } from "../../shared/kernel/errors.ts";
+import { shareInTick } from "../../shared/kernel/tick.ts";
 import type { ShardMap } from "../../shared/protocols/sharding-replica/shard-map.ts";
 import {
   askObject,
@@ -50,9 +52,17 @@ export function askDirectory<Reply>(
   return askObject(scope, directory, { outcome, timeoutMs }, call);
 }
 
-/** @throws DataLost */
+const sharedMap = /* @__PURE__ */ shareInTick<MapReply>();
+
+/**
+ * Parallel calls of one request share one call to the directory.
+ *
+ * @throws DataLost
+ */
 export async function fetchMap(scope: DirectoryScope): Promise<ShardMap> {
-  const reply = await askDirectory(scope, { outcome: "not_applied" }, (stub) => stub.map());
+  const reply = await sharedMap(scope.instance, () =>
+    askDirectory(scope, { outcome: "not_applied" }, (stub) => stub.map()),
+  );
   if (reply.kind === "data_lost") throw new DataLost();
   return reply.map;
 }

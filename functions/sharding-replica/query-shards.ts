@@ -7,9 +7,11 @@
  * 1. A read never shows older data than earlier reads and writes of its session did, however far replicas are behind
  *    and however old this Worker's shard map is (`read-consistency.ts`).
  * 2. The primary is queried after a replica only when the replica was behind or did not respond.
+ * 3. With an expired map, the shards and the directory are queried in parallel. The replies count only if the directory
+ *    confirms that map. Its validity begins when it was requested, so it covers those queries.
  */
 import { attemptRead, RETRY_TIME_MIN_MS } from "../../shared/kernel/attempts.ts";
-import { UpstreamError } from "../../shared/kernel/errors.ts";
+import { isBeyondPlan, UpstreamError } from "../../shared/kernel/errors.ts";
 import type { ShardKeys } from "../../shared/protocols/sharding-replica/keys.ts";
 import {
   type MappedShard,
@@ -22,10 +24,12 @@ import type { RedisPort } from "../../shared/redis/port.ts";
 import type { Session } from "./consistency-token.ts";
 import {
   currentMap,
+  expiredMap,
   freshMap,
   keysOf,
   nextMap,
   pauseBeforeMs,
+  pauseTogether,
   primaryOf,
   readersMap,
   type ShardingAccess,
@@ -89,19 +93,28 @@ export async function queryShards<TQuery extends Question, TResult extends Reply
   { questions, from, ask }: Questions<TQuery, TResult>,
 ): Promise<Answers<TQuery, TResult>> {
   const { attempts } = access;
-  let { map, isReset } = await mapFor(access, session, from);
-  const answers = new Map<TQuery, Answer<TResult>>();
-  const first = {
-    from: isReset ? "primary" : from,
-    isStrict: from === "primary",
+  const send = (map: ShardMap, pending: readonly PendingQuery<TQuery>[]) =>
+    Promise.all(byStore(access, map, pending, session).map((one) => askGroup(access, one, ask)));
+  const isStrict = from === "primary";
+  let left: readonly PendingQuery<TQuery>[] = questions.map((question) => ({
+    question,
+    from,
+    isStrict,
     looks: 0,
-  } as const;
-  let left: readonly PendingQuery<TQuery>[] = questions.map((question) => ({ ...first, question }));
+  }));
+  const expired = expiredMap(access);
+  const confirming = mapFor(access, session, from);
+  let early = expired === null ? null : send(expired, left).catch(() => null);
+  let { map, isReset } = await confirming;
+  if (isReset) left = left.map((pending) => ({ ...pending, from: "primary" }));
+  if (isReset || expired === null || !isSameMap(expired, map)) early = null;
+  const answers = new Map<TQuery, Answer<TResult>>();
   while (left.length > 0) {
-    const groups = byStore(access, map, left, session);
-    const judged = await Promise.all(groups.map((one) => askGroup(access, session, map, one, ask)));
+    const replies = (await early) ?? (await send(map, left));
+    early = null;
+    const judged = replies.flatMap((reply) => judgeGroup(session, map, reply));
     const again: PendingQuery<TQuery>[] = [];
-    for (const { wanted, verdict, answer } of judged.flat()) {
+    for (const { wanted, verdict, answer } of judged) {
       answers.set(wanted.question, answer);
       isReset ||= verdict === "reset";
       if (verdict === "behind") again.push({ ...wanted, from: "primary" });
@@ -109,13 +122,18 @@ export async function queryShards<TQuery extends Question, TResult extends Reply
     }
     left = again;
     const looks = left.reduce((most, wanted) => Math.max(most, wanted.looks), 0);
-    if (judged.flat().every(({ verdict }) => verdict !== "moved")) continue;
+    if (judged.every(({ verdict }) => verdict !== "moved")) continue;
     const pauseMs = pauseBeforeMs(looks - 1);
     if (attempts.deadline.remainingMs() <= RETRY_TIME_MIN_MS + pauseMs) break;
-    if (pauseMs > 0) await attempts.sleep(pauseMs);
+    if (pauseMs > 0) await pauseTogether(access, pauseMs);
     map = await nextMap(access, map);
   }
   return { answers, isReset };
+}
+
+/** A deployment can rename the databases of a shard without changing the epoch. */
+function isSameMap(a: ShardMap, b: ShardMap): boolean {
+  return a.epoch === b.epoch && JSON.stringify(a.shards) === JSON.stringify(b.shards);
 }
 
 /** How often the directory is asked for a map that is as new as the one the session was last served by. */
@@ -129,7 +147,7 @@ async function mapFor(
   // The primary in an old map may have been replaced without knowing it.
   let map = await (from === "primary" ? currentMap(access) : readersMap(access));
   for (let round = 0; map.epoch < session.epoch && round < NEWER_MAP_ROUNDS; round += 1) {
-    await access.attempts.sleep(pauseBeforeMs(round));
+    await pauseTogether(access, pauseBeforeMs(round));
     map = await freshMap(access);
   }
   const isFromElsewhere = map.epoch < session.epoch;
@@ -188,13 +206,17 @@ interface CheckedResult<TQuery, TResult> {
   readonly answer: Answer<TResult>;
 }
 
+interface GroupReply<TQuery, TResult> {
+  readonly group: Group<TQuery>;
+  readonly replies: readonly TResult[] | UpstreamError;
+}
+
 async function askGroup<TQuery extends Question, TResult extends Reply>(
   access: ShardingAccess,
-  session: Session,
-  map: ShardMap,
-  { shard, replica, wanted }: Group<TQuery>,
+  group: Group<TQuery>,
   ask: Questions<TQuery, TResult>["ask"],
-): Promise<readonly CheckedResult<TQuery, TResult>[]> {
+): Promise<GroupReply<TQuery, TResult>> {
+  const { shard, replica, wanted } = group;
   const questions = wanted.map(({ question }) => question);
   const send = (timeoutMs: number) => {
     const redis = replica === null ? primaryOf(access, shard) : access.redisNamed(replica);
@@ -205,16 +227,28 @@ async function askGroup<TQuery extends Question, TResult extends Reply>(
     const isPrimary = replica === null;
     const replies = await (isPrimary ? attemptRead(access.attempts, send) : send(REPLICA_MS));
     measure.answered();
-    return replies.flatMap((told, index) => {
-      const one = wanted[index];
-      return one === undefined ? [] : [judged(session, map, { shard, replica }, one, told)];
-    });
+    return { group, replies };
   } catch (error) {
     if (!(error instanceof UpstreamError)) throw error;
-    measure.failed();
-    const verdict = replica === null ? "failed" : "behind";
-    return wanted.map((one) => ({ wanted: one, verdict, answer: { kind: "failed", error } }));
+    if (!isBeyondPlan(error)) measure.failed();
+    return { group, replies: error };
   }
+}
+
+function judgeGroup<TQuery extends Question, TResult extends Reply>(
+  session: Session,
+  map: ShardMap,
+  { group, replies }: GroupReply<TQuery, TResult>,
+): readonly CheckedResult<TQuery, TResult>[] {
+  if (replies instanceof UpstreamError) {
+    const verdict = group.replica === null ? "failed" : "behind";
+    const answer = { kind: "failed", error: replies } as const;
+    return group.wanted.map((wanted) => ({ wanted, verdict, answer }));
+  }
+  return replies.flatMap((told, index) => {
+    const one = group.wanted[index];
+    return one === undefined ? [] : [judged(session, map, group, one, told)];
+  });
 }
 
 /** Decides whether the reply may be shown to the client. If so, the session remembers it. */

@@ -23,7 +23,6 @@ import {
   type MappedShard,
   placeOf,
   type ShardMap,
-  WRITE_ATTEMPT_MS_MAX,
 } from "../../shared/protocols/sharding-replica/shard-map.ts";
 import { stripeOf } from "../../shared/protocols/sharding-replica/slots.ts";
 import type { Session } from "./consistency-token.ts";
@@ -32,6 +31,7 @@ import {
   keysOf,
   nextMap,
   pauseBeforeMs,
+  pauseTogether,
   primaryOf,
   type ShardingAccess,
 } from "./context.ts";
@@ -79,7 +79,7 @@ export async function writeAll(
     if (left.length === 0) break;
     const pauseMs = pauseBeforeMs(round);
     if (attempts.deadline.remainingMs() <= WRITE_EXPIRY_MARGIN_MS + pauseMs) break;
-    if (pauseMs > 0) await attempts.sleep(pauseMs);
+    if (pauseMs > 0) await pauseTogether(access, pauseMs);
     map = await nextMap(access, map);
   }
   if ([...results.values()].some(isUnknown)) {
@@ -141,7 +141,7 @@ async function writeShard(
         const replied = await writeRecords(primaryOf(access, shard), keys, {
           writes,
           judged: { op, condition, expiresAtMs: attempt.expiresAtMs },
-          timeoutMs: Math.min(attempt.timeoutMs, WRITE_ATTEMPT_MS_MAX),
+          timeoutMs: attempt.timeoutMs,
         });
         session.servedBy(map.epoch);
         return replied.kind === "expired" ? replied : { ...replied, shard };

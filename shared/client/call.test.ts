@@ -119,6 +119,31 @@ describe("a call", () => {
     expect((await run(service, SUBMIT)).error).toMatchObject({ status: 409, outcome: "unknown" });
   });
 
+  it("says `not_applied` after a lost response if the service knows it", async ({ expect }) => {
+    const refused = () => problem(412, { outcome: "not_applied", neverApplied: true });
+    const { error } = await run(answering(lost, refused).service, SUBMIT);
+    expect(error).toMatchObject({ status: 412, outcome: "not_applied" });
+  });
+
+  it("returns `contended` at once on request, unless the write may have been applied", async ({
+    expect,
+  }) => {
+    const contended = () =>
+      problem(409, { code: "contended", retryable: true, outcome: "not_applied" });
+    const input = { failsOnContention: true } as const;
+    const first = await run(answering(contended, done).service, SUBMIT, input);
+    expect(first.error).toMatchObject({ code: "contended", outcome: "not_applied" });
+    const later = await run(answering(lost, contended, done).service, SUBMIT, input);
+    expect(later).toMatchObject({ data: { rank: 1 } });
+  });
+
+  it("is not retried within an invocation that has no subrequests left", async ({ expect }) => {
+    const error = { code: "redis_unavailable", status: 503, retryable: true, detail: "" };
+    const perform = vi.fn(async () => ({ error, isFinal: true }) as const);
+    expect(await run({ ...answering(done).service, perform }, TOP)).toEqual({ error });
+    expect(perform).toHaveBeenCalledOnce();
+  });
+
   it("ends at its deadline, and tells the service how long it waits", async ({ expect }) => {
     const { service, asked, header } = answering(() => new Promise(() => {}));
     const startedMs = Date.now();

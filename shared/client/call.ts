@@ -6,7 +6,7 @@
  *
  * 1. All copies of a write carry the same idempotency key. So it takes effect once or never.
  * 2. A write that may have taken effect is sent again only if it has such a key, or if a repeat changes nothing.
- * 3. Once a copy may have taken effect, a later refusal does not mean `not_applied`.
+ * 3. Once a copy may have taken effect, a later refusal does not mean `not_applied`, unless it says `neverApplied`.
  */
 
 import { backoffMs, exchange, type Fetch, pause, type Timeout } from "./abortable.ts";
@@ -58,7 +58,7 @@ export async function call(service: Service, route: Route, input: Input): Promis
     const leftMs = endsAtMs - service.clock();
     const growingMs = request.waitMs + ATTEMPT_MS_FIRST * 2 ** attempt;
     const timeoutMs = mayRepeat ? Math.min(leftMs, growingMs) : leftMs;
-    const answer = await send(service, request, { timeoutMs, signal });
+    const { isFinal, ...answer } = await send(service, request, { timeoutMs, signal });
     const { error } = answer;
     if (!error) return answer;
     mayHaveActed ||= error.outcome === "unknown";
@@ -71,8 +71,9 @@ export async function call(service: Service, route: Route, input: Input): Promis
     // The cache only saves its caller some work. So it is asked again only while another one is doing that work.
     const isUseless = !error.retryable || (route.includes("/loaded/") && error.code !== "deadline");
     const isUnsafe = error.outcome === "applied" || (error.outcome === "unknown" && !mayRepeat);
+    const isStale = input.failsOnContention && error.code === "contended" && !mayHaveActed;
     const failure = { ...answer, error: finalProblem(error, request, mayHaveActed) };
-    if (isLast || isUseless || isUnsafe) return failure;
+    if (isLast || isFinal || isUseless || isUnsafe || isStale) return failure;
     await pause(pauseMs, signal);
     signal?.throwIfAborted();
     // The pause ends late if the event loop was blocked or the machine was asleep.
@@ -133,7 +134,7 @@ function finalProblem(
   { idempotencyKey, route, url }: ApiRequest,
   mayHaveActed: boolean,
 ): Problem {
-  const isUnknown = mayHaveActed && error.outcome !== "applied";
+  const isUnknown = mayHaveActed && error.outcome !== "applied" && !error.neverApplied;
   const isOlder = error.code === "no_such_endpoint" || error.code === "method_not_allowed";
   return {
     ...error,

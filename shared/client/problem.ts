@@ -35,6 +35,8 @@ export interface Problem<Code extends string = string> {
   }[];
   /** With `precondition_failed` in a batch: the first key whose condition does not hold. */
   readonly key?: string;
+  /** With `precondition_failed`: no attempt with this idempotency key was applied in the last minute. */
+  readonly neverApplied?: boolean;
   /** With `stale_fence`: the highest fencing token that was used. */
   readonly highest?: number;
   /** With `not_configured`: the secret or variable that is not set, if that is the cause. */

@@ -17,6 +17,8 @@ export interface Input {
   readonly idempotencyKey?: string | undefined;
   readonly deadlineMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
+  /** Return `contended` instead of retrying, if nothing was applied. The caller's condition is probably stale by then. */
+  readonly failsOnContention?: true;
   /** Reaches only an endpoint that runs in this process. */
   readonly definition?: CarriedDefinition;
 }

@@ -71,3 +71,11 @@ export function isSubrequestLimit(error: unknown): boolean {
 export function isBeyondPlan(error: unknown): boolean {
   return error instanceof UpstreamError && error.storeCode === SUBREQUESTS;
 }
+
+/** The error of work that the limit has stopped. `outcome` is that of the work as a whole. */
+export function subrequestLimitError(
+  dependency: Dependency,
+  outcome: Outcome = "not_applied",
+): UpstreamError {
+  return new UpstreamError({ dependency, fault: "refused", storeCode: SUBREQUESTS, outcome });
+}

@@ -153,11 +153,14 @@ export class Committer {
     }
     const previousSequence = Math.max(this.#state.sequence, this.#firstSequence);
     const staged = new Staged(previousSequence, this.#expiry.nowMs());
-    const answers = group.map((pending) =>
-      pending.kind === "write"
-        ? this.#judge(pending, staged, nowMs)
-        : this.#judgeBatch(pending, staged, nowMs),
-    );
+    const answers = group.map((pending): Committed => {
+      const answer =
+        pending.kind === "write"
+          ? this.#judge(pending, staged, nowMs)
+          : this.#judgeBatch(pending, staged, nowMs);
+      if (answer instanceof Corrupt || answer.kind !== "refused") return answer;
+      return this.#recent.mayHaveForgotten() ? { ...answer, mayHaveForgotten: true } : answer;
+    });
     if (staged.ops.length === 0 && staged.batches.length === 0) return answers;
     const rows = logRows(this.#state.sequence, staged.entries);
     const loggedBytes = this.#rows.append({ ...staged, rows }, nowMs);

@@ -35,6 +35,11 @@ export class IdempotencyCache implements Holder {
     return this.#ofWorkers.size + this.#ofCallers.size >= OPS_MAX;
   }
 
+  /** Whether a write of the last minute may have been forgotten to make room. */
+  mayHaveForgotten(): boolean {
+    return this.#ofCallers.size >= REPEATS_MAX;
+  }
+
   /** The remembered write with the answer to this one. */
   get(op: Op): KnownOp | undefined {
     const byId = this.#ofWorkers.get(op.id) ?? this.#ofCallers.get(op.id);

@@ -6,7 +6,7 @@ import { MINUTE_KEY } from "../../../shared/kernel/idempotency.ts";
 import { mayChangeNumbers, parseExactly } from "../../../shared/kernel/json/lossless-numbers.ts";
 import { shortHash } from "../../../shared/kernel/short-hash.ts";
 import type { Precondition } from "../../../shared/protocols/records/write-types.ts";
-import { refuseKey } from "../../http/key-value/problems.ts";
+import { neverApplied, refuseKey } from "../../http/key-value/problems.ts";
 import { idempotencyMismatch, invalid, staleFence } from "../../http/problems/common-problems.ts";
 import { Refusal } from "../../http/problems/problem.ts";
 import { json } from "../../http/reply.ts";
@@ -54,7 +54,7 @@ export async function writeBatch(call: StoreCall, sent: Batch) {
       return json({ version: written.version }, 200);
     case "refused":
       return refuse("precondition_failed", {
-        members: { key: asked[Number(written.version)]?.key },
+        members: { key: asked[Number(written.version)]?.key, ...neverApplied(call, written) },
       });
     case "mismatch":
       return idempotencyMismatch();

@@ -6,6 +6,7 @@ import type { RingCoordinator } from "../../../durable-objects/coordinator-ring/
 import type { Config } from "../../../shared/config/config.ts";
 import { storeNodes } from "../../../shared/config/databases.ts";
 import { growingTimeout } from "../../../shared/kernel/attempts.ts";
+import { shareInTick } from "../../../shared/kernel/tick.ts";
 import { after } from "../../../shared/kernel/time.ts";
 import type { RingClient } from "../../../shared/protocols/coordinator-ring/protocol-context.ts";
 import {
@@ -22,7 +23,8 @@ import { firstTimeoutMs } from "../../http/key-value/timeout.ts";
 import { NotConfigured } from "../../http/problems/not-configured.ts";
 import { type Deps, missingStore } from "../../runtime/deps.ts";
 import { askObject, objectBinding } from "../../runtime/durable-object-call.ts";
-import { KnownRing, type MapSource } from "../ring-map.ts";
+import { timeoutMaxAmong } from "../../runtime/unmeasured-node.ts";
+import { KnownRing, type MapSource, type MapText } from "../ring-map.ts";
 
 type CoordinatorStub = Pick<
   DurableObjectStub<RingCoordinator>,
@@ -68,15 +70,16 @@ export function ringOf(call: Call, bytesMax?: number): RingClient {
     return deps.redisNamed(database);
   };
   const timeoutMs = growingTimeout(clock, firstTimeoutMs(call, NODE_TIMEOUT_MS, bytesMax));
+  const databaseOf = (node: string) => deps.isolate.redisByName.get(databases.get(node) ?? "");
+  const timeoutMaxMs = (node: string, ms: number) =>
+    timeoutMaxAmong(deps.isolate.redisByName, databases.get(node) ?? "", ms);
   return {
-    nodes: redisNodes({ keysOf, redisOf, timeoutMs }),
+    nodes: redisNodes({ keysOf, redisOf, timeoutMs, timeoutMaxMs }),
     map: known.mapFor(mapSource(deps), clock),
     attempts,
     afterReply: deps.waitUntil,
-    isUsedUp: (node) => {
-      const database = deps.isolate.redisByName.get(databases.get(node) ?? "");
-      return database?.isUsedUp() ?? false;
-    },
+    subrequestLimit: { isReached: false },
+    isUsedUp: (node) => databaseOf(node)?.isUsedUp() ?? false,
   };
 }
 
@@ -92,6 +95,9 @@ function isolateRing(config: Config): IsolateRing {
   };
 }
 
+/** Parallel calls of one request fetch the map once. */
+const sharedMap = /* @__PURE__ */ shareInTick<MapText>();
+
 function mapSource(deps: Deps): MapSource {
   const { config, isolate } = deps;
   const askLater = (ask: (stub: CoordinatorStub) => Promise<unknown>, lost?: () => void) =>
@@ -104,7 +110,7 @@ function mapSource(deps: Deps): MapSource {
       }
     });
   return {
-    map: () => coordinatorOf(deps, (stub) => stub.map()),
+    map: () => sharedMap(config.instance, () => coordinatorOf(deps, (stub) => stub.map())),
     mapLater: (take) => askLater(async (stub) => take(await stub.map())),
     report: ({ news, ...report }, lost) =>
       askLater((stub) => stub.complain([{ ...report, complaint: news }]), lost),

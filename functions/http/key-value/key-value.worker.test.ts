@@ -167,7 +167,7 @@ describe("a key", () => {
     const { version } = (await put(path, "1")).json() as { version: string };
     const once = { "Idempotency-Key": "once" };
     const wrong = { ...once, "If-Match": '"other"' };
-    expect((await put(path, "2", wrong)).status).toBe(412);
+    expect((await put(path, "2", wrong)).json()).toMatchObject({ status: 412, neverApplied: true });
     const right = { ...once, "If-Match": `"${version}"` };
     const written = await put(path, "2", right);
     expect([written.status, written.headers.get("Idempotency-Replayed")]).toEqual([200, null]);

@@ -1,4 +1,5 @@
 import { FENCES_MAX, OPS_MAX } from "../../../shared/protocols/records/write-conditions.ts";
+import type { Call } from "../endpoint.ts";
 import { problemsOf } from "../problems/problem.ts";
 
 /** The problems that all key-value patterns share. */
@@ -34,3 +35,16 @@ export const refuseKey = problemsOf({
     outcome: "unknown",
   },
 });
+
+/**
+ * The member of a 412 which says that no request with its Idempotency-Key was applied in the last minute either. It settles the
+ * outcome for a caller whose earlier attempt got no response.
+ */
+export function neverApplied(
+  call: Pick<Call, "header">,
+  { mayHaveForgotten }: { readonly mayHaveForgotten?: true },
+): { readonly neverApplied?: true } {
+  return call.header("Idempotency-Key") === undefined || mayHaveForgotten
+    ? {}
+    : { neverApplied: true };
+}

@@ -28,7 +28,7 @@ import { withReplyMemory } from "../request/reply-memory.ts";
 import { inertHeaders } from "./content-security.ts";
 import { contentTypeOf } from "./content-type.ts";
 import { EXPIRES_IN } from "./expiry.ts";
-import { refuseKey } from "./problems.ts";
+import { neverApplied, refuseKey } from "./problems.ts";
 import type { keyValueSpecs } from "./schema.ts";
 
 /**
@@ -50,7 +50,14 @@ export type ReadResult = StoredRecord | StoredBytes | null | Refusal;
 export interface KeyValuePattern<ReadQuery, Params> {
   /** How often a value is in memory while it is read. Default: 4, for a value in base64 from one node. */
   readonly readCopies?: number;
-  readonly read: (call: Call<Params>, key: string, query: ReadQuery) => Promise<ReadResult>;
+  /** `read` obeys `bytesMax` (`ReplySize.canLimit`). */
+  readonly canLimitRead?: boolean;
+  readonly read: (
+    call: Call<Params>,
+    key: string,
+    query: ReadQuery,
+    bytesMax?: number,
+  ) => Promise<ReadResult>;
   readonly write: (call: Call<Params>, write: RecordWrite) => Promise<WriteOutcome | Refusal>;
 }
 
@@ -91,8 +98,10 @@ export function readKey<ReadQuery, Params extends { readonly key: string }>(
   pattern: KeyValuePattern<ReadQuery, Params>,
   query: ReadQuery,
 ): Promise<ReadResult> {
-  const size = { copies: pattern.readCopies ?? READ_COPIES, sizeOf: bytesOf };
-  return withReplyMemory(call, size, () => pattern.read(call, call.params.key, query));
+  const { readCopies: copies = READ_COPIES, canLimitRead: canLimit = false } = pattern;
+  return withReplyMemory(call, { copies, canLimit, sizeOf: bytesOf }, (bytesMax) =>
+    pattern.read(call, call.params.key, query, bytesMax),
+  );
 }
 
 function bytesOf(found: ReadResult): number {
@@ -149,7 +158,7 @@ function writeReply(call: Call, written: WriteOutcome) {
     case "deleted":
       return empty(204);
     case "refused":
-      return preconditionFailed(call, "key", written.version);
+      return preconditionFailed(call, "key", written.version, neverApplied(call, written));
     case "mismatch":
       return idempotencyMismatch();
     case "stale_fence":

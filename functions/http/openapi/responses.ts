@@ -22,6 +22,9 @@ export const ProblemSchema = z
       .enum(["not_applied", "applied", "unknown"])
       .optional()
       .meta({ description: "For a failed write: whether it took effect" }),
+    neverApplied: z.boolean().optional().meta({
+      description: "On 412: no request with this Idempotency-Key was applied in the last minute",
+    }),
     retryAfterMs: z
       .int()
       .optional()

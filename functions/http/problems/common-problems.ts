@@ -16,7 +16,7 @@ import { ACCEPT_ENCODING, BrokenEncoding } from "../request/content-encoding.ts"
 import { Overloaded } from "../request/overloaded.ts";
 import { NotConfigured } from "./not-configured.ts";
 import { Refusal } from "./problem.ts";
-import type { FieldError } from "./problem-reply.ts";
+import type { FieldError, Problem } from "./problem-reply.ts";
 import { STORE_LIMITS } from "./store-limits.ts";
 
 export function invalid(code: string, errors: readonly FieldError[]): Refusal {
@@ -148,6 +148,7 @@ export function preconditionFailed(
   call: Pick<Call, "header">,
   thing: "item" | "key" | "session",
   version: string | null,
+  members: Problem["members"] = {},
 ): Refusal {
   const present =
     call.header("If-None-Match") === "*" ? "already exists" : "has a different version";
@@ -160,6 +161,7 @@ export function preconditionFailed(
         ? `The ${thing} does not exist, so the precondition cannot be met. Create it first, or drop the condition.`
         : `The ${thing} ${present}. The ETag header has its current version: read it again, and retry if your change still applies.`,
     headers: version === null ? {} : { ETag: `"${version}"` },
+    members,
   });
 }
 
@@ -218,13 +220,18 @@ function upstreamProblem(error: UpstreamError, { attempts }: Deps): Refusal {
       outcome,
     });
   }
+  return dependencyUnavailable(error);
+}
+
+export function dependencyUnavailable(error: UpstreamError): Refusal {
   return new Refusal({
     status: 503,
     code: `${error.dependency.replace("-", "_")}_unavailable`,
     title: "Dependency unavailable",
     detail: `${error.dependency} is not available (${error.fault}). Try again later.`,
     ...STORE_LIMITS.get(error.storeCode),
-    outcome,
+    storeCode: error.storeCode,
+    outcome: error.outcome,
   });
 }
 

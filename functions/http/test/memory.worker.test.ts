@@ -1,6 +1,7 @@
 import { env } from "cloudflare:workers";
 import { describe, inject, it } from "vitest";
 import * as z from "zod";
+import { ValueTooLarge } from "../../../shared/protocols/records/value-too-large.ts";
 import { endpoint } from "../endpoint.ts";
 import { json } from "../reply.ts";
 import { withReplyMemory } from "../request/reply-memory.ts";
@@ -46,6 +47,19 @@ const routes = [
         return { size };
       });
       return json(reply, 200);
+    },
+  ),
+  endpoint(
+    "GET /limited",
+    { ...spec, operation: "test.limited", scope: "read", mutates: false },
+    async (call) => {
+      const limits: (number | null)[] = [];
+      const size = { copies: 2, canLimit: true, sizeOf: () => 100_000 };
+      await withReplyMemory(call, size, async (bytesMax) => {
+        limits.push(bytesMax ?? null);
+        if (bytesMax !== undefined) throw new ValueTooLarge();
+      });
+      return json({ limits }, 200);
     },
   ),
 ];
@@ -154,6 +168,11 @@ describe("large replies", () => {
     open();
     for (const answer of answers) expect((await answer).status).toBe(200);
     expect(reads.most).toBeLessThan(150);
+  });
+
+  it("are read again if a first, limited read withholds them", async ({ expect }) => {
+    expect((await call("/t/limited")).json()).toEqual({ limits: [65_536, null] });
+    expect((await call("/t/limited")).json()).toEqual({ limits: [null] });
   });
 
   it("are read by as many requests at once as there is memory for, and the others wait", async ({

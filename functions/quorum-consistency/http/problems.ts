@@ -1,8 +1,10 @@
+import { subrequestLimitError } from "../../../shared/kernel/errors.ts";
 import { NoAgreement } from "../../../shared/protocols/quorum-consistency/round-failure.ts";
 import type { EndpointSpec } from "../../http/endpoint.ts";
+import { dependencyUnavailable } from "../../http/problems/common-problems.ts";
 import { problemsOf, type Refusal } from "../../http/problems/problem.ts";
 
-/** Problem responses specific to this pattern. The first four are the reasons of `NoAgreement`. */
+/** Problem responses specific to this pattern. The first four are reasons of `NoAgreement`. */
 export const refuse = problemsOf({
   contended: {
     status: 409,
@@ -44,6 +46,9 @@ export const refuse = problemsOf({
 export function explainNoAgreement(error: unknown, { mutates }: EndpointSpec): Refusal | null {
   if (!(error instanceof NoAgreement)) return null;
   const { reason, outcome } = error;
+  if (reason === "subrequest_limit") {
+    return dependencyUnavailable(subrequestLimitError("redis", outcome));
+  }
   if (mutates) return refuse(reason, { outcome });
   // A read conflicts with nothing, so 409 would be wrong.
   return refuse(reason, reason === "contended" ? { status: 503 } : {});

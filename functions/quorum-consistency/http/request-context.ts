@@ -6,6 +6,7 @@ import type { QuorumKeeper } from "../../../durable-objects/quorum-consistency/q
 import type { Config } from "../../../shared/config/config.ts";
 import { storeNodes } from "../../../shared/config/databases.ts";
 import { attemptRead, growingTimeout } from "../../../shared/kernel/attempts.ts";
+import { KeyMutex } from "../../../shared/kernel/key-mutex.ts";
 import { after } from "../../../shared/kernel/time.ts";
 import { COLLECT_AFTER_MS } from "../../../shared/protocols/quorum-consistency/collect-tombstones.ts";
 import type { Quorum } from "../../../shared/protocols/quorum-consistency/query-voters.ts";
@@ -24,7 +25,7 @@ import { firstTimeoutMs } from "../../http/key-value/timeout.ts";
 import { NotConfigured } from "../../http/problems/not-configured.ts";
 import type { AllStores, Deps } from "../../runtime/deps.ts";
 import { askObject, objectBinding } from "../../runtime/durable-object-call.ts";
-import { KeyMutex } from "../key-mutex.ts";
+import { hedgeAfter } from "../hedge-timer.ts";
 
 type KeeperStub = Pick<
   DurableObjectStub<QuorumKeeper>,
@@ -59,23 +60,32 @@ function keptFor(config: Config): QuorumIsolateState {
   return made;
 }
 
+/** The part of its time that a write waits for its turn. */
+const WAITING_PART = 3 / 4;
+
 /** Runs the writes of one key in this isolate one after another (`key-mutex.ts`). */
 export function inTurn<Result>(
   { config, attempts }: Pick<Deps, "config" | "attempts">,
   name: string,
   work: () => Promise<Result>,
 ): Promise<Result> {
-  return keptFor(config).turns.take(name, attempts, work);
+  const waitMsMax = WAITING_PART * attempts.deadline.remainingMs();
+  return keptFor(config).turns.take(name, { ...attempts, waitMsMax }, work);
 }
 
 /** A round sends each node two requests. A slow node may still owe both answers when the next round begins. */
 const OPEN_MAX = 2;
 
-export function quorumOf(call: Call): KeepingQuorum {
+/** @param readBytesMax a read of a larger value throws `ValueTooLarge` */
+export function quorumOf(call: Call, readBytesMax?: number): KeepingQuorum {
   const { deps } = call;
   // A call that is cut off with its request closes the connection, which the next call would have to open again.
   const outlast = (work: Promise<unknown>) => call.deps.waitUntil(work);
-  return quorumWith(deps, deps, { outlast, timeoutMs: firstTimeoutMs(call, NODE_TIMEOUT_MS) });
+  return quorumWith(deps, deps, {
+    outlast,
+    readBytesMax,
+    timeoutMs: firstTimeoutMs(call, NODE_TIMEOUT_MS),
+  });
 }
 
 /**
@@ -88,7 +98,7 @@ const FIRST_PART = 1 / 4;
 export function quorumWith(
   deps: Deps,
   stores: Pick<AllStores, "attempts" | "redisNamed">,
-  { timeoutMs = NODE_TIMEOUT_MS, outlast = () => {} }: QuorumOptions = {},
+  { timeoutMs = NODE_TIMEOUT_MS, outlast = () => {}, readBytesMax }: QuorumOptions = {},
 ): KeepingQuorum {
   const { attempts } = stores;
   const { makeVoters, peers } = keptFor(deps.config);
@@ -96,10 +106,11 @@ export function quorumWith(
   return {
     voters: makeVoters((database) => stores.redisNamed(database), {
       openMax: OPEN_MAX,
+      readBytesMax,
       timeoutMs: growingTimeout(attempts.clock, firstMs),
     }),
     attempts,
-    after,
+    after: hedgeAfter,
     peers,
     foundEmpty: () => tellKeeper(deps, "empty"),
     foundBack: () => tellKeeper(deps, "back"),
@@ -109,6 +120,7 @@ export function quorumWith(
 
 interface QuorumOptions {
   readonly timeoutMs?: number;
+  readonly readBytesMax?: number | undefined;
   readonly outlast?: Quorum["outlast"];
 }
 

@@ -3,6 +3,7 @@
  * The HTTP routes of the pattern. A route parses, makes one call and chooses a status.
  */
 import type { Operation } from "../../../durable-objects/quorum-consistency/maintenance-rows.ts";
+import { MINUTE_KEY } from "../../../shared/kernel/idempotency.ts";
 import type { Agreed } from "../../../shared/protocols/quorum-consistency/agree.ts";
 import {
   type ReadRecord,
@@ -41,22 +42,25 @@ const keyRoutes = watchedKeyRoutes(
   {},
   {
     readCopies: READ_COPIES,
-    async read(call, key, { level }) {
+    canLimitRead: true,
+    async read(call, key, { level }, bytesMax) {
       call.setHeader("Kv-Consistency", level === "one" ? "eventual" : "linearizable");
       if (level === "one") {
-        const found = await readAny(quorumOf(call), nameIn(call, key));
+        const found = await readAny(quorumOf(call, bytesMax), nameIn(call, key));
         tell(call, { acks: 1, hinted: 0, repaired: 0 });
         return stored(found);
       }
       const name = nameIn(call, key);
-      const { acks, repaired, differing, ...found } = await read(quorumOf(call), name);
+      const { acks, repaired, differing, ...found } = await read(quorumOf(call, bytesMax), name);
       tell(call, { acks, hinted: 0, repaired });
       if (differing.length > 0) tellDiffering(call.deps, new Map([[name, differing]]));
       return stored(found);
     },
     async write(call, { key, ...asked }) {
       const name = nameIn(call, key);
-      const agreed = await inTurn(call.deps, name, () => write(quorumOf(call), name, asked));
+      const isBrief = call.header("Idempotency-Key")?.startsWith(MINUTE_KEY) ?? false;
+      const send = () => write(quorumOf(call), name, { ...asked, isBrief });
+      const agreed = await inTurn(call.deps, name, send);
       tell(call, { acks: agreed.acks, hinted: agreed.failures, repaired: 0 });
       goOn(call, name, agreed);
       if (asked.content === null) tellKeeper(call.deps, "deleted");

@@ -3,6 +3,7 @@
  * Typed wrappers of the two scripts that read and write keys. The caller chooses the shard. Each reply has the
  * mark of the slot, which tells whether that was the right shard.
  */
+
 import type { Expired } from "../../../shared/kernel/attempts.ts";
 import {
   conditionalScript,
@@ -17,6 +18,7 @@ import type { Content, RecordWritten } from "../../../shared/protocols/records/w
 import { withExpiring } from "../../../shared/protocols/sharding-replica/expiring.ts";
 import type { ShardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
 import { sequenceOf, TOMBSTONE_MS } from "../../../shared/protocols/sharding-replica/sequence.ts";
+import { WRITE_ATTEMPT_MS_MAX } from "../../../shared/protocols/sharding-replica/shard-map.ts";
 import { type Mark, parseMark } from "../../../shared/protocols/sharding-replica/slot-marks.ts";
 import type { RedisPort, RedisReply } from "../../../shared/redis/port.ts";
 import { integer, list, MalformedReply, nullable, text } from "../../../shared/redis/reply.ts";
@@ -87,7 +89,8 @@ export async function writeRecords(
         ttlMs,
       ]),
     ],
-    { timeoutMs },
+    // A promotion relies on this bound, however far away the shard is.
+    { timeoutMs, timeoutMaxMs: WRITE_ATTEMPT_MS_MAX },
   );
   if (replies.length !== writes.length) throw new RangeError("one reply for each write");
   const answered: ShardWritten[] = [];

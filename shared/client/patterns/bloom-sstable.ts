@@ -105,7 +105,7 @@ function storeOf(service: Service, store: string): Store {
   const dispatch = dispatcher(service);
   const invoke = invoker(dispatch);
   return {
-    ...valuesOf(dispatch, `${STORE}/keys/{key}`, { store }),
+    ...valuesOf(service, `${STORE}/keys/{key}`, { store }),
 
     async increment(key, options) {
       const [call, { held, ...body }] = splitOptions(options);

@@ -54,6 +54,6 @@ export function cacheAsideApi(service: Service): CacheAsideApi {
   return {
     cached: (id, load, options) => cached(request, id, load, roundDurations(options), scope),
     forget: (ids) => forget(request, ids),
-    items: withTyped(valuesOf(dispatch, "/cache-aside/items/{id}")),
+    items: withTyped(valuesOf(service, "/cache-aside/items/{id}")),
   };
 }

@@ -3,14 +3,13 @@
  * JSON values under keys: the methods that `kv.store`, `kv.ring`, `kv.quorum`, `kv.shards` and `kv.items` share.
  */
 
-import { pause } from "../abortable.ts";
+import type { Service } from "../call.ts";
 import type { CallOptions } from "../call-types.ts";
 import type { JsonOf } from "../json-of.ts";
-import { PAUSE_MS, UPDATES_MAX } from "../limits.ts";
-import { type Dispatch, unwrap } from "../methods/invoke.ts";
+import { dispatcher, unwrap } from "../methods/invoke.ts";
 import { roundDurations } from "../methods/options.ts";
 import type { Pages } from "../methods/pages.ts";
-import { random } from "../platform.ts";
+import type { Input } from "../request.ts";
 import { parsed } from "../response.ts";
 import { isRaw } from "../routes.ts";
 import type { HeldLock } from "../with-lock.ts";
@@ -22,6 +21,7 @@ import {
   type ListPage,
   list,
 } from "./many-keys.ts";
+import { updateValue, type VersionedKey } from "./update-value.ts";
 
 /** `Stored` is the type of the values. Reads return it as JSON does, so a `Date` comes back as a string. */
 export interface Values<Options = KeyOptions, ReadOptions = object, Stored = unknown> {
@@ -73,8 +73,9 @@ export interface Values<Options = KeyOptions, ReadOptions = object, Stored = unk
     options?: Options & SetOptions,
   ): Promise<{ version: string }>;
   /**
-   * Atomically replaces the value with the result of `change`, and returns it. `change` runs again after a concurrent write. If
-   * the error's `outcome` is `unknown`, read the key instead of retrying.
+   * Atomically replaces the value with the result of `change`, and returns it. `change` runs again after a concurrent write.
+   * Updates of one key in the same isolate or process take turns. If the error's `outcome` is `unknown`, read the key
+   * instead of retrying.
    *
    * @example
    * const visits = await kv.ring.update<number>("visits", (count) => (count ?? 0) + 1);
@@ -123,7 +124,7 @@ export function fenceOf({ held }: Pick<KeyOptions, "held"> = {}): string | undef
   return held && held.proof !== "" ? `${held.proof}` : undefined;
 }
 
-type AnyOptions = KeyOptions & SetOptions & ReplicaOptions;
+type AnyOptions = KeyOptions & SetOptions & ReplicaOptions & Pick<Input, "failsOnContention">;
 
 /** Adds `typed`, which changes only the type. */
 export function withTyped<Methods extends object>(methods: Methods): Methods & { typed(): never } {
@@ -132,10 +133,11 @@ export function withTyped<Methods extends object>(methods: Methods): Methods & {
 }
 
 export function valuesOf(
-  dispatch: Dispatch,
+  service: Service,
   keyPath: KeyPath,
   { store, readDefaults }: { store?: string; readDefaults?: ReplicaOptions | undefined } = {},
 ): Values<KeyOptions, ReplicaOptions> {
+  const dispatch = dispatcher(service);
   const isBytes = isRaw(`GET ${keyPath}`);
   const call = (
     method: "GET" | "PUT" | "DELETE",
@@ -168,20 +170,19 @@ export function valuesOf(
   };
   const set = async (key: string, value: unknown = null, options?: AnyOptions) =>
     unwrap(await call("PUT", key, options, isBytes ? JSON.stringify(value) : value));
-  const update = async (key: string, change: (value: unknown) => unknown, options?: AnyOptions) => {
-    for (let attempt = 1; ; attempt += 1) {
-      const current = await entry(key, options);
-      const value = await change(current?.value ?? null);
-      try {
-        await set(key, value, { ...options, ifVersion: current?.version, ifAbsent: !current });
-        return value;
-      } catch (error) {
-        // After `unknown`, the faster write may be this one.
-        const { status, outcome } = Object(error);
-        if (status !== 412 || outcome === "unknown" || attempt >= UPDATES_MAX) throw error;
-      }
-      await pause(random() * PAUSE_MS * attempt, options?.signal);
-    }
+  const update = (key: string, change: (value: unknown) => unknown, options?: AnyOptions) => {
+    const versioned: VersionedKey = {
+      name: `${keyPath} ${store} ${key}`,
+      read: () => entry(key, options),
+      write: (value, ifVersion) =>
+        set(key, value, {
+          ...options,
+          ifVersion,
+          ifAbsent: ifVersion === undefined,
+          failsOnContention: true,
+        }),
+    };
+    return updateValue(service, versioned, change, options);
   };
   const get = async (key: string, options?: AnyOptions) =>
     (await entry(key, options))?.value ?? null;

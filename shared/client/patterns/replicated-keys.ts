@@ -53,7 +53,6 @@ export function shardingReplicaApi(service: Service): ShardingReplicaApi {
 }
 
 function keysAt(service: Service, keyPath: WatchablePath, readDefaults?: ReplicaOptions) {
-  const dispatch = dispatcher(service);
-  const values = valuesOf(dispatch, keyPath, { readDefaults });
-  return withTyped({ ...values, watch: watchOf(dispatch, keyPath) });
+  const values = valuesOf(service, keyPath, { readDefaults });
+  return withTyped({ ...values, watch: watchOf(dispatcher(service), keyPath) });
 }

@@ -3,7 +3,7 @@
  * The dependencies that a Worker injects into this protocol, and its parallel calls to several nodes.
  */
 import type { Attempts, Expired } from "../../kernel/attempts.ts";
-import { UpstreamError } from "../../kernel/errors.ts";
+import { isBeyondPlan, subrequestLimitError, UpstreamError } from "../../kernel/errors.ts";
 import { type Configuration, hasQuorum, nodesOf } from "./configuration.ts";
 import type { RingNodes } from "./node-interface.ts";
 
@@ -42,6 +42,20 @@ export interface RingClient {
   readonly afterReply: (work: Promise<unknown>) => void;
   /** True while the plan of the node's database allows no further commands. Default: never. */
   readonly isUsedUp?: (node: string) => boolean;
+  /** Whether this call has hit the subrequest limit of the Workers plan. Without it, the error blames the nodes. */
+  readonly subrequestLimit?: { isReached: boolean };
+}
+
+/** Reports a node that a call got no response from. A request that the runtime never sent says nothing about the node. */
+export function reportUnanswered(
+  { map, subrequestLimit }: Pick<RingClient, "map" | "subrequestLimit">,
+  { partition, node, failure }: { partition: number; node: string; failure: NodeFailure },
+  error: UpstreamError,
+): void {
+  const isUnsent = isBeyondPlan(error);
+  if (isUnsent && subrequestLimit !== undefined) subrequestLimit.isReached = true;
+  // It has missed the write all the same.
+  if (!isUnsent || failure === "behind") map.reportFailure(partition, node, failure);
 }
 
 /** Why a call failed although nodes answered. It is the `storeCode` of an UpstreamError. */
@@ -51,12 +65,16 @@ export function ringError(fault: RingFault, outcome: UpstreamError["outcome"]): 
   return new UpstreamError({ dependency: "redis", fault: "refused", storeCode: fault, outcome });
 }
 
-/** The error of a call that too few nodes have answered. No retry helps while the plans of their databases are used up. */
+/**
+ * The error of a call that too few nodes have answered. No retry helps after the subrequest limit, or while the plans of
+ * their databases are used up.
+ */
 export function unanswered(
-  { isUsedUp = () => false }: Pick<RingClient, "isUsedUp">,
+  { isUsedUp = () => false, subrequestLimit }: Pick<RingClient, "isUsedUp" | "subrequestLimit">,
   configuration: Configuration,
   failure: { readonly storeCode: RingFault; readonly outcome: UpstreamError["outcome"] },
 ): UpstreamError {
+  if (subrequestLimit?.isReached) return subrequestLimitError("redis", failure.outcome);
   const isHopeless =
     nodesOf(configuration).some(isUsedUp) && !hasQuorum(configuration, (node) => !isUsedUp(node));
   const fault = isHopeless ? "circuit_open" : "refused";
@@ -75,11 +93,12 @@ export interface CallTargets {
  * data are left out.
  */
 export async function collect<Reply extends { readonly kind: string }>(
-  { map, afterReply }: Pick<RingClient, "map" | "afterReply">,
+  client: Pick<RingClient, "map" | "afterReply" | "subrequestLimit">,
   { partition, nodes, failure }: CallTargets,
   ask: (node: string) => Promise<Reply>,
   isEnough: (replies: ReadonlyMap<string, Reply>) => boolean,
 ): Promise<ReadonlyMap<string, Reply>> {
+  const { map, afterReply } = client;
   const replies = new Map<string, Reply>();
   return await new Promise((resolve, reject) => {
     let waiting = nodes.length;
@@ -95,7 +114,7 @@ export async function collect<Reply extends { readonly kind: string }>(
         }
       } catch (error) {
         if (!(error instanceof UpstreamError)) return reject(error);
-        map.reportFailure(partition, node, failure);
+        reportUnanswered(client, { partition, node, failure }, error);
       }
       waiting -= 1;
       if (isDone || (waiting > 0 && !isEnough(replies))) return;

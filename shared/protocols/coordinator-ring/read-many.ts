@@ -9,7 +9,7 @@ import { UpstreamError } from "../../kernel/errors.ts";
 import { type Configuration, nodesOf } from "./configuration.ts";
 import { lifeOf } from "./expiry.ts";
 import type { InRing, Read, ReadAsk, Refusal, RingRecord } from "./node-interface.ts";
-import { companionsOf, type RingClient } from "./protocol-context.ts";
+import { companionsOf, type RingClient, reportUnanswered } from "./protocol-context.ts";
 import { readRecord } from "./read.ts";
 import { agreementOf } from "./read-quorum.ts";
 
@@ -93,11 +93,12 @@ async function configurationOf(client: RingClient, partition: number): Promise<C
 }
 
 async function askNode(
-  { nodes, map }: RingClient,
+  client: RingClient,
   node: string,
   asks: readonly { readonly ask: ReadAsk; readonly group: Group }[],
   bytesMax: number,
 ): Promise<void> {
+  const { nodes, map } = client;
   const partition = asks[0]?.ask.partition ?? 0;
   try {
     const replies = await nodes.readAll(
@@ -113,7 +114,7 @@ async function askNode(
     else map.reportAnswer(partition, node);
   } catch (error) {
     if (!(error instanceof UpstreamError)) throw error;
-    map.reportFailure(partition, node, "silent");
+    reportUnanswered(client, { partition, node, failure: "silent" }, error);
   }
 }
 

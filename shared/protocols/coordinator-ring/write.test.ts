@@ -1,6 +1,6 @@
 import { beforeEach, describe, it } from "vitest";
 import { deadlineAfter } from "../../kernel/deadline.ts";
-import { UpstreamError } from "../../kernel/errors.ts";
+import { SUBREQUESTS, subrequestLimitError, UpstreamError } from "../../kernel/errors.ts";
 import { OPS_MAX } from "../records/write-conditions.ts";
 import type { Precondition } from "../records/write-types.ts";
 import type { Configuration } from "./configuration.ts";
@@ -170,5 +170,50 @@ describe("a ring whose databases allow no further commands", () => {
       storeCode: "NO_LEADER",
     });
     expect(nowMs).toBeGreaterThan(startedMs + 1_000);
+  });
+});
+
+describe("at the subrequest limit", () => {
+  /** A client that may send only this many requests, and what it reports to the coordinator. */
+  function limitedTo(requests: number) {
+    const reports: string[] = [];
+    let left = requests;
+    const limited = client(5_000, {
+      nodes: modelPort(async (node, happen) => {
+        left -= 1;
+        if (left < 0) throw subrequestLimitError("redis");
+        return happen(models.get(node) as NodeModel);
+      }),
+      map: {
+        ...client(0).map,
+        reportFailure: (_, node, failure) => reports.push(`${failure} ${node}`),
+      },
+      subrequestLimit: { isReached: false },
+    });
+    return { limited, reports };
+  }
+  const write = {
+    ...AT,
+    content: { valueBase64: "", contentType: "" },
+    op: { id: "w", body: "", nonce: "" },
+    condition: { kind: "none" },
+  } as const;
+
+  it("a call fails at once, and reports no node", async ({ expect }) => {
+    const { limited, reports } = limitedTo(0);
+    const startedMs = nowMs;
+    const error = { storeCode: SUBREQUESTS, outcome: "not_applied" };
+    await expect(readRecord(limited, AT)).rejects.toMatchObject(error);
+    await expect(writeRecord(limited, write)).rejects.toMatchObject(error);
+    expect([nowMs - startedMs, reports]).toEqual([0, []]);
+  });
+
+  it("a write that only the leader has is `unknown`, and the others are behind", async ({
+    expect,
+  }) => {
+    const { limited, reports } = limitedTo(1);
+    const error = { storeCode: SUBREQUESTS, outcome: "unknown" };
+    await expect(writeRecord(limited, write)).rejects.toMatchObject(error);
+    expect(reports).toEqual(["behind b", "behind c"]);
   });
 });

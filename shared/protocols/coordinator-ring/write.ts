@@ -7,7 +7,7 @@
  * remembers its latest writes, so the write takes effect once.
  */
 import { attemptWrite, type Expired, type WriteAttempt } from "../../kernel/attempts.ts";
-import { UpstreamError } from "../../kernel/errors.ts";
+import { isBeyondPlan, UpstreamError } from "../../kernel/errors.ts";
 import {
   type Content,
   isRefusal,
@@ -21,6 +21,7 @@ import {
   onNodeClock,
   type RingClient,
   type RingMap,
+  reportUnanswered,
   ringError,
   unanswered,
 } from "./protocol-context.ts";
@@ -126,8 +127,12 @@ async function order(
     return reply;
   } catch (error) {
     if (!(error instanceof UpstreamError)) throw error;
-    map.reportFailure(write.partition, leader, "silent");
-    reportDeleted(map, write, null);
+    reportUnanswered(
+      client,
+      { partition: write.partition, node: leader, failure: "silent" },
+      error,
+    );
+    if (!isBeyondPlan(error)) reportDeleted(map, write, null);
     const { outcome } = error;
     throw unanswered(client, configuration, { storeCode: "NO_LEADER", outcome });
   }
@@ -162,7 +167,8 @@ async function confirmed(
   // The others cannot confirm a record that only the leader may have.
   const seen = await readOnce(client, configuration, write, { isOfLeader: true });
   if (seen.kind === "agreed" && seen.node === configuration.leader) return written;
-  throw seen.kind === "stale" ? stale(outcome) : ringError("TOO_FEW_REPLICAS", outcome);
+  if (seen.kind === "stale") throw stale(outcome);
+  throw unanswered(client, configuration, { storeCode: "TOO_FEW_REPLICAS", outcome });
 }
 
 function writtenOf({ value }: RingRecord, isCreated: boolean): RecordWritten {

@@ -16,6 +16,10 @@
  * Of two proposers the one with the higher ballot proceeds; the other backs off and retries. A record keeps the ballots
  * of the last writes, so a proposer that got no definite response finds out whether its write is in the record.
  *
+ * A conditional write that was preempted does not preempt in return. It reads the key until the other proposer has
+ * finished, and that record usually decides it (`yieldToWinner`). Otherwise distant proposers would duel until their
+ * deadlines.
+ *
  * Invariants:
  *
  * 1. A response, even a rejection, is sent only when the record that it depends on is chosen.
@@ -29,10 +33,12 @@
  *    differ.
  */
 import { WRITE_EXPIRY_MARGIN_MS } from "../../kernel/deadline.ts";
-import { backOff } from "./back-off.ts";
+import { backOff, pauseAfterSilence } from "./back-off.ts";
 import { later, NO_BALLOT, newBallot } from "./ballot.ts";
+import { hasExpired } from "./expiry.ts";
+import { queryRecord } from "./query-record.ts";
 import { MAJORITY, type Quorum } from "./query-voters.ts";
-import type { RecordHead, VotedRecord } from "./record.ts";
+import { type RecordHead, type VotedRecord, versionOf } from "./record.ts";
 import { accept, prepare } from "./round.ts";
 import { NoAgreement, type RoundFailure, reasonAfter } from "./round-failure.ts";
 import type { Voter } from "./voter.ts";
@@ -57,13 +63,15 @@ export interface Agreed<Answer> {
   readonly missed: Promise<readonly Voter[]>;
 }
 
-export interface AgreeOptions {
+export interface AgreeOptions<Answer = never> {
   /** Asks for the content with the first round trip: for a `change` that may leave the record as it is. */
   readonly withContent: boolean;
   /** `change` never creates a record. Then nodes that have none need not promise anything. */
   readonly needsRecord?: boolean;
   /** `change` needs the time. */
   readonly withTime?: boolean;
+  /** The result of the call if this chosen record decides it without any change; otherwise null. */
+  readonly decidedBy?: ((chosen: VotedRecord) => Answer | null) | undefined;
 }
 
 /** What one call remembers between its rounds. */
@@ -86,8 +94,10 @@ type MakeChange<Answer> = (
 ) => Change<Answer>;
 
 const ROUNDS_MAX = 200;
-/** First pause after nodes gave no answer. It is short, as their timeout has passed already. */
-export const SILENCE_PAUSE_MS = 10;
+/** Two for a round, and one to learn its outcome if it is preempted. */
+const ROUND_TRIPS_NEEDED = 3;
+/** After this many reads without a winner, the other proposer has probably given up. */
+const YIELD_READS_MAX = 3;
 
 /**
  * Changes a record once, or not at all.
@@ -98,7 +108,7 @@ export async function agree<Answer>(
   quorum: Quorum,
   name: string,
   change: MakeChange<Answer>,
-  { withContent, needsRecord = false, withTime = false }: AgreeOptions,
+  { withContent, needsRecord = false, withTime = false, decidedBy }: AgreeOptions<Answer>,
 ): Promise<Agreed<Answer>> {
   const { attempts } = quorum;
   const expiresAtMs = attempts.deadline.expiresAtMs - WRITE_EXPIRY_MARGIN_MS;
@@ -113,16 +123,22 @@ export async function agree<Answer>(
     if (outcome.kind === "agreed") return outcome;
     reason = reasonAfter(reason, outcome, attempts.clock() >= expiresAtMs);
     memory.needsRecord = false;
-    if (outcome.isFinal && memory.proposed.size === 0) break;
+    if (reason === "subrequest_limit" || (outcome.isFinal && memory.proposed.size === 0)) break;
+    const roundMs = attempts.clock() - startedMs;
     const isBehind = outcome.epoch > memory.epoch;
+    const isPreempted = reason === "contended" && !isBehind;
+    if (isPreempted && decidedBy !== undefined) {
+      const answer = await yieldToWinner(quorum, name, memory, decidedBy);
+      if (answer !== null) return asItIs(answer);
+    }
     memory.ballot = later(memory.ballot, outcome.ballot);
     memory.epoch = later(memory.epoch, outcome.epoch);
     if (isBehind) continue;
-    await backOff(
-      attempts,
-      round,
-      outcome.isSilent ? SILENCE_PAUSE_MS : attempts.clock() - startedMs,
-    );
+    if (outcome.isSilent) await pauseAfterSilence(attempts, round);
+    else await backOff(attempts, round, roundMs);
+    // A round that the deadline cuts short would turn a definite outcome into an unknown one.
+    const isTooLate = attempts.clock() + ROUND_TRIPS_NEEDED * quorum.peers.usualMs > expiresAtMs;
+    if (isPreempted && isTooLate && memory.proposed.size === 0) break;
   }
   if (memory.proposed.size === 0) throw new NoAgreement(reason, "not_applied");
   await attempts.sleep(Math.max(0, expiresAtMs - attempts.clock()));
@@ -155,11 +171,39 @@ async function attempt<Answer>(
     return "again";
   }
   const version = next.history.at(-1) ?? NO_BALLOT;
-  if (version.startsWith(ballot)) proposed.set(version, answer);
+  const isOwn = version.startsWith(ballot);
+  if (isOwn) proposed.set(version, answer);
   const accepted = await accept(quorum, name, { ...promised, record: next, expiresAtMs });
-  return accepted.kind === "round-failed"
-    ? accepted
-    : { ...accepted, kind: "agreed", answer, wasChosen: false };
+  if (accepted.kind === "accepted")
+    return { ...accepted, kind: "agreed", answer, wasChosen: false };
+  if (isOwn && accepted.isUnsent) proposed.delete(version);
+  return accepted;
+}
+
+/**
+ * Waits until a record is chosen under a higher ballot than ours. Our proposals are then either in that record, or can
+ * never be chosen.
+ *
+ * @returns null if another round is needed
+ */
+async function yieldToWinner<Answer>(
+  quorum: Quorum,
+  name: string,
+  { ballot, proposed }: Memory<Answer>,
+  decidedBy: (chosen: VotedRecord) => Answer | null,
+): Promise<Answer | null> {
+  for (let reads = 0; reads < YIELD_READS_MAX; reads += 1) {
+    const verdict = await queryRecord(quorum, name);
+    if (verdict.kind === "round-failed") return null;
+    const { record, nowMs } = verdict.found;
+    if (verdict.kind !== "same" || verdict.found.ballot <= ballot) continue;
+    const fate = fateOf(proposed, record);
+    if (fate === "forgotten") return null;
+    if (fate !== null) return fate.answer;
+    proposed.clear();
+    return hasExpired(versionOf(record), nowMs) ? null : decidedBy(record);
+  }
+  return null;
 }
 
 const NOTHING: VotedRecord = { content: null, history: [NO_BALLOT], ops: [] };

@@ -1,5 +1,6 @@
 import type { Attempts } from "../../kernel/attempts.ts";
 import { exponentialDelayMs } from "../../kernel/backoff.ts";
+import { jitteredPause } from "../../kernel/jittered-pause.ts";
 
 const MS_MIN = 2;
 const MS_MAX = 1_000;
@@ -7,18 +8,26 @@ const MS_MAX = 1_000;
 const STEPS_MAX = 5;
 /** A pause takes at most this part of the time that is left. */
 const PART_MAX = 1 / 4;
+/** First pause after nodes gave no answer. It is short, as their timeout has passed already. */
+const SILENCE_PAUSE_MS = 10;
+
+type Pausing = Pick<Attempts, "sleep" | "random" | "deadline">;
 
 /**
  * Waits a random time after a round that was preempted. The longest pause lasts several rounds, so that one of many
- * callers finds a gap that is long enough for its own round.
+ * callers finds a gap that is long enough for its own round. Each has its own timer: together they would collide again.
  */
-export async function backOff(
-  { sleep, random, deadline }: Pick<Attempts, "sleep" | "random" | "deadline">,
-  round: number,
-  roundMs: number,
-): Promise<void> {
+export async function backOff(attempts: Pausing, round: number, roundMs: number): Promise<void> {
+  await attempts.sleep(attempts.random() * ceilingMs(attempts, round, roundMs));
+}
+
+/** Waits after a round in which too few voters responded. Parallel calls share the timer, and so their next requests. */
+export function pauseAfterSilence(attempts: Pausing, round: number): Promise<void> {
+  return jitteredPause(attempts, { minMs: 0, maxMs: ceilingMs(attempts, round, SILENCE_PAUSE_MS) });
+}
+
+function ceilingMs({ deadline }: Pausing, round: number, roundMs: number): number {
   const firstMs = Math.max(MS_MIN, roundMs);
   const maxMs = Math.min(MS_MAX, deadline.remainingMs() * PART_MAX);
-  const ceilingMs = exponentialDelayMs(Math.min(round, STEPS_MAX), { firstMs, maxMs });
-  await sleep(random() * ceilingMs);
+  return exponentialDelayMs(Math.min(round, STEPS_MAX), { firstMs, maxMs });
 }

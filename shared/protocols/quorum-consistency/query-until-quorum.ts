@@ -1,5 +1,4 @@
-import { SILENCE_PAUSE_MS } from "./agree.ts";
-import { backOff } from "./back-off.ts";
+import { pauseAfterSilence } from "./back-off.ts";
 import { type Question, type Quorum, queryVoters } from "./query-voters.ts";
 import { NoAgreement, type RoundFailure, reasonAfter } from "./round-failure.ts";
 
@@ -27,6 +26,6 @@ export async function queryUntilQuorum<Answer extends { readonly kind: string },
     if (verdict.isFinal || polls === POLLS_MAX || isTimeOver) {
       throw new NoAgreement(reason, "not_applied");
     }
-    await backOff(attempts, polls, SILENCE_PAUSE_MS);
+    await pauseAfterSilence(attempts, polls);
   }
 }

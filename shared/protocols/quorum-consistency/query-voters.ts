@@ -2,10 +2,13 @@
  * @module
  * Queries voters until enough have responded. It starts with the minimum number, and adds another when one fails or is
  * slow, or when the responses are inconclusive.
+ *
+ * A voter counts as slow only compared with one that has responded. While none has, the cause is more likely the
+ * distance, or a queue for the request's connections, and a further request would only make that worse.
  */
 import { assert } from "../../kernel/assert.ts";
 import type { Attempts } from "../../kernel/attempts.ts";
-import { UpstreamError } from "../../kernel/errors.ts";
+import { isBeyondPlan, UpstreamError } from "../../kernel/errors.ts";
 import type { After, Timer } from "../../kernel/time.ts";
 import type { Voter } from "./voter.ts";
 import type { VoterHealth } from "./voter-health.ts";
@@ -89,7 +92,7 @@ class Poll<Answer extends { readonly kind: string }, Decision> {
 
   begin(): void {
     for (const voter of this.#order.slice(0, this.#question.first)) this.#ask(voter);
-    if (this.#next !== undefined) this.#wait();
+    if (this.#question.first === 1 && this.#next !== undefined) this.#wait();
   }
 
   get #next(): Voter | undefined {
@@ -102,7 +105,11 @@ class Poll<Answer extends { readonly kind: string }, Decision> {
     const call = replyOf(voter, this.#question.ask).then((reply) =>
       this.#take(reply, clock() - askedAtMs),
     );
-    call.catch(this.#reject);
+    call.catch((error: unknown) => {
+      this.#isOver = true;
+      this.#timer?.cancel();
+      this.#reject(error);
+    });
     this.#calls.push(call);
   }
 
@@ -118,7 +125,8 @@ class Poll<Answer extends { readonly kind: string }, Decision> {
       this.#ask(next);
       this.#wait();
     } else if (isLast) this.#finish();
-    else if (this.#opinion !== null && this.#timer === null) this.#wait();
+    else if (this.#timer === null && this.#opinion !== null) this.#wait();
+    else if (this.#timer === null && next !== undefined) this.#wait(this.#quorum.peers.graceMs);
   }
 
   /** With an opinion already, it is not worth while to ask a voter that is probably away. */
@@ -126,7 +134,9 @@ class Poll<Answer extends { readonly kind: string }, Decision> {
     return this.#opinion !== null && this.#quorum.peers.isLate(id);
   }
 
-  #remember({ voter: { id }, answer }: Reply<Answer>, tookMs: number): boolean {
+  #remember({ voter: { id }, answer, error }: Reply<Answer>, tookMs: number): boolean {
+    // The request was never sent, so it says nothing about the voter.
+    if (isBeyondPlan(error)) return false;
     const { peers, attempts, foundEmpty, foundBack } = this.#quorum;
     const nowMs = attempts.clock();
     const hasVoted = answer !== null && hasVote(answer);
@@ -138,10 +148,10 @@ class Poll<Answer extends { readonly kind: string }, Decision> {
   }
 
   /** Waits for the open calls as long as they usually take, and then goes on without them. */
-  #wait(): void {
+  #wait(ms = this.#quorum.peers.timeoutMs): void {
     this.#timer?.cancel();
     const { peers, after, attempts } = this.#quorum;
-    this.#timer = after(peers.timeoutMs, () => {
+    this.#timer = after(ms, () => {
       this.#timer = null;
       for (const { id } of this.#order.slice(0, this.#calls.length)) {
         if (!this.#replies.some(({ voter }) => voter.id === id)) peers.failed(id, attempts.clock());
@@ -161,10 +171,7 @@ class Poll<Answer extends { readonly kind: string }, Decision> {
     const replies = this.#replies;
     const isLast = replies.length === this.#calls.length;
     const all = isLast ? Promise.resolve(replies) : Promise.all(this.#calls).then(() => replies);
-    if (!isLast) {
-      all.catch(this.#reject);
-      this.#quorum.outlast(all);
-    }
+    if (!isLast) this.#quorum.outlast(all.catch(this.#reject));
     this.#resolve({ verdict: this.#opinion.verdict, all });
   }
 }

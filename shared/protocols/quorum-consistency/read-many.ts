@@ -5,9 +5,10 @@
  * are read one by one.
  */
 import { deleteExpired, hasExpired, leftMs } from "./expiry.ts";
+import { judgeReads, type ReadVerdict } from "./query-record.ts";
 import { queryUntilQuorum } from "./query-until-quorum.ts";
 import { MAJORITY, type Opinion, type Quorum, type Reply } from "./query-voters.ts";
-import { judgeReads, type ReadRecord, type ReadVerdict, read } from "./read.ts";
+import { type ReadRecord, read } from "./read.ts";
 import { versionOf } from "./record.ts";
 import { NoAgreement, type RoundFailure, roundFailureOf } from "./round-failure.ts";
 import type { ExpiredValue, Held, ReadManyAnswer, ReadValue, Timed, Voter } from "./voter.ts";

@@ -14,15 +14,16 @@
  * 3. A value that has expired is deleted before it is reported as missing (invariant 5 of `agree.ts`). This preempts
  *    nobody either, and needs a full round only in the same case.
  */
-import { agree, SILENCE_PAUSE_MS } from "./agree.ts";
-import { backOff } from "./back-off.ts";
-import { ballotMs, later } from "./ballot.ts";
-import { deleteExpired, earliestMs, hasExpired, leftMs, withoutContent } from "./expiry.ts";
-import { MAJORITY, type Opinion, type Quorum, queryVoters, type Reply } from "./query-voters.ts";
+import { agree } from "./agree.ts";
+import { backOff, pauseAfterSilence } from "./back-off.ts";
+import { ballotMs } from "./ballot.ts";
+import { deleteExpired, hasExpired, leftMs, withoutContent } from "./expiry.ts";
+import { type Newest, NOBODY, queryRecord, type RecordReply, type Same } from "./query-record.ts";
+import { MAJORITY, type Quorum, queryVoters } from "./query-voters.ts";
 import { type RecordHead, type VotedRecord, versionOf } from "./record.ts";
 import { accept } from "./round.ts";
 import { NoAgreement, type RoundFailure, roundFailureOf } from "./round-failure.ts";
-import type { NoVote, ReadAnswer, Voter } from "./voter.ts";
+import type { ReadAnswer, Voter } from "./voter.ts";
 
 export interface ReadRecord {
   readonly record: VotedRecord;
@@ -39,23 +40,13 @@ export interface Reading extends ReadRecord {
   readonly differing: readonly Voter[];
 }
 
-type RecordReply = Extract<ReadAnswer, { readonly kind: "holds" }>;
-
-/** What the judgement needs of an answer. */
-type RecordReplyHead = Pick<RecordReply, "kind" | "epoch" | "ballot" | "nowMs">;
-
 /** After so many reads that met a concurrent writer or got no answer, a full round decides. */
 const LOOKS_MAX = 3;
 
 /** The same for reads that wait until somebody has replaced or deleted an expired value. */
 const WAITS_MAX = 8;
-/** Longer than most rounds take. After this time, whoever got a promise has probably given up. */
+/** Longer than most rounds take with nearby voters. After this time, whoever got a promise has probably given up. */
 const ROUND_MS = 200;
-
-/** Longer than a record is on its way to the voters. */
-const UNDER_WAY_MS = 10_000;
-
-const NOBODY: readonly Voter[] = [];
 
 /** @throws NoAgreement */
 export async function read(quorum: Quorum, name: string): Promise<Reading> {
@@ -64,15 +55,10 @@ export async function read(quorum: Quorum, name: string): Promise<Reading> {
   let isOver = false;
   for (let look = 0; look < looksMax; look += 1) {
     const startedMs = attempts.clock();
-    const { verdict } = await queryVoters(quorum, {
-      first: MAJORITY,
-      ask: (voter) => voter.read(name),
-      judge: (replies: readonly Reply<ReadAnswer>[]) =>
-        judgeReads(replies, quorum.voters.length, attempts.clock()),
-    });
+    const verdict = await queryRecord(quorum, name);
     if (verdict.kind === "round-failed") {
       if (!verdict.isSilent || verdict.isFinal) break;
-      await backOff(attempts, look, SILENCE_PAUSE_MS);
+      await pauseAfterSilence(attempts, look);
       continue;
     }
     const reading = await settled(quorum, name, verdict);
@@ -83,7 +69,7 @@ export async function read(quorum: Quorum, name: string): Promise<Reading> {
         ? await deleteExpired(quorum, [{ name, epoch, ballot }])
         : [];
       if (promised === null) return reading;
-      if (attempts.clock() - ballotMs(promised) > ROUND_MS) break;
+      if (attempts.clock() - ballotMs(promised) > Math.max(ROUND_MS, quorum.peers.timeoutMs)) break;
       looksMax = WAITS_MAX;
     }
     await backOff(attempts, look, attempts.clock() - startedMs);
@@ -99,60 +85,6 @@ export async function read(quorum: Quorum, name: string): Promise<Reading> {
   // At least one of them held it before.
   const repaired = wasChosen || isOver ? 0 : acks - 1;
   return { record, expiresInMs, acks, repaired, differing: NOBODY };
-}
-
-interface Newest<RecordReply> {
-  readonly kind: "newest";
-  readonly found: RecordReply;
-  readonly holders: readonly Voter[];
-}
-
-interface Same<RecordReply> {
-  readonly kind: "same";
-  readonly found: RecordReply;
-  readonly differing: readonly Voter[];
-}
-
-export type ReadVerdict<RecordReply> = Same<RecordReply> | Newest<RecordReply> | RoundFailure;
-
-export function judgeReads<RecordReply extends RecordReplyHead>(
-  replies: readonly Reply<RecordReply | NoVote>[],
-  voters: number,
-  nowMs: number,
-): Opinion<ReadVerdict<RecordReply>> | null {
-  const answers = replies.flatMap(({ answer }) => (answer?.kind === "holds" ? [answer] : []));
-  // A voter in an earlier epoch may have been replaced. A full round updates it, or finds that it has no vote.
-  const epoch = answers.reduce((latest, answer) => later(latest, answer.epoch), "");
-  const held = answers.filter((answer) => answer.epoch === epoch);
-  const same = held.find((one, at) =>
-    held.some(({ ballot }, to) => to > at && ballot === one.ballot),
-  );
-  if (same !== undefined) {
-    const differing = replies.length === MAJORITY ? NOBODY : differingFrom(same, replies, nowMs);
-    const found = {
-      ...same,
-      nowMs: earliestMs(held.filter(({ ballot }) => ballot === same.ballot)),
-    };
-    return { kind: "final", verdict: { kind: "same", found, differing } };
-  }
-  if (held.length >= MAJORITY) {
-    const found = held.reduce((newest, one) => (one.ballot > newest.ballot ? one : newest));
-    const holders = replies.flatMap(({ voter, answer }) => (answer === found ? [voter] : []));
-    return { kind: "leaning", verdict: { kind: "newest", found, holders } };
-  }
-  const open = voters - replies.length;
-  return held.length + open < MAJORITY ? { kind: "final", verdict: roundFailureOf(replies) } : null;
-}
-
-function differingFrom(
-  { epoch, ballot }: RecordReplyHead,
-  replies: readonly Reply<RecordReplyHead | NoVote>[],
-  nowMs: number,
-): readonly Voter[] {
-  return replies.flatMap(({ voter, answer }) => {
-    if (answer?.kind !== "holds" || answer.epoch !== epoch || answer.ballot === ballot) return [];
-    return nowMs - ballotMs(later(answer.ballot, ballot)) > UNDER_WAY_MS ? [voter] : [];
-  });
 }
 
 /** Makes sure that a majority holds the record; null when a writer preempted the repair. */
@@ -195,10 +127,9 @@ export async function readAny(quorum: Quorum, name: string): Promise<ReadRecord>
     },
   });
   if ("reason" in verdict) {
-    throw new NoAgreement(
-      verdict.reason === "deadline" ? "deadline" : "too_few_nodes",
-      "not_applied",
-    );
+    const { reason } = verdict;
+    const isNodeFailure = reason !== "deadline" && reason !== "subrequest_limit";
+    throw new NoAgreement(isNodeFailure ? "too_few_nodes" : reason, "not_applied");
   }
   return verdict;
 }

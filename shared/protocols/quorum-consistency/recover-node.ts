@@ -23,7 +23,7 @@ import type { Node } from "./node-interface.ts";
 import type { Quorum } from "./query-voters.ts";
 import { read } from "./read.ts";
 import { STRIPES } from "./stripe.ts";
-import { namesIn } from "./stripe-keys.ts";
+import { namesIn, type ScanCursors } from "./stripe-keys.ts";
 
 export interface KeepingQuorum extends Quorum {
   readonly voters: readonly Node[];
@@ -75,17 +75,19 @@ export async function beginRecovery(
 /**
  * The next step. If it ends with anything but `admitted`, the recovery must begin again.
  *
+ * @param cursors those of an earlier attempt at this same step
  * @throws UpstreamError, NoAgreement
  */
 export async function continueRecovery(
   quorum: KeepingQuorum,
   recovery: Recovery,
+  cursors: ScanCursors = new Map(),
 ): Promise<Recovery | RecoveryEnd> {
   const { lost, candidate, epoch } = recovery;
   const others = othersOf(quorum, lost);
   const settled = Math.min(STRIPES, recovery.settled + STRIPES_AT_ONCE);
   const stripes = Array.from({ length: settled - recovery.settled }, (_, at) => settled - 1 - at);
-  await Promise.all(stripes.map((stripe) => settle(quorum, others, stripe)));
+  await Promise.all(stripes.map((stripe) => settle(quorum, others, stripe, cursors)));
   if (settled < STRIPES) return { ...recovery, settled };
   // False if one of them has lost its data in the meantime: it has listed no records.
   if (!(await haveBegun(quorum, others, epoch))) return "others_missing";
@@ -114,8 +116,9 @@ async function settle(
   quorum: KeepingQuorum,
   nodes: readonly Node[],
   stripe: number,
+  cursors: ScanCursors,
 ): Promise<void> {
-  for await (const names of namesIn(quorum, nodes, stripe)) {
+  for await (const names of namesIn(quorum, nodes, stripe, cursors)) {
     const [ones, others] = await Promise.all(
       nodes.map((node) => repeated(quorum, () => node.ballots(names))),
     );

@@ -14,8 +14,8 @@ import type { Node } from "./node-interface.ts";
 import type { Quorum } from "./query-voters.ts";
 import type { RecordHead } from "./record.ts";
 import type { KeepingQuorum } from "./recover-node.ts";
-import { NoAgreement } from "./round-failure.ts";
-import { namesIn } from "./stripe-keys.ts";
+import { isOutOfSubrequests, NoAgreement } from "./round-failure.ts";
+import { namesIn, type ScanCursors } from "./stripe-keys.ts";
 import type { Voter } from "./voter.ts";
 
 /**
@@ -94,6 +94,8 @@ export interface Replayed {
   readonly isDone: boolean;
   /** There were too many hints to keep: all records must be compared. */
   readonly isOverflowed: boolean;
+  /** The subrequest limit has stopped the replay at this record, whose hint may be gone. Store it again. */
+  readonly interruptedAt?: string;
 }
 
 /**
@@ -106,25 +108,39 @@ export async function replayHints(
   target: string,
   untilMs = Number.POSITIVE_INFINITY,
 ): Promise<Replayed> {
-  const holders = quorum.voters.filter(({ id }) => id !== target);
-  const missed = quorum.voters.filter(({ id }) => id === target);
+  const { attempts, voters } = quorum;
+  const holders = voters.filter(({ id }) => id !== target);
   let moved = 0;
   let [areAllDone, isOverflowed] = [true, false];
-  for (const holder of holders) {
-    const names = await attemptRead(quorum.attempts, () => holder.hinted(target, HINTS_AT_ONCE));
+  const listed = await Promise.all(
+    holders.map(async (holder) => {
+      const names = await attemptRead(attempts, () => holder.hinted(target, HINTS_AT_ONCE));
+      return { holder, names };
+    }),
+  );
+  for (const { holder, names } of listed) {
     isOverflowed ||= names.includes("");
     areAllDone &&= names.length < HINTS_AT_ONCE;
     for (const name of names) {
-      // Forgotten before it is sent: if the node misses it again, there is a new hint. One by one, as this may stop
-      // anywhere.
-      await attemptRead(quorum.attempts, () => holder.forget(target, [name]));
-      if (name === "") continue;
-      if (await isSpread(quorum, name)) moved += 1;
-      else {
-        await handOff(quorum.voters, name, missed);
-        areAllDone = false;
+      try {
+        // Forgotten before it is sent: if the node misses it again, there is a new hint. One by one, as this may stop
+        // anywhere.
+        await attemptRead(attempts, () => holder.forget(target, [name]));
+        if (name === "") continue;
+        if (await isSpread(quorum, name)) moved += 1;
+        else {
+          await handOff(
+            voters,
+            name,
+            voters.filter(({ id }) => id === target),
+          );
+          areAllDone = false;
+        }
+      } catch (error) {
+        if (!isOutOfSubrequests(error)) throw error;
+        return { moved, isDone: false, isOverflowed, interruptedAt: name };
       }
-      if (quorum.attempts.clock() >= untilMs) return { moved, isDone: false, isOverflowed };
+      if (attempts.clock() >= untilMs) return { moved, isDone: false, isOverflowed };
     }
   }
   return { moved, isDone: areAllDone, isOverflowed };
@@ -134,27 +150,36 @@ async function isSpread(quorum: Quorum, name: string): Promise<boolean> {
   try {
     return await spread(quorum, name);
   } catch (error) {
-    if (!(error instanceof UpstreamError || error instanceof NoAgreement)) throw error;
+    const isNodeFailure = error instanceof UpstreamError || error instanceof NoAgreement;
+    if (!isNodeFailure || isOutOfSubrequests(error)) throw error;
     return false;
   }
+}
+
+/** How far a comparison has come. One that was interrupted resumes from here. */
+export interface RepairProgress {
+  readonly cursors: ScanCursors;
+  /** How many records differed and were sent. */
+  moved: number;
 }
 
 /**
  * Compares all records of one stripe on all nodes, and sends the newest to those that lack it.
  *
- * @returns how many records differed and were sent
  * @throws UpstreamError when a node does not answer
  */
-export async function repairStripe(quorum: KeepingQuorum, stripe: number): Promise<number> {
-  let moved = 0;
-  for await (const names of namesIn(quorum, quorum.voters, stripe)) {
+export async function repairStripe(
+  quorum: KeepingQuorum,
+  stripe: number,
+  progress: RepairProgress,
+): Promise<void> {
+  for await (const names of namesIn(quorum, quorum.voters, stripe, progress.cursors)) {
     const ballots = await Promise.all(
       quorum.voters.map((node) => attemptRead(quorum.attempts, () => node.ballots(names))),
     );
     for (const [at, name] of names.entries()) {
       const isSame = ballots.every((ofNode) => ofNode[at] === ballots[0]?.[at]);
-      if (!isSame && (await spread(quorum, name))) moved += 1;
+      if (!isSame && (await spread(quorum, name))) progress.moved += 1;
     }
   }
-  return moved;
 }

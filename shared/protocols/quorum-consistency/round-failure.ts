@@ -3,7 +3,7 @@
  * Why a majority did not agree in a round, and what the next round should know.
  */
 import { isFinal } from "../../kernel/attempts.ts";
-import type { Outcome } from "../../kernel/errors.ts";
+import { isBeyondPlan, type Outcome } from "../../kernel/errors.ts";
 import { later, NO_BALLOT } from "./ballot.ts";
 import { MAJORITY, type Reply } from "./query-voters.ts";
 import type { NoVote, Preempted } from "./voter.ts";
@@ -14,8 +14,14 @@ import type { NoVote, Preempted } from "./voter.ts";
  *   the load.
  * - `too_few_nodes`: two voters are unreachable or have lost their data.
  * - `other_members`: the nodes hold the data of other voters than the configured ones.
+ * - `subrequest_limit`: the Workers plan allows this invocation no further requests.
  */
-export type NoAgreementReason = "contended" | "deadline" | "too_few_nodes" | "other_members";
+export type NoAgreementReason =
+  | "contended"
+  | "deadline"
+  | "too_few_nodes"
+  | "other_members"
+  | "subrequest_limit";
 
 export class NoAgreement extends Error {
   override readonly name = "NoAgreement";
@@ -29,6 +35,11 @@ export class NoAgreement extends Error {
   }
 }
 
+/** Whether a call to one voter, or to a quorum, has failed because of the plan's subrequest limit. */
+export function isOutOfSubrequests(error: unknown): boolean {
+  return error instanceof NoAgreement ? error.reason === "subrequest_limit" : isBeyondPlan(error);
+}
+
 export interface RoundFailure {
   readonly kind: "round-failed";
   readonly reason: NoAgreementReason;
@@ -39,6 +50,8 @@ export interface RoundFailure {
   readonly isSilent: boolean;
   /** Another round at once would end the same. */
   readonly isFinal: boolean;
+  /** No request of this round reached a voter. */
+  readonly isUnsent?: boolean;
 }
 
 type AnyAnswer =
@@ -61,6 +74,10 @@ export function roundFailureOf(replies: readonly Reply<AnyAnswer>[]): RoundFailu
     else if (answer.kind === "expired") expired += 1;
     else if (answer.kind === "preempted") ballot = later(ballot, answer.ballot);
     else if ("epoch" in answer && answer.epoch !== undefined) epoch = later(epoch, answer.epoch);
+  }
+  if (replies.some(({ error }) => isBeyondPlan(error))) {
+    const reason = "subrequest_limit";
+    return { kind: "round-failed", reason, ballot, epoch, isSilent: true, isFinal: true };
   }
   const isForeign = foreign >= MAJORITY;
   const isSilent = silent + foreign >= MAJORITY;

@@ -10,6 +10,7 @@
  * An accept has an expiry, which each node checks against its own clock. The proposer knows that clock from an earlier
  * response. So a write that arrives late changes nothing.
  */
+import { isBeyondPlan } from "../../kernel/errors.ts";
 import { later } from "./ballot.ts";
 import { earliestMs, hasExpired, latestMs, withoutContent } from "./expiry.ts";
 import {
@@ -177,7 +178,10 @@ export async function accept(
       return unfinished(replies, voters.length, acks);
     },
   });
-  if (verdict.kind === "round-failed") return verdict;
+  if (verdict.kind === "round-failed") {
+    if (verdict.reason !== "subrequest_limit") return verdict;
+    return { ...verdict, isUnsent: (await all).every(({ error }) => isBeyondPlan(error)) };
+  }
   const missed = all.then((replies) =>
     replies.filter(({ answer }) => answer?.kind !== "accepted").map(({ voter }) => voter),
   );

@@ -4,13 +4,17 @@ import type { Quorum } from "./query-voters.ts";
 
 const PAGE = 200;
 
-/** Yields the names of all records in a stripe, from all nodes, each name once. */
+/** How far an interrupted scan has come: by stripe, the last name of the last page that was handled. */
+export type ScanCursors = Map<number, string>;
+
+/** Yields the names of all records in a stripe, from all nodes, each name once. Resumes at `cursors`, and advances them. */
 export async function* namesIn(
   { attempts }: Quorum,
   nodes: readonly Node[],
   stripe: number,
+  cursors: ScanCursors,
 ): AsyncGenerator<readonly string[]> {
-  let after = "";
+  let after = cursors.get(stripe) ?? "";
   for (;;) {
     const pages = await Promise.all(
       nodes.map((node) => attemptRead(attempts, () => node.names(stripe, after, PAGE))),
@@ -26,5 +30,6 @@ export async function* namesIn(
     if (names.length > 0) yield names;
     if (until === null) return;
     after = until;
+    cursors.set(stripe, after);
   }
 }

@@ -8,14 +8,14 @@
  */
 import type { Random } from "../../kernel/time.ts";
 
-/** Assumed until voters have answered. */
-const USUAL_MS_FIRST = 15;
+/** The timeout until a voter has responded: the voters may be on another continent. */
+const FIRST_TIMEOUT_MS = 500;
 /** How much one answer changes the usual time. */
 const USUAL_PART = 1 / 8;
-/** A voter is late when it needs so many times the usual time, within these bounds. */
+/** A voter is late when it needs so many times the usual time: at least the minimum, and at most the margin more than usual. */
 const LATE_FACTOR = 3;
 const LATE_MS_MIN = 10;
-const LATE_MS_MAX = 300;
+const LATE_MARGIN_MS_MAX = 300;
 /** After this time, one call asks a late voter first again. */
 const TRY_AFTER_MS = 1_000;
 /** After so long without an answer, a voter has probably missed writes. */
@@ -31,16 +31,29 @@ export interface VoterTime {
 }
 
 export class VoterHealth {
-  #usualMs = USUAL_MS_FIRST;
+  /** Null until a voter has responded. */
+  #usualMs: number | null = null;
   /** Voters that were late or gave no answer, and when they were asked first for the last time. */
   readonly #late = new Map<string, number>();
   /** Voters that have not answered since then. */
   readonly #silentSinceMs = new Map<string, number>();
   readonly #clocks = new Map<string, { readonly aheadMs: number; readonly atMs: number }>();
 
+  /** The usual round trip to a voter; 0 until one has responded. */
+  get usualMs(): number {
+    return this.#usualMs ?? 0;
+  }
+
   /** How long to wait for a voter before it counts as late. */
   get timeoutMs(): number {
-    return Math.min(LATE_MS_MAX, Math.max(LATE_MS_MIN, LATE_FACTOR * this.#usualMs));
+    const usualMs = this.#usualMs;
+    if (usualMs === null) return FIRST_TIMEOUT_MS;
+    return Math.min(usualMs + LATE_MARGIN_MS_MAX, Math.max(LATE_MS_MIN, LATE_FACTOR * usualMs));
+  }
+
+  /** How much longer to wait for a voter once another one that was queried with it has responded. */
+  get graceMs(): number {
+    return this.timeoutMs - this.usualMs;
   }
 
   /** The order in which to ask: the quick ones, each first equally often, before those that are late. */
@@ -75,6 +88,7 @@ export class VoterHealth {
   }
 
   answered(voter: string, tookMs: number, nowMs: number): void {
+    this.#usualMs ??= tookMs;
     if (tookMs > this.timeoutMs) this.failed(voter, nowMs);
     else this.#late.delete(voter);
     this.#silentSinceMs.delete(voter);

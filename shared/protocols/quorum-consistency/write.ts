@@ -7,15 +7,21 @@ import { assert } from "../../kernel/assert.ts";
 import { judge, knownOp } from "../records/write-conditions.ts";
 import type { RecordWrite, RecordWritten } from "../records/write-types.ts";
 import { type Agreed, agree, type Change } from "./agree.ts";
+import { NO_BALLOT } from "./ballot.ts";
 import { versionWith } from "./expiry.ts";
 import type { Quorum } from "./query-voters.ts";
 import { historyWith, type RecordHead, type VotedRecord, versionOf } from "./record.ts";
+
+export interface QuorumWrite extends Omit<RecordWrite, "key"> {
+  /** Its Idempotency-Key is one that the client generates, and repeats only until it has a response (`MINUTE_KEY`). */
+  readonly isBrief?: boolean;
+}
 
 /** @throws NoAgreement */
 export function write(
   quorum: Quorum,
   name: string,
-  asked: Omit<RecordWrite, "key">,
+  asked: QuorumWrite,
 ): Promise<Agreed<RecordWritten>> {
   const { clock, deadline } = quorum.attempts;
   const { condition, ttlMs } = asked;
@@ -35,11 +41,26 @@ export function write(
       withContent: kind !== "none" && isNamed,
       // A refusal must be stored too when the caller can repeat the write.
       needsRecord: (kind === "exists" || kind === "version") && !isNamed,
+      decidedBy: kind === "none" ? undefined : (chosen) => decidedBy(chosen, write, clock()),
     },
   );
 }
 
-type ExpiringWrite = Omit<RecordWrite, "key"> & { readonly expiresAtMs: number };
+/**
+ * The result of a preempted write that needs no further round. A rejection is normally stored, so that a late duplicate
+ * cannot take effect, and so that a repeat gets the same response. The first is impossible once the expected version has
+ * been replaced, because versions only grow. The second does not matter with a key that the client has generated.
+ */
+function decidedBy(chosen: VotedRecord, asked: ExpiringWrite, nowMs: number): RecordWritten | null {
+  const { condition } = asked;
+  const newest = chosen.history.at(-1) ?? NO_BALLOT;
+  // The version of a new record does not matter: it would need a round.
+  const { record, answer } = changed(chosen, newest, asked, nowMs);
+  const isOutdated = condition.kind === "version" && condition.version < newest;
+  return record === null || (isOutdated && asked.isBrief) ? answer : null;
+}
+
+type ExpiringWrite = QuorumWrite & { readonly expiresAtMs: number };
 
 /** @param next the version after the write */
 export function changed(
@@ -55,7 +76,7 @@ export function changed(
     case "answered":
       return { record: null, answer: verdict.written };
     case "refused": {
-      const answer = { kind: "refused", version, isReplayed: false } as const;
+      const answer = verdict.written;
       if (!isRepeatable(asked) || found.content === "withheld") return { record: null, answer };
       return { record: { ...found, content: found.content, ops: verdict.ops }, answer };
     }

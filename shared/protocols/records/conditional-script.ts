@@ -37,9 +37,11 @@ export function judgeReply(reply: RedisReply): RecordWritten | Expired | null {
     case "stale_fence":
       return { kind, highest: integer(facts[0]) };
     case "refused":
-      return { kind, version: versionOf(facts[0]), isReplayed: false };
-    case "answer":
-      return answer(text(facts[0]), versionOf(facts[1]), integer(facts[2]) === 1);
+      return { kind, version: versionOf(facts[0]), isReplayed: false, ...doubtOf(facts[1]) };
+    case "answer": {
+      const written = answer(text(facts[0]), versionOf(facts[1]), integer(facts[2]) === 1);
+      return written.kind === "refused" ? { ...written, ...doubtOf(facts[3]) } : written;
+    }
     default:
       return null;
   }
@@ -50,6 +52,10 @@ function answer(effect: string, version: string | null, isReplayed: boolean): Re
   if (effect === "deleted") return { kind: "deleted", isReplayed };
   if (version === null) throw new MalformedReply();
   return { kind: "written", version, isCreated: effect === "created", isReplayed };
+}
+
+function doubtOf(reply: RedisReply | undefined): { readonly mayHaveForgotten?: true } {
+  return integer(reply) === 1 ? { mayHaveForgotten: true } : {};
 }
 
 function versionOf(reply: RedisReply | undefined): string | null {

@@ -13,7 +13,7 @@
 -- judge(version or false, ops or false) returns nil and the operations to save if the write should be applied.
 -- Otherwise it returns a reply: { 'expired', now }, { 'answer', effect, version, replayed }, { 'mismatch' },
 -- { 'too_many_ops' }, { 'stale_fence', highest }, { 'too_many_fences' }, or { 'refused', version } together with the
--- operations to save.
+-- operations to save. 'answer' and 'refused' end with 1 if a write of the last minute may have been forgotten, else 0.
 --
 -- known(ops, effect, version) returns the operations to save, with this one added.
 --
@@ -38,7 +38,10 @@ local function judge(version, ops)
     or (wanted == 'version' and version == ARGV[7])
   local live = {}
   local count = 0
+  local open = 0
   local refusals = 0
+  local repeatable = 0
+  local answer = nil
   local over = {}
   local marks = 0
   local own = nil
@@ -47,21 +50,25 @@ local function judge(version, ops)
     string.gmatch(ops or '', '(([^,;]*),([^,;]*),([^,;]*),([^,;]*),([^,;]*),([^,;]*);)')
   do
     if tonumber(until_ms) >= now then
-      if id == ARGV[3] then
+      if id == ARGV[3] and not answer then
         if body ~= ARGV[4] then
           return { 'mismatch' }
         end
         if effect ~= 'refused' or condition_in(nonce) == condition_in(ARGV[5]) then
-          return { 'answer', effect, at, nonce == ARGV[5] and 0 or 1 }
+          answer = { 'answer', effect, at, nonce == ARGV[5] and 0 or 1 }
         end
       end
       count = count + 1
-      if effect == 'refused' then
-        refusals = refusals + 1
-      end
       live[count] = op
+      if body ~= '' then
+        repeatable = repeatable + 1
+      end
       if body ~= '' and until_ms - 59000 < now then
         over[#over + 1] = count
+      elseif effect == 'refused' then
+        refusals = refusals + 1
+      else
+        open = open + 1
       end
       if effect == 'fenced' then
         marks = marks + 1
@@ -71,17 +78,18 @@ local function judge(version, ops)
       end
     end
   end
+  local may_have_forgotten = repeatable >= 63 and 1 or 0
+  if answer then
+    answer[5] = may_have_forgotten
+    return answer
+  end
   if now > tonumber(ARGV[1]) then
     return { 'expired', now }
   end
-  local excess = math.min(count - 63, #over)
-  for i = 1, excess do
-    if string.find(live[over[i]], ',refused,', 1, true) then
-      refusals = refusals - 1
-    end
+  for i = 1, math.min(repeatable - 63, #over) do
     live[over[i]] = ''
   end
-  local used = met and count - math.max(0, excess) - refusals or refusals
+  local used = met and open or refusals
   if used >= 256 then
     return { 'too_many_ops' }
   end
@@ -102,5 +110,5 @@ local function judge(version, ops)
     end
     return nil, table.concat(live) .. lock .. ',,,9007199254740991,fenced,' .. fence .. ';'
   end
-  return { 'refused', version or '' }, known(table.concat(live), 'refused', version)
+  return { 'refused', version or '', may_have_forgotten }, known(table.concat(live), 'refused', version)
 end

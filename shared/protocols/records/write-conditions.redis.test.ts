@@ -44,9 +44,7 @@ function modelled(model: Model, asked: JudgedWrite, next: string | null, nowMs: 
   if (verdict.kind === "answered") return verdict.written;
   if (verdict.kind === "expired") return { kind: "expired" };
   model.ops = verdict.ops;
-  if (verdict.kind === "refused") {
-    return { kind: "refused", version: verdict.version, isReplayed: false };
-  }
+  if (verdict.kind === "refused") return verdict.written;
   const effect = next === null ? "deleted" : model.version === null ? "created" : "updated";
   model.ops = [...verdict.ops, knownOp(asked, effect, next)];
   model.version = next;
@@ -139,7 +137,35 @@ describe("the judge in Redis", () => {
     });
     expect(kept(known(OPS_MAX, "", nowMs))).toMatchObject({ written: { kind: "too_many_ops" } });
     const mixed = [...known(OPS_MAX - 1, "", nowMs), ...known(5, "b", over)];
-    expect(kept(mixed)).toEqual(mixed.slice(0, OPS_MAX - 1));
+    expect(kept(mixed)).toEqual(mixed);
+  });
+
+  it("says of a rejection whether an earlier attempt may have been applied and forgotten", ({
+    expect,
+  }) => {
+    /** Applies a write, then others, and sends the first one again. */
+    const retriedAfter = (others: number, body: string) => {
+      const model: Model = { version: null, ops: [] };
+      const send = (id: string, body: string, kind: "absent" | "none", atMs: number) => {
+        const asked = {
+          op: { id, body, nonce: "n" },
+          condition: { kind },
+          expiresAtMs: atMs + 2_000,
+        };
+        return modelled(model, asked, id, atMs);
+      };
+      send("mine", "b", "absent", 0);
+      for (let at = 0; at < others; at += 1) send(`other-${at}`, body, "none", 5_000);
+      return [send("mine", "b", "absent", 10_000), send("new", "b", "absent", 10_000)];
+    };
+    const [replayed, certain] = [
+      { kind: "written" },
+      { kind: "refused", version: expect.any(String), isReplayed: false },
+    ];
+    const doubtful = { ...certain, mayHaveForgotten: true };
+    expect(retriedAfter(10, "b")).toEqual([expect.objectContaining(replayed), certain]);
+    expect(retriedAfter(100, "")).toEqual([expect.objectContaining(replayed), certain]);
+    expect(retriedAfter(100, "b")).toEqual([doubtful, doubtful]);
   });
 
   it("takes writes while as many refusals as possible are remembered, and the other way round", ({

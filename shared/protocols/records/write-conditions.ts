@@ -16,7 +16,8 @@
  *    counts.
  * 4. A record remembers at most `OPS_MAX` applied and as many rejected writes of which a duplicate can still arrive.
  *    Further ones fail as over capacity. So rejections never use up the capacity for writes.
- * 5. A write that only its caller could send again is remembered for a minute, unless newer writes need the space.
+ * 5. A write that only its caller could send again is remembered for a minute, unless newer ones of its kind
+ *    need the space. So while there are fewer of them, a rejection proves that no earlier attempt was applied.
  * 6. A record remembers the highest fencing token of each lock under which it was written, even after it was deleted. A
  *    write with a lower token of that lock changes nothing. The tokens are stored among the remembered writes, so they
  *    are copied wherever the record is copied.
@@ -27,7 +28,7 @@ import type { Fence, Op, Precondition, RecordWritten } from "./write-types.ts";
 
 export const OPS_MAX = 256;
 
-/** With this many remembered writes, a record forgets the oldest ones that only their callers could send again. */
+/** With this many writes that have an Idempotency-Key, a record forgets the oldest that only their callers could send again. */
 export const REPEATS_MAX = 64;
 
 /**
@@ -64,11 +65,13 @@ export interface JudgedWrite {
   readonly expiresAtMs: number;
 }
 
+type Refused = Extract<RecordWritten, { readonly kind: "refused" }>;
+
 export type WriteDecision =
   | { readonly kind: "answered"; readonly written: RecordWritten }
   | Expired
   /** The precondition does not hold. Save `ops` with the record, and change nothing else. */
-  | { readonly kind: "refused"; readonly version: string | null; readonly ops: readonly KnownOp[] }
+  | { readonly kind: "refused"; readonly written: Refused; readonly ops: readonly KnownOp[] }
   /** Apply the write. Save `ops` and the write itself (`knownOp`) with the record. */
   | { readonly kind: "accepted"; readonly ops: readonly KnownOp[] };
 
@@ -77,16 +80,24 @@ export function judge(
   write: JudgedWrite,
   nowMs: number,
 ): WriteDecision {
-  const known = ops.find((op) => op.untilMs >= nowMs && isAnswered(op, write.op));
-  if (known !== undefined) return { kind: "answered", written: answerOf(known, write.op) };
+  const unexpired = ops.filter(({ untilMs }) => untilMs >= nowMs);
+  const repeatable = unexpired.filter(({ body }) => body !== "");
+  const doubt = repeatable.length >= REPEATS_MAX - 1 ? ({ mayHaveForgotten: true } as const) : {};
+  const known = unexpired.find((op) => isAnswered(op, write.op));
+  if (known !== undefined) {
+    const written = answerOf(known, write.op);
+    return {
+      kind: "answered",
+      written: written.kind === "refused" ? { ...written, ...doubt } : written,
+    };
+  }
   if (nowMs > write.expiresAtMs) return { kind: "expired", storeNowMs: nowMs };
-  const live = withoutSpareRepeats(
-    ops.filter(({ untilMs }) => untilMs >= nowMs),
-    nowMs,
-  );
+  const spare = spareRepeats(repeatable, nowMs);
+  const live = spare.size === 0 ? unexpired : unexpired.filter((op) => !spare.has(op));
   const isAccepted = isMet(write.condition, version);
-  const refusals = live.filter(({ effect }) => effect === "refused").length;
-  const used = isAccepted ? live.length - refusals : refusals;
+  const open = live.filter((op) => !isOver(op, nowMs));
+  const refusals = open.filter(({ effect }) => effect === "refused").length;
+  const used = isAccepted ? open.length - refusals : refusals;
   if (used >= OPS_MAX) return { kind: "answered", written: { kind: "too_many_ops" } };
   const { fence } = write.condition;
   const objection = fence === undefined ? null : objectionTo(fence, live);
@@ -94,7 +105,8 @@ export function judge(
   if (isAccepted) {
     return { kind: "accepted", ops: fence === undefined ? live : withFence(live, fence) };
   }
-  return { kind: "refused", version, ops: [...live, knownOp(write, "refused", version)] };
+  const written = { kind: "refused", version, isReplayed: false, ...doubt } as const;
+  return { kind: "refused", written, ops: [...live, knownOp(write, "refused", version)] };
 }
 
 /** Whether the result of a remembered write is the answer to this one. */
@@ -110,13 +122,10 @@ export function conditionIn(nonce: string): string {
   return dot === -1 ? "" : nonce.slice(dot);
 }
 
-/**
- * Forgets the oldest writes that only their callers could send again, so that fewer than `REPEATS_MAX` writes are left.
- */
-function withoutSpareRepeats(live: readonly KnownOp[], nowMs: number): readonly KnownOp[] {
-  const excess = Math.max(0, live.length - REPEATS_MAX + 1);
-  const spare = new Set(live.filter((op) => isOver(op, nowMs)).slice(0, excess));
-  return spare.size === 0 ? live : live.filter((op) => !spare.has(op));
+/** The oldest writes that only their callers could send again. Without them, fewer than `REPEATS_MAX` are left. */
+function spareRepeats(repeatable: readonly KnownOp[], nowMs: number): ReadonlySet<KnownOp> {
+  const excess = Math.max(0, repeatable.length - REPEATS_MAX + 1);
+  return new Set(repeatable.filter((op) => isOver(op, nowMs)).slice(0, excess));
 }
 
 /** Whether only the caller of the write could still send it again. */

@@ -67,7 +67,13 @@ export type RecordWritten =
     }
   | { readonly kind: "deleted"; readonly isReplayed: boolean }
   /** The condition does not hold. `version` is that of the record; null when it does not exist. */
-  | { readonly kind: "refused"; readonly version: string | null; readonly isReplayed: boolean }
+  | {
+      readonly kind: "refused";
+      readonly version: string | null;
+      readonly isReplayed: boolean;
+      /** So many writes came in the last minute that an earlier attempt of this one may have been applied and forgotten. */
+      readonly mayHaveForgotten?: true;
+    }
   /** An earlier write with the same id had another body. */
   | { readonly kind: "mismatch" }
   /** The record already remembers `OPS_MAX` writes that could arrive again. */

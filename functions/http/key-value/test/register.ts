@@ -39,7 +39,7 @@ export function registerRoutes() {
     if (verdict.kind === "expired") return { kind: "ambiguous" };
     if (verdict.kind === "refused") {
       registers.set(asked.key, { record, ops: verdict.ops });
-      return { kind: "refused", version: verdict.version, isReplayed: false };
+      return verdict.written;
     }
     const version = asked.content === null ? null : `v${++versions}`;
     const effect = version === null ? "deleted" : record === null ? "created" : "updated";

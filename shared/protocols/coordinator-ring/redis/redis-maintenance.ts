@@ -127,10 +127,14 @@ function admission(parts: RedisNodes) {
   const { keysOf, redisOf, timeoutMs } = parts;
   const options = () => batchOptions(parts);
   return {
-    identity: (node: string) =>
-      runProbe(redisOf(node), [keysOf(node).identity], [], {
-        timeoutMs: timeoutMs?.() ?? NODE_TIMEOUT_MS,
-      }),
+    identity(node: string) {
+      // The failure detector adapts this timeout itself, and ignores a probe that took longer.
+      const ms = timeoutMs?.() ?? NODE_TIMEOUT_MS;
+      return runProbe(redisOf(node), [keysOf(node).identity], [], {
+        timeoutMs: ms,
+        timeoutMaxMs: ms,
+      });
+    },
     identify: (node: string, nonce: string) =>
       runIdentify(redisOf(node), [keysOf(node).identity], [nonce], options()),
     admit: (node: string, { partitions, identity, expiresAtMs }: Admission) =>

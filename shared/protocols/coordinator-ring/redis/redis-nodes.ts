@@ -4,7 +4,7 @@
  * replica may not know the latest records and promises.
  */
 import { UpstreamError } from "../../../kernel/errors.ts";
-import type { RedisArgument, RedisPort } from "../../../redis/port.ts";
+import type { RedisArgument, RedisCallOptions, RedisPort } from "../../../redis/port.ts";
 import { list } from "../../../redis/reply.ts";
 import { defineScript, joinedSource } from "../../../redis/script.ts";
 import { conditionalScript, judgeArgs } from "../../records/conditional-script.ts";
@@ -43,6 +43,8 @@ export interface RedisNodes {
   /** The database of a node. Throws `nodeGone` if the node has none. */
   readonly redisOf: (node: string) => RedisPort;
   readonly timeoutMs?: () => number;
+  /** Limits how far that timeout is extended for a node that may be distant. Default: no limit. */
+  readonly timeoutMaxMs?: (node: string, timeoutMs: number) => number;
 }
 
 /** The error of a node that is still in the ring, but no longer in `REDIS_NODES`. The others work without it. */
@@ -80,7 +82,7 @@ const runPromise = defineScript<string[], Args, Awaited<ReturnType<RingNodes["pr
 
 export function redisNodes(parts: RedisNodes): RingNodes {
   const { keysOf, redisOf } = parts;
-  const options = () => optionsOf(parts);
+  const options = (node: string) => optionsOf(parts, node);
   return {
     ...readingOf(parts),
     async write(node, ask) {
@@ -98,7 +100,7 @@ export function redisNodes(parts: RedisNodes): RingNodes {
           ask.partition,
           ...(ask.ttlMs === undefined ? [] : [ask.ttlMs]),
         ],
-        options(),
+        options(node),
       );
       return reply.kind === "applied" ? appliedOf(ask, reply) : reply;
     },
@@ -107,21 +109,21 @@ export function redisNodes(parts: RedisNodes): RingNodes {
         redisOf(node),
         recordKeys(keysOf(node), ask.partition, ask.records),
         [ask.expiresAtMs, ask.epoch, ...ask.records.flatMap(recordArgs)],
-        options(),
+        options(node),
       ),
     settle: (node, ask) =>
       runSettle(
         redisOf(node),
         recordKeys(keysOf(node), ask.partition, ask.records),
         [ask.expiresAtMs, ask.epoch, ...ask.records.flatMap(recordArgs)],
-        options(),
+        options(node),
       ),
     promise: (node, { partitions }) =>
       runPromise(
         redisOf(node),
         partitions.map(({ partition }) => keysOf(node).partition(partition)),
         partitions.flatMap(configurationArgs),
-        options(),
+        options(node),
       ),
   };
 }
@@ -138,7 +140,7 @@ function readingOf(parts: RedisNodes): Pick<RingNodes, "read" | "readAll" | "ran
         bytesMax,
         ...asks.flatMap(({ epoch, isWhole, keys }) => [epoch, isWhole ? 1 : 0, keys.length]),
       ],
-      optionsOf(parts),
+      optionsOf(parts, node),
     );
   };
   return {
@@ -154,13 +156,19 @@ function readingOf(parts: RedisNodes): Pick<RingNodes, "read" | "readAll" | "ran
         redisOf(node),
         partitions.flatMap(({ partition }) => [own.partition(partition), own.index(partition)]),
         [limit, fromFirst, from, to, ...partitions.map(({ epoch }) => epoch)],
-        optionsOf(parts),
+        optionsOf(parts, node),
       );
     },
   };
 }
 
-const optionsOf = ({ timeoutMs }: RedisNodes) => ({ timeoutMs: timeoutMs?.() ?? NODE_TIMEOUT_MS });
+function optionsOf(parts: RedisNodes, node: string): RedisCallOptions {
+  const timeoutMs = parts.timeoutMs?.() ?? NODE_TIMEOUT_MS;
+  return {
+    timeoutMs,
+    timeoutMaxMs: parts.timeoutMaxMs?.(node, timeoutMs) ?? Number.POSITIVE_INFINITY,
+  };
+}
 
 export function configurationArgs({ configuration }: Configured): Args {
   return [configuration.epoch, configurationText(configuration)];

@@ -80,8 +80,7 @@ export class NodeModel {
           : record;
       const left = { ...ordered, value, ops: entry + opsText(verdict.ops) };
       this.put(ask.partition, ask.key, left);
-      const { kind, version } = verdict;
-      return { kind: "judged", written: { kind, version, isReplayed: false } };
+      return { kind: "judged", written: verdict.written };
     }
     const ballot = this.nextBallot(meta, ask.epoch);
     const value =

@@ -2,9 +2,11 @@
  * @module
  * The scripts of a node, each with its typed reply. `redis-node.ts` calls them.
  */
+
 import type { RedisReply } from "../../../redis/port.ts";
 import { integer, list, MalformedReply, nullable, text } from "../../../redis/reply.ts";
 import { defineScript } from "../../../redis/script.ts";
+import { ValueTooLarge } from "../../records/value-too-large.ts";
 import { type KnownOp, parseOps } from "../../records/write-conditions.ts";
 import type { Deleted, Standing } from "../node-interface.ts";
 import type { VotedRecord } from "../record.ts";
@@ -37,12 +39,22 @@ import hintSource from "./store-hint.lua";
 
 type Keys = [record: string, mark: string];
 
-export const runRead = defineScript<Keys, [members: string], ReadAnswer>(readSource, (reply) => {
-  const [kind, epoch, ballot, history, ops, type, value, now] = list(reply);
-  if (kind !== "holds") return noVote(kind);
-  const record = recordOf(history, ops, type, value);
-  return { kind, epoch: text(epoch), ballot: text(ballot), record, nowMs: nullable(now, integer) };
-});
+export const runRead = defineScript<Keys, [members: string, bytesMax: number | ""], ReadAnswer>(
+  readSource,
+  (reply) => {
+    const [kind, epoch, ballot, history, ops, type, value, now] = list(reply);
+    if (kind === "too_large") throw new ValueTooLarge();
+    if (kind !== "holds") return noVote(kind);
+    const record = recordOf(history, ops, type, value);
+    return {
+      kind,
+      epoch: text(epoch),
+      ballot: text(ballot),
+      record,
+      nowMs: nullable(now, integer),
+    };
+  },
+);
 
 /** What `read-many.lua` returns for each name. */
 const PARTS = 5;

@@ -70,6 +70,8 @@ export interface RedisNodeOptions {
    * does not use up the connections that the platform allows a request. Default: any number.
    */
   readonly openMax?: number;
+  /** `read` throws `ValueTooLarge` for a value that is longer in base64. Default: no limit. */
+  readonly readBytesMax?: number | undefined;
 }
 
 export class RedisNode implements Node {
@@ -90,7 +92,8 @@ export class RedisNode implements Node {
 
   read(name: string): Promise<ReadAnswer> {
     const keys: [string, string] = [this.#keys.record(name), this.#keys.mark(stripeOf(name))];
-    return this.#ask(() => runRead(this.#redis, keys, [this.#members], this.#options));
+    const bytesMax = this.#given.readBytesMax ?? "";
+    return this.#ask(() => runRead(this.#redis, keys, [this.#members, bytesMax], this.#options));
   }
 
   readMany(names: readonly string[], valueBytes: number): Promise<ReadManyAnswer> {

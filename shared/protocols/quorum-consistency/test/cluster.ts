@@ -2,6 +2,7 @@
  * @module
  * Three simulated nodes that processes reach over a simulated network.
  */
+import { subrequestLimitError } from "../../../kernel/errors.ts";
 import { Network } from "../../../testing/simulation/network.ts";
 import type { Simulation } from "../../../testing/simulation/simulation.ts";
 import type { Node } from "../node-interface.ts";
@@ -12,7 +13,6 @@ import { Process } from "./process.ts";
 export const NODES = ["a", "b", "c"] as const;
 const MEMBERS = "a b c";
 export const FIRST_EPOCH = "0";
-const TIMEOUT_MS = 300;
 
 export class Cluster {
   readonly world: Simulation;
@@ -20,6 +20,12 @@ export class Cluster {
   readonly nodes: ReadonlyMap<string, ModelNode>;
   /** How much each node's clock is ahead. */
   readonly aheadMs = new Map<string, number>();
+  /** How long a process waits for a node. */
+  timeoutMs = 300;
+  /** How many requests the nodes were sent. */
+  requests = 0;
+  /** Requests beyond this count fail as they do at the subrequest limit. */
+  requestsMax = Number.POSITIVE_INFINITY;
   /** Called when a node has answered a `prepare`. */
   onPrepared: (process: Process, node: string) => void = () => {};
   /** Called when a process finds that a node answers again. */
@@ -50,8 +56,11 @@ export class Cluster {
 
   #node(process: Process, id: string, node: ModelNode): Node {
     const nowMs = () => this.world.clock() + (this.aheadMs.get(id) ?? 0);
-    const ask = <Answer>(happen: () => Answer) =>
-      this.network.call({ from: process.name, to: id, timeoutMs: TIMEOUT_MS, happen });
+    const ask = <Answer>(happen: () => Answer): Promise<Answer> => {
+      if (this.requests >= this.requestsMax) return Promise.reject(subrequestLimitError("redis"));
+      this.requests += 1;
+      return this.network.call({ from: process.name, to: id, timeoutMs: this.timeoutMs, happen });
+    };
     return {
       id,
       read: (name) => ask(() => node.read(MEMBERS, name, nowMs())),

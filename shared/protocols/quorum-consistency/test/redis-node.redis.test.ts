@@ -2,6 +2,7 @@ import { describe, type ExpectStatic, it } from "vitest";
 import { notingCommands } from "../../../../local/testing/direct-stores.ts";
 import { useDirectRedis } from "../../../../local/testing/use-test-stores.ts";
 import { seededRandom } from "../../../kernel/seeded-random.ts";
+import { ValueTooLarge } from "../../records/value-too-large.ts";
 import { FENCES_KEPT_MS, parseOps } from "../../records/write-conditions.ts";
 import { versionWith } from "../expiry.ts";
 import type { Node } from "../node-interface.ts";
@@ -39,6 +40,25 @@ describe("a node in Redis", () => {
   /** Whether the answer tells the time must be the same, but not the time. */
   const timeless = (expect: ExpectStatic, answer: object) =>
     "nowMs" in answer && answer.nowMs !== null ? { ...answer, nowMs: expect.any(Number) } : answer;
+
+  it("withholds a value above the limit of a read", async ({ expect }) => {
+    const member = { id: "a", keys: keysOfNew(), members: MEMBERS };
+    const node = new RedisNode(member, redis, { readBytesMax: 4 });
+    await admitted(node, "1");
+    const readAfter = async (value: string, ballot: string) => {
+      await node.accept("k", {
+        epoch: "1",
+        ballot,
+        expiresAtMs: null,
+        record: recordOf(value, ballot),
+      });
+      return await node.read("k");
+    };
+    expect(await readAfter("1234", ballotOf(2))).toMatchObject({
+      record: { content: { valueBase64: "1234" } },
+    });
+    await expect(readAfter("12345", ballotOf(3))).rejects.toBeInstanceOf(ValueTooLarge);
+  });
 
   it("answers 5,000 random questions as the model does", async ({ expect }) => {
     const random = seededRandom(7);

@@ -46,8 +46,8 @@ describe("the time after which a voter is late", () => {
     expect(peers.timeoutMs).toBeCloseTo(3 * USUAL_MS, 0);
     for (let at = 0; at < 90; at += 1) peers.answered("a", 60, START_MS);
     expect(peers.timeoutMs).toBeCloseTo(180, -1);
-    for (let at = 0; at < 90; at += 1) peers.answered("a", 10_000, START_MS);
-    expect(peers.timeoutMs).toBe(300);
+    for (let at = 0; at < 90; at += 1) peers.answered("a", 350, START_MS);
+    expect(peers.timeoutMs).toBeCloseTo(350 + 300, -1);
     for (let at = 0; at < 900; at += 1) peers.answered("a", 0, START_MS);
     expect(peers.timeoutMs).toBe(10);
   });

@@ -29,7 +29,7 @@ export interface Register {
 export const register: Register = {
   read: async (quorum, name) => (await read(quorum, name)).record,
   async write(quorum, name, asked) {
-    const { answer, missed } = await write(quorum, name, asked);
+    const { answer, missed } = await write(quorum, name, { ...asked, isBrief: true });
     void missed.then((voters) => handOff(quorum.voters, name, voters));
     return answer;
   },

@@ -1,6 +1,5 @@
 import { describe, it } from "vitest";
-import { deadlineAfter } from "../../shared/kernel/deadline.ts";
-import { Simulation } from "../../shared/testing/simulation/simulation.ts";
+import { Simulation } from "../testing/simulation/simulation.ts";
 import { KeyMutex } from "./key-mutex.ts";
 
 describe("writers of one key", () => {
@@ -10,7 +9,7 @@ describe("writers of one key", () => {
     const turns = new KeyMutex();
     const order: string[] = [];
     const write = (name: string, key: string, ms: number) =>
-      turns.take(key, { clock, sleep, deadline: deadlineAfter(clock, 2_000) }, async () => {
+      turns.take(key, { clock, sleep, waitMsMax: 10_000 }, async () => {
         order.push(`${name} begins`);
         await sleep(ms);
         order.push(`${name} ends`);
@@ -26,8 +25,17 @@ describe("writers of one key", () => {
     expect(order).toEqual(["a begins", "c begins", "c ends", "a ends", "b begins", "b ends"]);
   });
 
+  it("do not skip one that is only far from the store", async ({ expect }) => {
+    const { world, order, write } = begin();
+    const names = ["a", "b", "c"];
+    await world.run(Promise.all(names.map((name) => write(name, "k", 1_050))));
+    expect(order).toEqual(names.flatMap((name) => [`${name} begins`, `${name} ends`]));
+  });
+
   it("skip one that never ends", async ({ expect }) => {
     const { world, order, write } = begin();
+    await world.run(write("earlier", "k", 10));
+    order.length = 0;
     void write("a", "k", 60_000);
     await world.run(write("b", "k", 10));
     expect(order).toEqual(["a begins", "b begins", "b ends"]);

@@ -1,0 +1,37 @@
+/**
+ * @module
+ * The timer after which a call queries a further voter. Timers that are set in one tick fire together, at the latest of their
+ * times. So parallel calls that share a request to a slow voter also share the request to the next one.
+ */
+import { collectInTick } from "../../shared/kernel/tick.ts";
+import { type After, after } from "../../shared/kernel/time.ts";
+
+interface Hedge {
+  readonly ms: number;
+  /** Null once it is cancelled. */
+  work: (() => void) | null;
+  onCancel: () => void;
+}
+
+const collect = /* @__PURE__ */ collectInTick<Hedge>((hedges) => {
+  const isNeeded = () => hedges.some(({ work }) => work !== null);
+  if (!isNeeded()) return;
+  const timer = after(Math.max(...hedges.map(({ ms }) => ms)), () => {
+    for (const hedge of hedges) hedge.work?.();
+  });
+  const onCancel = () => {
+    if (!isNeeded()) timer.cancel();
+  };
+  for (const hedge of hedges) hedge.onCancel = onCancel;
+});
+
+export const hedgeAfter: After = (ms, work) => {
+  const hedge: Hedge = { ms, work, onCancel: () => {} };
+  collect(hedge);
+  return {
+    cancel() {
+      hedge.work = null;
+      hedge.onCancel();
+    },
+  };
+};

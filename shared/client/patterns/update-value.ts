@@ -1,0 +1,62 @@
+/**
+ * @module
+ * `update`: read, change, and write if the version is still the same.
+ *
+ * Updates of one key in an isolate take turns, so each needs one attempt. Updates from different isolates race, and the losers
+ * back off in proportion to the round-trip time.
+ */
+import { KeyMutex } from "../../kernel/key-mutex.ts";
+import { pause } from "../abortable.ts";
+import type { Service } from "../call.ts";
+import type { CallOptions } from "../call-types.ts";
+import { PAUSE_MS, UPDATE_PAUSE_MS_MAX, UPDATE_PAUSE_READS, UPDATES_MAX } from "../limits.ts";
+
+/** One key, as `update` needs it. */
+export interface VersionedKey {
+  /** Distinguishes it from the other keys of the service. */
+  readonly name: string;
+  read(): Promise<{ readonly value: unknown; readonly version: string } | null>;
+  /** Writes if the key has this version, or without one, if it does not exist. */
+  write(value: unknown, version: string | undefined): Promise<unknown>;
+}
+
+const turns = /* @__PURE__ */ new KeyMutex();
+
+export async function updateValue(
+  service: Pick<Service, "url" | "key" | "deadlineMs" | "clock" | "random">,
+  key: VersionedKey,
+  change: (value: unknown) => unknown,
+  { signal, deadlineMs = service.deadlineMs }: CallOptions = {},
+): Promise<unknown> {
+  const { clock, random } = service;
+  const sleep = async (ms: number) => {
+    await pause(ms, signal);
+    signal?.throwIfAborted();
+  };
+  // The API key selects the tenant.
+  const name = `${service.url} ${service.key} ${key.name}`;
+  for (let attempt = 1; ; attempt += 1) {
+    const result = await turns.take(name, { clock, sleep, waitMsMax: deadlineMs }, async () => {
+      const startedAtMs = clock();
+      const current = await key.read();
+      const readMs = clock() - startedAtMs;
+      const value = await change(current?.value ?? null);
+      try {
+        await key.write(value, current?.version);
+        return { kind: "written", value } as const;
+      } catch (error) {
+        if (!hasLostRace(error) || attempt >= UPDATES_MAX) throw error;
+        return { kind: "lost", readMs } as const;
+      }
+    });
+    if (result.kind === "written") return result.value;
+    const distanceMs = Math.min(UPDATE_PAUSE_MS_MAX, UPDATE_PAUSE_READS * result.readMs);
+    await sleep(random() * Math.max(PAUSE_MS * attempt, distanceMs));
+  }
+}
+
+function hasLostRace(error: unknown): boolean {
+  const { status, code, outcome } = Object(error);
+  // After `unknown`, the faster write may be this one.
+  return (status === 412 || code === "contended") && outcome !== "unknown";
+}

@@ -1,0 +1,79 @@
+/**
+ * @module
+ * Lets the writers of one key in an isolate take turns. This is not needed for safety: concurrent writers only make each
+ * other retry, and with many of them some would reach their deadline.
+ *
+ * Each writer polls whether it is its turn, because on Workers a request must not await a promise of another request. A
+ * writer that stops without releasing its turn, as one does whose request is cancelled, is skipped after a timeout.
+ */
+import type { Clock, Sleep } from "./time.ts";
+
+/** A waiter polls after this share of the current turn's age, times its place in the queue, within these bounds. */
+const POLL_SHARE = 1 / 8;
+const POLL_MS_MIN = 2;
+const POLL_MS_MAX = 100;
+
+/** A writer is skipped after this multiple of the last turn, within these bounds. So the timeout follows the distance. */
+const SKIP_FACTOR = 3;
+const SKIP_MS_MIN = 500;
+const SKIP_MS_MAX = 2_500;
+/** Assumed until a turn has ended. */
+const FIRST_TURN_MS = 500;
+
+export interface TurnOptions {
+  readonly clock: Clock;
+  readonly sleep: Sleep;
+  /** After waiting this long, the caller writes out of turn rather than not at all. */
+  readonly waitMsMax: number;
+}
+
+interface Turn {
+  /** When it last polled. For the writer at the head of the queue, that is when its turn began. */
+  seenAtMs: number;
+}
+
+export class KeyMutex {
+  readonly #queues = new Map<string, Turn[]>();
+  #lastTurnMs = FIRST_TURN_MS;
+
+  /** Runs `work` when it is the caller's turn; synchronously if nobody is ahead. */
+  async take<Result>(
+    name: string,
+    { clock, sleep, waitMsMax }: TurnOptions,
+    work: () => Promise<Result>,
+  ): Promise<Result> {
+    const turn = { seenAtMs: clock() };
+    const waitEndsAtMs = turn.seenAtMs + waitMsMax;
+    const queue = this.#queues.get(name) ?? [];
+    this.#queues.set(name, queue);
+    queue.push(turn);
+    try {
+      while (turn.seenAtMs < waitEndsAtMs) {
+        const pollMs = this.#pollMs(queue, turn);
+        if (pollMs === null) break;
+        await sleep(pollMs);
+        turn.seenAtMs = clock();
+      }
+      const result = await work();
+      this.#lastTurnMs = clock() - turn.seenAtMs;
+      return result;
+    } finally {
+      if (queue.includes(turn)) queue.splice(queue.indexOf(turn), 1);
+      if (queue.length === 0 && this.#queues.get(name) === queue) this.#queues.delete(name);
+    }
+  }
+
+  /** Skips writers that are overdue, and returns how long `turn` should sleep. Null if it may write. */
+  #pollMs(queue: Turn[], turn: Turn): number | null {
+    const skipMs = Math.min(SKIP_MS_MAX, Math.max(SKIP_MS_MIN, SKIP_FACTOR * this.#lastTurnMs));
+    for (let first = queue[0]; first !== undefined && first !== turn; first = queue[0]) {
+      const ageMs = Math.abs(turn.seenAtMs - first.seenAtMs);
+      if (ageMs < skipMs) {
+        const place = Math.max(1, queue.indexOf(turn));
+        return Math.min(POLL_MS_MAX, place * Math.max(POLL_MS_MIN, POLL_SHARE * ageMs));
+      }
+      queue.shift();
+    }
+    return null;
+  }
+}
