@@ -5,6 +5,17 @@
  *
  * A poll waits on a WebSocket, which stays open while the object hibernates. A restarted object does not know the polls, and
  * they register again. The name of the topic is stored, because the alarm needs it.
+ *
+ * The object may lose its memory at any time without losing a message or a wake-up (`functions/line-streams/consume.ts`). Polls
+ * reconnect after a random delay of up to 10 ms for each one that waited. If a producer cannot reach the object, the Worker tries
+ * again after the response; failing that, a poll finds the message at the end of its wait, or the next poll at its start.
+ *
+ * Waiting is not billed, because each poll keeps its own timer. The object has one only while a poll is fetching, or while polls
+ * wait for a message that is due later. Waiting in a call of `next`, as Workers of earlier versions do, is billed.
+ *
+ * The class has two more uses: one instance per group of `consumers()`, which only delivers
+ * (`functions/line-streams/consumers/push-consumer.ts`), and one per tenant and pattern, which only wakes the watchers of keys
+ * (`functions/http/key-value/watch.ts`).
  */
 import { DurableObject } from "cloudflare:workers";
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";

@@ -5,6 +5,14 @@
  *
  * A round may run twice, late or not at all. A dead consumer's messages are redelivered after their visibility timeout anyway,
  * and producers trim too.
+ *
+ * A Worker requests a round when it polls, writes to a topic with `retentionMs`, sets a limit or deletes a group. The next is
+ * due when the first live consumer can be dead or a message is too old, but not within 30 s. There is none if nobody is alive and
+ * nothing can be trimmed, or if the topic was deleted. A failed round is retried after a minute, then with doubling pauses, or
+ * when somebody uses the topic.
+ *
+ * In a topic without writes, a message is deleted up to a twenty-fourth of `retentionMs` late. If it was acknowledged even later,
+ * it is deleted once its group's consumers have been silent for three times `visibilityMs`, and at least 30 s.
  */
 import { type Attempts, attemptRead, attemptWrite } from "../../shared/kernel/attempts.ts";
 import { isBeyondPlan } from "../../shared/kernel/errors.ts";

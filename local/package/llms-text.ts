@@ -72,7 +72,7 @@ The package has these pages. A running service describes its HTTP API at \`/open
 - [The shop](../examples/shop/README.md): a whole shop, with tests and the way to production
 - [docs/your-worker.md](docs/your-worker.md): secrets, Durable Objects, and the middlewares \`rateLimit\` and \`session\` for Hono
 - [docs/client.md](docs/client.md): the library reference
-- [line-streams](../functions/line-streams/README.md#messages-that-come-to-your-worker): \`consumers\` calls functions of your Worker with messages
+- [line-streams](../functions/line-streams/README.md#consume-in-your-worker): \`consumers\` calls functions of your Worker with messages
 `.replace(/\]\((?!docs\/)([\w./-]+\.md)/g, (_, path) => `](${join("docs", path)}`);
 }
 

@@ -137,7 +137,7 @@ export const MGET = {
   example: { ids: ["docs-example"] },
   replies: {
     200: {
-      description: "The items, in the order of the ids",
+      description: "The items, in the order of the ids, with at most 4 MiB of values",
       schema: z.object({
         items: z.array(
           z.object({

@@ -36,7 +36,7 @@ import {
 
 const REPLAYED = {
   "Idempotency-Replayed":
-    "`true` when this is the stored response to an earlier request with the same Idempotency-Key",
+    "`true` when this is the stored response to an earlier request with the same Idempotency-Key. A result is stored for 24 hours, or until the board is reset or deleted. A rejection is stored only until its request expires",
 };
 
 const STORE_PROBLEMS = { 503: ["redis_unavailable"], 504: ["deadline"] } as const;
@@ -210,7 +210,12 @@ export const REMOVE_MEMBER = {
   scope: "write",
   mutates: true,
   params: MemberParams,
-  replies: { 204: { description: "The member and its metadata were removed from all rankings" } },
+  replies: {
+    204: {
+      description:
+        "The member and its metadata were removed from all rankings. Responses stored for an Idempotency-Key may retain its id for up to 24 hours",
+    },
+  },
   problems: { 404: ["no_such_board"], ...STORE_PROBLEMS },
 } as const satisfies EndpointSpec;
 

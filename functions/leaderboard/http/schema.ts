@@ -166,7 +166,7 @@ export const RestoreBody = ScoresBody.extend({
       "For a member that has a score: `set` (default) replaces it, `keep` leaves it, `best` takes the better one, `add` adds to it",
   }),
   requestId: Name.optional().meta({
-    description: "For `add`: retries within a day are applied once",
+    description: "For `add`: retries within a day are applied once, unless the board is reset",
   }),
 })
   .refine(({ window, endsAt }) => (window === undefined) === (endsAt === undefined), {

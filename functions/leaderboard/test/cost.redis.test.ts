@@ -100,7 +100,7 @@ describe("a submit with three windows", () => {
 });
 
 describe("the number of commands that Redis runs", () => {
-  it("is what the README says", async ({ expect }) => {
+  it("is what docs/costs.md says", async ({ expect }) => {
     const all = {
       submit: (board: string) => calls().submit(board, [["ann", 5]], caller("k")),
       "submit of the same score": (board: string) => calls().submit(board, [["ann", 1]]),

@@ -2,6 +2,10 @@
  * @module
  * The handler that sends a message to an address of WEBHOOKS. It signs requests and treats responses as Standard Webhooks 1.0
  * recommends (https://www.standardwebhooks.com).
+ *
+ * A failed message is retried after its backoff or after `Retry-After` (seconds or a date), whichever is later, plus up to 10%
+ * jitter. Without that header, 429, 502 and 504 pause the whole webhook for a second, and 503 does not pause it. Addresses come
+ * only from the secret, so no caller can make the Worker send a request to one of their choice.
  */
 import { hmac } from "@noble/hashes/hmac.js";
 import { sha256 } from "@noble/hashes/sha2.js";

@@ -44,7 +44,9 @@ export const DELETE_TOPIC = {
   scope: "admin",
   mutates: true,
   params: TopicParams,
-  replies: { 204: { description: "The topic no longer exists" } },
+  replies: {
+    204: { description: "The topic no longer exists. After a 503, call again to delete the rest" },
+  },
   problems: STORE_PROBLEMS,
 } as const satisfies EndpointSpec;
 
@@ -89,7 +91,12 @@ export const REASSIGN = {
   params: GroupParams,
   body: ReassignBody,
   example: { from: "docs-example", to: "docs-example-2" },
-  replies: { 200: { description: "How many messages were moved", schema: MovedReply } },
+  replies: {
+    200: {
+      description: "How many messages were moved. They are due at once, for whoever polls first",
+      schema: MovedReply,
+    },
+  },
   problems: { ...GROUP_PROBLEMS, 409: ["too_many_consumers"] },
 } as const satisfies EndpointSpec;
 
@@ -101,7 +108,10 @@ export const REMOVE_CONSUMER = {
   params: ConsumerParams,
   query: RemovalQuery,
   replies: {
-    200: { description: "How many unacknowledged messages it had", schema: TransferredReply },
+    200: {
+      description: "How many unacknowledged messages it had. Its waiting polls end",
+      schema: TransferredReply,
+    },
   },
   problems: GROUP_PROBLEMS,
 } as const satisfies EndpointSpec;
@@ -128,7 +138,12 @@ export const REDRIVE = {
   params: GroupParams,
   body: RedriveBody,
   example: {},
-  replies: { 200: { description: "How many were redriven", schema: RedrivenReply } },
+  replies: {
+    200: {
+      description: "How many were redriven. After a 503, call again to redrive the rest",
+      schema: RedrivenReply,
+    },
+  },
   problems: {
     ...GROUP_PROBLEMS,
     503: ["redis_unavailable", "durable_object_unavailable"],

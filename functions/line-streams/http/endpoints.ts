@@ -146,7 +146,7 @@ export const POLL = {
   replies: {
     200: {
       description:
-        "Messages. No other consumer receives them during the group's visibilityMs. The list is empty when the wait ends without messages",
+        "Messages. No other consumer receives them during the group's visibilityMs. The list is empty when the wait ends without messages. A response holds at most 4 MiB. If the client disconnects before there are messages, they go to other consumers at once and the delivery does not count. If the response is lost, they are redelivered after visibilityMs and it does count. A waiting poll survives a restart of the Durable Object and the recreation of its group",
       schema: PollReply,
     },
   },
@@ -166,7 +166,7 @@ const SETTLE = {
   replies: {
     200: {
       description:
-        "The status of each receipt: `ok`; `stale` if the message has been redelivered; `gone` if it was acknowledged or became a dead letter",
+        "The status of each receipt: `ok`; `stale` if the message has been redelivered; `gone` if it was acknowledged or became a dead letter. A retried ack or nack returns the same statuses until 30 s after its deadline. In an ordered group, a nack also returns the messages behind it, and a failing message is retried alone before it becomes a dead letter",
       schema: SettledReply,
     },
   },
@@ -213,7 +213,7 @@ export const CREATE_TICKET = {
   example: { consumer: "docs-example" },
   replies: {
     200: {
-      description: "Open `…/subscribe?ticket=…` with it. It is valid for this subscription only",
+      description: "Open `…/subscribe?ticket=…` with it. It is valid for this subscription only, until it expires or the group is deleted. The page passes receipts to your server, which acknowledges them. `EventSource` reconnects by itself until the ticket expires; when its `readyState` is `CLOSED`, request another ticket. Tickets are signed with `SESSION_SECRETS`, and the page's origin must be in `CORS_ORIGINS`",
       schema: TicketReply,
     },
   },
@@ -232,7 +232,7 @@ export const SUBSCRIBE = {
   replies: {
     200: {
       description:
-        "Each `message` event holds one message, in the form that poll returns. A keep-alive comment is sent at least every 10 s. The stream ends after 5 minutes",
+        "Each `message` event holds one message, in the form that poll returns. A keep-alive comment is sent at least every 10 s. The stream ends after 5 minutes, before it exceeds the subrequests of the Workers plan, or when the group is recreated. Reconnect with `Last-Event-ID` to receive missed messages at once, without counting that delivery. Give each connection its own `consumer`",
       contentType: "text/event-stream",
     },
   },

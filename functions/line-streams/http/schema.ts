@@ -246,7 +246,10 @@ export const StatsReply = z.strictObject({
         description:
           "Messages that the group has not received yet. Delayed ones count when they are due",
       }),
-      lagIsExact: z.boolean().meta({ description: "False when the lag may be larger" }),
+      lagIsExact: z.boolean().meta({
+        description:
+          "False when the lag is a lower bound. For a group that starts at an id or a time, at most 1,000 messages per partition are counted until it catches up",
+      }),
       pending: Count.meta({ description: "Messages delivered and not acknowledged" }),
       oldestPendingMs: Count.nullable().meta({
         description: "Age of the oldest pending message. Null when there is none",
@@ -257,7 +260,10 @@ export const StatsReply = z.strictObject({
           consumer: ForeignId,
           pending: Count,
           idleMs: Count.meta({ description: "Time since it last polled or extended a message" }),
-          alive: z.boolean(),
+          alive: z.boolean().meta({
+            description:
+              "False after three times visibilityMs of silence, and at least 30 s. A consumer that was waiting in an idle group can count as alive for 10 minutes longer. In a full group, a new consumer replaces one that holds no message",
+          }),
         }),
       ),
     }),

@@ -106,7 +106,7 @@ describe("with a cached configuration, one round trip is enough for", () => {
 });
 
 describe("the commands that Redis runs", () => {
-  it("are as few as the README says", async ({ expect }) => {
+  it("are as few as docs/costs.md says", async ({ expect }) => {
     const topic = await calls.newTopic({ partitions: 4 });
     // So long that the second round need not look for messages that are due again.
     await calls.newGroup(topic, { visibilityMs: 60_000 });

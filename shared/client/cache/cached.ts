@@ -21,7 +21,8 @@ export interface CachedOptions extends CallOptions {
   /**
    * Lets the call return a copy from this isolate's memory, without any request, if the copy was read less than this long ago. A
    * `forget` in another isolate then takes up to this long to show; one in this isolate shows at once. A copy also ends with the
-   * value's TTL. Default: 0, which always reads the shared cache.
+   * value's TTL, which for a value that another caller loaded relies on this clock agreeing with Redis's. Each caller gets its own
+   * object, and copies do not count in the hit statistics. Default: 0, which always reads the shared cache.
    */
   readonly maxStaleMs?: number | undefined;
   /**

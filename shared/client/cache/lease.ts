@@ -4,6 +4,15 @@
  *
  * Both slow down as the load goes on. A load of five minutes, the longest that is cached, takes each of them fewer than 40
  * requests, of the 50 that a Worker may make on the Free plan.
+ *
+ * | the load has run for | heartbeat every | a dead loader's lease ends within | a waiter polls every |
+ * |---|---|---|---|
+ * | less than 1 s | none | 3 s | 40 to 200 ms |
+ * | 4 s | 1 s | 4 s | 0.8 s |
+ * | 12 s | 3 s | 6 s | 2.4 s |
+ * | a minute or more | 15 s | 18 s | a fifth of its wait so far |
+ *
+ * The first waiter to poll after the lease has ended takes over. The others keep waiting.
  */
 import { exponentialDelayMs } from "../../kernel/backoff.ts";
 import { pause } from "../abortable.ts";

@@ -64,7 +64,10 @@ export interface Leaderboard {
    * const { entries } = await arena.among([user.id, ...user.friends]);
    */
   among(members: readonly string[], options?: RankingOptions): Promise<AmongResult>;
-  /** Removes a member from the board and all its windows. Does nothing if the member has no score. */
+  /**
+   * Removes a member from the board and all its windows. Does nothing if the member has no score. Results stored for an
+   * idempotency key may retain the member's id for up to 24 hours.
+   */
   remove(member: string, options?: CallOptions): Promise<void>;
 }
 

@@ -24,6 +24,10 @@ export interface LineStreamsApi {
    * Returns a topic. Its first message or consumer group creates it. Give it a `retentionMs`: without one, acknowledged
    * messages are never deleted.
    *
+   * The definition replaces both stored limits, including those of a topic that an earlier send created. If `partitions`
+   * differs, the topic keeps its own number and a warning is logged. A topic without limits logs a warning once it retains
+   * 1,000 acknowledged messages.
+   *
    * @example
    * const orders = kv.topic<Order>("orders", { retentionMs: 86_400_000 });
    * await orders.send(order);
@@ -35,13 +39,21 @@ export interface Topic<Payload = unknown> {
   /**
    * Sends a message with up to 64 KiB of JSON.
    *
+   * A retry with the same `idempotencyKey` is recognised even if its delay has shrunk, as with `delayMs: dueAt - Date.now()`.
+   * A send for a different time fails with `idempotency_mismatch`: another `deliverAt`, a delay that is longer by a second or
+   * more, or one that ends more than 30 s earlier.
+   *
+   * A delayed message joins its partition with the first poll after it is due, behind everything sent until then. Delayed
+   * messages join in the order in which they are due, and then in the order in which they were sent.
+   *
    * @example
    * await orders.send(order, { key: order.customerId, idempotencyKey: order.id });
    * await reminders.send(booking, { deliverAt: booking.startsAt });
    */
   send(payload: Payload, options?: SendOptions): Promise<SentMessage>;
   /**
-   * Sends up to 100 messages atomically, and returns their results in the same order.
+   * Sends up to 100 messages atomically, and returns their results in the same order. Those without a `key` all go to one
+   * random partition.
    *
    * @example
    * await orders.sendAll(pending.map((order) => ({ payload: order })));
@@ -52,18 +64,30 @@ export interface Topic<Payload = unknown> {
   ): Promise<SentMessage[]>;
   /**
    * Cancels the delayed messages that were sent with this idempotency key. Returns `null` if there are none.
+   * A retry returns the same counts. It does not stop a send that is still in flight: after the outcome `unknown`, retry the
+   * send first.
+   *
+   * The key stays in use until a day after its last message was due. Once a message is cancelled, the same send fails with
+   * `already_cancelled`, and a different one with `idempotency_mismatch`. If you reuse the key after that day, `cancel` applies
+   * only to the latest send.
    *
    * @example
    * await reminders.send(cart, { delayMs: 86_400_000, idempotencyKey: cart.id });
    * await reminders.cancel(cart.id);
    */
   cancel(idempotencyKey: string, options?: CallOptions): Promise<CancelResult | null>;
-  /** Returns the topic's length, and each group's lag, pending messages and consumers. */
+  /**
+   * Returns the topic's length, and each group's lag, pending messages and consumers. Throws `no_such_topic` until a message,
+   * a group or a definition has created the topic.
+   */
   stats(options?: CallOptions): Promise<TopicStats>;
   /**
    * Returns a consumer group. Each group receives every message. With a `definition`, the group is created on first use.
    * An empty one creates it with the defaults, and leaves an existing group as it is.
-   * Pass `{}` for the default settings.
+   * Omit the definition for a group of `consumers()`, which has its own.
+   *
+   * Changed settings apply from each message's next delivery, and the group keeps its position. Restart a running `consume`
+   * to pick them up. `from` cannot change.
    *
    * @example
    * const mails = orders.group("mails", { maxDeliveries: 5 });
@@ -76,6 +100,14 @@ export interface Group<Payload = unknown> {
    * Processes messages until `signal` is aborted. A message is acknowledged when `work` returns, and redelivered if it throws.
    * Throw a `PermanentError` to make it a dead letter at once.
    *
+   * An ordered group processes up to `parallel` partitions at a time, and a slow partition occupies one slot however long its
+   * backlog is. After the abort, the consumer finishes at most `parallel` messages, or that many per busy partition of an ordered
+   * group. Other consumers get the rest at once. A warning is logged when every running call has exceeded `visibilityMs`.
+   *
+   * Messages are extended while `work` runs. If it blocks the event loop, the client warns once, and in Node 20.16 or later, Bun
+   * and Deno a thread keeps extending them for up to 10 minutes. Browsers, Workers and clients with the `fetch` option have no
+   * such thread: choose a `visibilityMs` longer than the computation.
+   *
    * @example
    * await mails.consume(({ payload }) => sendMail(payload), { parallel: 10, timeoutMs: 60_000, signal });
    */
@@ -84,7 +116,8 @@ export interface Group<Payload = unknown> {
     options?: GroupConsumeOptions,
   ): Promise<void>;
   /**
-   * Lists the messages that used up `maxDeliveries` or failed permanently.
+   * Lists the messages that used up `maxDeliveries` or failed permanently. They are copies, so the topic's retention does not
+   * delete them. A group of `consumers()` exists only after the first message: until then, treat `no_such_group` as an empty list.
    *
    * @example
    * for await (const { id, lastError } of mails.deadLetters()) console.log(id, lastError);
@@ -195,7 +228,7 @@ export type DeadLetter<Payload = unknown> = {
   /** The consumer that received it last. */
   consumer: string;
   cause: "max_deliveries";
-  /** The last error that a handler threw, up to 1,000 characters. Absent if there was none, as after crashes. */
+  /** The last error that a handler threw, with its causes, up to 1,000 characters. Absent if there was none, as after crashes. */
   lastError?: string;
   /** Present if the handler declared the failure permanent. */
   permanent?: true;
