@@ -96,11 +96,17 @@ function withoutTime({ route, input }: ApiRequest, deadlineMs: number): Problem 
   };
 }
 
-/** Sends it once. @throws the reason of `timeout.signal`, and the errors of Next.js */
+/**
+ * Sends it once.
+ *
+ * @param travelMs how much of the timeout is kept from the service, so that its error still arrives
+ * @throws the reason of `timeout.signal`, and the errors of Next.js
+ */
 export async function send(
   service: Pick<Service, "fetch" | "perform">,
   request: ApiRequest,
   timeout: Timeout,
+  travelMs: number = TRAVEL_MS,
 ): Promise<Answer> {
   const { url, method, body = null, headers, waitMs } = request;
   const invalid = headerProblem(headers);
@@ -108,7 +114,7 @@ export async function send(
   // A heartbeat may be sent after its lease has ended. The service rejects a deadline below 1.
   const timeMs = Math.max(1, timeout.timeoutMs - waitMs);
   const serviceMs = Math.ceil(
-    Math.min(SERVICE_MS_MAX, Math.max(timeMs - TRAVEL_MS, timeMs * 0.75)),
+    Math.min(SERVICE_MS_MAX, Math.max(timeMs - travelMs, timeMs * 0.75)),
   );
   if (service.perform) return service.perform(request, serviceMs, timeout.signal);
   const init = {

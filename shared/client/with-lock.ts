@@ -297,7 +297,8 @@ async function beat(
       // Nothing here takes longer than the lease, and a heartbeat that hangs leaves time for the next one.
       const expectedMs = Math.max(beatMs, ROUND_TRIPS_PER_BEAT * roundTripMs);
       const timeoutMs = isUncertain ? ANSWER_MS_MIN : Math.min(leftMs(), expectedMs);
-      const result = await sendOnce(service, heartbeat, { timeoutMs, signal: over });
+      // The service gets all of the time: a late renewal is worth more than a timely error.
+      const result = await sendOnce(service, heartbeat, { timeoutMs, signal: over }, 0);
       if (!result.error) {
         data = result.data;
         roundTripMs = result.tookMs;
@@ -339,11 +340,12 @@ async function sendOnce(
   service: LockService,
   [route, input]: LockRequest,
   { timeoutMs, signal }: Timeout,
+  travelMs?: number,
 ): Promise<LeaseResult> {
   const sentAtMs = service.clock();
   const request = requestOf(service, route, input);
   const { data, error } = request
-    ? await send(service, request, { timeoutMs: request.waitMs + timeoutMs, signal })
+    ? await send(service, request, { timeoutMs: request.waitMs + timeoutMs, signal }, travelMs)
     : badPath(route, input);
   const { waitedMs = 0, expiresInMs = 0 } = Object(data);
   const endsAtMs = sentAtMs + waitedMs + expiresInMs;
