@@ -9,11 +9,12 @@ import type { AnyEnv } from "../http/hono/any-env.ts";
 import { checkCallbacks } from "../http/hono/check-callbacks.ts";
 import { watched } from "../http/hono/monitoring-hook.ts";
 import { problemReply } from "../http/problems/problem-reply.ts";
-import { type CallerOptions, callerOf, unitsOf } from "./caller.ts";
 import { CHECK_TIMEOUT_MS_MAX, check, type Decision, type Undecidable } from "./check.ts";
 import { clientKey, isUserKey } from "./client-key.ts";
 import type { LimiterAccess } from "./context.ts";
 import { retryAfterMsOf } from "./decision.ts";
+import { type CallerOptions, callerOf, unitsOf } from "./http/caller.ts";
+import { addHeaders, limited, toldTo, unavailable } from "./http/middleware-response.ts";
 import { policyHeader, rateLimitHeaders } from "./http/rate-limit-headers.ts";
 import {
   type InlinePolicies,
@@ -21,7 +22,6 @@ import {
   policiesOfRequest,
 } from "./inline/inline-policies.ts";
 import { limiterOf } from "./limiter.ts";
-import { addHeaders, limited, toldTo, unavailable } from "./middleware-response.ts";
 import type { Policy } from "./policy.ts";
 import { settleUsage } from "./settle-usage.ts";
 

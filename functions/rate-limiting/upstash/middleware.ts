@@ -11,10 +11,10 @@ import { executionContextOf } from "../../http/hono/execution-context.ts";
 import { watched } from "../../http/hono/monitoring-hook.ts";
 import { problemReply } from "../../http/problems/problem-reply.ts";
 import { PLATFORM } from "../../runtime/middleware-redis.ts";
-import { callerOf, unitsOf } from "../caller.ts";
 import { type Client, clientKey, lastAddress } from "../client-key.ts";
+import { callerOf, unitsOf } from "../http/caller.ts";
+import { addHeaders, limited, toldTo, unavailable } from "../http/middleware-response.ts";
 import { rateLimitHeaders } from "../http/rate-limit-headers.ts";
-import { addHeaders, limited, toldTo, unavailable } from "../middleware-response.ts";
 import type { MiddlewareOptions, SdkLimiter, UpstashRateLimitOptions } from "./options.ts";
 import { failureOf, ratelimitOf, timedOut } from "./sdk.ts";
 

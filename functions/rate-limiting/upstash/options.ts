@@ -1,7 +1,7 @@
 /** @module The options of `upstashRateLimit`. */
 import type { Ratelimit, RatelimitConfig } from "@upstash/ratelimit";
 import type { Context, Env } from "hono";
-import type { CallerOptions } from "../caller.ts";
+import type { CallerOptions } from "../http/caller.ts";
 
 /** A `Ratelimit` or a `MultiRegionRatelimit`, from any copy of the SDK. */
 export type SdkLimiter = Pick<Ratelimit, "limit">;

@@ -3,9 +3,9 @@
  * What every rate-limiting middleware sends: its headers, and its 429 and 503 responses.
  */
 import type { Context } from "hono";
-import { isolateWide } from "../../shared/kernel/isolate-wide.ts";
-import { problemReply } from "../http/problems/problem-reply.ts";
-import { LISTS } from "./http/rate-limit-headers.ts";
+import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
+import { problemReply } from "../../http/problems/problem-reply.ts";
+import { LISTS } from "./rate-limit-headers.ts";
 
 /** The policies that the reply to a request names already, because another limiter has run behind this one. */
 const told = /* @__PURE__ */ isolateWide(

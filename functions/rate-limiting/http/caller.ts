@@ -3,9 +3,9 @@
  * Reads from a request who is calling and how much it costs, for every rate-limiting middleware.
  */
 import type { Context, Env } from "hono";
-import { assert } from "../../shared/kernel/assert.ts";
-import type { Client } from "./client-key.ts";
-import { roundUp } from "./round-up.ts";
+import { assert } from "../../../shared/kernel/assert.ts";
+import type { Client } from "../client-key.ts";
+import { roundUp } from "../round-up.ts";
 
 /** Identifies the caller. Null, undefined and an empty string mean anonymous. */
 type CallerId = string | null | undefined;
