@@ -138,12 +138,12 @@ const RULES: readonly Rule[] = [
     reason: "only that code is compiled and run",
     broken: (files) => {
       const sources = files.filter(({ path }) => path.startsWith("examples/shop/src/"));
-      const page = files.find(({ path }) => path === "docs/shop.md")?.text ?? "";
+      const page = files.find(({ path }) => path === "examples/shop/README.md")?.text ?? "";
       return [...page.matchAll(/^```ts\n(.*?)^```$/gms)]
         .map(([, code = ""]) => code)
         .filter((code) => !sources.some(({ text }) => text.includes(code)));
     },
-    example: [{ path: "docs/shop.md", text: "```ts\nother();\n```" }],
+    example: [{ path: "examples/shop/README.md", text: "```ts\nother();\n```" }],
   },
 ];
 

@@ -69,7 +69,7 @@ ${sectionOf(page, "Definitions")}
 
 The package has these pages. A running service describes its HTTP API at \`/openapi.json\`.
 
-- [docs/shop.md](docs/shop.md): a whole shop, with tests and the way to production
+- [The shop](../examples/shop/README.md): a whole shop, with tests and the way to production
 - [docs/your-worker.md](docs/your-worker.md): secrets, Durable Objects, and the middlewares \`rateLimit\` and \`session\` for Hono
 - [docs/client.md](docs/client.md): the library reference
 - [line-streams](../functions/line-streams/README.md#messages-that-come-to-your-worker): \`consumers\` calls functions of your Worker with messages

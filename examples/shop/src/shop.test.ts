@@ -1,41 +1,29 @@
-/** Starts the Worker and two consumers. `edge-kv-patterns exec` gives them a database and keys of their own. */
-import { type ChildProcess, spawn } from "node:child_process";
-import { once } from "node:events";
+/** Runs the real Worker. `edge-kv-patterns exec` provides Redis, Postgres and keys that only this run uses. */
 import { createClient } from "edge-kv-patterns/client";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
 import { createTestHarness } from "wrangler";
-import { database, orders } from "./shop.ts";
+import { database } from "./database.ts";
 
 vi.setConfig({ testTimeout: 60_000, hookTimeout: 60_000 });
 
-const { DATABASE_URL, KEY } = process.env;
-// Without them, Wrangler would take those of .dev.vars.
+const { DATABASE_URL = "", KEY } = process.env;
+// Otherwise Wrangler would use the secrets in .dev.vars.
 const secrets = process.env as Record<string, string>;
 const worker = createTestHarness({ workers: [{ configPath: "wrangler.toml", secrets }] });
-const sql = database(DATABASE_URL);
+const sql = database({ DATABASE_URL });
 let url = "";
-let consumers: ChildProcess[] = [];
-
-const run = (file: string) =>
-  spawn(process.execPath, [file], {
-    env: { ...process.env, SHOP_URL: url },
-    stdio: ["ignore", "ignore", "inherit"],
-  });
+const kv = () => createClient({ url: `${url}/_kv`, key: KEY });
 
 beforeAll(async () => {
   url = (await worker.listen()).url.origin;
-  expect(await once(run("src/setup.ts"), "exit")).toEqual([0, null]);
-  consumers = [run("src/invoices.ts"), run("src/invoices.ts")];
+  expect(await page()).toContain("Teapot");
 });
 
-afterAll(async () => {
-  for (const consumer of consumers) consumer.kill("SIGKILL");
-  await worker.close();
-});
+afterAll(() => worker.close());
 
 let visitors = 0;
 
-/** A browser with an address of its own and two mugs in its cart. It sends a form, and returns the status. */
+/** A visitor with their own IP address and two mugs in the cart. The function submits a form and returns the status. */
 async function visitor() {
   const headers = { Origin: url, Cookie: "", "CF-Connecting-IP": `192.0.2.${++visitors}` };
   const post = async (path: string, body: string) => {
@@ -50,9 +38,9 @@ async function visitor() {
 
 const page = async () => (await fetch(url)).text();
 
-/** All invoices, once the consumers have nothing left to do. */
+/** All invoices, once the consumer has nothing left to do. */
 async function invoices() {
-  const stats = () => orders(createClient({ url, key: KEY })).stats();
+  const stats = () => kv().topic("orders").stats();
   await expect.poll(stats, { timeout: 50_000 }).toMatchObject({ groups: [{ lag: 0, pending: 0 }] });
   return await sql`SELECT number, customer, cents::integer FROM invoices ORDER BY number`;
 }
@@ -68,22 +56,25 @@ it("counts an order once, however often it is sent", async () => {
   expect(await page()).toContain("Ann <b>€24.00</b>");
 });
 
-it("numbers invoices without gaps, also when messages come twice", async () => {
+it("numbers invoices without gaps, even when messages are duplicated", async () => {
   const messages = [..."aabbccddee"].map((id) => ({
     payload: { id, customer: "Bob", lines: [], cents: 100 },
   }));
-  await orders(createClient({ url, key: KEY })).sendAll(messages);
+  await kv().topic("orders").sendAll(messages);
   const numbers = (await invoices()).map(({ number }) => number);
   expect(numbers).toEqual(numbers.map((_, index) => index + 1));
   expect(await page()).toContain("Bob <b>€5.00</b>");
 });
 
-it("takes no order at another price than the visitor has seen", async () => {
+it("rejects an order if the price has changed since the visitor saw it", async () => {
   const post = await visitor();
-  await sql`UPDATE products SET cents = 1300 WHERE sku = 'mug'`;
-  await createClient({ url, key: KEY }).forget("products");
+  const setPrice = async (cents: number) => {
+    await sql`UPDATE products SET cents = ${cents} WHERE sku = 'mug'`;
+    await kv().forget("products");
+  };
+  await setPrice(1300);
   expect(await post("/orders", "id=a&customer=Cy&cents=2400")).toBe(409);
-  await once(run("src/setup.ts"), "exit");
+  await setPrice(1200);
   expect(await post("/orders", "id=a&customer=Cy&cents=2400")).toBe(303);
 });
 
@@ -98,7 +89,7 @@ it.for([
   ["/orders", "customer=Di&cents=2400", 400],
   ["/orders", "id=a&customer=Di%00&cents=2400", 400],
   ["/orders", "id=a&customer=Di&cents=1", 409],
-] as const)("refuses %s %s with %i", async ([path, form, status]) => {
+] as const)("rejects %s %s with %i", async ([path, form, status]) => {
   const post = await visitor();
   expect(await post(path, form)).toBe(status);
 });

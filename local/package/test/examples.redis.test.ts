@@ -1,7 +1,7 @@
 import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
-import { mkdir, readdir, readFile, symlink, writeFile } from "node:fs/promises";
+import { mkdir, mkdtemp, readdir, readFile, symlink, writeFile } from "node:fs/promises";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { delimiter, dirname, join, resolve } from "node:path";
@@ -13,6 +13,7 @@ import { replaceOrThrow } from "../../../shared/testing/program-edits.ts";
 import { QUIET_WRANGLER } from "../../command/shell-environment.ts";
 import { quoted } from "../../command/suggest-command.ts";
 import { REFERENCE_SOURCE } from "../../console/api-reference.ts";
+import { copyPostgresTemplate } from "../../neon-http/test/temporary-postgres.ts";
 import { pageKeyOf } from "../../supervisor/browser-api-key.ts";
 import { HAS_BROWSER, launchBrowser } from "../../testing/browser.ts";
 import { copyBundle, prepareDataDir } from "../../testing/prepared-data.ts";
@@ -40,8 +41,7 @@ beforeAll(async () => {
   }
   const dataDir = join(installed.folder, ".edge-kv-patterns");
   await prepareDataDir(dataDir);
-  const more = ["--dev-vars", join(installed.folder, "shop", ".dev.vars")];
-  running = await startStack({ bases: await freeBases(), dataDir, more });
+  running = await startStack({ bases: await freeBases(), dataDir });
 });
 
 afterAll(async () => {
@@ -77,6 +77,15 @@ function start(example: string, command: string, env: NodeJS.ProcessEnv = {}, mo
   return { child, said: () => said, ended };
 }
 
+/** This installation has no commands, so `edge-kv-patterns <command>` runs the same module of the checkout. */
+async function withCommand(module: string, dataDir: string) {
+  const command = [process.execPath, join(ROOT, module), "--data", dataDir];
+  const script = `#!/bin/sh\nshift\nexec ${command.map(quoted).join(" ")} "$@"\n`;
+  const bin = await mkdtemp(join(installed.folder, "bin-"));
+  await writeFile(join(bin, "edge-kv-patterns"), script, { mode: 0o755 });
+  return { PATH: [bin, PATH].join(delimiter) };
+}
+
 async function openPage(url: string) {
   const browser = await launchBrowser();
   onTestFinished(() => browser.close());
@@ -96,13 +105,9 @@ describe("the examples, with the installed package", () => {
   });
 
   it("the shop passes its own tests", { timeout: 180_000 }, async ({ expect }) => {
-    // This installation has no commands. The checkout has the same `exec`.
     const dataDir = join(installed.folder, ".edge-kv-patterns");
     await copyBundle(join(dataDir, "exec"));
-    const exec = [process.execPath, join(ROOT, "local/exec/main.ts"), "--data", dataDir];
-    const script = `#!/bin/sh\nshift\nexec ${exec.map(quoted).join(" ")} "$@"\n`;
-    await writeFile(join(dataDir, "edge-kv-patterns"), script, { mode: 0o755 });
-    const env = { PATH: [dataDir, PATH].join(delimiter) };
+    const env = await withCommand("local/exec/main.ts", dataDir);
     const { code, said } = await start("shop", "npm test", env).ended;
     expect(code, said).toBe(0);
   });
@@ -111,20 +116,18 @@ describe("the examples, with the installed package", () => {
     "the shop does what its page says",
     { timeout: 180_000 },
     async ({ expect }) => {
-      const { port } = await freeBases();
-      const worker = start("shop", "npm run dev", {}, `--port ${port} --inspector-port 0`);
-      await expect.poll(worker.said, WITHIN).toContain("Ready on");
-      const env = { SHOP_URL: `http://localhost:${port}`, KEY: running.stack.key };
-      const said = `The shop is open: ${env.SHOP_URL}\n`;
-      expect(await start("shop", "npm run setup", env).ended).toEqual({ code: 0, said });
-      const consumer = start("shop", "npm run invoices", env);
-      const page = await openPage(env.SHOP_URL);
+      const { port, redisPort } = await freeBases();
+      const dataDir = join(installed.folder, "shop", ".edge-kv-patterns");
+      await copyPostgresTemplate(join(dataDir, "postgres"));
+      const env = await withCommand("local/dev/main.ts", dataDir);
+      const dev = start("shop", "npm run dev", env, `--port ${port} --redis-port ${redisPort}`);
+      await expect.poll(dev.said, WITHIN).toContain("Ready on");
+      const page = await openPage(`http://localhost:${port}`);
       await page.getByLabel("Add Mug").click();
       await page.getByLabel("Your name").fill("Ann");
       await page.getByText("Order for €12.00").click();
       await page.getByText("Thank you").waitFor();
-      await expect.poll(consumer.said, WITHIN).toContain("Invoice 1: Ann, 1200 cents");
-      expect(await stopped(consumer.child)).toBe(0);
+      await expect.poll(dev.said, WITHIN).toContain("Invoice 1: Ann, 1200 cents");
       await page.reload();
       expect(await page.getByRole("listitem").allTextContents()).toEqual(["Ann €12.00"]);
     },
