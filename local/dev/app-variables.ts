@@ -3,8 +3,9 @@
  * Decides which variables `dev` gives the Worker, and through which file. A file is the one way that reaches the Worker under
  * Wrangler, the Vite plugin and `getPlatformProxy` alike. No value of the user's is replaced or hidden.
  */
-import { existsSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { existsSync, readFileSync } from "node:fs";
+import { basename, join, resolve } from "node:path";
+import { parseEnv } from "node:util";
 import { CONTINUED_LISTS, partNames } from "../../shared/config/split-variables.ts";
 import { userVariables } from "../supervisor/worker/dev-vars.ts";
 import { optionOf } from "./app-command.ts";
@@ -43,6 +44,11 @@ export function variablesFile(projectDir: string, args: readonly string[]): Vari
   return dotEnv.some((path) => existsSync(path))
     ? using(join(projectDir, ".env.local"), dotEnv)
     : using(join(projectDir, ".dev.vars"));
+}
+
+/** For a command that reads no `.dev.vars` itself. Frameworks load `.env` files on their own, and expand their values. */
+export function devVarsIn(path: string): NodeJS.Dict<string> {
+  return basename(path).startsWith(".dev.vars") ? parseEnv(readFileSync(path, "utf8")) : {};
 }
 
 const STORE_VARIABLES: Readonly<Record<Store, readonly string[]>> = {

@@ -20,7 +20,7 @@ import { type AppEnvironment, openEnvironment } from "./app-environment.ts";
 import { readApp, removeApp, writeApp } from "./app-file.ts";
 import { mountPaths, neededStores, STORES } from "./app-needs.ts";
 import { appSummary } from "./app-summary.ts";
-import { variablesFile } from "./app-variables.ts";
+import { devVarsIn, variablesFile } from "./app-variables.ts";
 import { findMount } from "./find-mount.ts";
 import { appDataDir, configuredPort, findProject, type Project, readProject } from "./project.ts";
 import { readSources } from "./sources.ts";
@@ -218,6 +218,7 @@ async function runApp(
       ...(process.stdout.isTTY && process.stdout.hasColors() ? { FORCE_COLOR: "1" } : {}),
       ...process.env,
       ...variables,
+      ...(command.isWrangler ? {} : devVarsIn(variablesPath)),
       ...(port === null ? {} : { PORT: String(port) }),
     },
     stopped,

@@ -1,7 +1,7 @@
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
-import { mkdtemp, readFile, rm, symlink, writeFile } from "node:fs/promises";
+import { mkdir, mkdtemp, readFile, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
@@ -43,9 +43,9 @@ const command = (project: string, module: string, ...args: readonly string[]) =>
   });
 
 /** Runs `dev` until it is stopped, or the test ends. */
-async function dev(project: string) {
+async function dev(project: string, passedOn = ["--inspector-port", "0"]) {
   const { port, redisPort } = await freeBases();
-  const args = ["--port", `${port}`, "--redis-port", `${redisPort}`, "--", "--inspector-port", "0"];
+  const args = ["--port", `${port}`, "--redis-port", `${redisPort}`, "--", ...passedOn];
   const child = spawn(process.execPath, [join(ROOT, "local/dev/main.ts"), ...args], {
     cwd: join(installed.folder, project),
     env: { ...process.env, ...QUIET_WRANGLER },
@@ -131,6 +131,18 @@ describe("the project that init writes", () => {
     expect(await ended).toEqual([137, null]);
     expect([...running("workerd"), ...running("redis")]).toEqual([]);
     expect(existsSync(join(installed.folder, "all", ".dev.vars"))).toBe(false);
+  });
+});
+
+describe("dev", () => {
+  it("gives another command the user's variables, and explains a missing mount", async () => {
+    await mkdir(join(installed.folder, "other"));
+    await writeFile(join(installed.folder, "other", ".dev.vars"), "GREETING=hello\n");
+    const server = `const { GREETING, API_KEYS, PORT } = process.env;
+      require("node:http").createServer((_, reply) => reply.end(GREETING + API_KEYS)).listen(PORT);`;
+    const { call, said } = await dev("other", [process.execPath, "--eval", server]);
+    expect((await call("GET", "/")).body).toMatch(/^hello\[\{"id":"local"/);
+    expect(said()).toMatch(/has no tooling mount.*pass it with --mount/s);
   });
 });
 
