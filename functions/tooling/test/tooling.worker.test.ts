@@ -64,7 +64,7 @@ const bearer = (key: string) => ({
 const ROUTES = [
   ...["tooling", "tenants", "validate"].map((name) => `GET /${name}`),
   ...ALL.flatMap(({ id, endpoints }) =>
-    (endpoints as readonly Endpoint[]).map(
+    (endpoints() as readonly Endpoint[]).map(
       ({ method, path }) => `${method} /${id}${path.replace(/{\w+}/g, "x")}`,
     ),
   ),
