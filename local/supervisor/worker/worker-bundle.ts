@@ -24,7 +24,8 @@ const SOURCE_DIRS = ["functions", "durable-objects", "shared"];
 /** Not part of the bundle. */
 const CONSOLE = join("functions", "console");
 const SOURCE_FILES = ["wrangler.toml", "package-lock.json"];
-const BUILD_TIMEOUT_MS = 60_000;
+/** Generous, because an install from git builds on the user's machine, however busy it is. */
+const BUILD_TIMEOUT_MS = 300_000;
 /** To be changed when this module makes a different bundle from the same sources. */
 const FORMAT = "2";
 /** A bundle or its draft. Anything else in the folder is the user's. */
