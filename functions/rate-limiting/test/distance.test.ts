@@ -3,9 +3,11 @@
  * The limiter far from its store, in virtual time. The store is the real logic of `LimitCounter`; what is tested here lies above
  * the store, and is the same for Redis.
  */
+import { Hono } from "hono";
 import { describe, it } from "vitest";
 import { virtualTime } from "../../../shared/kernel/test/virtual-time.ts";
 import { check } from "../check.ts";
+import { rateLimit } from "../middleware.ts";
 import { ALGORITHMS, type Policy, type PolicyDefinition } from "../policy.ts";
 import { resetUsage } from "../usage.ts";
 import { createFixture, definitionOf, MONTH_MS, type Way } from "./fixture.ts";
@@ -150,5 +152,15 @@ describe("a limiter that fails open", () => {
     expect(await finish(Promise.all([start(), start(1, 50), start(1, 5_000)]), 5_000)).toEqual(
       [300, 50, 5_000].map((tookMs) => ({ result: "let_pass", tookMs })),
     );
+  });
+
+  it("takes `timeoutMs` from the options of the middleware", async ({ expect }) => {
+    const { finish, fixture } = setUp(OPEN, 100);
+    const policies = [{ name: "api", algorithm: "gcra", ...OPEN }] as const;
+    const limiter = rateLimit({ policies, access: () => fixture.request(), timeoutMs: 50 });
+    const app = new Hono().get("/", limiter, (c) => c.text("served"));
+    const response = await finish(Promise.resolve(app.request("/")));
+    expect(response.headers.get("Kv-Limiter")).toBe("fail-open");
+    expect(() => rateLimit({ policies, timeoutMs: 0 })).toThrow("from 1 to 9000, not 0");
   });
 });
