@@ -33,7 +33,7 @@ import {
 const STATEMENT_TIMEOUT_MS = 2_000;
 
 /** Neon's limit on a response is 10 MB on some plans, which this many of the largest items fit into. */
-export const BATCH_STATEMENTS_MAX = 32;
+const BATCH_STATEMENTS_MAX = 32;
 
 /** In characters. */
 const BATCH_SIZE_MAX = 1_000_000;
