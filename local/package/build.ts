@@ -16,6 +16,7 @@ import { lightStart } from "./library/plugin.ts";
 const [PACKAGE = ROOT] = process.argv.slice(2);
 
 const ZOD_LICENSE = `/*\n${await readFile(join(ROOT, "node_modules", "zod", "LICENSE"), "utf8")}*/`;
+const STRIP_LUA = join(ROOT, "shared", "redis", "strip-lua.ts");
 const SQL_COMMENT_OR_INDENT = /^ *(?:--.*)?/gm;
 
 /** The sources of the entries in package.json: `./dist/functions/leaderboard/index.js` is made from the `.ts` file there. */
@@ -80,7 +81,11 @@ await build({
   plugins: [
     {
       name: "strip-lua",
-      load: async (id) => (id.endsWith(".lua") ? stripLua(await readFile(id, "utf8")) : null),
+      async load(id) {
+        // The scripts arrive stripped, so a Worker need not scan them again.
+        if (resolve(id) === STRIP_LUA) return "export const stripLua = (source) => source;";
+        return id.endsWith(".lua") ? stripLua(await readFile(id, "utf8")) : null;
+      },
     },
     {
       name: "strip-sql",

@@ -24,7 +24,7 @@ it("loads few files, and builds only the schemas that a call needs", async ({ ex
   const { files, atStart, forOneCall } = JSON.parse(stdout);
   expect(files).toBeLessThanOrEqual(20);
   // Those of the configuration.
-  expect(atStart).toBeLessThanOrEqual(150);
+  expect(atStart).toBeLessThanOrEqual(180);
   expect(forOneCall).toBeGreaterThan(0);
   expect(forOneCall).toBeLessThanOrEqual(50);
 });

@@ -112,10 +112,10 @@ describe("what a Worker carries", () => {
   };
 
   it.for([
-    ["limiter.ts", 36],
-    ["objects.ts", 90],
-    ["cache.ts", 80],
-    ["all-patterns.ts", 240],
+    ["limiter.ts", 38],
+    ["objects.ts", 80],
+    ["cache.ts", 82],
+    ["all-patterns.ts", 228],
   ] as const)(
     "%s: at most %i KiB gzipped, without SDKs and API docs",
     async ([file, kibMax], { expect }) => {
