@@ -1,19 +1,22 @@
-/** @module The package's build rewrites the library (`../library/`). It must do less work, and validate exactly as the source does. */
+/** @module The package's build rewrites the library (`local/package/library/`). It must do less work, and validate exactly as the source does. */
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, it } from "vitest";
-import type { Endpoint, EndpointSpec } from "../../../functions/http/endpoint.ts";
-import { PLAIN } from "../../../functions/http/perform.ts";
+import { ROOT } from "../../../local/command/install-location.ts";
+import {
+  type InstalledPackage,
+  installPackage,
+} from "../../../local/package/test/installed-package.ts";
 import { PATTERNS } from "../../../shared/patterns.ts";
-import { ROOT } from "../../command/install-location.ts";
-import { type InstalledPackage, installPackage } from "./installed-package.ts";
+import type { Endpoint, EndpointSpec } from "../../http/endpoint.ts";
+import { PLAIN } from "../../http/perform.ts";
 
 let installed: InstalledPackage;
 
 beforeAll(async () => {
-  installed = await installPackage(join(import.meta.dirname, "app"));
+  installed = await installPackage(join(ROOT, "local", "package", "test", "app"));
 });
 
 afterAll(() => installed?.remove());
