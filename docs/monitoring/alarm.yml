@@ -3,8 +3,8 @@ groups:
     interval: 10s
     rules:
       - alert: EdgeKvAlarm
-        # No `for`: the Worker has already waited for what passes by itself.
+        # No `for`: the Worker has already waited out transient failures.
         expr: edge_kv_alarm > 0 or max_over_time(up{job="edge-kv"}[1m]) == 0
         annotations:
           summary: '{{ or $labels.cause "no answer" }} {{ $labels.pattern }}{{ $labels.topic }} {{ $labels.group }}'
-          description: Look the cause up in docs/operations.md of edge-kv-patterns.
+          description: Look up the cause in docs/on-call.md of edge-kv-patterns.

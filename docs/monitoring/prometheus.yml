@@ -1,9 +1,9 @@
-# Put alarm.yml beside this file, and into edge-kv.key an API key with the scope operator:read.
+# Put alarm.yml beside this file, and a file edge-kv.key that contains an API key with the scope operator:read.
 rule_files: [alarm.yml]
 
 scrape_configs:
   - job_name: edge-kv
-    # With more, a stopped consumer can take longer than two minutes to be noticed.
+    # With a longer interval, a stopped consumer can take longer than two minutes to be noticed.
     scrape_interval: 20s
     scheme: https
     authorization:
@@ -11,7 +11,7 @@ scrape_configs:
     static_configs:
       - targets: [kv.example.com]
 
-# Who tells you:
+# To be notified, add your Alertmanager:
 # alerting:
 #   alertmanagers:
 #     - static_configs:

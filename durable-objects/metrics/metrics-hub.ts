@@ -3,9 +3,18 @@
  * The Durable Object that aggregates the metrics of all isolates. The class is a thin shell: `counter-totals.ts` sums,
  * `health-state.ts` evaluates health, and `counter-rows.ts` persists.
  *
- * It sets no alarm and no timer. An alarm costs a written row, and a timer a second of the object's time for each
- * second, which is about as expensive. So it persists when it is called, and an isolate calls until its counts are
- * stored.
+ * Isolates count in memory and deliver numbered batches after a response has left (`functions/http/metrics/`), so no
+ * request waits for the hub. It never calls a store itself. One hub takes a few hundred deliveries a second, which is
+ * more than a thousand busy isolates.
+ *
+ * A count is added at most once. A stopped isolate loses its last 5 seconds. A restart of the hub loses nothing, because
+ * isolates resend what was not stored; both together lose up to a minute. Batches that an isolate gives up show in
+ * `edge_kv_events_total{pattern="metrics",event="batches_lost"}`. Without the `METRICS_HUB` binding, `/metrics` and
+ * `/health/ready` return 503, and everything else works.
+ *
+ * It sets no alarm and no timer. An alarm costs a written row, and memory is evicted before it fires. A timer keeps the
+ * hub billed all day: 11,059 of the Free plan's 13,000 GB-s. So it persists when it is called, and an isolate calls
+ * until its counts are stored.
  */
 import { DurableObject } from "cloudflare:workers";
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";

@@ -1,6 +1,6 @@
 /**
  * @module
- * Alerts: conditions in which users get errors that need an operator to resolve. `docs/operations.md` explains each
+ * Alerts: conditions in which users get errors that need an operator to resolve. `docs/on-call.md` explains each
  * cause.
  */
 import type { Config } from "../../shared/config/config.ts";

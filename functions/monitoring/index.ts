@@ -13,8 +13,8 @@ import { depsFor } from "../runtime/deps.ts";
 import { monitoringRoutes } from "./routes.ts";
 
 /**
- * `/health/live`, `/health/ready` and `/metrics` for your own Worker, with the alarm of the patterns and middlewares that it uses. It needs the
- * object `MetricsHub`. Other paths stay yours.
+ * Adds `/health/live`, `/health/ready` and `/metrics` to your own Worker, and alerts on errors from the patterns and
+ * middleware that it uses. It needs the Durable Object `MetricsHub`, bound as `METRICS_HUB`. Other paths stay yours.
  *
  * @example
  * app.route("/", monitoring());

@@ -9,8 +9,7 @@ describe("the pages for whoever is on call", () => {
   it.for([
     "monitoring/alarm.yml",
     "monitoring/grafana.json",
-    "monitoring/README.md",
-    "operations.md",
+    "on-call.md",
   ])("%s names only metrics that exist", (path, { expect }) => {
     const text = healthText({}, []) + prometheusText({});
     const named = page(path).match(/edge_kv_(?!items)\w+/g) ?? [];
@@ -19,7 +18,7 @@ describe("the pages for whoever is on call", () => {
   });
 
   it("say what to do for each lasting cause", ({ expect }) => {
-    const text = page("operations.md");
+    const text = page("on-call.md");
     expect([...LASTING].filter((cause) => !text.includes(`\`${cause}\``))).toEqual([]);
   });
 });

@@ -119,7 +119,7 @@ async function probeGuard(
     lostNow = await callObject({ ...scope, after }, options, () => stub.lost());
   });
   if (lostNow === 0) return state;
-  const detail = `${said(lostNow)}. Follow "Lost nodes" in docs/operations.md`;
+  const detail = `${said(lostNow)}. Follow "Lost nodes" in docs/on-call.md`;
   return { ...state, state: "down", detail };
 }
 

@@ -23,7 +23,7 @@ const ReadinessSchema = z.object({
   status: z.enum(["ready", "not_ready"]),
   checkedAt: z.int(),
   alarms: z.array(z.object({ cause: z.string(), detail: z.string() })).meta({
-    description: "Active alerts, which need an operator. docs/operations.md explains each cause",
+    description: "Active alerts, which need an operator. docs/on-call.md explains each cause",
   }),
   durability: z.enum(["replicated", "single-database"]),
   notPromised: z.array(z.string()).meta({
@@ -37,7 +37,10 @@ const ReadinessSchema = z.object({
     z.object({
       name: z.string(),
       state: z.enum(["up", "down", "not_configured"]),
-      latencyMs: z.number().nullable(),
+      latencyMs: z.number().nullable().meta({
+        description:
+          "Null if it was not measured. Postgres is probed only in the 5 minutes after it has failed a request, and otherwise shown as `up`",
+      }),
       detail: z.string().optional(),
     }),
   ),
@@ -73,7 +76,12 @@ const METRICS = {
   scope: "operator:read",
   mutates: false,
   replies: {
-    200: { description: "The metrics", contentType: "text/plain", schema: z.string() },
+    200: {
+      description:
+        "The metrics. Store gauges refresh at most every 5 minutes, 10 topics and 10 stores at a time, and are kept for about 200. Up to 500 consumer groups are watched; one that stops with a backlog but no later send is reported one check later. Operations beyond 400, and counters beyond 150 for one operation, count as `other`. `edge_kv_failures_total` starts at 0 for each pattern, so `increase` sees the first failure. A missing secret or Durable Object raises no alert if only callers without a key need it",
+      contentType: "text/plain",
+      schema: z.string(),
+    },
   },
   problems: { 503: ["durable_object_unavailable"], 504: ["deadline"] },
 } as const;

@@ -1,7 +1,7 @@
 /**
  * @module
  * Alert thresholds derived from a run against a deployment. Those that hold for every deployment are in
- * `docs/operations.md`.
+ * `docs/on-call.md`.
  */
 import type { PatternId } from "../../shared/patterns.ts";
 import { rateText, timeText } from "../statistics/format.ts";

@@ -18,7 +18,16 @@ const { options, operands } = readCommandLine({
     },
   },
   operands: COPY_FILE,
-  more: leftOutOf({ patterns: null, tenants: null }),
+  more: `${leftOutOf({ patterns: null, tenants: null })}
+
+Content types and the digits of numbers are copied exactly. Items lose their white space, escapes,
+duplicate fields and the order of fields with numeric names. The export fails if an item that
+another program wrote exceeds the API's limits, because import would reject it, and if a store or
+tenant that you name has no data.
+
+A file gets its name only when it is complete. A repeated export of one file resumes if the earlier
+lines are unchanged, and otherwise starts over; --all always starts over. With --unchecked, both
+keep what was exported, so the result has values from both runs.`,
 });
 
 await runCopy(

@@ -72,9 +72,9 @@ const clientOf = (tenant = "main", refused?: Refused): Client =>
 /** Runs the first command below a heading of the page. Returns what it has said. */
 async function follow(heading: string): Promise<string> {
   const section = PAGE.slice(PAGE.indexOf(`## ${heading}`));
-  const [, name, line = ""] = /npm run (\w+) -- (.*)/.exec(section) ?? [];
+  const [, name, line = ""] = /npx edge-kv-patterns (\w+) (.*)/.exec(section) ?? [];
   const { url, key } = running.stack;
-  const args = line.replace("https://kv.example.com", url).split(" ");
+  const args = line.replace("https://app.example.com", url).split(" ");
   const options = { cwd: folder, env: { ...process.env, KV_KEY: key } };
   const script = join(import.meta.dirname, `${name}.ts`);
   return (await promisify(execFile)(process.execPath, [script, ...args], options)).stderr;

@@ -23,7 +23,23 @@ const { options, operands } = readCommandLine({
   operands: COPY_FILE,
   more: `A key-value line: {"key":"greeting","value":"Hello"}
 Optional: "contentType", "valueBase64" instead of "value", and "expiresAt":"2027-01-31T12:00:00Z".
-To see the format of another pattern, export it.`,
+To see the format of another pattern, export it. Of two lines for one key or member, the last wins.
+
+A CSV file has the columns member,score, separated by commas, semicolons or tabs. Other columns are
+ignored. Scores are whole numbers without separators, in the digits of any script. A last row that
+equals the sum of two or more rows above it is imported with a warning, or rejected if it is
+labelled Total or Sum.
+
+Files must be UTF-8, or UTF-16 with a byte-order mark. For a legacy encoding such as Shift-JIS, the
+error shows how the text reads in each likely one.
+
+All lines are validated first, also against existing boards, policies and groups. If a store fills
+up or is changed during the import, the error says how much was written. Topics keep their
+partitions, and groups from "latest" are rewound to the creation of the original. With --all, a
+definition without a revision counts as revision 1.
+
+A repeated import of one file resumes if the service still has the earlier lines, and otherwise
+starts over. With --all it always starts over.`,
 });
 
 await runCopy(

@@ -58,7 +58,7 @@ const CAUTIONS = [
   "A lock space is one Durable Object, and so is a bloom-sstable store. For thousands of requests per second, use several.",
   "Set every Redis to noeviction. Otherwise a full database evicts sessions, scores and messages.",
   "Upstash acknowledges a write before its replicas have it. Data that must never be lost belongs in Postgres, coordinator-ring or quorum-consistency.",
-  "Set up the alert described in docs/operations.md.",
+  "Set up the alert described in docs/on-call.md.",
 ];
 
 export function guideSections(guide: Guide): (Markup | null)[] {
