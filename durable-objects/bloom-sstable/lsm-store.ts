@@ -8,6 +8,16 @@
  *    on disk.
  * 2. Background work runs one piece at a time: a flush, a step of a compaction, a deletion of tables.
  * 3. A write that the store has no capacity for is rejected before any part of it was applied.
+ *
+ * A crash is safe at any point (`test/crash.test.ts` crashes before each statement):
+ *
+ * - Before a write's row is in the log, the write has not happened, and nobody was told otherwise.
+ * - Before a new table is in the manifest, the log still has everything. The next alarm deletes the table.
+ * - Between two steps of a compaction, the next alarm continues after the last finished table.
+ * - Before replaced tables are deleted, the next alarm deletes them.
+ *
+ * Expiry sets no alarm. Tables of which half has expired are rewritten after the next flush, restart, or write that finds the
+ * store full.
  */
 import type { Sleep } from "../../shared/kernel/time.ts";
 import type { GroupCommitWindow } from "../group-commit-window.ts";

@@ -2,6 +2,10 @@
  * @module
  * The Durable Object `QuorumKeeper`, one for each instance. The class is a shell around `node-maintenance.ts`, and sets an
  * alarm while there is something to do.
+ *
+ * Reads and writes never pass through it, and continue without it. It sleeps until a Worker finds a node that needs help,
+ * deletes a key, or writes one that expires. If it loses its storage, it accepts the nodes as they are. If two nodes have
+ * lost their data, it waits for an operator, because nobody can tell which writes were acknowledged.
  */
 import { DurableObject } from "cloudflare:workers";
 import { storeNodes } from "../../shared/config/databases.ts";

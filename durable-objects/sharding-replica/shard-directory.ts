@@ -2,6 +2,18 @@
  * @module
  * The ShardDirectory object, one for each deployment. The class is a shell around `directory.ts`. Its alarm runs the
  * migrations. Their progress is in rows, so the object may be stopped and started at any time.
+ *
+ * Workers only fetch the shard map from it; reads and writes of keys never pass through it. Ownership is decided by the marks
+ * on the shards (`slot-marks.ts`), not by the map. So at most one shard accepts writes of a slot, whatever crashes and however
+ * late a call arrives. `test/moving-slots.redis.test.ts` checks this with random crashes and late calls.
+ *
+ * - After a crash, the next request for the map restarts the migration, which repeats its last step.
+ * - A shard that does not respond is retried after a second, and then with backoff up to once a minute.
+ * - If the copies differ at the cutover, the source accepts writes again and the copy restarts. After five restarts the
+ *   migration is rolled back.
+ * - If the target loses its data, `acceptLoss` returns the slots to the source, provided that it still has its copy. If the
+ *   target never responds again, `rollBack` works without it.
+ * - If this object loses its storage, the marks replace it (`ownership.ts`). `REDIS_SHARDS` must then name promoted primaries.
  */
 import { DurableObject } from "cloudflare:workers";
 import { redisDatabases, storeShards } from "../../shared/config/databases.ts";

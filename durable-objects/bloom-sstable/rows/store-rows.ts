@@ -2,6 +2,15 @@
  * @module
  * The SQLite rows of a store, beside its tables: the write-ahead log, the manifest with the list of tables, and
  * the progress of the background work. Each method changes all of its rows or none.
+ *
+ * | SQLite table | content | copies |
+ * |---|---|---|
+ * | `wal` | writes that are in no table yet, with their results | 2 of the keys and results |
+ * | `manifest` | the tables of each level | 2 |
+ * | `facts` | how far the log is flushed, the running compaction, and the time up to which values have expired | 2 |
+ * | `ops`, `batches` | results of recent writes that are not in the log (`idempotency-rows.ts`) | 2 |
+ * | `fences` | the highest fencing tokens of each key (`fencing-token-rows.ts`) | 2 |
+ * | `table_parts` | the tables in parts of 64 KiB, unless they are in R2 (`sqlite-tables.ts`) | 1 |
  */
 import type { KnownOp } from "../../../shared/protocols/records/write-conditions.ts";
 import type { Levels, Whole } from "../compaction/levels.ts";

@@ -164,7 +164,8 @@ export const BATCH = {
   },
   replies: {
     200: {
-      description: "The new version, which is the same for all written keys",
+      description:
+        "The new version, which is the same for all written keys. If a condition does not hold, nothing is written, and the 412 names its `key`. With the same Idempotency-Key, the identical batch gets that 412 again for a minute, while a corrected one is evaluated",
       schema: z.object({ version: Version }),
     },
   },
@@ -197,7 +198,7 @@ export const LIST = {
   }),
   replies: {
     200: {
-      description: `One page, read from one snapshot. ${PAGE_END}`,
+      description: `One page, read from one snapshot. It holds at most 3 MiB of values or, with \`values=false\`, passes over at most 8 MiB. ${PAGE_END}`,
       schema: ListReply.extend({ items: z.array(ListedItem) }),
     },
   },

@@ -202,6 +202,6 @@ export const JOIN = {
 export const LEAVE = {
   ...ADMIN,
   operation: "coordinator-ring.leave",
-  summary: "Move all data off a node, and remove it from the ring",
+  summary: "Move all data off a node and remove it from the ring, or cancel adding it",
   params: z.strictObject({ id: Name }),
 } as const satisfies EndpointSpec;

@@ -40,7 +40,7 @@ const ALL = { prefix: "", after: null, limit: 100 };
 const MANY = Array.from({ length: 10 }, (_, at) => `many-${at}`);
 
 describe("a call with a cached map", () => {
-  it("costs the round trips, requests and commands that the README names", async ({ expect }) => {
+  it("costs the round trips, requests and commands in docs/costs.md", async ({ expect }) => {
     const absent = { kind: "absent" } as const;
     expect({
       create: await costOf(() => worker.put("key", "1")),

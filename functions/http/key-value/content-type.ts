@@ -17,7 +17,7 @@ export const KV_CONTENT_TYPE: RequestHeader = {
   pattern: /^(?!.*%0[0ADad])[!-~]+$/,
   rule: "must be percent-encoded UTF-8 without NUL or line breaks",
   description:
-    "Percent-encoded. Overrides Content-Type, for a type that your HTTP client cannot send unchanged.",
+    "Percent-encoded. Overrides Content-Type, for a type that your HTTP client cannot send unchanged. Either can have at most 255 characters.",
 };
 
 export function contentTypeOf(call: Call): string | Refusal {

@@ -49,7 +49,7 @@ const WatchParams = z.strictObject({
 const WatchQuery = z.strictObject({
   waitMs: queryInteger({ min: 0, max: WAIT_MS_MAX }).optional().meta({
     description:
-      "How long to wait for the key to differ from the version in If-None-Match or, without that header, to exist. Default: 0",
+      "How long to wait for the key to differ from the version in If-None-Match or, without that header, to exist. If nothing changes, the response is 304 or 404: call again. After a change, waiting calls read 32 at a time, and keys take turns. Calls beyond the limit of waiters still read the key, and get 429 only if it has not changed. Default: 0",
   }),
 });
 

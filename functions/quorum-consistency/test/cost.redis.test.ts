@@ -36,7 +36,7 @@ async function write(key: string, value: string | null, options = {}) {
   });
 }
 
-describe("a call costs what the README says:", () => {
+describe("a call costs what docs/costs.md says:", () => {
   beforeAll(async () => {
     // The nodes know the scripts then.
     await fixture.put("warm", "1");
@@ -70,7 +70,7 @@ describe("a call costs what the README says:", () => {
   });
 });
 
-describe("a value that expires costs what the README says:", () => {
+describe("a value that expires costs what docs/costs.md says:", () => {
   beforeAll(async () => {
     // The nodes know the scripts then.
     await fixture.put("warm", "1", { ttlMs: 1 });
@@ -93,7 +93,7 @@ describe("a value that expires costs what the README says:", () => {
   });
 });
 
-describe("many keys cost what the README says:", () => {
+describe("many keys cost what docs/costs.md says:", () => {
   it("one request to each of two nodes, and two more for a page of a list", async ({ expect }) => {
     const names = Array.from({ length: 10 }, (_, at) => `t:${at}`);
     for (const name of names) await fixture.put(name, "1");

@@ -31,7 +31,7 @@ const SESSION: RequestHeader = {
   pattern: /^/,
   rule: "must be the Kv-Session header of the latest response, unchanged",
   description:
-    "A consistency token that records what this caller has written and read. Reads never return older data.",
+    "A consistency token that records what this caller has written and read. Reads never return older data. It has at most 2 KiB, which is enough for four shards; with more, more reads go to primaries.",
 };
 
 const SESSION_REPLIES = {
@@ -43,7 +43,7 @@ const SESSION_REPLIES = {
 const READ_REPLIES = {
   ...SESSION_REPLIES,
   "Kv-Session-Reset":
-    "`true` when data that this session had seen is lost, for example after a failover",
+    "`true`, once, when data that this session may have seen is lost, for example after a failover",
 } as const;
 
 const STORE_PROBLEMS = { 503: ["redis_unavailable", "data_lost"], 504: ["deadline"] } as const;
@@ -211,6 +211,12 @@ export const BOOTSTRAP = {
   mutates: true,
   body: BootstrapBody,
   example: { discard: false },
-  replies: { 202: { description: "The lost slots are served as empty", schema: BootstrapReply } },
+  replies: {
+    202: {
+      description:
+        "The lost slots are served as empty. Slots that had just moved get their data back from their previous shard, if it still has it",
+      schema: BootstrapReply,
+    },
+  },
   problems: STORE_PROBLEMS,
 } as const satisfies EndpointSpec;

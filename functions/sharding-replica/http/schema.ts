@@ -110,7 +110,7 @@ export const MigrationReply = z.object({
     .meta({ description: "The longest time for which a slot rejected writes" }),
   trouble: z.string().nullable().meta({
     description:
-      "Why the migration is stalled; it retries every second. Null when it is not stalled",
+      "Why the migration is stalled; it retries at least once a minute. Null when it is not stalled",
   }),
 });
 
