@@ -1,7 +1,26 @@
 /**
  * @module
  * `npm run lab`: load tests the patterns, checks every response, and recommends a pattern for each use case.
- * `exit-code.ts` lists the exit codes.
+ * `exit-code.ts` lists the exit codes, and `docs/benchmarks.md` describes the method. A run passes through these folders:
+ *
+ * - `plan/` reads the options, finds the journeys and chooses the loads.
+ * - `runner/` starts k6 once per load, and samples CPU and memory meanwhile.
+ * - `journeys/` runs inside k6, where it sends the requests and checks each response. `protocol/` defines what the lab and
+ *   the journeys exchange.
+ * - `checks/` checks the histories, and decides whether a pattern failed and whether its numbers are trustworthy.
+ * - `run-file/` defines `run.json`. Everything below is computed from that file alone.
+ * - `statistics/` computes response times, capacity and intervals, and compares two runs.
+ * - `recommendations/` chooses a pattern for each job, for the terminal and the summaries.
+ * - `report/` renders the page and its charts.
+ *
+ * To add a pattern:
+ *
+ * 1. Name its requests in `shared/client/plain-requests.ts`. The lab, bench, torture and the cost counts all use them.
+ * 2. List its typical operations in `local/costs/operations.ts`. Each becomes a row of the bench and of the price table.
+ * 3. Add `journeys/<pattern>.ts`, which the lab finds by name. `journeys/lib/journey.ts` describes its functions, and
+ *    `journeys/distributed-lock.ts` is a short example.
+ * 4. To have it recommended, give it a job in `recommendations/use-cases.ts`. For its `usdPerMillion`, add it to
+ *    `statistics/price.ts`.
  */
 import { relative } from "node:path";
 import { DATA_DIR, IS_PACKAGE, makeDataDir, pagePath } from "../local/command/install-location.ts";
@@ -37,7 +56,7 @@ function conclude({ run, baseline, folder, options }: LabResult): number {
   say(`run     ${relative(".", folder)}/run.json\n`);
   if (!run.verdict.valid) {
     say(
-      `The run is invalid. What to do: ${pagePath("loadtest/README.md")}, "When a run is invalid".`,
+      `The run is invalid. What to do: ${pagePath("docs/benchmarks.md")}, "When a run is invalid".`,
     );
     if (!isComplete(run))
       say(`To measure the untrustworthy sessions again: ${resumeCommand(folder)}`);

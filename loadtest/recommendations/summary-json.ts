@@ -1,7 +1,7 @@
 /**
  * @module
  * The content of `summary.json`. Other people's programs read it, so fields are only added. Changing or removing one
- * increments `version`.
+ * increments `version`. Unless a field says otherwise, `null` means not measured or not applicable.
  */
 import type { PatternId } from "../../shared/patterns.ts";
 import type { Run } from "../run-file/schema.ts";
@@ -64,6 +64,10 @@ export interface PatternSummary {
   readonly p99AtWorkMs: number | null;
   readonly answers: number;
   readonly wrongAnswers: number;
+  /**
+   * List price of a million requests of the lab's mix, without Postgres, CPU time and storage. Redis commands are counted by
+   * the local stores, or estimated from a deployment's responses.
+   */
   readonly usdPerMillion: number | null;
   /** Longest time without a write while nodes failed, from the torture command. */
   readonly longestOutageMs: number | null;

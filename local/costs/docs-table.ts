@@ -25,13 +25,13 @@ export function adviceText(measured: Measured): string {
       .reduce((sum, [, counts]) => sum + dollarsOf(counts), 0)
       .toFixed(2);
   return [
-    `1. **Take a fixed plan of Upstash** from ${usd / perMillion} million commands a month on. It does not charge for commands, and they are most of the prices below. $${usd} a month buy ${gb * 1_000} MB, ${trafficGb} GB of bandwidth and ${number(perSecond)} commands a second.`,
-    `2. **Send and receive messages in batches.** A million messages cost $${messages(true)} when 100 go at once, and $${messages(false)} one by one.`,
+    `1. **Choose a fixed Upstash plan** once you exceed ${usd / perMillion} million commands a month. Fixed plans do not charge per command, and commands account for most of the prices below. The smallest costs $${usd} a month and includes ${gb * 1_000} MB of storage, ${trafficGb} GB of bandwidth and ${number(perSecond)} commands per second.`,
+    `2. **Send and receive messages in batches.** A million messages cost $${messages(true)} in batches of 100, and $${messages(false)} one at a time.`,
   ].join("\n");
 }
 
 export function logsText(): string {
-  return `Cloudflare bills logs by size. An entry has ${LOGS.entryKb} KB on average, so a million cost $${LOG_ENTRIES_USD.toFixed(2)} beyond what is included, with ${LOGS.keptDays} days of storage. The service logs each failure (status 500 and above), and one in ${number(LOGGED_ONE_IN)} of the other requests.`;
+  return `Cloudflare bills logs by size. The average entry is ${LOGS.entryKb} KB, so a million entries retained for ${LOGS.keptDays} days cost $${LOG_ENTRIES_USD.toFixed(2)} beyond the plan's allowance. The HTTP service logs every failure (status 500 and above) and one in ${number(LOGGED_ONE_IN)} other requests.`;
 }
 
 export function costsText(measured: Measured): string {
@@ -40,17 +40,17 @@ export function costsText(measured: Measured): string {
   );
   const sources = Object.entries(SOURCES).map(([name, url]) => `[${name}](${url})`);
   return [
-    "| pattern | operation | a million cost | a day for free | the limit that is met first |",
-    "|---|---|---|---|---|",
+    "| Pattern | Operation | Redis commands | Per million | Free per day | Limited by |",
+    "|---|---|--:|--:|--:|---|",
     ...rows,
     "",
-    `Postgres costs time, not statements: it sleeps after ${NEON.sleepsAfterMinutes} minutes without one. Awake all month, the smallest compute of Neon costs $${(NEON.perHour * HOURS_A_MONTH).toFixed(0)}. The free plan is enough for ${Math.floor(NEON.freeHoursPerDay)} hours a day.`,
+    `Neon bills Postgres by compute time rather than by query, and suspends it after ${NEON.sleepsAfterMinutes} idle minutes. The smallest compute costs $${(NEON.perHour * HOURS_A_MONTH).toFixed(0)} if it runs all month. The free plan covers ${Math.floor(NEON.freeHoursPerDay)} hours a day.`,
     "",
-    `Prices of ${PRICES_OF}: ${sources.join(", ")}.`,
+    `Prices are as of ${PRICES_OF}. Sources: ${sources.join(", ")}.`,
   ].join("\n");
 }
 
-/** What a million of the pattern's cheapest and of its dearest operation cost. */
+/** The price per million of the pattern's cheapest and most expensive operations. */
 export function costRange(operations: Measured[string]): string {
   const costs = Object.values(operations)
     .map(dollarsOf)
@@ -71,5 +71,5 @@ function rowOf(pattern: string, operation: string, counts: OperationCounts): str
   }));
   const first = free.reduce((least, next) => (next.times < least.times ? next : least));
   const times = number(Math.floor(first.times));
-  return `| ${pattern} | ${operation} | $${dollarsOf(counts).toFixed(2)} | ${times} | ${first.name} |`;
+  return `| ${pattern} | ${operation} | ${number(counts.redisCommands)} | $${dollarsOf(counts).toFixed(2)} | ${times} | ${first.name} |`;
 }

@@ -93,8 +93,8 @@ async function measure(): Promise<void> {
   const { perMillionGbSeconds, gb } = OBJECT_TIME;
   const rows: Row[] = [
     ...PRICES.map(({ name, count, perMillion }): Row => [name, spent(count), perMillion / 1e6]),
-    ["object time in seconds", spent("objectMs") / 1_000, (gb * perMillionGbSeconds) / 1e6],
-    ["starts of objects", spent("objectStarts"), 0],
+    ["Durable Object seconds", spent("objectMs") / 1_000, (gb * perMillionGbSeconds) / 1e6],
+    ["Durable Object starts", spent("objectStarts"), 0],
     ["Postgres statements", spent("sqlStatements"), 0],
     ["minutes in which Postgres is awake", awakeMinutes, NEON.perHour / 60],
   ];

@@ -1,6 +1,10 @@
 /**
  * @module
  * The charts of the report. Seven show what one caller gets, with the reference figures as marks.
+ *
+ * To add a chart, add an entry to `chartsOf`: `barChart` draws a bar per pattern, and `byLoad` a line over the three tiers.
+ * Both take their numbers from `ResponseResult`. Preview it with
+ * `npx node loadtest/report.ts loadtest/results/example/run.json --out .local/report`.
  */
 
 import { costRange, dollarsOf } from "../../../local/costs/docs-table.ts";

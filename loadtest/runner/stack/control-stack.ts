@@ -1,4 +1,4 @@
-/** @module Calls the control endpoint of a local stack, which causes faults and controls processes (`local/README.md`). */
+/** @module Calls a local stack's control endpoint, which injects faults and controls processes (`docs/local-development.md`). */
 import type { StackFile } from "../../../local/stack-file.ts";
 
 export interface ControlCall {
