@@ -35,7 +35,9 @@ export interface RateLimitOptions<E extends Env> extends CallerOptions<E> {
    * 1 to 8 policies. Several must all be `gcra` or `quota`; a request then counts for all of them or for none.
    *
    * A function chooses them for each request, such as by the customer's plan. A caller's usage of a `name` is preserved
-   * when `limit` or `burst` change, and with `gcra` even when `windowMs` does.
+   * when `limit` or `burst` change, and also a `gcra`'s `windowMs` or a quota's `timeZone`. Another `algorithm` or `period`,
+   * or another `windowMs` with the remaining algorithms, has a separate count. A `gcra` refills at the old rate until the first
+   * request under the new one. A function's policies share no count with those of a list, and their `revision` has no effect.
    */
   readonly policies: InlinePolicies | ((c: Context<E>) => InlinePolicies | Promise<InlinePolicies>);
   /**
@@ -98,6 +100,7 @@ export interface RateLimiter<E extends Env> extends MiddlewareHandler<E> {
  * - Responses carry `RateLimit-Policy` and `RateLimit`. A limiter inside another one adds its policies to these lists.
  * - Put it after `cors()`, which handles browser preflight requests, and after authentication. Put it before anything
  *   that reads the body or is slow.
+ * - Create it once, outside your handlers. One that is created per request starts from zero when its limits change.
  * - It runs in Node, too. There the caller controls `CF-Connecting-IP`, so set `address`.
  *
  * @throws when an option is wrong; a function that returns a wrong `cost` or wrong `policies` makes that request a 500

@@ -42,7 +42,8 @@ interface Counter {
  * unless better-auth's `cookieCache` is on. Keys are stored as hashes, because they can have any characters.
  * Values are not hidden, and contain session tokens.
  *
- * @param values `kv.store(name)`, which needs no Redis and counts atomically; or `kv.quorum`, `kv.ring` or `kv.shards`
+ * @param values `kv.store(name)`, which needs no Redis and counts atomically; or `kv.quorum`, `kv.ring` or `kv.shards`,
+ * whose counts for better-auth's rate limiter have to retry under a burst from one address
  */
 export function secondaryStorage(values: Storage, clock: Clock = PLATFORM.clock): SecondaryStorage {
   const nameOf = (key: string) => `better-auth:${shortHash(key)}`;

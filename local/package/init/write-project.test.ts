@@ -28,6 +28,12 @@ function machine(files: Readonly<Record<string, string>> = {}, source = GIT) {
 }
 
 describe("a new project", () => {
+  it("has the test that docs/recipes.md shows", async ({ expect }) => {
+    const { init, read } = machine();
+    init();
+    await expect(read("app/test/worker.test.ts")).toMatchFileSnapshot("worker.test.snap");
+  });
+
   it("depends on the git address that the package came from, and on little else", ({ expect }) => {
     const { init, manifest } = machine();
     expect(init().isComplete).toBe(true);

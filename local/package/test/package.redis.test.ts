@@ -1,4 +1,4 @@
-import { readFile, writeFile } from "node:fs/promises";
+import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { convertV4MiniflareOptions, Miniflare } from "miniflare";
@@ -9,15 +9,6 @@ import { expectLinesWork, programsOf } from "../../testing/readme-examples.ts";
 import { startTestRedis, type TestRedis } from "../../testing/stores.ts";
 import { type InstalledPackage, installPackage } from "./installed-package.ts";
 import { machinePathsIn } from "./machine-paths.ts";
-
-/** What the first example of a pattern's page takes for granted. */
-const KV = 'import type { Kv } from "edge-kv-patterns"; declare const kv: Kv;\n';
-const PAGES = [
-  "README.md",
-  ...PATTERNS.map(({ id }) => `functions/${id}/README.md`),
-  "docs/your-worker.md",
-  "docs/service.md",
-];
 
 /** Declared, and not bound. */
 const OBJECTS = [
@@ -41,20 +32,6 @@ afterAll(async () => {
   await Promise.all(workers.map((worker) => worker.dispose()));
   await installed?.remove();
 });
-
-/** Puts the TypeScript examples of our pages beside the package, each in a file of its own. */
-async function writeExamples(folder: string): Promise<number> {
-  let examples = 0;
-  for (const page of PAGES) {
-    for (const [index, code] of (await programsOf(page)).entries()) {
-      const isWhole = code.startsWith("import ");
-      if (!isWhole && index > 0) continue;
-      examples += 1;
-      await writeFile(join(folder, `example-${examples}.ts`), isWhole ? code : KV + code);
-    }
-  }
-  return examples;
-}
 
 /** Starts a Worker and returns its address. */
 async function start(
@@ -86,10 +63,7 @@ async function start(
 }
 
 describe("the installed package", () => {
-  it("has types that any project can check, and so have the examples of its pages", async ({
-    expect,
-  }) => {
-    expect(await writeExamples(installed.folder)).toBeGreaterThanOrEqual(PAGES.length);
+  it("has types that any project can check", async ({ expect }) => {
     expect(await installed.typeFaults("bundler")).toBe("");
     expect(await installed.typeFaults("nodenext")).toBe("");
   });
@@ -333,7 +307,40 @@ describe("the README's example", () => {
   });
 });
 
-describe("the budget on the limiter's page, without any secret", () => {
+/** The example of docs/recipes.md that contains `text`. */
+async function recipeWith(text: string): Promise<string> {
+  const recipes = await programsOf("docs/recipes.md");
+  return recipes.find((code) => code.includes(text)) ?? "";
+}
+
+describe("the recipe for a cron job, without any secret", () => {
+  /** `GET /<ms>` is a trigger, and returns all runs so far. The run for minute 2 fails. */
+  const APP = `const runs = [];
+    async function sendDigest({ since, until }) {
+      runs.push([since / 60_000, until / 60_000].join("-"));
+      await scheduler.wait(20);
+      if (until === 120_000) throw new Error("the job fails");
+    }
+    const app = {
+      async fetch(request, env) {
+        const scheduledTime = Number(new URL(request.url).pathname.slice(1));
+        await this.scheduled({ scheduledTime }, env).catch(({ message }) => runs.push(message));
+        return Response.json(runs);
+      },
+    };`;
+
+  it("runs once for duplicate triggers, and catches up after a failure", async ({ expect }) => {
+    const code = `// @ts-nocheck\n${APP}\n${await recipeWith("async scheduled(")}`;
+    await writeFile(join(installed.folder, "cron.ts"), code);
+    const origin = await start("cron.ts", {}, ["LockServer", "SstableStore"]);
+    const trigger = async (ms: number) => await (await fetch(`${origin}/${ms}`)).json();
+    await Promise.all([60_000, 60_000, 61_000].map(trigger));
+    for (const ms of [60_000, 120_000, 180_000]) await trigger(ms);
+    expect(await trigger(120_000)).toEqual(["0-1", "1-2", "the job fails", "1-3"]);
+  });
+});
+
+describe("the recipe for a token budget, without any secret", () => {
   /** Says each word of the prompt, for 1,000 tokens. It fails at `fail`, and at `more` it never ends. */
   const MODEL = `async function* askModel(prompt: string, _: number) {
     for (const text of prompt.split(" ")) {
@@ -346,12 +353,8 @@ describe("the budget on the limiter's page, without any secret", () => {
   it("is charged what was streamed, also when the model fails or the caller hangs up", async ({
     expect,
   }) => {
-    const page = await readFile(
-      join(import.meta.dirname, "../../../functions/rate-limiting/README.md"),
-      "utf8",
-    );
-    const example = page.split(/^```.*$/m).find((code) => code.includes(".reserve(")) ?? "";
-    const withModel = replaceOrThrow(example, /^declare function askModel.*$/m, MODEL);
+    const user = 'const authenticate = () => ({ id: "ann" });';
+    const withModel = [MODEL, user, await recipeWith(".reserve(")].join("\n");
     // A day may end during the test.
     const never = 'algorithm: "gcra", limit: 1, burst: 10_000, windowMs: 86_400_000';
     const code = replaceOrThrow(

@@ -18,6 +18,9 @@ export interface RateLimitingApi {
    *
    * `usage`, `limited` and `reset` also cover what the middleware has counted under this policy.
    *
+   * With `onError: "open"`, the default deadline of `check`, `reserve` and `settle` is 1 s plus about three round trips. A
+   * settlement that fails then logs a warning and returns `settled: 0` instead of throwing.
+   *
    * @example
    * const api = kv.limiter({ name: "api", algorithm: "gcra", limit: PER_MINUTE[user.plan], windowMs: 60_000 });
    */
@@ -25,6 +28,10 @@ export interface RateLimitingApi {
   /**
    * Returns the rate limit of a stored policy, which operators can change without a deployment. With a `definition`, the policy
    * is created on first use, and replaced when `revision` is higher than the stored one.
+   *
+   * A stored policy cannot change its algorithm, a quota's period or time zone, the window of any algorithm but `gcra`, or the
+   * burst of a `token-bucket`: that throws `policy_differs`. While the store is unavailable, an isolate uses the policy that it
+   * last saw for ten minutes, and then throws, unless `definition` has `onError: "open"`.
    */
   rateLimit(policy: string, definition?: RateLimitDefinition, options?: LimitOptions): RateLimit;
 }
@@ -49,7 +56,8 @@ export interface RateLimit<Key = string, ListedKey = string> {
    */
   check(key: Key, options?: CheckOptions): Promise<RateLimitResult>;
   /**
-   * Reserves `cost` units of a `gcra` or `quota` until you settle the reservation or it expires.
+   * Reserves `cost` units of a `gcra` or `quota` until you settle the reservation or it expires. Until then they count as
+   * used. Throws `not_reservable` for other algorithms, and `cost_too_high` above a quota's `limit` or a `gcra`'s `burst`.
    *
    * @example
    * const { allowed, reservation } = await budget.reserve(user.id, maxTokens);
@@ -59,18 +67,29 @@ export interface RateLimit<Key = string, ListedKey = string> {
   /**
    * Records actual usage. With a `reservation`, `units` is the total that was used. Without one, a positive amount charges
    * more and a negative one refunds.
+   *
+   * The total is charged even if it exceeds the reservation, or the reservation has expired or was ended by `reset`. Retries
+   * within 24 hours return the first result. To charge a long response while it streams, settle each part without
+   * `reservation`, and finally the rest with it.
    */
   settle(key: Key, units: number, options?: SettleOptions): Promise<SettleResult>;
   /** Returns what a check of cost 1 would return, without counting one. */
   usage(key: Key, options?: CallOptions): Promise<RateLimitResult>;
   /**
-   * Lists the keys that have nothing left. It scans the store.
+   * Lists the keys that have nothing left, in the form that `reset` takes. Checks maintain no such list, so it scans the whole
+   * store: up to two round trips per 1,000 keys or per Durable Object, and at most 30 Redis requests per page. On the Workers Free
+   * plan, read one page per invocation.
+   *
+   * With per-plan limits, list with the smallest plan. For `gcra` and `quota`, keys whose own plan still has room are left out.
    *
    * @example
    * for await (const { key, retryAfterMs } of api.limited()) console.log(key, retryAfterMs);
    */
   limited(options?: PageOptions): Pages<LimitedPage<ListedKey>, LimitedKey<ListedKey>>;
-  /** Gives a key its full allowance back. */
+  /**
+   * Gives a key its full allowance back. Other isolates may go on rejecting it for up to a second. If two middleware lists use
+   * this policy's name, it can clear both.
+   */
   reset(key: Key, options?: CallOptions): Promise<void>;
 }
 

@@ -26,7 +26,8 @@ export interface PageScope {
 }
 
 const ORIGIN = "https://app.example";
-const TICK = { cron: "*/5 * * * *", scheduledTime: Math.floor(Date.now() / 300_000) * 300_000 };
+/** A fixed time, because `Date.now()` is 0 while a Worker starts. */
+const TICK = { cron: "*/5 * * * *", scheduledTime: Date.UTC(2026, 0, 1) };
 
 /** The arguments of each `console.log`, also from Durable Objects in this isolate. */
 let logged: unknown[][] = [];
