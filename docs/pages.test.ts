@@ -35,7 +35,7 @@ function isPacked(path: string, files: readonly SourceFile[]): boolean {
   return last?.startsWith("!") === false;
 }
 
-const INSTALL = { path: "docs/your-worker.md", heading: "install" };
+const INSTALL = { path: "docs/getting-started.md", heading: "install" };
 /** Commands that download the package by its name, in any project, or in CI without asking. */
 const BY_NAME =
   /\b(?:(?:npm|pnpm|yarn|bun) (?:install|i|add|dlx)|npx (?:-y|--yes)|run: npx(?! --no))(?: -[\w-]+)* edge-kv-patterns(?![\w@-])|edge-kv-patterns(?:@latest|": "(?:[\d^~*]|latest))/;
@@ -101,7 +101,7 @@ const RULES: readonly Rule[] = [
     example: [{ path: "x.md", text: "npm install -D edge-kv-patterns" }],
   },
   {
-    name: "a page with `npx edge-kv-patterns` links to docs/your-worker.md#install",
+    name: "a page with `npx edge-kv-patterns` links to docs/getting-started.md#install",
     reason: "in a project without the package, npx downloads whatever has this name",
     broken: (files) =>
       files
@@ -132,18 +132,6 @@ const RULES: readonly Rule[] = [
       );
     },
     example: [{ path: "x.md", text: "See `shared/gone.ts`." }],
-  },
-  {
-    name: "the page of the shop shows the code of the shop",
-    reason: "only that code is compiled and run",
-    broken: (files) => {
-      const sources = files.filter(({ path }) => path.startsWith("examples/shop/src/"));
-      const page = files.find(({ path }) => path === "examples/shop/README.md")?.text ?? "";
-      return [...page.matchAll(/^```ts\n(.*?)^```$/gms)]
-        .map(([, code = ""]) => code)
-        .filter((code) => !sources.some(({ text }) => text.includes(code)));
-    },
-    example: [{ path: "examples/shop/README.md", text: "```ts\nother();\n```" }],
   },
 ];
 

@@ -1,28 +1,39 @@
 /**
  * @module
- * Generates `llms.txt`: the library on one page. The types come from the library's source, and the examples from
- * `docs/client.md`, where a test runs them.
+ * Generates `llms.txt`: the library on one page. The types come from the library's source, the rules from
+ * `docs/concepts.md`, and the examples from the patterns' pages, where a test runs them.
  */
 import { readFileSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
+import type { PATTERNS } from "../../shared/patterns.ts";
 import { ROOT } from "../command/install-location.ts";
 
-/** The sections of `docs/client.md`, each with the files in `shared/client` that declare its types. */
-const SECTIONS: Readonly<Record<string, readonly string[]>> = {
-  Scores: ["patterns/leaderboard.ts"],
-  Limits: ["patterns/rate-limiting.ts"],
-  Locks: ["patterns/distributed-lock.ts", "with-lock.ts"],
-  Messages: ["patterns/line-streams.ts", "consumer/consume.ts"],
-  "Read through the cache": ["patterns/cache-aside.ts", "cache/cached.ts"],
-  Keys: [
-    "patterns/bloom-sstable.ts",
+/** Each pattern, with the files in `shared/client` that declare its types. */
+const TYPE_FILES: Readonly<Record<(typeof PATTERNS)[number]["id"], readonly string[]>> = {
+  "rate-limiting": ["patterns/rate-limiting.ts"],
+  "distributed-lock": ["patterns/distributed-lock.ts", "with-lock.ts"],
+  "session-store": ["patterns/session-store.ts"],
+  "line-streams": ["patterns/line-streams.ts", "consumer/consume.ts"],
+  leaderboard: ["patterns/leaderboard.ts"],
+  "cache-aside": ["patterns/cache-aside.ts", "cache/cached.ts"],
+  "coordinator-ring": [
     "patterns/replicated-keys.ts",
     "patterns/key-value.ts",
     "patterns/many-keys.ts",
     "patterns/watch.ts",
   ],
-  Sessions: ["patterns/session-store.ts"],
+  "quorum-consistency": [],
+  "sharding-replica": [],
+  "bloom-sstable": ["patterns/bloom-sstable.ts"],
 };
+
+const CONCEPTS = "docs/concepts.md";
+const CONCEPT_SECTIONS = [
+  "Which store a pattern needs",
+  "Errors",
+  "Retries and outcomes",
+  "Definitions",
+];
 
 const COMMON_FILES = [
   "patterns/create-kv.ts",
@@ -33,69 +44,73 @@ const COMMON_FILES = [
 
 export function llmsText(): string {
   const read = (path: string) => readFileSync(join(ROOT, path), "utf8");
-  const page = read("docs/client.md");
   const exported = new Set(read("shared/client/patterns/public-exports.ts").match(/\w+/g));
   const types = (files: readonly string[]) => {
+    if (files.length === 0) return "Its methods are declared under coordinator-ring.";
     const source = files.map((file) => read(`shared/client/${file}`)).join("\n");
     return `\`\`\`ts\n${publicTypes(source, exported)}\n\`\`\``;
   };
-  const sections = Object.entries(SECTIONS).map(([title, files]) => {
-    const example = found(/^```ts\n.*?^```$/ms.exec(sectionOf(page, title)), `example in ${title}`);
-    return `## ${title}\n\n${example}\n\n${types(files)}`;
+  const patterns = Object.entries(TYPE_FILES).map(([id, files]) => {
+    const path = `functions/${id}/README.md`;
+    const example = found(/^```ts\n.*?^```$/ms.exec(read(path)), `example in ${path}`);
+    return `## [${id}](${path})\n\n${example}\n\n${types(files)}`;
   });
+  const concepts = CONCEPT_SECTIONS.map((title) => sectionOf(read(CONCEPTS), title));
   return `# edge-kv-patterns
 
-> Locks, rate limits, sessions, queues, leaderboards, caches and replicated keys for Cloudflare Workers, on Durable Objects, Upstash Redis and Neon Postgres. The package is on no registry, where its name could be a stranger's: install it from its git address or a tarball, never by its name. Only in a project that has it, \`npx edge-kv-patterns init\` writes a Worker, and \`npx edge-kv-patterns start\` runs all of it offline.
+> Locks, rate limits, sessions, queues, leaderboards, caches and replicated keys for Cloudflare Workers, on Durable Objects, Upstash Redis and Neon Postgres. The package is on no registry, where its name could be a stranger's: install it from its git address or a tarball, never by its name. Only in a project that has it, \`npx edge-kv-patterns init\` writes a Worker, and \`npx edge-kv-patterns dev\` runs it offline.
 
-${sectionOf(page, "Set up")}
+In a Worker, \`kv\` is \`patterns(env)\`, imported from \`edge-kv-patterns\`. In Hono, pass \`c.env\`. Elsewhere, it is \`createClient({ url, key })\` from \`edge-kv-patterns/client\`. The types below are abridged: the package's declaration files have all of them, with their full documentation.
 
 ${types(COMMON_FILES)}
 
-${sections.join("\n\n")}
+${linkedFromRoot(concepts.join("\n\n"), CONCEPTS)}
 
-## Computed names, times and lists
-
-${sectionOf(page, "Computed names, times and lists")}
-
-## Errors
-
-${sectionOf(page, "Errors")}
-
-## Definitions
-
-${sectionOf(page, "Definitions")}
+${patterns.join("\n\n")}
 
 ## More
 
-The package has these pages. A running service describes its HTTP API at \`/openapi.json\`.
+The package includes these pages. A running service describes its HTTP API at \`/openapi.json\`.
 
-- [The shop](../examples/shop/README.md): a whole shop, with tests and the way to production
-- [docs/your-worker.md](docs/your-worker.md): secrets, Durable Objects, and the middlewares \`rateLimit\` and \`session\` for Hono
-- [docs/client.md](docs/client.md): the library reference
-- [line-streams](../functions/line-streams/README.md#consume-in-your-worker): \`consumers\` calls functions of your Worker with messages
-`.replace(/\]\((?!docs\/)([\w./-]+\.md)/g, (_, path) => `](${join("docs", path)}`);
+- [Getting started](docs/getting-started.md): installation, secrets and Durable Objects
+- [Concepts](${CONCEPTS}): failures, batching, tenants, names and lists
+- [Recipes](docs/recipes.md): logins, plans, cron jobs, frameworks and tests
+- [The shop](examples/shop/README.md): a complete app
+`;
 }
 
+/** The heading and the prose, without the examples and the comments that test them. */
 function sectionOf(page: string, title: string): string {
-  const section = new RegExp(`(?<=^## ${title}\\n).*?(?=^## )`, "ms").exec(page);
-  return found(section, `section ${title}`).trim();
+  const section = new RegExp(`^## ${title}\\n.*?(?=^## )`, "ms").exec(page);
+  return found(section, `section ${title}`)
+    .replace(/:\n\n```ts\n.*?\n```(?:\n<!-- [^\n]* -->)*/gs, ".")
+    .trim();
+}
+
+function linkedFromRoot(text: string, path: string): string {
+  return text.replace(/\]\(([\w./-]+\.md)/g, (_, target) => `](${join(dirname(path), target)}`);
 }
 
 /** An exported interface or type alias. Each of its lines but the first is indented, or closes it. */
 const DECLARATION = /^export (?:interface|type) (\w+).*(?:\n[ }>].*)*/gm;
 
+/** Older aliases, and reports that an app rarely reads. Leaving them out keeps the page short. */
+const SECONDARY_TYPE = /Wish$|Stats$|^Limited|^SessionUser/;
+
 /** The exported types and each pattern's part of `Kv`, without examples and without what only the compiler needs. */
 function publicTypes(source: string, exported: ReadonlySet<string>): string {
   return Array.from(source.matchAll(DECLARATION))
     .filter(([, name = ""]) => exported.has(name) || name.endsWith("Api"))
+    .filter(([, name = ""]) => !SECONDARY_TYPE.test(name))
     .map(([declaration]) => declaration)
     .join("\n")
-    .replace(/\/\*\*\n.*?\*\//gs, (docstring) => `/** ${summaryOf(docstring)} */`)
+    .replace(/\/\*\*.*?\*\//gs, (docstring) => `// ${summaryOf(docstring)}`)
     .replace(/^export |readonly (?=\w+\??:)| \| undefined/gm, "");
 }
 
+/** The first paragraph, on one line. */
 function summaryOf(docstring: string): string {
-  const [text = ""] = docstring.slice("/**".length, -"*/".length).split("@example");
+  const [text = ""] = docstring.slice("/**".length, -"*/".length).split(/\n *\*\n|@example/);
   return text
     .replace(/\n *\*?/g, " ")
     .replace(/ +/g, " ")

@@ -1,6 +1,5 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { readFile } from "node:fs/promises";
 import { text } from "node:stream/consumers";
 import { afterAll, beforeAll, describe, inject, it } from "vitest";
 import {
@@ -8,9 +7,9 @@ import {
   type WorkerProcesses,
 } from "../../../local/testing/worker-processes.ts";
 import { createClient, type Message } from "../index.ts";
+import { CLIENT_TOUR } from "./client-tour.ts";
 
 const CLIENT = new URL("../index.ts", import.meta.url).href;
-const PAGE = new URL("../../../docs/client.md", import.meta.url);
 /** A process that hangs is killed. */
 const ENDS_WITHIN_MS = 50_000;
 
@@ -33,11 +32,9 @@ function start(source: string) {
 }
 
 describe("a program with the client", () => {
-  it("prints what the page of the client says", async ({ expect }) => {
-    const page = await readFile(PAGE, "utf8");
-    const blocks = [...page.matchAll(/^```ts\n(.*?)^```$/gms)].map(([, code]) => code);
-    const said = [...blocks.join("").matchAll(/console\.log\(.*\); \/\/ (.*)$/gm)];
-    const child = start(blocks.join("\n"));
+  it("prints what its comments say", async ({ expect }) => {
+    const said = [...CLIENT_TOUR.matchAll(/console\.log\(.*\); \/\/ (.*)$/gm)];
+    const child = start(CLIENT_TOUR);
     const [[code], printed, errors] = await Promise.all([
       once(child, "close"),
       text(child.stdout),
