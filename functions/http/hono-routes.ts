@@ -162,6 +162,6 @@ function refusalOf({ faults }: Config): SettingFault | string {
   return (
     faults.instance ??
     faults.apiKeys ??
-    "API_KEYS is invalid. Set it to a JSON list of API keys, as docs/deploying.md describes."
+    "API_KEYS is invalid. Set it to a JSON list of API keys, as docs/production.md describes."
   );
 }

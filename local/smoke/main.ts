@@ -57,8 +57,16 @@ const { options } = readCommandLine({
     data: { kind: "text", value: "DIR", help: `as for ${commandText("start")}` },
   },
   more: `Each pattern writes and reads ${ROUNDS} times, and the fastest time counts. Then checks run its Lua scripts and verify the results.
-All names start with ${NAME}. Test data is deleted at the end.
+The first write is shown separately: it includes creating Durable Objects and waking databases.
+A pattern is skipped if its database is not configured, unless --pattern names it. A malformed secret is a failure.
+The scripts for background cleanup, failed nodes and shard migrations are not checked.
+
+All names start with ${NAME}. Test data is deleted at the end, except for an empty store and lock space.
 Boards and topics remain unless the key has the admin scope. The output contains no keys or addresses.
+
+--redis tests what Upstash does not document: its Lua dialect, the format of scores and errors, stale reads, and the
+limit on pending entries. Differences from Redis are listed, and do not affect the exit code. It does not test the
+limits on script time, memory or commands per second.
 
 Exit code: 0 all patterns work, ${EXIT.failed} a pattern failed, ${EXIT.usage} invalid arguments.`,
 });

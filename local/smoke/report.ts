@@ -110,7 +110,7 @@ function distances(outcomes: readonly Outcome[]): readonly string[] {
         ]
       : []),
   ];
-  const more = `More: ${pagePath("docs/deploying.md")}, "Near the databases".`;
+  const more = `More: ${pagePath("docs/production.md")}, "Placement".`;
   return [
     ["A round trip from the Worker to", ...rows].join("\n"),
     ...(advice.length === 0 ? [] : [[...advice, more].join("\n")]),

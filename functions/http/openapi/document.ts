@@ -19,7 +19,11 @@ const DESCRIPTION = `Ten key-value design patterns over HTTP.
 Send your API key with each call: \`Authorization: Bearer <key>\`. Fields that end with \`Ms\` are durations in milliseconds.
 Fields that end with \`At\` are times in milliseconds since 1970 UTC. Unknown request fields are rejected. Every error is a
 problem document (RFC 9457) with a stable \`code\`. For a failed write, its \`outcome\` says whether the write took effect.
-Bodies may be compressed: \`Content-Encoding: gzip\` or \`deflate\`.`;
+Bodies may be compressed: \`Content-Encoding: gzip\` or \`deflate\`.
+
+A stored value is returned with its own \`Content-Type\` and a sandboxing \`Content-Security-Policy\`. Browsers display plain
+text, JSON and raster images, and download everything else, including HTML, SVG and PDF. Loading a value as a script or
+worker is rejected with 400 \`bad_header\`. \`fetch\` and \`<img>\` work as usual.`;
 
 /** Raw bytes have no schema in OpenAPI 3.1 ("Considerations for Binary Data"). Text is what a person can type. */
 const ANY_BYTES = {

@@ -171,7 +171,7 @@ export const REMOVE_SHARD = {
 
 export const GET_MIGRATION = {
   operation: "sharding-replica.get-migration",
-  summary: "Show the progress of a migration",
+  summary: "Show the progress of one of the last 100 migrations",
   scope: "operator:read",
   mutates: false,
   params: MigrationParams,

@@ -101,7 +101,10 @@ export const MigrationReply = z.object({
     "done",
     "rolling_back",
     "rolled_back",
-  ]),
+  ]).meta({
+    description:
+      "`dual`: the new owners delete old copies of the slots and prepare to receive records. `copying`: records are copied while clients write. `verifying`: both copies are compared. `switching`: slots change owner, 16 at a time. Up to here the migration can be rolled back; later, start one in the other direction. `cleaning`: the old copies are deleted. `rolling_back`, `rolled_back`: the slots are moving back, or all of them are back",
+  }),
   movedSlots: z.int(),
   totalSlots: z.int(),
   copiedKeys: z.int(),

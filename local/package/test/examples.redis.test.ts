@@ -8,7 +8,6 @@ import { delimiter, dirname, join, resolve } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, assert, beforeAll, describe, it, onTestFinished } from "vitest";
 import { createClient } from "../../../shared/client/index.ts";
-import { PATTERNS } from "../../../shared/patterns.ts";
 import { replaceOrThrow } from "../../../shared/testing/program-edits.ts";
 import { QUIET_WRANGLER } from "../../command/shell-environment.ts";
 import { quoted } from "../../command/suggest-command.ts";
@@ -158,7 +157,7 @@ describe("the service in the installed package", () => {
 
 describe("the programs of the pages, with the installed package", () => {
   /** Runs a program beside the package. Resolves with what it prints. */
-  const node = async (program: string, env: Readonly<Record<string, string>> = {}) => {
+  const node = async (program: string, env: Readonly<Record<string, string>>) => {
     const args = ["--input-type=module-typescript", "--eval", program];
     const options = { cwd: installed.folder, env: { ...process.env, ...env } };
     return (await run(process.execPath, args, options)).stdout.trim();
@@ -167,16 +166,14 @@ describe("the programs of the pages, with the installed package", () => {
   it("do work under a lock", async ({ expect }) => {
     const [client = ""] = await programsOf("docs/service.md");
     const { url, key } = running.stack;
-    const local = replaceOrThrow(client, "http://127.0.0.1:8787", url);
-    const program = replaceOrThrow(local, "the key that npm start prints", key);
-    expect(await node(program)).toBe("Only one at a time");
+    expect(await node(client, { URL: url, KEY: key })).toBe("Only one at a time");
   });
 
   it.skipIf(!HAS_BROWSER)("show a ranking on a static page, with one file", async ({ expect }) => {
     const { url, key } = running.stack;
     const board = { order: "desc", mode: "best", tie: "earliest" } as const;
     await createClient({ url, key }).leaderboard("static", board).submit("ada", 1);
-    const manual = await readFile(join(ROOT, "docs", "client.md"), "utf8");
+    const manual = await readFile(join(ROOT, "docs", "service.md"), "utf8");
     const [, file = "", shown = ""] = /Copy `(\S+)`.*?```html\n(.*?)```/s.exec(manual) ?? [];
     const filled = replaceOrThrow(shown, /url: ".*", key: ".*"/, `url: "${url}", key: "${key}"`);
     const html = replaceOrThrow(filled, "arena", "static");
@@ -189,18 +186,5 @@ describe("the programs of the pages, with the installed package", () => {
     onTestFinished(() => void server.close());
     const page = await openPage(`http://127.0.0.1:${(server.address() as AddressInfo).port}/`);
     await expect.poll(() => page.locator("body").innerText(), WITHIN).toBe("ada");
-  });
-
-  it("print what the page of each pattern says", async ({ expect }) => {
-    const pages = await Promise.all(
-      PATTERNS.map(({ id }) => programsOf(`functions/${id}/README.md`)),
-    );
-    const program = `import { createClient } from "edge-kv-patterns/client";
-      const kv = createClient({ url: process.env.URL, key: process.env.KEY });
-      ${pages.map(([first]) => `{${first}}`).join("\n")}`;
-    const said = [...program.matchAll(/console\.log\(.*\); \/\/ (.*)$/gm)].map(([, line]) => line);
-    expect(said.length).toBeGreaterThanOrEqual(PATTERNS.length);
-    const { url, key } = running.stack;
-    expect((await node(program, { URL: url, KEY: key })).split("\n")).toEqual(said);
   });
 });

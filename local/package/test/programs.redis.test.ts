@@ -1,11 +1,11 @@
 import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { once } from "node:events";
-import { readFile, writeFile } from "node:fs/promises";
+import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { convertV4MiniflareOptions, Miniflare } from "miniflare";
 import { afterAll, beforeAll, describe, inject, it, onTestFinished } from "vitest";
-import { replaceOrThrow } from "../../../shared/testing/program-edits.ts";
+import { programsOf } from "../../testing/readme-examples.ts";
 import { type InstalledPackage, installPackage } from "./installed-package.ts";
 
 const ROOT = join(import.meta.dirname, "../../..");
@@ -18,14 +18,7 @@ beforeAll(async () => {
 });
 afterAll(() => installed?.remove());
 
-/** The example of this language that imports line-streams or uses its messages. */
-async function exampleOf(language: "ts" | "js"): Promise<string> {
-  const page = await readFile(join(ROOT, "docs/your-worker.md"), "utf8");
-  const examples = page.matchAll(new RegExp(`^\`\`\`${language}\\n(.*?)^\`\`\`$`, "gms"));
-  return [...examples].map(([, code = ""]) => code).find((code) => code.includes("orders")) ?? "";
-}
-
-/** A new key as the page of operations makes it: what the Worker gets, and what a program gets. */
+/** A new key from `make-secret`: what the Worker gets, and what a program gets. */
 async function newKey() {
   const command = join(ROOT, "local", "make-secret.ts");
   const made = await promisify(execFile)(process.execPath, [command, "API_KEYS"]);
@@ -62,14 +55,15 @@ async function stopped(child: ChildProcess): Promise<void> {
   if (child.exitCode === null && child.signalCode === null) await once(child, "exit");
 }
 
-describe("the programs of the page for Workers", () => {
+describe("the Worker with mounted routes and the Node program of docs/service.md", () => {
   it("meet: what the Worker sends, the Node program receives", async ({ expect }) => {
     const { API_KEYS, key } = await newKey();
-    const url = await startWorker(await exampleOf("ts"), API_KEYS);
-    const program = replaceOrThrow(await exampleOf("js"), "https://shop.example.com", url);
-    const child = spawn(process.execPath, ["--input-type=module", "--eval", program], {
+    const examples = await programsOf("docs/service.md");
+    const [worker = "", consumer = ""] = examples.filter((code) => code.includes("purchases"));
+    const url = await startWorker(worker, API_KEYS);
+    const child = spawn(process.execPath, ["--input-type=module", "--eval", consumer], {
       cwd: installed.folder,
-      env: { ...process.env, KEY: key },
+      env: { ...process.env, URL: url, KEY: key },
     });
     onTestFinished(() => stopped(child));
     let said = "";
@@ -77,7 +71,7 @@ describe("the programs of the page for Workers", () => {
       stream.on("data", (text: Buffer) => {
         said += text;
       });
-    const ordered = await fetch(`${url}/orders`, { method: "POST", body: '{"book":"Dune"}' });
+    const ordered = await fetch(`${url}/purchases`, { method: "POST", body: '{"book":"Dune"}' });
     expect([ordered.status, await ordered.text()]).toEqual([200, "ordered"]);
     await expect.poll(() => said, WITHIN).toBe("mailing { book: 'Dune' }\n");
   });

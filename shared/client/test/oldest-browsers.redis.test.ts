@@ -8,7 +8,7 @@ import {
 } from "../../../local/testing/worker-processes.ts";
 import type * as Module from "../index.ts";
 
-/** As docs/client.md says. `lib` in tsconfig.json has no later edition of JavaScript than they know. */
+/** As docs/service.md says. `lib` in tsconfig.json has no later edition of JavaScript than they know. */
 const OLDEST = ["safari15.4", "ios15.4", "chrome100", "edge100", "firefox100", "node20"];
 
 let workers: WorkerProcesses;
