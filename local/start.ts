@@ -82,7 +82,11 @@ async function startStack(): Promise<void> {
       usage: USAGE,
       summary: "Runs the Worker, Redis and Postgres on this machine until Ctrl-C.",
       options: OPTIONS,
-      more: "Set LOCAL_POSTGRES_URL=postgres://… to use your own Postgres server instead of the built-in one.",
+      more: `Set LOCAL_POSTGRES_URL=postgres://… to use your own Postgres server instead of the built-in one. Its data is never wiped.
+To start empty, stop the stack and delete redis/, postgres/ and worker/ in the data folder. For new keys, delete secrets.json.
+A process that dies is restarted with its data. The printed PAGE_KEY can only read leaderboards, so a web page may contain it.
+--dev-vars leaves your own lines alone, and they take precedence. While a .dev.vars exists, Wrangler ignores .env.
+With --host, the console's static pages, the latest lab report and the patterns' pages can be read without a key.`,
     },
     argv,
   );

@@ -1,4 +1,17 @@
-/** @module The console: the page at `/`. */
+/**
+ * @module
+ * The console: the page at `/`. It uses Preact with signals, is built by esbuild (`local/console/`) and is served as static
+ * files. `viewer.tsx` is a second entry, with only the data views.
+ *
+ * | Folder | Contents |
+ * |---|---|
+ * | `app/` | Sign-in, home page, tour, and the page around a panel |
+ * | `panels/<pattern>/` | One pattern's card, demo and data view: see `app/panels.ts` |
+ * | `view/` | The components of panels |
+ * | `demo-runtime/` | The throttled client, loops, claims and the request log |
+ * | `docs/` | The API reference at `/docs` (Swagger UI) |
+ * | `stack/` | Fault injection, which is left out of a deployment |
+ */
 import { render } from "preact";
 import { useEffect, useMemo, useRef } from "preact/hooks";
 import { PATTERNS } from "../../shared/patterns.ts";

@@ -74,7 +74,11 @@ const { options, passedOn } = readCommandLine(
       },
     },
     passedOn: `form the command to run, or are options for wrangler dev: ${withArguments(USAGE, "-- vite")}`,
-    more: "The variables are added to your .dev.vars while it runs. Your own lines stay, and take precedence.",
+    more: `The variables are added to your .dev.vars while it runs. Your own lines stay, and take precedence. If you set API_KEYS,
+the local keys go into API_KEYS_2. With --env, --env-file or .env files, the variables go into the file that Wrangler reads.
+If your configuration has secrets.required, dev names the variables to declare there.
+The command's output is piped, so Wrangler's hotkeys are off. On Linux, stopping also ends every process that it has started.
+Exit code: 0 after a signal, otherwise the command's.`,
   },
   // Some package managers remove the first `--`.
   argv[0]?.startsWith("-") ? argv : ["--", ...argv],

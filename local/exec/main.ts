@@ -38,7 +38,13 @@ const { options, passedOn } = readCommandLine(
       },
     },
     passedOn: `form the command to run: ${EXAMPLE}`,
-    more: `The command gets URL and KEY for the client, and the variables for a Worker of your own: ${pagePath("local/README.md")}`,
+    more: `The command gets URL and KEY for the client, and the variables for your own Worker: see "Tests" in ${pagePath("docs/local-development.md")}.
+It runs with your Node, environment and stdin, but cannot open /dev/tty, as sudo does. exec itself prints only to stderr.
+Ctrl-C and SIGTERM go to the command and its children, which are killed after 5 s. A child that leaves the process group is
+found only on Linux, and not after kill -9 of every process of exec.
+With a running stack, Redis keys that your code writes without INSTANCE are shared with it. --host implies --own-stack.
+With LOCAL_POSTGRES_URL, all runs share that database.
+Exit code: the command's, 128 + n after signal n, 127 if there is no such command.`,
   },
   // Some package managers take the first `--` away.
   argv[0]?.startsWith("-") ? argv : ["--", ...argv],
@@ -99,5 +105,5 @@ async function exec(program: string): Promise<number> {
 }
 
 function devVarsNotice(): string {
-  return `Wrangler prefers .dev.vars to this run's variables, so tests may write to the databases in that file. See "Tests" in ${pagePath("local/README.md")}.`;
+  return `Wrangler prefers .dev.vars to this run's variables, so tests may write to the databases in that file. See "Tests" in ${pagePath("docs/local-development.md")}.`;
 }

@@ -2,6 +2,9 @@
  * @module
  * The faults that can be injected between a client and a store. redis-http and neon-http ask a `FaultEngine` what to do
  * with each request; the control endpoint adds and removes faults.
+ *
+ * An `error` can imitate an exhausted plan: status 400 with "ERR max requests limit exceeded" for Redis, or 402 with "Your project
+ * has exceeded the compute time quota" for Postgres.
  */
 
 /**

@@ -24,6 +24,24 @@ interface Settings {
   readonly password: string | null;
 }
 
+const DETAILS = `Your own server (--postgres) is served over HTTP only, as one database, and every session gets Neon's time zone and locale.
+Neon's roles and its database neondb exist in the built-in Postgres, with the same password. Its log is postgres.log in the
+data folder. On Node 20, Pool and Client need the ws package as neonConfig.webSocketConstructor.
+
+Errors over HTTP:
+  400  Postgres rejected the query, or it ran for 60 s (code 57014). It was rolled back.
+  400  "error communicating with the server", without a code: the connection broke. The outcome is unknown.
+  500  The server is unreachable, 1,000 requests are waiting, or this one waited for 15 s. The query did not run.
+  507  The result exceeds 10 MiB. A transaction was rolled back, but a single statement may have run.
+
+Limits: 10 MiB per HTTP request, 100 MiB per WebSocket message, and 100 connections, of which HTTP uses 20 per database.
+
+Finer differences from Neon:
+  - The host in a connection string is ignored. Over HTTP, an unknown user or database becomes "local".
+  - COPY … PROGRAM and pg_read_file work here, but Neon may reject them.
+  - Postgres runs without fsync, so a power failure can damage the data.
+  - The error for a body that is not JSON has another text.`;
+
 /** Serves until Ctrl-C. Exits with a sentence on stderr when the arguments or the database are wrong. */
 export async function runNeonHttpOnly(
   argv: readonly string[],
@@ -58,6 +76,7 @@ export async function runNeonHttpOnly(
           help: "password in the connection string (default: generated once and stored in the data folder)",
         },
       },
+      more: DETAILS,
     },
     argv,
   );

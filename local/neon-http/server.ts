@@ -1,8 +1,8 @@
 /**
  * @module
  * A Postgres on a loopback port, as Neon serves it: SQL over HTTP, and Postgres' own protocol over TCP and over WebSockets.
- * The unmodified `@neondatabase/serverless` and every Postgres tool are its clients; `README.md` says what differs
- * from Neon.
+ * The unmodified `@neondatabase/serverless` and every Postgres tool are its clients; `docs/local-development.md` and the
+ * help text in `cli.ts` say what differs from Neon.
  */
 import { createServer } from "node:http";
 import type { Duplex } from "node:stream";

@@ -16,6 +16,23 @@ import { type OwnRedis, startStandaloneRedis } from "./standalone-redis.ts";
 
 const NODE = "redis";
 
+const DETAILS = `It serves commands in a JSON body or in the path, /pipeline, /multi-exec, /subscribe, /psubscribe and /monitor, with base64
+or RESP2 replies. The token may also be sent as _token.
+
+If Redis fails, a command is never sent twice, and the connection is restored automatically:
+  503  Redis is unreachable or overloaded. Nothing was sent.
+  502  The connection broke. The command may have been applied.
+  504  There was no reply within 30 s. The command may still be applied.
+
+Finer differences from Upstash:
+  - CLIENT SETINFO needs Redis 7.2, and BITOP DIFF needs 8.2. The error for a missing command names the version that it needs.
+  - WAIT returns after 20 s at the latest.
+  - Upstash's limit of 1,000 pending entries per consumer is not checked in scripts without the flag allow-key-locking, and
+    XREADGROUP without COUNT counts as a read of one entry.
+  - allow-key-locking has no effect in a script that is not valid UTF-8. With the flag, an error may lack its line number if the
+    script's last statement calls redis.call under another name.
+  - Lua and SORT ALPHA compare strings by the server's locale. With --redis, start your server with LC_ALL=C to compare bytes.`;
+
 interface Form {
   readonly usage: string;
   /** Without `--redis`. `null`: one is started. */
@@ -63,6 +80,7 @@ export async function runRedisHttpOnly(argv: readonly string[], form: Form = ONL
           help: "read-only token (default: none)",
         },
       },
+      more: DETAILS,
     },
     argv,
   );

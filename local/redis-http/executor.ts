@@ -28,7 +28,7 @@ export interface Counters {
   requests: number;
   /** Commands sent to Redis: each one of a pipeline or transaction; a script is one, without its calls. */
   commands: number;
-  /** Of these, EVAL*, EVALSHA* and FCALL*. */
+  /** Of these, EVAL*, EVALSHA* and FCALL*, and each XREADGROUP, which runs as a script. */
   scripts: number;
 }
 

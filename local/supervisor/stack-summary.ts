@@ -35,7 +35,7 @@ export function stackSummary(told: {
 
 ${lines.join("\n")}
 
-To call this service as in the README examples, paste this line into another shell:
+To call this service as in the manual's examples, paste this line into another shell:
 export URL=${file.url} KEY=${file.key} CONTROL=${file.faults.url} PAGE_KEY=${pageKeyOf(file.key)}
 `;
 }

@@ -5,6 +5,9 @@
  *
  * 1. The old data stay in `<folder>/pglite` until the new ones are complete, have as many rows, and are on the disk.
  * 2. If it is interrupted, the next start begins again.
+ *
+ * This folder and the two `@electric-sql` packages can be removed once data folders of the release 543c6cd no longer need to open.
+ * Their owners can then run commit 60eb3bcd on them once.
  */
 import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";

@@ -2,6 +2,16 @@
  * @module
  * The build step that keeps a Worker from carrying or building what it does not call. It applies the transforms of this
  * folder, none of which changes what a call returns.
+ *
+ * `functions/direct/test/packed.redis.test.ts` compares the result with the source, which must follow these rules:
+ *
+ * - Only the OpenAPI code may read `summary`, `example`, `replies` and `problems` of endpoints, any `description` property in
+ *   `functions/`, or `.meta()`. The build removes them.
+ * - Import module-level schemas of `functions/` by name, and use them in an entry point only inside functions. The build makes
+ *   them lazy.
+ * - Call a method of zod by its name, not as `schema[name]()`. The build removes the methods that the source never calls.
+ * - A side effect must be a top-level statement, which gives its module a file of its own. The build merges all other modules
+ *   into a few chunks, and marks their constants as pure.
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { join, resolve, sep } from "node:path";

@@ -1,6 +1,6 @@
 /**
  * @module
- * The routes of the control endpoint. `local/README.md` shows each with curl.
+ * The routes of the control endpoint. "Inject faults" in `docs/local-development.md` describes them for users.
  *
  * | call | answer |
  * |---|---|
@@ -13,7 +13,8 @@
  * | `POST /counters/reset` | 200 `{}` |
  *
  * An error is `{status, detail}`. A wiped replica copies its primary again. A wiped `postgres` has empty tables, a wiped
- * `worker` empty Durable Objects. An action on `postgres` is done to `postgres-server`, too.
+ * `worker` empty Durable Objects. An action on `postgres` is done to `postgres-server`, too. No replica follows a wiped
+ * primary until it is wiped as well.
  */
 import type { TargetCounters } from "../processes/ipc-channel.ts";
 import type { ManagedProcess } from "../processes/managed-process.ts";

@@ -1,4 +1,8 @@
-/** @module The browser of keys, for the four patterns that have them. */
+/**
+ * @module
+ * The browser of keys, for the four patterns that have them. Edit and Delete apply only to the version that is shown, and Edit
+ * retains the content type and the expiry.
+ */
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import type { Client } from "../../../../shared/client/index.ts";
