@@ -3,7 +3,17 @@
  * The store of a limiter without Redis. The class is a shell: `operations.ts` decides, `rows.ts` stores.
  *
  * No count is in memory, and the platform holds a reply back until its rows are durable. So an eviction changes no
- * result.
+ * result. Counting in memory and writing now and then would be cheaper, but an eviction would then allow or reject too much.
+ *
+ * Each step of `shared/protocols/rate-limiting/store-operations.ts` also exists as a Lua script in
+ * `functions/rate-limiting/redis/`. Change both: `npm test -- stores/parity` sends them the same random calls.
+ *
+ * What is written:
+ *
+ * - An allowed check writes its key's row once, however many policies it has.
+ * - A rejected check writes nothing, unless the policy has changed or the clock has stepped back.
+ * - A check whose keys are in several Durable Objects writes twice for each key that has room, even if it is rejected.
+ * - A settlement, a reset and a policy change also write a row with their result (`idempotency.ts`).
  */
 import { DurableObject } from "cloudflare:workers";
 import { exportedNamespace } from "../../shared/config/exported-objects.ts";
@@ -68,7 +78,7 @@ export class LimitCounter extends DurableObject<WorkerEnv> {
     });
   }
 
-  /** After the last write it rings an hour later, and again when the last row is over. */
+  /** Deletes expired rows an hour after a write. When idle, it fires once more, after the last row expires. */
   override async alarm(): Promise<void> {
     this.#isSweepPlanned = false;
     const atMs = sweep(this.ctx.storage.sql, Date.now());

@@ -34,7 +34,11 @@ export interface LimiterOptions {
   readonly token?: string | undefined;
   /** Instead of `url` and `token`: the `env` of a Worker. The limiter then counts where `rateLimit` does, in Redis or in Durable Objects. */
   readonly env?: WorkerEnv | undefined;
-  /** Separates applications that share a database. Default: the instance `main`, or the `INSTANCE` of `env`, and the tenant `app`. */
+  /**
+   * Separates applications that share a database. Default: the instance `main`, or the `INSTANCE` of `env`, and the tenant `app`.
+   * `kv.limiter` finds the counters of `app` under the tenant `main`, and those of any other name under that tenant. It cannot
+   * reach those of a space whose tenant is named `main`.
+   */
   readonly space?: LimitSpace | undefined;
   /** These four are the platform's own, unless a test replays something. */
   readonly clock?: Clock | undefined;

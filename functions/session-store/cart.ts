@@ -16,7 +16,8 @@ type Items = Readonly<Record<string, number>>;
  *
  * A rejected change throws Hono's `HTTPException`, with the same status and `code` that the cart's HTTP routes would
  * return: 400 `bad_name`, `bad_body` or `bad_header`, 401 `no_session`, 409 `cart_full`, 413 `too_large`, 422 `quantity_range` or
- * `idempotency_mismatch`.
+ * `idempotency_mismatch`. While Redis is unavailable, it throws a 503. The error's `outcome` is that of the change, while the
+ * response says `unknown`, because the route may have done more.
  */
 export interface Cart {
   /** The cart as this request last read or changed it. Needs no round trip. */

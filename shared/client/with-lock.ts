@@ -198,6 +198,11 @@ export interface HeldLock {
   /**
    * Takes another lock as the same owner, by default in the same space. Where waiting would deadlock within a space, it throws
    * `deadlock`; so does a lock that this owner already holds. If the outer lock is lost, the wait ends and the inner `signal` is aborted.
+   *
+   * - Detection errs towards `deadlock`. Parallel calls count as one task, although one branch might have finished, and a request
+   *   for a full lock with several holders counts as waiting for all of them.
+   * - With `waitMs: 0` it throws `held`, never `deadlock`.
+   * - A cycle across spaces, through another Redlock client or through anything but a lock is not detected.
    */
   lock<Result>(
     name: string | readonly string[],

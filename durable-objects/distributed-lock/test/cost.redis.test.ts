@@ -44,7 +44,7 @@ async function usedSpace() {
 const SHORT_MS = 20;
 
 describe("requests to the three nodes, and commands that these run", () => {
-  it("are as few as the README says, and none between the calls", async ({ expect }) => {
+  it("are as few as docs/costs.md says, and none between the calls", async ({ expect }) => {
     const { timed, costOf, release } = await usedSpace();
     let lease = "";
     const acquire = async () => {

@@ -37,7 +37,10 @@ import {
 import { holdIdOf } from "../gcra.ts";
 import { type LimitSpace, limitKeys } from "../redis/keys.ts";
 
-/** Never change it: where a count is stored depends on it. */
+/**
+ * Never change it: where a count is stored depends on it. One Durable Object per key would be closer to its caller, but each new
+ * key would wait for one to be created, and pay for its own alarm.
+ */
 const OBJECTS = 32;
 
 /** How long the units of a check over several objects stay reserved when its Worker dies. */

@@ -42,7 +42,7 @@ const STORE_PROBLEMS = {
 export const LIMIT_HEADERS = {
   "RateLimit-Policy": "For each policy: its name, the limit `q` and the window `w` in seconds",
   RateLimit:
-    "For each policy: its name, the units that are left (`r` and `a`), and the seconds until more are available, or until a rejected check can be retried (`t` and `w`)",
+    "For each policy: its name, the units that are left (`r` and `a`), and the seconds until more are available, or until a rejected check can be retried (`t` and `w`). Clients of draft-ietf-httpapi-ratelimit-headers-10 read `r` and `t`, and those of draft 12 `a` and `w`",
   "Kv-Limiter":
     "`fail-open` when the store was unavailable and the request was allowed because all its policies have `onError: open`",
 };
@@ -69,7 +69,7 @@ export const PUT_POLICY = {
   example: { algorithm: "gcra", limit: 5, windowMs: 10_000, onError: "closed" },
   replies: {
     200: {
-      description: "The policy was updated, was unchanged, or has a higher `definitionRevision`",
+      description: "The policy was updated, was unchanged, or has a higher `definitionRevision`. Other isolates follow within 5 s; until then, the larger burst and the faster rate are the bound. The algorithm, a quota's period and time zone, the window of any algorithm but `gcra`, and the burst of a `token-bucket` cannot change (409 `policy_differs`)",
       schema: PolicyReply,
     },
     201: { description: "The policy is created", schema: PolicyReply },
@@ -93,7 +93,7 @@ export const DELETE_POLICY = {
   scope: "write",
   mutates: true,
   params: PolicyParams,
-  replies: { 204: { description: "The policy is deleted, or did not exist" } },
+  replies: { 204: { description: "The policy is deleted, or did not exist. If it is created again, every key starts from zero. Other isolates follow within 5 s" } },
   problems: STORE_PROBLEMS,
 } as const satisfies EndpointSpec;
 
@@ -139,7 +139,7 @@ export const CHECK_ALL = {
   example: { checks: [{ policy: "docs-example", key: "docs-example" }] },
   replies: {
     200: {
-      description: "Allowed and counted by all policies",
+      description: "Allowed and counted by all policies. In Durable Objects, a check of different keys takes two round trips: the units are reserved, and then all charged or all refunded. In between, they can cause another check to be rejected and told to wait for up to 10 s. If such a check fails, it may stay counted for some of its keys",
       schema: VerdictsReply,
       headers: LIMIT_HEADERS,
     },
@@ -186,7 +186,7 @@ export const SETTLE = {
       schema: SettledReply,
       headers: {
         "Idempotency-Replayed":
-          "`true` when this is the stored response to an earlier request with the same Idempotency-Key or reservation",
+          "`true` when this is the stored response to an earlier request with the same Idempotency-Key or reservation. Responses are stored for 24 hours. Reusing either with another `key` is 422 in Redis, and a separate settlement in Durable Objects",
       },
     },
   },
@@ -224,7 +224,7 @@ export const RESET_USAGE = {
   scope: "write",
   mutates: true,
   params: KeyParams,
-  replies: { 204: { description: "The key has its full allowance" } },
+  replies: { 204: { description: "The key has its full allowance. Other isolates may go on rejecting it for up to 1 s" } },
   problems: { 404: ["no_such_policy"], ...STORE_PROBLEMS },
 } as const satisfies EndpointSpec;
 

@@ -67,7 +67,7 @@ async function managed(): Promise<Record<string, number>> {
 }
 
 describe("the commands that Redis runs", () => {
-  it("are as many as the README says for a check", async ({ expect }) => {
+  it("are as many as docs/costs.md says for a check", async ({ expect }) => {
     const spent: Record<string, readonly number[]> = {};
     for (const algorithm of ALGORITHMS) spent[algorithm] = await judged(algorithm);
     expect(spent).toEqual({
@@ -78,7 +78,7 @@ describe("the commands that Redis runs", () => {
     });
   });
 
-  it("are as many as the README says for a settlement", async ({ expect }) => {
+  it("are as many as docs/costs.md says for a settlement", async ({ expect }) => {
     const spent: Record<string, number> = {};
     for (const algorithm of ALGORITHMS) spent[algorithm] = await settled(algorithm);
     expect(spent).toEqual({
@@ -89,7 +89,7 @@ describe("the commands that Redis runs", () => {
     });
   });
 
-  it("are as many as the README says for policies", async ({ expect }) => {
+  it("are as many as expected for policies", async ({ expect }) => {
     expect(await managed()).toEqual({
       creation: 9,
       change: 8,

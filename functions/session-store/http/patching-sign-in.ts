@@ -22,7 +22,8 @@ beginWithMiddleware();
  *   they were before. Invalid options and an unavailable store throw in both forms.
  * - It shortens a `device` that is too long, such as a `User-Agent`, and logs that once.
  * - It needs no middleware in front of its route, because importing it gives every Hono app in the isolate a first middleware
- *   that does nothing. That does not reach an app in CommonJS, which has another copy of Hono.
+ *   that does nothing. That does not reach an app in CommonJS, which has another copy of Hono. It shifts `routeIndex` and
+ *   `matchedRoutes()` by one. A bundler drops the patch if you do not use `signIn`; without one, importing the package applies it.
  *
  * @example
  * const { kind } = await signIn(c, { userId: "ann" });

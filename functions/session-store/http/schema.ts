@@ -48,7 +48,7 @@ const GivenFields = z
       maxProperties: FIELDS_MAX,
     }),
     additionalProperties: true,
-    description: `The fields and their JSON values. A session's fields and cart are limited to ${SESSION_BYTES_MAX} bytes in total, including names`,
+    description: `The fields and their JSON values. A session's fields and cart are limited to ${SESSION_BYTES_MAX} bytes in total, including names. The request body is limited to 256 KiB`,
   });
 
 const Device = z
@@ -78,7 +78,7 @@ export const CreateBody = z
     }),
     adopt: z.boolean().optional().meta({
       description:
-        "For a sign-in: takes over the cart and fields of the session in the request's cookie, and ends that session. It must belong to a guest or to the same user. The request needs an `Origin` header, like every call that changes a session by its cookie. Fields in `data` override adopted ones. If there is no such session, the new one starts empty",
+        "For a sign-in: takes over the cart and fields of the session in the request's cookie, and ends that session. It must belong to a guest or to the same user. The request needs an `Origin` header, like every call that changes a session by its cookie. Fields in `data` override adopted ones. If there is no such session, the new one starts empty. Forward the browser's `Cookie` and `Origin` headers. A retry or a second click gets the same session. Another user's session is 409 `other_user`",
     }),
   })
   .refine((life) => isIdleReachable(life, SESSION_POLICY), {
@@ -188,7 +188,7 @@ const Skus = z
 
 const Version = z.string().meta({
   description:
-    "Increases with each change to the fields or the cart, but not with a no-op edit or a rotation. Two sessions can have the same version, so use the ETag for If-Match",
+    "Increases with each change to the fields or the cart, but not with a no-op edit or a rotation. Two sessions can have the same version, so use the ETag for If-Match. The version in quotes works too, but does not protect against another session",
 });
 
 export const SessionReply = z.strictObject({

@@ -115,7 +115,7 @@ describe("one round trip is enough for", () => {
 });
 
 describe("the commands that Redis runs", () => {
-  it("are as many as the README says", async ({ expect }) => {
+  it("are as many as docs/costs.md says", async ({ expect }) => {
     const spent: Record<string, number> = {};
     for (const [name, call] of Object.entries(CALLS)) {
       await call(await calls().begin());

@@ -18,7 +18,9 @@ export interface SessionStoreApi {
    */
   sessions(userId: string): Sessions;
   /**
-   * Lists the users who have an active session.
+   * Lists the users who have an active session, including guests, in no particular order and possibly twice. Sign-ins maintain no
+   * such list, so it scans the whole database, with at most 30 Redis requests per page. On the Workers Free plan, read one page per
+   * invocation.
    *
    * @example
    * for await (const { userId, sessions } of kv.sessionUsers()) console.log(userId, sessions);
