@@ -7,7 +7,7 @@ import type { WorkerEnv } from "../shared/config/read-binding.ts";
 import { type ReadStores, readStores } from "../shared/config/redis-stores.ts";
 import type { Deadline } from "../shared/kernel/deadline.ts";
 import { UpstreamError } from "../shared/kernel/errors.ts";
-import { storeTraffic } from "../shared/kernel/store-call-counter.ts";
+import { storeTraffic } from "../shared/kernel/store-calls/store-call-counter.ts";
 import type { Clock } from "../shared/kernel/time.ts";
 import type { RedisPort } from "../shared/redis/port.ts";
 import { type RedisDatabase, upstashDatabase } from "../shared/redis/upstash.ts";

@@ -3,7 +3,7 @@
  * The state of the ring as operators see it.
  */
 
-import { hash32 } from "../../shared/kernel/hash32.ts";
+import { hash32 } from "../../shared/kernel/encoding/hash32.ts";
 import {
   hasQuorum,
   nodesOf,

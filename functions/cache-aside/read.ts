@@ -14,8 +14,8 @@
  */
 import { attemptRead } from "../../shared/kernel/attempts.ts";
 import { exponentialDelayMs } from "../../shared/kernel/backoff.ts";
+import { jitteredPause } from "../../shared/kernel/batching/jittered-pause.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
-import { jitteredPause } from "../../shared/kernel/jittered-pause.ts";
 import type { Deps } from "../runtime/deps.ts";
 import type { Entry } from "./entry.ts";
 import { freshnessOf, lifetimeOf } from "./freshness.ts";

@@ -12,8 +12,8 @@
  * 4. A deletion that finds no item invalidates, too: an earlier deletion may have failed to.
  */
 import { attemptRead, attemptWrite } from "../../shared/kernel/attempts.ts";
-import { OPEN_MS } from "../../shared/kernel/circuit-breaker.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
+import { OPEN_MS } from "../../shared/kernel/store-calls/circuit-breaker.ts";
 import { createOutboxScheduler, type Settler } from "./outbox-scheduler.ts";
 import { type ItemWrite, type ItemWritten, writeItem } from "./postgres/items.ts";
 import { invalidateItems } from "./redis/cache.ts";

@@ -7,7 +7,7 @@
  */
 import type { Context, MiddlewareHandler } from "hono";
 import { LOGGED_ONE_IN } from "../../shared/config/log-sample.ts";
-import type { Spent } from "../../shared/kernel/store-call-counter.ts";
+import type { Spent } from "../../shared/kernel/store-calls/store-call-counter.ts";
 import type { Deps, DepsFor } from "../runtime/deps.ts";
 import type { AppEnv } from "./app-env.ts";
 import { applyCors, applySessionCors } from "./cors.ts";

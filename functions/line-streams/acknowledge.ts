@@ -12,8 +12,8 @@
 
 import { deadLetterNotice, type Failure } from "../../shared/client/consumer/failure.ts";
 import { attemptWrite } from "../../shared/kernel/attempts.ts";
+import { shortHash } from "../../shared/kernel/encoding/short-hash.ts";
 import { ANSWER_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
-import { shortHash } from "../../shared/kernel/short-hash.ts";
 import { partitionKeys } from "../../shared/protocols/line-streams/keys.ts";
 import {
   type GroupName,

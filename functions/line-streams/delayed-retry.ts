@@ -5,7 +5,7 @@
  * The fingerprint of a send covers its delays, so such a retry does not match. The stored result shows which delays the
  * first send had. The retry is the same send if it matches with those, and does not request a different time.
  */
-import { shortHash } from "../../shared/kernel/short-hash.ts";
+import { shortHash } from "../../shared/kernel/encoding/short-hash.ts";
 import type { MessagePosition } from "./message-id.ts";
 
 /** A recomputed delay only shrinks, except for the difference between two senders' clocks. */

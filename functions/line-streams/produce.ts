@@ -19,8 +19,8 @@
  * 8. A retry whose computed delay has shrunk is a replay too (`delayed-retry.ts`).
  */
 import { attemptWrite, type Expired, type WriteAttempt } from "../../shared/kernel/attempts.ts";
+import { hash32 } from "../../shared/kernel/encoding/hash32.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
-import { hash32 } from "../../shared/kernel/hash32.ts";
 import {
   ANSWER_MARGIN_MS,
   CALLER_ANSWER_MS,

@@ -7,7 +7,7 @@
  * The first number is the version of this format. A script gets the text that the Worker has cached and compares it with
  * the stored one, so a Worker never acts on an outdated configuration.
  */
-import { hash32 } from "../../shared/kernel/hash32.ts";
+import { hash32 } from "../../shared/kernel/encoding/hash32.ts";
 import { PARTITIONS_MAX } from "../../shared/protocols/line-streams/limits.ts";
 import { integer, MalformedReply } from "../../shared/redis/reply.ts";
 

@@ -3,7 +3,7 @@
  * The timer after which a call queries a further voter. Timers that are set in one tick fire together, at the latest of their
  * times. So parallel calls that share a request to a slow voter also share the request to the next one.
  */
-import { collectInTick } from "../../shared/kernel/tick.ts";
+import { collectInTick } from "../../shared/kernel/batching/tick.ts";
 import { type After, after } from "../../shared/kernel/time.ts";
 
 interface Hedge {

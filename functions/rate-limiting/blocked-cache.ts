@@ -12,8 +12,8 @@ import {
   type BoundedCacheOptions,
   boundedCache,
 } from "../../shared/kernel/bounded-cache.ts";
+import { shortHash } from "../../shared/kernel/encoding/short-hash.ts";
 import { isolateWide } from "../../shared/kernel/isolate-wide.ts";
-import { shortHash } from "../../shared/kernel/short-hash.ts";
 import type { CheckResult, Judged } from "./decision.ts";
 import { retryAfterMsOf } from "./decision.ts";
 import { isGcra, type Policy } from "./policy.ts";

@@ -12,8 +12,8 @@
  *    then the check fails. A configured `timeoutMs` replaces both.
  */
 import { UpstreamError } from "../../shared/kernel/errors.ts";
-import { TIMEOUT_MAX_MS } from "../../shared/kernel/round-trip-time.ts";
-import type { Timeouts } from "../../shared/kernel/store-link.ts";
+import { TIMEOUT_MAX_MS } from "../../shared/kernel/store-calls/round-trip-time.ts";
+import type { Timeouts } from "../../shared/kernel/store-calls/store-link.ts";
 import { warnOnce } from "../../shared/kernel/warn-once.ts";
 import type { Hold, Rate } from "../../shared/protocols/rate-limiting/store-operations.ts";
 import { keepAliveFor } from "../runtime/wait-until.ts";

@@ -6,7 +6,7 @@
  * address counts, which that proxy has added. An IPv6 address counts by its first 64 bits, because a subscriber has all
  * addresses that begin with them (RFC 6177).
  */
-import { shortHash } from "../../shared/kernel/short-hash.ts";
+import { shortHash } from "../../shared/kernel/encoding/short-hash.ts";
 
 export interface Client {
   /** The id of a verified key. With unverified keys each guess would have its own limit. */

@@ -2,7 +2,7 @@ import { type Attempts, attemptWrite, type Expired } from "../../shared/kernel/a
 import type { BoundedCache, BoundedCacheOptions } from "../../shared/kernel/bounded-cache.ts";
 import type { Dependency } from "../../shared/kernel/errors.ts";
 import { ANSWER_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
-import type { Timeouts } from "../../shared/kernel/store-link.ts";
+import type { Timeouts } from "../../shared/kernel/store-calls/store-link.ts";
 import type { Clock } from "../../shared/kernel/time.ts";
 import type {
   CallOf,

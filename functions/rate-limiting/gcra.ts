@@ -14,8 +14,8 @@
  * 4. A level that only knows policies from before `since` belongs to a deleted policy of the same name. It counts as empty.
  */
 
+import { shortHash } from "../../shared/kernel/encoding/short-hash.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
-import { shortHash } from "../../shared/kernel/short-hash.ts";
 import type {
   Hold,
   LevelRules,

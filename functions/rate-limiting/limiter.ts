@@ -9,7 +9,7 @@ import {
 } from "../../shared/config/read-binding.ts";
 import { boundedCache } from "../../shared/kernel/bounded-cache.ts";
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
-import { storeTraffic } from "../../shared/kernel/store-call-counter.ts";
+import { storeTraffic } from "../../shared/kernel/store-calls/store-call-counter.ts";
 import { after, type Clock, type Random, type Sleep } from "../../shared/kernel/time.ts";
 import { type RedisDatabase, upstashDatabase } from "../../shared/redis/upstash.ts";
 import { NotConfigured } from "../http/problems/not-configured.ts";

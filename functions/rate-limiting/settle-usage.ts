@@ -13,8 +13,8 @@
  *    expired. Later ones get the first result, for as long as an idempotency key is retained.
  */
 import { attemptWrite, type Expired, type WriteAttempt } from "../../shared/kernel/attempts.ts";
+import { shortHash } from "../../shared/kernel/encoding/short-hash.ts";
 import { type Operation, operationOf } from "../../shared/kernel/idempotency.ts";
-import { shortHash } from "../../shared/kernel/short-hash.ts";
 import {
   type Settle,
   type SettleReply,

@@ -11,7 +11,10 @@ import type { Config } from "../../shared/config/config.ts";
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";
 import type { Attempts } from "../../shared/kernel/attempts.ts";
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
-import { type StoreTraffic, storeTraffic } from "../../shared/kernel/store-call-counter.ts";
+import {
+  type StoreTraffic,
+  storeTraffic,
+} from "../../shared/kernel/store-calls/store-call-counter.ts";
 import { type Clock, type Random, type Sleep, sleep } from "../../shared/kernel/time.ts";
 import type { RedisPort } from "../../shared/redis/port.ts";
 import { logFailure } from "../http/log.ts";

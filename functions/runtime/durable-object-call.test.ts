@@ -1,8 +1,8 @@
 import { describe, it } from "vitest";
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
-import { INITIAL_TIMEOUT_MS } from "../../shared/kernel/round-trip-time.ts";
-import { storeTraffic } from "../../shared/kernel/store-call-counter.ts";
+import { INITIAL_TIMEOUT_MS } from "../../shared/kernel/store-calls/round-trip-time.ts";
+import { storeTraffic } from "../../shared/kernel/store-calls/store-call-counter.ts";
 import { callObject, objectBinding, objectsOf } from "./durable-object-call.ts";
 
 function scope(deadlineMs = 10_000) {

@@ -15,9 +15,9 @@ import {
   UpstreamError,
   type UpstreamFault,
 } from "../../shared/kernel/errors.ts";
-import type { RoundTripTime } from "../../shared/kernel/round-trip-time.ts";
-import type { StoreTraffic } from "../../shared/kernel/store-call-counter.ts";
-import { type StoreLink, storeLink } from "../../shared/kernel/store-link.ts";
+import type { RoundTripTime } from "../../shared/kernel/store-calls/round-trip-time.ts";
+import type { StoreTraffic } from "../../shared/kernel/store-calls/store-call-counter.ts";
+import { type StoreLink, storeLink } from "../../shared/kernel/store-calls/store-link.ts";
 import type { After, Clock } from "../../shared/kernel/time.ts";
 import { TimedOut } from "../../shared/kernel/timeout.ts";
 import { NotConfigured, notBoundMessage } from "../http/problems/not-configured.ts";

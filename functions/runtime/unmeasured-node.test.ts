@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { roundTripEstimator } from "../../shared/kernel/round-trip-time.ts";
+import { roundTripEstimator } from "../../shared/kernel/store-calls/round-trip-time.ts";
 import { timeoutMaxAmong } from "./unmeasured-node.ts";
 
 /** The limit for a call of 300 ms to `node/a`, after one response from each of these databases. */

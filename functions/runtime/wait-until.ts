@@ -5,7 +5,7 @@
  * It comes from `cloudflare:workers`, which no bundler may see imported here. Frameworks bundle routes for Node: webpack and
  * Vite 7 then fail the build, and Turbopack replaces the import with an error. An app's tests in Node cannot load it either.
  */
-import { shareInTick } from "../../shared/kernel/tick.ts";
+import { shareInTick } from "../../shared/kernel/batching/tick.ts";
 import { sleep } from "../../shared/kernel/time.ts";
 import { warnOnce } from "../../shared/kernel/warn-once.ts";
 

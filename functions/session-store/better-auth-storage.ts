@@ -4,7 +4,7 @@
  */
 import type { Store } from "../../shared/client/patterns/bloom-sstable.ts";
 import type { Values } from "../../shared/client/patterns/key-value.ts";
-import { shortHash } from "../../shared/kernel/short-hash.ts";
+import { shortHash } from "../../shared/kernel/encoding/short-hash.ts";
 import type { Clock } from "../../shared/kernel/time.ts";
 import { PLATFORM } from "../runtime/middleware-redis.ts";
 

@@ -12,8 +12,8 @@
  */
 import { secretOf } from "../../shared/config/signatures.ts";
 import { attemptWrite } from "../../shared/kernel/attempts.ts";
+import { shortHash } from "../../shared/kernel/encoding/short-hash.ts";
 import { type CallerOperation, operationOf } from "../../shared/kernel/idempotency.ts";
-import { shortHash } from "../../shared/kernel/short-hash.ts";
 import { type Fields, sizeBytes } from "./changes.ts";
 import { newToken, type SessionAccess, sealed, type UnknownSecret } from "./context.ts";
 import type { SessionCookie } from "./cookie.ts";

@@ -10,9 +10,9 @@
  * first result, even if that was a rejection.
  */
 import { attemptWrite } from "../../shared/kernel/attempts.ts";
+import { shortHash } from "../../shared/kernel/encoding/short-hash.ts";
 import { type CallerOperation, operationOf } from "../../shared/kernel/idempotency.ts";
 import { roundedJson } from "../../shared/kernel/json/lossless-numbers.ts";
-import { shortHash } from "../../shared/kernel/short-hash.ts";
 import type { Change } from "./changes.ts";
 import { type NoSession, type SessionAccess, type Successor, successorCookie } from "./context.ts";
 import type { SessionCookie } from "./cookie.ts";

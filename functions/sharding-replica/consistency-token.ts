@@ -21,7 +21,7 @@
  *
  * A sequence contains a time. A highest sequence that belongs to no stripe is the time of the latest expiry.
  */
-import { fromBase64Url, toBase64Url } from "../../shared/kernel/base64.ts";
+import { fromBase64Url, toBase64Url } from "../../shared/kernel/encoding/base64.ts";
 import {
   CLOCKS_DIFFER_MS_MAX,
   SEQUENCES_PER_MS,

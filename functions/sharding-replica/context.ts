@@ -4,9 +4,9 @@
  */
 import type { Attempts } from "../../shared/kernel/attempts.ts";
 import { exponentialDelayMs } from "../../shared/kernel/backoff.ts";
+import { jitteredPause } from "../../shared/kernel/batching/jittered-pause.ts";
 import type { BoundedCache } from "../../shared/kernel/bounded-cache.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
-import { jitteredPause } from "../../shared/kernel/jittered-pause.ts";
 import { type ShardKeys, shardKeys } from "../../shared/protocols/sharding-replica/keys.ts";
 import {
   MAP_TTL_MS,

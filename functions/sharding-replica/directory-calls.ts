@@ -4,8 +4,8 @@
  */
 import type { MapReply } from "../../durable-objects/sharding-replica/directory.ts";
 import type { ShardDirectory } from "../../durable-objects/sharding-replica/shard-directory.ts";
+import { shareInTick } from "../../shared/kernel/batching/tick.ts";
 import type { Outcome } from "../../shared/kernel/errors.ts";
-import { shareInTick } from "../../shared/kernel/tick.ts";
 import type { ShardMap } from "../../shared/protocols/sharding-replica/shard-map.ts";
 import {
   askObject,

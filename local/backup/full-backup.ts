@@ -16,7 +16,7 @@ import {
 import { dirname, join } from "node:path";
 import * as z from "zod";
 import type { Client } from "../../shared/client/index.ts";
-import { hash32 } from "../../shared/kernel/hash32.ts";
+import { hash32 } from "../../shared/kernel/encoding/hash32.ts";
 import type { Manifest } from "../../shared/tooling.ts";
 import type { Copy } from "./export-file.ts";
 import { type Part, ServiceFailed } from "./pattern-adapter.ts";

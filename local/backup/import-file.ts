@@ -1,5 +1,5 @@
 /** @module Imports a file into a pattern. The whole file is validated first, so an invalid line changes nothing. */
-import { hash32 } from "../../shared/kernel/hash32.ts";
+import { hash32 } from "../../shared/kernel/encoding/hash32.ts";
 import { parseJson } from "../../shared/kernel/json/parse-json.ts";
 import type { Copy } from "./export-file.ts";
 import { type Copied, EntryRefused, type Line } from "./pattern-adapter.ts";

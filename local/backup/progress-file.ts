@@ -5,7 +5,7 @@
  */
 import { readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import * as z from "zod";
-import { hash32 } from "../../shared/kernel/hash32.ts";
+import { hash32 } from "../../shared/kernel/encoding/hash32.ts";
 
 const position = {
   records: z.int().nonnegative(),

@@ -113,9 +113,7 @@ export async function send(
   if (invalid) return { error: invalid };
   // A heartbeat may be sent after its lease has ended. The service rejects a deadline below 1.
   const timeMs = Math.max(1, timeout.timeoutMs - waitMs);
-  const serviceMs = Math.ceil(
-    Math.min(SERVICE_MS_MAX, Math.max(timeMs - travelMs, timeMs * 0.75)),
-  );
+  const serviceMs = Math.ceil(Math.min(SERVICE_MS_MAX, Math.max(timeMs - travelMs, timeMs * 0.75)));
   if (service.perform) return service.perform(request, serviceMs, timeout.signal);
   const init = {
     method,

@@ -5,7 +5,7 @@
 import { hmac } from "@noble/hashes/hmac.js";
 import { sha256 } from "@noble/hashes/sha2.js";
 import { utf8ToBytes } from "@noble/hashes/utils.js";
-import { toBase64Url } from "../kernel/base64.ts";
+import { toBase64Url } from "../kernel/encoding/base64.ts";
 import type { SessionSecret } from "./session-secrets.ts";
 
 export function secretOf(secrets: readonly SessionSecret[], kid: string): string | null {

@@ -11,9 +11,9 @@
  */
 
 import { exponentialDelayMs } from "./backoff.ts";
+import { jitteredPause } from "./batching/jittered-pause.ts";
 import { type Deadline, WRITE_EXPIRY_MARGIN_MS } from "./deadline.ts";
 import { type Dependency, SUBREQUESTS, UpstreamError } from "./errors.ts";
-import { jitteredPause } from "./jittered-pause.ts";
 import type { Clock, Random, Sleep } from "./time.ts";
 
 export const READ_ATTEMPTS_MAX = 3;

@@ -5,10 +5,10 @@ import { beforeAll, describe, it } from "vitest";
 import type { FaultSpec } from "../../local/faults/fault.ts";
 import { useTestStores } from "../../local/testing/use-test-stores.ts";
 import { inTime } from "../../local/testing/within-deadline.ts";
-import { FAILURES_TO_OPEN, OPEN_AFTER_MS } from "../kernel/circuit-breaker.ts";
 import { deadlineAfter } from "../kernel/deadline.ts";
 import { UpstreamError } from "../kernel/errors.ts";
-import { storeTraffic } from "../kernel/store-call-counter.ts";
+import { FAILURES_TO_OPEN, OPEN_AFTER_MS } from "../kernel/store-calls/circuit-breaker.ts";
+import { storeTraffic } from "../kernel/store-calls/store-call-counter.ts";
 import { neonDatabase } from "./neon.ts";
 import type { PostgresPort } from "./port.ts";
 

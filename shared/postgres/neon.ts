@@ -5,8 +5,7 @@
  * The reads of one tick share a request. Writes never do, because Neon runs a batch as one transaction: a write would hold its
  * row lock while it waits for its neighbors, could deadlock with another batch, and could commit after it has expired.
  */
-import { batcher } from "../kernel/batcher.ts";
-import { type Breaker, breaker } from "../kernel/circuit-breaker.ts";
+import { batcher } from "../kernel/batching/batcher.ts";
 import type { Deadline } from "../kernel/deadline.ts";
 import {
   isSubrequestLimit,
@@ -15,9 +14,10 @@ import {
   UpstreamError,
   type UpstreamFault,
 } from "../kernel/errors.ts";
-import type { RoundTripTime } from "../kernel/round-trip-time.ts";
-import type { StoreTraffic } from "../kernel/store-call-counter.ts";
-import { storeLink } from "../kernel/store-link.ts";
+import { type Breaker, breaker } from "../kernel/store-calls/circuit-breaker.ts";
+import type { RoundTripTime } from "../kernel/store-calls/round-trip-time.ts";
+import type { StoreTraffic } from "../kernel/store-calls/store-call-counter.ts";
+import { storeLink } from "../kernel/store-calls/store-link.ts";
 import type { Clock } from "../kernel/time.ts";
 import { refusalOf } from "./classify-error.ts";
 import type { PostgresPort, PostgresRow } from "./port.ts";

@@ -14,13 +14,13 @@
  *    reads, however far behind they are (Upstash docs, "Consistency"). Upstash's sync token would help against that
  *    within one isolate only: it is not sent.
  */
-import { batcher, type CallScope } from "../kernel/batcher.ts";
-import { type Breaker, breaker } from "../kernel/circuit-breaker.ts";
+import { batcher, type CallScope } from "../kernel/batching/batcher.ts";
 import type { Deadline } from "../kernel/deadline.ts";
 import { UpstreamError } from "../kernel/errors.ts";
-import type { RoundTripTime } from "../kernel/round-trip-time.ts";
-import type { StoreTraffic } from "../kernel/store-call-counter.ts";
-import { storeLink } from "../kernel/store-link.ts";
+import { type Breaker, breaker } from "../kernel/store-calls/circuit-breaker.ts";
+import type { RoundTripTime } from "../kernel/store-calls/round-trip-time.ts";
+import type { StoreTraffic } from "../kernel/store-calls/store-call-counter.ts";
+import { storeLink } from "../kernel/store-calls/store-link.ts";
 import type { Clock } from "../kernel/time.ts";
 import { MAX_REQUEST_SIZE, MAX_REQUESTS } from "./classify-error.ts";
 import { type Command, encode, PipelineLimits, sizeOf } from "./pipeline.ts";

@@ -7,7 +7,7 @@
  * 2. Ids of tables are random and never reused, so a cached part is never outdated.
  * 3. Scans, compactions and `verify` do not use this cache.
  */
-import { fromBase64, toBase64 } from "../../../shared/kernel/base64.ts";
+import { fromBase64, toBase64 } from "../../../shared/kernel/encoding/base64.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import type { RedisArgument, RedisPort, RedisReply } from "../../../shared/redis/port.ts";
 import { unsealed } from "../table/checksum.ts";

@@ -1,4 +1,4 @@
-import { concatBytes } from "../../../shared/kernel/concat-bytes.ts";
+import { concatBytes } from "../../../shared/kernel/encoding/concat-bytes.ts";
 import type { Sql } from "../rows/sql.ts";
 import type { TableStorage } from "./table-storage.ts";
 

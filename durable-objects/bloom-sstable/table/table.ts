@@ -10,7 +10,7 @@
  * where the index begins. Each part has its own checksum, so damage affects only the keys of one block, and a damaged
  * filter only makes reads slower.
  */
-import { concatBytes } from "../../../shared/kernel/concat-bytes.ts";
+import { concatBytes } from "../../../shared/kernel/encoding/concat-bytes.ts";
 import { lowerBound } from "../lower-bound.ts";
 import { BlockWriter } from "./block.ts";
 import { bloomFilter } from "./bloom-filter.ts";

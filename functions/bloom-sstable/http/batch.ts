@@ -1,10 +1,10 @@
 /** @module Writes and deletes several keys, all or none of them. */
 import type { BatchOperation } from "../../../durable-objects/bloom-sstable/write-types.ts";
 import { assert } from "../../../shared/kernel/assert.ts";
-import { fromBase64 } from "../../../shared/kernel/base64.ts";
+import { fromBase64 } from "../../../shared/kernel/encoding/base64.ts";
+import { shortHash } from "../../../shared/kernel/encoding/short-hash.ts";
 import { MINUTE_KEY } from "../../../shared/kernel/idempotency.ts";
 import { mayChangeNumbers, parseExactly } from "../../../shared/kernel/json/lossless-numbers.ts";
-import { shortHash } from "../../../shared/kernel/short-hash.ts";
 import type { Precondition } from "../../../shared/protocols/records/write-types.ts";
 import { neverApplied, refuseKey } from "../../http/key-value/problems.ts";
 import { idempotencyMismatch, invalid, staleFence } from "../../http/problems/common-problems.ts";

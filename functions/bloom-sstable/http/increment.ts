@@ -1,7 +1,7 @@
 /** @module Adds to a counter with one call to the store's Durable Object. */
 import type * as z from "zod";
 import type { StoreIncrement } from "../../../durable-objects/bloom-sstable/write-types.ts";
-import { shortHash } from "../../../shared/kernel/short-hash.ts";
+import { shortHash } from "../../../shared/kernel/encoding/short-hash.ts";
 import type { Call } from "../../http/endpoint.ts";
 import { refuseKey } from "../../http/key-value/problems.ts";
 import { idempotencyMismatch, staleFence } from "../../http/problems/common-problems.ts";

@@ -1,5 +1,5 @@
 import type { StoredValue } from "../../../durable-objects/bloom-sstable/stored-value.ts";
-import { toBase64 } from "../../../shared/kernel/base64.ts";
+import { toBase64 } from "../../../shared/kernel/encoding/base64.ts";
 
 /** A value inside a JSON reply. */
 export function inJson({ version, type, value, expiresInMs }: StoredValue) {

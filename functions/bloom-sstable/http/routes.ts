@@ -3,7 +3,7 @@
  * The HTTP routes of a store. A route parses the request, makes one call to the store's object, and chooses a status.
  */
 import { attemptRead } from "../../../shared/kernel/attempts.ts";
-import { shortHash } from "../../../shared/kernel/short-hash.ts";
+import { shortHash } from "../../../shared/kernel/encoding/short-hash.ts";
 import { below, endpoint, explaining } from "../../http/endpoint.ts";
 import { keyValueRoutes } from "../../http/key-value/routes.ts";
 import { json } from "../../http/reply.ts";

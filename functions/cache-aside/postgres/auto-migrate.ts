@@ -12,9 +12,9 @@
  * 4. If the tables of an earlier version cannot be migrated, whatever they support keeps working (`loadItem`).
  */
 import type { Attempts } from "../../../shared/kernel/attempts.ts";
+import { jitteredPause } from "../../../shared/kernel/batching/jittered-pause.ts";
 import { type BoundedCache, boundedCache } from "../../../shared/kernel/bounded-cache.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
-import { jitteredPause } from "../../../shared/kernel/jittered-pause.ts";
 import type { PostgresPort } from "../../../shared/postgres/port.ts";
 import SCHEMA from "./schema.sql";
 

@@ -6,7 +6,7 @@ import type { RingCoordinator } from "../../../durable-objects/coordinator-ring/
 import type { Config } from "../../../shared/config/config.ts";
 import { storeNodes } from "../../../shared/config/databases.ts";
 import { growingTimeout } from "../../../shared/kernel/attempts.ts";
-import { shareInTick } from "../../../shared/kernel/tick.ts";
+import { shareInTick } from "../../../shared/kernel/batching/tick.ts";
 import { after } from "../../../shared/kernel/time.ts";
 import type { RingClient } from "../../../shared/protocols/coordinator-ring/protocol-context.ts";
 import {

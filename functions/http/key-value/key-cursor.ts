@@ -7,7 +7,7 @@
  * `list` names the list, so the cursor of another tenant, pattern or store is rejected, as is one for another sort
  * order.
  */
-import { shortHash } from "../../../shared/kernel/short-hash.ts";
+import { shortHash } from "../../../shared/kernel/encoding/short-hash.ts";
 
 const HASH_CHARACTERS = 32;
 

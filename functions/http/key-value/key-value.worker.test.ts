@@ -1,6 +1,6 @@
 import { env } from "cloudflare:workers";
 import { describe, inject, it } from "vitest";
-import { fromBase64, toBase64 } from "../../../shared/kernel/base64.ts";
+import { fromBase64, toBase64 } from "../../../shared/kernel/encoding/base64.ts";
 import { VALUE_BYTES_MAX } from "../request/body.ts";
 import { startShell } from "../test/app-fixture.ts";
 import { KEY_BYTES_MAX } from "./schema.ts";

@@ -7,7 +7,7 @@
  * `Refusal`.
  */
 import type { ZodType } from "zod";
-import { fromBase64, toBase64 } from "../../../shared/kernel/base64.ts";
+import { fromBase64, toBase64 } from "../../../shared/kernel/encoding/base64.ts";
 import type {
   RecordWrite,
   RecordWritten,

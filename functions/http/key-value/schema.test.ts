@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { toBase64 } from "../../../shared/kernel/base64.ts";
+import { toBase64 } from "../../../shared/kernel/encoding/base64.ts";
 import { VALUE_BYTES_MAX } from "../request/body.ts";
 import { ValueBase64 } from "./schema.ts";
 

@@ -2,7 +2,7 @@
  * @module
  * Reads a request body of limited size: as bytes, or as text that is valid UTF-8.
  */
-import { concatBytes } from "../../../shared/kernel/concat-bytes.ts";
+import { concatBytes } from "../../../shared/kernel/encoding/concat-bytes.ts";
 import { LIMITS } from "../../../shared/limits.ts";
 import { Overloaded } from "./overloaded.ts";
 

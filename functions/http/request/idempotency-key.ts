@@ -1,5 +1,5 @@
-import { hash32 } from "../../../shared/kernel/hash32.ts";
-import { shortHash } from "../../../shared/kernel/short-hash.ts";
+import { hash32 } from "../../../shared/kernel/encoding/hash32.ts";
+import { shortHash } from "../../../shared/kernel/encoding/short-hash.ts";
 import type { Op } from "../../../shared/protocols/records/write-types.ts";
 
 export interface WriteRequest {

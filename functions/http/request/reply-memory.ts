@@ -7,7 +7,7 @@
  * While these are small, nothing is claimed and nobody waits. Until the first reply, each counts as large,
  * unless the store can be told to withhold a large one. Then many parallel reads fit in a cold isolate too.
  */
-import { jitteredPause } from "../../../shared/kernel/jittered-pause.ts";
+import { jitteredPause } from "../../../shared/kernel/batching/jittered-pause.ts";
 import { ValueTooLarge } from "../../../shared/protocols/records/value-too-large.ts";
 import type { Call } from "../endpoint.ts";
 import { VALUE_BYTES_MAX } from "./body.ts";

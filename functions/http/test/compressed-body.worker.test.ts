@@ -1,6 +1,6 @@
 import { env } from "cloudflare:workers";
 import { describe, inject, it } from "vitest";
-import { concatBytes } from "../../../shared/kernel/concat-bytes.ts";
+import { concatBytes } from "../../../shared/kernel/encoding/concat-bytes.ts";
 import { registerRoutes } from "../key-value/test/register.ts";
 import { decodedRequest } from "../request/content-encoding.ts";
 import { startShell } from "./app-fixture.ts";

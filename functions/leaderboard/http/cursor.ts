@@ -7,7 +7,7 @@
  *
  *     1 <revision> <ranking id> <stored score> <element>
  */
-import { fromBase64Url, toBase64Url } from "../../../shared/kernel/base64.ts";
+import { fromBase64Url, toBase64Url } from "../../../shared/kernel/encoding/base64.ts";
 import { isScore } from "../score-encoding.ts";
 
 export interface Cursor {

@@ -1,5 +1,5 @@
+import { shortHash } from "../../../shared/kernel/encoding/short-hash.ts";
 import { roundedJson } from "../../../shared/kernel/json/lossless-numbers.ts";
-import { shortHash } from "../../../shared/kernel/short-hash.ts";
 import type { Submission } from "../submission/submission.ts";
 
 /** Members that are stored as they are: short, and without a space. Part of the stored format, so not `PLAIN_NAME`. */

@@ -3,7 +3,7 @@
  * Remembers that a receiver wants no requests for a while (`Retry-After`) or for good (410 Gone). The pause is stored, so it
  * survives a restart. It ends early when the webhook's `url` or `revision` changes.
  */
-import { shortHash } from "../../../shared/kernel/short-hash.ts";
+import { shortHash } from "../../../shared/kernel/encoding/short-hash.ts";
 import { warnOnce } from "../../../shared/kernel/warn-once.ts";
 import type { ConsumerDefinition } from "./registry.ts";
 import { GONE_ADVICE } from "./webhook.ts";

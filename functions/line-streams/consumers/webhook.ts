@@ -7,10 +7,10 @@ import { hmac } from "@noble/hashes/hmac.js";
 import { sha256 } from "@noble/hashes/sha2.js";
 import { utf8ToBytes } from "@noble/hashes/utils.js";
 import type { ConsumerSettings, Webhook } from "../../../shared/config/webhooks.ts";
-import { fromBase64, toBase64 } from "../../../shared/kernel/base64.ts";
+import { fromBase64, toBase64 } from "../../../shared/kernel/encoding/base64.ts";
+import { shortHash } from "../../../shared/kernel/encoding/short-hash.ts";
 import { isSubrequestLimit } from "../../../shared/kernel/errors.ts";
 import { isSameZoneError, SAME_ZONE_ADVICE } from "../../../shared/kernel/same-zone-fetch.ts";
-import { shortHash } from "../../../shared/kernel/short-hash.ts";
 import type { After, Clock } from "../../../shared/kernel/time.ts";
 
 /** The default time until the headers of the response. */

@@ -12,7 +12,7 @@
  */
 import type { SessionSecret } from "../../../shared/config/session-secrets.ts";
 import { isSame, mac, secretOf } from "../../../shared/config/signatures.ts";
-import { fromBase64Url, toBase64Url } from "../../../shared/kernel/base64.ts";
+import { fromBase64Url, toBase64Url } from "../../../shared/kernel/encoding/base64.ts";
 import type { GroupName } from "../context.ts";
 import type { Group } from "../group-config.ts";
 

@@ -11,7 +11,10 @@ import {
 import type { Sql } from "../../../durable-objects/sql.ts";
 import { deadlineAfter } from "../../../shared/kernel/deadline.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
-import { type StoreTraffic, storeTraffic } from "../../../shared/kernel/store-call-counter.ts";
+import {
+  type StoreTraffic,
+  storeTraffic,
+} from "../../../shared/kernel/store-calls/store-call-counter.ts";
 import { type After, after, type Random, sleep } from "../../../shared/kernel/time.ts";
 import type { Agreed } from "../../../shared/protocols/quorum-consistency/agree.ts";
 import { newBallot } from "../../../shared/protocols/quorum-consistency/ballot.ts";

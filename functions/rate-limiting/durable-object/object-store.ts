@@ -6,8 +6,8 @@
 import type { LimitStoreChoice } from "../../../shared/config/rate-limit-store.ts";
 import { unsetFault } from "../../../shared/config/read-binding.ts";
 import type { Attempts } from "../../../shared/kernel/attempts.ts";
+import { hash32 } from "../../../shared/kernel/encoding/hash32.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
-import { hash32 } from "../../../shared/kernel/hash32.ts";
 import { warnOnce } from "../../../shared/kernel/warn-once.ts";
 import type {
   CallOf,

@@ -1,4 +1,4 @@
-import { shortHash } from "../../../shared/kernel/short-hash.ts";
+import { shortHash } from "../../../shared/kernel/encoding/short-hash.ts";
 import { type KeySpace, storeKey } from "../../../shared/redis/keys.ts";
 
 /** The deployment and the tenant that a session belongs to. */

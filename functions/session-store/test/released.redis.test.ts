@@ -1,5 +1,5 @@
 import { describe, inject, it } from "vitest";
-import { shortHash } from "../../../shared/kernel/short-hash.ts";
+import { shortHash } from "../../../shared/kernel/encoding/short-hash.ts";
 import { type Fields, fieldChanges } from "../changes.ts";
 import { sealCookie } from "../cookie.ts";
 import { creationKey, sessionKeys, userHashOf } from "../redis/keys.ts";

@@ -3,7 +3,7 @@ import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { commandsOf, tripsOf } from "../../../local/testing/store-costs.ts";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { deadlineAfter } from "../../../shared/kernel/deadline.ts";
-import { storeTraffic } from "../../../shared/kernel/store-call-counter.ts";
+import { storeTraffic } from "../../../shared/kernel/store-calls/store-call-counter.ts";
 import { upstashDatabase } from "../../../shared/redis/upstash.ts";
 import { BEGIN, findPage } from "../list.ts";
 import { readAll } from "../read.ts";

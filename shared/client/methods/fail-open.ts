@@ -8,7 +8,7 @@ import {
   INITIAL_TIMEOUT_MS,
   type RoundTripEstimator,
   roundTripEstimator,
-} from "../../kernel/round-trip-time.ts";
+} from "../../kernel/store-calls/round-trip-time.ts";
 import { throttledWarning } from "../../kernel/warn-throttled.ts";
 import type { Service } from "../call.ts";
 import { OPEN_MS } from "../limits.ts";

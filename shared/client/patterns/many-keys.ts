@@ -2,7 +2,7 @@
  * @module
  * `getMany` and `list`: reads of many keys, in any of the key-value patterns.
  */
-import { fromBase64 } from "../../kernel/base64.ts";
+import { fromBase64 } from "../../kernel/encoding/base64.ts";
 import type { CallOptions } from "../call-types.ts";
 import { type Dispatch, unwrap } from "../methods/invoke.ts";
 import { splitOptions } from "../methods/options.ts";

@@ -2,7 +2,7 @@
  * @module
  * The partition of a key, and the key's name in the index of that partition.
  */
-import { hash32 } from "../../kernel/hash32.ts";
+import { hash32 } from "../../kernel/encoding/hash32.ts";
 import type { RingKey } from "./node-interface.ts";
 
 export const PARTITIONS = 256;

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, it } from "vitest";
-import { hash32 } from "../../kernel/hash32.ts";
+import { hash32 } from "../../kernel/encoding/hash32.ts";
 import { type Assignment, assign, join, leave, loadsOf } from "./assignment.ts";
 import { hashRing } from "./hash-ring.ts";
 

@@ -3,7 +3,7 @@
  * Consistent hashing (Karger et al., 1997). Each member has several places on a ring, so all others share its load when it
  * leaves (virtual nodes: Dynamo, section 4.2). The result depends only on the names of the members.
  */
-import { hash32 } from "../../kernel/hash32.ts";
+import { hash32 } from "../../kernel/encoding/hash32.ts";
 
 /** Places of each member on the ring. */
 export const VIRTUAL_NODES = 128;

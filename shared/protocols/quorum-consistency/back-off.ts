@@ -1,6 +1,6 @@
 import type { Attempts } from "../../kernel/attempts.ts";
 import { exponentialDelayMs } from "../../kernel/backoff.ts";
-import { jitteredPause } from "../../kernel/jittered-pause.ts";
+import { jitteredPause } from "../../kernel/batching/jittered-pause.ts";
 
 const MS_MIN = 2;
 const MS_MAX = 1_000;

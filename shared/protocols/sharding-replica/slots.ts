@@ -2,7 +2,7 @@
  * @module
  * Every key belongs to one of a fixed number of slots. Slots, not keys, move between shards (as in Redis Cluster).
  */
-import { hash32 } from "../../kernel/hash32.ts";
+import { hash32 } from "../../kernel/encoding/hash32.ts";
 
 export const SLOTS = 1_024;
 

@@ -32,7 +32,9 @@ async function failureOf(call: Promise<unknown>) {
 }
 
 describe("a submit", () => {
-  it("has an unknown outcome in a cold isolate too, whose first request is the write", async ({ expect }) => {
+  it("has an unknown outcome in a cold isolate too, whose first request is the write", async ({
+    expect,
+  }) => {
     const board = await warmBoard();
     redis.faults.add({ target: "main", kind: "refuse" });
     const cold = createCalls(fixture.another());

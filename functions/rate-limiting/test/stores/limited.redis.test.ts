@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
-import { hash32 } from "../../../../shared/kernel/hash32.ts";
+import { hash32 } from "../../../../shared/kernel/encoding/hash32.ts";
 import {
   KEYS_LOOKED_AT,
   type ScanPosition,

@@ -12,7 +12,7 @@ import { env } from "cloudflare:workers";
 import { Hono } from "hono";
 import { describe, it, vi } from "vitest";
 import { SWEEP_ROWS_MAX } from "../../../../durable-objects/rate-limiting/rows.ts";
-import { hash32 } from "../../../../shared/kernel/hash32.ts";
+import { hash32 } from "../../../../shared/kernel/encoding/hash32.ts";
 import { patterns } from "../../../direct/index.ts";
 import { objectBinding, objectsOf } from "../../../runtime/durable-object-call.ts";
 import type { LimitCounterStub } from "../../durable-object/object-store.ts";

@@ -1,5 +1,5 @@
+import type { Random, Sleep } from "../time.ts";
 import { shareInTick } from "./tick.ts";
-import type { Random, Sleep } from "./time.ts";
 
 /** By timer, because simulations bring their own. */
 const pauses = new WeakMap<Sleep, ReturnType<typeof shareInTick<void>>>();

@@ -15,11 +15,12 @@
  *    `TIMEOUT_MAX_MS` is left open for the sake of invariant 3. Requests to other stores have no signal, which would cost
  *    a twelfth of a short call.
  */
+
+import { type Dependency, SUBREQUESTS, UpstreamError, type UpstreamFault } from "../errors.ts";
+import { type After, after, type Clock, type Timer } from "../time.ts";
+import { TimedOut } from "../timeout.ts";
 import type { Breaker } from "./circuit-breaker.ts";
-import { type Dependency, SUBREQUESTS, UpstreamError, type UpstreamFault } from "./errors.ts";
 import { type RoundTripTime, roundTripEstimator, TIMEOUT_MAX_MS } from "./round-trip-time.ts";
-import { type After, after, type Clock, type Timer } from "./time.ts";
-import { TimedOut } from "./timeout.ts";
 
 export interface StoreLinkOptions {
   readonly dependency: Dependency;

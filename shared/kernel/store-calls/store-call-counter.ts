@@ -12,8 +12,8 @@
  * 4. A Durable Object is not a store: a call to one counts as time only. The object's own store calls for this request
  *    are added with `add`.
  */
-import type { Dependency } from "./errors.ts";
-import type { Clock } from "./time.ts";
+import type { Dependency } from "../errors.ts";
+import type { Clock } from "../time.ts";
 
 /** Connections that may wait for response headers at once (Workers limits, "Simultaneous open connections"). */
 export const STORE_CALLS_IN_FLIGHT_MAX = 6;

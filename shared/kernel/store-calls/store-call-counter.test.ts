@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import type { Dependency } from "./errors.ts";
+import type { Dependency } from "../errors.ts";
 import { STORE_CALLS_IN_FLIGHT_MAX, storeTraffic } from "./store-call-counter.ts";
 
 /** Calls that end when the test says so. */

@@ -13,7 +13,7 @@
  * 4. A pause of this isolate does not open the breaker: the calls that it delayed all fail at the same instant, and
  *    their retries get a response.
  */
-import type { UpstreamFault } from "./errors.ts";
+import type { UpstreamFault } from "../errors.ts";
 
 export const FAILURES_TO_OPEN = 5;
 /** A slow disk may stop a store for a second. Callers with a later deadline wait for it instead of being refused. */

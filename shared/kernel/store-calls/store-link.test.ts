@@ -1,9 +1,9 @@
 import { describe, it } from "vitest";
+import type { UpstreamError } from "../errors.ts";
+import { failure } from "../test/manual-clock.ts";
+import { virtualTime } from "../test/virtual-time.ts";
 import { breaker } from "./circuit-breaker.ts";
-import type { UpstreamError } from "./errors.ts";
 import { storeLink, type Timeouts } from "./store-link.ts";
-import { failure } from "./test/manual-clock.ts";
-import { virtualTime } from "./test/virtual-time.ts";
 
 const NEVER = 1e9;
 

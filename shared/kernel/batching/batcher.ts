@@ -9,13 +9,13 @@
  * 3. The circuit breaker and the limit on open connections count requests, not calls.
  * 4. The calls of a request settle in one tick, also when they time out, so their next steps share a request again.
  */
-import type { Deadline } from "./deadline.ts";
-import { type Dependency, UpstreamError } from "./errors.ts";
-import type { StoreTraffic } from "./store-call-counter.ts";
-import type { StoreLink } from "./store-link.ts";
+import type { Deadline } from "../deadline.ts";
+import { type Dependency, UpstreamError } from "../errors.ts";
+import type { StoreTraffic } from "../store-calls/store-call-counter.ts";
+import type { StoreLink } from "../store-calls/store-link.ts";
+import { after, type Timer } from "../time.ts";
+import { TimedOut } from "../timeout.ts";
 import { collectInTick } from "./tick.ts";
-import { after, type Timer } from "./time.ts";
-import { TimedOut } from "./timeout.ts";
 
 /** Timeouts that are at most this far apart fire together. */
 const TIMEOUT_SLACK_MS = 10;
