@@ -29,17 +29,25 @@ export function missingPattern(id: string | undefined): Problem {
   return JSON.parse(problemParts(new NotConfigured(advice).problem).body);
 }
 
-/** A prototype on which the members of all other patterns throw a `KvError`. */
+/** A prototype with the members of all other patterns. */
 export function missingMembers(givenIds: readonly string[]): object {
   const missing = Object.entries(PATTERN_OF_MEMBER).filter(([, id]) => !givenIds.includes(id));
   if (missing.length === 0) return Object.prototype;
-  const prototype = {};
-  for (const [member, id] of missing) {
-    Object.defineProperty(prototype, member, {
-      get() {
-        throw new KvError(missingPattern(id));
-      },
-    });
-  }
-  return prototype;
+  return Object.fromEntries(missing.map(([member, id]) => [member, standIn(id)]));
+}
+
+/** Accepts any chain of properties and calls, such as `topic("orders").send(1)`. Awaiting or iterating the result rejects. */
+function standIn(id: string): object {
+  const reject = () => Promise.reject(new KvError(missingPattern(id)));
+  const chain: object = new Proxy(() => {}, {
+    apply: () => chain,
+    get(target, key) {
+      if (key === "then" || key === "catch" || key === "finally") {
+        return (...handlers: never[]) => Reflect.apply(Promise.prototype[key], reject(), handlers);
+      }
+      if (key === Symbol.asyncIterator) return () => ({ next: reject });
+      return typeof key === "symbol" || key in target ? Reflect.get(target, key) : chain;
+    },
+  });
+  return chain;
 }

@@ -3,6 +3,7 @@ import { afterEach, describe, inject, it, vi } from "vitest";
 import { createClient } from "../../../shared/client/index.ts";
 import { leaderboard } from "../../leaderboard/index.ts";
 import { depsFor } from "../../runtime/deps.ts";
+import { findWaitUntil } from "../../runtime/wait-until.ts";
 import { patterns, patternsOf } from "../index.ts";
 import { BOARD, clientOf, envOf, GROUP, newName, POLICY, TRANSPORTS } from "./transports.ts";
 
@@ -69,7 +70,8 @@ describe("`patterns`", () => {
     const planned = flush && vi.spyOn(flush, "plan");
     await patterns(own).ring.get(newName());
     expect(counted.mock.lastCall).toMatchObject(["coordinator-ring.get", { code: "not_found" }]);
-    expect(planned).toHaveBeenLastCalledWith(waitUntil);
+    expect(planned).toHaveBeenLastCalledWith(expect.any(Function));
+    expect(await findWaitUntil()).toBe(waitUntil);
   });
 });
 

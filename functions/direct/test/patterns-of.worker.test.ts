@@ -34,13 +34,14 @@ describe("what is passed instead of env", () => {
   });
 });
 
-it("has only the methods of the given patterns, and names the pattern of any other", ({
+it("has only the methods of the given patterns, and names the pattern of any other", async ({
   expect,
 }) => {
   const kv = patternsOf(leaderboard)(env);
   expect(Object.keys(kv)).toEqual(["leaderboard", "request"]);
   // @ts-expect-error: this pattern was not given
-  expect(() => kv.topic("orders")).toThrow(/^not_configured: Pass the pattern line-streams to/);
+  const failure = await kv.cached("a", () => 1).catch(String);
+  expect(failure).toContain("not_configured: Pass the pattern cache-aside to patternsOf.");
 });
 
 it("`request` reaches only the given patterns, in the given tenant", async ({ expect }) => {
