@@ -92,7 +92,7 @@ export function guessBoard(definition: string | undefined): Board {
   return parseBoard(definition === undefined ? `${ANY} 0 ${WIDEST}` : `${EXACT} 0 ${definition}`);
 }
 
-export function isGuess({ revision }: Board): boolean {
+function isGuess({ revision }: Board): boolean {
   return revision === EXACT || revision === ANY;
 }
 

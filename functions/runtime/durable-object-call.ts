@@ -96,7 +96,7 @@ export async function askObject<Stub, Reply>(
 }
 
 /** What this isolate has seen of the object. Calls that wait inside it count with their whole duration. */
-export function roundTripTo(object: NamedObject<unknown>): RoundTripTime {
+function roundTripTo(object: NamedObject<unknown>): RoundTripTime {
   return linkTo(object).roundTrip;
 }
 

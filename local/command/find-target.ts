@@ -71,7 +71,7 @@ export async function findTarget({ url, key }: Address): Promise<Target> {
 }
 
 /** @throws TargetError */
-export function baseUrlOf(url: string): string {
+function baseUrlOf(url: string): string {
   const parsed = /^https?:\/\/[^?#]+$/i.test(url) && URL.canParse(url) ? new URL(url) : null;
   if (parsed === null || parsed.username !== "" || parsed.password !== "") {
     throw new TargetError(

@@ -4,7 +4,7 @@
  */
 import type { Clock } from "./time.ts";
 
-export const WARNING_INTERVAL_MS = 10_000;
+const WARNING_INTERVAL_MS = 10_000;
 
 /** Returns a function that logs a warning, unless it has just logged one. The next one says how many were skipped. */
 export function throttledWarning(clock: Clock): (message: string) => void {

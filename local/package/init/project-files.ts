@@ -60,7 +60,7 @@ export const PUBLIC_FETCH_FLAG = "global_fetch_strictly_public";
 
 export const IMMEDIATE_UPDATES = '[durable_objects.code_update_strategy]\nmode = "immediate"';
 
-export function needsStack(ids: readonly PatternId[]): boolean {
+function needsStack(ids: readonly PatternId[]): boolean {
   return ids.some((id) => !TEMPLATES[id].isAlone);
 }
 
