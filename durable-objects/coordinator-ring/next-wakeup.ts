@@ -1,6 +1,7 @@
 /**
  * @module
- * Schedules the coordinator's next round. It sleeps while idle, because Workers report events to it.
+ * Schedules the coordinator's next round. It sleeps while idle, because Workers report events to it. So a healthy
+ * ring costs no Redis command, alarm or written row unless keys are deleted or expire.
  */
 import { steadyAtMs, type Watched } from "./failure-detector.ts";
 

@@ -37,7 +37,7 @@ export interface Values<Options = KeyOptions, ReadOptions = object, Stored = unk
   ): Promise<Value | null>;
   /**
    * Returns the values of any number of keys, in their order, with `null` for each missing one. It sends one request per 100
-   * keys, and `deadlineMs` applies to each.
+   * keys, and more if their values exceed about 3 MiB. `deadlineMs` applies to each.
    *
    * @example
    * const [ann, bob] = await kv.store<Profile>("profiles").getMany(["ann", "bob"]);
