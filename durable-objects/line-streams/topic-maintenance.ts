@@ -4,7 +4,8 @@
  * the next round will have work if nobody uses the topic until then.
  *
  * A round may run twice, late or not at all. A dead consumer's messages are redelivered after their visibility timeout anyway,
- * and producers trim too.
+ * and producers trim too. A round with nothing to do reads the topic's hash and each group's, and runs the trim script if the
+ * topic has a limit.
  *
  * A Worker requests a round when it polls, writes to a topic with `retentionMs`, sets a limit or deletes a group. The next is
  * due when the first live consumer can be dead or a message is too old, but not within 30 s. There is none if nobody is alive and

@@ -10,6 +10,9 @@
  *    in the same response.
  * 4. A fetch that is retried after a lost response returns the same messages and no others. If the consumer never receives
  *    them, they are redelivered like those of a dead consumer.
+ *
+ * Finding messages that are due again costs one more command per partition. In an unordered group with up to eight partitions
+ * and nothing due, only one poll every 5 s pays that (`quiet` in `keys.ts`).
  */
 
 import { deadLetterNotice } from "../../shared/client/consumer/failure.ts";
@@ -42,7 +45,7 @@ import { PARTITIONS_MAX, partitionsOf } from "./topic-config.ts";
 
 /** Messages of one poll. */
 export const POLL_MAX = 100;
-/** Partitions that one script looks at. */
+/** Partitions that one script looks at, so an empty poll takes one round trip for every eight. */
 const PARTITIONS_A_SCRIPT = 8;
 /** So that a reply stays within 4 MiB, with what JSON adds. */
 const REPLY_BYTES_MAX = 3_500_000;

@@ -15,7 +15,8 @@ export type { ConsumedMessage } from "./registry.ts";
 
 /**
  * Creates the class `StreamMonitor` that calls your functions with messages. Export it under that name, instead of the one of
- * `edge-kv-patterns/durable-objects`. A message is acknowledged when its function returns, and redelivered if it throws.
+ * `edge-kv-patterns/durable-objects`. A message is acknowledged when its function returns, however long that takes, and
+ * redelivered if it throws.
  *
  * Each group runs in a Durable Object of its own. The times below depend on Cloudflare's alarms, which can be a minute late.
  *

@@ -16,6 +16,7 @@ import {
 import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
 import { NotConfigured } from "../../http/problems/not-configured.ts";
 
+/** `id` is the same for every delivery. If `deliveries` is above 1, an earlier call may already have had its effect. */
 export interface ConsumedMessage<Payload = unknown> extends Omit<Message, "payload" | "receipt"> {
   readonly payload: Payload;
   /** The tenant that owns the topic. */

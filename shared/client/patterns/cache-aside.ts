@@ -13,6 +13,7 @@ export interface CacheAsideApi {
   /**
    * Returns the value cached under `id`. On a miss it calls `load`, and caches the result for a minute or for `ttlMs`.
    * Concurrent callers, in any isolate, wait for one load. The value passes through JSON, so a `Date` comes back as a string.
+   * If the cache is unavailable, every call loads: at once, or after a timeout, which is 2.5 s for a service that does not respond.
    *
    * @example
    * const user = await kv.cached(`user:${id}`, () => db.findUser(id), { ttlMs: 300_000 });
