@@ -4,6 +4,7 @@ rule_files: [alarm.yml]
 scrape_configs:
   - job_name: edge-kv
     # With a longer interval, a stopped consumer can take longer than two minutes to be noticed.
+    # This one uses up to a sixth of the Durable Object requests of Cloudflare's Free plan.
     scrape_interval: 20s
     scheme: https
     authorization:
