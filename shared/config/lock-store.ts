@@ -4,8 +4,8 @@
  * if there is one. `LOCK_STORE` makes the choice explicit. If it is malformed, or locks use a Redis whose settings are malformed
  * or incomplete, calls fail with 503 `not_configured`.
  *
- * Without Redis, responses have the same fields: `redisKey` names a key that is never written, and `Kv-Cost` counts no round trip.
- * A deployment that has no Redis at all sends no `Kv-Durability`.
+ * Without Redis, responses have the same fields: `redisKey` names a key that is never written, `redisNodes` is empty, and
+ * `Kv-Cost` counts no round trip. A deployment that has no Redis at all sends no `Kv-Durability`.
  */
 import { type Bindings, type MalformedSetting, textRule, textSetting } from "./read-binding.ts";
 
