@@ -7,6 +7,9 @@
  * 1. All copies of a write carry the same idempotency key. So it takes effect once or never.
  * 2. A write that may have taken effect is sent again only if it has such a key, or if a repeat changes nothing.
  * 3. Once a copy may have taken effect, a later refusal does not mean `not_applied`, unless it says `neverApplied`.
+ *
+ * Only `retryable` errors are retried, and never a write that is `applied`. The pause before a retry grows exponentially, and
+ * is at least the service's `Retry-After`.
  */
 
 import { backoffMs, exchange, type Fetch, pause, type Timeout } from "./abortable.ts";

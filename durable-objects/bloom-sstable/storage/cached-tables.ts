@@ -1,7 +1,7 @@
 /**
  * @module
  * A second cache, in Redis, for tables in R2, which is slower than Redis. After a restart, when the memory of
- * the store is empty, it finds recently read blocks here.
+ * the store is empty, it finds recently read blocks here. A block that is in neither cache costs one request to R2.
  *
  * 1. If Redis does not have a part, has a corrupt copy, or does not respond in time, the part is read from the table.
  * 2. Ids of tables are random and never reused, so a cached part is never outdated.
