@@ -11,6 +11,7 @@ import { ROOT } from "../command/install-location.ts";
 import { prebuiltReference, REFERENCE_SOURCE } from "../console/api-reference.ts";
 import { chunkNames } from "./library/chunks.ts";
 import { lightStart } from "./library/plugin.ts";
+import { KNOWN_HASHES, knownHashesModule } from "./library/script-hashes.ts";
 
 /** The folder of the package; default: this project. */
 const [PACKAGE = ROOT] = process.argv.slice(2);
@@ -86,6 +87,10 @@ await build({
         if (resolve(id) === STRIP_LUA) return "export const stripLua = (source) => source;";
         return id.endsWith(".lua") ? stripLua(await readFile(id, "utf8")) : null;
       },
+    },
+    {
+      name: "script-hashes",
+      load: (id) => (resolve(id) === KNOWN_HASHES ? knownHashesModule(common.entry) : null),
     },
     {
       name: "strip-sql",

@@ -3,12 +3,13 @@ import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { promisify } from "node:util";
-import { afterAll, beforeAll, it } from "vitest";
+import { afterAll, beforeAll, it, vi } from "vitest";
 import { ROOT } from "../../../local/command/install-location.ts";
 import {
   type InstalledPackage,
   installPackage,
 } from "../../../local/package/test/installed-package.ts";
+import { startTestRedis } from "../../../local/testing/stores.ts";
 import { PATTERNS } from "../../../shared/patterns.ts";
 import type { Endpoint, EndpointSpec } from "../../http/endpoint.ts";
 import { PLAIN } from "../../http/perform.ts";
@@ -30,6 +31,28 @@ it("loads few files, and builds only the schemas that a call needs", async ({ ex
   expect(atStart).toBeLessThanOrEqual(180);
   expect(forOneCall).toBeGreaterThan(0);
   expect(forOneCall).toBeLessThanOrEqual(50);
+});
+
+it("keeps the hints for eager compilation in a minified Worker", async ({ expect }) => {
+  const { code } = await installed.bundle("limiter.ts");
+  expect(code.match(/=\((?:async )?function\(/g)?.length).toBeGreaterThan(100);
+});
+
+it("calls a script by the SHA-1 that the build computed", async ({ expect, onTestFinished }) => {
+  const redis = await startTestRedis();
+  onTestFinished(() => redis.stop());
+  const dist = join(installed.folder, "node_modules", "edge-kv-patterns", "dist");
+  const { patterns }: typeof import("../index.ts") = await import(
+    pathToFileURL(join(dist, "functions", "direct", "index.js")).href
+  );
+  const env = { UPSTASH_REDIS_REST_URL: redis.url, UPSTASH_REDIS_REST_TOKEN: redis.token };
+  const board = patterns(env).leaderboard("arena", { order: "desc", mode: "increment" });
+  await board.submit("ada", 1);
+  const sent = vi.spyOn(globalThis, "fetch");
+  onTestFinished(() => sent.mockRestore());
+  await board.submit("ada", 1);
+  // After a wrong hash, an EVAL would follow.
+  expect(sent.mock.calls.map(([, init]) => JSON.parse(String(init?.body))[0])).toEqual(["EVALSHA"]);
 });
 
 it.for(PATTERNS)("validates the input of $id as the source does", async ({ id }, { expect }) => {

@@ -8,6 +8,7 @@ import { join, resolve, sep } from "node:path";
 import { transform } from "esbuild";
 import type { Rolldown } from "tsdown";
 import { ROOT } from "../../command/install-location.ts";
+import { eagerCompile } from "./eager-compile.ts";
 import { lazySchemas, type SchemaNames } from "./lazy-schemas.ts";
 import { omitApiDocs } from "./omit-api-docs.ts";
 import { pureConstants } from "./pure-constants.ts";
@@ -53,7 +54,8 @@ export function lightStart(withEffects: Set<string>): Rolldown.Plugin {
       }
       // Bundlers ignore such an import because of `"sideEffects": false`, and warn about it.
       const withoutBareImports = code.replace(/^import "\.[^"]*";\n/gm, "");
-      return pureConstants(withoutBareImports, this.parse(withoutBareImports));
+      const marked = pureConstants(withoutBareImports, this.parse(withoutBareImports));
+      return eagerCompile(marked, this.parse(marked));
     },
   };
 }

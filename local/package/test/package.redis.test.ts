@@ -112,7 +112,7 @@ describe("what a Worker carries", () => {
   };
 
   it.for([
-    ["limiter.ts", 39],
+    ["limiter.ts", 41],
     ["objects.ts", 80],
     ["cache.ts", 82],
     ["all-patterns.ts", 228],

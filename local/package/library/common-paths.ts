@@ -1,0 +1,39 @@
+/**
+ * @module
+ * The modules that typical first requests run: a rate limit, a session, a cached value, a score. `eager-compile.ts` compiles
+ * them during start-up. A module belongs here if such a request runs about half of it or more, as V8's coverage shows. A
+ * missing or outdated entry only costs time.
+ */
+
+/** For each folder, the prefixes of the paths in it. */
+const COMMON_PATHS: Readonly<Record<string, string>> = {
+  "node_modules/zod/v4": "core/parse core/schemas core/checks core/util core/api classic/",
+  "shared/kernel":
+    "attempts batching/ bounded-cache deadline encoding/ idempotency isolate-wide once store-calls/ time.ts",
+  "shared/redis": "cached-config keys pipeline reply rest-api script upstash",
+  "shared/config":
+    "config.ts databases exported-objects location-hint lock-store main-redis rate-limit-store read-binding redis-stores session-secrets signatures split-variables",
+  "shared/client":
+    "cache/ call.ts header-check json-of methods/ new-id patterns/cache-aside patterns/leaderboard request.ts routes",
+  "functions/direct": "call-endpoint patterns",
+  "functions/runtime": "assert-env deps isolate-state middleware-redis new-id",
+  "functions/http":
+    "definition-revision endpoint hono/ metrics/failure-cause metrics/registry perform reply request-id request/headers request/json-depth request/memory-limit request/names request/principal request/utf8-text",
+  "functions/cache-aside":
+    "custom-loader entry freshness http/custom-loader-routes http/request-context lookup redis/",
+  "functions/leaderboard":
+    "board-config context http/exact-metadata http/request-context http/schema http/score-routes redis/fingerprint redis/keys redis/submit score-encoding submission/submission submit-scores",
+  "functions/rate-limiting":
+    "blocked-cache check context exhausted-keys gcra http/caller http/middleware-response http/rate-limit-headers inline/ limiter middleware parse-definition redis/",
+  "functions/session-store":
+    "context cookie current-session http/csrf http/env- http/middleware-problems http/request-session lifetime-policy middleware read.ts record redis/keys redis/read-script redis/touch tenants tokens",
+};
+
+const PREFIXES = Object.entries(COMMON_PATHS).flatMap(([folder, prefixes]) =>
+  prefixes.split(" ").map((prefix) => `${folder}/${prefix}`),
+);
+
+/** @param path relative to the project's root */
+export function isOnCommonPath(path: string): boolean {
+  return PREFIXES.some((prefix) => path.startsWith(prefix));
+}
