@@ -57,6 +57,9 @@ const SAME_WORK: Partial<Record<PatternId, Readonly<Record<string, SameWork>>>> 
 
 const POSTGRES_ID = "postgres";
 
+/** Nodes on one database share a request, so the number of requests says nothing about these patterns' commands. */
+const REPLICATED: readonly PatternId[] = ["coordinator-ring", "quorum-consistency"];
+
 /** What a million calls of an object cost that work for so long. */
 const objectTimeUsd = (ms: number): number =>
   (ms / 1_000) * OBJECT_TIME.gb * OBJECT_TIME.perMillionGbSeconds;
@@ -77,8 +80,8 @@ export function usdPerMillion(
     const [name, part] = SAME_WORK[id]?.[operation.id] ?? ["", 0];
     const counts = pinned[name];
     if (counts === undefined) return null;
-    const redisCommands =
-      counted ?? commandsByReplies(counts, sessions, place) ?? counts.redisCommands * part;
+    const byReplies = REPLICATED.includes(id) ? null : commandsByReplies(counts, sessions, place);
+    const redisCommands = counted ?? byReplies ?? counts.redisCommands * part;
     for (const { count, perMillion } of PRICES) {
       const used = count === "redisCommands" ? redisCommands : counts[count] * part;
       usd += operation.share * used * perMillion;

@@ -82,11 +82,11 @@ describe("a month", () => {
       billOf(app(...given), COUNTS).operations.flatMap(({ name }, at) => (at < 2 ? [name] : []));
     expect(names(1_000, ["rate-limiting", "distributed-lock"])).toEqual([
       "check, without Redis",
-      "acquire and release, without Redis",
+      "kv.lock, without Redis",
     ]);
     expect(names(2_000, ["rate-limiting", "distributed-lock", "leaderboard"])).toEqual([
       "check",
-      "acquire and release, without Redis",
+      "kv.lock, without Redis",
     ]);
     expect(names(10_000_000, ["rate-limiting"])).toEqual(["check"]);
   });

@@ -48,8 +48,12 @@ export async function measureOperations(): Promise<Measured> {
   return measured;
 }
 
-/** `kv.cached` runs the caller's loader between two requests, so it is measured through the library. */
-function cachedOperations(kv: Kv): Operation[] {
+/** Methods of the library that do more than the plain requests of `operations.ts`. */
+function libraryOperations(pattern: PatternId, kv: Kv): Operation[] {
+  // It also stores a request id, so that a retry gets the same lease.
+  const lock = () => kv.lock("invoices", () => undefined);
+  if (pattern === "distributed-lock") return [{ id: "kv-lock", name: "kv.lock", run: lock }];
+  if (pattern !== "cache-aside") return [];
   const read = () => kv.cached("products", () => ["mug"], { ttlMs: 3_600_000 });
   const forget = () => kv.forget("products");
   return [
@@ -78,7 +82,7 @@ async function measurePattern(
     },
   });
   const operations = [
-    ...(pattern === "cache-aside" ? cachedOperations(kv) : []),
+    ...libraryOperations(pattern, kv),
     ...OPERATIONS[pattern](counted, "garden"),
   ];
   const counts = async () => ({ ...(await settled(worker)), workerRequests });

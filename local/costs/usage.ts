@@ -165,7 +165,7 @@ function operationsOf(
     case "leaderboard":
       return mix("read the top 10", "submit a score");
     case "distributed-lock":
-      return [[`acquire and release${hasLockNodes && !isReplaced ? THREE_NODES : store}`, 1]];
+      return [[`kv.lock${hasLockNodes && !isReplaced ? THREE_NODES : store}`, 1]];
     case "rate-limiting":
       return [[`check${store}`, 1]];
     case "cache-aside":

@@ -42,7 +42,7 @@ export const relayPort = (base: number, index: number): number => base + 2 * NOD
 /** Of the Worker's isolates after the first one, which has the base port. */
 export const isolatePort = (base: number, index: number): number => base + 2 + index;
 /** `wrangler dev` beside a stack whose Worker has the base port. */
-const devPort = (base: number): number => base + 1;
+export const devPort = (base: number): number => base + 1;
 
 /** What is wrong with `--port` and `--redis-port` themselves, or `null`. */
 export function basesProblem({ port, redisPort }: PortBases): string | null {

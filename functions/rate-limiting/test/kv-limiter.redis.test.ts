@@ -59,7 +59,7 @@ function deployment(store: Store, clock?: () => number) {
   });
   const patterns = patternsOf(
     Object.create(rateLimiting, {
-      endpoints: { value: rateLimitingRoutes.map(onClock) },
+      endpoints: { value: () => rateLimitingRoutes.map(onClock) },
     }) as typeof rateLimiting,
   );
   return {

@@ -23,6 +23,8 @@ const parallel = (count: number, work: Work) => async (c: Context) => {
 };
 
 const hit: Work = cached;
+const staleHit: Work = (kv, key) =>
+  kv.cached(key, async () => "value", { ttlMs: HOUR_MS, maxStaleMs: HOUR_MS });
 const miss: Work = (kv) => cached(kv, newId());
 const submit: Work = (kv, key) => kv.leaderboard("arena", BOARD).submit(key, 1);
 const top: Work = (kv) => kv.leaderboard("arena", BOARD).top();
@@ -52,6 +54,7 @@ export const app = new Hono<{ Bindings: object }>()
   .post("/cached-hit", once(hit))
   .post("/cached-miss", once(miss))
   .post("/page", limiter, session(), parallel(2, hit))
+  .post("/page-stale", limiter, session(), parallel(2, staleHit))
   .post("/page-miss", limiter, session(), parallel(2, miss))
   .post("/all-hits", parallel(20, hit))
   .post("/all-misses", parallel(20, miss))
@@ -72,6 +75,18 @@ export const app = new Hono<{ Bindings: object }>()
   .post(
     "/all-quorum",
     parallel(20, (kv, key) => kv.quorum.get(key)),
+  )
+  .post(
+    "/all-shard-sets",
+    parallel(20, (kv, key) => kv.shards.set(key, 1)),
+  )
+  .post(
+    "/all-ring-sets",
+    parallel(20, (kv, key) => kv.ring.set(key, 1)),
+  )
+  .post(
+    "/all-quorum-sets",
+    parallel(20, (kv, key) => kv.quorum.set(key, 1)),
   )
   .post("/mixed", parallel(2, mixed))
   .post("/shared/:visitor", async (c) => {

@@ -17,6 +17,7 @@ const COSTS: readonly (readonly [operation: string, cold: Cost, warm: Cost])[] =
   ["cached-hit", [1, 1], [1, 1]],
   ["cached-miss", [2, 2], [2, 2]],
   ["page", [3, 3], [3, 3]],
+  ["page-stale", [3, 3], [2, 2]],
   ["page-miss", [4, 4], [4, 4]],
   ["all-hits", [1, 1], [1, 1]],
   ["all-misses", [2, 2], [2, 2]],
@@ -26,6 +27,9 @@ const COSTS: readonly (readonly [operation: string, cold: Cost, warm: Cost])[] =
   ["all-shards", [2, 2], [1, 2]],
   ["all-ring", [2, 3], [1, 3]],
   ["all-quorum", [1, 3], [1, 3]],
+  ["all-shard-sets", [2, 2], [1, 2]],
+  ["all-ring-sets", [3, 9], [2, 9]],
+  ["all-quorum-sets", [2, 9], [2, 9]],
   ["mixed", [1, 1], [1, 1]],
 ];
 
