@@ -6,16 +6,15 @@ import { healthText, prometheusText } from "../http/metrics/prometheus.ts";
 const page = (path: string) => readFileSync(new URL(`../../docs/${path}`, import.meta.url), "utf8");
 
 describe("the pages for whoever is on call", () => {
-  it.for([
-    "monitoring/alarm.yml",
-    "monitoring/grafana.json",
-    "on-call.md",
-  ])("%s names only metrics that exist", (path, { expect }) => {
-    const text = healthText({}, []) + prometheusText({});
-    const named = page(path).match(/edge_kv_(?!items)\w+/g) ?? [];
-    const isKnown = (name: string) => text.includes(`# TYPE ${name.replace(/_bucket$/, "")} `);
-    expect([named.length > 0, named.filter((name) => !isKnown(name))]).toEqual([true, []]);
-  });
+  it.for(["monitoring/alarm.yml", "monitoring/grafana.json", "on-call.md"])(
+    "%s names only metrics that exist",
+    (path, { expect }) => {
+      const text = healthText({}, []) + prometheusText({});
+      const named = page(path).match(/edge_kv_(?!items)\w+/g) ?? [];
+      const isKnown = (name: string) => text.includes(`# TYPE ${name.replace(/_bucket$/, "")} `);
+      expect([named.length > 0, named.filter((name) => !isKnown(name))]).toEqual([true, []]);
+    },
+  );
 
   it("say what to do for each lasting cause", ({ expect }) => {
     const text = page("on-call.md");

@@ -140,7 +140,8 @@ describe("results", () => {
     const price = (one: Run) => resultsOf(one).patterns[0]?.usdPerMillion;
     // 0.3 for the Worker, and 8 commands for each request.
     expect(price(run)).toBeCloseTo(16.3, 1);
-    const remote = (id: "sharding-replica" | "coordinator-ring") => price(syntheticRun({ patterns: [id], isRemote: true }));
+    const remote = (id: "sharding-replica" | "coordinator-ring") =>
+      price(syntheticRun({ patterns: [id], isRemote: true }));
     // 0.8 reads of 1 store request with 3 commands, and 0.2 writes of 2 with 7 each.
     expect(remote("sharding-replica")).toBeCloseTo(0.3 + 4.8 + 5.6, 1);
     // 0.8 reads with 6 commands and 0.2 writes with 16, however many requests carried them.

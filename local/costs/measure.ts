@@ -81,10 +81,7 @@ async function measurePattern(
       return fetch(...request);
     },
   });
-  const operations = [
-    ...libraryOperations(pattern, kv),
-    ...OPERATIONS[pattern](counted, "garden"),
-  ];
+  const operations = [...libraryOperations(pattern, kv), ...OPERATIONS[pattern](counted, "garden")];
   const counts = async () => ({ ...(await settled(worker)), workerRequests });
   const measured: Record<string, OperationCounts> = {};
   for (const operation of operations) {

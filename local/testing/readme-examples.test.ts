@@ -10,10 +10,14 @@ import { freeBases, type StartedStack, startStack } from "./started-stack.ts";
 
 const ROOT = resolve(import.meta.dirname, "../..");
 /** The lines of the examples need their apps, which another test starts. */
-const PAGES = execFileSync("git", ["grep", "-l", "curl ", "--", "*.md", "*/curl-examples.sh", ":!examples"], {
-  cwd: ROOT,
-  encoding: "utf8",
-})
+const PAGES = execFileSync(
+  "git",
+  ["grep", "-l", "curl ", "--", "*.md", "*/curl-examples.sh", ":!examples"],
+  {
+    cwd: ROOT,
+    encoding: "utf8",
+  },
+)
   .trim()
   .split("\n");
 

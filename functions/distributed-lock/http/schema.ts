@@ -57,7 +57,8 @@ const optionFields = {
   }),
   ttlMs: Ttl,
   waitMs: z.int().min(0).max(WAIT_MS_MAX).default(0).meta({
-    description: "How long to wait in the queue if another owner holds the lock. To wait longer, resend the request at once with the same `requestId`: a lock that becomes free in the first 250 ms is usually reserved for it. If you disconnect while waiting, you leave the queue, or a lease that was just granted ends at once",
+    description:
+      "How long to wait in the queue if another owner holds the lock. To wait longer, resend the request at once with the same `requestId`: a lock that becomes free in the first 250 ms is usually reserved for it. If you disconnect while waiting, you leave the queue, or a lease that was just granted ends at once",
   }),
   maxHoldMs: z.int().min(TTL_MS_MIN).max(HOLD_MS_MAX).default(HOLD_MS).meta({
     description:
@@ -126,7 +127,10 @@ export const ACQUIRE_ALL = {
         .array(Name)
         .min(1)
         .max(LOCKS_A_LEASE_MAX)
-        .meta({ description: "Their order does not matter. While the request waits, locks that are reserved for it appear held by its `owner`. They are given up when the wait ends, or if they would cause a deadlock" }),
+        .meta({
+          description:
+            "Their order does not matter. While the request waits, locks that are reserved for it appear held by its `owner`. They are given up when the wait ends, or if they would cause a deadlock",
+        }),
       ...optionFields,
     })
     .refine(({ locks, holders = 1 }) => holders === 1 || new Set(locks).size === 1, {
@@ -185,7 +189,8 @@ export const RELEASE = {
   example: { lease: "{last.lease}" },
   replies: {
     200: {
-      description: "The lock is free for the next request, and so are all others of the lease. A retry gets 409 `not_held`",
+      description:
+        "The lock is free for the next request, and so are all others of the lease. A retry gets 409 `not_held`",
       schema: z.object({ released: z.literal(true) }),
     },
   },

@@ -78,7 +78,8 @@ export const SPACES = {
   query: namesPage((cursor) => NAME.test(cursor)),
   replies: {
     200: {
-      description: "One page. A space appears shortly after its first acquire. One that predates this list appears after its next acquire",
+      description:
+        "One page. A space appears shortly after its first acquire. One that predates this list appears after its next acquire",
       schema: z.object({ spaces: z.array(SpaceParams), cursor: NextNames }),
     },
   },

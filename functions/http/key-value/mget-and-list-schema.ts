@@ -24,11 +24,9 @@ export const MgetReply = z.object({
   items: z.array(
     z.object({
       key: z.string(),
-      status: z
-        .union([z.literal(200), z.literal(404), z.literal(413), z.literal(503)])
-        .meta({
-          description: "413: the value did not fit into this response (4 MiB); read it separately",
-        }),
+      status: z.union([z.literal(200), z.literal(404), z.literal(413), z.literal(503)]).meta({
+        description: "413: the value did not fit into this response (4 MiB); read it separately",
+      }),
       version: Version.optional(),
       contentType: z.string().optional(),
       valueBase64: z.string().optional(),

@@ -213,7 +213,8 @@ export const CREATE_TICKET = {
   example: { consumer: "docs-example" },
   replies: {
     200: {
-      description: "Open `…/subscribe?ticket=…` with it. It is valid for this subscription only, until it expires or the group is deleted. The page passes receipts to your server, which acknowledges them. `EventSource` reconnects by itself until the ticket expires; when its `readyState` is `CLOSED`, request another ticket. Tickets are signed with `SESSION_SECRETS`, and the page's origin must be in `CORS_ORIGINS`",
+      description:
+        "Open `…/subscribe?ticket=…` with it. It is valid for this subscription only, until it expires or the group is deleted. The page passes receipts to your server, which acknowledges them. `EventSource` reconnects by itself until the ticket expires; when its `readyState` is `CLOSED`, request another ticket. Tickets are signed with `SESSION_SECRETS`, and the page's origin must be in `CORS_ORIGINS`",
       schema: TicketReply,
     },
   },

@@ -69,7 +69,8 @@ export const PUT_POLICY = {
   example: { algorithm: "gcra", limit: 5, windowMs: 10_000, onError: "closed" },
   replies: {
     200: {
-      description: "The policy was updated, was unchanged, or has a higher `definitionRevision`. Other isolates follow within 5 s; until then, the larger burst and the faster rate are the bound. The algorithm, a quota's period and time zone, the window of any algorithm but `gcra`, and the burst of a `token-bucket` cannot change (409 `policy_differs`)",
+      description:
+        "The policy was updated, was unchanged, or has a higher `definitionRevision`. Other isolates follow within 5 s; until then, the larger burst and the faster rate are the bound. The algorithm, a quota's period and time zone, the window of any algorithm but `gcra`, and the burst of a `token-bucket` cannot change (409 `policy_differs`)",
       schema: PolicyReply,
     },
     201: { description: "The policy is created", schema: PolicyReply },
@@ -93,7 +94,12 @@ export const DELETE_POLICY = {
   scope: "write",
   mutates: true,
   params: PolicyParams,
-  replies: { 204: { description: "The policy is deleted, or did not exist. If it is created again, every key starts from zero. Other isolates follow within 5 s" } },
+  replies: {
+    204: {
+      description:
+        "The policy is deleted, or did not exist. If it is created again, every key starts from zero. Other isolates follow within 5 s",
+    },
+  },
   problems: STORE_PROBLEMS,
 } as const satisfies EndpointSpec;
 
@@ -139,7 +145,8 @@ export const CHECK_ALL = {
   example: { checks: [{ policy: "docs-example", key: "docs-example" }] },
   replies: {
     200: {
-      description: "Allowed and counted by all policies. In Durable Objects, a check of different keys takes two round trips: the units are reserved, and then all charged or all refunded. In between, they can cause another check to be rejected and told to wait for up to 10 s. If such a check fails, it may stay counted for some of its keys",
+      description:
+        "Allowed and counted by all policies. In Durable Objects, a check of different keys takes two round trips: the units are reserved, and then all charged or all refunded. In between, they can cause another check to be rejected and told to wait for up to 10 s. If such a check fails, it may stay counted for some of its keys",
       schema: VerdictsReply,
       headers: LIMIT_HEADERS,
     },
@@ -224,7 +231,12 @@ export const RESET_USAGE = {
   scope: "write",
   mutates: true,
   params: KeyParams,
-  replies: { 204: { description: "The key has its full allowance. Other isolates may go on rejecting it for up to 1 s" } },
+  replies: {
+    204: {
+      description:
+        "The key has its full allowance. Other isolates may go on rejecting it for up to 1 s",
+    },
+  },
   problems: { 404: ["no_such_policy"], ...STORE_PROBLEMS },
 } as const satisfies EndpointSpec;
 

@@ -30,7 +30,10 @@ const policy = z
       description: "Only for reading the counters of a middleware whose policy has one",
     }),
   })
-  .meta({ description: "The same object that the middleware takes. It is not stored. A caller with the `write` scope can send any limit and reset any key, so give that scope only to your own servers" })
+  .meta({
+    description:
+      "The same object that the middleware takes. It is not stored. A caller with the `write` scope can send any limit and reset any key, so give that scope only to your own servers",
+  })
   .transform((given, context) => {
     const parsed = parseInlinePolicy(given);
     return Array.isArray(parsed) ? rejectSettings(parsed, context) : parsed;

@@ -22,7 +22,8 @@ import { SESSION_COOKIE } from "./verify-cookie.ts";
 const BODY_BYTES_MAX = 256 * 1024;
 
 const SET_COOKIE = {
-  "Set-Cookie": "The session cookie: `__Host-sid`, HttpOnly, SameSite=Lax. Requests that change the session with it need an `Origin` header: the service's own origin, or one of `SESSION_ORIGINS`, whose pages also get CORS with credentials",
+  "Set-Cookie":
+    "The session cookie: `__Host-sid`, HttpOnly, SameSite=Lax. Requests that change the session with it need an `Origin` header: the service's own origin, or one of `SESSION_ORIGINS`, whose pages also get CORS with credentials",
 };
 const SUCCESSOR = {
   "Set-Cookie": "The new cookie, if the one that was sent has been rotated",
@@ -31,7 +32,9 @@ const REPLAYED = {
   "Idempotency-Replayed":
     "`true` when this replays the response to an earlier request with the same Idempotency-Key",
 };
-const ETAG = { ETag: "Identifies this version of this session. Send it as If-Match. An edit then applies only to that session and version, so a stale tab cannot change the session of the next user. After a Redis failover that loses edits, an ETag can recur for other content" };
+const ETAG = {
+  ETag: "Identifies this version of this session. Send it as If-Match. An edit then applies only to that session and version, so a stale tab cannot change the session of the next user. After a Redis failover that loses edits, an ETag can recur for other content",
+};
 
 const STORE_PROBLEMS = { 503: ["redis_unavailable"], 504: ["deadline"] } as const;
 const READ_PROBLEMS = { 401: ["no_session"], ...STORE_PROBLEMS } as const;
@@ -110,7 +113,8 @@ export const END = {
   mutates: true,
   replies: {
     204: {
-      description: "The session was ended, or had already ended. If a newer cookie has replaced this one, the response is 401 and the session stays open",
+      description:
+        "The session was ended, or had already ended. If a newer cookie has replaced this one, the response is 401 and the session stays open",
       headers: { "Set-Cookie": "Deletes the cookie in the browser" },
     },
   },

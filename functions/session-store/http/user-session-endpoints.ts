@@ -47,7 +47,11 @@ export const END_ALL_OF_USER = {
   params: UserParams,
   query: UserQuery,
   replies: {
-    200: { description: "The number of sessions that this request ended. A retry is safe, but also ends any sessions created since", schema: EndedReply },
+    200: {
+      description:
+        "The number of sessions that this request ended. A retry is safe, but also ends any sessions created since",
+      schema: EndedReply,
+    },
   },
   problems: STORE_PROBLEMS,
 } as const satisfies EndpointSpec;

@@ -92,19 +92,21 @@ export const MigrationParams = z.strictObject({
 export const StartedReply = z.object({ migration: z.string() });
 
 export const MigrationReply = z.object({
-  phase: z.enum([
-    "dual",
-    "copying",
-    "verifying",
-    "switching",
-    "cleaning",
-    "done",
-    "rolling_back",
-    "rolled_back",
-  ]).meta({
-    description:
-      "`dual`: the new owners delete old copies of the slots and prepare to receive records. `copying`: records are copied while clients write. `verifying`: both copies are compared. `switching`: slots change owner, 16 at a time. Up to here the migration can be rolled back; later, start one in the other direction. `cleaning`: the old copies are deleted. `rolling_back`, `rolled_back`: the slots are moving back, or all of them are back",
-  }),
+  phase: z
+    .enum([
+      "dual",
+      "copying",
+      "verifying",
+      "switching",
+      "cleaning",
+      "done",
+      "rolling_back",
+      "rolled_back",
+    ])
+    .meta({
+      description:
+        "`dual`: the new owners delete old copies of the slots and prepare to receive records. `copying`: records are copied while clients write. `verifying`: both copies are compared. `switching`: slots change owner, 16 at a time. Up to here the migration can be rolled back; later, start one in the other direction. `cleaning`: the old copies are deleted. `rolling_back`, `rolled_back`: the slots are moving back, or all of them are back",
+    }),
   movedSlots: z.int(),
   totalSlots: z.int(),
   copiedKeys: z.int(),
