@@ -92,10 +92,6 @@ export function guessBoard(definition: string | undefined): Board {
   return parseBoard(definition === undefined ? `${ANY} 0 ${WIDEST}` : `${EXACT} 0 ${definition}`);
 }
 
-function isGuess({ revision }: Board): boolean {
-  return revision === EXACT || revision === ANY;
-}
-
 function oneOf<Value extends string>(values: readonly Value[], text: string | undefined): Value {
   const found = values.find((value) => value === text);
   if (found === undefined) throw new MalformedReply();

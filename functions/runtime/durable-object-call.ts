@@ -15,7 +15,6 @@ import {
   UpstreamError,
   type UpstreamFault,
 } from "../../shared/kernel/errors.ts";
-import type { RoundTripTime } from "../../shared/kernel/store-calls/round-trip-time.ts";
 import type { StoreTraffic } from "../../shared/kernel/store-calls/store-call-counter.ts";
 import { type StoreLink, storeLink } from "../../shared/kernel/store-calls/store-link.ts";
 import type { After, Clock } from "../../shared/kernel/time.ts";
@@ -93,11 +92,6 @@ export async function askObject<Stub, Reply>(
     () => ask(stubs(object.name)),
     linkTo(object, scope.clock),
   );
-}
-
-/** What this isolate has seen of the object. Calls that wait inside it count with their whole duration. */
-function roundTripTo(object: NamedObject<unknown>): RoundTripTime {
-  return linkTo(object).roundTrip;
 }
 
 /** Each object has its own, because the objects of one class can be in different places. */

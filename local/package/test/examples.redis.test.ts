@@ -6,12 +6,12 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { delimiter, dirname, join, resolve } from "node:path";
 import { promisify } from "node:util";
+import { convertV4MiniflareOptions, Miniflare } from "miniflare";
 import { afterAll, assert, beforeAll, describe, it, onTestFinished } from "vitest";
 import { createClient } from "../../../shared/client/index.ts";
 import { replaceOrThrow } from "../../../shared/testing/program-edits.ts";
 import { QUIET_WRANGLER } from "../../command/shell-environment.ts";
 import { quoted } from "../../command/suggest-command.ts";
-import { REFERENCE_SOURCE } from "../../console/api-reference.ts";
 import { copyPostgresTemplate } from "../../neon-http/test/temporary-postgres.ts";
 import { pageKeyOf } from "../../supervisor/browser-api-key.ts";
 import { HAS_BROWSER, launchBrowser } from "../../testing/browser.ts";
@@ -147,11 +147,18 @@ describe("the examples, with the installed package", () => {
 });
 
 describe("the service in the installed package", () => {
-  it("has its API reference ready, and renders none", async ({ expect }) => {
-    const dist = join(installed.folder, "node_modules", "edge-kv-patterns", "dist");
-    const { renderOpenApi } = await import(join(dist, REFERENCE_SOURCE.replace(/ts$/, "js")));
-    const served = await (await fetch(`${running.stack.url}/openapi.json`)).text();
-    expect(renderOpenApi([]) === served).toBe(true);
+  it("serves the whole OpenAPI document, although the build removes its sources", async ({
+    expect,
+  }) => {
+    const entry = 'export { default } from "edge-kv-patterns/worker";';
+    await writeFile(join(installed.folder, "service.ts"), entry);
+    const { code: contents } = await installed.bundle("service.ts");
+    const modules = [{ type: "ESModule" as const, path: "index.js", contents }];
+    const workers = [{ name: "service", modules, compatibilityDate: "2026-10-23" }];
+    const packed = new Miniflare(convertV4MiniflareOptions({ workers, cf: false }));
+    onTestFinished(() => packed.dispose());
+    const served = await (await packed.dispatchFetch("http://service/openapi.json")).text();
+    expect(served === (await (await fetch(`${running.stack.url}/openapi.json`)).text())).toBe(true);
   });
 });
 
