@@ -167,8 +167,8 @@ export async function check(
   if (blocked) return { kind: "judged", allowed: false, judged: blocked };
 
   const timeout = timeoutsOf(access, policies, options);
-  const waitMsMax = timeout().timeoutMaxMs / 2;
-  const turn = await takeTurn(access, { levels, checks, waitMsMax, mustBeFresh });
+  const budgetMs = timeout().timeoutMaxMs;
+  const turn = await takeTurn(access, { levels, checks, budgetMs, mustBeFresh });
   if (turn.kind === "rejected") return { kind: "judged", allowed: false, judged: turn.judged };
   const sentAtMs = clock();
   let judged: readonly JudgedBy[];

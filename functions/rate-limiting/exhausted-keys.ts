@@ -30,6 +30,9 @@ const EXHAUSTED = { entriesMax: BLOCKED.entriesMax, ttlMs: 10_000 };
 const WAIT_TRIPS = 3;
 const WAIT_MARGIN_MS = 100;
 
+/** A wait leaves this many round trips for the check itself, and at least half of its budget. A timeout could fail open. */
+const RESERVED_TRIPS = 2;
+
 const POLLS_PER_TRIP = 8;
 const POLL_MS_MIN = 2;
 
@@ -47,7 +50,8 @@ const exhaustedKeys = new WeakMap<LimiterAccess["blocked"], BoundedCache<Exhaust
 export interface PendingCheck {
   readonly levels: readonly string[];
   readonly checks: readonly CheckInput[];
-  readonly waitMsMax: number;
+  /** The time for the wait and the check together. */
+  readonly budgetMs: number;
   /** Only a rejection of a check that was sent after this one arrived may be shared. */
   readonly mustBeFresh: boolean;
 }
@@ -70,7 +74,8 @@ export async function takeTurn(access: LimiterAccess, pending: PendingCheck): Pr
     const tripMs = Math.max(0, key.latest.toldAtMs - key.latest.sentAtMs);
     const overdueMs = WAIT_TRIPS * tripMs + WAIT_MARGIN_MS;
     const pollMs = Math.max(POLL_MS_MIN, Math.ceil(tripMs / POLLS_PER_TRIP));
-    const waitMsMax = Math.min(overdueMs, pending.waitMsMax);
+    const reservedMs = Math.max(RESERVED_TRIPS * tripMs, pending.budgetMs / 2);
+    const waitMsMax = Math.min(overdueMs, pending.budgetMs - reservedMs);
     for (let waitedMs = 0; waitedMs < waitMsMax; ) {
       dropSentBefore(key, clock() - overdueMs);
       if (key.inFlight.size < checksRegained(key.latest, pending.checks, clock())) break;

@@ -143,6 +143,14 @@ describe("a limiter that fails open", () => {
     expect((await flood(10, 1_100)).allowed).toBe(2);
   });
 
+  it("does not spend the time that a check needs on waiting for its turn", async ({ expect }) => {
+    const { exhaust, start, finish, advance } = setUp(OPEN, 100);
+    await exhaust();
+    await advance(1_000);
+    const checks = await finish(Promise.all(Array.from({ length: 5 }, () => start(1, 150))));
+    expect(checks.map(({ result }) => result)).toEqual(Array(5).fill("rejected"));
+  });
+
   it("fails open after 300 ms when a store nearby stops responding, or after `timeoutMs`", async ({
     expect,
   }) => {
