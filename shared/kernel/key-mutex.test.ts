@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import { Simulation } from "../testing/simulation/simulation.ts";
-import { KeyMutex } from "./key-mutex.ts";
+import { KEYS_MAX, KeyMutex } from "./key-mutex.ts";
 
 describe("writers of one key", () => {
   const begin = () => {
@@ -40,5 +40,14 @@ describe("writers of one key", () => {
     await world.run(write("b", "k", 10));
     expect(order).toEqual(["a begins", "b begins", "b ends"]);
     expect(world.clock()).toBeLessThan(1_000_600);
+  });
+
+  it("are forgotten if they never end and nobody writes their key again", ({ expect }) => {
+    const { order, write } = begin();
+    for (let key = 0; key <= KEYS_MAX; key += 1) void write("cancelled", `k${key}`, 60_000);
+    order.length = 0;
+    void write("newest", `k${KEYS_MAX}`, 10);
+    void write("oldest", "k0", 10);
+    expect(order).toEqual(["oldest begins"]);
   });
 });

@@ -6,6 +6,7 @@
  * Each writer polls whether it is its turn, because on Workers a request must not await a promise of another request. A
  * writer that stops without releasing its turn, as one does whose request is cancelled, is skipped after a timeout.
  */
+import { boundedCache } from "./bounded-cache.ts";
 import type { Clock, Sleep } from "./time.ts";
 
 /** A waiter polls after this share of the current turn's age, times its place in the queue, within these bounds. */
@@ -20,6 +21,9 @@ const SKIP_MS_MAX = 2_500;
 /** Assumed until a turn has ended. */
 const FIRST_TURN_MS = 500;
 
+/** A cancelled writer leaves its queue behind, so the queues of the least recently written keys are dropped beyond this number. */
+export const KEYS_MAX = 2_000;
+
 export interface TurnOptions {
   readonly clock: Clock;
   readonly sleep: Sleep;
@@ -33,7 +37,10 @@ interface Turn {
 }
 
 export class KeyMutex {
-  readonly #queues = new Map<string, Turn[]>();
+  readonly #queues = boundedCache<Turn[]>({
+    entriesMax: KEYS_MAX,
+    ttlMs: Number.POSITIVE_INFINITY,
+  });
   #lastTurnMs = FIRST_TURN_MS;
 
   /** Runs `work` when it is the caller's turn; synchronously if nobody is ahead. */
@@ -44,8 +51,8 @@ export class KeyMutex {
   ): Promise<Result> {
     const turn = { seenAtMs: clock() };
     const waitEndsAtMs = turn.seenAtMs + waitMsMax;
-    const queue = this.#queues.get(name) ?? [];
-    this.#queues.set(name, queue);
+    const queue = this.#queues.get(name, 0) ?? [];
+    this.#queues.set(name, queue, 0);
     queue.push(turn);
     try {
       while (turn.seenAtMs < waitEndsAtMs) {
@@ -59,7 +66,7 @@ export class KeyMutex {
       return result;
     } finally {
       if (queue.includes(turn)) queue.splice(queue.indexOf(turn), 1);
-      if (queue.length === 0 && this.#queues.get(name) === queue) this.#queues.delete(name);
+      if (queue.length === 0 && this.#queues.get(name, 0) === queue) this.#queues.delete(name);
     }
   }
 
