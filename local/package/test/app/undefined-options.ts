@@ -64,11 +64,13 @@ const ofLimiter: LeftOut<RateLimitOptions<Env>> = {
   address: none,
   cost: none,
   onLimited: none,
+  timeoutMs: none,
 };
 const ofSession: LeftOut<SessionOptions<{ Variables: SessionVariables }>> = {
   access: none,
   origins: none,
   onNoSession: none,
+  deadlineMs: none,
 };
 const ofSignIn: LeftOut<SignIn> = {
   adopt: none,
