@@ -71,7 +71,7 @@ export function isOtherBoard({ definition }: LeaderboardAccess, board: Board): b
 }
 
 interface BoardCallOptions extends RedisCallOptions {
-  /** `send` takes a guess (`isGuess`), so a board that is not cached costs no round trip. */
+  /** `send` accepts a guessed board, so a board that is not cached costs no round trip. */
   readonly mayGuess?: true;
 }
 

@@ -47,7 +47,7 @@ describe("without Redis", () => {
     const sources = found.map(seen);
     expect(sources.filter((source) => source === 'bypass "v"')).toHaveLength(3);
     expect(sources.filter((source) => source === "overloaded")).toHaveLength(7);
-    expect(stores.postgres.http.counters().requests).toBe(3);
+    expect(stores.postgres.http.counters().statements).toBe(3);
   });
 
   it("a miss is loaded from Postgres if Redis fails before it grants the lease", async ({

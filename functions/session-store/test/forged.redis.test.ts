@@ -102,8 +102,13 @@ describe(`${COOKIES} cookies that open nothing`, () => {
       return sealCookie({ ...known, ...fields }, INSTANCE, SECRET);
     });
     expect(trips).toBeLessThanOrEqual(COOKIES + AGAIN_MAX);
-    const { "401 no_session trips=1, requests=1": once = 0, ...again } = told;
-    expect(once).toBeGreaterThanOrEqual(COOKIES - AGAIN_MAX);
+    // Here all lanes run in one process, so calls of the same tick share a request.
+    const {
+      "401 no_session trips=1, requests=1": alone = 0,
+      "401 no_session trips=1, requests=0": batched = 0,
+      ...again
+    } = told;
+    expect(alone + batched).toBeGreaterThanOrEqual(COOKIES - AGAIN_MAX);
     for (const answer of Object.keys(again)) expect(answer).toMatch(/^401 no_session trips=[23],/);
     expect(await ann.call("GET", "/session")).toMatchObject({ status: 200 });
     expect(await ann.call("GET", "/sessions")).toMatchObject({ status: 200 });
