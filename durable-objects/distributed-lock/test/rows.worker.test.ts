@@ -60,6 +60,8 @@ describe("the rows that are written", () => {
       };
       expect(await rowsOf(wait)).toBe(1);
       expect(await rowsOf(async () => space.release("a", lease, "op"))).toBe(1);
+      // Records that nobody waits any more, so that the space opens at once after an eviction.
+      expect(await rowsOf(() => timed.pass(2_000))).toBe(1);
       expect(await rowsOf(() => timed.pass(600_000))).toBe(0);
       const acquireAll = async () => {
         lease = await timed.lease("ann", { locks: ["a", "b", "c"] });

@@ -185,7 +185,7 @@ describe("a definition in the code", () => {
   });
 });
 
-describe.for(Object.entries(TRANSPORTS))("%s", ([, transport]) => {
+describe.for(Object.entries(TRANSPORTS))("%s", ([where, transport]) => {
   const kv = transport();
 
   it("a limiter without Redis does what `onError` says, also at its first use", async ({
@@ -204,9 +204,10 @@ describe.for(Object.entries(TRANSPORTS))("%s", ([, transport]) => {
     const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
     expect(await check("open")).toMatchObject({ allowed: true, remaining: 0 });
     expect(warn).toHaveBeenCalledOnce();
+    // In a Worker the check travels with its definition, so it may have been counted.
     await expect(check("closed")).rejects.toMatchObject({
       retryable: true,
-      outcome: "not_applied",
+      outcome: where === "in a Worker" ? "unknown" : "not_applied",
     });
 
     const open = { ...POLICY, onError: "open" } as const;

@@ -117,7 +117,9 @@ export function createFixture(parts: FixtureParts): Fixture {
     cutOff() {
       isCutOff = true;
     },
-    isolate: () => isolateOf({ instance, redisNamed, fetchMap, sleep, workerClock }),
+    // Pauses are shared per `sleep` function, and isolates share nothing.
+    isolate: () =>
+      isolateOf({ instance, redisNamed, fetchMap, sleep: (ms) => sleep(ms), workerClock }),
   };
 }
 

@@ -91,18 +91,20 @@ describe("a key over HTTP", () => {
 });
 
 describe("many keys over HTTP", () => {
-  it("are written and read with one call to each shard", async ({ expect }) => {
+  it("are written and read with one request, because these shards share a database", async ({
+    expect,
+  }) => {
     const keys = Array.from({ length: 30 }, newKey);
     const items = keys.map((key) => ({ key, valueBase64: btoa(key) }));
     const written = await call("POST", "/mset", { body: { items } });
     expect(written.status).toBe(200);
-    expect(written.headers.get("Kv-Cost")).toBe("trips=1, requests=3");
+    expect(written.headers.get("Kv-Cost")).toBe("trips=1, requests=1");
     expect(written.body.items.map(({ status }: { status: number }) => status)).toEqual(
       keys.map(() => 201),
     );
     const asked = [...keys, "not there", keys[0]];
     const read = await call("POST", "/mget", { body: { keys: asked } });
-    expect(read.headers.get("Kv-Cost")).toBe("trips=1, requests=3");
+    expect(read.headers.get("Kv-Cost")).toBe("trips=1, requests=1");
     expect(read.body.items).toEqual([
       ...items.map((item, index) => ({
         ...item,

@@ -75,6 +75,18 @@ async function signIn(userId: string, data: object): Promise<string> {
   return response.headers.get("Set-Cookie")?.split(";", 1)[0] ?? "";
 }
 
+/** The bodies of all pages. Some lists scan the database, which other tests fill too. */
+async function pagesOf(route: string, headers: Record<string, string>): Promise<string[]> {
+  const pages: string[] = [];
+  for (let query = ""; ; ) {
+    const text = await (await send(`${route}${query}`, headers)).text();
+    pages.push(text);
+    const cursor = /"cursor":"([^"]+)"/.exec(text)?.[1];
+    if (cursor === undefined || !/\/(?:limited|loaded|users)$/.test(route)) return pages;
+    query = `?cursor=${encodeURIComponent(cursor)}`;
+  }
+}
+
 describe("the tooling mount", () => {
   it("rejects every path and method without a valid key, before it calls a store", async ({
     expect,
@@ -119,9 +131,8 @@ describe("the tooling mount", () => {
     const revealedTo = async (key: string, more: Record<string, string> = {}) => {
       const revealed = new Set<string | undefined>();
       for (const route of reads) {
-        const response = await send(route, { ...bearer(key), Cookie, ...more });
+        const text = (await pagesOf(route, { ...bearer(key), Cookie, ...more })).join();
         // Lists of keys return values in base64.
-        const text = await response.text();
         if (text.includes("secret") || text.includes(btoa('"secret"'))) {
           revealed.add(route.split("/")[1]);
         }
@@ -177,8 +188,12 @@ describe("the tooling mount", () => {
     await patterns(env).cached("price:é*", () => 42);
     const read = async (key: string, path: string) =>
       await (await send(`GET /cache-aside/loaded${path}`, bearer(key))).json();
-    expect(await read("reader", "")).toEqual({ ids: ["price:é*"], cursor: null });
-    expect(await read("neighbor", "")).not.toMatchObject({ ids: ["price:é*"] });
+    const listedTo = async (key: string) =>
+      (await pagesOf("GET /cache-aside/loaded", bearer(key))).flatMap(
+        (page) => JSON.parse(page).ids,
+      );
+    expect(await listedTo("reader")).toEqual(["price:é*"]);
+    expect(await listedTo("neighbor")).not.toContain("price:é*");
     expect(await read("owner", "/price:é*?peek=true")).toEqual({ value: 42 });
     expect(await read("owner", "/missing?peek=true")).toEqual({ grant: null });
     expect(await read("owner", "/missing")).toEqual({ grant: expect.any(String) });
