@@ -4,6 +4,12 @@
  * Exit code 0: it did. 1: it did not, or that could not be proved. 2: wrong arguments.
  *
  * The Worker runs in two isolates by default, because a deployment has many, and each must notice a change by itself.
+ *
+ * After a successful run that killed a node, the lab's reports show the longest write outage under "Ranking by
+ * reliability". The same seed produces the same faults, but they hit different calls each time.
+ *
+ * The verdict is `kept its promise` (exit code 0), `PROMISE BROKEN` with the fewest calls that prove it and their
+ * timeline, or `NOT PROVED` if the run was stopped, the pattern did not recover or a key could not be checked.
  */
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join, relative, resolve } from "node:path";

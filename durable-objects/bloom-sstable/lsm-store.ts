@@ -18,6 +18,13 @@
  *
  * Expiry sets no alarm. Tables of which half has expired are rewritten after the next flush, restart, or write that finds the
  * store full.
+ *
+ * A write passes `backpressure.ts` and joins a group of up to 32 (`write-group.ts`). `committer.ts` checks conditions and
+ * replays, appends one row to the log, and then updates the memtable. A full memtable becomes a level 0 table, in the
+ * transaction that deletes its log rows. An alarm merges tables into deeper levels.
+ *
+ * A read tries the memtables, then the tables from newest to oldest. Bloom filters rule out most tables; the others cost
+ * one block each, read through a cache.
  */
 import type { Sleep } from "../../shared/kernel/time.ts";
 import type { GroupCommitWindow } from "../group-commit-window.ts";

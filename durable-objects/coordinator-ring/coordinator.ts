@@ -1,7 +1,20 @@
 /**
  * @module
- * The rounds of the coordinator, and the operations that an operator starts. `README.md` explains the protocol. The
- * modules beside this one decide; this one connects them.
+ * The rounds of the coordinator, and the operations that an operator starts. `ring-coordinator.ts` explains the
+ * protocol. The modules beside this one decide; this one connects them.
+ *
+ * The coordinator sleeps until a Worker reports a failure, an operator changes the ring, or scheduled work is due
+ * (`next-wakeup.ts`). It then:
+ *
+ * 1. probes the nodes (`node-health.ts`),
+ * 2. plans each partition's next step (`partition-plan.ts`),
+ * 3. collects promises and publishes configurations (`prepare-configuration.ts`),
+ * 4. copies data (`sync-partitions.ts`),
+ * 5. removes tombstones (`tombstone-sweep.ts`).
+ *
+ * Each step is persisted before the next, so the coordinator can crash anywhere. If it loses its storage, it reads the
+ * configurations from the nodes (`bootstrap.ts`). After changing the protocol, run the long simulation described in
+ * `test/chaos.test.ts`.
  */
 
 import {

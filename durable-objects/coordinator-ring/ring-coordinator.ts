@@ -2,6 +2,28 @@
  * @module
  * The RingCoordinator object decides which nodes serve which partition. There is one for each deployment. The class only
  * connects storage, the alarm that runs the rounds, and RPC calls to `coordinator.ts`.
+ *
+ * Requests do not wait for it while nothing changes. The protocol's code is in `shared/protocols/coordinator-ring/`.
+ *
+ * Keys fall into 256 partitions. Each has a configuration, numbered by an epoch, which names three nodes and their
+ * leader. The protocol is Multi-Paxos (Lamport, 2001) with one ballot per partition, a separate configuration master as
+ * in Vertical Paxos (Lamport, Malkhi and Zhou, 2009), and joint quorums as in Raft (Ongaro and Ousterhout, 2014, section
+ * 6).
+ *
+ * - Writes. The leader checks the condition and orders the write. The Worker copies the record to both followers, and
+ *   acknowledges it once one has stored it.
+ * - Reads. The Worker queries the leader, and checks with a second node that there is no newer one. A lease would save
+ *   that request, but every election would have to wait for it to expire.
+ * - Elections. The coordinator asks the nodes to promise a higher epoch, after which they reject lower ones. Once two
+ *   have promised, the old leader cannot complete a write, and the configuration is published. Before the new leader uses
+ *   an older key, it fetches the newest record from a second node.
+ * - Expiry. Whoever finds a value expired stores its deletion before reporting it, so a leader with a slow clock cannot
+ *   resurrect it.
+ * - Membership changes. While data is copied, a write needs two of the old nodes and two of the new ones.
+ * - One empty node. It has forgotten its promises, so it rejects everything until the coordinator readmits and refills
+ *   it.
+ * - Two empty nodes. The coordinator closes the partition by publishing a configuration with a single holder. That has no
+ *   quorum, so nobody reads stale data from a restored backup. An operator reopens it (`recovery.ts`).
  */
 import { DurableObject } from "cloudflare:workers";
 import { storeNodes } from "../../shared/config/databases.ts";

@@ -4,6 +4,40 @@
  * keep it in memory; when nobody waits, everything it needs is in its rows.
  *
  * The platform does not tell the names of objects. So one more object, `<instance>/<tenant>`, has a key for each space.
+ *
+ * Start reading at `lock-space.ts`. `queue/lock-scheduler.ts` decides who is next, `queue/multi-lock.ts` handles requests
+ * for several locks, and `semaphore-slots.ts` handles locks with several holders.
+ *
+ * The Durable Object's rows exclude the space's own callers from each other. The Redis nodes only exclude other Redlock
+ * clients: a lease is granted once a majority has set its key, and a handover replaces the key in one step. Other clients
+ * can take a lock about 10 ms after its release. Without Redis, the same code runs against one node that accepts every
+ * step (`lock-node.ts`).
+ *
+ * The state is kept in these places:
+ *
+ * | Location | Contents |
+ * |---|---|
+ * | Tables `server`, `leases`, `requests` | Fencing tokens in use, each lock's last lease, finished requests |
+ * | Table `places` | Queue positions of requests whose wait timed out |
+ * | Tables `resources`, `forced` | Each resource's highest token, force-released leases |
+ * | The Durable Object `<instance>/<tenant>` | The tenant's spaces, each of which registers itself once |
+ * | Each Redis node | `<object>.<fence>.<random>` for each held lock, until it expires; the space's highest token, without expiry |
+ * | Memory | Waiters, acquisitions in progress, reservations for multi-lock requests |
+ *
+ * Recovery:
+ *
+ * - A restart while callers wait. They retry and report how long they have waited. All locks stay closed for 250 ms, so
+ *   that the queue is rebuilt in order. If nobody was waiting in the last second, the space opens at once.
+ * - A restart before a lease is stored. Nobody was told about that lease, and the next one replaces it. Other Redlock
+ *   clients must wait out its `ttlMs`.
+ * - A restart after it is stored. The caller retries and gets the same lease.
+ * - Lost rows. Tokens continue above both the current time and the highest token that a majority of nodes knows. Earlier
+ *   leases must expire first, but of a lock's several holders, only the first blocks an exclusive request. The resources'
+ *   checked tokens are forgotten. Without Redis, tokens continue above the current time, and earlier leases are forgotten
+ *   too.
+ *
+ * `functions/distributed-lock/test/simulation.test.ts` restarts the Durable Object at each of these points: with Redis,
+ * without it, and while it is being added or removed.
  */
 import { DurableObject } from "cloudflare:workers";
 import { storeNodes } from "../../shared/config/databases.ts";

@@ -19,6 +19,24 @@ import { type PatternsOptions, patternsOf } from "./patterns-of.ts";
  * Returns the methods of all ten patterns, which run in your Worker with the databases and secrets in `env`. Call it wherever you need it:
  * connections and caches belong to the isolate.
  *
+ * A call takes more round trips than `docs/benchmarks.md` lists when:
+ *
+ * - Redis has not seen its script yet.
+ * - A cold isolate sends to a topic that has `consumers()` or webhooks, or sends the topic's earliest delayed message.
+ * - A cold isolate finds that the stored policy or topic differs from the definition in your code.
+ * - A cold isolate uses a board whose windows have a time zone, without passing the definition.
+ * - Another isolate has reset the board, or invalidated a cache entry that this one has read.
+ * - A cold isolate reads a quorum value larger than 48 KiB.
+ * - The isolate's shard map is older than 5 seconds for a write, or 60 seconds for a read.
+ *
+ * Calls that start in the same tick share one request to each Redis database. Reads of `kv.items` share a Postgres
+ * request in the same way, but each write is sent separately.
+ *
+ * With a framework, your Worker's entry and the framework each get a copy of the package. The copies share consumers,
+ * Durable Objects, monitoring, the current session and `instanceof KvError`, but not their caches.
+ *
+ * A batch never spans two requests to your Worker.
+ *
  * @throws TypeError if `env` is something else, such as Hono's `c`, or if `tenant` is invalid
  *
  * @example

@@ -16,6 +16,9 @@ import { monitoringRoutes } from "./routes.ts";
  * Adds `/health/live`, `/health/ready` and `/metrics` to your own Worker, and alerts on errors from the patterns and
  * middleware that it uses. It needs the Durable Object `MetricsHub`, bound as `METRICS_HUB`. Other paths stay yours.
  *
+ * Gauges are refreshed at most every 5 minutes and only for what was used, at 1 Redis command per database and about 20
+ * per topic. Postgres is probed only in the 5 minutes after it fails a request.
+ *
  * @example
  * app.route("/", monitoring());
  */

@@ -103,6 +103,9 @@ export interface RateLimiter<E extends Env> extends MiddlewareHandler<E> {
  * - Create it once, outside your handlers. One that is created per request starts from zero when its limits change.
  * - It runs in Node, too. There the caller controls `CF-Connecting-IP`, so set `address`.
  *
+ * During a flood, an isolate rejects an exhausted key from memory for up to a second, and then sends only as many checks
+ * as could succeed by now.
+ *
  * @throws when an option is wrong; a function that returns a wrong `cost` or wrong `policies` makes that request a 500
  * @example
  * import { Hono } from "hono";

@@ -108,6 +108,9 @@ const readWith = /* @__PURE__ */ isolateWide(
  * | 409 `too_many_fields`, 413 `too_large` | the changes exceed a limit of `lifetime-policy.ts`; none is stored |
  * | 503 `store_unavailable` | Redis is unavailable; this signs nobody out |
  *
+ * Field names, user IDs and SKUs cannot be `.` or `..`. None of them, nor `device`, can contain control characters. At
+ * most 8 rotated cookies of a session are valid at once; beyond that, the oldest ends.
+ *
  * @example
  * const app = new Hono()
  *   .post("/sign-in", session({ optional: true }), async (c) => {

@@ -1,6 +1,10 @@
 /**
  * @module
  * What `--resume` takes from an earlier run, and what must not have changed since.
+ *
+ * A resumed run never measures a repeat again in which a pattern failed. The commit, uncommitted code, processor and
+ * software versions must be unchanged, and a deployment needs its key and `--yes` again. The report states how often the
+ * run was resumed and how many attempts were discarded.
  */
 import { commandText } from "../../local/command/install-location.ts";
 import { allSessions } from "../run-file/journal.ts";

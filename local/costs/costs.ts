@@ -3,6 +3,8 @@
  * `npx node local/costs/costs.ts` prints what the patterns cost, by the counts in `counts.json`. With `--update` it counts
  * again first, and writes `counts.json` and the costs in `docs/costs.md`. A test compares both with a new
  * measurement.
+ *
+ * `--consumer` measures the counts of `consumers()` again.
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -4,6 +4,8 @@
  *
  * Each fault gets its own Worker on one stack's stores, with new Durable Objects and a different `INSTANCE`. That
  * isolates the faults, and lets three run concurrently when they need different stores.
+ *
+ * `--normal 60` checks that the alert stays quiet for an hour.
  */
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

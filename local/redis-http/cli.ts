@@ -1,6 +1,9 @@
 /**
  * @module
  * redis-http without the rest of the stack: over a redis-server that it starts, or with `--redis redis://…` over yours.
+ *
+ * Recent commands need a recent `redis-server`: 7.4 for hash field expiry, 8.0 for `json.*`, `hgetdel`, `hgetex` and
+ * `hsetex`, and 8.2 for `xackdel` and `xdelex`.
  */
 import { randomBytes } from "node:crypto";
 import { join, relative, resolve } from "node:path";

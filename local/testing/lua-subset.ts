@@ -25,6 +25,12 @@
  *     known to have the others.
  * 11. Do not rely on the order of `pairs`, `HKEYS` or `HGETALL`, or on the start of an error message. The order differs, and
  *     an error starts with `@user_script:N:`.
+ *
+ * Comments are stripped before Redis sees a script, but line numbers are preserved and continue across joined files.
+ * gopher-lua is at https://github.com/yuin/gopher-lua.
+ *
+ * Files that are joined into one script share their top-level locals, so their headers also have `Needs from` and
+ * `Defines` lines, which `tidy.test.ts` verifies. Wrap comments at 120 columns by hand.
  */
 
 /** By library: Lua that shadows it with a strict one. `_G` keeps the parts of a joined script from wrapping each other. */

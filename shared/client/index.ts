@@ -10,6 +10,12 @@ export * from "./browser.ts";
 /**
  * Returns the same methods as `patterns(env)`, calling the service at `url` over HTTP.
  *
+ * Calls bypass HTTP caches, so Next.js renders a page that uses the client on each request, not at build time.
+ *
+ * If a call fails with `no_answer` and `Proxy response (403)` or `(407)`, have your network's proxy allow the address, or
+ * put your credentials in `HTTPS_PROXY`. If it mentions a `certificate`, add your own or your proxy's root certificate to
+ * `NODE_EXTRA_CA_CERTS`.
+ *
  * @throws Error if the URL or the key is malformed
  *
  * @example

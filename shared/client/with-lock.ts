@@ -203,6 +203,8 @@ export interface HeldLock {
    *   for a full lock with several holders counts as waiting for all of them.
    * - With `waitMs: 0` it throws `held`, never `deadlock`.
    * - A cycle across spaces, through another Redlock client or through anything but a lock is not detected.
+   *
+   * An inner wait that ends because the outer lock is lost throws `LockLost`.
    */
   lock<Result>(
     name: string | readonly string[],

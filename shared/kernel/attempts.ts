@@ -8,6 +8,8 @@
  *    whichever of its copies arrive, and whenever.
  * 2. After an attempt whose response was lost, a later rejection does not mean "not applied".
  * 3. The outcome `unknown` is reported only after the write has expired: from then on no copy can take effect.
+ *
+ * A read has no operation ID or expiry, and makes at most three attempts.
  */
 
 import { exponentialDelayMs } from "./backoff.ts";

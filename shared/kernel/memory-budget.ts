@@ -8,6 +8,9 @@
  * 1. All claims together never exceed `bytesMax`. Large ones leave `reservedBytes` free, so that small ones find room.
  * 2. A claim is given back once: by `release`, or after `CLAIM_MS_MAX`. The platform ends a request whose client is gone
  *    without a word, and nothing of its code runs after that.
+ *
+ * When the budget is exhausted, a large write is rejected with 503 `overloaded`. A read first waits for up to half of its
+ * remaining time.
  */
 
 /** No request lasts longer, except one whose client sends its body slower than that. */

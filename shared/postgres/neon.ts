@@ -4,6 +4,9 @@
  *
  * The reads of one tick share a request. Writes never do, because Neon runs a batch as one transaction: a write would hold its
  * row lock while it waits for its neighbors, could deadlock with another batch, and could commit after it has expired.
+ *
+ * It calls the API with `fetch`, because Neon's driver would add substantially to every Worker's bundle. A test compares
+ * its requests with the driver's.
  */
 import { batcher } from "../kernel/batching/batcher.ts";
 import type { Deadline } from "../kernel/deadline.ts";

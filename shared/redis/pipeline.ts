@@ -2,6 +2,9 @@
  * @module
  * What goes into one Redis pipeline. Upstash limits a request and its response to 10 MB each (Upstash docs, "ERR max request
  * size exceeded").
+ *
+ * After an oversized response, reads are resent in smaller batches, writes are handled as if their response was lost, and
+ * the isolate keeps the smaller size for a minute.
  */
 import type { Clock } from "../kernel/time.ts";
 import type { RedisArgument } from "./port.ts";

@@ -20,6 +20,8 @@
  *
  * A panel's `test/guarantee.ts` presses the main button in a real browser and waits for the claim. Its `test/data.ts`, if there is
  * one, exercises the data view.
+ *
+ * A hidden tab sends nothing, except that the two-window lock demo continues for two minutes.
  */
 import { useSignal } from "@preact/signals";
 import type { ComponentType } from "preact";

@@ -38,6 +38,10 @@ export type { ConsumedMessage } from "./registry.ts";
  * - Handlers may send to their own topic or to each other's. Such a chain does not count towards Cloudflare's limit of 16 nested
  *   calls.
  *
+ * A handler or webhook can have 450,000 unacknowledged messages (`too_many_pending`).
+ *
+ * Messages whose handlers run out of subrequests are redelivered without counting the delivery.
+ *
  * @throws TypeError for a name or a setting that cannot be right
  *
  * @example

@@ -40,6 +40,9 @@ const NO_ENV = {};
  * - The SDK's `pending` work, such as analytics, goes to `waitUntil`.
  * - Limiters with the same `prefix` share their counters, so give each its own.
  *
+ * `rateLimit` runs without Redis, and adds `gcra`, quotas, combined policies and settlement. Unlike the SDK's fixed and
+ * sliding windows, it does not charge for rejected requests.
+ *
  * @throws TypeError if an option is invalid
  * @example
  * import { Ratelimit, upstashRateLimit } from "edge-kv-patterns/upstash-ratelimit";

@@ -15,6 +15,8 @@
  * An error is `{status, detail}`. A wiped replica copies its primary again. A wiped `postgres` has empty tables, a wiped
  * `worker` empty Durable Objects. An action on `postgres` is done to `postgres-server`, too. No replica follows a wiped
  * primary until it is wiped as well.
+ *
+ * Up to 100 faults can be active.
  */
 import type { TargetCounters } from "../processes/ipc-channel.ts";
 import type { ManagedProcess } from "../processes/managed-process.ts";

@@ -23,6 +23,8 @@ export interface CachedOptions extends CallOptions {
    * `forget` in another isolate then takes up to this long to show; one in this isolate shows at once. A copy also ends with the
    * value's TTL, which for a value that another caller loaded relies on this clock agreeing with Redis's. Each caller gets its own
    * object, and copies do not count in the hit statistics. Default: 0, which always reads the shared cache.
+   *
+   * An isolate keeps up to 5,000 copies and 8 MiB in total, and evicts the oldest.
    */
   readonly maxStaleMs?: number | undefined;
   /**

@@ -4,7 +4,13 @@
  */
 import type { CallOptions } from "../call-types.ts";
 
-/** `await` it for the first page, or iterate with `for await` over the entries of all pages. */
+/**
+ * `await` it for the first page, or iterate with `for await` over the entries of all pages.
+ *
+ * Keep going until `cursor` is `null`, even after an empty page: a scan may have found nothing yet, or the deadline may
+ * have passed while it skipped deleted and expired keys. To delete everything, you can also keep reading and deleting the
+ * first page.
+ */
 export interface Pages<Page, Entry> extends Promise<Page>, AsyncIterable<Entry> {}
 
 export interface PageOptions extends CallOptions {

@@ -15,6 +15,9 @@ export interface CacheAsideApi {
    * Concurrent callers, in any isolate, wait for one load. The value passes through JSON, so a `Date` comes back as a string.
    * If the cache is unavailable, every call loads: at once, or after a timeout, which is 2.5 s for a service that does not respond.
    *
+   * Callers that wait for a load receive its result even if it took longer than `ttlMs`. A loader that blocks the event
+   * loop for more than 3 s cannot renew its lease, so another caller may load too.
+   *
    * @example
    * const user = await kv.cached(`user:${id}`, () => db.findUser(id), { ttlMs: 300_000 });
    * const flags = await kv.cached("flags", () => db.flags(), { maxStaleMs: 5_000 }); // may come from memory

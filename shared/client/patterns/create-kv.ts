@@ -22,7 +22,22 @@ import {
 } from "./replicated-keys.ts";
 import { type SessionStoreApi, sessionStoreApi } from "./session-store.ts";
 
-/** What `patterns(env)` and `createClient` return. Every method throws a `KvError` if its call is rejected or fails. */
+/**
+ * What `patterns(env)` and `createClient` return. Every method throws a `KvError` if its call is rejected or fails.
+ *
+ * Computed arguments need no special handling:
+ *
+ * | Argument | Effect |
+ * |---|---|
+ * | A fractional duration | It is rounded up to a whole millisecond. |
+ * | A negative `delayMs` or `waitMs` | It counts as 0. |
+ * | A `ttlMs` of 0 or less for a key, cached value or reservation | It expires after 1 ms. For a key that never expires, omit `ttlMs`. |
+ * | A negative duration of more than a year | It is rejected as a likely mix-up of seconds and milliseconds. |
+ * | An empty array | No request is sent. `kv.lock([], work)` runs `work` without a lock. |
+ *
+ * Names with characters other than `A-Z a-z 0-9 . _ ~ : @ -` are stored escaped. Cache ids are escaped only if they
+ * exceed 256 bytes or contain control characters.
+ */
 export interface Kv
   extends BloomSstableApi,
     CacheAsideApi,

@@ -84,7 +84,11 @@ export interface LeaderboardDefinition extends Definition {
   rankMode?: "ordinal" | "competition" | undefined;
   /** With `rankMode: "competition"`, skips no rank: 1, 2, 2, 3. */
   dense?: true | undefined;
-  /** The IANA time zone at whose midnight windows start, such as `Europe/Berlin`. Default: `UTC`. */
+  /**
+   * The IANA time zone at whose midnight windows start, such as `Europe/Berlin`. Default: `UTC`.
+   *
+   * Days are 23 or 25 hours long at daylight saving changes.
+   */
   timeZone?: string | undefined;
 }
 

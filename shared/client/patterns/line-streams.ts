@@ -28,6 +28,8 @@ export interface LineStreamsApi {
    * differs, the topic keeps its own number and a warning is logged. A topic without limits logs a warning once it retains
    * 1,000 acknowledged messages.
    *
+   * A tenant can have 10,000 topics (`too_many_topics`).
+   *
    * @example
    * const orders = kv.topic<Order>("orders", { retentionMs: 86_400_000 });
    * await orders.send(order);
@@ -88,6 +90,8 @@ export interface Topic<Payload = unknown> {
    *
    * Changed settings apply from each message's next delivery, and the group keeps its position. Restart a running `consume`
    * to pick them up. `from` cannot change.
+   *
+   * A group can have 1,000 consumers (`too_many_consumers`), and a topic 1,000 waiting polls (`too_many_waiters`).
    *
    * @example
    * const mails = orders.group("mails", { maxDeliveries: 5 });

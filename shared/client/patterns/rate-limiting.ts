@@ -21,6 +21,10 @@ export interface RateLimitingApi {
    * With `onError: "open"`, the default deadline of `check`, `reserve` and `settle` is 1 s plus about three round trips. A
    * settlement that fails then logs a warning and returns `settled: 0` instead of throwing.
    *
+   * A policy is inexact, and logs a warning about rounding, if `limit`, `burst` or `windowMs` exceeds 10¹⁵ − 1, if a
+   * `gcra`'s (`limit` + `burst`) × `windowMs` exceeds 9 × 10¹⁵, or if a `token-bucket` takes more than 9 × 10¹⁵ ms to
+   * refill. A key of more than 30,000 characters, percent-encoded, is counted and listed by its hash.
+   *
    * @example
    * const api = kv.limiter({ name: "api", algorithm: "gcra", limit: PER_MINUTE[user.plan], windowMs: 60_000 });
    */

@@ -26,7 +26,12 @@ export interface ReplicatedKeys<Stored = unknown, ReadOptions = object>
 }
 
 export interface CoordinatorRingApi {
-  /** Replicated keys that survive the loss of a database (coordinator-ring). */
+  /**
+   * Replicated keys that survive the loss of a database (coordinator-ring).
+   *
+   * A deleted key occupies memory for up to 12 minutes, or a day longer if it was written with `held`. An expired key
+   * stays for an additional tenth of its TTL, at most a day. Neither is removed while one of its nodes is down.
+   */
   readonly ring: ReplicatedKeys;
 }
 
@@ -36,7 +41,11 @@ export interface QuorumConsistencyApi {
 }
 
 export interface ShardingReplicaApi {
-  /** Keys sharded over several databases, with optional reads from replicas (sharding-replica). */
+  /**
+   * Keys sharded over several databases, with optional reads from replicas (sharding-replica).
+   *
+   * An expired key occupies memory for another ten minutes, or a day if it was written with `held`.
+   */
   readonly shards: ReplicatedKeys<unknown, ReplicaOptions>;
 }
 

@@ -15,6 +15,9 @@ export interface Watching<Stored = unknown> {
    * Calls `listener` with the value, or `null`, and again after each change, until `signal` is aborted. The key must start with
    * `watched:`.
    *
+   * After a change, 32 watchers read at a time, so the last of many can be seconds late. Beyond 1,000 watchers per tenant
+   * and pattern, or while `StreamMonitor` is unavailable, they poll every few seconds.
+   *
    * @example
    * await kv.ring.watch("watched:flags", (flags) => apply(flags), { signal });
    */

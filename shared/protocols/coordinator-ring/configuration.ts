@@ -1,7 +1,7 @@
 /**
  * @module
  * The configuration of a partition: its nodes, its leader, and how many nodes must agree. The protocol is explained in
- * `durable-objects/coordinator-ring/README.md`.
+ * `durable-objects/coordinator-ring/ring-coordinator.ts`.
  *
  * Any two of the `holders` know every acknowledged write. When the nodes of a partition change, `members` are the new
  * ones. Until all data is copied, two holders and two members must agree. Then the members become the holders.
