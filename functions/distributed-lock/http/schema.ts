@@ -123,14 +123,10 @@ export const ACQUIRE_ALL = {
   params: SpaceParams,
   body: z
     .strictObject({
-      locks: z
-        .array(Name)
-        .min(1)
-        .max(LOCKS_A_LEASE_MAX)
-        .meta({
-          description:
-            "Their order does not matter. While the request waits, locks that are reserved for it appear held by its `owner`. They are given up when the wait ends, or if they would cause a deadlock",
-        }),
+      locks: z.array(Name).min(1).max(LOCKS_A_LEASE_MAX).meta({
+        description:
+          "Their order does not matter. While the request waits, locks that are reserved for it appear held by its `owner`. They are given up when the wait ends, or if they would cause a deadlock",
+      }),
       ...optionFields,
     })
     .refine(({ locks, holders = 1 }) => holders === 1 || new Set(locks).size === 1, {
