@@ -23,7 +23,7 @@ curl -s "$URL/distributed-lock/spaces?prefix=gar" -H "Authorization: Bearer $KEY
 # prints: {"spaces":[{"space":"garden"}],"cursor":null}
 
 curl -s -X POST "$URL/distributed-lock/garden/locks/hose/heartbeat" -H "Authorization: Bearer $KEY" -H "Content-Type: application/json" -d "{$(grep -o '"lease":"[^"]*"' /tmp/lease)}"
-# prints: {"expiresInMs":…,"holdDeadlineInMs":…}
+# prints: {"expiresInMs":…,"waitedMs":…,"holdDeadlineInMs":…}
 
 curl -s -X POST "$URL/distributed-lock/garden/locks/hose/release" -H "Authorization: Bearer $KEY" -H "Content-Type: application/json" -d "{$(grep -o '"lease":"[^"]*"' /tmp/lease)}"
 # prints: {"released":true}
