@@ -48,7 +48,7 @@ describe("the plan of Upstash", () => {
   it("is left out of the sum if none is large enough, and the text says so", ({ expect }) => {
     const text = billText(app(8_640_000, ["session-store"], { peak: 41 }), COUNTS, []);
     expect(text).toMatch(/commands a second +16,400 +16,000 +TOO MUCH/);
-    expect(text).toContain("A MONTH COSTS $88.49 without Upstash, whose plans are too small");
+    expect(text).toContain("A MONTH COSTS $93.68 without Upstash, whose plans are too small");
   });
 });
 
@@ -58,13 +58,13 @@ describe("a month", () => {
     const charged = bill.accounts[0]?.chosen.lines.filter(({ cents }) => cents > 0);
     expect(charged?.map(({ meter, amount, cents }) => [meter, amount, cents])).toEqual([
       ["workerRequests", 330e6, 320 * 30],
-      ["cpuMs", 594e6, 564 * 2],
+      ["cpuMs", 924e6, 894 * 2],
       ["objectRequests", 330e6, 329 * 15],
       // 22,400 too many are billed as a million.
       ["objectGbSeconds", 422_400, 1_250],
       ["rowsWritten", 66e6, 16 * 100],
     ]);
-    expect(plans(bill)).toEqual({ Cloudflare: ["Workers Paid", 190.13] });
+    expect(plans(bill)).toEqual({ Cloudflare: ["Workers Paid", 196.73] });
   });
 
   it("at Neon is free while Postgres sleeps enough, and has 720 hours at most", ({ expect }) => {

@@ -37,7 +37,7 @@ export interface Setup {
 
 export const ASSUMED = {
   /** The most that a request of any pattern took in `loadtest/results/example`. */
-  cpuMs: 1.8,
+  cpuMs: 2.8,
   objectMs: 10,
   /** Of a request to Redis and its reply, or of a message in a batch. With tiny values, 0.4 to 1.1 KB were measured. */
   redisKb: 1,
