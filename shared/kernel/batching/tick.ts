@@ -5,6 +5,9 @@
  * All I/O of a tick belongs to one request. The runtime drains the microtask queue before it runs another request, and resumes
  * code that awaits another request's promise in a tick of its own. So module-level state that is emptied within the tick
  * never mixes requests. A timer would, and it would also delay a lone call.
+ *
+ * A tick may not run to its end: when a request exceeds its CPU limit or is aborted, the runtime discards its microtasks, and
+ * the isolate can live on. What that tick has collected must then be dropped, not flushed by the next request.
  */
 
 /**
@@ -15,22 +18,32 @@ export const QUIET_MICROTASKS = 100;
 
 const RESOLVED = Promise.resolve();
 
+interface Member<Item> {
+  /** The items before this one. Only the microtask of the previous member passes them on, so they end with its tick. */
+  earlier: Item[];
+  next: Member<Item> | null;
+}
+
 /** Returns a function that collects items. `flush` gets them in order, within the same tick, and must not throw. */
 export function collectInTick<Item>(flush: (items: readonly Item[]) => void): (item: Item) => void {
-  let open: Item[] = [];
+  let last: Member<Item> | null = null;
   return (item) => {
-    const items = open;
-    const count = items.push(item);
-    // Each item starts its own countdown, so the group still closes if the runtime has terminated an earlier tick.
+    const member: Member<Item> = { earlier: [], next: null };
+    if (last !== null) last.next = member;
+    last = member;
     let left = QUIET_MICROTASKS;
     const countDown = (): void => {
-      if (items.length > count) return;
       left -= 1;
-      if (left > 0) return void RESOLVED.then(countDown);
-      open = [];
-      flush(items);
+      if (member.next === null && left > 0) return void RESOLVED.then(countDown);
+      const items = member.earlier;
+      items.push(item);
+      if (member.next !== null) member.next.earlier = items;
+      else {
+        last = null;
+        flush(items);
+      }
     };
-    countDown();
+    void RESOLVED.then(countDown);
   };
 }
 

@@ -1,5 +1,6 @@
 /** A user's Worker, with one route for each operation whose round trips are pinned. */
 import { type Context, Hono } from "hono";
+import { QUIET_MICROTASKS } from "../../../../shared/kernel/batching/tick.ts";
 import { rateLimit } from "../../../rate-limiting/index.ts";
 import { session, signInOrThrow } from "../../../session-store/index.ts";
 import { type Kv, patterns } from "../../index.ts";
@@ -95,4 +96,11 @@ export const app = new Hono<{ Bindings: object }>()
     const ids = [1, 2, 3].map((index) => `${c.req.param("visitor")}-${index}`);
     await Promise.all(ids.map((id) => kv.forget(id)));
     return c.json(null);
+  })
+  .post("/terminated", async (c) => {
+    void patterns(c.env).forget("terminated");
+    // Long enough for the call to join a batch, and too short for the batch to leave.
+    for (let passed = 0; passed < QUIET_MICROTASKS / 2; passed += 1) await null;
+    // Like the CPU limit, this stops JavaScript at once and discards its pending microtasks.
+    return Reflect.get(c.executionCtx, "abort").call(c.executionCtx);
   });

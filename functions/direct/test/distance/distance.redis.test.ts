@@ -140,3 +140,14 @@ describe("two concurrent requests with one patterns(env)", () => {
     ]);
   });
 });
+
+describe("a request that the runtime terminates before its batch is sent", () => {
+  it("leaves no call behind for the next request to send", async ({ expect }) => {
+    await post("shared/first?near");
+    await expect(post("terminated?near")).rejects.toThrow("ctx.abort()");
+    await post("shared/next?near");
+    const { text } = await post("?sent");
+    expect(text).toContain("next-3");
+    expect(text).not.toContain("terminated");
+  });
+});

@@ -153,6 +153,7 @@ async function visitTogether(request: Request, env: object, context: ExecutionCo
 export const host = {
   fetch(request: Request, env: object, context: ExecutionContext): Promise<Response> {
     const { search } = new URL(request.url);
+    if (search === "?sent") return Promise.resolve(Response.json(bodies.splice(0)));
     if (search === "?near") return visitNear(request, env, context);
     return (search === "?together" ? visitTogether : visit)(request, env, context);
   },
