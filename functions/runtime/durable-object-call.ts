@@ -11,7 +11,7 @@ import type { Deadline } from "../../shared/kernel/deadline.ts";
 import {
   isSubrequestLimit,
   type Outcome,
-  SUBREQUESTS,
+  subrequestLimitError,
   UpstreamError,
   type UpstreamFault,
 } from "../../shared/kernel/errors.ts";
@@ -142,7 +142,7 @@ export function callObject<Reply>(
 
 function failureOf(error: unknown, outcome: Outcome): UpstreamError {
   if (error instanceof TimedOut) return failure("timeout", outcome);
-  if (isSubrequestLimit(error)) return failure("refused", "not_applied", SUBREQUESTS);
+  if (isSubrequestLimit(error)) return subrequestLimitError("durable-object");
   if (isUsedUp(error)) return failure("refused", "not_applied", "FREE_TIER");
   return isOverloaded(error) ? failure("refused", "not_applied") : failure("unreachable", outcome);
 }
@@ -163,6 +163,5 @@ function isUsedUp(error: unknown): boolean {
 const USED_UP = /^Exceeded allowed .+ in Durable Objects free tier/;
 
 function failure(fault: UpstreamFault, outcome: Outcome, storeCode?: string): UpstreamError {
-  const code = storeCode === undefined ? {} : { storeCode };
-  return new UpstreamError({ dependency: "durable-object", fault, outcome, ...code });
+  return new UpstreamError({ dependency: "durable-object", fault, outcome, storeCode });
 }

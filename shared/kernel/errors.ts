@@ -19,7 +19,7 @@ export interface UpstreamErrorInit {
   readonly dependency: Dependency;
   readonly fault: UpstreamFault;
   /** The store's error code (`OOM`, `WRONGTYPE`, `23505`), when it gave one. */
-  readonly storeCode?: string;
+  readonly storeCode?: string | undefined;
   readonly outcome: Outcome;
 }
 
@@ -46,12 +46,7 @@ export class UpstreamError extends BrandedError {
   /** The same failure with the outcome of all attempts together. */
   withOutcome(outcome: Outcome): UpstreamError {
     const { dependency, fault, storeCode } = this;
-    return new UpstreamError({
-      dependency,
-      fault,
-      outcome,
-      ...(storeCode === null ? {} : { storeCode }),
-    });
+    return new UpstreamError({ dependency, fault, outcome, storeCode: storeCode ?? undefined });
   }
 }
 

@@ -13,7 +13,7 @@ import type { Deadline } from "../kernel/deadline.ts";
 import {
   isSubrequestLimit,
   type Outcome,
-  SUBREQUESTS,
+  subrequestLimitError,
   UpstreamError,
   type UpstreamFault,
 } from "../kernel/errors.ts";
@@ -92,7 +92,7 @@ async function execute(
   const init = { method: "POST", ...requestOf(endpoint, statements), signal } as const;
   // biome-ignore lint/style/noRestrictedGlobals: this is the adapter of the store
   const response = await fetch(endpoint.url, init).catch((error) => {
-    if (isSubrequestLimit(error)) throw failure("refused", "not_applied", SUBREQUESTS);
+    if (isSubrequestLimit(error)) throw subrequestLimitError("postgres");
     throw failure("unreachable", "unknown");
   });
   const result = await readResult(response, statements.length).catch(() => {
@@ -116,10 +116,5 @@ function appliesToAll(storeCode: string | undefined, statements: readonly Statem
 }
 
 function failure(fault: UpstreamFault, outcome: Outcome, storeCode?: string): UpstreamError {
-  return new UpstreamError({
-    dependency: "postgres",
-    fault,
-    outcome,
-    ...(storeCode === undefined ? {} : { storeCode }),
-  });
+  return new UpstreamError({ dependency: "postgres", fault, outcome, storeCode });
 }

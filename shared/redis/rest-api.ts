@@ -9,7 +9,7 @@
 import {
   isSubrequestLimit,
   type Outcome,
-  SUBREQUESTS,
+  subrequestLimitError,
   UpstreamError,
   type UpstreamFault,
 } from "../kernel/errors.ts";
@@ -41,7 +41,7 @@ export function restApi({ url, token }: { readonly url: string; readonly token: 
       isOk = response.ok;
       text = await response.text();
     } catch (error) {
-      if (isSubrequestLimit(error)) throw failure("refused", "not_applied", SUBREQUESTS);
+      if (isSubrequestLimit(error)) throw subrequestLimitError("redis");
       throw failure("unreachable", "unknown");
     }
     const parsed = parse(text);
@@ -83,10 +83,5 @@ function garbage(): UpstreamError {
 }
 
 export function failure(fault: UpstreamFault, outcome: Outcome, storeCode?: string): UpstreamError {
-  return new UpstreamError({
-    dependency: "redis",
-    fault,
-    outcome,
-    ...(storeCode === undefined ? {} : { storeCode }),
-  });
+  return new UpstreamError({ dependency: "redis", fault, outcome, storeCode });
 }

@@ -13,10 +13,6 @@
  * 5. The primary of a database serves every call that does not say `mayBeBehind`. Its own replicas may serve plain
  *    reads, however far behind they are (Upstash docs, "Consistency"). Upstash's sync token would help against that
  *    within one isolate only: it is not sent.
- *
- * It calls the API with `fetch`. The SDK, `@upstash/redis`, would add substantially to every Worker's bundle, retries
- * commands that are not idempotent, and pipelines without per-call timeouts or a size limit. This adapter is tested
- * against the local emulator, which is itself tested with every method of the SDK.
  */
 import { batcher, type CallScope } from "../kernel/batching/batcher.ts";
 import type { Deadline } from "../kernel/deadline.ts";

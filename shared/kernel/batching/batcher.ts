@@ -12,7 +12,7 @@
 import type { Deadline } from "../deadline.ts";
 import { type Dependency, UpstreamError } from "../errors.ts";
 import type { StoreTraffic } from "../store-calls/store-call-counter.ts";
-import type { StoreLink } from "../store-calls/store-link.ts";
+import type { StoreLink, Timeouts } from "../store-calls/store-link.ts";
 import { after, type Timer } from "../time.ts";
 import { TimedOut } from "../timeout.ts";
 import { collectInTick } from "./tick.ts";
@@ -111,10 +111,8 @@ function dispatch<Command, Reply>(
   });
 }
 
-interface Timed<Command, Reply> {
+interface Timed<Command, Reply> extends Timeouts {
   readonly call: Call<Command, Reply>;
-  readonly timeoutMs: number;
-  readonly timeoutMaxMs: number;
 }
 
 /** Sends one request, with the longest timeout of its calls. Resolves when every call has settled. */
@@ -123,16 +121,15 @@ async function exchange<Command, Reply>(
   batch: readonly Call<Command, Reply>[],
 ): Promise<void> {
   const { dependency, link } = store;
-  const fairMs = link.roundTrip.timeoutMs();
   const calls: Timed<Command, Reply>[] = [];
   for (const call of batch) {
     const timeoutMaxMs = Math.min(
       call.timeoutMaxMs ?? Number.POSITIVE_INFINITY,
       call.deadline.remainingMs(),
     );
-    if (Math.min(call.timeoutMs, timeoutMaxMs) < 1) {
-      call.settle(new UpstreamError({ dependency, fault: "timeout", outcome: "not_applied" }));
-    } else calls.push({ call, timeoutMs: Math.max(call.timeoutMs, fairMs), timeoutMaxMs });
+    const timeoutMs = link.timeoutOf({ timeoutMs: call.timeoutMs, timeoutMaxMs });
+    if (typeof timeoutMs === "number") calls.push({ call, timeoutMs, timeoutMaxMs });
+    else call.settle(timeoutMs);
   }
   if (calls.length === 0) return;
 
@@ -142,7 +139,7 @@ async function exchange<Command, Reply>(
     return new UpstreamError({ dependency, fault, outcome: "unknown" });
   };
   const longest = {
-    timeoutMs: Math.max(...calls.map((one) => Math.min(one.timeoutMs, one.timeoutMaxMs))),
+    timeoutMs: Math.max(...calls.map((one) => one.timeoutMs)),
     timeoutMaxMs: Math.max(...calls.map((one) => one.timeoutMaxMs)),
   };
   const timers: Timer[] = [];
@@ -167,12 +164,12 @@ async function exchange<Command, Reply>(
 /** The calls that may have to give up before their request does, grouped by similar timeouts. */
 function shorterTimeouts<Command, Reply>(
   calls: readonly Timed<Command, Reply>[],
-  request: { readonly timeoutMs: number; readonly timeoutMaxMs: number },
+  request: Timeouts,
 ): ReadonlyMap<number, readonly Call<Command, Reply>[]> {
   const ends = calls.map(({ call, timeoutMs, timeoutMaxMs }) => {
     // The link extends the request's timeout while it waits for a connection, up to `timeoutMaxMs`.
     const isShorter = timeoutMs < request.timeoutMs - TIMEOUT_SLACK_MS;
-    return { call, ms: isShorter ? Math.min(timeoutMs, timeoutMaxMs) : timeoutMaxMs };
+    return { call, ms: isShorter ? timeoutMs : timeoutMaxMs };
   });
   const groups = new Map<number, Call<Command, Reply>[]>();
   let groupMs = request.timeoutMaxMs;

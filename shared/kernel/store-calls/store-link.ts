@@ -16,7 +16,7 @@
  *    a twelfth of a short call.
  */
 
-import { type Dependency, SUBREQUESTS, UpstreamError, type UpstreamFault } from "../errors.ts";
+import { type Dependency, isBeyondPlan, UpstreamError, type UpstreamFault } from "../errors.ts";
 import { type After, after, type Clock, type Timer } from "../time.ts";
 import { TimedOut } from "../timeout.ts";
 import type { Breaker } from "./circuit-breaker.ts";
@@ -46,6 +46,8 @@ export interface StoreRequest<Reply> extends Timeouts {
 
 export interface StoreLink {
   readonly roundTrip: RoundTripTime;
+  /** The timeout of a request that is sent now, or its error if there is no time left. */
+  timeoutOf(timeouts: Timeouts): number | UpstreamError;
   /**
    * Sends one request, unless the breaker is open or there is no time left.
    *
@@ -62,16 +64,21 @@ export function storeLink({ dependency, clock, breaker }: StoreLinkOptions): Sto
   let leftOpenUntilMs = 0;
 
   const notSent = (fault: UpstreamFault) =>
-    Promise.reject(new UpstreamError({ dependency, fault, outcome: "not_applied" }));
+    new UpstreamError({ dependency, fault, outcome: "not_applied" });
+
+  function timeoutOf({ timeoutMs, timeoutMaxMs }: Timeouts): number | UpstreamError {
+    if (Math.min(timeoutMs, timeoutMaxMs) < 1) return notSent("timeout");
+    return Math.min(Math.max(timeoutMs, roundTrip.timeoutMs()), timeoutMaxMs);
+  }
 
   function request<Reply>(call: StoreRequest<Reply>): Promise<Reply> {
-    if (Math.min(call.timeoutMs, call.timeoutMaxMs) < 1) return notSent("timeout");
+    const timeoutMs = timeoutOf(call);
+    if (typeof timeoutMs !== "number") return Promise.reject(timeoutMs);
     const sentAtMs = clock();
-    if (breaker?.admits(sentAtMs) === false) return notSent("circuit_open");
+    if (breaker?.admits(sentAtMs) === false) return Promise.reject(notSent("circuit_open"));
     requests += 1;
     const number = requests;
-    const fairMs = roundTrip.timeoutMs();
-    const timeoutMs = Math.min(Math.max(call.timeoutMs, fairMs), call.timeoutMaxMs);
+    const isFair = timeoutMs >= roundTrip.timeoutMs();
     const controller = breaker?.isSuspect() ? new AbortController() : null;
 
     return new Promise((resolve, reject) => {
@@ -88,7 +95,7 @@ export function storeLink({ dependency, clock, breaker }: StoreLinkOptions): Sto
         timer?.cancel();
         const failure = call.failureOf(error);
         reject(failure);
-        if (failure.storeCode === SUBREQUESTS) return;
+        if (isBeyondPlan(failure)) return;
         if (failure.fault === "refused") onResponse();
         else if (!hasTimedOut) breaker?.failed(failure.fault, timeoutMs, clock());
       };
@@ -99,7 +106,7 @@ export function storeLink({ dependency, clock, breaker }: StoreLinkOptions): Sto
           const endMs = Math.min(latest.atMs + timeoutMs, sentAtMs + call.timeoutMaxMs);
           const leftMs = endMs - clock();
           if (wasQueued && leftMs > 0) wait(latest.atMs, leftMs);
-          else onTimeout(!wasQueued && timeoutMs >= fairMs);
+          else onTimeout(isFair && !wasQueued);
         });
       };
 
@@ -121,5 +128,5 @@ export function storeLink({ dependency, clock, breaker }: StoreLinkOptions): Sto
     });
   }
 
-  return { roundTrip, request };
+  return { roundTrip, timeoutOf, request };
 }
