@@ -140,7 +140,7 @@ export function callObject<Reply>(
   );
 }
 
-function failureOf(error: unknown, outcome: Outcome): UpstreamError {
+export function failureOf(error: unknown, outcome: Outcome): UpstreamError {
   if (error instanceof TimedOut) return failure("timeout", outcome);
   if (isSubrequestLimit(error)) return subrequestLimitError("durable-object");
   if (isUsedUp(error)) return failure("refused", "not_applied", "FREE_TIER");

@@ -4,7 +4,6 @@
  */
 import type { MapReply } from "../../durable-objects/sharding-replica/directory.ts";
 import type { ShardDirectory } from "../../durable-objects/sharding-replica/shard-directory.ts";
-import { shareInTick } from "../../shared/kernel/batching/tick.ts";
 import type { Outcome } from "../../shared/kernel/errors.ts";
 import type { ShardMap } from "../../shared/protocols/sharding-replica/shard-map.ts";
 import {
@@ -13,6 +12,7 @@ import {
   type ObjectLookup,
   objectBinding,
 } from "../runtime/durable-object-call.ts";
+import { sharedObjectRead } from "../runtime/shared-object-read.ts";
 
 export type ShardDirectoryStub = Pick<
   ShardDirectory,
@@ -52,7 +52,7 @@ export function askDirectory<Reply>(
   return askObject(scope, directory, { outcome, timeoutMs }, call);
 }
 
-const sharedMap = /* @__PURE__ */ shareInTick<MapReply>();
+const sharedMap = /* @__PURE__ */ sharedObjectRead<MapReply>();
 
 /**
  * Parallel calls of one request share one call to the directory.
@@ -60,7 +60,7 @@ const sharedMap = /* @__PURE__ */ shareInTick<MapReply>();
  * @throws DataLost
  */
 export async function fetchMap(scope: DirectoryScope): Promise<ShardMap> {
-  const reply = await sharedMap(scope.instance, () =>
+  const reply = await sharedMap(scope, scope.instance, () =>
     askDirectory(scope, { outcome: "not_applied" }, (stub) => stub.map()),
   );
   if (reply.kind === "data_lost") throw new DataLost();

@@ -6,7 +6,6 @@ import type { RingCoordinator } from "../../../durable-objects/coordinator-ring/
 import type { Config } from "../../../shared/config/config.ts";
 import { storeNodes } from "../../../shared/config/databases.ts";
 import { growingTimeout } from "../../../shared/kernel/attempts.ts";
-import { shareInTick } from "../../../shared/kernel/batching/tick.ts";
 import { after } from "../../../shared/kernel/time.ts";
 import type { RingClient } from "../../../shared/protocols/coordinator-ring/protocol-context.ts";
 import {
@@ -23,6 +22,7 @@ import { firstTimeoutMs } from "../../http/key-value/timeout.ts";
 import { NotConfigured } from "../../http/problems/not-configured.ts";
 import { type Deps, missingStore } from "../../runtime/deps.ts";
 import { askObject, objectBinding } from "../../runtime/durable-object-call.ts";
+import { sharedObjectRead } from "../../runtime/shared-object-read.ts";
 import { timeoutMaxAmong } from "../../runtime/unmeasured-node.ts";
 import { KnownRing, type MapSource, type MapText } from "../ring-map.ts";
 
@@ -96,7 +96,7 @@ function isolateRing(config: Config): IsolateRing {
 }
 
 /** Parallel calls of one request fetch the map once. */
-const sharedMap = /* @__PURE__ */ shareInTick<MapText>();
+const sharedMap = /* @__PURE__ */ sharedObjectRead<MapText>();
 
 function mapSource(deps: Deps): MapSource {
   const { config, isolate } = deps;
@@ -110,7 +110,10 @@ function mapSource(deps: Deps): MapSource {
       }
     });
   return {
-    map: () => sharedMap(config.instance, () => coordinatorOf(deps, (stub) => stub.map())),
+    map: () =>
+      sharedMap({ deadline: deps.attempts.deadline, after }, config.instance, () =>
+        coordinatorOf(deps, (stub) => stub.map()),
+      ),
     mapLater: (take) => askLater(async (stub) => take(await stub.map())),
     report: ({ news, ...report }, lost) =>
       askLater((stub) => stub.complain([{ ...report, complaint: news }]), lost),

@@ -47,24 +47,30 @@ export function collectInTick<Item>(flush: (items: readonly Item[]) => void): (i
   };
 }
 
+interface Caller<Result> {
+  readonly key: string;
+  readonly work: () => Promise<Result>;
+  readonly priority: number;
+  readonly resolve: (result: Promise<Result>) => void;
+}
+
 /**
- * Returns a function that runs `work` once for all its callers in a tick that pass the same key, and gives each the result. Unlike
- * a cached promise, this is safe at module level.
+ * Returns a function that runs one `work` for all its callers in a tick that pass the same key, and gives each the result. It
+ * runs that of the first caller with the highest priority. Unlike a cached promise, this is safe at module level.
  */
 export function shareInTick<Result>(): (
   key: string,
   work: () => Promise<Result>,
+  priority?: number,
 ) => Promise<Result> {
-  const collect = collectInTick<(started: Map<string, Promise<Result>>) => void>((callers) => {
+  const collect = collectInTick<Caller<Result>>((callers) => {
     const started = new Map<string, Promise<Result>>();
-    for (const caller of callers) caller(started);
+    for (const { key, work, resolve } of callers.toSorted((a, b) => b.priority - a.priority)) {
+      const result = started.get(key) ?? new Promise<Result>((settle) => settle(work()));
+      started.set(key, result);
+      resolve(result);
+    }
   });
-  return (key, work) =>
-    new Promise((resolve) => {
-      collect((started) => {
-        const result = started.get(key) ?? new Promise<Result>((settle) => settle(work()));
-        started.set(key, result);
-        resolve(result);
-      });
-    });
+  return (key, work, priority = 0) =>
+    new Promise((resolve) => collect({ key, work, priority, resolve }));
 }

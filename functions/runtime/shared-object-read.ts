@@ -1,0 +1,26 @@
+/**
+ * @module
+ * A read of a Durable Object that parallel calls all need, such as a map in a cold isolate.
+ */
+import { shareInTick } from "../../shared/kernel/batching/tick.ts";
+import { TimedOut, within } from "../../shared/kernel/timeout.ts";
+import { failureOf, type ObjectCallScope } from "./durable-object-call.ts";
+
+/**
+ * Returns a function that runs one `read` for all callers in a tick that pass the same key: that of the caller with the latest
+ * deadline. Each caller waits only until its own deadline.
+ */
+export function sharedObjectRead<Reply>(): (
+  scope: Pick<ObjectCallScope, "deadline" | "after">,
+  key: string,
+  read: () => Promise<Reply>,
+) => Promise<Reply> {
+  const share = shareInTick<Reply>();
+  return async ({ deadline, after }, key, read) => {
+    try {
+      return await within(after, deadline.remainingMs(), share(key, read, deadline.expiresAtMs));
+    } catch (error) {
+      throw error instanceof TimedOut ? failureOf(error, "not_applied") : error;
+    }
+  };
+}
