@@ -30,7 +30,10 @@ export interface ObjectCallScope {
 }
 
 export interface ObjectCallOptions {
-  /** The timeout if the object is nearby. One that is farther away gets longer. Default: until the deadline. */
+  /**
+   * The timeout if the object is nearby. One that is farther away gets longer. Leave it out for a call that may wait on purpose,
+   * such as a long poll: it can then take until the deadline, and its duration does not count as a round trip.
+   */
   readonly timeoutMs?: number;
   /** The longest wait, however far away the object is. The deadline always applies as well. */
   readonly timeoutMaxMs?: number;
@@ -86,12 +89,8 @@ export async function askObject<Stub, Reply>(
 ): Promise<Reply> {
   const stubs = object.objects(object.of);
   if (stubs === null) throw notBound(object.of);
-  return await callObject(
-    scope,
-    options,
-    () => ask(stubs(object.name)),
-    linkTo(object, scope.clock),
-  );
+  const link = options.timeoutMs === undefined ? newLink(scope.clock) : linkTo(object, scope.clock);
+  return await callObject(scope, options, () => ask(stubs(object.name)), link);
 }
 
 /** Each object has its own, because the objects of one class can be in different places. */

@@ -3,6 +3,7 @@
  * The stream monitor, backed by one Durable Object per topic. A poll waits on a WebSocket and keeps its own timer, so
  * that the object can hibernate: it would be billed for as long as an RPC call waits.
  */
+import type { Timeouts } from "../../shared/kernel/store-calls/store-link.ts";
 import type { Timer } from "../../shared/kernel/time.ts";
 import {
   EXPIRED,
@@ -24,8 +25,8 @@ type StreamMonitorStub = MonitorObject & Pick<Fetcher, "fetch">;
 
 const STREAM_MONITOR = objectBinding<StreamMonitorStub>("STREAM_MONITOR");
 
-/** Deadline of a call that does not wait. */
-const CALL_MS = 1_000;
+/** The timeout of a call that does not wait. */
+const PROMPT = { timeoutMs: 1_000 };
 /** How much longer than its wait a call may take. */
 const ANSWER_MS = 1_000;
 /** After a restart of the object, 1,000 waiters come back within 10 s, and a single one at once. */
@@ -39,15 +40,15 @@ export function streamMonitor(
 ): Monitor {
   const ask = <Reply>(
     topic: string,
-    timeoutMs: number,
+    timeouts: Partial<Timeouts>,
     call: (stub: StreamMonitorStub) => Promise<Reply>,
   ): Promise<Reply> => {
     const name = `${instance}/${tenant}/${topic}`;
     const monitor = { of: STREAM_MONITOR, objects, name };
-    return askObject(scope, monitor, { timeoutMs, outcome: "not_applied" }, call);
+    return askObject(scope, monitor, { ...timeouts, outcome: "not_applied" }, call);
   };
   const tell = async (topic: string, call: (stub: StreamMonitorStub) => Promise<void>) => {
-    if (objects(STREAM_MONITOR) !== null) await ask(topic, CALL_MS, call);
+    if (objects(STREAM_MONITOR) !== null) await ask(topic, PROMPT, call);
   };
   return {
     watch: (topic, inMs) => tell(topic, (stub) => stub.watch({ instance, tenant, topic }, inMs)),
@@ -55,16 +56,17 @@ export function streamMonitor(
     changed: (topic, keys) => tell(topic, (stub) => stub.changed(keys)),
     due: (topic, group, dueInMs) => tell(topic, (stub) => stub.due(group, dueInMs)),
     register: ({ topic, group, waiter }, consumer, mayQueue) =>
-      ask(topic, CALL_MS, (stub) => stub.register(group, waiter, consumer, mayQueue)),
+      ask(topic, PROMPT, (stub) => stub.register(group, waiter, consumer, mayQueue)),
     dismiss: (topic, group, consumer) => tell(topic, (stub) => stub.dismiss(group, consumer)),
     async next({ topic, group, waiter }, waitMs, dueInMs, expiresInMs = Number.POSITIVE_INFINITY) {
-      const wake = await ask(topic, waitMs + ANSWER_MS, async (stub) => {
+      const longPoll = { timeoutMaxMs: waitMs + ANSWER_MS };
+      const wake = await ask(topic, longPoll, async (stub) => {
         const connection = await connect(stub, { group, waiter, waitMs, dueInMs });
         return connection && (await wakeOver(connection, scope, { waitMs, expiresInMs }));
       });
       if (wake !== null) return wake;
       // An object of an earlier version takes no sockets.
-      return await ask(topic, waitMs + ANSWER_MS, (stub) =>
+      return await ask(topic, longPoll, (stub) =>
         stub.next(group, waiter, Math.min(waitMs, expiresInMs), dueInMs),
       );
     },
