@@ -124,14 +124,19 @@ function notPromisedBy(config: Config): string[] {
     : [
         `distributed-lock stores its locks only in Durable Objects, because ${reason}. It does not exclude other Redlock clients.`,
       ];
-  if (config.isWithoutRedis || config.durability === "replicated") return ofLocks;
+  if (config.isWithoutRedis) return ofLocks;
   const replicating = locksUseRedis
     ? "coordinator-ring, quorum-consistency and distributed-lock"
     : "coordinator-ring and quorum-consistency";
-  return [
-    `${replicating} have all their nodes in one Redis database. They are consistent, but they do not survive the loss of that database.`,
-    "sharding-replica has all its shards in the same database. It does not spread the load, and it has no replicas.",
-    "For these patterns' full guarantees, set REDIS_NODES and REDIS_SHARDS: see docs/deploying.md.",
-    ...ofLocks,
+  const { redisNodes, redisShards, faults } = config;
+  // A malformed list does not fall back to the main database. `configuration` reports it.
+  const ofMainDatabase = [
+    redisNodes === null && faults.redisNodes === null
+      ? `${replicating} have all their nodes in one Redis database. They are consistent, but they do not survive the loss of that database. To change that, set REDIS_NODES: see docs/deploying.md.`
+      : null,
+    redisShards === null && faults.redisShards === null
+      ? "sharding-replica has all its shards in one Redis database. It does not spread the load, and it has no replicas. To change that, set REDIS_SHARDS: see docs/deploying.md."
+      : null,
   ];
+  return [...ofMainDatabase.filter((sentence) => sentence !== null), ...ofLocks];
 }

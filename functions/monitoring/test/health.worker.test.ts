@@ -103,6 +103,19 @@ describe("/health/ready", () => {
     ]);
   });
 
+  it("warns only about the patterns that have no databases of their own", async ({ expect }) => {
+    const warningsWith = async (settings: Record<string, string>) =>
+      ((await shell(settings).call("/health/ready")).json() as Readiness).notPromised;
+    const REDIS_NODES = JSON.stringify([{ id: "node-1", role: "voter", url, token }]);
+    const REDIS_SHARDS = JSON.stringify([{ id: "shard-1", primary: { url, token }, replicas: [] }]);
+    expect(await warningsWith({ REDIS_NODES })).toEqual([
+      expect.stringMatching(/^sharding-replica .* set REDIS_SHARDS/),
+    ]);
+    expect(await warningsWith({ REDIS_SHARDS })).toEqual([
+      expect.stringMatching(/^coordinator-ring, .* set REDIS_NODES/),
+    ]);
+  });
+
   it("says what LOCK_STORE gives up, and alerts when it is malformed", async ({ expect }) => {
     const readinessWith = async (LOCK_STORE: string) =>
       (await shell({ LOCK_STORE }).call("/health/ready")).json() as Readiness;
