@@ -5,6 +5,7 @@
 import type { Context, Env, MiddlewareHandler } from "hono";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { PLAIN_NAME } from "../../../shared/kernel/name-rule.ts";
+import { throttledWarning } from "../../../shared/kernel/warn-throttled.ts";
 import type { AnyEnv } from "../../http/hono/any-env.ts";
 import { checkCallbacks } from "../../http/hono/check-callbacks.ts";
 import { executionContextOf } from "../../http/hono/execution-context.ts";
@@ -22,8 +23,6 @@ type SdkRequest = Parameters<SdkLimiter["limit"]>;
 type SdkResult = Awaited<ReturnType<SdkLimiter["limit"]>>;
 
 const DEFAULT_NAME = "upstash";
-/** During an outage every request fails. One log line stands for all failures in this time. */
-const LOG_EVERY_MS = 10_000;
 const NO_ENV = {};
 
 /**
@@ -82,7 +81,7 @@ export function sdkMiddleware<E extends Env>(
 ): MiddlewareHandler<E> {
   const { name = DEFAULT_NAME, windowMs } = options;
   const counted = new WeakSet<Context>();
-  const logFailure = failureLog(name);
+  const warn = throttledWarning(PLATFORM.clock);
   return async (c, next) => {
     if (counted.has(c)) return await next();
     counted.add(c);
@@ -91,7 +90,8 @@ export function sdkMiddleware<E extends Env>(
     const result = await runSdk(c, limiterOf(c), sdkRequest(c, caller, rate));
     if (result instanceof UpstreamError) {
       const { onError = result.fault === "timeout" ? "open" : "closed" } = options;
-      logFailure(result, onError);
+      const effect = onError === "open" ? "allowed without a limit" : "rejected with 503";
+      warn(`upstashRateLimit "${name}" failed (${result.message}), so requests are ${effect}.`);
       if (onError === "closed") return unavailable(c);
       return await next().finally(() =>
         addHeaders(c, rateLimitHeaders({ kind: "let_pass", policies: [] })),
@@ -201,16 +201,6 @@ function denied(c: Context): Response {
     title: "Caller denied",
     detail: "This caller is on a deny list.",
   });
-}
-
-function failureLog(name: string): (failure: UpstreamError, onError: "open" | "closed") => void {
-  let loggedAtMs = Number.NEGATIVE_INFINITY;
-  return ({ message }, onError) => {
-    if (PLATFORM.clock() - loggedAtMs < LOG_EVERY_MS) return;
-    loggedAtMs = PLATFORM.clock();
-    const effect = onError === "open" ? "allowed without a limit" : "rejected with 503";
-    console.warn(`upstashRateLimit "${name}" failed (${message}), so requests are ${effect}.`);
-  };
 }
 
 function logPendingFailure(error: unknown): void {
