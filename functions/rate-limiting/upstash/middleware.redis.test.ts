@@ -91,6 +91,26 @@ describe("upstashRateLimit", () => {
       expect([denied.status, denied.headers.get("Retry-After")]).toEqual([403, null]);
       expect(await denied.json()).toMatchObject({ code: "caller_denied" });
     }
+    // The SDK caches denied values for all of its instances together.
+    const unprotected = appOf({ limiter, prefix: newPrefix() });
+    expect((await unprotected.get({ "X-User": "eve", "User-Agent": "bad-bot" })).status).toBe(200);
+  });
+
+  it("never reports a negative remainder, and logs failing background work once", async ({
+    expect,
+  }) => {
+    const logged = warnings();
+    const redis = client();
+    const cached = Ratelimit.cachedFixedWindow(3, "36500 d");
+    const { get, pending } = appOf({
+      ratelimit: new Ratelimit({ redis, limiter: cached, prefix: newPrefix() }),
+    });
+    await get();
+    redis.use(() => Promise.reject(new Error("down")));
+    expect([(await get()).status, (await get()).status]).toEqual([200, 200]);
+    expect((await get()).headers.get("RateLimit")).toMatch(/^"upstash";r=0;t=\d+;a=0;/);
+    await Promise.all(pending);
+    expect(logged).toEqual([[expect.stringContaining("background work of the SDK failed")]]);
   });
 
   it("does not hide the SDK's timeout", async ({ expect }) => {
@@ -140,6 +160,7 @@ describe("upstashRateLimit", () => {
     [{ limiter, redis: {} }, /your own `redis`/],
     [{ limiter, name: 'a"b' }, /`name` must be/],
     [{ limiter, windowMs: "1 m" }, /`windowMs` must be/],
+    [{ limiter, timeout: "2 s" }, /`timeout` must be/],
     [{ limiter, onError: "close" }, /`onError` must be/],
   ] as const)("rejects invalid options at start-up: %j", ([options, message], { expect }) => {
     expect(() => Reflect.apply(upstashRateLimit, null, [options])).toThrow(message);

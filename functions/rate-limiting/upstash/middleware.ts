@@ -17,9 +17,8 @@ import { callerOf, unitsOf } from "../http/caller.ts";
 import { addHeaders, limited, toldTo, unavailable } from "../http/middleware-response.ts";
 import { rateLimitHeaders } from "../http/rate-limit-headers.ts";
 import type { MiddlewareOptions, SdkLimiter, UpstashRateLimitOptions } from "./options.ts";
-import { failureOf, ratelimitOf, timedOut } from "./sdk.ts";
+import { failureOf, ratelimitOf, timedOut, usesDenyLists } from "./sdk.ts";
 
-type SdkRequest = Parameters<SdkLimiter["limit"]>;
 type SdkResult = Awaited<ReturnType<SdkLimiter["limit"]>>;
 
 const DEFAULT_NAME = "upstash";
@@ -82,12 +81,15 @@ export function sdkMiddleware<E extends Env>(
   const { name = DEFAULT_NAME, windowMs } = options;
   const counted = new WeakSet<Context>();
   const warn = throttledWarning(PLATFORM.clock);
+  const warnPending = throttledWarning(PLATFORM.clock);
   return async (c, next) => {
     if (counted.has(c)) return await next();
     counted.add(c);
     const caller = await callerOf(c, options);
     const rate = unitsOf("cost", (await options.cost?.(c)) ?? 1);
-    const result = await runSdk(c, limiterOf(c), sdkRequest(c, caller, rate));
+    const limiter = limiterOf(c);
+    const request = { ...(usesDenyLists(limiter) && listedValues(c, caller)), rate };
+    const result = await runSdk(c, () => limiter.limit(identifierOf(caller), request), warnPending);
     if (result instanceof UpstreamError) {
       const { onError = result.fault === "timeout" ? "open" : "closed" } = options;
       const effect = onError === "open" ? "allowed without a limit" : "rejected with 503";
@@ -113,6 +115,7 @@ export function sdkMiddleware<E extends Env>(
 function checkOptions<E extends Env>(options: UpstashRateLimitOptions<E>): void {
   const { ratelimit, limiter, name = DEFAULT_NAME, windowMs = 1, onError = "open" } = options;
   checkCallbacks(options, ["apiKey", "user", "address", "cost", "onLimited"]);
+  const { timeout = 0 } = options;
   const ignored = SDK_OPTIONS.find((option) => options[option] !== undefined);
   const problem = [
     ratelimit === undefined &&
@@ -129,6 +132,8 @@ function checkOptions<E extends Env>(options: UpstashRateLimitOptions<E>): void 
     !(typeof name === "string" && PLAIN_NAME.test(name)) &&
       "`name` must be 1 to 128 characters of A-Z a-z 0-9 . _ ~ : @ -",
     !(Number.isFinite(windowMs) && windowMs > 0) && "`windowMs` must be a positive number",
+    !(Number.isFinite(timeout) && timeout >= 0) &&
+      "`timeout` must be a number of milliseconds, or 0 for none",
     !["open", "closed"].includes(onError) && '`onError` must be "open" or "closed"',
   ].find((text) => text !== false);
   if (problem !== undefined) throw new TypeError(`upstashRateLimit: ${problem}`);
@@ -146,29 +151,36 @@ const SDK_OPTIONS = [
 ] as const;
 
 /** The identifier lacks the `user:` or `ip:` of our own keys, so that existing counters and deny lists still match. */
-function sdkRequest(c: Context, caller: Client, rate: number): SdkRequest {
+function identifierOf(caller: Client): string {
   const key = clientKey(caller);
+  return key.slice(key.indexOf(":") + 1);
+}
+
+/** What the SDK looks up in its deny lists, besides the identifier. It skips empty values. */
+function listedValues(c: Context, { address = "" }: Client) {
   const country: unknown = c.req.raw.cf?.country;
-  // The SDK looks these three up in its deny lists, and skips empty ones.
-  const listed = {
-    ip: lastAddress(caller.address ?? ""),
+  return {
+    ip: lastAddress(address),
     userAgent: c.req.header("User-Agent") ?? "",
     country: typeof country === "string" ? country : "",
   };
-  return [key.slice(key.indexOf(":") + 1), { ...listed, rate }];
 }
 
 /** Returns a failure instead of throwing it. The SDK reports its timeout as a success, which is a failure here. */
 function runSdk(
   c: Context,
-  limiter: SdkLimiter,
-  request: SdkRequest,
+  limit: () => Promise<SdkResult>,
+  warn: (message: string) => void,
 ): Promise<SdkResult | UpstreamError> {
+  const onPendingFailure = (error: unknown) =>
+    warn(
+      `upstashRateLimit: background work of the SDK failed, such as updating its IP deny list (${failureOf(error).message}).`,
+    );
   return watched(c, { operation: "rate-limiting.middleware" }, async () => {
-    const result = await limiter.limit(...request).catch((error: unknown) => {
+    const result = await limit().catch((error: unknown) => {
       throw failureOf(error);
     });
-    executionContextOf(c).waitUntil(result.pending.catch(logPendingFailure));
+    executionContextOf(c).waitUntil(result.pending.catch(onPendingFailure));
     if (result.reason === "timeout") throw timedOut();
     return result;
   }).catch(failureOf);
@@ -181,7 +193,9 @@ function headersOf(
 ): Readonly<Record<string, string>> {
   // As in a fixed window, the SDK gives all units back at `reset`.
   const policy = { name, algorithm: "fixed-window", limit, windowMs, burst: limit } as const;
-  const verdict = { allowed, limit, remaining, resetMs, retryAfterMs: allowed ? 0 : resetMs };
+  const retryAfterMs = allowed ? 0 : resetMs;
+  // `cachedFixedWindow` keeps counting below zero.
+  const verdict = { allowed, limit, remaining: Math.max(0, remaining), resetMs, retryAfterMs };
   const headers = rateLimitHeaders(
     { kind: "judged", allowed, judged: [{ policy, verdict }] },
     toldTo(c),
@@ -201,10 +215,4 @@ function denied(c: Context): Response {
     title: "Caller denied",
     detail: "This caller is on a deny list.",
   });
-}
-
-function logPendingFailure(error: unknown): void {
-  console.warn(
-    `upstashRateLimit: background work of the SDK failed, such as updating its IP deny list (${failureOf(error).message}).`,
-  );
 }

@@ -28,7 +28,7 @@ export interface MiddlewareOptions<E extends Env> extends CallerOptions<E> {
 }
 
 interface OwnInstance<E extends Env> extends Partial<Record<keyof SdkConfig, undefined>> {
-  /** Your own instance, or a function that creates it. The function is called once per isolate. */
+  /** Your own instance, or a function that creates it. The function is called once per `env`, so in a Worker once per isolate. */
   readonly ratelimit: SdkLimiter | ((env: Context<E>["env"]) => SdkLimiter);
 }
 

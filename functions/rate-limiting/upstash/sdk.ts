@@ -52,6 +52,14 @@ export function ratelimitOf(env: WorkerEnv, config: SdkConfig): SdkLimiter {
   });
 }
 
+/**
+ * Whether the instance has `enableProtection`, which the SDK's types hide. All instances share one cache of denied values, so
+ * one without it would reject a country or user agent for a minute after another one has.
+ */
+export function usesDenyLists(limiter: SdkLimiter): boolean {
+  return Reflect.get(limiter, "enableProtection") !== false;
+}
+
 export function timedOut(): UpstreamError {
   return new UpstreamError({ dependency: "redis", fault: "timeout", outcome: "unknown" });
 }
