@@ -151,6 +151,25 @@ describe("maxStaleMs", () => {
     expect(await cold().cached(id, () => "new", STALE)).toBe("new");
   });
 
+  it("keeps what it loads while Redis is unavailable", async ({ expect }) => {
+    const kv = cold();
+    await direct.config("SET", "maxmemory", "1");
+    try {
+      expect(await kv.cached(id, () => "first", STALE)).toBe("first");
+      expect(await kv.cached(id, () => "second", STALE)).toBe("first");
+      nowMs += STALE.maxStaleMs;
+      expect(await kv.cached(id, () => "third", STALE)).toBe("third");
+    } finally {
+      await direct.config("SET", "maxmemory", "0");
+    }
+  });
+
+  it("keeps nothing of a load that another isolate has invalidated", async ({ expect }) => {
+    const overtaken = () => forgetElsewhere().then(() => "old");
+    expect(await cold().cached(id, overtaken, STALE)).toBe("old");
+    expect(await cold().cached(id, () => "new", STALE)).toBe("new");
+  });
+
   it("keeps no more than its bytes", async ({ expect }) => {
     const large = "x".repeat(250_000);
     for (let n = 0; n < 17; n += 1) await cold().cached(`${id}-${n}`, () => large, STALE);

@@ -63,8 +63,8 @@ describe("`cached`", () => {
   it("keeps nothing as an answer: `undefined` and `null`", async ({ expect }) => {
     for (const value of [undefined, null]) {
       const { request, sent } = answering(GRANTED, STORED);
-      expect(await cached(request, "a", async () => value, { ttlMs: 5 })).toBe(value);
-      expect(sent[1]).toBe(`PUT g 5 ${JSON.stringify({ value })}`);
+      expect(await cached(request, "a", async () => value, { ttlMs: 50_000 })).toBe(value);
+      expect(sent[1]).toBe(`PUT g 50000 ${JSON.stringify({ value })}`);
       const load = () => Promise.reject(new Error("is cached"));
       expect(await cached(answering({ data: { value } }).request, "a", load)).toBe(value);
     }

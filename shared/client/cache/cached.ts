@@ -24,6 +24,7 @@ export interface CachedOptions extends CallOptions {
    * value's TTL, which for a value that another caller loaded relies on this clock agreeing with Redis's. Each caller gets its own
    * object, and copies do not count in the hit statistics. Default: 0, which always reads the shared cache.
    *
+   * A loaded value is copied even if the shared cache cannot store it, as during an outage.
    * An isolate keeps up to 5,000 copies and 8 MiB in total, and evicts the oldest.
    */
   readonly maxStaleMs?: number | undefined;
@@ -60,8 +61,12 @@ export async function cached<Value>(
   if (isCached && data.ttlMs) local?.keep(JSON.stringify({ value: data.value }), data.ttlMs);
   if (isCached) return data.value as JsonOf<Value>;
   const grant = data?.grant;
+  const keeping = (loaded: Loaded<Value>) => {
+    local?.keep(JSON.stringify(loaded), ttlMs);
+    return loaded.value;
+  };
   // The cache is unavailable, the wait is over, or this caller may not store anything.
-  if (!grant) return (await loadJson(load)).value;
+  if (!grant) return keeping(await loadJson(load));
   const startedAtMs = clock();
   const store = async (body: Partial<Loaded<Value>> & { grant?: null }, keptMs: number) => {
     const put = (loadMs?: number) =>
@@ -88,10 +93,10 @@ export async function cached<Value>(
     throw reason;
   }
   const stored = await store(loaded, ttlMs);
-  if (stored.data?.stored) local?.keep(JSON.stringify(loaded), ttlMs);
   // For example, the value is too large. Then others are told not to wait for it.
   if (stored.error?.retryable === false) throwRefusal((await store({ grant: null }, ttlMs)).error);
-  return loaded.value;
+  // A value that was invalidated during its load is known to be outdated.
+  return stored.data?.stored === false ? loaded.value : keeping(loaded);
 }
 
 function badMaxStale(given: unknown): Refused {

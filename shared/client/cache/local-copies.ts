@@ -43,7 +43,7 @@ export interface LocalScope {
 export interface LocalRead {
   /** The copy, if it is recent enough. */
   readonly json: string | undefined;
-  /** Keeps what the cache has returned since this read began, unless the id was evicted in between. */
+  /** Keeps what was read or loaded since this read began, unless the id was evicted in between. */
   keep(json: string, ttlMs: number): void;
 }
 

@@ -13,7 +13,8 @@ export interface CacheAsideApi {
   /**
    * Returns the value cached under `id`. On a miss it calls `load`, and caches the result for a minute or for `ttlMs`.
    * Concurrent callers, in any isolate, wait for one load. The value passes through JSON, so a `Date` comes back as a string.
-   * If the cache is unavailable, every call loads: at once, or after a timeout, which is 2.5 s for a service that does not respond.
+   * If the cache is unavailable, every call without a copy in memory loads: at once, or after a timeout, which is 2.5 s for a
+   * service that does not respond.
    *
    * Callers that wait for a load receive its result even if it took longer than `ttlMs`. A loader that blocks the event
    * loop for more than 3 s cannot renew its lease, so another caller may load too.
