@@ -28,10 +28,6 @@ local mark = redis.call('HMGET', KEYS[3], 'config', 'waiting')
 local refused = ''
 local now = nil
 local fingerprint, nonce, answer = string.match(known or '- - -', '^(%S+) (%S+) (.*)$')
--- A rejected request stays rejected, because a duplicate may still arrive. Another request with this key may try again.
-if string.find(',' .. nonce .. ',', ',' .. ARGV[6] .. ',', 1, true) then
-  return { 'answer', answer, 0, 1 }
-end
 local adopted = false
 local partitions_max, guessed_limits = string.match(ARGV[1], '^%? (%d+) (.*)$')
 if partitions_max then
@@ -45,6 +41,10 @@ if partitions_max then
     adopted = mark[1]
     ARGV[1] = adopted
   end
+end
+-- A rejected request stays rejected, because a duplicate may still arrive. Another request with this key may try again.
+if string.find(',' .. nonce .. ',', ',' .. ARGV[6] .. ',', 1, true) then
+  return { 'answer', answer, 0, 1, false, adopted }
 end
 if mark[1] ~= ARGV[1] then
   return { 'stale', mark[1] }
@@ -71,7 +71,7 @@ if known and appended_to == revision then
     return { 'already_cancelled' }
   end
   if appended_ms then
-    return { 'answer', answer, 1, 1 }
+    return { 'answer', answer, 1, 1, false, adopted }
   end
   refused = ',' .. string.sub(nonce, 1, 2048)
 end

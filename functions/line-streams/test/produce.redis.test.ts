@@ -1,6 +1,9 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { beforeEach, describe, inject, it } from "vitest";
 import type { RedisPort } from "../../../shared/redis/port.ts";
+import { list } from "../../../shared/redis/reply.ts";
+import type { StreamsAccess } from "../context.ts";
+import { produce } from "../produce.ts";
 import { putTopic } from "../topics.ts";
 import { ACK, type Calls, createCalls, payloadsOf } from "./calls.ts";
 import { createFixture, type Fixture } from "./fixture.ts";
@@ -109,7 +112,8 @@ describe("an idempotency key", () => {
     }
     await calls.settle(topic, await calls.take(topic), ACK);
     expect(sent.length).toBe(3);
-    for (const copy of sent) expect(await copy()).toEqual(["answer", "backlog_full", 0, 1]);
+    for (const copy of sent)
+      expect(list(await copy()).slice(0, 4)).toEqual(["answer", "backlog_full", 0, 1]);
     expect(await copied.produce(topic, ["b"], { key: "k" })).toMatchObject({ kind: "appended" });
     for (const copy of sent) await copy();
     expect(payloadsOf(await calls.take(topic))).toEqual(["b"]);
@@ -216,5 +220,34 @@ describe("a long topic", () => {
     });
     const [first, second] = [await timeOf(short), await timeOf(long)];
     expect(second / first).toBeLessThan(3);
+  });
+});
+
+describe("a send from a cold isolate", () => {
+  it("schedules the topic's retention, even if it only gets a stored result", async ({
+    expect,
+  }) => {
+    const topic = await calls.newTopic({ retentionMs: 60_000 });
+    const scheduled: number[] = [];
+    const send = async (wrap: (port: RedisPort) => RedisPort) => {
+      const access = fixture.another().request();
+      const watch = async (_: string, inMs = 0) => void scheduled.push(inMs);
+      const afterReply: StreamsAccess["afterReply"] = (work) =>
+        void work({ ...access, monitor: { ...access.monitor, watch } });
+      const messages = [{ key: null, payload: "1" }];
+      await produce(
+        { ...access, redis: wrap(access.redis), afterReply },
+        topic,
+        messages,
+        "order-1",
+      );
+    };
+    const losingFirstResponse = (port: RedisPort): RedisPort => ({
+      command: (...request) => port.command(...request),
+      script: (...request) => port.script(...request).then(() => port.script(...request)),
+    });
+    await send(losingFirstResponse);
+    await send((port) => port);
+    expect([scheduled, await lengthOf(topic)]).toEqual([[60_000, 60_000], 1]);
   });
 });

@@ -123,7 +123,14 @@ describe("a delayed message", () => {
     }
     storeAheadMs += MINUTE_MS;
     expect(await take(topic)).toEqual(["a"]);
-    expect(await tap.again(3)).toEqual(["answer", expect.any(String), 0, 1]);
+    expect(await tap.again(3)).toEqual([
+      "answer",
+      expect.any(String),
+      0,
+      1,
+      null,
+      expect.any(String),
+    ]);
     expect([await take(topic), await lengthOf(topic)]).toEqual([[], 1]);
   });
 
