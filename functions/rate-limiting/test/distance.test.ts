@@ -123,6 +123,38 @@ describe("a flood of checks for an exhausted key", () => {
     expect(results.map(({ result }) => result)).toEqual(["rejected", "allowed"]);
   });
 
+  it("rejects no cheap check because an expensive one was rejected", async ({ expect }) => {
+    const { start, finish, advance } = setUp({ windowMs: MONTH_MS }, 100);
+    await finish(start(9));
+    await finish(start(5));
+    await advance(1_000);
+    const checks = await finish(Promise.all([start(5), start(6), start(1), start(0)]));
+    expect(checks.map(({ result }) => result)).toEqual([
+      "rejected",
+      "rejected",
+      "allowed",
+      "allowed",
+    ]);
+    expect(checks.at(-1)?.tookMs).toBe(100);
+  });
+
+  it("sends the next check as soon as the one in flight has timed out", async ({ expect }) => {
+    const { exhaust, start, finish, advance, network } = setUp(
+      { windowMs: MONTH_MS, onError: "open" },
+      100,
+    );
+    await exhaust();
+    await advance(1_000);
+    network.roundTripMs = NEVER;
+    const first = start(1, 50);
+    await advance(1);
+    network.roundTripMs = 100;
+    expect(await finish(Promise.all([first, start()]))).toEqual([
+      { result: "let_pass", tookMs: 50 },
+      { result: "rejected", tookMs: 152 },
+    ]);
+  });
+
   it("does not wait long for a check that never ends", async ({ expect }) => {
     const { exhaust, start, finish, advance, network } = setUp({ windowMs: MONTH_MS }, 100);
     await exhaust();
