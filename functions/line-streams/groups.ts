@@ -28,6 +28,16 @@ export type GroupPut =
   | { readonly kind: "too_many_groups" }
   | { readonly kind: "too_many_topics" };
 
+interface PutGroupOptions {
+  /**
+   * Of a group that is restored. One from `latest` gets the messages since then, as the original would have. If a consumer has
+   * created it again meanwhile, it goes back to that time.
+   */
+  readonly createdAtMs?: number | undefined;
+  /** Leaves an existing group `unchanged`. */
+  readonly ifAbsent?: boolean;
+}
+
 /**
  * Creates a group, and its topic if there is none; or changes the group's settings for the deliveries from then on. It keeps
  * its position and its pending messages. `differs` when the group begins elsewhere: then nothing has changed.
@@ -35,8 +45,6 @@ export type GroupPut =
  *
  * @param definitionRevision from 1. With it, only a definition with a lower one or with none is replaced: a group with a higher
  * one is `unchanged`, and other settings with an equal one are `same_revision`. Without it, the stored one stays
- * @param createdAtMs of a group that is restored. One from `latest` gets the messages since then, as the original would have.
- * If a consumer has created it again meanwhile, it goes back to that time
  */
 export async function putGroup(
   access: StreamsAccess,
@@ -44,7 +52,7 @@ export async function putGroup(
   name: string,
   definition: GroupDefinition,
   definitionRevision?: number,
-  createdAtMs?: number,
+  { createdAtMs, ifAbsent = false }: PutGroupOptions = {},
 ): Promise<GroupPut> {
   const keys = keysOf(access, topic);
   const operation = keys.operation(workerOperationId(access.newId()));
@@ -76,6 +84,7 @@ export async function putGroup(
           GROUPS_MAX,
           definitionRevision ?? 0,
           sinceMs,
+          ifAbsent ? "keep" : "change",
         ],
         { timeoutMs: attempt.timeoutMs },
       ),

@@ -205,4 +205,21 @@ describe("a topic in a cold isolate", () => {
     const { data } = await cold().request(`GET ${TOPIC}/groups/{group}`, { path });
     expect(data?.maxDeliveries).toBe(9);
   });
+
+  it.for([{ maxDeliveries: 9 }, { from: "latest" }] as const)(
+    "lets an empty definition lose the race to create a group against %j",
+    async (body, { expect, onTestFinished }) => {
+      const path = { topic: await existing({}), group: "g" };
+      const { fetch } = globalThis;
+      const spy = vi.spyOn(globalThis, "fetch").mockImplementationOnce(async (...request) => {
+        const noSuchGroup = await fetch(...request);
+        await cold().request(`PUT ${TOPIC}/groups/{group}`, { path, query: { revision: 1 }, body });
+        return noSuchGroup;
+      });
+      onTestFinished(() => spy.mockRestore());
+      await cold().topic(path.topic).group("g", {}).deadLetters();
+      const { data } = await cold().request(`GET ${TOPIC}/groups/{group}`, { path });
+      expect(data).toMatchObject(body);
+    },
+  );
 });

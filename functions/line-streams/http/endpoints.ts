@@ -3,6 +3,7 @@
  * The endpoint declarations for producers and consumers, from which the OpenAPI document is generated. Those for operators
  * are in `admin-endpoints.ts`.
  */
+import * as z from "zod";
 import { revisionQuery } from "../../http/definition-revision.ts";
 import type { EndpointSpec } from "../../http/endpoint.ts";
 import { IDEMPOTENCY_KEY, LAST_EVENT_ID } from "../../http/request/headers.ts";
@@ -108,6 +109,9 @@ export const PUT_GROUP = {
     createdAt: queryInteger({ min: 1, max: Number.MAX_SAFE_INTEGER }).optional().meta({
       description:
         "Restores a group from `latest`: it receives all messages sent since this time, even if it has been recreated since",
+    }),
+    ifAbsent: z.literal("true").optional().meta({
+      description: "Only create the group. An existing one is returned unchanged",
     }),
   }),
   body: GroupBody,

@@ -122,9 +122,11 @@ export const lineStreamsRoutes = [
   endpoint("PUT /topics/{topic}/groups/{group}", PUT_GROUP, async (call) => {
     const { topic, group } = call.params;
     const wanted = call.body;
-    const { revision, createdAt } = call.query;
-    const restoredMs = createdAt && Math.min(createdAt, call.deps.clock());
-    const put = await putGroup(accessOf(call), topic, group, wanted, revision, restoredMs);
+    const { revision, createdAt, ifAbsent } = call.query;
+    const put = await putGroup(accessOf(call), topic, group, wanted, revision, {
+      createdAtMs: createdAt && Math.min(createdAt, call.deps.clock()),
+      ifAbsent: ifAbsent !== undefined,
+    });
     switch (put.kind) {
       case "created":
         return json(groupReply(topic, group, put.group), 201);

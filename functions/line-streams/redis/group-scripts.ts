@@ -30,6 +30,7 @@ export const runPutGroup = defineScript<
     groupsMax: number,
     definitionRevision: number,
     sinceMs: number,
+    mode: "change" | "keep",
   ],
   | {
       readonly kind: "created" | "changed" | "unchanged" | "differs" | "same_revision";

@@ -19,6 +19,7 @@
 -- ARGV[10]   revision of the definition, or 0 to neither compare nor change the stored one
 -- ARGV[11]   original creation time of a restored group that starts from `latest`, or 0. A group that was created later
 --            is recreated, keeping only its dead letters
+-- ARGV[12]   'keep' to leave an existing group unchanged
 --
 -- Returns { 'created' | 'changed' | 'unchanged' | 'differs' | 'same_revision', revision of its definition or 0, config
 --   } or { 'too_many' }; or, without any change, { 'stale', topic } or { 'expired', now }.
@@ -49,7 +50,8 @@ local is_newer = wanted > tonumber(defined)
 local highest = is_newer and ARGV[10] or defined
 local since = tonumber(ARGV[11])
 local last = 5 + ARGV[4]
-if since > 0 and tonumber(string.match(config or '', '^1 %S+ (%d+) %S+ latest ') or 0) > since then
+local is_kept = ARGV[12] == 'keep'
+if since > 0 and not is_kept and tonumber(string.match(config or '', '^1 %S+ (%d+) %S+ latest ') or 0) > since then
   for i = 6, last do
     redis.call('XGROUP', 'DESTROY', KEYS[i], ARGV[2])
   end
@@ -58,8 +60,8 @@ if since > 0 and tonumber(string.match(config or '', '^1 %S+ (%d+) %S+ latest ')
 end
 if config then
   local head, from, settings = string.match(config, '^(1 %S+ %S+ %S+) (%S+) (.*)$')
-  if wanted > 0 and wanted < tonumber(defined) then
-    answer = 'unchanged'
+  if is_kept or wanted > 0 and wanted < tonumber(defined) then
+    answer, highest = 'unchanged', defined
   elseif from ~= string.match(ARGV[5], '^%S+') then
     answer, highest = 'differs', defined
   elseif from .. ' ' .. settings == ARGV[5] then

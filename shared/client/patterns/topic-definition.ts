@@ -65,7 +65,10 @@ export function groupDispatcher(
     const result = await dispatch(route, input);
     if (result.error?.code !== "no_such_group") return result;
     const { deadlineMs, signal } = input;
-    const { error } = await dispatch(putRoute, { path, body: {}, deadlineMs, signal });
+    const put = { path, body: {}, deadlineMs, signal };
+    // Another caller may have created it by now. An older service takes no `ifAbsent`.
+    const created = await dispatch(putRoute, { ...put, query: { ifAbsent: "true" } });
+    const { error } = created.error?.code === "bad_query" ? await dispatch(putRoute, put) : created;
     return error ? { error: { ...error, outcome: "not_applied" } } : await dispatch(route, input);
   };
 }
