@@ -1,6 +1,6 @@
 /**
  * @module
- * One request to Upstash's REST API (Upstash docs, "REST API").
+ * One request to Upstash's REST API (Upstash docs, "REST API"). A test compares it with the SDK's.
  *
  * This uses `fetch` rather than `@upstash/redis`, which would add 22 KiB gzipped to a Worker for features that cannot be used
  * here. It retries commands that are not idempotent, and puts whole commands into its error messages. Its auto-pipelining waits
