@@ -311,6 +311,14 @@ describe("the statements of one tick", () => {
     expect(await together(casts("1", "2", "3"), false)).toEqual(["1", "2", "3", 3]);
   });
 
+  it("are split by number and by size", async ({ expect }) => {
+    const requestsOf = async (count: number, value: string) =>
+      (await together(Array(count).fill(["SELECT length($1) AS n", value]))).at(-1);
+    const large = "x".repeat(400_000);
+    expect([await requestsOf(32, "x"), await requestsOf(33, "x")]).toEqual([1, 2]);
+    expect([await requestsOf(2, large), await requestsOf(3, large)]).toEqual([1, 2]);
+  });
+
   it("do not fail because of a neighbor", async ({ expect }) => {
     expect(await together(casts("1", "two", "3"))).toEqual(["1", "22P02", "3", 4]);
     const missing = ["SELECT $1 FROM missing", "1"] as const;

@@ -8,7 +8,7 @@ import type { UpstreamError } from "../kernel/errors.ts";
 import { OPEN_AFTER_MS } from "../kernel/store-calls/circuit-breaker.ts";
 import { storeTraffic } from "../kernel/store-calls/store-call-counter.ts";
 import { type Clock, sleep } from "../kernel/time.ts";
-import { PIPELINE_COMMANDS_MAX, PIPELINE_SIZE_MAX, SHRUNK_MS } from "./pipeline.ts";
+import { SHRUNK_MS } from "./pipeline.ts";
 import type { RedisPort } from "./port.ts";
 import { text } from "./reply.ts";
 import { defineScript } from "./script.ts";
@@ -98,14 +98,12 @@ describe("the calls of one tick", () => {
 
   it("are split by number and by size, and a slow command goes alone", async ({ expect }) => {
     const { port, sizes } = connect();
-    const count = PIPELINE_COMMANDS_MAX + 2;
+    const count = 66;
     const indexes = Array.from({ length: count }, (_, index) => String(index));
     expect(await times(count, (index) => echo(port, index))).toEqual(indexes);
-    await times(3, () =>
-      port.command(["SET", "big", "x".repeat(PIPELINE_SIZE_MAX * 0.4)], PATIENT),
-    );
+    await times(3, () => port.command(["SET", "big", "x".repeat(400_000)], PATIENT));
     await Promise.all([echo(port, 1), port.command(["SCAN", 0], PATIENT), echo(port, 2)]);
-    expect(sizes()).toEqual([PIPELINE_COMMANDS_MAX, 2, 2, 1, 2, 1]);
+    expect(sizes()).toEqual([64, 2, 2, 1, 2, 1]);
   });
 
   it("time out one by one, without ending the request of the others", async ({ expect }) => {

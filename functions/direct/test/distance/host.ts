@@ -119,13 +119,17 @@ async function visit(request: Request, env: object, context: ExecutionContext): 
 
 const bodies: string[] = [];
 let nearApp: App | undefined;
+let nearGraceMs = 0;
 
 /** An isolate of its own, whose calls are not held back. */
 async function visitNear(request: Request, env: object, context: ExecutionContext) {
-  nearApp ??= load((url, init) => {
-    bodies.push(String(init.body));
-    return fetch(url, init);
-  }, after);
+  nearApp ??= load(
+    (url, init) => {
+      bodies.push(String(init.body));
+      return fetch(url, init);
+    },
+    (ms, work) => after(ms + nearGraceMs, work),
+  );
   return await nearApp.fetch(request, env, context);
 }
 
@@ -145,8 +149,11 @@ async function visitTogether(request: Request, env: object, context: ExecutionCo
   const keepAlive = after(60_000, () => {});
   if (!isFirst) openGate?.();
   await gate;
+  // If a batch waited for a timer, however short, it would still be open when the other request resumes.
+  nearGraceMs = GRACE_MS;
   keepAlive.cancel();
   const { status } = await visitNear(request, env, context);
+  nearGraceMs = 0;
   return Response.json(bodies, { status });
 }
 
