@@ -1,10 +1,12 @@
 import {
   existsSync,
+  linkSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
   rmSync,
+  statSync,
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
@@ -83,8 +85,11 @@ describe("the report", () => {
     rmSync(join(out, "summary.md"));
     writeReport(out, small, null);
     writeFileSync(stale, readFileSync(join(out, "charts/4-cpu.svg")));
+    linkSync(join(out, "report.html"), join(out, "old.html"));
     writeReport(out, earlier, null);
     expect([readFileSync(own, "utf8"), existsSync(stale)]).toEqual(["mine", false]);
+    // The page is replaced rather than truncated, so an interrupted write cannot leave it empty.
+    expect(statSync(join(out, "report.html")).nlink).toBe(1);
   });
 
   it("loads nothing from elsewhere: no script, no import, and no address but in links", ({

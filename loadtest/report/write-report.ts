@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Run } from "../run-file/schema.ts";
-import { BASELINE_FILE, RunFileError, writeRun } from "../run-file/store.ts";
+import { BASELINE_FILE, RunFileError, replaceFile, writeRun } from "../run-file/store.ts";
 import { report } from "./page.ts";
 
 export const REPORT_FILE = "report.html";
@@ -21,12 +21,14 @@ const CHART_NAME = /^\d+-[a-z-]+\.svg$/;
 export function writeReport(folder: string, run: Run, baseline: Run | null): void {
   const { html, svgs, summaries } = report(run, baseline);
   const charts = [...svgs].map(([name, svg]) => [join(CHARTS_DIR, name), svg] as const);
-  const files = new Map([[REPORT_FILE, html], ...summaries, ...charts]);
-  checkOverwrites(folder, files, baseline !== null);
+  const others = [...summaries, ...charts];
+  checkOverwrites(folder, new Map([[REPORT_FILE, html], ...others]), baseline !== null);
   mkdirSync(join(folder, CHARTS_DIR), { recursive: true });
   removeCharts(join(folder, CHARTS_DIR));
   if (baseline !== null) writeRun(join(folder, BASELINE_FILE), baseline);
-  for (const [name, text] of files) writeFileSync(join(folder, name), text);
+  // The page marks the folder as a report's. Left empty by a crash, it would block every later report.
+  replaceFile(join(folder, REPORT_FILE), html);
+  for (const [name, text] of others) writeFileSync(join(folder, name), text);
 }
 
 function checkOverwrites(folder: string, files: ReadonlyMap<string, string>, hasBaseline: boolean) {

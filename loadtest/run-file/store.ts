@@ -46,10 +46,15 @@ export function readRun(path: string): Run {
   return parseRun(text, path);
 }
 
-/** Validates the run before writing, so that every stored run can be read. A crash leaves the old file or the new one. */
+/** Validates the run before writing, so that every stored run can be read. */
 export function writeRun(path: string, run: Run): void {
   mkdirSync(dirname(path), { recursive: true });
+  replaceFile(path, `${JSON.stringify(runSchema.parse(run))}\n`);
+}
+
+/** A crash or a full disk leaves the old file or the new one. */
+export function replaceFile(path: string, text: string): void {
   const draft = `${path}.partial`;
-  writeFileSync(draft, `${JSON.stringify(runSchema.parse(run))}\n`, { flush: true });
+  writeFileSync(draft, text, { flush: true });
   renameSync(draft, path);
 }
