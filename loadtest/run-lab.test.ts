@@ -1,11 +1,15 @@
 import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { delimiter, join } from "node:path";
+import { delimiter, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, describe, it, onTestFinished, vi } from "vitest";
 import type { JourneyMeta } from "./protocol/journey-meta.ts";
+import { Journal } from "./run-file/journal.ts";
+import { RUN_FILE, writeRun } from "./run-file/store.ts";
 import { runLab } from "./run-lab.ts";
+import { currentCommit } from "./runner/machine-info.ts";
 import { startCountingServer } from "./test/counting-server.ts";
+import { syntheticRun } from "./test/synthetic-run.ts";
 
 const META: JourneyMeta = {
   pattern: "quorum-consistency",
@@ -68,6 +72,56 @@ describe("a run whose registers are not linearizable", () => {
     const page = readFileSync(join(result?.folder ?? "", file), "utf8");
     expect(page).toContain("these results contradict each other");
     expect(page).toContain("request 0");
+  });
+});
+
+describe("--resume", () => {
+  const resume = (path: string) =>
+    runLab(
+      { ...options, resume: path },
+      () => {},
+      new AbortController().signal,
+      async () => [{ path: "journey.ts", meta: META }],
+    );
+
+  /** Stores a finished run of other code, and returns the path of its file. */
+  function storedRun(id: string, doubts: string[]): string {
+    const run = syntheticRun({ patterns: ["quorum-consistency"], repeats: 1, plannedMs: 50 });
+    const { tiers, repeats, vus, isLimitGiven, failOnWorse, target } = options;
+    const given = { tiers, repeats, vus, isLimitGiven, failOnWorse, target };
+    const settings = { ...given, isCompared: false, codeSha256: "other" };
+    const fingerprint = { ...run.fingerprint, commit: currentCommit() };
+    const path = join(options.out, id, RUN_FILE);
+    const step = { step: 0, name: "the only session", isSdk: false };
+    const empty = { ...run, id, settings, fingerprint, sessions: [] };
+    const journal = new Journal(empty, [step], fingerprint, (saved) => writeRun(path, saved));
+    for (const session of run.sessions) journal.keep(step, { ...session, doubts });
+    journal.end("finished");
+    return path;
+  }
+
+  it("only writes the report of a complete run, whatever the code is now", async ({ expect }) => {
+    const path = storedRun("complete", []);
+    const before = readFileSync(path, "utf8");
+    await resume("complete");
+    expect(readFileSync(path, "utf8")).toBe(before);
+    expect(readFileSync(join(dirname(path), "summary.md"), "utf8")).not.toContain("resumed");
+  });
+
+  it("leaves a run of other code unchanged", async ({ expect }) => {
+    vi.stubEnv("PATH", `${folder}${delimiter}${process.env["PATH"]}`);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const path = storedRun("disturbed", ["other programs used 30 % of the CPU"]);
+    const before = readFileSync(path, "utf8");
+    await expect(resume(path)).rejects.toThrow("it was measured with different source files");
+    expect(readFileSync(path, "utf8")).toBe(before);
+  });
+
+  it.for([
+    ["missing", 'there is no run "missing"'],
+    [join(import.meta.dirname, "tsconfig.json"), "needs a run in its own folder"],
+  ] as const)("rejects a path that is not a run (%#)", async ([path, message], { expect }) => {
+    await expect(resume(path)).rejects.toThrow(message);
   });
 });
 

@@ -26,10 +26,17 @@ import {
 import { allSessions, Journal } from "./run-file/journal.ts";
 import { type Fingerprint, RUN_FORMAT, RUN_VERSION, type Run } from "./run-file/schema.ts";
 import { BASELINE_FILE, RUN_FILE, readRun, writeRun } from "./run-file/store.ts";
-import { codeSha256, fingerprint } from "./runner/machine-info.ts";
+import { codeSha256 } from "./runner/code-hash.ts";
+import { fingerprint } from "./runner/machine-info.ts";
 import { measureSessions } from "./runner/sessions.ts";
 import { waitForOwnStackToStop } from "./runner/stack/own-stack.ts";
-import { namedTarget, requireAnswer, resolveTarget, type Target } from "./runner/target.ts";
+import {
+  namedTarget,
+  needsOwnStack,
+  requireAnswer,
+  resolveTarget,
+  type Target,
+} from "./runner/target.ts";
 import { readOutages } from "./torture/outages.ts";
 
 export interface LabResult {
@@ -122,9 +129,12 @@ async function measure(
     await requireAnswer(named, { isAdmin: journeys.some(({ meta }) => meta.needsAdmin) });
   }
   const generator = await k6(say, signal);
-  if (earlier !== null && named === null) await waitForOwnStackToStop();
+  const isOwnStack = needsOwnStack(targetOptions);
+  if (earlier !== null && isOwnStack) await waitForOwnStackToStop();
   const environment = await fingerprint(generator.version);
-  if (earlier !== null) requireSameSetup(earlier, environment, codeSha256());
+  if (earlier !== null) {
+    requireSameSetup(earlier, { ...environment, codeSha256: codeSha256(), isOwnStack });
+  }
 
   const target = await resolveTarget(targetOptions, say, signal);
   let lock: FolderLock | null = null;

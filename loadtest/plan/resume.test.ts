@@ -43,16 +43,24 @@ describe("resuming a run", () => {
     expect(() => originalOptions(old, readLabOptions([]))).toThrow("earlier version of the lab");
   });
 
+  const same = { ...empty.fingerprint, codeSha256: "clean", isOwnStack: true };
+
   it.for([
-    [{ commit: "abc" }, "clean", /at commit 0123\w+, and this is abc/],
-    [{}, "edited", /different uncommitted code/],
-    [{ cpus: 8 }, "clean", /and this is Test CPU with 8 CPUs/],
-    [{ versions: { node: "24.0.0", k6: "1.9.0" } }, "clean", /with k6 1.8.1, and this is 1.9.0/],
-  ] as const)("needs the same setup: %j %s", ([change, code, message], { expect }) => {
-    requireSameSetup(empty, empty.fingerprint, "clean");
-    expect(() => requireSameSetup(empty, { ...empty.fingerprint, ...change }, code)).toThrow(
-      message,
-    );
+    [{ commit: "abc" }, /at commit 0123\w+, and this is abc/],
+    [{ codeSha256: "edited" }, /different source files/],
+    [{ cpus: 8 }, /and this is Test CPU with 8 CPUs/],
+    [{ versions: { node: "24.0.0", k6: "1.9.0" } }, /with k6 1.8.1, and this is 1.9.0/],
+    [{ isOwnStack: false }, /on the lab's own stack, and now a local stack is running/],
+  ] as const)("needs the same setup: %j", ([change, message], { expect }) => {
+    // A session without loads says nothing about the stack.
+    const run = { ...empty, sessions: [quiet, { ...quiet, loads: [], isFreshProcess: false }] };
+    requireSameSetup(run, same);
+    expect(() => requireSameSetup(run, { ...same, ...change })).toThrow(message);
+  });
+
+  it("does not replace a running stack with one of its own", ({ expect }) => {
+    const run = { ...empty, sessions: [{ ...quiet, isFreshProcess: false }] };
+    expect(() => requireSameSetup(run, same)).toThrow("Start it and pass its --data");
   });
 
   it("measures what is missing or disturbed, but never what failed", ({ expect }) => {

@@ -2,11 +2,11 @@
  * @module
  * What `--resume` takes from an earlier run, and what must not have changed since.
  *
- * A resumed run never measures a repeat again in which a pattern failed. The commit, uncommitted code, processor and
- * software versions must be unchanged, and a deployment needs its key and `--yes` again. The report states how often the
- * run was resumed and how many attempts were discarded.
+ * A resumed run never measures a repeat again in which a pattern failed. The commit, the code, the processor, the software
+ * versions and the kind of local stack must be unchanged, and a deployment needs its key and `--yes` again. The report states
+ * how often the run was resumed and how many attempts were discarded.
  */
-import { commandText } from "../../local/command/install-location.ts";
+import { commandText, IS_PACKAGE } from "../../local/command/install-location.ts";
 import { allSessions } from "../run-file/journal.ts";
 import type { Fingerprint, Run, Session, Settings } from "../run-file/schema.ts";
 import { keyOfEnvironment, type LabOptions, OptionError } from "./options.ts";
@@ -43,23 +43,36 @@ export const needsMeasuring = (session: Session | undefined): boolean =>
 export const isComplete = (run: Run): boolean =>
   run.parts?.at(-1)?.state === "finished" && !allSessions(run).some(needsMeasuring);
 
-/** @throws OptionError unless the code, the machine and the software versions are those of the run */
-export function requireSameSetup(run: Run, now: Fingerprint, codeSha256: string): void {
+interface Setup extends Fingerprint {
+  readonly codeSha256: string;
+  /** The lab starts a stack of its own, whose Worker it restarts for each session. */
+  readonly isOwnStack: boolean;
+}
+
+/** @throws OptionError unless the code, the machine, the software versions and the kind of stack are those of the run */
+export function requireSameSetup(run: Run, now: Setup): void {
   const then = run.fingerprint;
   const machineOf = ({ cpuModel, cpus }: Fingerprint) => `${cpuModel} with ${cpus} CPUs`;
   const names = Object.keys({ ...then.versions, ...now.versions });
   const changed = names.find((name) => then.versions[name] !== now.versions[name]);
+  const isOtherStack = allSessions(run).some(
+    ({ loads, isFreshProcess }) => loads.length > 0 && isFreshProcess !== now.isOwnStack,
+  );
   const difference = [
     then.commit !== now.commit &&
       `at commit ${then.commit ?? "unknown"}, and this is ${now.commit ?? "unknown"}. Check out that commit`,
-    settingsOf(run).codeSha256 !== codeSha256 &&
-      (then.commit === null
+    settingsOf(run).codeSha256 !== now.codeSha256 &&
+      (IS_PACKAGE
         ? "with another build of the package. Install that version"
-        : "with different uncommitted code (see git status). Restore that code"),
+        : "with different source files. Undo your changes"),
     machineOf(then) !== machineOf(now) &&
       `on ${machineOf(then)}, and this is ${machineOf(now)}. Resume it there`,
     changed !== undefined &&
       `with ${changed} ${then.versions[changed] ?? "missing"}, and this is ${now.versions[changed] ?? "missing"}. Install that version`,
+    isOtherStack &&
+      (now.isOwnStack
+        ? "on a running local stack, and none was found. Start it and pass its --data"
+        : "on the lab's own stack, and now a local stack is running. Stop that stack"),
   ].find((text) => text !== false);
   if (difference === undefined) return;
   throw new OptionError(

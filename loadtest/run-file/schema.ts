@@ -211,7 +211,7 @@ const settings = z.strictObject({
   isCompared: z.boolean(),
   /** The origin of `--target`. */
   target: z.string().nullable(),
-  /** Identifies what the commit does not: uncommitted code, or the build of an installed package. */
+  /** Of the sources, including uncommitted changes, or of the build of an installed package. */
   codeSha256: z.string(),
 });
 

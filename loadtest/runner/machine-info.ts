@@ -4,7 +4,7 @@
  */
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { existsSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { cpus, release, totalmem, type } from "node:os";
 import { join } from "node:path";
 import { performance } from "node:perf_hooks";
@@ -58,27 +58,6 @@ export async function fingerprint(k6Version: string): Promise<Fingerprint> {
 /** Null in an installed package, and if git does not answer. */
 export function currentCommit(): string | null {
   return IS_PACKAGE ? null : output("git", ["rev-parse", "HEAD"]);
-}
-
-/** The files that affect a measurement. Pages and results may change between the parts of a run. */
-const CODE = ["*.ts", "*.tsx", "*.lua", "*.sql", "*.toml", "package.json", "package-lock.json"];
-
-/** A hash of what the commit does not identify: uncommitted code in a checkout, and the build in an installed package. */
-export function codeSha256(): string {
-  const hash = createHash("sha256");
-  const git = (...args: string[]) =>
-    (output("git", [...args, "-z", "--", ...CODE]) ?? "").split("\0");
-  const paths = IS_PACKAGE
-    ? ["build.json"]
-    : [
-        ...git("diff", "--name-only", "--relative", "HEAD"),
-        ...git("ls-files", "--others", "--exclude-standard"),
-      ];
-  for (const path of paths.filter((one) => one !== "").sort()) {
-    const file = join(ROOT, path);
-    hash.update(`${path}\0`).update(existsSync(file) ? readFileSync(file) : "deleted");
-  }
-  return hash.digest("hex");
 }
 
 /** Returns the fastest time of a fixed loop of integer arithmetic, in milliseconds. */

@@ -59,6 +59,10 @@ export function namedTarget(options: TargetOptions): Target | null {
   throw new TargetError("--key needs --target: it is the API key of that deployment.");
 }
 
+/** Whether `resolveTarget` would start a stack for this run. */
+export const needsOwnStack = ({ url, dataDir }: TargetOptions): boolean =>
+  url === null && readStack(dataDir) === null;
+
 export async function resolveTarget(
   options: TargetOptions,
   say: (line: string) => void,

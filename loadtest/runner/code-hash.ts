@@ -1,0 +1,20 @@
+/** @module Identifies the code that a run measures. A commit does not: there may be uncommitted changes, or no git at all. */
+import { createHash } from "node:crypto";
+import { globSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { IS_PACKAGE, ROOT } from "../../local/command/install-location.ts";
+
+/** The files that affect a measurement. Pages and results may change between the parts of a run. */
+const SOURCES = [
+  "{durable-objects,functions,loadtest,local,shared}/**/*.{ts,tsx,lua,sql}",
+  "{package.json,package-lock.json,wrangler.toml}",
+];
+
+/** A hash of the sources in a checkout, and of the build in an installed package. */
+export function codeSha256(root: string = ROOT): string {
+  const hash = createHash("sha256");
+  for (const path of IS_PACKAGE ? ["build.json"] : globSync(SOURCES, { cwd: root }).sort()) {
+    hash.update(`${path}\0`).update(readFileSync(join(root, path)));
+  }
+  return hash.digest("hex");
+}
