@@ -57,7 +57,10 @@ const SAME_WORK: Partial<Record<PatternId, Readonly<Record<string, SameWork>>>> 
 
 const POSTGRES_ID = "postgres";
 
-/** Nodes on one database share a request, so the number of requests says nothing about these patterns' commands. */
+/**
+ * These run the same commands on one database as on three, but nodes on one database share a request. A run does not know
+ * how many databases a deployment has, so no pinned number of commands per request is right for all of them.
+ */
 const REPLICATED: readonly PatternId[] = ["coordinator-ring", "quorum-consistency"];
 
 /** What a million calls of an object cost that work for so long. */
