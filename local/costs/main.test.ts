@@ -26,6 +26,16 @@ describe("costs", () => {
     }
   });
 
+  it("prices Postgres, polling and lock nodes only if asked to", async ({ expect }) => {
+    const app = "--customers 9 --requests 900 --patterns cache-aside,line-streams,distributed-lock";
+    const rows = /^Neon, |^Upstash \(lock node 3\), |wait for a minute|deliver to consumers\(\)/gm;
+    const found = async (options: string) => new Set((await costs(options)).stdout.match(rows));
+    expect(await found(app)).toEqual(new Set(["deliver to consumers()"]));
+    expect(await found(`${app} --items --polling --lock-nodes`)).toEqual(
+      new Set(["wait for a minute", "Neon, ", "Upstash (lock node 3), "]),
+    );
+  });
+
   it.for([
     ["--requests 5", "--customers and --patterns are missing. Example: npm run costs -- --"],
     ["--patterns lock", 'has no pattern "lock". Did you mean distributed-lock?'],
