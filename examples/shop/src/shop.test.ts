@@ -56,6 +56,15 @@ it("counts an order once, however often it is sent", async () => {
   expect(await page()).toContain("Ann <b>€24.00</b>");
 });
 
+it("rejects an old form that is submitted again with another order", async () => {
+  const post = await visitor();
+  for (const id of ["a", "b"]) {
+    expect(await post("/orders", `id=${id}&customer=Eve&cents=2400`)).toBe(303);
+    await post("/cart", "sku=mug&quantity=2");
+  }
+  expect(await post("/orders", "id=a&customer=Fay&cents=2400")).toBe(409);
+});
+
 it("numbers invoices without gaps, even when messages are duplicated", async () => {
   const messages = [..."aabbccddee"].map((id) => ({
     payload: { id, customer: "Bob", lines: [], cents: 100 },
