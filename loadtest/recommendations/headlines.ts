@@ -40,7 +40,7 @@ export function figuresNote(results: Results): string {
     `Times are means, ${isDeployment ? "including the network" : "measured on loopback"}.`,
     distanceNote(results),
     `Capacity: highest rate with ${limitText(limit)} in this test${cause}.`,
-    "Prices: list price per million of the cheapest and the most expensive operation. Most of it is Redis commands, which a fixed plan does not charge for.",
+    "Prices: list price per million operations, from the cheapest to the most expensive. Redis commands account for most of it, and fixed plans do not charge for them.",
     `Estimate your monthly bill, and compare alternatives: ${commandText("costs")}`,
   ].join(" ");
 }

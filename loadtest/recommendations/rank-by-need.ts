@@ -30,15 +30,15 @@ const NEEDS: readonly [title: string, advice: string, Measure, among?: readonly 
     MEAN,
     ["coordinator-ring", "quorum-consistency"],
   ],
-  ["Throughput", "Batch and cache. That gains more than switching patterns.", CAPACITY],
+  ["Throughput", "Batching and caching help more than switching patterns.", CAPACITY],
   [
     "Response time",
-    "Run the Worker near its databases. In a deployment the round trips take most of the time.",
+    "Run the Worker near its databases. In production, round trips account for most of the latency.",
     MEAN,
   ],
   [
     "Large volume",
-    "Use a larger database first. Beyond that, these two scale by adding databases.",
+    "Try a larger database first. Beyond that, these two scale by adding databases.",
     CAPACITY,
     ["sharding-replica", "coordinator-ring"],
   ],

@@ -26,7 +26,7 @@ function summaryMarkdown({ results, jobs, avoid, comparison }: Guide): string {
     list(results.trust.doubts),
     comparison === null ? "" : changes(comparison),
     [
-      row(["I need …", "Take", "Why", "Alternative", ...figures]),
+      row(["I need …", "Use", "Why", "Alternative", ...figures]),
       `|---|---|---|---|${"--:|".repeat(figures.length)}`,
       ...jobs.map((job) => row([...cells(job), ...distanceFigures(results, job.take)])),
     ].join("\n"),

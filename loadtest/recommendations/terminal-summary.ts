@@ -14,14 +14,14 @@ export function guideText(guide: Guide): string {
   const { results, comparison } = guide;
   const avoid =
     guide.avoid.length === 0
-      ? ["nothing: no pattern broke down in this run"]
+      ? ["none: no pattern failed or degraded in this run"]
       : guide.avoid.map(avoidText);
   return [
     "KEY-VALUE PATTERNS: WHICH ONE, AND WHAT IT COSTS",
     ...wrapped(trustText(results.trust), ""),
     ...results.trust.doubts.flatMap((doubt) => wrapped(doubt, "  ")),
     "",
-    row("I need …", "Take", figureNames(results.patterns)),
+    row("I need …", "Use", figureNames(results.patterns)),
     ...guide.jobs.flatMap((job) => jobLines(job, results)),
     "",
     ...wrapped(figuresNote(results), ""),

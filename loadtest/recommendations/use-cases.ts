@@ -22,8 +22,8 @@ function product(pattern: PatternId, when: string): string {
   return `${name}, if ${when}. ${lacks}`;
 }
 
-/** As on the page of the ring. */
-export const LEADER_WAIT = "1 to 3 s";
+/** As on the ring's page. An election follows two failed probes, and a probe's timeout grows with the nodes' latency. */
+export const LEADER_WAIT = "a few seconds";
 /** With the one database of a new deployment, neither pattern survives its loss. */
 export const DATABASES = "three independent databases in REDIS_NODES";
 const REDIS_GB_MAX = Math.max(...FIXED_PLANS.map(({ gb }) => gb));
@@ -33,7 +33,7 @@ export const JOBS: readonly Job[] = [
     id: "rankings",
     need: "rankings",
     patterns: [["leaderboard", "Ranks are exact, and a retried submit counts once."]],
-    otherwise: product("leaderboard", "you show only the top"),
+    otherwise: product("leaderboard", "you only show the top scores"),
   },
   {
     id: "limits",
@@ -41,30 +41,35 @@ export const JOBS: readonly Job[] = [
     patterns: [
       [
         "rate-limiting",
-        "One limit for all Workers. By default a burst can double it for one window.",
+        "One limit across all Workers. With the default burst, one window can allow twice the limit.",
       ],
     ],
-    otherwise: product("rate-limiting", "a few extra requests do no harm"),
+    otherwise: product("rate-limiting", "a few extra requests are acceptable"),
   },
   {
     id: "sessions",
     need: "logins and carts",
     patterns: [
-      ["session-store", "Concurrent edits are all kept, and an ended session stays ended."],
+      ["session-store", "Concurrent edits are never lost, and a revoked session stays revoked."],
     ],
-    otherwise: "A signed cookie, if nothing must be revoked before it expires. It needs no store.",
+    otherwise: "A signed cookie, if you never need to revoke a session early. It needs no store.",
   },
   {
     id: "database-reads",
     need: "faster database reads",
-    patterns: [["cache-aside", "Its own writes are visible immediately, others within 90 s."]],
+    patterns: [
+      [
+        "cache-aside",
+        "Writes through the cache are visible immediately, others after kv.forget or expiry.",
+      ],
+    ],
     otherwise: product("cache-aside", "the data rarely changes"),
   },
   {
     id: "survival",
     need: "keys that survive the loss of a database",
     patterns: [
-      ["quorum-consistency", `No pause when a database fails. Needs ${DATABASES}.`],
+      ["quorum-consistency", `No failover pause when a database fails. Needs ${DATABASES}.`],
       ["coordinator-ring", `Writes wait ${LEADER_WAIT} when a leader fails. Needs ${DATABASES}.`],
     ],
     otherwise: product("coordinator-ring", "one provider is enough, as for most apps"),
@@ -102,6 +107,6 @@ export const JOBS: readonly Job[] = [
     patterns: [
       ["sharding-replica", "Add databases without downtime. Losing one can lose its last writes."],
     ],
-    otherwise: `A larger Redis first: Upstash has plans of up to ${REDIS_GB_MAX} GB. Postgres or R2, if most of the data is rarely read.`,
+    otherwise: `A larger Redis database: Upstash has plans of up to ${REDIS_GB_MAX} GB. Postgres or R2, if most of the data is rarely read.`,
   },
 ];

@@ -251,12 +251,12 @@ describe("the guide below the first screen", () => {
     expect(stores?.match(/[\w-]+(?=">try it<\/a><small class="bad">failed)/g)).toEqual([
       "quorum-consistency",
     ]);
-    expect(uses).toContain("<b>coordinator-ring</b>: agreement</div>");
+    expect(uses).toContain("<b>coordinator-ring</b>: consensus</div>");
     expect(partsOf("leaderboard")[2]).toContain('ranks<small class="bad">failed');
   });
 
   it("gives one time for a lost node, and the measured one only with its cause", ({ expect }) => {
-    expect(stores).toMatch(/writes wait 1 to 3 s.*until you promote a replica/);
+    expect(stores).toMatch(/writes wait a few seconds.*until you promote a replica/);
     expect(stores).not.toContain("4.2 s");
     expect(details).toContain('"Outage after a kill">4.2 s<');
   });

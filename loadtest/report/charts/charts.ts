@@ -34,7 +34,7 @@ export function chartsOf({ patterns, limit }: Results): Chart[] {
     barChart(patterns, {
       id: "1-throughput",
       title: `Responses per second with ${callersText(callersOf(patterns))}`,
-      note: "Correct responses only. Thin lines are 95 % intervals.",
+      note: "Correct responses only. Thin lines are 95 % confidence intervals.",
       better: "higher",
       row: ({ perSecond }) => estimateRow(perSecond, rateText),
       reference: ({ perSecond }) => [perSecond],
@@ -65,7 +65,7 @@ export function chartsOf({ patterns, limit }: Results): Chart[] {
     barChart(patterns, {
       id: "5-tail-latency",
       title: "Tail latency: P95 and P99",
-      note: "Milliseconds that 95 % and 99 % of the requests did not exceed.",
+      note: "Milliseconds within which 95 % and 99 % of the requests completed.",
       better: "lower",
       row: tailRow,
       reference: ({ p95Ms, p99Ms }) => [p95Ms, p99Ms],
@@ -73,7 +73,7 @@ export function chartsOf({ patterns, limit }: Results): Chart[] {
     barChart(patterns, {
       id: "6-memory",
       title: "Worker memory",
-      note: "Peak resident memory of its process. ◆ is the reference's largest container.",
+      note: "Peak resident memory of the Worker's process. ◆ is the reference's largest container.",
       better: "lower",
       row: ({ workerMib: mib }) =>
         mib === null ? NOT_SAMPLED : { ends: [mib], label: `${whole(mib)} MiB` },
@@ -136,7 +136,7 @@ function priceChart(patterns: readonly PatternResult[]): Chart {
   return {
     id: "10-price",
     title: "Price per million operations",
-    note: "The cheapest and the most expensive, at list prices beyond the free allowances.",
+    note: "From the cheapest operation to the most expensive, at list prices beyond the free allowances.",
     ...rowsChart(bestFirst(rows, "lower")),
   };
 }
@@ -220,7 +220,7 @@ function capacityChart(patterns: readonly PatternResult[], limit: Results["limit
   return {
     id: "8-capacity",
     title: "Capacity: responses per second by number of callers",
-    note: `Filled dots: ${limitText(limit)}. Rings: over the limit.`,
+    note: `Filled dots: ${limitText(limit)}. Hollow dots: over the limit.`,
     ...panelsChart(panels, { steps, stepLabel: "callers" }),
   };
 }

@@ -30,7 +30,7 @@ export function partsSection({ run, trust }: Results): Markup | null {
         "Last saved (UTC)",
         "Outcome",
         number("Sessions kept"),
-        number("CPU speed test"),
+        number("Single-core benchmark"),
       ],
       rows,
     ),

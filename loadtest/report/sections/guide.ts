@@ -10,7 +10,7 @@ const LAST_WRITE = "every read returns the last write";
 
 /** The patterns that store keys for any purpose. */
 const STORES: readonly [PatternId, promise: string, whenANodeFails: string][] = [
-  ["quorum-consistency", LAST_WRITE, "nothing is lost, and no request waits"],
+  ["quorum-consistency", LAST_WRITE, "nothing is lost, and there is no failover pause"],
   ["coordinator-ring", LAST_WRITE, `nothing is lost; writes wait ${LEADER_WAIT} for a new leader`],
   [
     "sharding-replica",
@@ -32,27 +32,27 @@ const USES: readonly [title: string, Parts, note: string][] = [
   [
     "API gateway",
     { "rate-limiting": "per-customer limits", "cache-aside": "routes and customers' API keys" },
-    "Each takes one round trip, on every request. Stop floods before the Worker, with Cloudflare's rules.",
+    "Each adds a round trip to every request, unless maxStaleMs serves the cached value from memory. Use Cloudflare's firewall rules to stop floods before they reach the Worker.",
   ],
   [
     "Games",
     { leaderboard: "ranks", "session-store": "players", "line-streams": "match results" },
-    "A score that a phone resends counts once. A match in progress belongs in a Durable Object.",
+    "A score that a client resends counts once. A match in progress belongs in a Durable Object.",
   ],
   [
     "Finance",
-    { "distributed-lock": "one closing run at a time", "line-streams": "booking notifications" },
-    "Balances and bookings belong in Postgres, where one transaction changes both accounts.",
+    { "distributed-lock": "one settlement job at a time", "line-streams": "payment notifications" },
+    "Balances and ledger entries belong in Postgres, where one transaction changes both accounts.",
   ],
   [
     "Distributed database",
-    { "sharding-replica": "distribution", survivor: "agreement", "bloom-sstable": "storage" },
-    "They show how its three layers work. If you need such a database, use an existing one.",
+    { "sharding-replica": "partitioning", survivor: "consensus", "bloom-sstable": "storage" },
+    "These patterns illustrate its three layers. If you need such a database, use an existing one.",
   ],
 ];
 
 const CAUTIONS = [
-  "A lease can end while its holder is paused. Send the fencing token with every write, and have the resource reject lower ones.",
+  "A lease can expire while its holder is paused. Send the fencing token with every write, and have the resource reject lower ones.",
   "A lock does not make work happen exactly once. Record that the work is done, and check that first.",
   "If the resource can reject a stale write itself (If-Match), it needs no lock.",
   "A lock space is one Durable Object, and so is a bloom-sstable store. For thousands of requests per second, use several.",
@@ -77,7 +77,7 @@ export function guideSections(guide: Guide): (Markup | null)[] {
     title,
     advice,
     best.length === 0
-      ? "no clear best"
+      ? "no clear winner"
       : lines(best.map(({ pattern, number }) => [pattern, `: ${measure} ${number}`])),
   ]);
   const uses = USES.map(([title, parts, note]) => [
@@ -109,10 +109,10 @@ export function guideSections(guide: Guide): (Markup | null)[] {
     section(
       "needs",
       "What matters most to you?",
-      paragraph("These patterns do different jobs. Choose by your job first."),
+      paragraph("These patterns do different jobs. Start from the job that you need done."),
       table(null, ["Need", "Advice", "In this run"], needs),
     ),
-    section("uses", "What are you building?", table(null, ["Use", "Combine", "Note"], uses)),
+    section("uses", "What are you building?", table(null, ["Use case", "Patterns", "Note"], uses)),
     section(
       "production",
       "Before you go to production",

@@ -17,7 +17,7 @@ export function machineSection(run: Run): Markup {
     ["Processor", `${print.cpuModel}, ${print.cpus} CPUs`],
     ["Memory", `${whole(print.memoryMib)} MiB`],
     ["System", `${print.os} ${print.kernel}`],
-    ["Speed test of one CPU (lower is faster)", `${print.calibrationMs} ms`],
+    ["Single-core benchmark (lower is faster)", `${print.calibrationMs} ms`],
     [
       "CPU usage in the second before the run",
       print.busyBefore === null ? "unknown" : percent(print.busyBefore),

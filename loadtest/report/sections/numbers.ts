@@ -24,7 +24,7 @@ export function numbersSections(patterns: readonly PatternResult[]): Markup[] {
     details(
       "All numbers: response time",
       paragraph(
-        "Small print: 95 % intervals, from the variation between repeats; with one repeat, a typical variation is assumed. A percentile needs at least ten slower requests.",
+        "The ranges are 95 % confidence intervals, from the variation between repeats. With one repeat, a typical variation is assumed. A percentile is shown only if at least ten requests were slower.",
       ),
       table("Response times in milliseconds", RESPONSE, eachResponse(patterns, responseCells)),
     ),
@@ -45,7 +45,7 @@ export function numbersSections(patterns: readonly PatternResult[]): Markup[] {
         eachResponse(patterns, useCells),
       ),
       paragraph(
-        "Store requests that are sent concurrently count as one round trip. This table leaves out calls to Durable Objects.",
+        "Store requests that are sent concurrently count as one round trip. The next table excludes calls to Durable Objects.",
       ),
       table("Averages per operation", OPERATIONS, patterns.flatMap(operationRows)),
     ),
@@ -105,7 +105,7 @@ const CAPACITY = [
   "Pattern",
   number("Callers"),
   number("Responses/s"),
-  number("Slowest requests, ms"),
+  number("Tail latency, ms"),
   number("Errors"),
   "Limit",
   "Bottleneck",
@@ -120,7 +120,7 @@ function capacityRows({ pattern, capacity }: PatternResult): Child[][] {
     limitMs === null ? TOO_FEW : compact(limitMs),
     percent(errorRate, 2),
     holds ? "met" : "missed",
-    callers === capacity.callers ? (capacity.bottleneck ?? "not found") : "",
+    callers === capacity.callers ? (capacity.bottleneck ?? "unclear") : "",
   ]);
 }
 

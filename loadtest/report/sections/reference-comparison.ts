@@ -5,7 +5,8 @@ import { element, type Markup } from "../markup.ts";
 import { REFERENCE_ERRORS, REFERENCE_SOURCE, referenceOf } from "../reference-figures.ts";
 import { details, number, paragraph, table } from "./table.ts";
 
-const ONE_LOAD = "The 50,000 requests were sent once, and the 10,000 are the first of them.";
+const ONE_LOAD =
+  "The series of 50,000 requests ran once, and the figures for 10,000 come from its first 10,000.";
 
 /** What the marks in the charts are. */
 export function chartsNote({ run, patterns }: Results): Markup {
@@ -26,7 +27,7 @@ export function referenceSection(patterns: readonly PatternResult[]): Markup | n
   return details(
     "This run compared with the reference figures",
     paragraph(
-      `Each cell has the reference figure, then this run's. In the reference, ${percent(rate, 1)} of the 50,000 requests to ${pattern} failed. Source: `,
+      `Each cell shows the reference figure, followed by this run's. In the reference, ${percent(rate, 1)} of the 50,000 requests to ${pattern} failed. Source: `,
       element("code", {}, REFERENCE_SOURCE.url.replace("https://", "")),
     ),
     table(

@@ -12,7 +12,7 @@ export function sdkSection({ limiters }: Results): Markup | null {
     "limiters",
     `rate-limiting compared with ${SDK_NAME}`,
     paragraph(
-      "One caller alternates between two routes of the service: a check of a stored policy, and a route behind the SDK's middleware. Both allow 100 requests per minute in a sliding window, and every request is allowed. Small print: 95 % intervals.",
+      "One caller alternates between two routes of the service: a check of a stored policy, and a route behind the SDK's middleware. Both allow 100 requests per minute in a sliding window, and every request is allowed. The ranges are 95 % confidence intervals.",
     ),
     table(
       null,

@@ -52,8 +52,8 @@ const AVOID_MAX = 4;
 
 function avoidList(avoid: readonly Avoid[]): Markup {
   if (avoid.length === 0) {
-    const text = " nothing: no pattern broke down in this run.";
-    return element("div", { class: "callout" }, element("b", {}, "Avoid"), text);
+    const text = " No pattern failed or degraded in this run.";
+    return element("div", { class: "callout" }, element("b", {}, "Nothing to avoid."), text);
   }
   const items = avoid.map(({ pattern, when, reason }) =>
     join([element("b", {}, pattern), `${when === "" ? "" : ` ${when}`}: ${reason}`]),
@@ -76,7 +76,7 @@ const afterTime = (
 
 function jobsTable(jobs: readonly Advice[], results: Results): Markup {
   const names = afterTime(figureNames(results.patterns), distanceNames(results));
-  const columns = ["I need …", "Take", ...names.map(number), "Alternative"];
+  const columns = ["I need …", "Use", ...names.map(number), "Alternative"];
   const rows = jobs.map(({ need, take, reason, figures, instead, otherwise }) => [
     need,
     join([

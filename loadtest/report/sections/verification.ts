@@ -36,7 +36,7 @@ export const reliabilitySection = ({ reliability }: Guide): Markup =>
   details(
     "Ranking by reliability",
     paragraph(
-      "Patterns share a rank if their errors could be due to chance. The last column comes from the torture command: the longest wait for a write while nodes were killed. A node that hangs takes longer to detect.",
+      "Patterns share a rank if the difference between their error rates could be due to chance. The last column is the longest wait for a write while the torture command killed nodes, or a dash if that command had not been run. A node that hangs takes longer to detect.",
     ),
     table(
       null,
