@@ -160,6 +160,13 @@ describe("a lab that ends early", () => {
       reasons: ["leaderboard: k6 ended early, so no load has a result"],
     });
     expect(JSON.stringify(run)).not.toContain("/a/private/path");
+
+    await start("lab.ts", ["--resume", join(out, run.id), "--key", "k"], "fails").ended;
+    const reason = "k6 ended early, so no load has a result";
+    expect(runIn(out).discarded).toMatchObject([
+      { step: 0, part: 1, reason },
+      { step: 1, part: 1, reason },
+    ]);
   });
 
   it("stores what was measured when it is stopped, even by two signals, ends k6 and deletes its data", async ({
@@ -176,6 +183,7 @@ describe("a lab that ends early", () => {
     const run = runIn(out);
     expect(run.sessions).toHaveLength(1);
     expect(run.verdict.reasons.at(-1)).toBe("the run was stopped after 1 of 2 sessions");
+    expect(run.discarded).toMatchObject([{ step: 1, reason: "the run was stopped" }]);
     expect(isAlive(Number(readFileSync(pidFile, "utf8")))).toBe(false);
     expect(existsSync(`${pidFile}.cleaned`)).toBe(true);
   });
