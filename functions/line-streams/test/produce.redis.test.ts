@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { beforeEach, describe, inject, it } from "vitest";
-import type { RedisPort } from "../../../shared/redis/port.ts";
+import type { RedisPort, RedisReply } from "../../../shared/redis/port.ts";
 import { list } from "../../../shared/redis/reply.ts";
 import type { StreamsAccess } from "../context.ts";
 import { produce } from "../produce.ts";
@@ -92,7 +92,7 @@ describe("an idempotency key", () => {
   });
 
   it("keeps late copies of refused requests from appending anything", async ({ expect }) => {
-    const sent: (() => Promise<unknown>)[] = [];
+    const sent: (() => Promise<RedisReply>)[] = [];
     const wrap = (port: RedisPort): RedisPort => ({
       ...port,
       command: (...args) => port.command(...args),
