@@ -14,6 +14,7 @@ describe("the stores that an app needs", () => {
     [[from("client"), 'client.topic("orders")'], []],
     [[from("session-store", "type SessionVariables,\n session")], ["redis"]],
     [[from("consumers")], ["redis"]],
+    [[from("upstash-ratelimit")], ["redis"]],
     [["await import('edge-kv-patterns/leaderboard')"], ["redis"]],
     [[ALL_TEN, 'patterns(c.env)\n  .topic<Order>("orders")'], ["redis"]],
     [[ALL_TEN, 'kv.request("GET /leaderboard/boards")'], ["redis"]],
@@ -29,7 +30,16 @@ describe("the stores that an app needs", () => {
     [["neon(env.DATABASE_URL)"], ["postgres"]],
     [['export * from "edge-kv-patterns/worker";'], ["redis", "redis-nodes", "postgres"]],
   ])("%j: %j", ([sources, stores], { expect }) => {
-    expect(neededStores(sources, "")).toEqual(stores);
+    expect(neededStores(sources, "[exports.LimitCounter]")).toEqual(stores);
+  });
+
+  it.for([
+    [from("rate-limiting")],
+    [ALL_TEN, "kv.limiter(policy)"],
+    [ALL_TEN, 'kv.rateLimit("api")'],
+  ])("include Redis for a limiter without its Durable Object: %j", (sources, { expect }) => {
+    expect(neededStores(sources, "[exports.LockServer]")).toEqual(["redis"]);
+    expect(neededStores(sources, 'new_sqlite_classes = ["LimitCounter"]')).toEqual([]);
   });
 
   it("include Redis if the configuration selects it", ({ expect }) => {

@@ -57,10 +57,13 @@ export function neededStores(sources: readonly string[], config: string): Store[
     ([id, usage]) =>
       isImported(id) || (hasAllTen && (mentions(usage) || mentions(new RegExp(`[A-Z] /${id}/`)))),
   );
+  const hasLimiter =
+    isImported("rate-limiting") || (hasAllTen && mentions(call("limiter|rateLimit")));
   const isNeeded: Readonly<Record<Store, boolean>> = {
     redis:
       used.length > 0 ||
-      isImported("consumers") ||
+      ["consumers", "upstash-ratelimit"].some(isImported) ||
+      (hasLimiter && !config.includes("LimitCounter")) ||
       mentions(/UPSTASH_REDIS_REST_URL|["']@upstash\/redis\b/) ||
       /\b(?:RATE_LIMIT|LOCK)_STORE"?\s*[=:]\s*["']redis/.test(config),
     "redis-nodes": used.some(([, , store]) => store === "redis-nodes"),
