@@ -60,6 +60,8 @@ describe("the variables of dev", () => {
     [".env", [], ".env.local"],
     [".dev.vars.staging", ["--env", "staging"], ".dev.vars.staging"],
     ["mine.env", ["--env-file=mine.env"], "mine.env"],
+    ["a.env", ["--env-file=a.env", "--env-file=b.env"], "a.env"],
+    ["b.env", ["--env-file", "a.env", "b.env", "--local"], "a.env"],
   ] as const)("do not hide %s", async ([own, args, written], { expect }) => {
     const { open, read, dir } = projectWith({ [own]: "SESSION_SECRETS=mine\n" });
     const { variables, close } = await open([], args);

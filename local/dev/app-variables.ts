@@ -28,9 +28,7 @@ export function variablesFile(projectDir: string, args: readonly string[]): Vari
     path,
     own: Object.assign({}, ...read.map(userVariables)),
   });
-  const named = inProject(
-    args.flatMap((_, at) => optionOf(args.slice(at, at + 2), "--env-file") ?? []),
-  );
+  const named = inProject(envFilesIn(args));
   if (named[0] !== undefined) return using(named[0], named);
   const environment = optionOf(args, "--env", "-e") ?? process.env["CLOUDFLARE_ENV"];
   const suffixes = environment ? [`.${environment}`, ""] : [""];
@@ -44,6 +42,16 @@ export function variablesFile(projectDir: string, args: readonly string[]): Vari
   return dotEnv.some((path) => existsSync(path))
     ? using(join(projectDir, ".env.local"), dotEnv)
     : using(join(projectDir, ".dev.vars"));
+}
+
+/** `--env-file` can be repeated, and takes every argument up to the next option. */
+function envFilesIn(args: readonly string[]): string[] {
+  const words = args.flatMap((arg) => arg.split(/(?<=^--env-file)=/));
+  return words.filter(
+    (word, at) =>
+      !word.startsWith("-") &&
+      words.slice(0, at).findLast((earlier) => earlier.startsWith("-")) === "--env-file",
+  );
 }
 
 /** For a command that reads no `.dev.vars` itself. Frameworks load `.env` files on their own, and expand their values. */
