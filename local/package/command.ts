@@ -108,6 +108,9 @@ async function run(command: PackageCommand): Promise<number> {
       process.stderr.write(`Node.js at ${node} failed to start: ${message}\n`);
       resolve(1);
     });
-    child.once("exit", (exitCode) => resolve(exitCode ?? 1));
+    child.once("exit", (exitCode, signal) => {
+      if (signal === "SIGKILL") process.stderr.write(`${name} was killed (SIGKILL).\n`);
+      resolve(exitCode ?? 1);
+    });
   });
 }

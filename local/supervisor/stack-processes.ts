@@ -120,7 +120,8 @@ export class StackProcesses {
   }
 
   #onEvent(process: ManagedProcess, event: ProcessEvent): void {
-    const { id, pid, workerPid } = process.snapshot();
+    const { id, kind, pid, workerPid } = process.snapshot();
+    const name = kind === "redis" || kind === "gateway" ? `Redis ${id}` : id;
     const say = (line: string) => this.#watcher?.say(line);
     switch (event.kind) {
       case "died":
@@ -128,7 +129,7 @@ export class StackProcesses {
         say(
           event.cause.replace(
             /.*/,
-            (how) => `${id} stopped unexpectedly (${how}). Restarting it …`,
+            (how) => `${name} stopped unexpectedly (${how}). Restarting it …`,
           ),
         );
         return;
@@ -143,7 +144,7 @@ export class StackProcesses {
           .push(process)
           .catch((error) => say(`${id}: the injected faults could not be restored: ${error}`));
         if (event.isRestart)
-          say(`${id} is running again after ${Math.round(event.afterMs)} ms (pid ${pid})`);
+          say(`${name} is running again after ${Math.round(event.afterMs)} ms (pid ${pid})`);
         break;
       case "worker-replaced":
         this.#record(`${id} (workerd)`, workerPid);

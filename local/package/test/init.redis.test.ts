@@ -71,7 +71,7 @@ async function dev(project: string, passedOn = ["--inspector-port", "0"]) {
   const processes = descendantsOf(child.pid ?? 0);
   const running = (name: string) =>
     commandLines().filter(({ pid, line }) => processes.includes(pid) && line.includes(name));
-  return { call, dataDir, ended, running, stop, said: () => said };
+  return { call, dataDir, redisPort, ended, running, stop, said: () => said };
 }
 
 function descendantsOf(pid: number): number[] {
@@ -111,13 +111,18 @@ describe("the project that init writes", () => {
     await run(tool("tsc"), ["-p", join(installed.folder, "all")]).catch(({ stdout: faults }) =>
       expect.unreachable(faults),
     );
-    const { call, said, dataDir, running, ended } = await dev("all");
+    const { call, said, dataDir, redisPort, running, ended } = await dev("all");
     const requests = [...stdout.matchAll(/curl (?:-X (\w+) )?http:\/\/localhost:\d+(\S+)/g)];
     expect(requests).toHaveLength(PATTERNS.length);
     for (const [, method = "GET", path = ""] of requests)
       expect({ path, ...(await call(method, path)) }, said()).toMatchObject({ path, status: 200 });
     await expect.poll(said, WITHIN).toMatch(/Mailing.*mug/s);
     expect(running("postgres")).toEqual([]);
+
+    const [redis] = running(`redis-server 127.0.0.1:${redisPort}`);
+    process.kill(redis?.pid ?? expect.unreachable(), "SIGKILL");
+    await expect.poll(said, WITHIN).toMatch(/Redis main stopped.*Redis main is running again/s);
+    expect((await call("POST", "/wins/ada")).body).toContain('"score":2');
 
     await command("all/src", "backup/export.ts", "--all", "../backup");
     const app = readApp(dataDir) ?? expect.unreachable();
