@@ -159,6 +159,6 @@ function fixOf(code: string, isCheck: boolean): string {
     default:
       // The same store has just served this pattern's writes and reads.
       if (isCheck) return "run it again. If it still fails, report a bug with this output.";
-      return `GET /health/ready names the failing store, and ${pagePath("docs/on-call.md")} says what to do.`;
+      return `read the Worker's log, or GET /health/ready if it has that route, to find the failing store. ${pagePath("docs/on-call.md")} says what to do.`;
   }
 }
