@@ -8,7 +8,7 @@ import { key } from "./app/api-key.ts";
 import { exactClient } from "./app/exact-client.ts";
 import { linkTo, place } from "./app/hash-route.ts";
 import { loadData, useModule } from "./app/panels.ts";
-import { type Answer, Loaded, refresh } from "./view/data/data-loader.tsx";
+import { type Answer, Loaded, pendingLoads, refresh } from "./view/data/data-loader.tsx";
 import { ViewedTarget } from "./view/data/viewed-target.ts";
 
 /** In the order of the navigation, and named after what an app keeps there. */
@@ -37,9 +37,7 @@ function Viewer({ token }: { readonly token: string }) {
         <a class="brand" href={linkTo()}>
           edge-kv-patterns
         </a>
-        <button type="button" class="action refresh" onClick={refresh}>
-          Refresh
-        </button>
+        <RefreshButton />
       </header>
       <main>
         <Loaded key={token} load={() => loadTarget(token)}>
@@ -47,6 +45,18 @@ function Viewer({ token }: { readonly token: string }) {
         </Loaded>
       </main>
     </div>
+  );
+}
+
+/** With a store down, a refresh retries for several seconds while the page still shows the old data. */
+function RefreshButton() {
+  return (
+    <>
+      <small class="soft pending">{pendingLoads.value > 0 && "Loading …"}</small>
+      <button type="button" class="action refresh" onClick={refresh}>
+        Refresh
+      </button>
+    </>
   );
 }
 

@@ -83,6 +83,15 @@ describe("a Worker with the tooling mount", () => {
     await expect(findTarget({ url: "localhost:8800", key })).rejects.toThrow("must be a URL");
   });
 
+  it("passes smoke for the patterns that it serves", async ({ expect }) => {
+    const args = [join(ROOT, "local", "smoke", "main.ts"), "--target", url, "--key", key];
+    const report = await new Promise((resolve) => {
+      execFile(process.execPath, args, (_, stdout, stderr) => resolve(stdout + stderr));
+    });
+    expect(report).toMatch(/^4 passed, 0 failed$/m);
+  });
+
+  // Last, because it leaves the Worker's circuit breaker open.
   it.runIf(HAS_BROWSER)(
     "is operated from the console without typing a name",
     async ({ expect }) => {
@@ -117,6 +126,8 @@ describe("a Worker with the tooling mount", () => {
         "Stores",
       ]);
       await page.getByText("Mailbox is full").waitFor();
+      // The Worker's log names the message by its ID.
+      await page.getByText(/^\d+-\d+-\d+$/).waitFor();
       await press(page, "Redrive");
       await expect.poll(async () => await (await get("/deliveries")).json(), POLL).toBe(2);
 
@@ -134,14 +145,18 @@ describe("a Worker with the tooling mount", () => {
       await command(page, "Edit", { Value: '{"text":"Open"}' });
       await page.getByText("banner is saved.").waitFor();
       expect(await (await get("/banner")).json()).toEqual({ text: "Open" });
+
+      // During an outage: a sign of life, and then one error for the list and one for all that is open.
+      await open("Queues", "orders", "mails");
+      await page.getByText("No dead letters.").waitFor();
+      const loading = page.getByRole("banner").getByText("Loading …");
+      await loading.waitFor({ state: "detached" });
+      redis.faults.add({ target: "main", kind: "refuse" });
+      await press(page, "Refresh");
+      await loading.waitFor();
+      await loading.waitFor({ state: "detached" });
+      const stale = expect.stringMatching(/^This is the last known state\. /);
+      expect(await page.getByRole("alert").allTextContents()).toEqual([stale, stale]);
     },
   );
-
-  it("passes smoke for the patterns that it serves", async ({ expect }) => {
-    const args = [join(ROOT, "local", "smoke", "main.ts"), "--target", url, "--key", key];
-    const report = await new Promise((resolve) => {
-      execFile(process.execPath, args, (_, stdout, stderr) => resolve(stdout + stderr));
-    });
-    expect(report).toMatch(/^4 passed, 0 failed$/m);
-  });
 });

@@ -187,6 +187,7 @@ function DeadLetters({ kv, ...path }: OfTopic & Pick<Group, "group">) {
             empty="No dead letters."
             columns={{
               Message: ({ payload }) => <code>{shortened(payload)}</code>,
+              ID: ({ id }) => <code>{id}</code>,
               Key: ({ key }) => key,
               "Last error": ({ lastError }) =>
                 lastError === undefined ? "None reported" : <code>{lastError}</code>,

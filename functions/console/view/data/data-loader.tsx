@@ -4,8 +4,8 @@
  * notify each other. To show different data, give a component another `key`.
  */
 import { signal, useSignal } from "@preact/signals";
-import type { ComponentChildren } from "preact";
-import { useEffect } from "preact/hooks";
+import { type ComponentChildren, createContext } from "preact";
+import { useContext, useEffect } from "preact/hooks";
 import type { Problem } from "../../../../shared/client/index.ts";
 import { Action } from "../action-button.tsx";
 
@@ -18,6 +18,12 @@ export interface Answer<Data> {
 const NO_TROUBLE: ReadonlySet<number> = new Set([404, 422]);
 
 const changes = signal(0);
+
+/** The number of components that are waiting for data. Polls do not count. */
+export const pendingLoads = signal(0);
+
+/** The code of the error that an enclosing component shows. When a store is down, all those within it get the same one. */
+const OuterError = createContext<string | undefined>(undefined);
 
 /** Reads everything that the page shows again. */
 export function refresh(): void {
@@ -45,24 +51,29 @@ export function Loaded<Data>({ load, againInMs, children }: LoadedProps<Data>) {
       const pauseMs = data === undefined ? undefined : againInMs?.(data);
       if (pauseMs !== undefined) timer = setTimeout(read, pauseMs);
     };
-    void read();
+    pendingLoads.value += 1;
+    void read().finally(() => {
+      pendingLoads.value -= 1;
+    });
     return () => {
       isWanted = false;
       clearTimeout(timer);
     };
   }, [changes.value]);
+  const outerError = useContext(OuterError);
   const { data, error } = shown.value;
+  const isRepeated = data !== undefined && error?.code === outerError;
   if (data === undefined && error === undefined) return <p class="soft">Loading …</p>;
   return (
-    <>
-      {error !== undefined && (
+    <OuterError.Provider value={error?.code ?? outerError}>
+      {error !== undefined && !isRepeated && (
         <p class={NO_TROUBLE.has(error.status) ? "soft" : "problem"} role="alert">
           {data !== undefined && "This is the last known state. "}
           {error.detail}
         </p>
       )}
       {data !== undefined && children(data)}
-    </>
+    </OuterError.Provider>
   );
 }
 
