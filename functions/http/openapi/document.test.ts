@@ -2,7 +2,6 @@ import { readFile } from "node:fs/promises";
 import { Validator } from "@seriousme/openapi-schema-validator";
 import { describe, it } from "vitest";
 import * as z from "zod";
-import { VERSION } from "../../../shared/version.ts";
 import { createApp } from "../../app.ts";
 import { createDepsFor } from "../../runtime/deps.ts";
 import { endpoint } from "../endpoint.ts";
@@ -148,7 +147,8 @@ describe("the OpenAPI document", () => {
 
   it("has the version of the package", async ({ expect }) => {
     const manifest = new URL("../../../package.json", import.meta.url);
-    expect(VERSION).toBe(JSON.parse(await readFile(manifest, "utf8")).version);
+    const { version } = JSON.parse(await readFile(manifest, "utf8"));
+    expect((await published())["info"]).toMatchObject({ version });
   });
 });
 
