@@ -3,8 +3,14 @@
  * Parallel calls of each pattern share requests to real stores, and the network loses or duplicates one of these, or the store
  * rejects one command in it.
  */
+import { runInDurableObject } from "cloudflare:test";
+import { env as bindings } from "cloudflare:workers";
 import { Hono } from "hono";
-import { afterAll, beforeAll, describe, it, vi } from "vitest";
+import { afterAll, beforeAll, describe, inject, it, vi } from "vitest";
+import { SstableStore } from "../../../durable-objects/bloom-sstable/sstable-store.ts";
+import type { StoreWrite } from "../../../durable-objects/bloom-sstable/write-types.ts";
+import { LockServer } from "../../../durable-objects/distributed-lock/lock-server.ts";
+import { restApi } from "../../../shared/redis/rest-api.ts";
 import { session, signInOrThrow } from "../../session-store/index.ts";
 import { userHashOf } from "../../session-store/redis/keys.ts";
 import { type Kv, type KvError, patterns, type Values } from "../index.ts";
@@ -32,6 +38,27 @@ beforeAll(() => {
   });
 });
 afterAll(() => void vi.restoreAllMocks());
+
+/** Loses the response to the first request that `isHit`. */
+function losing(isHit: (commands: readonly Command[]) => boolean): Network {
+  let isLost = false;
+  return async (commands, send) => {
+    if (isLost || !isHit(commands)) return await send(commands);
+    isLost = true;
+    await (await send(commands)).text();
+    throw new TypeError("Network connection lost.");
+  };
+}
+
+const duplicating: Network = async (commands, send) => {
+  const response = await send(commands);
+  await (await send(commands)).text();
+  return response;
+};
+
+const isPipeline = (commands: readonly Command[]) => commands.length > 1;
+
+const REJECTED = ["EVAL", "return redis.error_reply('NOPERM this key is not allowed')", 0];
 
 interface Pattern {
   /** Prepares a name, so that `apply` has something to work on. */
@@ -127,39 +154,218 @@ const ALL_ONCE = { outcomes: Array(CALLS).fill("ok"), effects: Array(CALLS).fill
 
 describe.for(Object.entries(PATTERNS))("parallel calls of %s", ([, pattern]) => {
   it("each take effect once if a response is lost", async ({ expect }) => {
-    let isLost = false;
-    const { sizes, ...result } = await run(pattern, () => async (commands, send) => {
-      const isHit = !isLost && commands.length > 1;
-      isLost ||= isHit;
-      const response = await send(commands);
-      if (!isHit) return response;
-      await response.text();
-      throw new TypeError("Network connection lost.");
-    });
+    const { sizes, ...result } = await run(pattern, () => losing(isPipeline));
     expect(result).toEqual(ALL_ONCE);
     expect(sizes[0]).toBeGreaterThanOrEqual(CALLS);
     expect(sizes[1], `the retry is a batch too: ${sizes}`).toBeGreaterThanOrEqual(CALLS);
   });
 
   it("each take effect once if every request arrives twice", async ({ expect }) => {
-    const { sizes, ...result } = await run(pattern, () => async (commands, send) => {
-      const response = await send(commands);
-      await (await send(commands)).text();
-      return response;
-    });
+    const { sizes, ...result } = await run(pattern, () => duplicating);
     expect(result).toEqual(ALL_ONCE);
     expect(sizes[0]).toBeGreaterThanOrEqual(CALLS);
   });
 
   it("are not affected if Redis rejects the commands of one of them", async ({ expect }) => {
-    const rejected = ["EVAL", "return redis.error_reply('NOPERM this key is not allowed')", 0];
     const rejectingSecond = ([, victim = ""]: readonly string[]): Network => {
       const isVictim = (text: string) => text.includes(victim) || text.includes(userHashOf(victim));
       return (commands, send) =>
-        send(commands.map((one) => (isVictim(one.join()) ? rejected : one)));
+        send(commands.map((one) => (isVictim(one.join()) ? REJECTED : one)));
     };
     const { outcomes, effects } = await run(pattern, rejectingSecond, 1);
     expect(outcomes.map((outcome) => outcome === "ok")).toEqual([true, false, true, true]);
     expect(effects).toEqual([1, 0, 1, 1]);
+  });
+});
+
+const NAMES = ["a", "b", "c", "d"];
+
+/** The library, bound to one object. */
+function libraryOn(binding: string, object: object): Kv {
+  return patterns({ ...bindings, [binding]: { getByName: () => object } }, { deadlineMs: 50_000 });
+}
+
+/**
+ * Runs `use` inside a new Durable Object, where calls reach it in one tick. Over RPC, timing would decide which of them share a
+ * batch.
+ */
+function inObject<Result>(
+  namespace: "LOCK_SERVER" | "SSTABLE_STORE",
+  use: (state: DurableObjectState, client: string) => Promise<Result>,
+): Promise<Result> {
+  const stub: DurableObjectStub = bindings[namespace].getByName(newName());
+  return runInDurableObject(stub, (_, state) => use(state, newName().slice(0, 20)));
+}
+
+const failureOf = ({ code, outcome }: KvError) => ({ code, outcome });
+
+async function redis(...command: string[]) {
+  const [reply] = await restApi(inject("redis"))([command], null);
+  return reply;
+}
+
+describe("parallel calls of distributed-lock", () => {
+  /** One script has a step for each lock. */
+  const stepsIn = (commands: readonly Command[]) =>
+    commands.flat().filter((argument) => argument === "take").length;
+
+  /** Takes the locks in parallel. Each holder checks that Redis has its fencing token. */
+  const lockAll = (network: Network, heldElsewhere?: string) =>
+    inObject("LOCK_SERVER", async (state, client) => {
+      const kv = libraryOn("LOCK_SERVER", new LockServer(state, envOf(client) as never));
+      const options = { space: newName(), waitMs: 0 };
+      const first = await kv.lock("first", (held) => held, options);
+      const keyOf = (name: string) => first.redisKey.replace("first", name);
+      if (heldElsewhere) await redis("SET", keyOf(heldElsewhere), "other", "PX", "60000");
+      const steps: number[] = [];
+      networks.set(client, (commands, send) => {
+        if (stepsIn(commands) > 0) steps.push(stepsIn(commands));
+        return network(commands, send);
+      });
+      const fences: number[] = [];
+      const results = await Promise.all(
+        NAMES.map((name) => {
+          const work = async ({ fence }: { fence: number }) => {
+            fences.push(fence);
+            const stored = String(await redis("GET", keyOf(name)));
+            return stored.includes(`.${fence}.`) ? "held in Redis" : stored;
+          };
+          return kv.lock(name, work, options).catch(failureOf);
+        }),
+      );
+      networks.delete(client);
+      const again = await Promise.all(
+        NAMES.map((name) =>
+          kv.lock(name, ({ fence }) => fence > Math.max(...fences), options).catch(() => false),
+        ),
+      );
+      return { results, holders: fences.length, isFreeAgain: again, steps };
+    });
+
+  const ALL_HELD = {
+    results: Array(CALLS).fill("held in Redis"),
+    holders: CALLS,
+    isFreeAgain: Array(CALLS).fill(true),
+  };
+
+  it("each get their lock once if a response is lost", async ({ expect }) => {
+    const { steps, ...result } = await lockAll(losing((commands) => stepsIn(commands) > 0));
+    expect(result).toEqual(ALL_HELD);
+    expect(steps[0]).toBe(CALLS);
+    expect(steps.length, "they are sent again").toBeGreaterThan(1);
+  });
+
+  it("each get their lock once if every request arrives twice", async ({ expect }) => {
+    // The caller sees the response to the duplicate.
+    const network: Network = async (commands, send) => {
+      await (await send(commands)).text();
+      return await send(commands);
+    };
+    const { steps, ...result } = await lockAll(network);
+    expect(result).toEqual(ALL_HELD);
+    expect(steps[0]).toBe(CALLS);
+  });
+
+  it("are not affected if another Redlock client holds one of the locks", async ({ expect }) => {
+    const { steps, ...result } = await lockAll((commands, send) => send(commands), "b");
+    expect(result).toEqual({
+      results: ALL_HELD.results.with(1, { code: "held", outcome: "not_applied" }),
+      holders: CALLS - 1,
+      isFreeAgain: [true, false, true, true],
+    });
+    expect(steps[0]).toBe(CALLS);
+  });
+});
+
+describe("parallel writes of bloom-sstable, which share a commit and never reach Redis", () => {
+  type Write = () => ReturnType<SstableStore["write"]>;
+
+  /** Creates the keys in parallel, and reads them after a restart. */
+  const createAll = (rpc: (write: Write, key: string) => ReturnType<Write>, existing?: string) =>
+    inObject("SSTABLE_STORE", async (state) => {
+      const storeOn = (object: object) => libraryOn("SSTABLE_STORE", object).store("s");
+      const object = new SstableStore(state, bindings);
+      await storeOn(object).set(existing ?? "first", "old");
+      const logRows = () => state.storage.sql.exec("SELECT * FROM wal").toArray().length;
+      const rowsBefore = logRows();
+      const store = storeOn({
+        write: (write: StoreWrite) => rpc(() => object.write(write), write.key),
+      });
+      const results = await Promise.all(
+        NAMES.map((key) =>
+          store.set(key, key, { ifAbsent: true }).then(({ version }) => version, failureOf),
+        ),
+      );
+      const commits = logRows() - rowsBefore;
+      const restarted = storeOn(new SstableStore(state, bindings));
+      const entries = await Promise.all(NAMES.map((key) => restarted.entry(key)));
+      const versions = entries.map((entry) => entry?.version);
+      return { results, commits, versions, values: entries.map((entry) => entry?.value) };
+    });
+
+  it("each take effect once if their responses are lost", async ({ expect }) => {
+    const unanswered = new Set(NAMES);
+    const { versions, ...result } = await createAll(async (write, key) => {
+      const reply = await write();
+      if (unanswered.delete(key)) throw new Error("Network connection lost.");
+      return reply;
+    });
+    expect(result).toEqual({ results: versions, commits: 1, values: NAMES });
+  });
+
+  it("each take effect once if they arrive twice", async ({ expect }) => {
+    const { versions, ...result } = await createAll(
+      async (write) => (await Promise.all([write(), write()]))[1],
+    );
+    expect(result).toEqual({ results: versions, commits: 1, values: NAMES });
+  });
+
+  it("are not affected if the condition of one of them fails", async ({ expect }) => {
+    const { versions, ...result } = await createAll((write) => write(), "b");
+    const [a, , c, d] = versions;
+    expect(result).toEqual({
+      results: [a, { code: "precondition_failed", outcome: "not_applied" }, c, d],
+      commits: 1,
+      values: ["a", "old", "c", "d"],
+    });
+  });
+});
+
+describe("parallel reads of bloom-sstable, whose tables in R2 are cached in Redis", () => {
+  /** Each value fills a block. */
+  const VALUES = NAMES.map((name) => name.repeat(9_000));
+
+  /** Reads the keys from a table, after a restart that has emptied the cache in memory. */
+  const readAll = (network: Network) =>
+    inObject("SSTABLE_STORE", async (state, client) => {
+      const env = { ...envOf(client), SSTABLES: Object(bindings).TEST_TABLES };
+      const object = new SstableStore(state, env as never);
+      const store = libraryOn("SSTABLE_STORE", object).store("s");
+      await store.batch(NAMES.map((key, at) => ({ put: { key, value: VALUES[at] } })));
+      await object.flush();
+      const sizes: number[] = [];
+      networks.set(client, (commands, send) => {
+        if (commands[0]?.[0] === "GETEX") sizes.push(commands.length);
+        return network(commands, send);
+      });
+      const read = () => {
+        const restarted = libraryOn("SSTABLE_STORE", new SstableStore(state, env as never));
+        return Promise.all(NAMES.map((key) => restarted.store("s").get(key)));
+      };
+      const values = await read();
+      networks.delete(client);
+      return { values, valuesFromCache: await read(), firstSize: sizes[0] };
+    });
+
+  const rejectingSecond: Network = (commands, send) =>
+    send(commands.map((command, at) => (at === 1 ? REJECTED : command)));
+
+  it.for([
+    ["a response is lost", losing(isPipeline)],
+    ["every request arrives twice", duplicating],
+    ["Redis rejects the commands of one of them", rejectingSecond],
+  ] as const)("each return their value if %s", async ([, network], { expect }) => {
+    const expected = { values: VALUES, valuesFromCache: VALUES, firstSize: CALLS };
+    expect(await readAll(network)).toEqual(expected);
   });
 });
