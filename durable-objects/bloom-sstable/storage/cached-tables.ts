@@ -34,7 +34,7 @@ export interface CachedTablesParts {
 export function cachedTables({ tables, redis, keyOf, counts }: CachedTablesParts): TableStorage {
   const ask = async (...command: [string, ...RedisArgument[]]): Promise<RedisReply> => {
     try {
-      return await redis().command(command, { timeoutMs: TIMEOUT_MS });
+      return await redis().command(command, { timeoutMs: TIMEOUT_MS, timeoutMaxMs: TIMEOUT_MS });
     } catch (error) {
       if (error instanceof UpstreamError) return null;
       throw error;

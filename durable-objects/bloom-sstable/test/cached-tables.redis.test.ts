@@ -1,8 +1,10 @@
-import { beforeEach, it } from "vitest";
+import { beforeEach, it, onTestFinished, vi } from "vitest";
 import { nodeSql } from "../../../local/testing/node-sql.ts";
 import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
-import { UpstreamError } from "../../../shared/kernel/errors.ts";
+import { deadlineAfter } from "../../../shared/kernel/deadline.ts";
+import { storeTraffic } from "../../../shared/kernel/store-calls/store-call-counter.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
+import { upstashDatabase } from "../../../shared/redis/upstash.ts";
 import { cachedTables } from "../storage/cached-tables.ts";
 import { sqliteTables } from "../storage/sqlite-tables.ts";
 import type { TableStorage } from "../storage/table-storage.ts";
@@ -11,15 +13,6 @@ import { sealed } from "../table/checksum.ts";
 import { TestStore } from "./store.ts";
 
 const redis = useDirectRedis();
-
-const LATE: RedisPort = {
-  command: () => Promise.reject(failure()),
-  script: () => Promise.reject(failure()),
-};
-
-function failure() {
-  return new UpstreamError({ dependency: "redis", fault: "timeout", outcome: "unknown" });
-}
 
 let run = 0;
 beforeEach(() => {
@@ -112,9 +105,21 @@ it("verify reads the tables themselves, not the cache", async ({ expect }) => {
   }
 });
 
-it("reads succeed when Redis does not answer", async ({ expect }) => {
-  const { cached } = opened(LATE);
+it("a read waits no more than 50 ms for Redis, however far away it may be", async ({ expect }) => {
+  vi.useFakeTimers();
+  const hanging = vi.spyOn(globalThis, "fetch").mockReturnValue(new Promise(() => {}));
+  onTestFinished(() => {
+    hanging.mockRestore();
+    vi.useRealTimers();
+  });
+  const clock = () => Date.now();
+  const database = upstashDatabase({ url: "http://127.0.0.1", token: "t" }, clock);
+  const deadline = deadlineAfter(clock, 1_000);
+  const { cached } = opened(database.port({ traffic: storeTraffic(clock), deadline }));
   const bytes = part("a block");
   await cached.write("t", bytes);
-  expect(await cached.read("t", 0, bytes.length)).toEqual(bytes);
+  const onRead = vi.fn();
+  void cached.read("t", 0, bytes.length).then(onRead);
+  await vi.advanceTimersByTimeAsync(50);
+  expect(onRead).toHaveBeenCalledWith(bytes);
 });
