@@ -37,6 +37,7 @@ local function judge(version, ops)
     or (wanted == 'absent' and not version)
     or (wanted == 'version' and version == ARGV[7])
   local live = {}
+  local stored = 0
   local count = 0
   local open = 0
   local refusals = 0
@@ -49,6 +50,7 @@ local function judge(version, ops)
   for op, id, body, nonce, until_ms, effect, at in
     string.gmatch(ops or '', '(([^,;]*),([^,;]*),([^,;]*),([^,;]*),([^,;]*),([^,;]*);)')
   do
+    stored = stored + 1
     if tonumber(until_ms) >= now then
       if id == ARGV[3] and not answer then
         if body ~= ARGV[4] then
@@ -78,7 +80,7 @@ local function judge(version, ops)
       end
     end
   end
-  local may_have_forgotten = repeatable >= 63 and 1 or 0
+  local may_have_forgotten = stored >= 63 and 1 or 0
   if answer then
     answer[5] = may_have_forgotten
     return answer

@@ -164,8 +164,27 @@ describe("the judge in Redis", () => {
     ];
     const doubtful = { ...certain, mayHaveForgotten: true };
     expect(retriedAfter(10, "b")).toEqual([expect.objectContaining(replayed), certain]);
-    expect(retriedAfter(100, "")).toEqual([expect.objectContaining(replayed), certain]);
+    expect(retriedAfter(100, "")[0]).toMatchObject(replayed);
     expect(retriedAfter(100, "b")).toEqual([doubtful, doubtful]);
+  });
+
+  it("allows for earlier versions, which forget a write to make room for any other", async ({
+    expect,
+  }) => {
+    // What they leave of the write "mine" after 64 without an Idempotency-Key, which have expired since.
+    const ops = Array.from({ length: REPEATS_MAX }, (_, at) => `w${at},,n,1,updated,v;`).join("");
+    const key = `judge-${crypto.randomUUID()}`;
+    await redis.command(["HSET", key, "version", "v", "ops", ops]);
+    const asked = {
+      op: { id: "mine", body: "b", nonce: "n" },
+      condition: { kind: "absent" },
+      expiresAtMs: Date.now() + 10_000,
+    } as const;
+    const replies = [
+      modelled({ version: "v", ops: parseOps(ops) }, asked, "next", Date.now()),
+      await write(redis, [key], [...judgeArgs(asked), "updated", "next"]),
+    ];
+    expect(replies).toMatchObject(Array(2).fill({ kind: "refused", mayHaveForgotten: true }));
   });
 
   it("takes writes while as many refusals as possible are remembered, and the other way round", ({

@@ -81,8 +81,8 @@ export function judge(
   nowMs: number,
 ): WriteDecision {
   const unexpired = ops.filter(({ untilMs }) => untilMs >= nowMs);
-  const repeatable = unexpired.filter(({ body }) => body !== "");
-  const doubt = repeatable.length >= REPEATS_MAX - 1 ? ({ mayHaveForgotten: true } as const) : {};
+  // All entries count, because earlier versions forgot a write to make room for any other.
+  const doubt = ops.length >= REPEATS_MAX - 1 ? ({ mayHaveForgotten: true } as const) : {};
   const known = unexpired.find((op) => isAnswered(op, write.op));
   if (known !== undefined) {
     const written = answerOf(known, write.op);
@@ -92,7 +92,7 @@ export function judge(
     };
   }
   if (nowMs > write.expiresAtMs) return { kind: "expired", storeNowMs: nowMs };
-  const spare = spareRepeats(repeatable, nowMs);
+  const spare = spareRepeats(unexpired, nowMs);
   const live = spare.size === 0 ? unexpired : unexpired.filter((op) => !spare.has(op));
   const isAccepted = isMet(write.condition, version);
   const open = live.filter((op) => !isOver(op, nowMs));
@@ -123,7 +123,8 @@ export function conditionIn(nonce: string): string {
 }
 
 /** The oldest writes that only their callers could send again. Without them, fewer than `REPEATS_MAX` are left. */
-function spareRepeats(repeatable: readonly KnownOp[], nowMs: number): ReadonlySet<KnownOp> {
+function spareRepeats(unexpired: readonly KnownOp[], nowMs: number): ReadonlySet<KnownOp> {
+  const repeatable = unexpired.filter(({ body }) => body !== "");
   const excess = Math.max(0, repeatable.length - REPEATS_MAX + 1);
   return new Set(repeatable.filter((op) => isOver(op, nowMs)).slice(0, excess));
 }
