@@ -102,7 +102,12 @@ describe("a store and a Map", () => {
         }
         if (!isMet) {
           const version = held?.version ?? null;
-          expect(written, at).toEqual({ kind: "refused", version, isReplayed: false });
+          expect(written, at).toEqual({
+            kind: "refused",
+            version,
+            isReplayed: false,
+            mayHaveForgotten: false,
+          });
         } else if (text === null) {
           expect(written, at).toEqual({ kind: "deleted", isReplayed: false });
           model.delete(key);

@@ -4,7 +4,7 @@ import type { KnownOp } from "../../../shared/protocols/records/write-conditions
 import { GroupCommitWindow } from "../../group-commit-window.ts";
 import { Corrupt } from "../corruption.ts";
 import { sqliteTables } from "../storage/sqlite-tables.ts";
-import { IdempotencyCache } from "../write/idempotency-cache.ts";
+import { IdempotencyCache, REPEATS_MAX } from "../write/idempotency-cache.ts";
 import { IsolateMemory } from "../write/isolate-memory.ts";
 import type { StoreWrite } from "../write-types.ts";
 import { TestStore } from "./store.ts";
@@ -52,6 +52,20 @@ describe("a write that arrives again", () => {
     expect(await next.lsm.write(write("1", "one", { condition }))).toEqual(told);
     expect(await next.lsm.write(write("2", "two", { condition }))).toEqual(refused);
     expect(await next.get("a")).toBe("three");
+  });
+
+  it("and is rejected says whether the store may have forgotten it", async ({ expect }) => {
+    const first = new TestStore({ sql: nodeSql(), clock: () => START_MS });
+    const op = { id: "mine", body: "b", nonce: "" };
+    const mine = write("", "one", { op, condition: { kind: "exists" } });
+    expect(await first.lsm.write(mine)).toMatchObject({ mayHaveForgotten: false });
+    const others = Array.from({ length: REPEATS_MAX }, (_, at): KnownOp => {
+      return { ...op, id: `${at}`, untilMs: START_MS + 70_000, effect: "updated", version: "1" };
+    });
+    first.lsm.parts.rows.ops.keep(others, []);
+    const { lsm } = first.restarted();
+    const replies = [await lsm.write(mine), await lsm.write({ ...mine, op: { ...op, id: "new" } })];
+    expect(replies).toMatchObject(Array(2).fill({ kind: "refused", mayHaveForgotten: true }));
   });
 
   it("together with its first copy counts once", async ({ expect }) => {

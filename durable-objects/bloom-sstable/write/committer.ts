@@ -125,7 +125,13 @@ export class Committer {
     const known = this.#recent.get(write.op);
     if (known === undefined) return null;
     const verdict = judge({ version: null, ops: [known] }, write, this.#clock());
-    return verdict.kind === "answered" ? verdict.written : null;
+    return verdict.kind === "answered" ? this.#withDoubt(verdict.written) : null;
+  }
+
+  /** A rejection says whether an earlier attempt may have been applied and forgotten. */
+  #withDoubt<Answer extends Committed>(answer: Answer): Answer {
+    if (answer instanceof Corrupt || answer.kind !== "refused") return answer;
+    return { ...answer, mayHaveForgotten: this.#recent.mayHaveForgotten() };
   }
 
   knowsBatch(op: Op): boolean {
@@ -153,14 +159,13 @@ export class Committer {
     }
     const previousSequence = Math.max(this.#state.sequence, this.#firstSequence);
     const staged = new Staged(previousSequence, this.#expiry.nowMs());
-    const answers = group.map((pending): Committed => {
-      const answer =
+    const answers = group.map((pending) =>
+      this.#withDoubt(
         pending.kind === "write"
           ? this.#judge(pending, staged, nowMs)
-          : this.#judgeBatch(pending, staged, nowMs);
-      if (answer instanceof Corrupt || answer.kind !== "refused") return answer;
-      return this.#recent.mayHaveForgotten() ? { ...answer, mayHaveForgotten: true } : answer;
-    });
+          : this.#judgeBatch(pending, staged, nowMs),
+      ),
+    );
     if (staged.ops.length === 0 && staged.batches.length === 0) return answers;
     const rows = logRows(this.#state.sequence, staged.entries);
     const loggedBytes = this.#rows.append({ ...staged, rows }, nowMs);

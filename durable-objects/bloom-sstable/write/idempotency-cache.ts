@@ -14,7 +14,7 @@ import type { Account, Holder } from "./isolate-memory.ts";
 /** With so many remembered writes a store rejects new ones. */
 export const OPS_MAX = 60_000;
 /** With so many writes that only their callers could send again, the oldest of them are forgotten. */
-const REPEATS_MAX = 20_000;
+export const REPEATS_MAX = 20_000;
 const OP_BYTES = 320;
 
 export class IdempotencyCache implements Holder {

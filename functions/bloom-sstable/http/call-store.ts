@@ -64,5 +64,7 @@ export async function writeUntilKnown(
   if (reply.kind === "outdated") return refuse("outdated_object");
   if (reply.kind === "full") return refuse("store_full");
   if (reply.kind === "too_many_ops") return refuse("too_many_ops");
-  return reply.kind === "refused" && wasAmbiguous ? { kind: "ambiguous" } : reply;
+  if (reply.kind !== "refused") return reply;
+  // An object of an earlier version does not say whether it may have forgotten a write.
+  return wasAmbiguous ? { kind: "ambiguous" } : { mayHaveForgotten: true, ...reply };
 }

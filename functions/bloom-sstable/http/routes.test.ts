@@ -18,8 +18,8 @@ function serviceThatAnswers(answers: readonly (StoreWritten | Damaged | null)[])
   };
   const env = { SSTABLE_STORE: { getByName: () => ({ write }) } };
   const app = mounted(honoOf(bloomSstableRoutes), { caller: () => ({ tenant: "test" }) });
-  return async () => {
-    const reply = await app.request("/stores/s/keys/a", { method: "PUT", body: "1" }, env);
+  return async (headers: Record<string, string> = {}) => {
+    const reply = await app.request("/stores/s/keys/a", { method: "PUT", body: "1", headers }, env);
     return { status: reply.status, body: await reply.json() };
   };
 }
@@ -41,6 +41,17 @@ describe("a write that the store rejects", () => {
     const { body } = await serviceThatAnswers([{ kind: "too_many_ops" }])();
     const detail = expect.stringContaining("A store accepts at most 60000 writes");
     expect(body).toMatchObject({ code: "too_many_ops", outcome: "not_applied", detail });
+  });
+
+  it("is said to be never applied only if the store vouches for that", async ({ expect }) => {
+    const ofEarlierVersion = { kind: "refused", version: "7", isReplayed: false } as const;
+    const put = serviceThatAnswers([
+      { ...ofEarlierVersion, mayHaveForgotten: false },
+      ofEarlierVersion,
+    ]);
+    const headers = { "Idempotency-Key": "once", "If-None-Match": "*" };
+    expect((await put(headers)).body).toHaveProperty("neverApplied", true);
+    expect((await put(headers)).body).not.toHaveProperty("neverApplied");
   });
 
   it("is sent again when the reply to an earlier attempt was lost", async ({ expect }) => {

@@ -42,7 +42,7 @@ export const refuseKey = problemsOf({
  */
 export function neverApplied(
   call: Pick<Call, "header">,
-  { mayHaveForgotten }: { readonly mayHaveForgotten?: true },
+  { mayHaveForgotten }: { readonly mayHaveForgotten?: boolean },
 ): { readonly neverApplied?: true } {
   return call.header("Idempotency-Key") === undefined || mayHaveForgotten
     ? {}

@@ -72,7 +72,7 @@ export type RecordWritten =
       readonly version: string | null;
       readonly isReplayed: boolean;
       /** So many writes came in the last minute that an earlier attempt of this one may have been applied and forgotten. */
-      readonly mayHaveForgotten?: true;
+      readonly mayHaveForgotten?: boolean;
     }
   /** An earlier write with the same id had another body. */
   | { readonly kind: "mismatch" }
