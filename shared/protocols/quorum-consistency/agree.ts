@@ -26,8 +26,8 @@
  * 2. A write is proposed again only when the newest record shows that it is not applied. It is reported as not
  *    applied only when a newer ballot has made sure that it never will be.
  * 3. All promises and accepts of a round belong to one epoch (`epoch.ts`).
- * 4. An unknown outcome is reported only when no node can accept the write any more. One node at most may hold it then,
- *    and a later call that finds it there completes it.
+ * 4. An unknown outcome is reported only when no node can accept the write any more. It may be chosen by then, or
+ *    held by one node, where a later call that finds it completes it.
  * 5. A value that has expired counts as a deletion that is not chosen yet. By 1, it is chosen before the key is
  *    reported as missing. So no reader finds the value again, whichever nodes it queries, and however much their clocks
  *    differ.

@@ -110,6 +110,7 @@ export async function replayHints(
 ): Promise<Replayed> {
   const { attempts, voters } = quorum;
   const holders = voters.filter(({ id }) => id !== target);
+  const missed = voters.filter(({ id }) => id === target);
   let moved = 0;
   let [areAllDone, isOverflowed] = [true, false];
   const listed = await Promise.all(
@@ -129,11 +130,7 @@ export async function replayHints(
         if (name === "") continue;
         if (await isSpread(quorum, name)) moved += 1;
         else {
-          await handOff(
-            voters,
-            name,
-            voters.filter(({ id }) => id === target),
-          );
+          await handOff(voters, name, missed);
           areAllDone = false;
         }
       } catch (error) {
