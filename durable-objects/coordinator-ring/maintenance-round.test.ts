@@ -1,4 +1,5 @@
 import { describe, it } from "vitest";
+import { subrequestLimitError } from "../../shared/kernel/errors.ts";
 import { modelPort } from "../../shared/protocols/coordinator-ring/test/model-port.ts";
 import { NodeModel } from "../../shared/protocols/coordinator-ring/test/node-model.ts";
 import { newRow } from "./bootstrap.ts";
@@ -18,6 +19,8 @@ const clock = () => 1_000_000;
 class RingLeftByD {
   readonly rows: PartitionRow[];
   isDAlive = true;
+  /** Whether the last round asked for the next one at once. */
+  isBusy = true;
   readonly #models = new Map([...NODES, "d"].map((node) => [node, new NodeModel(clock)]));
   readonly #ledger: Ledger;
 
@@ -27,17 +30,21 @@ class RingLeftByD {
       for (const model of this.#models.values()) {
         model.partitions.set(partition, { promised: 1, text: "", counter: 0, complete: 1 });
       }
-      const records = Array.from({ length: KEYS }, (_, at) => ({
-        key: { tenant: "t", key: `${partition}-${at}` },
-        record: { ballot: { epoch: 1, counter: at + 1 }, value: null, ops: "", atMs: 0 },
-      }));
-      this.#models.get("d")?.accept({ partition, epoch: 1, expiresAtMs: clock(), records });
+      this.store("d", partition, KEYS);
       return { ...newRow(partition, current), synced: NODES, syncedAtMs: 1, leftovers: ["d"] };
     });
     this.#ledger = ledgerOf(this.rows);
   }
 
-  /** Old records on d. */
+  store(node: string, partition: number, keys: number): void {
+    const records = Array.from({ length: keys }, (_, at) => ({
+      key: { tenant: "t", key: `${partition}-${at}` },
+      record: { ballot: { epoch: 1, counter: at + 1 }, value: null, ops: "", atMs: clock() },
+    }));
+    this.#models.get(node)?.accept({ partition, epoch: 1, expiresAtMs: clock(), records });
+  }
+
+  /** Records on d. */
   left(): number {
     return [...(this.#models.get("d")?.records.values() ?? [])].reduce(
       (sum, { size }) => sum + size,
@@ -51,11 +58,12 @@ class RingLeftByD {
     );
   }
 
-  /** Runs a short round. Returns how many calls to nodes it made. */
-  async round(): Promise<number> {
-    let [questions, looks] = [0, LOOKS_PER_ROUND];
+  /** Runs a round, by default a short one. Returns how many calls to nodes it made. */
+  async round({ looks = LOOKS_PER_ROUND, subrequestsMax = Infinity } = {}): Promise<number> {
+    let questions = 0;
     const parts: RoundParts = {
       nodes: modelPort(async (node, happen) => {
+        if (questions >= subrequestsMax) throw subrequestLimitError("redis");
         questions += 1;
         return happen(this.#models.get(node) as NodeModel);
       }),
@@ -71,7 +79,7 @@ class RingLeftByD {
       hasTime: () => looks-- > 0,
       targetFor: () => ({ leader: "a", members: ["a", "b", "d"] }),
     };
-    await runRound(parts);
+    this.isBusy = await runRound(parts);
     return questions;
   }
 }
@@ -89,6 +97,16 @@ describe("a node that rejoins a partition", () => {
     expect(ring.rows.map(({ current }) => current.members)).toEqual(
       Array(PARTITIONS).fill(["a", "b", "d"]),
     );
+  });
+
+  it("is filled without a pause, although the subrequest limit ends each round", async ({
+    expect,
+  }) => {
+    const ring = new RingLeftByD();
+    for (const node of NODES) ring.store(node, 0, 600);
+    const limits = { looks: Infinity, subrequestsMax: 50 };
+    for (let round = 0; round < 50 && ring.isBusy; round += 1) await ring.round(limits);
+    expect([ring.rows[0]?.current.holders, ring.left()]).toEqual([["a", "b", "d"], 600]);
   });
 
   it("is not waited for when it fails", async ({ expect }) => {

@@ -86,7 +86,7 @@ describe("a wait with a limit", () => {
 });
 
 describe("a lease of one second", () => {
-  it.for([250, 350])("is kept at a round-trip time of %i ms", async (roundTripMs, { expect }) => {
+  it.for([250, 450])("is kept at a round-trip time of %i ms", async (roundTripMs, { expect }) => {
     const ttlMs = 1_000;
     const lease = { ...GRANT, waitedMs: roundTripMs, expiresInMs: ttlMs - roundTripMs };
     const far = () => new Promise((resolve) => setTimeout(resolve, roundTripMs, json(lease)));

@@ -141,7 +141,7 @@ async function run(
     names.map((name, at) =>
       pattern.apply(at === hastyAt ? hasty : kv, name).then(
         () => "ok",
-        ({ code }: KvError) => code,
+        ({ outcome }: KvError) => outcome,
       ),
     ),
   );
@@ -173,7 +173,7 @@ describe.for(Object.entries(PATTERNS))("parallel calls of %s", ([, pattern]) => 
         send(commands.map((one) => (isVictim(one.join()) ? REJECTED : one)));
     };
     const { outcomes, effects } = await run(pattern, rejectingSecond, 1);
-    expect(outcomes.map((outcome) => outcome === "ok")).toEqual([true, false, true, true]);
+    expect(outcomes).toEqual(["ok", "not_applied", "ok", "ok"]);
     expect(effects).toEqual([1, 0, 1, 1]);
   });
 });
@@ -348,9 +348,15 @@ describe("parallel reads of bloom-sstable, whose tables in R2 are cached in Redi
         if (commands[0]?.[0] === "GETEX") sizes.push(commands.length);
         return network(commands, send);
       });
-      const read = () => {
-        const restarted = libraryOn("SSTABLE_STORE", new SstableStore(state, env as never));
-        return Promise.all(NAMES.map((key) => restarted.store("s").get(key)));
+      // Without the library, whose retries would hide a failed read.
+      const read = async () => {
+        const restarted = new SstableStore(state, env as never);
+        const replies = await Promise.all(NAMES.map((key) => restarted.get(key)));
+        return replies.map((reply) =>
+          reply.kind === "answered"
+            ? JSON.parse(new TextDecoder().decode(reply.answer?.value))
+            : reply,
+        );
       };
       const values = await read();
       networks.delete(client);

@@ -2,7 +2,10 @@ import { describe, it } from "vitest";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
 import { subrequestLimitError } from "../../../shared/kernel/errors.ts";
-import { MAP_TTL_MS } from "../../../shared/protocols/sharding-replica/shard-map.ts";
+import {
+  MAP_TTL_MS,
+  WRITE_ATTEMPT_MS_MAX,
+} from "../../../shared/protocols/sharding-replica/shard-map.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { readAll } from "../read.ts";
 import { memberNamed } from "../stored-key.ts";
@@ -47,6 +50,23 @@ describe("a read with an expired map", () => {
     const { reads } = await readAll({ ...access, fetchMap }, newSession(), [member], "primary");
     expect(reads.get(member.member)).toMatchObject({ found: { valueBase64: btoa("1") } });
     expect(events).toEqual(expected);
+  });
+});
+
+describe("a write", () => {
+  it("never waits longer for a distant shard than a promotion allows for", async ({ expect }) => {
+    const bounds: unknown[] = [];
+    const port: RedisPort = {
+      command: (args) => redis.command(args),
+      script(script, keys, args, options) {
+        bounds.push(options?.timeoutMaxMs);
+        return redis.script(script, keys, args, options);
+      },
+    };
+    const parts = { shards: SHARDS, redisNamed: () => port, directoryRedis: () => redis };
+    const worker = createFixture({ ...parts, sql: memorySql() }).isolate();
+    await worker.put(newSession(), "k", "1");
+    expect(bounds).toEqual([WRITE_ATTEMPT_MS_MAX]);
   });
 });
 
