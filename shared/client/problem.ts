@@ -43,6 +43,11 @@ export interface Problem<Code extends string = string> {
   readonly missingSetting?: string;
 }
 
+/** Whether the service or a store failed, rather than the call. A store over its plan's limit counts, but is not `retryable`. */
+export function isUnavailable({ retryable, code }: Problem): boolean {
+  return retryable || code.endsWith("_unavailable");
+}
+
 /** Errors that the client detects itself. */
 export type ClientCode = "bad_path" | "no_answer" | "not_the_service";
 

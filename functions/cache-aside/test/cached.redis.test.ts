@@ -67,6 +67,20 @@ describe("kv.cached", () => {
     onTestFinished(async () => void (await direct.config("SET", "maxmemory", "0")));
     expect(await cold().cached(id, () => "loaded")).toBe("cached");
   });
+
+  it("loads when Redis reaches its plan's limit during a load, and after it", async ({
+    expect,
+    onTestFinished,
+  }) => {
+    onTestFinished(() => void redis.faults.clear());
+    const message = "ERR max requests limit exceeded.";
+    const exhausting = () => {
+      redis.faults.add({ target: "main", kind: "error", status: 400, message });
+      return "first";
+    };
+    expect(await cold().cached(id, exhausting)).toBe("first");
+    expect(await cold().cached(id, () => "second")).toBe("second");
+  });
 });
 
 describe("maxStaleMs", () => {
@@ -149,6 +163,31 @@ describe("maxStaleMs", () => {
     });
     expect(await cold().cached(id, () => "new", STALE)).toBe("old");
     expect(await cold().cached(id, () => "new", STALE)).toBe("new");
+  });
+
+  it("keeps nothing of a read that was made while a forget was in flight", async ({ expect }) => {
+    await cold().cached(id, () => "old");
+    const { fetch } = globalThis;
+    vi.spyOn(globalThis, "fetch").mockImplementationOnce(async (...request) => {
+      expect(await cold().cached(id, () => "new", STALE)).toBe("old");
+      return await fetch(...request);
+    });
+    await cold().forget(id);
+    expect(await cold().cached(id, () => "new", STALE)).toBe("new");
+  });
+
+  it("does not replace a copy with the result of an earlier read", async ({ expect }) => {
+    await cold().cached(id, () => "old");
+    const { fetch } = globalThis;
+    vi.spyOn(globalThis, "fetch").mockImplementationOnce(async (...request) => {
+      const response = await fetch(...request);
+      await forgetElsewhere();
+      nowMs += 1;
+      await cold().cached(id, () => "new", STALE);
+      return response;
+    });
+    expect(await cold().cached(id, () => "newer", STALE)).toBe("old");
+    expect(await cold().cached(id, () => "newer", STALE)).toBe("new");
   });
 
   it("keeps what it loads while Redis is unavailable", async ({ expect }) => {

@@ -10,7 +10,7 @@ import type { CallOptions, TypedCall } from "../call-types.ts";
 import type { JsonOf } from "../json-of.ts";
 import { CACHED_MS, FORGOTTEN_MAX } from "../limits.ts";
 import { clock } from "../platform.ts";
-import { type Problem, Refused } from "../problem.ts";
+import { isUnavailable, type Problem, Refused } from "../problem.ts";
 import { awaitValueOrGrant, holdLease, LOAD_MS_MAX } from "./lease.ts";
 import { evicting, type LocalScope, readLocally } from "./local-copies.ts";
 import { storedCacheId } from "./stored-id.ts";
@@ -135,5 +135,5 @@ async function invalidate(request: TypedCall, ids: readonly string[]): Promise<v
 
 /** An older version of the service does not have the operation. That is as if there were no service. */
 function throwRefusal(error: Problem | undefined): void {
-  if (error?.retryable === false && error.code !== "no_such_endpoint") throw new Refused(error);
+  if (error && !isUnavailable(error) && error.code !== "no_such_endpoint") throw new Refused(error);
 }

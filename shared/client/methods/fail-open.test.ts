@@ -51,6 +51,21 @@ describe("a limiter that fails open", () => {
     expect((await far(350, ALLOWED)).deadlineMs).toBe(2_050);
   });
 
+  it("also allows a call when the store is over its plan's limit, but not without a store", async ({
+    expect,
+    onTestFinished,
+  }) => {
+    const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
+    onTestFinished(() => warn.mockRestore());
+    const failure = (code: string) => ({
+      error: { code, status: 503, retryable: false, detail: "" },
+    });
+    const call = setUp();
+    expect((await call(1, failure("redis_unavailable"))).result).toEqual(UNCOUNTED);
+    expect((await call(1, failure("durable_object_unavailable"))).result).toEqual(UNCOUNTED);
+    expect((await call(1, failure("not_configured"))).result).toEqual(failure("not_configured"));
+  });
+
   it("allows every call during an outage, and warns once in ten seconds", async ({
     expect,
     onTestFinished,

@@ -12,6 +12,7 @@ import {
 import { throttledWarning } from "../../kernel/warn-throttled.ts";
 import type { Service } from "../call.ts";
 import { OPEN_MS } from "../limits.ts";
+import { isUnavailable } from "../problem.ts";
 import type { Answer } from "../response.ts";
 import type { Dispatch } from "./invoke.ts";
 
@@ -32,7 +33,7 @@ export interface OpenLimiter {
   readonly fields: () => object;
 }
 
-/** Wraps `dispatch`, so that a temporary failure becomes an allowed result. */
+/** Wraps `dispatch`, so that an unavailable service or store yields an allowed result. */
 export function failOpen(
   service: Service,
   dispatch: Dispatch,
@@ -49,7 +50,7 @@ export function failOpen(
     const result = await dispatch(route, { ...input, deadlineMs });
     // A rejection may have come from memory, which says nothing about the distance.
     if (Object(result.data).allowed) observe(service, service.clock() - startedAtMs);
-    const hasFailed = result.error?.retryable === true;
+    const hasFailed = result.error !== undefined && isUnavailable(result.error);
     if (hasFailed || hasFailedOpen(result)) {
       const reason = result.error?.detail ?? "The store did not respond in time.";
       warn(
