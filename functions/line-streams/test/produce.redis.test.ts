@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { beforeEach, describe, inject, it } from "vitest";
+import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import type { RedisPort, RedisReply } from "../../../shared/redis/port.ts";
 import { list } from "../../../shared/redis/reply.ts";
 import type { StreamsAccess } from "../context.ts";
@@ -249,5 +250,30 @@ describe("a send from a cold isolate", () => {
     await send(losingFirstResponse);
     await send((port) => port);
     expect([scheduled, await lengthOf(topic)]).toEqual([[60_000, 60_000], 1]);
+  });
+
+  it("has an unknown outcome if the topic was deleted after a lost response", async ({
+    expect,
+  }) => {
+    const topic = await calls.newTopic();
+    const access = fixture.another().request();
+    const redis: RedisPort = {
+      command: (...request) => access.redis.command(...request),
+      async script(...request) {
+        const reply = await access.redis.script(...request);
+        if (list(reply)[0] !== "answer") return reply;
+        const [, keys] = request;
+        await access.redis.command(["DEL", ...keys]);
+        throw new UpstreamError({ dependency: "redis", fault: "unreachable", outcome: "unknown" });
+      },
+    };
+    const definition = { partitions: 1, maxLength: null, retentionMs: null, isStored: true };
+    const sending = produce(
+      { ...access, redis, definition },
+      topic,
+      [{ key: null, payload: "1" }],
+      null,
+    );
+    await expect(sending).rejects.toMatchObject({ outcome: "unknown" });
   });
 });

@@ -128,14 +128,14 @@ describe("a flood of checks for an exhausted key", () => {
     await finish(start(9));
     await finish(start(5));
     await advance(1_000);
-    const checks = await finish(Promise.all([start(5), start(6), start(1), start(0)]));
+    const checks = await finish(Promise.all([5, 6, 0, 1].map((cost) => start(cost))));
     expect(checks.map(({ result }) => result)).toEqual([
       "rejected",
       "rejected",
       "allowed",
       "allowed",
     ]);
-    expect(checks.at(-1)?.tookMs).toBe(100);
+    expect(checks[2]?.tookMs).toBe(100);
   });
 
   it("sends the next check as soon as the one in flight has timed out", async ({ expect }) => {
@@ -164,6 +164,8 @@ describe("a flood of checks for an exhausted key", () => {
     await advance(1);
     network.roundTripMs = 100;
     expect(await finish(start(), 600)).toEqual({ result: "rejected", tookMs: 503 });
+    await advance(1_000);
+    expect(await finish(start(), 600)).toEqual({ result: "rejected", tookMs: 100 });
   });
 });
 
@@ -176,9 +178,13 @@ describe("a limiter that fails open", () => {
   });
 
   it("does not spend the time that a check needs on waiting for its turn", async ({ expect }) => {
-    const { exhaust, start, finish, advance } = setUp(OPEN, 100);
+    const { exhaust, start, finish, advance, network } = setUp(OPEN, 100);
     await exhaust();
     await advance(1_000);
+    network.roundTripMs = NEVER;
+    void start();
+    await advance(1);
+    network.roundTripMs = 100;
     const checks = await finish(Promise.all(Array.from({ length: 5 }, () => start(1, 150))));
     expect(checks.map(({ result }) => result)).toEqual(Array(5).fill("rejected"));
   });

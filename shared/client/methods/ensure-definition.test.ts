@@ -2,6 +2,7 @@ import { beforeEach, describe, it, vi } from "vitest";
 import type { Service } from "../call.ts";
 import { REFRESH_MS, REFRESH_RETRY_MS, TRUSTED_MS } from "../limits.ts";
 import type { Problem } from "../problem.ts";
+import type { Input } from "../request.ts";
 import { ensureDefinition } from "./ensure-definition.ts";
 
 const UNAVAILABLE = {
@@ -63,5 +64,32 @@ describe("a definition that cannot be stored", () => {
     state.putError = CONFLICT;
     state.nowMs += TRUSTED_MS;
     expect([await top(), await top()]).toMatchObject([{ error: CONFLICT }, { error: CONFLICT }]);
+  });
+});
+
+describe("a write that is sent again after its definition was stored", () => {
+  const MISSING = { code: "no_such_board", status: 404, retryable: false, detail: "" } as const;
+
+  it("keeps its idempotency key, and an outcome that was unknown", async ({ expect }) => {
+    const errors: Problem[] = [
+      { ...MISSING, outcome: "unknown", idempotencyKey: "generated" },
+      { ...UNAVAILABLE, outcome: "not_applied" },
+    ];
+    const keys: Input["idempotencyKey"][] = [];
+    const service = { url: `${Math.random()}`, clock: () => 0 } as Service;
+    const resource = {
+      route: "PUT /leaderboard/boards/{board}",
+      path: {},
+      definition: {},
+    } as const;
+    const dispatch = ensureDefinition(service, resource, async (route, { idempotencyKey }) => {
+      if (route === resource.route) return { data: {} };
+      return { error: errors[keys.push(idempotencyKey) - 1] ?? CONFLICT };
+    });
+    const { error } = await dispatch("POST /leaderboard/boards/{board}/scores", {});
+    expect([keys, error]).toEqual([
+      [undefined, "generated"],
+      { ...UNAVAILABLE, outcome: "unknown" },
+    ]);
   });
 });
