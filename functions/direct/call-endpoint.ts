@@ -8,7 +8,6 @@ import { onAbort } from "../../shared/client/abortable.ts";
 import type { ApiRequest } from "../../shared/client/request.ts";
 import type { Answer } from "../../shared/client/response.ts";
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";
-import { SUBREQUESTS } from "../../shared/kernel/errors.ts";
 import { outliving } from "../http/client-disconnect.ts";
 import type { Arrival, ArrivedBody, Endpoint } from "../http/endpoint.ts";
 import { account, type Performed, perform } from "../http/perform.ts";
@@ -75,11 +74,8 @@ export async function outlivingRequest<Result>(work: () => Promise<Result>): Pro
 
 function answerFrom({ reply, headers }: Performed, { method }: ApiRequest): Answer {
   switch (reply.kind) {
-    case "problem": {
-      // A retry would run in this same invocation, whose subrequests are used up.
-      const answer = errorOf(reply.problem);
-      return reply.problem.storeCode === SUBREQUESTS ? { ...answer, isFinal: true } : answer;
-    }
+    case "problem":
+      return errorOf(reply.problem);
     case "json":
       return { data: JSON.parse(JSON.stringify(reply.data)) };
     case "late":

@@ -13,6 +13,7 @@ import type { WorkerEnv } from "../../shared/config/read-binding.ts";
 import { once } from "../../shared/kernel/once.ts";
 import type { Endpoint } from "../http/endpoint.ts";
 import type { Pattern } from "../http/hono/pattern-type.ts";
+import { isSubrequestProblem } from "../http/problems/store-limits.ts";
 import { type Caller, principalOf } from "../http/request/principal.ts";
 import { assertEnv } from "../runtime/assert-env.ts";
 import { callEndpoint, outlivingRequest } from "./call-endpoint.ts";
@@ -80,6 +81,8 @@ export function serviceOf(
       fetch,
       clock,
       random,
+      // A retry would run in this same invocation, whose subrequests are used up.
+      isFinal: isSubrequestProblem,
       perform: (request, deadlineMs, signal) => callEndpoint(scope, request, deadlineMs, signal),
     };
   };

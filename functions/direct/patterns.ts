@@ -30,12 +30,10 @@ import { type PatternsOptions, patternsOf } from "./patterns-of.ts";
  * - The isolate's shard map is older than 5 seconds for a write, or 60 seconds for a read.
  *
  * Calls that start in the same tick share one request to each Redis database. Reads of `kv.items` share a Postgres
- * request in the same way, but each write is sent separately.
+ * request in the same way, but each write is sent separately. A batch never spans two requests to your Worker.
  *
  * With a framework, your Worker's entry and the framework each get a copy of the package. The copies share consumers,
  * Durable Objects, monitoring, the current session and `instanceof KvError`, but not their caches.
- *
- * A batch never spans two requests to your Worker.
  *
  * @throws TypeError if `env` is something else, such as Hono's `c`, or if `tenant` is invalid
  *

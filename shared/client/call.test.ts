@@ -137,13 +137,6 @@ describe("a call", () => {
     expect(later).toMatchObject({ data: { rank: 1 } });
   });
 
-  it("is not retried within an invocation that has no subrequests left", async ({ expect }) => {
-    const error = { code: "redis_unavailable", status: 503, retryable: true, detail: "" };
-    const perform = vi.fn(async () => ({ error, isFinal: true }) as const);
-    expect(await run({ ...answering(done).service, perform }, TOP)).toEqual({ error });
-    expect(perform).toHaveBeenCalledOnce();
-  });
-
   it("ends at its deadline, and tells the service how long it waits", async ({ expect }) => {
     const { service, asked, header } = answering(() => new Promise(() => {}));
     const startedMs = Date.now();

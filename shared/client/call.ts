@@ -38,6 +38,8 @@ export interface Service {
   readonly clock: () => number;
   /** Uniform in [0, 1). */
   readonly random: () => number;
+  /** Whether a `retryable` error would only recur if this caller retried. */
+  readonly isFinal?: (error: Problem) => boolean;
   /** Answers without HTTP, within `serviceMs` beside the wait of the request. */
   readonly perform?: (
     request: ApiRequest,
@@ -61,7 +63,7 @@ export async function call(service: Service, route: Route, input: Input): Promis
     const leftMs = endsAtMs - service.clock();
     const growingMs = request.waitMs + ATTEMPT_MS_FIRST * 2 ** attempt;
     const timeoutMs = mayRepeat ? Math.min(leftMs, growingMs) : leftMs;
-    const { isFinal, ...answer } = await send(service, request, { timeoutMs, signal });
+    const answer = await send(service, request, { timeoutMs, signal });
     const { error } = answer;
     if (!error) return answer;
     mayHaveActed ||= error.outcome === "unknown";
@@ -76,7 +78,7 @@ export async function call(service: Service, route: Route, input: Input): Promis
     const isUnsafe = error.outcome === "applied" || (error.outcome === "unknown" && !mayRepeat);
     const isStale = input.failsOnContention && error.code === "contended" && !mayHaveActed;
     const failure = { ...answer, error: finalProblem(error, request, mayHaveActed) };
-    if (isLast || isFinal || isUseless || isUnsafe || isStale) return failure;
+    if (isLast || service.isFinal?.(error) || isUseless || isUnsafe || isStale) return failure;
     await pause(pauseMs, signal);
     signal?.throwIfAborted();
     // The pause ends late if the event loop was blocked or the machine was asleep.

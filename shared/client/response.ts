@@ -8,8 +8,6 @@ import type { ApiRequest } from "./request.ts";
 import { isRaw, isRead, isStream } from "./routes.ts";
 
 export interface Answer {
-  /** The error is `retryable`, but not within this invocation. Only for `call`, which does not pass it on. */
-  readonly isFinal?: true;
   readonly data?: unknown;
   readonly error?: Problem;
   readonly response?: Response;

@@ -1,7 +1,7 @@
 import { createExecutionContext } from "cloudflare:test";
 import { env } from "cloudflare:workers";
 import { Context } from "hono";
-import { describe, it } from "vitest";
+import { describe, it, onTestFinished, vi } from "vitest";
 import { leaderboard } from "../../leaderboard/index.ts";
 import { createLimiter } from "../../rate-limiting/index.ts";
 import { patterns, patternsOf } from "../index.ts";
@@ -57,4 +57,18 @@ it("`request` reaches only the given patterns, in the given tenant", async ({ ex
   // @ts-expect-error: only a deployed service has it
   const health = await patterns(env).request("GET /health/live");
   expect(health.error?.detail).toContain("need a deployed service.");
+});
+
+it("retries neither a method nor kv.request once the subrequests are used up", async ({
+  expect,
+}) => {
+  const kv = patternsOf(leaderboard)({ ...env });
+  const fetch = vi.spyOn(globalThis, "fetch").mockRejectedValue(new Error("Too many subrequests."));
+  onTestFinished(() => fetch.mockRestore());
+  await expect(kv.leaderboard("no-subrequests").top()).rejects.toThrow("subrequest limit");
+  const path = { board: "no-subrequests" };
+  const { error } = await kv.request("GET /leaderboard/boards/{board}", { path });
+  expect(error?.detail).toContain("subrequest limit");
+  const sent = fetch.mock.calls.filter(([, init]) => String(init?.body).includes(path.board));
+  expect(sent).toHaveLength(2);
 });

@@ -230,7 +230,6 @@ export function dependencyUnavailable(error: UpstreamError): Refusal {
     title: "Dependency unavailable",
     detail: `${error.dependency} is not available (${error.fault}). Try again later.`,
     ...STORE_LIMITS.get(error.storeCode),
-    storeCode: error.storeCode,
     outcome: error.outcome,
   });
 }

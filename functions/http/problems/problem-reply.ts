@@ -42,8 +42,6 @@ export interface Problem {
   readonly retryable?: boolean;
   /** Of a failed write. */
   readonly outcome?: Outcome | undefined;
-  /** That of the `UpstreamError` behind it. It is not sent. */
-  readonly storeCode?: string | null;
   readonly errors?: readonly FieldError[];
   /** What a program needs to know beside the code: further members of the body. */
   readonly members?: Readonly<Record<string, unknown>>;

@@ -83,3 +83,8 @@ export const STORE_LIMITS: ReadonlyMap<string | null, StoreLimit> = new Map([
     },
   ],
 ]);
+
+/** Whether a problem or a `KvError` of this isolate reports the subrequest limit. Its code is that of any unavailable store. */
+export function isSubrequestProblem(problem: object): boolean {
+  return "detail" in problem && problem.detail === STORE_LIMITS.get(SUBREQUESTS)?.detail;
+}

@@ -7,8 +7,8 @@
  *
  * Invariant: a call that has the alarm to itself is the only one running, so the limit is then the handler's own fault.
  */
-import { isSubrequestLimit, SUBREQUESTS } from "../../../shared/kernel/errors.ts";
-import { STORE_LIMITS } from "../../http/problems/store-limits.ts";
+import { isSubrequestLimit } from "../../../shared/kernel/errors.ts";
+import { isSubrequestProblem } from "../../http/problems/store-limits.ts";
 
 /** The object's own requests per alarm, not counting acknowledgements. */
 const OWN_REQUESTS_MAX = 10;
@@ -94,9 +94,9 @@ export class SubrequestBudget {
 export function reportsSubrequestLimit(error: unknown): boolean {
   let cause = error;
   for (let depth = 0; depth < CAUSES_MAX && cause instanceof Error; depth += 1) {
-    // The runtime gives these errors no code, and `patterns(env)` reports the limit only in `detail`.
+    // The runtime gives these errors no code.
     if (isSubrequestLimit(cause) || cause.message.includes("Subrequest depth limit")) return true;
-    if ("detail" in cause && cause.detail === STORE_LIMITS.get(SUBREQUESTS)?.detail) return true;
+    if (isSubrequestProblem(cause)) return true;
     cause = cause.cause;
   }
   return false;
