@@ -32,6 +32,17 @@ const anyCookie = fc.record({
 });
 
 describe("a cookie", () => {
+  it("that has opened once still needs its instance and its secret", ({ expect }) => {
+    const sealed = sealCookie(COOKIE, INSTANCE, K1);
+    const open = (instance: string, secret: string) =>
+      openCookie(sealed, { instance, secrets: [{ kid: K1.kid, secret }] });
+    expect(open(INSTANCE, K1.secret)).toEqual(COOKIE);
+    for (let time = 0; time < 2; time += 1) {
+      expect([open("other", K1.secret), open(INSTANCE, K2.secret)]).toEqual([null, null]);
+    }
+    expect(open(INSTANCE, K1.secret)).toEqual(COOKIE);
+  });
+
   it("opens as what was sealed, whatever it names", ({ expect }) => {
     fc.assert(
       fc.property(anyCookie, (cookie) => {

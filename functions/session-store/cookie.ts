@@ -10,6 +10,7 @@
  */
 import type { SessionSecret } from "../../shared/config/session-secrets.ts";
 import { isSame, mac, secretOf } from "../../shared/config/signatures.ts";
+import { boundedCache } from "../../shared/kernel/bounded-cache.ts";
 import type { SessionName } from "./redis/keys.ts";
 import { TOKEN_CHARACTERS } from "./tokens.ts";
 
@@ -42,16 +43,25 @@ export function sealCookie(
   return text + SEPARATOR + sealOf(text, instance, secret);
 }
 
+/** The secret that signed each recently verified cookie, so that a busy session does not cost an HMAC for every request. */
+const verified = /* @__PURE__ */ boundedCache<string>({
+  entriesMax: 1_000,
+  ttlMs: Number.POSITIVE_INFINITY,
+});
+
 /** Checks a cookie; null when it was not signed with one of the secrets for this instance. */
 export function openCookie(text: string, { instance, secrets }: CookieKeys): SessionCookie | null {
   const [, kid, tenant, userHash, publicId, token, seal] = COOKIE.exec(text) ?? [];
   if (!kid || !tenant || !userHash || !publicId || !token || !seal) return null;
   const secret = secretOf(secrets, kid);
   if (secret === null) return null;
-  const sealed = text.slice(0, text.length - seal.length - SEPARATOR.length);
-  return isSame(sealOf(sealed, instance, secret), seal)
-    ? { tenant, userHash, publicId, token }
-    : null;
+  const key = `${instance}\n${text}`;
+  if (verified.get(key, 0) !== secret) {
+    const sealed = text.slice(0, text.length - seal.length - SEPARATOR.length);
+    if (!isSame(sealOf(sealed, instance, secret), seal)) return null;
+    verified.set(key, secret, 0);
+  }
+  return { tenant, userHash, publicId, token };
 }
 
 function sealOf(text: string, instance: string, secret: string): string {

@@ -2,8 +2,6 @@
  * @module
  * Checks the session cookie of a request before anything else of it is read, without a call to a store.
  */
-import type { SessionSecret } from "../../../shared/config/session-secrets.ts";
-import type { BoundedCacheOptions } from "../../../shared/kernel/bounded-cache.ts";
 import type { Call, CredentialSpec } from "../../http/endpoint.ts";
 import { signingSecretsOf } from "../../runtime/signing-secrets.ts";
 import { cookieContext, cookieIn, openCookie, type SessionCookie } from "../cookie.ts";
@@ -29,31 +27,14 @@ export const SESSION_COOKIE: CredentialSpec = {
 export function presentedCookie(
   call: Pick<Call, "deps" | "method" | "url" | "header">,
 ): SessionCookie | null | "bad_origin" {
-  const { sessionOrigins, allowsLanHttp } = call.deps.config;
+  const { instance, sessionOrigins, allowsLanHttp } = call.deps.config;
   const secrets = signingSecretsOf(call.deps.config);
   const { method, url } = call;
   const header = (name: string) => call.header(name);
   if (!isTrusted({ method, url, header }, sessionOrigins)) return "bad_origin";
   return cookieIn(call.header("Cookie"), cookieContext(url, allowsLanHttp).name, (text) =>
-    opened(call.deps, text, secrets),
+    openCookie(text, { instance, secrets }),
   );
-}
-
-/** Caches checked cookies, so that a busy session costs one HMAC a minute. */
-const OPENED_COOKIES: BoundedCacheOptions = { entriesMax: 1_000, ttlMs: 60_000 };
-
-function opened(
-  { caches, clock, config }: Call["deps"],
-  text: string,
-  secrets: readonly SessionSecret[],
-): SessionCookie | null {
-  const known = caches.named<SessionCookie>("session-store.cookies", OPENED_COOKIES);
-  const nowMs = clock();
-  const remembered = known.get(text, nowMs);
-  if (remembered !== undefined) return remembered;
-  const cookie = openCookie(text, { instance: config.instance, secrets });
-  if (cookie !== null) known.set(text, cookie, nowMs);
-  return cookie;
 }
 
 /** The checked cookie of the request. */
