@@ -4,6 +4,7 @@
  */
 import type { Context } from "hono";
 import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
+import { writableHeaders } from "../../http/hono/writable-headers.ts";
 import { problemReply } from "../../http/problems/problem-reply.ts";
 import { LISTS } from "./rate-limit-headers.ts";
 
@@ -21,10 +22,11 @@ export function toldTo(c: Context): Set<string> {
 
 /** Call it in a `finally`, so that the response of the app's error handler gets the headers too. */
 export function addHeaders(c: Context, headers: Readonly<Record<string, string>>): void {
-  // Hono copies headers to a response that replaces `c.res`, but only if it was read.
-  void c.res;
+  // This also reads `c.res`. Only then does Hono copy its headers to a response that replaces it.
+  const sent = writableHeaders(c);
   for (const [name, value] of Object.entries(headers)) {
-    c.header(name, value, { append: LISTS.has(name) });
+    if (LISTS.has(name)) sent.append(name, value);
+    else sent.set(name, value);
   }
 }
 

@@ -7,6 +7,7 @@ import type { Context } from "hono";
 import { allowsLanHttp, originsIn } from "../../../shared/config/origins.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
+import { writableHeaders } from "../../http/hono/writable-headers.ts";
 import type { SessionAccess } from "../context.ts";
 import {
   type CookieContext,
@@ -94,13 +95,14 @@ const OF_CDN = /^(?:.+-cache|surrogate)-control$/;
 
 /** A cache may keep the reply only if the route says so, and one with the session cookie never for others. */
 export function keepFromCaches(c: Context): void {
-  const { headers } = c.res;
+  const headers = writableHeaders(c);
   const stated = headers.get("Cache-Control");
   const isSecret = sendsCookie(c);
-  if (stated === null || (isSecret && !PRIVATE.test(stated))) c.header("Cache-Control", "no-store");
+  if (stated === null || (isSecret && !PRIVATE.test(stated)))
+    headers.set("Cache-Control", "no-store");
   for (const name of isSecret ? [...headers.keys()] : [])
-    if (OF_CDN.test(name)) c.header(name, undefined);
-  if (!VARIES.test(headers.get("Vary") ?? "")) c.header("Vary", "Cookie", { append: true });
+    if (OF_CDN.test(name)) headers.delete(name);
+  if (!VARIES.test(headers.get("Vary") ?? "")) headers.append("Vary", "Cookie");
 }
 
 /**
