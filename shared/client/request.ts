@@ -56,7 +56,7 @@ const UNUSABLE_SEGMENT = /^\.{0,2}$|[\ud800-\udfff]/u;
 
 /** The name of the first path parameter that is missing, or that no URL can carry. */
 export function unusableParameter(route: Route, path: Values = {}): string | undefined {
-  const names = Array.from(route.matchAll(PARAMETER), ([, name = ""]) => name);
+  const names = route.match(PARAMETER)?.map((braced) => braced.slice(1, -1)) ?? [];
   return names.find((name) => UNUSABLE_SEGMENT.test(`${path[name] ?? ""}`));
 }
 
@@ -70,7 +70,7 @@ export function requestOf(
   const [method = "", template = ""] = route.split(" ");
   if (unusableParameter(route, path) !== undefined) return null;
   const pathname = template.replace(PARAMETER, (_, name) => encodeURIComponent(`${path[name]}`));
-  const search = new URLSearchParams(given(query)).toString().replaceAll("+", "%20");
+  const search = input.query ? searchOf(query) : "";
   const isJson = body !== undefined && !isRaw(route.replace("PUT", "GET"));
   const idempotencyKey = takesKey(route)
     ? (input.idempotencyKey ?? MINUTE_KEY + newId())
@@ -99,7 +99,16 @@ function waitMsOf(fields: unknown): number {
   return Number.isSafeInteger(Math.ceil(waitMs)) ? Math.max(0, waitMs) : 0;
 }
 
-/** JSON leaves out what is undefined. */
+function searchOf(query: Values): string {
+  return new URLSearchParams(given(query)).toString().replaceAll("+", "%20");
+}
+
+/** The values as JSON has them, which leaves out what is undefined. Strings need no round trip. */
 function given(values: Values): Record<string, string> {
-  return JSON.parse(JSON.stringify(values));
+  const texts: Record<string, string> = {};
+  for (const [name, value] of Object.entries(values)) {
+    if (typeof value === "string") texts[name] = value;
+    else if (value !== undefined) return JSON.parse(JSON.stringify(values));
+  }
+  return texts;
 }

@@ -29,15 +29,17 @@ type NoUnknownFields<Given, Known> = {
 };
 
 /** The path parameters that take any string. Keys, members, user ids and cache ids have wider rules of their own. */
-const NAME_PARAMETERS = /\{(board|topic|group|store|policy)\}/g;
+const NAME_PARAMETERS = ["board", "topic", "group", "store", "policy"];
 
 /** Dispatches the calls of methods: it replaces the names in their paths with the stored ones. */
 export function dispatcher(service: Service): Dispatch {
   return async (route, input) => {
     const path = { ...input.path };
-    for (const [, parameter = ""] of route.matchAll(NAME_PARAMETERS)) {
+    for (const parameter of NAME_PARAMETERS) {
       const name = path[parameter];
-      if (needsEscaping(name)) path[parameter] = await storedName(name);
+      if (needsEscaping(name) && route.includes(`{${parameter}}`)) {
+        path[parameter] = await storedName(name);
+      }
     }
     return await call(service, route, { ...input, path });
   };

@@ -47,10 +47,11 @@ export interface CallScope {
   readonly timeoutMaxMs?: number | undefined;
 }
 
-interface Call<Command, Reply> extends CallScope {
+interface Call<Command, Reply> {
   readonly command: Command;
+  readonly scope: CallScope;
   /** Only the first result or error counts. */
-  readonly settle: (result: Reply | UpstreamError) => void;
+  readonly resolve: (reply: Reply) => void;
   readonly reject: (error: unknown) => void;
 }
 
@@ -62,11 +63,7 @@ export function batcher<Command, Reply>(
     for (const batch of split(store, calls)) dispatch(store, batch);
   });
   return (command, scope) =>
-    new Promise((resolve, reject) => {
-      const settle = (result: Reply | UpstreamError) =>
-        result instanceof UpstreamError ? reject(result) : resolve(result);
-      collect({ ...scope, command, settle, reject });
-    });
+    new Promise((resolve, reject) => collect({ command, scope, resolve, reject }));
 }
 
 function split<Command, Reply>(
@@ -100,7 +97,7 @@ function dispatch<Command, Reply>(
   store: BatchedStore<Command, Reply>,
   calls: readonly Call<Command, Reply>[],
 ): void {
-  const [payer, ...others] = new Set(calls.map(({ traffic }) => traffic));
+  const [payer, ...others] = new Set(calls.map(({ scope }) => scope.traffic));
   const sent = payer?.run(store.dependency, () => {
     const ended = exchange(store, calls);
     for (const traffic of others) traffic.join(store.dependency, ended);
@@ -124,12 +121,12 @@ async function exchange<Command, Reply>(
   const calls: Timed<Command, Reply>[] = [];
   for (const call of batch) {
     const timeoutMaxMs = Math.min(
-      call.timeoutMaxMs ?? Number.POSITIVE_INFINITY,
-      call.deadline.remainingMs(),
+      call.scope.timeoutMaxMs ?? Number.POSITIVE_INFINITY,
+      call.scope.deadline.remainingMs(),
     );
-    const timeoutMs = link.timeoutOf({ timeoutMs: call.timeoutMs, timeoutMaxMs });
+    const timeoutMs = link.timeoutOf({ timeoutMs: call.scope.timeoutMs, timeoutMaxMs });
     if (typeof timeoutMs === "number") calls.push({ call, timeoutMs, timeoutMaxMs });
-    else call.settle(timeoutMs);
+    else call.reject(timeoutMs);
   }
   if (calls.length === 0) return;
 
@@ -143,9 +140,9 @@ async function exchange<Command, Reply>(
     timeoutMaxMs: Math.max(...calls.map((one) => one.timeoutMaxMs)),
   };
   const timers: Timer[] = [];
-  for (const [ms, due] of shorterTimeouts(calls, longest)) {
+  for (const [ms, due] of calls.length > 1 ? shorterTimeouts(calls, longest) : []) {
     const timeOut = () => {
-      for (const call of due) call.settle(failureOf(new TimedOut()));
+      for (const call of due) call.reject(failureOf(new TimedOut()));
     };
     timers.push(after(ms, timeOut));
   }
@@ -153,7 +150,10 @@ async function exchange<Command, Reply>(
   try {
     const send = (signal: AbortSignal | null) => store.send(commands, signal);
     const results = await link.request({ ...longest, send, failureOf });
-    for (const [index, result] of results.entries()) calls[index]?.call.settle(result);
+    for (const [index, result] of results.entries()) {
+      if (result instanceof UpstreamError) calls[index]?.call.reject(result);
+      else calls[index]?.call.resolve(result);
+    }
   } catch (error) {
     for (const { call } of calls) call.reject(error);
   } finally {
