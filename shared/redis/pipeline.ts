@@ -10,10 +10,10 @@ import type { Clock } from "../kernel/time.ts";
 import type { RedisArgument } from "./port.ts";
 
 /** Bounds the response, whose size is not known in advance, and the time that the first command waits for the last. */
-export const PIPELINE_COMMANDS_MAX = 64;
+const PIPELINE_COMMANDS_MAX = 64;
 
 /** In characters. JSON needs at most six bytes for one. */
-export const PIPELINE_SIZE_MAX = 1_000_000;
+const PIPELINE_SIZE_MAX = 1_000_000;
 
 /** How long pipelines stay smaller after a response was too large. */
 export const SHRUNK_MS = 60_000;
