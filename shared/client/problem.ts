@@ -41,11 +41,13 @@ export interface Problem<Code extends string = string> {
   readonly highest?: number;
   /** With `not_configured`: the secret or variable that is not set, if that is the cause. */
   readonly missingSetting?: string;
+  /** With status 503: a store has used up a quota of its plan. */
+  readonly overQuota?: boolean;
 }
 
-/** Whether the service or a store failed, rather than the call. A store over its plan's limit counts, but is not `retryable`. */
-export function isUnavailable({ retryable, code }: Problem): boolean {
-  return retryable || code.endsWith("_unavailable");
+/** Whether this is an outage. An exhausted quota is one, although it is not `retryable`. A wrong secret is not. */
+export function isUnavailable({ retryable, overQuota = false }: Problem): boolean {
+  return retryable || overQuota;
 }
 
 /** Errors that the client detects itself. */

@@ -22,6 +22,9 @@ export const ProblemSchema = z
       .enum(["not_applied", "applied", "unknown"])
       .optional()
       .meta({ description: "For a failed write: whether it took effect" }),
+    overQuota: z.boolean().optional().meta({
+      description: "With 503: a store has used up a quota of its plan. It is not misconfigured",
+    }),
     neverApplied: z.boolean().optional().meta({
       description: "On 412: no request with this Idempotency-Key was applied in the last minute",
     }),

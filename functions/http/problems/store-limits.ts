@@ -6,17 +6,20 @@ import { SUBREQUESTS } from "../../../shared/kernel/errors.ts";
 import { MAX_REQUESTS } from "../../../shared/redis/classify-error.ts";
 import type { Problem } from "./problem-reply.ts";
 
-type StoreLimit = Pick<Problem, "detail" | "retryable" | "retryAfterMs">;
-
-export const USED_UP: StoreLimit = {
-  detail:
-    "The Redis database has reached the monthly limit of its plan or budget, and rejects commands until next month. Upgrade the plan in the Upstash console, or raise the budget.",
-  retryable: false,
-  retryAfterMs: 60_000,
-};
+type StoreLimit = Pick<Problem, "detail" | "retryable" | "retryAfterMs" | "members">;
 
 /** Somebody must do something first. */
 const closed = (detail: string): StoreLimit => ({ detail, retryable: false, retryAfterMs: 60_000 });
+
+/** Unlike a wrong secret, this ends by itself, so clients treat it as an outage. */
+const overQuota = (detail: string): StoreLimit => ({
+  ...closed(detail),
+  members: { overQuota: true },
+});
+
+export const USED_UP: StoreLimit = /* @__PURE__ */ overQuota(
+  "The Redis database has reached the monthly limit of its plan or budget, and rejects commands until next month. Upgrade the plan in the Upstash console, or raise the budget.",
+);
 
 const WRONG_DATABASE_URL = closed(
   "Neon rejected the database name, user or password in DATABASE_URL. Copy the connection string from the Neon console, and set the secret again.",
@@ -26,13 +29,13 @@ const WRONG_DATABASE_URL = closed(
 export const STORE_LIMITS: ReadonlyMap<string | null, StoreLimit> = new Map([
   [
     "QUOTA",
-    closed(
+    overQuota(
       "The Neon project has exceeded a monthly quota of its plan, such as compute time or data transfer. Upgrade the plan in the Neon console, or wait until next month.",
     ),
   ],
   [
     "FREE_TIER",
-    closed(
+    overQuota(
       "The Cloudflare account has exceeded the Free plan's daily limit for Durable Objects. Upgrade to the Workers Paid plan, or wait until midnight UTC.",
     ),
   ],

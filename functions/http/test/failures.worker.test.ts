@@ -70,14 +70,18 @@ describe("a failure", () => {
     };
     expect(await told("MAX_REQUESTS")).toMatchObject({
       detail: expect.stringContaining("Upgrade the plan in the Upstash console"),
+      overQuota: true,
       retryable: false,
       retryAfterMs: 60_000,
     });
     expect(await told("QUOTA", "pg-refused")).toMatchObject({
       detail: expect.stringContaining("Upgrade the plan in the Neon console"),
+      overQuota: true,
       retryable: false,
       retryAfterMs: 60_000,
     });
+    expect(await told("FREE_TIER")).toMatchObject({ overQuota: true });
+    expect(await told("WRONGPASS")).not.toHaveProperty("overQuota");
     expect(await told("OOM")).toMatchObject({ detail: expect.stringContaining("is full") });
   });
 

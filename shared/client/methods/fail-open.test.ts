@@ -51,19 +51,18 @@ describe("a limiter that fails open", () => {
     expect((await far(350, ALLOWED)).deadlineMs).toBe(2_050);
   });
 
-  it("also allows a call when the store is over its plan's limit, but not without a store", async ({
+  it("also allows a call when the store is over its plan's limit, but not if it is misconfigured", async ({
     expect,
     onTestFinished,
   }) => {
     const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
     onTestFinished(() => warn.mockRestore());
-    const failure = (code: string) => ({
-      error: { code, status: 503, retryable: false, detail: "" },
+    const failure = (overQuota: boolean) => ({
+      error: { code: "redis_unavailable", status: 503, retryable: false, detail: "", overQuota },
     });
     const call = setUp();
-    expect((await call(1, failure("redis_unavailable"))).result).toEqual(UNCOUNTED);
-    expect((await call(1, failure("durable_object_unavailable"))).result).toEqual(UNCOUNTED);
-    expect((await call(1, failure("not_configured"))).result).toEqual(failure("not_configured"));
+    expect((await call(1, failure(true))).result).toEqual(UNCOUNTED);
+    expect((await call(1, failure(false))).result).toEqual(failure(false));
   });
 
   it("allows every call during an outage, and warns once in ten seconds", async ({

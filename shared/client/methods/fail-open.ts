@@ -52,7 +52,7 @@ export function failOpen(
     if (Object(result.data).allowed) observe(service, service.clock() - startedAtMs);
     const hasFailed = result.error !== undefined && isUnavailable(result.error);
     if (hasFailed || hasFailedOpen(result)) {
-      const reason = result.error?.detail ?? "The store did not respond in time.";
+      const reason = result.error?.detail ?? "The store failed or did not respond in time.";
       warn(
         service,
         `${route} failed and may not be counted. The policy's onError is "open", so the call continues. ${reason}`,
