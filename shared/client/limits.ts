@@ -56,6 +56,8 @@ export const EXTENSIONS_A_TIME = 3;
 // The cache
 
 export const CACHED_MS = 60_000;
+/** The longest TTL that the service allows: 366 days. */
+export const CACHED_MS_MAX = 31_622_400_000;
 /** One request takes no more. */
 export const FORGOTTEN_MAX = 1_000;
 /** What an isolate keeps in memory for reads with `maxStaleMs`. */

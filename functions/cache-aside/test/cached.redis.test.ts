@@ -9,6 +9,8 @@ import { type PatternsOptions, patternsOf } from "../../direct/patterns-of.ts";
 import { cacheAside } from "../index.ts";
 import { keysOf } from "../redis/keys.ts";
 
+const TTL_MS_MAX = 366 * 86_400_000;
+
 const { redis, direct } = useTestStores("redis");
 const patterns = patternsOf(cacheAside);
 
@@ -81,6 +83,44 @@ describe("kv.cached", () => {
     expect(await cold().cached(id, exhausting)).toBe("first");
     expect(await cold().cached(id, () => "second")).toBe("second");
   });
+
+  it("throws if Redis rejects the token", async ({ expect }) => {
+    const kv = cold({ UPSTASH_REDIS_REST_TOKEN: "wrong" });
+    await expect(kv.cached(id, () => 1)).rejects.toMatchObject({
+      name: "Refused",
+      code: "redis_unavailable",
+      detail: expect.stringContaining("rejected the token"),
+    });
+  });
+
+  it.for([TTL_MS_MAX, `${TTL_MS_MAX}`])("caches for %j ms", async (ttlMs, { expect }) => {
+    await cold().cached(id, () => "first", { ttlMs: ttlMs as number });
+    expect(await cold().cached(id, () => "second")).toBe("first");
+  });
+
+  it.for([TTL_MS_MAX + 1, Number.POSITIVE_INFINITY, Number.NaN, "1 h", null])(
+    "rejects the TTL %s as the service does, before any work",
+    async (given, { expect }) => {
+      const ttlMs = given as number;
+      const { error } = await cold().request("PUT /cache-aside/loaded/{id}", {
+        path: { id },
+        query: { grant: "g.1767225600000000", ttlMs },
+        body: {},
+      });
+      const { code, status, errors } = { ...error };
+      const load = vi.fn();
+      const requests = await tripsOf(redis, () =>
+        expect(cold().cached(id, load, { ttlMs })).rejects.toMatchObject({
+          name: "Refused",
+          message: "bad_query: ttlMs must be an integer between 0 and 31622400000.",
+          code,
+          status,
+          errors,
+        }),
+      );
+      expect([requests, load.mock.calls]).toEqual([0, []]);
+    },
+  );
 });
 
 describe("maxStaleMs", () => {

@@ -1,4 +1,4 @@
-import { describe, expectTypeOf, it } from "vitest";
+import { beforeEach, describe, expectTypeOf, it, vi } from "vitest";
 import type { TypedCall } from "../call-types.ts";
 import type { JsonOf } from "../json-of.ts";
 import { type Problem, Refused } from "../problem.ts";
@@ -33,6 +33,11 @@ const refusal = (code: string) => ({ error: { code, retryable: false } });
 const date = new Date("2026-03-29T01:30:00Z");
 
 describe("`cached`", () => {
+  beforeEach(() => {
+    const warn = vi.spyOn(console, "warn").mockReturnValue(undefined);
+    return () => warn.mockRestore();
+  });
+
   it("gives whoever loads what all others get: what JSON makes of it", async ({ expect }) => {
     const { request, sent } = answering(GRANTED, STORED);
     const order = await cached(request, "a", async () => ({
@@ -50,6 +55,21 @@ describe("`cached`", () => {
       expect(await cached(request, "a", async () => date)).toBe("2026-03-29T01:30:00.000Z");
       expect(sent).toEqual(["GET"]);
     }
+  });
+
+  it("warns once in ten seconds if a read or a write fails", async ({ expect, onTestFinished }) => {
+    const now = vi.spyOn(performance, "now");
+    onTestFinished(() => now.mockRestore());
+    const down = (detail: string) => ({ error: { retryable: true, detail } });
+    now.mockReturnValue(-20_000);
+    await cached(answering(down("No read.")).request, "a", () => 1);
+    await cached(answering(down("No read.")).request, "a", () => 1);
+    now.mockReturnValue(-10_000);
+    await cached(answering(GRANTED, down("No write.")).request, "a", () => 1);
+    expect(vi.mocked(console.warn).mock.calls).toEqual([
+      [expect.stringMatching(/^kv.cached could not use the cache.* No read/)],
+      [expect.stringContaining("No write. (1 more")],
+    ]);
   });
 
   it("keeps no copy of a value whose TTL an older service does not report", async ({ expect }) => {
@@ -99,7 +119,7 @@ describe("`cached`", () => {
 
   it("says when the service refuses how long to keep it", async ({ expect }) => {
     const { request } = answering(GRANTED, refusal("bad_query"), refusal("bad_query"));
-    const reading = cached(request, "a", async () => 1, { ttlMs: 1e15 });
+    const reading = cached(request, "a", async () => 1, { ttlMs: 1e9 });
     await expect(reading).rejects.toBeInstanceOf(Refused);
   });
 });

@@ -6,17 +6,20 @@
  * the load began.
  */
 
+import { throttledWarning } from "../../kernel/warn-throttled.ts";
 import type { CallOptions, TypedCall } from "../call-types.ts";
 import type { JsonOf } from "../json-of.ts";
-import { CACHED_MS, FORGOTTEN_MAX } from "../limits.ts";
+import { CACHED_MS, CACHED_MS_MAX, FORGOTTEN_MAX } from "../limits.ts";
 import { clock } from "../platform.ts";
 import { isUnavailable, type Problem, Refused } from "../problem.ts";
 import { awaitValueOrGrant, holdLease, LOAD_MS_MAX } from "./lease.ts";
 import { evicting, type LocalScope, readLocally } from "./local-copies.ts";
 import { storedCacheId } from "./stored-id.ts";
 
+const warn = /* @__PURE__ */ throttledWarning(clock);
+
 export interface CachedOptions extends CallOptions {
-  /** How long the value is cached, counted from the start of its load. Default: a minute. */
+  /** How long the value is cached, counted from the start of its load. At most 366 days. Default: a minute. */
   readonly ttlMs?: number | undefined;
   /**
    * Lets the call return a copy from this isolate's memory, without any request, if the copy was read less than this long ago. A
@@ -40,7 +43,7 @@ export interface CachedOptions extends CallOptions {
 /**
  * Returns the cached value. On a miss, calls `load` and caches its result.
  *
- * @throws Refused if the service rejects the id, the API key or `ttlMs`, if `maxStaleMs` is invalid, and whatever `load` throws
+ * @throws Refused if an option is invalid, if the id, the API key or the Redis token is rejected, and whatever `load` throws
  */
 export async function cached<Value>(
   request: TypedCall,
@@ -50,13 +53,15 @@ export async function cached<Value>(
   scope?: LocalScope,
 ): Promise<JsonOf<Value>> {
   if (!Number.isFinite(maxStaleMs) || maxStaleMs < 0) throw badMaxStale(maxStaleMs);
+  // Checked as text, like the query that it becomes: it may come from an environment variable.
+  if (!/^\d+$/.test(String(ttlMs)) || ttlMs > CACHED_MS_MAX) throw badTtl();
   const id = await storedCacheId(givenId);
   options.signal?.throwIfAborted();
   const local = scope && maxStaleMs > 0 ? readLocally(scope, id, maxStaleMs) : undefined;
   if (local?.json !== undefined) return JSON.parse(local.json).value;
   const withTtl = local && "true";
   const { data, error } = await awaitValueOrGrant(request, id, { ...options, withTtl });
-  throwRefusal(error);
+  report(error);
   const isCached = data && data.grant === undefined && data.cursor === undefined;
   if (isCached && data.ttlMs) local?.keep(JSON.stringify({ value: data.value }), data.ttlMs);
   if (isCached) return data.value as JsonOf<Value>;
@@ -94,7 +99,8 @@ export async function cached<Value>(
   }
   const stored = await store(loaded, ttlMs);
   // For example, the value is too large. Then others are told not to wait for it.
-  if (stored.error?.retryable === false) throwRefusal((await store({ grant: null }, ttlMs)).error);
+  if (stored.error?.retryable === false) report((await store({ grant: null }, ttlMs)).error);
+  else report(stored.error);
   // A value that was invalidated during its load is known to be outdated.
   return stored.data?.stored === false ? loaded.value : keeping(loaded);
 }
@@ -103,6 +109,13 @@ function badMaxStale(given: unknown): Refused {
   const shown = typeof given === "string" ? `"${given}"` : String(given);
   const detail = `maxStaleMs must be a finite number of milliseconds, 0 or more, not ${shown}.`;
   return new Refused({ code: "bad_query", status: 400, retryable: false, detail });
+}
+
+/** The error that the service would return after the load. */
+function badTtl(): Refused {
+  const [at, message] = ["query.ttlMs", `must be an integer between 0 and ${CACHED_MS_MAX}`];
+  const [detail, errors] = [`${at} ${message}.`, [{ at, message }]];
+  return new Refused({ code: "bad_query", status: 400, retryable: false, detail, errors });
 }
 
 interface Loaded<Value> {
@@ -133,7 +146,9 @@ async function invalidate(request: TypedCall, ids: readonly string[]): Promise<v
   }
 }
 
-/** An older version of the service does not have the operation. That is as if there were no service. */
-function throwRefusal(error: Problem | undefined): void {
-  if (error && !isUnavailable(error) && error.code !== "no_such_endpoint") throw new Refused(error);
+/** Logs an outage, and throws any other failure. An older service without the operation counts as an outage. */
+function report(error: Problem | undefined): void {
+  if (!error) return;
+  if (!isUnavailable(error) && error.code !== "no_such_endpoint") throw new Refused(error);
+  warn(`kv.cached could not use the cache, so it runs its loader. ${error.detail}`);
 }
