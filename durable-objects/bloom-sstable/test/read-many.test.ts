@@ -1,6 +1,7 @@
 import { describe, it } from "vitest";
 import { nodeSql } from "../../../local/testing/node-sql.ts";
 import { Corrupt } from "../corruption.ts";
+import { r2Tables } from "../storage/r2-tables.ts";
 import { sqliteTables } from "../storage/sqlite-tables.ts";
 import { damage } from "./filled-store.ts";
 import { TestStore } from "./store.ts";
@@ -71,5 +72,32 @@ describe("several keys", () => {
     const store = first.restarted();
     expect(await read(store, ["b"])).toEqual(["1"]);
     await expect(read(store, ["a", "b"])).rejects.toThrow(Corrupt);
+  });
+});
+
+describe("while R2 fails", () => {
+  it("only calls that need an uncached block fail, and no key counts as missing", async ({
+    expect,
+  }) => {
+    const sql = nodeSql();
+    const tables = sqliteTables(sql);
+    const outage = new Error("get: We encountered an internal error. (10001)");
+    const failing = r2Tables(Object({ get: () => Promise.reject(outage) }), "");
+    let source = tables;
+    const storage: typeof tables = { ...tables, read: (...part) => source.read(...part) };
+    const first = new TestStore({ sql, storage });
+    const long = "x".repeat(100_000);
+    for (const key of ["cached", "uncached"]) await first.put(key, long);
+    await first.lsm.flush();
+    const store = first.restarted();
+    await store.get("cached");
+    source = failing;
+    expect((await store.put("written", "1")).kind).toBe("written");
+    expect(await read(store, ["cached", "written"])).toEqual([long, "1"]);
+    await expect(store.get("uncached")).rejects.toBe(outage);
+    await expect(read(store, ["cached", "uncached"])).rejects.toBe(outage);
+    await expect(store.list("", null, 10)).rejects.toBe(outage);
+    source = tables;
+    expect(await store.get("uncached")).toBe(long);
   });
 });

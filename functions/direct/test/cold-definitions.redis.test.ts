@@ -187,6 +187,15 @@ describe("a topic in a cold isolate", () => {
     expect(await cold().topic(topic).stats()).toMatchObject({ length: 2 });
   });
 
+  it("rejects every call with an invalid definition", async ({ expect }) => {
+    const topic = cold().topic(await existing({}), { maxLength: -1, revision: 3 });
+    const calls = [() => topic.stats(), () => topic.cancel("k"), () => topic.send(1)];
+    // The first call stores the definition at the same time, and later ones do not.
+    for (const call of [...calls, ...calls]) {
+      await expect(call(), `${call}`).rejects.toMatchObject({ code: "bad_body" });
+    }
+  });
+
   it.for(["send", "group"])("is recreated with its definition by a %s", async (by, { expect }) => {
     const path = { topic: crypto.randomUUID() };
     const topic = cold().topic(path.topic, { partitions: 2 });

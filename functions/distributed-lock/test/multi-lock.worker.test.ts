@@ -138,3 +138,20 @@ describe("a lock with several holders", () => {
     },
   );
 });
+
+describe("the durations of a lease", () => {
+  it.for([
+    ["ttlMs", 300_000],
+    ["maxHoldMs", 86_400_000],
+  ] as const)("%s is from 100 to %i", async ([field, max], { expect }) => {
+    const { call } = newSpace();
+    const results = [];
+    for (const ms of [99, 100, max, max + 1]) {
+      const options = { owner: "ann", ttlMs: 5_000, [field]: ms };
+      const { status, body } = await call("POST", `/locks/l${ms}/acquire`, options);
+      results.push(status === 400 ? body.errors : "accepted");
+    }
+    const rejected = [{ at: `body.${field}` }];
+    expect(results).toMatchObject([rejected, "accepted", "accepted", rejected]);
+  });
+});

@@ -39,6 +39,21 @@ describe.for(FORMS)("%s, waiting for a lock", (form) => {
   });
 });
 
+it("a space takes 10,000 waiters, and then only calls that do not wait", async ({ expect }) => {
+  const { world, take, granted } = newSpace(memorySql, "without Redis");
+  const story = async () => {
+    await granted(take("ann"));
+    const ended: string[] = [];
+    for (let at = 0; at < 10_001; at += 1) {
+      void take(`w${at}`, { waitMs: 15_000 }).then(({ kind }) => ended.push(kind));
+    }
+    await world.sleep(1_000);
+    expect(ended).toEqual(["too_many_waiters"]);
+    await granted(take("bob", { lock: "b" }));
+  };
+  await world.run(story());
+});
+
 describe.for(FORMS)("%s, a lock whose lease is over", (form) => {
   it("stays closed for a while after the lease has expired, but not after a release", async ({
     expect,

@@ -6,8 +6,9 @@
 import { Hono } from "hono";
 import { describe, it } from "vitest";
 import { virtualTime } from "../../../shared/kernel/test/virtual-time.ts";
-import { check } from "../check.ts";
+import { check, checkNamed } from "../check.ts";
 import { rateLimit } from "../middleware.ts";
+import { putPolicy } from "../policies.ts";
 import { ALGORITHMS, type Policy, type PolicyDefinition } from "../policy.ts";
 import { resetUsage } from "../usage.ts";
 import { createFixture, definitionOf, MONTH_MS, type Way } from "./fixture.ts";
@@ -107,6 +108,48 @@ describe("a flood of checks for an exhausted key", () => {
     await finish(resetUsage(fixture.another().request(), [policy], "ann"), 1_000);
     expect((await flood(30, 0)).allowed).toBe(10);
   });
+
+  it("does not share a slow rejection with a check that arrives a second after a reset", async ({
+    expect,
+  }) => {
+    const { exhaust, start, finish, advance, network, fixture, policy } = setUp(
+      { windowMs: MONTH_MS },
+      800,
+    );
+    await exhaust();
+    await advance(1_000);
+    network.roundTripMs = 2_200;
+    const slow = start();
+    await advance(1_101);
+    network.roundTripMs = 10;
+    await finish(resetUsage(fixture.another().request(), [policy], "ann"), 1_010);
+    const results = await finish(Promise.all([slow, start()]));
+    expect(results.map(({ result }) => result)).toEqual(["rejected", "allowed"]);
+  });
+
+  it.for([
+    ["in flight", 60],
+    ["cached", 110],
+  ] as const)(
+    "follows a raised limit once the cached policy expires, although a rejection is %s",
+    async ([, laterMs], { expect }) => {
+      const { finish, advance, fixture, policy } = setUp({ windowMs: MONTH_MS }, 100);
+      const isAllowed = async (cost = 1) => {
+        const decision = await checkNamed(fixture.request(), [{ policy: "api", key: "ann", cost }]);
+        return decision.kind === "judged" && decision.allowed;
+      };
+      await finish(putPolicy(fixture.request(), "api", policy), 100);
+      await finish(isAllowed(10), 100);
+      await finish(isAllowed(), 100);
+      const raised = { ...policy, limit: 50, burst: 50 };
+      await finish(putPolicy(fixture.another().request(), "api", raised), 100);
+      // The old policy stays cached for 50 ms more.
+      await advance(4_550);
+      const before = isAllowed();
+      await advance(laterMs);
+      expect(await finish(Promise.all([before, isAllowed()]), 1_000)).toEqual([false, true]);
+    },
+  );
 
   it("does not share a rejection from before this isolate's own reset", async ({ expect }) => {
     const { exhaust, start, finish, advance, network, fixture, policy } = setUp(

@@ -50,6 +50,13 @@ describe("`update`", () => {
     await expect(updateValue(service, key, increment)).rejects.toBe(unknown);
   });
 
+  it("gives up after 50 attempts", async ({ expect }) => {
+    const conflict = { status: 412, outcome: "not_applied" };
+    const { stored, key } = distantCounter(...Array(60).fill(conflict));
+    await expect(updateValue(service, key, increment)).rejects.toBe(conflict);
+    expect(stored.writes).toBe(50);
+  });
+
   it("does not deadlock when `change` updates the same key", async ({ expect }) => {
     const { key } = distantCounter();
     const nested = async (count: unknown) => {

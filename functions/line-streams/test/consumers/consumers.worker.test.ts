@@ -1,4 +1,4 @@
-import { evictDurableObject, runDurableObjectAlarm } from "cloudflare:test";
+import { evictDurableObject, runDurableObjectAlarm, runInDurableObject } from "cloudflare:test";
 import { env } from "cloudflare:workers";
 import { afterEach, beforeEach, describe, inject, it, vi } from "vitest";
 import { topicKeys } from "../../../../shared/protocols/line-streams/keys.ts";
@@ -200,6 +200,27 @@ describe("a consumer in the Worker", () => {
     await until(() => logged.join().includes("look_failed"));
     await redis("DEL", group);
     await until(() => seen.some(({ payload }) => payload === 2));
+  });
+
+  it("backs off for at most five minutes", async ({ expect }) => {
+    const { name, topic, seen, alarm, object, endAnnouncement } = consumed();
+    await topic.send(1);
+    await until(() => seen.length === 1);
+    await endAnnouncement();
+    await until(async () => (await alarm()) === null);
+    const { group } = topicKeys({ instance: env.INSTANCE, tenant: "test" }, name).group("g");
+    await redis("SET", group, "no hash, so each poll fails");
+    const startedAtMs = Date.now();
+    await runInDurableObject(object(), (_, { storage }) => {
+      storage.kv.put("consumed", { ...storage.kv.get<object>("consumed"), failures: 20 });
+      return storage.setAlarm(Date.now());
+    });
+    // During a run, the alarm is only seconds away.
+    await until(async () => Number(await alarm()) > Date.now() + 60_000);
+    const backedOffAtMs = Number(await alarm()) - 300_000;
+    expect(backedOffAtMs).toBeGreaterThanOrEqual(startedAtMs);
+    expect(backedOffAtMs).toBeLessThanOrEqual(Date.now());
+    await runInDurableObject(object(), (_, { storage }) => storage.deleteAlarm());
   });
 
   it("gets the first message after its topic was deleted, also from `latest`", async () => {

@@ -1,6 +1,7 @@
 import { describe, it } from "vitest";
 import { UpstreamError, type UpstreamFault } from "../../../kernel/errors.ts";
 import { Simulation } from "../../../testing/simulation/simulation.ts";
+import { newBallot } from "../ballot.ts";
 import type { Reply } from "../query-voters.ts";
 import { readMany } from "../read-many.ts";
 import { roundFailureOf } from "../round-failure.ts";
@@ -55,5 +56,32 @@ describe("a call whose last round the deadline cuts short", () => {
   it("says that nodes were away, if the round before has found that", async ({ expect }) => {
     expect(await reasons(500)).toEqual(["too_few_nodes", "too_few_nodes"]);
     expect(await reasons(0)).toEqual(["deadline", "deadline"]);
+  });
+});
+
+describe("a write that is preempted in every round", () => {
+  it("fails as `contended`, and is not applied", async ({ expect }) => {
+    const world = new Simulation(1, setImmediate);
+    const cluster = new Cluster(world);
+    const { voters, ...rest } = cluster.quorum(cluster.process("p"), 2_000);
+    const outbid = voters.map((one) => ({
+      ...one,
+      prepare(...[name, asked]: Parameters<Voter["prepare"]>) {
+        const promised = newBallot(world.clock, world.random, asked.ballot);
+        cluster.nodes.get(one.id)?.registers.set(name, { promised, accepted: "", record: null });
+        return one.prepare(name, asked);
+      },
+    }));
+    const content = { valueBase64: "1", contentType: "" };
+    const op = { id: "1", body: "", nonce: "" };
+    const writing = write({ ...rest, voters: outbid }, "k", {
+      content,
+      op,
+      condition: { kind: "none" },
+    });
+    await expect(world.run(writing)).rejects.toMatchObject({
+      reason: "contended",
+      outcome: "not_applied",
+    });
   });
 });
