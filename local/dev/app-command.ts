@@ -47,6 +47,11 @@ export function optionOf(args: readonly string[], ...names: readonly string[]): 
   return /=(.*)/s.exec(args[index] ?? "")?.[1] ?? args[index + 1];
 }
 
+/** The environment of the Wrangler configuration that these arguments select. */
+export function environmentOf(args: readonly string[]): string | undefined {
+  return (optionOf(args, "--env", "-e") ?? process.env["CLOUDFLARE_ENV"]) || undefined;
+}
+
 /** Wrangler's "Ready on", the "Local:" of Vite, Next.js and Astro, and the usual wording of other servers. */
 const ANNOUNCEMENTS = [
   /\b(?:Ready on|Local:?)\s+(https?:\/\/[^\s/]+)/,

@@ -10,6 +10,7 @@ import { openEnvironment } from "./app-environment.ts";
 import { appInstance } from "./app-instance.ts";
 import type { Store } from "./app-needs.ts";
 import { variablesFile } from "./app-variables.ts";
+import { readProject } from "./project.ts";
 
 const OWN_KEYS = JSON.stringify([
   { id: "local", sha256: "a".repeat(64), tenant: "main", scopes: ["read"] },
@@ -18,14 +19,18 @@ const OWN_KEYS = JSON.stringify([
 function projectWith(files: Readonly<Record<string, string>> = {}) {
   const dir = mkdtempSync(join(tmpdir(), "dev-"));
   onTestFinished(() => rmSync(dir, { recursive: true }));
-  for (const [path, text] of Object.entries({ "data/.gitignore": "*", ...files })) {
+  for (const [path, text] of Object.entries({
+    "data/.gitignore": "*",
+    "wrangler.toml": "",
+    ...files,
+  })) {
     mkdirSync(dirname(join(dir, path)), { recursive: true });
     writeFileSync(join(dir, path), text);
   }
   const dataDir = join(dir, "data");
   const open = async (stores: readonly Store[] = [], args: readonly string[] = []) =>
     openEnvironment({
-      project: { dir, config: files["wrangler.toml"] ?? "" },
+      project: readProject(join(dir, "wrangler.toml"), args),
       file: variablesFile(dir, args),
       dataDir,
       stores,
@@ -72,11 +77,34 @@ describe("the variables of dev", () => {
   });
 });
 
+describe("a Redis that only the vars of the configuration name", () => {
+  it("is replaced by a local one, because its token is missing here", async ({ expect }) => {
+    const { open } = projectWith({
+      "wrangler.toml": '[vars]\nUPSTASH_REDIS_REST_URL = "https://redis.example"',
+    });
+    const { variables, close } = await open();
+    await close();
+    expect(variables["UPSTASH_REDIS_REST_URL"]).toMatch("http://127.0.0.1:");
+  });
+});
+
 describe("local data", () => {
+  const counter = `.wrangler/state/v3/do/app-LimitCounter/${"0".repeat(64)}.sqlite`;
+
+  it("stays visible when the user adds a Redis of their own", async ({ expect }) => {
+    const { open } = projectWith({
+      [counter]: "",
+      ".dev.vars": "UPSTASH_REDIS_REST_URL=https://redis.example",
+      "wrangler.toml": '[env.production.vars]\nRATE_LIMIT_STORE = "durable-objects"',
+    });
+    const { variables, close } = await open(["redis"]);
+    await close();
+    expect(variables["RATE_LIMIT_STORE"]).toBe("durable-objects");
+  });
+
   it("stays visible when Redis is added, and that of an earlier version is found", async ({
     expect,
   }) => {
-    const counter = `.wrangler/state/v3/do/app-LimitCounter/${"0".repeat(64)}.sqlite`;
     const { open, dir, dataDir } = projectWith({ [counter]: "" });
     const { variables, close } = await open(["redis"]);
     const { UPSTASH_REDIS_REST_URL: url = "", UPSTASH_REDIS_REST_TOKEN: token = "" } = variables;

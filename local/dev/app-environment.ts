@@ -18,6 +18,8 @@ import {
 } from "./app-variables.ts";
 import { type Project, setsVariable } from "./project.ts";
 
+const REDIS_URL = "UPSTASH_REDIS_REST_URL";
+
 export interface EnvironmentOptions extends StoresOptions {
   readonly project: Project;
   readonly file: VariablesFile;
@@ -43,12 +45,13 @@ export async function openEnvironment(options: EnvironmentOptions): Promise<AppE
   const running = readStack(dataDir);
   const source =
     running === null ? await ownStores({ ...options, stores }) : sharedStores(running, options);
+  const hasRedis = stores.includes("redis") || REDIS_URL in file.own;
   const variables = {
     ...appVariables(
       { ...(instance === null ? {} : { INSTANCE: instance }), ...source.variables },
       { project, own: file.own, stores },
     ),
-    ...(stores.includes("redis") && !isLegacy ? limiterSetting(options) : {}),
+    ...(hasRedis && !isLegacy ? limiterSetting(options) : {}),
   };
   const { isWritten, notes } = addDevVars(file.path, variables);
   const close = async () => {
@@ -74,6 +77,8 @@ function localStores(options: EnvironmentOptions, isLegacy: boolean): Store[] {
   const needed = new Set(options.stores);
   const hasRedisData = (id: string) => existsSync(join(dataDir, "redis", id));
   if (needed.has("redis-nodes")) needed.add("redis");
+  // Locks and limits would use that Redis, whose token only the deployment has.
+  if (setsVariable(project, REDIS_URL)) needed.add("redis");
   // `start` always provided Redis, so the rate limiter stored its policies there.
   if (isLegacy && hasRedisData("main") && !setsVariable(project, "RATE_LIMIT_STORE"))
     needed.add("redis");

@@ -8,7 +8,7 @@ import { basename, join, resolve } from "node:path";
 import { parseEnv } from "node:util";
 import { CONTINUED_LISTS, partNames } from "../../shared/config/split-variables.ts";
 import { userVariables } from "../supervisor/worker/dev-vars.ts";
-import { optionOf } from "./app-command.ts";
+import { environmentOf } from "./app-command.ts";
 import type { Store } from "./app-needs.ts";
 import { type Project, setsVariable } from "./project.ts";
 
@@ -30,7 +30,7 @@ export function variablesFile(projectDir: string, args: readonly string[]): Vari
   });
   const named = inProject(envFilesIn(args));
   if (named[0] !== undefined) return using(named[0], named);
-  const environment = optionOf(args, "--env", "-e") ?? process.env["CLOUDFLARE_ENV"];
+  const environment = environmentOf(args);
   const suffixes = environment ? [`.${environment}`, ""] : [""];
   const devVars = inProject(suffixes.map((end) => `.dev.vars${end}`)).find((path) =>
     existsSync(path),
@@ -115,8 +115,10 @@ function keysNotIn(own: Variables, apiKeys: string): string | null {
 }
 
 /** With `secrets.required` in its configuration, Wrangler drops every variable that the configuration does not name. */
-export function undeclaredSecrets({ config }: Project, variables: Variables): string[] {
-  if (!/\[(?:[\w.-]+\.)?secrets\]|\bsecrets"?\s*[=:]\s*\{|\bsecrets\.required\b/.test(config))
+export function undeclaredSecrets({ section }: Project, variables: Variables): string[] {
+  if (!/\[(?:[\w.-]+\.)?secrets\]|\bsecrets"?\s*[=:]\s*\{|\bsecrets\.required\b/.test(section))
     return [];
-  return Object.keys(variables).filter((name) => !new RegExp(String.raw`\b${name}\b`).test(config));
+  return Object.keys(variables).filter(
+    (name) => !new RegExp(String.raw`\b${name}\b`).test(section),
+  );
 }

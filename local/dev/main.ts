@@ -149,11 +149,11 @@ async function dev(): Promise<number> {
 
 function projectOf(): Project {
   const path = optionOf(passedOn, "--config", "-c") ?? "";
-  if (/\.(?:toml|jsonc?)$/.test(path) && existsSync(path)) return readProject(path);
-  const project = findProject();
+  if (/\.(?:toml|jsonc?)$/.test(path) && existsSync(path)) return readProject(path, passedOn);
+  const project = findProject(passedOn);
   if (project !== null) return project;
   // Another command may configure its Worker in a different way.
-  if (passedOn.length > 0) return { dir: process.cwd(), config: "" };
+  if (passedOn.length > 0) return { dir: process.cwd(), config: "", section: "" };
   throw new Error(
     `There is no Wrangler configuration in ${process.cwd()}. Run this in your Worker's folder, or create a Worker with the init command. To run the ready-made service, use ${commandText("start")}.`,
   );

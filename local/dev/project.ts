@@ -2,25 +2,38 @@
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { OF_PACKAGE, ROOT } from "../command/install-location.ts";
-import { active, CONFIGS } from "../package/init/manual-steps.ts";
+import { CONFIGS } from "../package/init/manual-steps.ts";
+import { environmentOf } from "./app-command.ts";
+import { environmentSection, withoutComments } from "./config-text.ts";
 
 export interface Project {
   /** The folder of the Wrangler configuration. Wrangler reads `.dev.vars` and stores its state there. */
   readonly dir: string;
-  /** The text of that configuration, without comment lines. */
+  /** The text of that configuration, without comments. */
   readonly config: string;
+  /** Its part for the selected environment. An environment inherits neither `vars` nor `secrets`. */
+  readonly section: string;
 }
 
-/** Searches upwards, as far as the nearest `package.json`. Null if there is no Worker, or if it is this package's own service. */
-export function findProject(from: string = process.cwd()): Project | null {
+/**
+ * Searches upwards, as far as the nearest `package.json`. Null if there is no Worker, or if it is this package's own service.
+ *
+ * @param args the arguments for Wrangler, which may select an environment
+ */
+export function findProject(
+  args: readonly string[] = [],
+  from: string = process.cwd(),
+): Project | null {
   const path = CONFIGS.map((name) => join(from, name)).find((one) => existsSync(one));
-  if (path !== undefined) return from === ROOT ? null : readProject(path);
+  if (path !== undefined) return from === ROOT ? null : readProject(path, args);
   const isTop = dirname(from) === from || existsSync(join(from, "package.json"));
-  return isTop ? null : findProject(dirname(from));
+  return isTop ? null : findProject(args, dirname(from));
 }
 
-export function readProject(configPath: string): Project {
-  return { dir: dirname(resolve(configPath)), config: active(readFileSync(configPath, "utf8")) };
+export function readProject(configPath: string, args: readonly string[]): Project {
+  const config = withoutComments(readFileSync(configPath, "utf8"));
+  const section = environmentSection(config, environmentOf(args));
+  return { dir: dirname(resolve(configPath)), config, section };
 }
 
 /** The data folder of `dev`. `data` is the value of `--data`. */
@@ -28,9 +41,9 @@ export function appDataDir(data: string | null): string {
   return resolve(data ?? join(findProject()?.dir ?? ".", OF_PACKAGE));
 }
 
-/** Whether the configuration gives this variable a value, in any environment. */
-export function setsVariable({ config }: Project, name: string): boolean {
-  return new RegExp(String.raw`\b${name}["']?\s*[=:]`).test(config);
+/** Whether the configuration gives this variable a value, in the selected environment. */
+export function setsVariable({ section }: Project, name: string): boolean {
+  return new RegExp(String.raw`\b${name}["']?\s*[=:]`).test(section);
 }
 
 /** The port in the `dev` section, be it TOML or JSON. */
