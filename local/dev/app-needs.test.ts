@@ -54,4 +54,16 @@ describe("the path of the tooling mount", () => {
   ])("is found in %s", (line, { expect }) => {
     expect(mountPaths([`${from("tooling")}\n${line}`])).toEqual(["/admin/kv", "/_kv"]);
   });
+
+  it("includes the paths of the apps around it", ({ expect }) => {
+    const admin = `${from("tooling")}\nadmin.route("/kv", tooling({ patterns }));`;
+    const main = 'new Hono().basePath("/api").route("/shop", shop).route("/admin", admin)';
+    expect(mountPaths([main, admin])).toEqual([
+      "/api/admin/kv",
+      "/api/kv",
+      "/admin/kv",
+      "/kv",
+      "/_kv",
+    ]);
+  });
 });

@@ -84,13 +84,27 @@ function importsOf(source: string): { readonly entry: string; readonly names: st
     .filter(({ names }) => /[\w*]/.test(names));
 }
 
-const MOUNT =
-  /\.route\(\s*["'](\/[^"']+)["'],\s*tooling\(|\b(?:tooling|withTooling)\([\s\S]*?\bpath:\s*["'](\/[^"']+)["']/;
+const PATH = String.raw`["'](\/[^"']+)["']`;
+const MOUNT = new RegExp(
+  String.raw`\.route\(\s*${PATH},\s*tooling\(|\b(?:tooling|withTooling)\([\s\S]*?\bpath:\s*${PATH}`,
+);
+/** The name of the Hono app that has the mount. */
+const OWNER = /\b(\w+)\s*\.route\([^,]+,\s*tooling\(/;
 
-/** Where the mount may be, most likely first. */
+/** Where the mount may be, most likely first. A `basePath` may belong to another app, so each path is also tried without it. */
 export function mountPaths(sources: readonly string[]): string[] {
+  const pathsOf = (call: string) =>
+    sources.flatMap((text) => [...text.matchAll(new RegExp(call, "g"))].map(([, path]) => path));
   const named = sources
     .filter((text) => text.includes("edge-kv-patterns/tooling"))
-    .flatMap((text) => MOUNT.exec(text)?.slice(1).find(Boolean) ?? []);
+    .flatMap((text) => {
+      const path = MOUNT.exec(text)?.slice(1).find(Boolean);
+      if (path === undefined) return [];
+      const owner = OWNER.exec(text)?.[1];
+      const parents = owner ? pathsOf(String.raw`\.route\(\s*${PATH},\s*${owner}\s*\)`) : [];
+      return [...pathsOf(String.raw`\.basePath\(\s*${PATH}`), ""].flatMap((base) =>
+        [...parents, ""].map((parent) => `${base}${parent}${path}`.replace(/\/+/g, "/")),
+      );
+    });
   return [...new Set([...named, TOOLING_PATH])];
 }

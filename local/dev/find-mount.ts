@@ -6,7 +6,9 @@ import type { RunningApp } from "./app-file.ts";
 
 /** Some servers announce their URL before they listen, or compile on the first request. */
 const RETRY_FOR_MS = 15_000;
-const RETRY_EVERY_MS = 250;
+/** The pause doubles, because an app that fails every request also logs every one. */
+const FIRST_PAUSE_MS = 250;
+const PAUSE_MAX_MS = 2000;
 
 export interface MountSearch {
   readonly origin: string;
@@ -25,7 +27,7 @@ export interface FoundMount {
 
 export async function findMount({ origin, paths, key, stopped }: MountSearch): Promise<FoundMount> {
   const giveUpAtMs = performance.now() + RETRY_FOR_MS;
-  for (;;) {
+  for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(pauseMs * 2, PAUSE_MAX_MS)) {
     const errors: TargetError[] = [];
     for (const path of paths) {
       try {
@@ -45,6 +47,6 @@ export async function findMount({ origin, paths, key, stopped }: MountSearch): P
       );
       return { app: { url: origin + (paths[0] ?? TOOLING_PATH), key }, problem: problem ?? null };
     }
-    await sleep(RETRY_EVERY_MS);
+    await sleep(pauseMs);
   }
 }
