@@ -38,6 +38,8 @@ export class TargetError extends Error {
 }
 
 const TIMEOUT_MS = 15_000;
+/** What sign-in checks and rate limits respond with. */
+const REJECTED = [401, 403, 429];
 
 /**
  * Follows no redirects, so the key goes only to the origin of `url`.
@@ -151,6 +153,12 @@ function noMount(url: string, responses: readonly Reply[]): TargetError {
     return new TargetError(
       "unreachable",
       `${url} responded with status ${first?.status}. Check that the Worker is running, and read its logs.`,
+    );
+  }
+  if (responses.every(({ status }) => REJECTED.includes(status))) {
+    return new TargetError(
+      "no_mount",
+      `${url} responded with status ${first?.status} before the request reached a tooling mount. Register the mount before any middleware that checks sign-in or limits requests, and exempt its path in any firewall or proxy. If the Worker has no mount yet, add one from edge-kv-patterns/tooling.`,
     );
   }
   return new TargetError(

@@ -27,7 +27,8 @@ export async function inspectDeployment(address: Address): Promise<Deployment> {
     if (!(error instanceof TargetError) || error.reason === "bad_url") throw error;
     const found = await inspectService({ ...address, url: error.url ?? address.url });
     if (error.reason !== "no_mount") return found;
-    const advice = "not found. A Worker of your own needs one, from edge-kv-patterns/tooling";
+    const advice =
+      "not found. A Worker of your own needs one, from edge-kv-patterns/tooling, before its middleware";
     return { ...found, facts: { ...found.facts, "tooling mount": advice } };
   }
 }

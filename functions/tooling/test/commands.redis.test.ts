@@ -80,6 +80,9 @@ describe("a Worker with the tooling mount", () => {
     }
     await expect(findTarget({ url, key: "wrong" })).rejects.toThrow("rejected the API key");
     await expect(findTarget({ url: `${url}/api`, key })).rejects.toThrow("has no tooling mount");
+    await expect(findTarget({ url: `${url}/private`, key })).rejects.toThrow(
+      /responded with status 401.*before any middleware/,
+    );
     await expect(findTarget({ url: "localhost:8800", key })).rejects.toThrow("must be a URL");
   });
 

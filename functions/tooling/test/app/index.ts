@@ -31,6 +31,7 @@ const limit = rateLimit({
 
 export default new Hono<{ Bindings: object }>()
   .route("/_kv", tooling({ patterns: [rateLimiting, sessionStore, lineStreams, bloomSstable] }))
+  .use("/private/*", session())
   .get("/hello", limit, (c) => c.text("hello"))
   .get("/me", session(), (c) => c.text("me"))
   .get("/banner", async (c) => c.json(await patterns(c.env).store("settings").get("banner")))
