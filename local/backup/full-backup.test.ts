@@ -2,6 +2,7 @@
  * @module
  * The commands of docs/backups.md on a local stack, and the drill: the main Redis is emptied under traffic.
  */
+
 import { execFile } from "node:child_process";
 import { hash } from "node:crypto";
 import { once } from "node:events";
@@ -21,6 +22,8 @@ import { parseEnv, promisify } from "node:util";
 import { afterAll, beforeAll, describe, it, onTestFinished, vi } from "vitest";
 import { type Client, createClient } from "../../shared/client/index.ts";
 import { readableTwice } from "../../shared/kernel/json/lossless-response.ts";
+import { findService } from "../command/find-service.ts";
+import { clearApp } from "../dev/app-file.ts";
 import { devVarsOf } from "../supervisor/worker/worker-bindings.ts";
 import { freeBases, type StartedStack, startStack } from "../testing/started-stack.ts";
 import { startWorkerProcesses } from "../testing/worker-processes.ts";
@@ -309,6 +312,24 @@ describe("a backup", () => {
       });
     },
   );
+
+  it("does not use the stack where dev has run a Worker from another folder", ({ expect }) => {
+    const data = mkdtempSync(join(folder, "app-"));
+    cpSync(join(folder, "data", "stack.json"), join(data, "stack.json"));
+    const find = () => findService({ target: null, key: null, data });
+    expect(find().url).toBe(running.stack.url);
+    clearApp(data);
+    expect(find).toThrow("its own Worker");
+  });
+
+  it("says how to pass a missing API key", async ({ expect }) => {
+    const line = [join(import.meta.dirname, "export.ts"), "--all", "--target", running.stack.url];
+    const args = [...line, "--data", join(folder, "no-stack")];
+    await expect(promisify(execFile)(process.execPath, args, { env: {} })).rejects.toMatchObject({
+      code: 2,
+      stderr: "The API key is missing. Pass it with --key, or set KV_KEY.\n",
+    });
+  });
 
   it("of a misspelled tenant is an error", async ({ expect }) => {
     const backup = backupIn("typo", { tenants: ["mian"], patterns: ["rate-limiting"] });

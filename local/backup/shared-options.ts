@@ -211,6 +211,10 @@ async function targetOf(
   const { target, data } = options;
   const key = options.key ?? (target === null ? null : (process.env[KEY_VARIABLE] ?? null));
   const service = findService({ target, key, data });
+  if (service.key === "" && URL.canParse(service.url))
+    throw new CopyArgumentError(
+      `The API key is missing. Pass it with --key, or set ${KEY_VARIABLE}.`,
+    );
   // Rejects a malformed URL or key as a usage error.
   clientOf(service);
   const unchecked = { ...service, mount: null };

@@ -4,7 +4,7 @@
  * the service is another instance and the command would appear to succeed. It imports no package.
  */
 import { resolve } from "node:path";
-import { readApp } from "../dev/app-file.ts";
+import { hasApp, readApp } from "../dev/app-file.ts";
 import { appDataDir, findProject } from "../dev/project.ts";
 import { readStack, type StackFile } from "../stack-file.ts";
 import { commandText, DATA_DIR } from "./install-location.ts";
@@ -49,7 +49,8 @@ export function findService({ target, key, data }: ServiceOptions): FoundService
     };
   }
   if (app !== null) return { url: app.url, key: key ?? app.key, stack: null };
-  if (findProject() !== null) {
+  // The Worker may be in a subfolder, or be configured by a file with another name.
+  if (findProject() !== null || hasApp(appDataDir(data))) {
     const service =
       stack === null
         ? ""

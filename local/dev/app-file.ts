@@ -1,9 +1,9 @@
 /**
  * @module
- * `<data>/app.json`: the app that `dev` is running, for the commands that work on its data. It exists, with mode 0600, from the
- * moment the app's URL is known until `dev` stops.
+ * `<data>/app.json`: the app that `dev` is running, for the commands that work on its data. It has mode 0600, and
+ * describes the app from the moment its URL is known until `dev` stops. After that it only shows that the folder belongs to an app.
  */
-import { readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import {
   identify,
@@ -17,25 +17,36 @@ export interface RunningApp {
   readonly key: string;
 }
 
+type Content = (RunningApp & ProcessIdentity) | { readonly pid: null };
+
 const pathIn = (dataDir: string) => join(dataDir, "app.json");
 
 /** Null if `dev` is not running on this folder, even if a killed one has left the file behind. */
 export function readApp(dataDir: string): RunningApp | null {
   try {
-    const app = JSON.parse(readFileSync(pathIn(dataDir), "utf8")) as RunningApp & ProcessIdentity;
-    return isRunning(app) ? { url: app.url, key: app.key } : null;
+    const app = JSON.parse(readFileSync(pathIn(dataDir), "utf8")) as Content;
+    return app.pid !== null && isRunning(app) ? { url: app.url, key: app.key } : null;
   } catch {
     return null;
   }
 }
 
-export function writeApp(dataDir: string, app: RunningApp): void {
-  const draft = `${pathIn(dataDir)}.${process.pid}`;
-  const content = JSON.stringify({ ...app, ...identify(process.pid) }, null, 2);
-  writeFileSync(draft, `${content}\n`, { mode: 0o600 });
-  renameSync(draft, pathIn(dataDir));
+/** Whether `dev` has ever run an app on this folder. */
+export function hasApp(dataDir: string): boolean {
+  return existsSync(pathIn(dataDir));
 }
 
-export function removeApp(dataDir: string): void {
-  rmSync(pathIn(dataDir), { force: true });
+export function writeApp(dataDir: string, app: RunningApp): void {
+  write(dataDir, { ...app, ...identify(process.pid) });
+}
+
+export function clearApp(dataDir: string): void {
+  // The user may have deleted the folder to start empty.
+  if (existsSync(dataDir)) write(dataDir, { pid: null });
+}
+
+function write(dataDir: string, content: object): void {
+  const draft = `${pathIn(dataDir)}.${process.pid}`;
+  writeFileSync(draft, `${JSON.stringify(content, null, 2)}\n`, { mode: 0o600 });
+  renameSync(draft, pathIn(dataDir));
 }

@@ -17,7 +17,7 @@ import { whenLauncherGone } from "../supervisor/processes/exit-with-parent.ts";
 import { tryLockFolder } from "../supervisor/processes/folder-lock.ts";
 import { type AppCommand, appCommand, optionOf, urlWatcher } from "./app-command.ts";
 import { type AppEnvironment, openEnvironment } from "./app-environment.ts";
-import { readApp, removeApp, writeApp } from "./app-file.ts";
+import { clearApp, readApp, writeApp } from "./app-file.ts";
 import { mountPaths, neededStores, STORES } from "./app-needs.ts";
 import { appSummary } from "./app-summary.ts";
 import { devVarsIn, variablesFile } from "./app-variables.ts";
@@ -139,7 +139,7 @@ async function dev(): Promise<number> {
       const paths = options.mount === null ? mountPaths(sources) : [options.mount];
       return await runApp(command, { environment, paths, variablesPath: file.path });
     } finally {
-      removeApp(dataDir);
+      clearApp(dataDir);
       await environment.close();
     }
   } finally {
