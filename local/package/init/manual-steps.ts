@@ -135,7 +135,7 @@ function wayToSources(main: ProjectFile): string {
 }
 
 /** Without the lines that are comments. */
-export function active(text: string): string {
+function active(text: string): string {
   return text.replace(/^\s*(?:#|\/\/).*$/gm, "");
 }
 
