@@ -139,12 +139,15 @@ async function textOf(response: Response): Promise<string> {
 /** The bodies of all pages. Some lists scan the database, which other tests fill too. */
 async function pagesOf(route: string, headers: Record<string, string>): Promise<string[]> {
   const pages: string[] = [];
-  for (let query = route.endsWith("/subscribe") ? "?consumer=x" : ""; ; ) {
-    const text = await textOf(await send(`${route}${query}`, headers, bodyOf(route)));
+  let query = route.endsWith("/subscribe") ? "?consumer=x" : "";
+  let body = bodyOf(route);
+  for (;;) {
+    const text = await textOf(await send(`${route}${query}`, headers, body));
     pages.push(text);
     const cursor = /"cursor":"([^"]+)"/.exec(text)?.[1];
-    if (cursor === undefined || !/^GET .*\/(?:limited|loaded|users)$/.test(route)) return pages;
-    query = `?cursor=${encodeURIComponent(cursor)}`;
+    if (cursor === undefined || !/\/(?:limited|loaded|users)$/.test(route)) return pages;
+    if (body === undefined) query = `?cursor=${encodeURIComponent(cursor)}`;
+    else body = { ...body, cursor };
   }
 }
 
