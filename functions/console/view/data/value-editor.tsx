@@ -76,7 +76,7 @@ export function ValueEditor({ name, value, lives, put, remove, children }: Shown
         {kind !== "bytes" && (
           <Command
             label="Edit"
-            says={`${name} keeps its type${ttlMs === undefined ? "" : " and its expiry"}.`}
+            says={`Replaces the value of ${name}, and keeps its content type${ttlMs === undefined ? "" : " and expiry"}.`}
             fields={{ text: { label: "Value", value: text, kind: "lines", isOptional: true } }}
             button="Save"
             run={(texts) =>
