@@ -90,11 +90,30 @@ const idsOf = (answers: readonly ExampleAnswer[]) =>
 const VOLATILE =
   /\.(?:events|get-shards|limiter-policies|list-loaded|locate|partitions|replicas|ring)$/;
 
+/** These lists scan the database, which other tests fill too. So their pages vary, and only the whole list is stable. */
+const SCANNED = /\/(?:boards|limited|topics|users)$/;
+
+function withWholeScans(fetch: Fetch): Fetch {
+  return async (url, init) => {
+    const page = new URL(url);
+    if (!SCANNED.test(page.pathname)) return await fetch(url, init);
+    const items = new Set<string>();
+    for (;;) {
+      const response = await fetch(page.href, init);
+      if (!response.ok) return response;
+      const { cursor, ...list } = JSON.parse(await response.text());
+      for (const item of Object.values(list).flat()) items.add(JSON.stringify(item));
+      if (!cursor) return Response.json([...items].sort());
+      page.searchParams.set("cursor", cursor);
+    }
+  };
+}
+
 /** What a tenant reads, by operation. */
 async function readingsOf(fetch: Fetch, key: string): Promise<ReadonlyMap<string, string>> {
   const only = (operation: Operation, method: string) =>
     method === "get" && scopeOf(operation) === "read" && !VOLATILE.test(operation.operationId);
-  const answers = await tryExamples({ fetch, key, only });
+  const answers = await tryExamples({ fetch: withWholeScans(fetch), key, only });
   return new Map(
     answers.map(({ operation, status, text }) => [operation.operationId, `${status} ${text}`]),
   );
