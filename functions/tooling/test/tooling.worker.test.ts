@@ -296,7 +296,7 @@ describe("the tooling mount", () => {
       (await pagesOf("GET /cache-aside/loaded", bearer(key))).flatMap(
         (page) => JSON.parse(page).ids,
       );
-    expect(await listedTo("reader")).toEqual(["price:é*"]);
+    expect(await listedTo("reader")).toContain("price:é*");
     expect(await listedTo("neighbor")).not.toContain("price:é*");
     expect(await read("owner", "/price:é*?peek=true")).toEqual({ value: 42 });
     expect(await read("owner", "/missing?peek=true")).toEqual({ grant: null });

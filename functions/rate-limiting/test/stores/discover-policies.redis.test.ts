@@ -9,20 +9,31 @@ import { TestObjects } from "./both-stores.ts";
 const { redis } = useTestStores("redis");
 const patterns = patternsOf(rateLimiting);
 
-const LISTED = { name: "listed", algorithm: "fixed-window", limit: 3, windowMs: MONTH_MS } as const;
+const LISTED = {
+  name: "found-listed",
+  algorithm: "fixed-window",
+  limit: 3,
+  windowMs: MONTH_MS,
+} as const;
 /** It has the same name, so its counters are named by its numbers. */
 const SECOND = { ...LISTED, limit: 4 } as const;
-const FREE = { name: "api", algorithm: "gcra", limit: 2, windowMs: MONTH_MS, burst: 1 } as const;
+const FREE = {
+  name: "found-api",
+  algorithm: "gcra",
+  limit: 2,
+  windowMs: MONTH_MS,
+  burst: 1,
+} as const;
 const PAID = { ...FREE, limit: 50, burst: 50 } as const;
 const QUOTA = {
-  name: "plan",
+  name: "found-plan",
   algorithm: "quota",
   limit: 7,
   period: "month",
   timeZone: "UTC",
 } as const;
 const SLIDING = {
-  name: "search",
+  name: "found-search",
   algorithm: "sliding-window",
   limit: 9,
   windowMs: MONTH_MS,
@@ -48,7 +59,8 @@ describe.for(["redis", "durable-objects"])("the policies in an app's code, on %s
       const { data } = await patterns(env, { tenant }).request(
         "GET /rate-limiting/limiter/policies",
       );
-      return new Set(data?.policies);
+      // The list also has the middleware that other test files have created in this process.
+      return new Set(data?.policies.filter(({ policy }) => policy.name.startsWith("found-")));
     };
     expect(await listedTo("main")).toEqual(
       new Set([
