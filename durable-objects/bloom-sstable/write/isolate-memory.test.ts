@@ -1,6 +1,6 @@
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import { describe, it } from "vitest";
+import { describe, it, vi } from "vitest";
 import { nodeSql } from "../../../local/testing/node-sql.ts";
 import { ByteCache } from "../storage/byte-cache.ts";
 import { TestStore } from "../test/store.ts";
@@ -33,6 +33,21 @@ describe("a ledger that is nearly full", () => {
     await turn();
     collect();
     expect((await store.put("a", "1")).kind).toBe("written");
+  });
+
+  it("counts only active stores where there is no WeakRef", ({ expect, onTestFinished }) => {
+    vi.stubGlobal("WeakRef", undefined);
+    vi.useFakeTimers({ toFake: ["Date"] });
+    onTestFinished(() => void vi.useRealTimers().unstubAllGlobals());
+    const ledger = new IsolateMemory();
+    const [idle, busy] = [ledger.open(noFlush), ledger.open(noFlush)];
+    idle.add(LEDGER_BYTES_MAX);
+    expect(busy.pressure()).toBe(1);
+    vi.setSystemTime(Date.now() + 60_000);
+    busy.add(100);
+    expect(ledger.bytes).toBe(100);
+    idle.add(1);
+    expect(ledger.bytes).toBe(LEDGER_BYTES_MAX + 101);
   });
 
   it("frees the expired writes that idle stores remember", async ({ expect }) => {

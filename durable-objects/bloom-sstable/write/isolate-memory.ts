@@ -3,7 +3,8 @@
  * Counts the memory of all stores in an isolate together. The platform may run several objects in one isolate,
  * and stops all of them when the isolate needs more than 128 MB.
  *
- * An object that the platform has evicted no longer counts once its memory was garbage-collected.
+ * An object that the platform has evicted no longer counts once its memory was garbage-collected. Workers with a
+ * compatibility date before 2025-05-05 have no `WeakRef`. There, a store stops counting while it is idle.
  */
 export const LEDGER_BYTES_MAX: number = 48 * 1_024 * 1_024;
 
@@ -14,9 +15,13 @@ const SLOW = 0.8;
 const UNSORTED = 0.25;
 /** How long to wait for a flush before another store is flushed. */
 const FLUSH_MS = 1_000;
+/** The platform may evict an object that has been idle for this long. */
+const IDLE_MS = 10_000;
 
 export class IsolateMemory {
   readonly #accounts = new Set<WeakRef<Account>>();
+  /** Replaces `#accounts` where there is no `WeakRef`: when each account last changed. */
+  readonly #changedAtMs = typeof WeakRef === "undefined" ? new Map<Account, number>() : null;
   /** Includes accounts that were garbage-collected since the last call of `#open`. */
   #bytes = 0;
   #flushes = 0;
@@ -25,7 +30,9 @@ export class IsolateMemory {
   /** @param flush writes the memtable of this store into a table; called when any store of the isolate needs memory */
   open(flush: () => Promise<unknown>): Account {
     const account = new Account(this, flush);
-    this.#accounts.add(new WeakRef(account));
+    if (this.#changedAtMs === null) this.#accounts.add(new WeakRef(account));
+    // Lets go of evicted stores, even if memory never becomes scarce.
+    else this.#open();
     return account;
   }
 
@@ -36,8 +43,10 @@ export class IsolateMemory {
   }
 
   /** Only accounts call this. */
-  add(bytes: number): void {
-    this.#bytes += bytes;
+  add(account: Account, bytes: number): void {
+    const wasIdle = this.#changedAtMs?.has(account) === false;
+    this.#bytes += wasIdle ? account.bytes : bytes;
+    this.#changedAtMs?.set(account, Date.now());
   }
 
   /** Frees memory in all stores. Idle stores would never free any by themselves. */
@@ -68,6 +77,10 @@ export class IsolateMemory {
     for (const reference of this.#accounts) {
       const account = reference.deref();
       if (account === undefined) this.#accounts.delete(reference);
+      else open.push(account);
+    }
+    for (const [account, changedAtMs] of this.#changedAtMs ?? []) {
+      if (Date.now() - changedAtMs > IDLE_MS) this.#changedAtMs?.delete(account);
       else open.push(account);
     }
     this.#bytes = open.reduce((sum, { bytes }) => sum + bytes, 0);
@@ -108,7 +121,7 @@ export class Account {
   /** `bytes` is negative when memory is freed. */
   add(bytes: number): void {
     this.#bytes += bytes;
-    this.#ledger.add(bytes);
+    this.#ledger.add(this, bytes);
   }
 
   /** Like `add`, for memtables: a flush frees this memory. */
