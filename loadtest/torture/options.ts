@@ -18,7 +18,7 @@ import { KNOWN_PATTERNS, subjectOf } from "./testable-patterns.ts";
 const COMMAND = {
   usage: commandText("torture"),
   summary:
-    "Tests whether a pattern's guarantees hold while its Redis nodes fail. Clients call the pattern while nodes are killed, paused, disconnected and wiped, and every response is checked.",
+    "Tests whether a pattern's guarantees hold while its Redis nodes fail. Clients call the pattern while nodes are killed, paused, disconnected, hung, moved and wiped, and every response is checked.",
   options: {
     pattern: { kind: "text", value: "ID", help: `required: ${KNOWN_PATTERNS.join(", ")}` },
     minutes: { kind: "number", value: "N", help: "duration of the run", default: 5 },

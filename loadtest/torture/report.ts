@@ -69,6 +69,7 @@ function failuresOf({ settings, tally, faults }: TortureRun): readonly string[] 
     ["keys with contradictory responses", tally.violations.length],
     ["keys that lost an acknowledged write", tally.lost.length],
     ["responses that violate the contract", tally.breachCount],
+    ["requests to a hanging node that never ended", faults.requestsLeftOpen],
     ["keys that could not be checked", tally.keysUndecided],
   ];
   const failures = counted.flatMap(([what, count]) => (count === 0 ? [] : [`${what}: ${count}`]));

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, it } from "vitest";
 import { prepareDataDir } from "../../local/testing/prepared-data.ts";
 import { callControl } from "../../local/testing/stack-calls.ts";
 import { freeBases, type StartedStack, startStack } from "../../local/testing/started-stack.ts";
-import { FAULT_KINDS, type FaultKind } from "./faults/schedule.ts";
+import { FAULT_KINDS, type FaultKind, losesData } from "./faults/schedule.ts";
 import { reportOf } from "./report.ts";
 import { runTorture, type TortureSettings } from "./run-torture.ts";
 import { subjectOf } from "./testable-patterns.ts";
@@ -48,7 +48,9 @@ const run = async (settings: Partial<TortureSettings> & { readonly pattern: stri
 
 describe.concurrent("a run against a real stack", () => {
   it("passes a correct register whose node fails without losing data", async ({ expect }) => {
-    const kinds = FAULT_KINDS.filter((kind) => kind !== "empty" && kind !== "worker");
+    const kinds = FAULT_KINDS.filter(
+      (kind) => !losesData(kind) && kind !== "worker" && kind !== "hang",
+    );
     const report = await run({ pattern: "one-node", kinds, durationMs: 12_000 });
     expect(report.failures).toEqual([]);
     expect(new Set(report.faults.map(({ kind }) => kind)).size).toBeGreaterThan(5);
@@ -123,14 +125,17 @@ describe("a run", () => {
     expect(report.faults.length).toBeGreaterThan(0);
   });
 
-  it("finds lost acknowledged writes", async ({ expect }) => {
-    const { violations, lost } = await run({
-      pattern: "one-node",
-      kinds: ["empty"],
-      durationMs: 3_000,
-    });
-    expect(violations.length + lost.length).toBeGreaterThan(0);
-  });
+  it.for(["empty", "move"] as const)(
+    "finds the writes that the fault %s loses",
+    async (kind, { expect }) => {
+      const { violations, lost } = await run({
+        pattern: "one-node",
+        kinds: [kind],
+        durationMs: 3_000,
+      });
+      expect(violations.length + lost.length).toBeGreaterThan(0);
+    },
+  );
 
   it("ends its fault when it is stopped, and does not count as a pass", async ({ expect }) => {
     const command = spawn(process.execPath, [

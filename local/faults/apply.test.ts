@@ -72,6 +72,19 @@ describe("replyWithFaults", () => {
     expect(seen.applied).toBe(0);
   });
 
+  it("leaves a request hanging until its client ends it", async ({ expect }) => {
+    const { url, seen, faults } = await countingServer({ target: "main", kind: "hang", count: 1 });
+    const client = new AbortController();
+    const hanging = fetch(url, { signal: client.signal });
+    await until(() => faults.hanging("main") === 1);
+    expect(await (await fetch(url)).json()).toEqual({ result: 1 });
+    expect(faults.hanging("main")).toBe(1);
+    client.abort();
+    await expect(hanging).rejects.toThrow("aborted");
+    await until(() => faults.hanging("main") === 0);
+    expect(seen.applied).toBe(1);
+  });
+
   it("applies a request whose response it drops", async ({ expect }) => {
     const { url, seen } = await countingServer({ target: "main", kind: "drop-response" });
     await expect(fetch(url)).rejects.toThrow();

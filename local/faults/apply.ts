@@ -96,6 +96,11 @@ async function carryOut(plan: FaultPlan, exchange: FaultyExchange): Promise<void
     destroy(request);
     return;
   }
+  if (plan.fate.kind === "hang") {
+    if (response.destroyed) return;
+    await exchange.faults?.hang(exchange.target, new Promise((end) => response.once("close", end)));
+    return;
+  }
   if (plan.fate.kind === "error") {
     send(response, storeError(plan.fate.status, plan.fate.message));
     return;

@@ -5,8 +5,8 @@
  * Invariants:
  *
  * 1. Decisions are synchronous and seeded: the same faults and the same requests in the same order give the same plans.
- * 2. Several faults on one target combine in this order: `refuse`, every `delay`, `drop-request`, `error`, then those
- *    that act after the request was applied. Once a fault has ended the request, the later ones are not asked: their
+ * 2. Several faults on one target combine in this order: `refuse`, every `delay`, `drop-request`, `hang`, `error`,
+ *    then those that act after the request was applied. Once a fault has ended the request, the later ones are not asked: their
  *    `skip`, `count` and random numbers stay as they were.
  * 3. A fault with a `count` leaves the list with its last hit.
  * 4. `lag` never hits a request: the relay that carries the replication stream reads `lagMs`.
@@ -38,6 +38,7 @@ export interface FaultPlan {
   readonly fate:
     | { readonly kind: "apply" }
     | { readonly kind: "drop" }
+    | { readonly kind: "hang" }
     | { readonly kind: "error"; readonly status: number; readonly message: string };
   /** When set, it is applied once more so long after the first time. */
   readonly duplicateAfterMs: number | null;
@@ -55,6 +56,7 @@ interface Held {
 
 export class FaultEngine {
   readonly #targets: readonly FaultTarget[] | null;
+  readonly #hanging = new Map<string, number>();
   #held: readonly Held[] = [];
   #lastId = 0;
 
@@ -126,6 +128,7 @@ export class FaultEngine {
     if (this.#hit("drop-request", target, asked).length > 0) {
       return { ...before, fate: { kind: "drop" } };
     }
+    if (this.#hit("hang", target, asked).length > 0) return { ...before, fate: { kind: "hang" } };
     const error = this.#hit("error", target, asked)[0];
     if (error !== undefined) {
       const { status = 500, message = "ERR injected fault" } = error;
@@ -142,6 +145,18 @@ export class FaultEngine {
       delayResponseMs: sumMs(late),
       reply: dropped ? "drop" : garbled ? "garbage" : "send",
     };
+  }
+
+  /** Counts a request to `target` as hanging until `ended` resolves. */
+  async hang(target: string, ended: Promise<unknown>): Promise<void> {
+    this.#hanging.set(target, this.hanging(target) + 1);
+    await ended;
+    this.#hanging.set(target, this.hanging(target) - 1);
+  }
+
+  /** The number of requests to `target` that a `hang` has hit and that their clients have not ended yet. */
+  hanging(target: string): number {
+    return this.#hanging.get(target) ?? 0;
   }
 
   /** How far this replica must stay behind its primary; 0 if it must not lag. */

@@ -11,6 +11,7 @@
  * - `refuse`: the TCP connection is destroyed before anything is read.
  * - `drop-request`: the connection is destroyed after the request was read, before it is applied.
  * - `drop-response`: the request is applied, then the connection is destroyed without a reply.
+ * - `hang`: the request is read, but never applied or answered. Only its client can end it, even after the fault is removed.
  * - `delay`: the request is held for `delayMs` before it is applied.
  * - `delay-response`: the request is applied, its reply is held for `delayMs`.
  * - `duplicate`: the request is applied a second time after `delayMs`; the client sees the first reply.
@@ -22,6 +23,7 @@ export const FAULT_KINDS = [
   "refuse",
   "drop-request",
   "drop-response",
+  "hang",
   "delay",
   "delay-response",
   "duplicate",

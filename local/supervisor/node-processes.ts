@@ -10,6 +10,7 @@ import type { ProcessPlan } from "./processes/managed-process.ts";
 import type { Launch } from "./processes/running-process.ts";
 import type { GatewayConfig } from "./redis-gateway.ts";
 import { allRedis } from "./topology.ts";
+import { databaseAfter, type NodeMove } from "./worker/node-move.ts";
 import { type Surroundings, workerBindings } from "./worker/worker-bindings.ts";
 import type { WorkerHostConfig } from "./worker/worker-host.ts";
 
@@ -74,6 +75,11 @@ export function workerPlan(
 ): ProcessPlan {
   const { around, instance = "local" } = settings;
   const persistDir = join(settings.dataDir, "worker");
+  let move: NodeMove | null = null;
+  const bindings = (isolate: number) =>
+    workerBindings(around, instance, isolate === 1 ? null : `isolate-${isolate}`, (node) =>
+      databaseAfter(move, node, isolate),
+    );
   return {
     id: "worker",
     kind: "worker",
@@ -82,11 +88,11 @@ export function workerPlan(
         bundleDir,
         persistDir,
         port: around.bases.port,
-        bindings: workerBindings(around, instance),
+        bindings: bindings(1),
         ...(consoleDir === undefined ? {} : { consoleDir }),
         isolates: around.isolates.map((isolate, index) => ({
           ...isolate,
-          bindings: workerBindings(around, instance, `isolate-${index + 2}`),
+          bindings: bindings(index + 2),
         })),
       };
       const { MINIFLARE_WORKERD_V8_FLAGS = SHORT_PAUSES } = process.env;
@@ -97,6 +103,9 @@ export function workerPlan(
       });
     },
     wipe: () => rm(persistDir, { recursive: true, force: true }),
+    moveNode: (next) => {
+      move = next;
+    },
   };
 }
 

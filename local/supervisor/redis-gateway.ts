@@ -31,7 +31,10 @@ attachToSupervisor({
   faults,
   counters: () =>
     Object.fromEntries(
-      Object.entries(redisHttp?.counters() ?? {}).map(([id, counters]) => [id, { ...counters }]),
+      Object.entries(redisHttp?.counters() ?? {}).map(([id, counters]) => {
+        const hanging = faults.hanging(id);
+        return [id, { ...counters, ...(hanging > 0 ? { hanging } : {}) }];
+      }),
     ),
   resetCounters: () => redisHttp?.resetCounters(),
   close: async () => {

@@ -128,6 +128,7 @@ async function serve(plan: StackPlan, told: Surroundings, options: StackOptions)
       handle: controlRoutes({
         processes: processes.byId,
         faults: processes.faults,
+        topology: around.topology,
         afterWipe: async ({ plan: { kind } }) => {
           if (kind === "postgres" || kind === "postgres-server") await applySchema();
         },

@@ -3,7 +3,7 @@ import type { StackFile } from "../../../local/stack-file.ts";
 
 export interface ControlCall {
   /** Default: POST. */
-  readonly method?: "POST" | "DELETE";
+  readonly method?: "GET" | "POST" | "DELETE";
   readonly path: string;
   readonly body?: unknown;
 }

@@ -17,6 +17,7 @@ export class FaultLog {
   readonly #faults: LoggedFault[] = [];
   #before: LongestWaits = { gapMs: 0, waitMs: null };
   #isStuck = false;
+  #requestsLeftOpen = 0;
 
   constructor(availability: Availability, clock: () => number) {
     this.#availability = availability;
@@ -65,6 +66,15 @@ export class FaultLog {
 
   get isStuck(): boolean {
     return this.#isStuck;
+  }
+
+  /** The Worker did not end this many requests to a node that hung. */
+  leftOpen(requests: number): void {
+    this.#requestsLeftOpen = Math.max(this.#requestsLeftOpen, requests);
+  }
+
+  get requestsLeftOpen(): number {
+    return this.#requestsLeftOpen;
   }
 
   /** Ends the current measurement of waits. Call it once more after the last call of the run. */

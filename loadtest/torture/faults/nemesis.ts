@@ -4,10 +4,11 @@
  * recovered, and then a quiet time longer. Every fault that began is also ended.
  */
 import { setTimeout as sleep } from "node:timers/promises";
+import * as z from "zod";
 import type { StackFile } from "../../../local/stack-file.ts";
 import { type ControlCall, controlStack } from "../../runner/stack/control-stack.ts";
 import type { FaultLog } from "./fault-log.ts";
-import { FAULTS, type PlannedFault } from "./schedule.ts";
+import { FAULTS, losesData, type PlannedFault } from "./schedule.ts";
 
 export interface NemesisSettings {
   readonly rounds: Iterable<readonly PlannedFault[]>;
@@ -29,6 +30,12 @@ export interface NemesisSettings {
 
 const MEND_WITHIN_MS = 90_000;
 const MEND_POLL_MS = 250;
+/** Much longer than any timeout of a store request. */
+const ENDED_WITHIN_MS = 30_000;
+
+const Counters = z.object({
+  counters: z.record(z.string(), z.object({ hanging: z.int().optional() })),
+});
 
 /**
  * Resolves when the time is over, or if the pattern does not recover in time. Stopping it ends all current faults at once.
@@ -37,7 +44,7 @@ export async function runNemesis(settings: NemesisSettings): Promise<void> {
   const { rounds, durationMs, quietMs, isRelentless, clock, stop } = settings;
   for (const round of rounds) {
     await until(Math.min(clock() + quietMs, durationMs), settings);
-    const isLoss = round.some(({ kind }) => kind === "empty");
+    const isLoss = round.some(({ kind }) => losesData(kind));
     if (isRelentless && isLoss && !(await mends(settings))) return;
     if (stop.aborted || clock() >= durationMs) break;
     const faults = round.map((fault) => carryOut(fault, settings));
@@ -51,17 +58,39 @@ export async function runNemesis(settings: NemesisSettings): Promise<void> {
 
 async function carryOut(fault: PlannedFault, settings: NemesisSettings): Promise<void> {
   const { clock, stack, seed, log } = settings;
-  const { begin, end } = FAULTS[fault.kind];
+  const { begin, stages, end } = FAULTS[fault.kind];
   log.began(fault);
   const call = begin(fault.target, seed + fault.round);
   if (call.isForPattern) await operate(settings, call);
   const reply = call.isForPattern ? {} : await controlStack(stack(), call);
   await until(clock() + fault.lastsMs, settings);
+  for (const stage of stages?.(fault.target, seed + fault.round) ?? []) {
+    if (settings.stop.aborted) break;
+    await controlStack(stack(), stage);
+    await until(clock() + fault.lastsMs, settings);
+  }
   if (end !== undefined) await controlStack(stack(), end(fault.target));
   else if (call.path === "/faults") {
     await controlStack(stack(), { method: "DELETE", path: `/faults/${reply["id"]}` });
   }
   log.ended(fault);
+  if (fault.kind === "hang") log.leftOpen(await requestsLeftOpen(fault.target, settings));
+}
+
+/**
+ * Waits for the Worker to end its requests to a node that hung, and returns how many it did not end. On Cloudflare, six of
+ * them block every further request of a Durable Object; the local runtime has no such limit.
+ */
+async function requestsLeftOpen(target: string, settings: NemesisSettings): Promise<number> {
+  const { stack, clock, stop } = settings;
+  const untilMs = clock() + ENDED_WITHIN_MS;
+  while (!stop.aborted) {
+    const reply = await controlStack(stack(), { method: "GET", path: "/counters" });
+    const hanging = Counters.parse(reply).counters[target]?.hanging ?? 0;
+    if (hanging === 0 || clock() > untilMs) return hanging;
+    await sleep(MEND_POLL_MS);
+  }
+  return 0;
 }
 
 async function mends({ isWhole, clock, stop, log }: NemesisSettings): Promise<boolean> {

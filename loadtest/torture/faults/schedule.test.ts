@@ -58,6 +58,12 @@ describe("the schedule of faults", () => {
     }
   });
 
+  it("never moves one node while it wipes another", ({ expect }) => {
+    for (const round of rounds({ atOnce: 2, kinds: ["empty", "move"] })) {
+      expect(round.length).toBe(1);
+    }
+  });
+
   it("is empty without kinds or nodes", ({ expect }) => {
     expect(rounds({ kinds: [] })).toEqual([]);
     expect(rounds({ targets: [] })).toEqual([]);

@@ -15,10 +15,12 @@ export const FAULT_KINDS = [
   "cut",
   "half-cut",
   "silent",
+  "hang",
   "lose-requests",
   "lose-replies",
   "slow",
   "twice",
+  "move",
   "worker",
   "join",
   "leave",
@@ -45,6 +47,8 @@ export interface FaultCall extends ControlCall {
 interface FaultDefinition {
   readonly meaning: string;
   readonly begin: (target: string, seed: number) => FaultCall;
+  /** The stages that follow `begin`. Each lasts as long as the first. */
+  readonly stages?: (target: string, seed: number) => readonly ControlCall[];
   /** How the fault ends. Absent: by itself, or by removing the fault that `begin` set. */
   readonly end?: (target: string) => ControlCall;
   /** The fault has no duration. */
@@ -63,6 +67,12 @@ const interfere =
     path: "/faults",
     body: { target, seed, ...fault },
   });
+
+/** Gives the node the address of a database that no pattern under test uses, in all isolates or in one of the first two. */
+const move = (node: string, isolate?: number): ControlCall => ({
+  path: "/move",
+  body: { node, to: "main", ...(isolate === undefined ? {} : { isolates: [1 + (isolate % 2)] }) },
+});
 
 export const FAULTS: Readonly<Record<FaultKind, FaultDefinition>> = {
   kill: {
@@ -97,6 +107,10 @@ export const FAULTS: Readonly<Record<FaultKind, FaultDefinition>> = {
     meaning: "does not respond; requests arrive 20 s late",
     begin: interfere({ kind: "delay", delayMs: 20_000 }),
   },
+  hang: {
+    meaning: "accepts requests, and neither responds nor closes their connections",
+    begin: interfere({ kind: "hang" }),
+  },
   "lose-requests": {
     meaning: "half of the requests to it are lost",
     begin: interfere({ kind: "drop-request", probability: 0.5 }),
@@ -112,6 +126,13 @@ export const FAULTS: Readonly<Record<FaultKind, FaultDefinition>> = {
   twice: {
     meaning: "half of the requests to it arrive a second time 1 s later",
     begin: interfere({ kind: "duplicate", delayMs: 1_000, probability: 0.5 }),
+  },
+  move: {
+    meaning: "moves to another database and back, while isolates with both addresses serve",
+    begin: (target, seed) => move(target, seed),
+    // Two of three deploys are completed before they are undone.
+    stages: (target, seed) => (seed % 3 === 0 ? [] : [move(target), move(target, seed)]),
+    end: () => ({ method: "DELETE", path: "/move" }),
   },
   join: {
     meaning: "a fourth shard joins",
@@ -164,8 +185,8 @@ export function* faultRounds(settings: ScheduleSettings): Generator<readonly Pla
       const target = isOfNode(kind) && node !== null ? node : WORKER;
       const lastsMs = FAULTS[kind].isMomentary ? 0 : draw.durationMs(settings.lastsMs);
       // No pattern promises to survive the loss of the data of two nodes.
-      const isSingle = kind === "empty" || !isOfNode(kind);
-      if (isSingle && faults.some((other) => other.kind === kind)) continue;
+      if (losesData(kind) && faults.some((other) => losesData(other.kind))) continue;
+      if (!isOfNode(kind) && faults.some((other) => other.kind === kind)) continue;
       faults.push({ round, kind, target, lastsMs });
     }
     if (faults.length === 0) return;
@@ -178,7 +199,11 @@ export const isOfNode = (kind: FaultKind): boolean =>
   !["worker", "join", "leave", "undo"].includes(kind);
 
 /** Whether the node is gone for a time, with or without its data. After the others it goes on where it was. */
-export const losesNode = (kind: FaultKind): boolean => ["kill", "down", "empty"].includes(kind);
+export const losesNode = (kind: FaultKind): boolean =>
+  kind === "kill" || kind === "down" || losesData(kind);
+
+/** Whether the node continues without the data that it had. */
+export const losesData = (kind: FaultKind): boolean => kind === "empty" || kind === "move";
 
 function drawing(random: Random) {
   return {

@@ -9,6 +9,7 @@
  * | `DELETE /faults`, `DELETE /faults/{id}` | 200 `{removed}` |
  * | `GET /processes` | 200 `{processes}` |
  * | `POST /processes/{id}/{action}` | 200 the process |
+ * | `POST /move` `{node, to, isolates?}`, `DELETE /move` | 200 the restarted Worker |
  * | `GET /counters` | 200 `{counters}`; without those of processes that are down |
  * | `POST /counters/reset` | 200 `{}` |
  *
@@ -20,6 +21,8 @@
  */
 import type { TargetCounters } from "../processes/ipc-channel.ts";
 import type { ManagedProcess } from "../processes/managed-process.ts";
+import type { Topology } from "../topology.ts";
+import { parseNodeMove } from "../worker/node-move.ts";
 import type { ActiveFaults } from "./active-faults.ts";
 import {
   type ControlHandler,
@@ -36,6 +39,7 @@ const FORGETFUL: readonly Action[] = ["kill", "restart", "wipe"];
 export interface Controlled {
   readonly processes: ReadonlyMap<string, ManagedProcess>;
   readonly faults: ActiveFaults;
+  readonly topology: Topology;
   /** After a process came back empty. */
   readonly afterWipe: (process: ManagedProcess) => Promise<void>;
 }
@@ -48,10 +52,12 @@ export function controlRoutes(controlled: Controlled): ControlHandler {
         return faultRoutes(controlled.faults, request, rest);
       case "processes":
         return processRoutes(controlled, request, rest);
+      case "move":
+        return moveRoute(controlled, request);
       case "counters":
         return counterRoutes(controlled, request, rest);
       default:
-        return problem(404, "Unknown path. Use /faults, /processes or /counters.");
+        return problem(404, "Unknown path. Use /faults, /processes, /move or /counters.");
     }
   };
 }
@@ -191,6 +197,22 @@ function readHold(action: Action, body: unknown): boolean | null {
   const { hold = false, ...others } = body as { hold?: unknown };
   if (Object.keys(others).length > 0 || typeof hold !== "boolean") return null;
   return action === "kill" || !("hold" in body) ? hold : null;
+}
+
+async function moveRoute(
+  { processes, topology }: Controlled,
+  { method, body }: ControlRequest,
+): Promise<ControlReply> {
+  if (method !== "POST" && method !== "DELETE")
+    return problem(405, "Use POST to move a node, and DELETE to undo that.", ["POST", "DELETE"]);
+  const worker = processes.get("worker");
+  if (worker?.plan.moveNode === undefined)
+    return problem(409, "This stack's Worker runs in Wrangler. Edit its REDIS_NODES instead.");
+  const move = method === "POST" ? parseNodeMove(body, topology) : null;
+  if (typeof move === "string") return problem(400, move);
+  worker.plan.moveNode(move);
+  await worker.restart();
+  return { status: 200, body: worker.snapshot() };
 }
 
 async function counterRoutes(

@@ -11,6 +11,7 @@
  */
 
 import { exponentialDelayMs } from "../../../shared/kernel/backoff.ts";
+import type { NodeMove } from "../worker/node-move.ts";
 import type { AnswerTo, SupervisorRequest } from "./ipc-channel.ts";
 import { type Launch, RunningProcess } from "./running-process.ts";
 
@@ -35,6 +36,8 @@ export interface ProcessPlan {
   readonly stopGraceMs?: number;
   /** Removes its data while it is down. Absent: it has none that may be removed. */
   readonly wipe?: () => Promise<void>;
+  /** Changes a node's address from the next start on; `null` restores it. Absent: its bindings are fixed. */
+  readonly moveNode?: (move: NodeMove | null) => void;
 }
 
 export type ProcessEvent =

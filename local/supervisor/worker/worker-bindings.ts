@@ -45,12 +45,13 @@ export const plainHttpMark = (host: string): string =>
 
 /**
  * `instance` is the prefix of every key in the stores, so that two Workers can share them; null leaves it unset. With
- * `client`, a fault can select the requests of this Worker.
+ * `client`, a fault can select the requests of this Worker. `databaseFor` returns the database behind a node's ID.
  */
 export function workerBindings(
   around: Surroundings,
   instance: string | null,
   client: string | null = null,
+  databaseFor = (node: RedisNode): RedisNode => node,
 ): Readonly<Record<string, string>> {
   const { topology, secrets } = around;
   const urlOf = (node: RedisNode) =>
@@ -62,7 +63,11 @@ export function workerBindings(
   });
   const spread = {
     REDIS_NODES: JSON.stringify(
-      topology.nodes.map((node) => ({ ...database(node), role: node.role })),
+      topology.nodes.map((node) => ({
+        ...database(databaseFor(node)),
+        id: node.id,
+        role: node.role,
+      })),
     ),
     REDIS_SHARDS: JSON.stringify(
       topology.shards.map(({ id, primary, replicas }) => ({
