@@ -178,16 +178,6 @@ const RULES: readonly Rule[] = [
     example: [{ path: "functions/leaderboard/http/routes.ts", text: "" }],
   },
   {
-    name: "a Lua script is defined while its module loads",
-    reason: "the package looks up its hash by length, among the scripts that the build has seen",
-    broken: perFile(
-      // Its two factories are called only at the top level.
-      (path) => isCode(path) && !/\.test\.ts$|rate-limiting\/redis\/redis-store\.ts$/.test(path),
-      matches(/^ +(?:const \w+ =|return|await) defineScript\b/m),
-    ),
-    example: [{ path: "shared/x.ts", text: "function f() {\n  return defineScript(a, b);\n}" }],
-  },
-  {
     name: "there is no TODO in the code",
     reason: "nobody reads it; write an issue",
     broken: perFile(

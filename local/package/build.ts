@@ -6,18 +6,16 @@
 import { readFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { build, type InlineConfig } from "tsdown";
-import { stripLua } from "../../shared/redis/strip-lua.ts";
 import { ROOT } from "../command/install-location.ts";
 import { prebuiltReference, REFERENCE_SOURCE } from "../console/api-reference.ts";
 import { chunkNames } from "./library/chunks.ts";
+import { luaScripts } from "./library/lua-scripts.ts";
 import { lightStart } from "./library/plugin.ts";
-import { KNOWN_HASHES, knownHashesModule } from "./library/script-hashes.ts";
 
 /** The folder of the package; default: this project. */
 const [PACKAGE = ROOT] = process.argv.slice(2);
 
 const ZOD_LICENSE = `/*\n${await readFile(join(ROOT, "node_modules", "zod", "LICENSE"), "utf8")}*/`;
-const STRIP_LUA = join(ROOT, "shared", "redis", "strip-lua.ts");
 const SQL_COMMENT_OR_INDENT = /^ *(?:--.*)?/gm;
 
 /** The sources of the entries in package.json: `./dist/functions/leaderboard/index.js` is made from the `.ts` file there. */
@@ -80,18 +78,7 @@ await build({
     },
   },
   plugins: [
-    {
-      name: "strip-lua",
-      async load(id) {
-        // The scripts arrive stripped, so a Worker need not scan them again.
-        if (resolve(id) === STRIP_LUA) return "export const stripLua = (source) => source;";
-        return id.endsWith(".lua") ? stripLua(await readFile(id, "utf8")) : null;
-      },
-    },
-    {
-      name: "script-hashes",
-      load: (id) => (resolve(id) === KNOWN_HASHES ? knownHashesModule(common.entry) : null),
-    },
+    luaScripts(common.entry),
     {
       name: "strip-sql",
       load: async (id) =>

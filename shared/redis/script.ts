@@ -7,21 +7,19 @@ import { sha1 } from "@noble/hashes/legacy.js";
 import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
 import { assert } from "../kernel/assert.ts";
 import { UpstreamError } from "../kernel/errors.ts";
-import { knownHash } from "./known-hashes.ts";
 import type { RedisArgument, RedisCallOptions, RedisPort, RedisReply, Script } from "./port.ts";
 import { MalformedReply } from "./reply.ts";
 import { stripLua } from "./strip-lua.ts";
 
-type Run<Keys extends readonly string[], Args extends readonly RedisArgument[], Reply> = (
-  redis: RedisPort,
-  keys: Keys,
-  args: Args,
-  options?: RedisCallOptions,
-) => Promise<Reply>;
+export type RunScript<
+  Keys extends readonly string[],
+  Args extends readonly RedisArgument[],
+  Reply,
+> = (redis: RedisPort, keys: Keys, args: Args, options?: RedisCallOptions) => Promise<Reply>;
 
 /**
  * Gives a script its types. `decode` uses the readers of `reply.ts`. Redis gets the script without comments and
- * indentation. Call it while a module loads, never later: the package's build must see every script (`known-hashes.ts`).
+ * indentation. In the package, `lua` arrives compiled (`local/package/library/lua-scripts.ts`).
  *
  * Requires the first line to be `#!lua flags=allow-key-locking`, or
  * `#!lua flags=no-writes,allow-key-locking` for a script that replicas may run: without the flag Upstash
@@ -31,15 +29,12 @@ export function defineScript<
   Keys extends readonly string[],
   Args extends readonly RedisArgument[],
   Reply,
->(source: string, decode: (reply: RedisReply) => Reply): Run<Keys, Args, Reply> {
-  const [header] = source.split("\n", 1);
-  const isReadOnly = header === "#!lua flags=no-writes,allow-key-locking";
-  assert(isReadOnly || header === "#!lua flags=allow-key-locking", "a script must lock keys only");
-  const hash = knownHash(source);
-  let script: Script | undefined;
+>(lua: string | Script, decode: (reply: RedisReply) => Reply): RunScript<Keys, Args, Reply> {
+  const isReadOnly = typeof lua === "string" ? hasNoWritesFlag(lua) : lua.isReadOnly;
+  let script = lua;
   return async (redis, keys, args, options) => {
     // On first use: an isolate loads many scripts and runs few of them.
-    script ??= scriptOf(stripLua(source), isReadOnly, hash);
+    if (typeof script === "string") script = compileScript(script);
     const reply = await redis.script(script, keys, args, options);
     try {
       return decode(reply);
@@ -56,6 +51,15 @@ export function joinedSource(first: string, ...others: readonly string[]): strin
   return [first, ...others.map((source) => source.slice(source.indexOf("\n") + 1))].join("");
 }
 
-function scriptOf(source: string, isReadOnly: boolean, hash: string | undefined): Script {
-  return { source, isReadOnly, sha1: hash ?? bytesToHex(sha1(utf8ToBytes(source))) };
+/** The script as Redis gets it, with the SHA-1 of exactly that text. */
+export function compileScript(lua: string): Script {
+  const source = stripLua(lua);
+  return { source, sha1: bytesToHex(sha1(utf8ToBytes(source))), isReadOnly: hasNoWritesFlag(lua) };
+}
+
+function hasNoWritesFlag(source: string): boolean {
+  const [header] = source.split("\n", 1);
+  const isReadOnly = header === "#!lua flags=no-writes,allow-key-locking";
+  assert(isReadOnly || header === "#!lua flags=allow-key-locking", "a script must lock keys only");
+  return isReadOnly;
 }

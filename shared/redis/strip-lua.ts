@@ -8,8 +8,7 @@ const TOKEN =
   /((?:--)?\[(=*)\[[\s\S]*?\]\2\]|'(?:[^'\\]|\\[\s\S])*'|"(?:[^"\\]|\\[\s\S])*")|[ \t]*--(?!\[=*\[)[^\n]*|^[ \t]+/gm;
 
 /**
- * Strips line comments and indentation. Strings, the `#!lua` line and line numbers stay the same. It is idempotent, so a
- * script has the same SHA-1 whether or not the build has stripped it already.
+ * Strips line comments and indentation. Strings, the `#!lua` line and line numbers stay the same.
  */
 export function stripLua(source: string): string {
   return source.replace(TOKEN, "$1");

@@ -31,7 +31,7 @@ import {
   text,
 } from "../../../shared/redis/reply.ts";
 import { scanKeys } from "../../../shared/redis/scan.ts";
-import { defineScript, joinedSource } from "../../../shared/redis/script.ts";
+import { defineScript, joinedSource, type RunScript } from "../../../shared/redis/script.ts";
 import { type LimitStore, type OnStored, timeoutOptions, WrongGuess } from "../context.ts";
 import bucketSource from "./bucket-state.lua";
 import deletePolicySource from "./delete-policy.lua";
@@ -72,23 +72,26 @@ interface Target {
 
 type Send<Name extends StepName> = (call: CallOf<Name>, target: Target) => Promise<ReplyOf<Name>>;
 
+type Run<Reply> = RunScript<string[], RedisArgument[], Reply>;
+
 /** @param given KEYS and ARGV */
 function script<Name extends StepName>(
-  source: string,
+  run: Run<ReplyOf<Name>>,
   given: (call: CallOf<Name>, space: LimitSpace) => readonly [string[], RedisArgument[]],
-  decode: (reply: readonly RedisReply[]) => ReplyOf<Name>,
 ): Send<Name> {
-  const run = defineScript(source, (reply) => decode(list(reply)));
   return (call, { redis, space, options }) => run(redis, ...given(call, space), options);
 }
 
-/** A script that decides a check. It can verify a guessed policy first (expected-policy.lua). */
+function fromList<Reply>(decode: (reply: readonly RedisReply[]) => Reply) {
+  return (reply: RedisReply): Reply => decode(list(reply));
+}
+
+/** A script that decides a check. It must start with expected-policy.lua, which verifies a guessed policy. */
 function checkScript<Name extends StepName>(
-  source: string,
+  run: Run<readonly RedisReply[]>,
   given: (call: CallOf<Name>) => readonly [string[], RedisArgument[]],
   decode: (reply: readonly RedisReply[]) => ReplyOf<Name>,
 ): Send<Name> {
-  const run = defineScript(joinedSource(expectedPolicySource, source), list);
   return async (call, { redis, space, options, guess }) => {
     const [keys, args] = given(call);
     if (guess === null) {
@@ -126,7 +129,7 @@ const GCRA_SOURCE: string = joinedSource(LEVEL_SOURCE, gcraSource);
 
 const STEPS: { readonly [Name in StepName]: Send<Name> } = {
   judgeLevels: checkScript<"judgeLevels">(
-    GCRA_SOURCE,
+    defineScript(joinedSource(expectedPolicySource, GCRA_SOURCE), list),
     ({ checks, charges }) => [
       checks.map(({ level }) => level),
       [
@@ -138,12 +141,12 @@ const STEPS: { readonly [Name in StepName]: Send<Name> } = {
     (reply) => corrected(reply) ?? judged(reply),
   ),
   fixedWindow: checkScript<"fixedWindow">(
-    fixedWindowSource,
+    defineScript(joinedSource(expectedPolicySource, fixedWindowSource), list),
     ({ counter, limit, windowMs, cost }) => [[counter], [limit, windowMs, cost]],
     ([passes, used]) => ({ allowed: integer(passes) === 1, used: integer(used) }),
   ),
   slidingWindow: checkScript<"slidingWindow">(
-    slidingWindowSource,
+    defineScript(joinedSource(expectedPolicySource, slidingWindowSource), list),
     ({ counter, previous, limit, windowMs, cost, nowMs }) => [
       [counter, previous],
       [limit, windowMs, cost, nowMs % windowMs],
@@ -153,7 +156,7 @@ const STEPS: { readonly [Name in StepName]: Send<Name> } = {
     },
   ),
   tokenBucket: checkScript<"tokenBucket">(
-    joinedSource(bucketSource, tokenBucketSource),
+    defineScript(joinedSource(expectedPolicySource, bucketSource, tokenBucketSource), list),
     ({ bucket, limit, windowMs, burst, nowMs, cost, base = 0 }) => [
       [bucket],
       [limit, windowMs, burst, nowMs, cost, base],
@@ -163,31 +166,45 @@ const STEPS: { readonly [Name in StepName]: Send<Name> } = {
     },
   ),
   settleLevel: script<"settleLevel">(
-    joinedSource(LEVEL_SOURCE, settleSource, settleLevelSource),
+    defineScript(
+      joinedSource(LEVEL_SOURCE, settleSource, settleLevelSource),
+      fromList(
+        (reply) =>
+          corrected(reply) ??
+          answered(reply, ([limit = 0, ...facts]) => {
+            const { allowed, ...rest } = verdictOf(facts);
+            return { allowed, limit, ...rest };
+          }),
+      ),
+    ),
     (call) => [
       [call.operation, call.level],
       [...onceOf(call), KEEP_MS_MIN, ...rulesOf(call), call.ends, call.units],
     ],
-    (reply) =>
-      corrected(reply) ??
-      answered(reply, ([limit = 0, ...facts]) => {
-        const { allowed, ...rest } = verdictOf(facts);
-        return { allowed, limit, ...rest };
-      }),
   ),
   settleCounter: script<"settleCounter">(
-    joinedSource(settleSource, settleCounterSource),
+    defineScript(
+      joinedSource(settleSource, settleCounterSource),
+      fromList((reply) =>
+        answered(reply, ([limit = 0, nowMs = 0, used = 0, usedBefore = 0]) => {
+          return { limit, nowMs, used, usedBefore };
+        }),
+      ),
+    ),
     (call) => [
       [call.operation, call.counter, ...(call.previous === undefined ? [] : [call.previous])],
       [...onceOf(call), call.limit, call.windowMs, call.nowMs, call.units],
     ],
-    (reply) =>
-      answered(reply, ([limit = 0, nowMs = 0, used = 0, usedBefore = 0]) => {
-        return { limit, nowMs, used, usedBefore };
-      }),
   ),
   settleBucket: script<"settleBucket">(
-    joinedSource(bucketSource, settleSource, settleBucketSource),
+    defineScript(
+      joinedSource(bucketSource, settleSource, settleBucketSource),
+      fromList((reply) =>
+        answered(reply, ([limit = 0, nowMs = 0, tokens = 0, refilledAtMs = 0]) => {
+          return { limit, nowMs, tokens, refilledAtMs };
+        }),
+      ),
+    ),
     (call) => [
       [call.operation, call.bucket],
       [
@@ -200,10 +217,6 @@ const STEPS: { readonly [Name in StepName]: Send<Name> } = {
         call.base ?? 0,
       ],
     ],
-    (reply) =>
-      answered(reply, ([limit = 0, nowMs = 0, tokens = 0, refilledAtMs = 0]) => {
-        return { limit, nowMs, tokens, refilledAtMs };
-      }),
   ),
   async scanCounts({ prefix, part }, { redis, options }) {
     const scan = { from: part, glob: `${prefix}*`, count: KEYS_LOOKED_AT };
@@ -211,25 +224,30 @@ const STEPS: { readonly [Name in StepName]: Send<Name> } = {
     return { names: keys, next: next === null ? null : { part: next, after: "" } };
   },
   readWindows: script<"readWindows">(
-    readWindowsSource,
+    defineScript(
+      readWindowsSource,
+      fromList((reply) =>
+        reply.map((stored) => {
+          const [value, refilledAtMs] = list(stored).map(integer);
+          if (value === undefined) return null;
+          return refilledAtMs === undefined ? value : { tokens: value, refilledAtMs };
+        }),
+      ),
+    ),
     ({ checks, areBuckets }) => [checks.map(({ name }) => name), [Number(areBuckets)]],
-    (reply) =>
-      reply.map((stored) => {
-        const [value, refilledAtMs] = list(stored).map(integer);
-        if (value === undefined) return null;
-        return refilledAtMs === undefined ? value : { tokens: value, refilledAtMs };
-      }),
   ),
   reset: script<"reset">(
-    resetSource,
+    defineScript(
+      resetSource,
+      fromList((reply) => (reply[0] === "reset" ? { kind: "reset" } : expired(reply))),
+    ),
     ({ operation, counts, expiresAtMs, answerUntilMs }) => [
       [operation, ...counts],
       [expiresAtMs, answerUntilMs],
     ],
-    (reply) => (reply[0] === "reset" ? { kind: "reset" } : expired(reply)),
   ),
   putPolicy: script<"putPolicy">(
-    putPolicySource,
+    defineScript(putPolicySource, fromList(policyPut)),
     (call, space) => {
       const { operation, name, definition, continuity, policiesMax, expiresAtMs } = call;
       const { policies, revision, former, defined } = limitKeys(space);
@@ -239,10 +257,12 @@ const STEPS: { readonly [Name in StepName]: Send<Name> } = {
         [name, definition, continuity, policiesMax, expiresAtMs, ...rest],
       ];
     },
-    policyPut,
   ),
   deletePolicy: script<"deletePolicy">(
-    deletePolicySource,
+    defineScript(
+      deletePolicySource,
+      fromList((reply) => (reply[0] === "deleted" ? { kind: "deleted" } : expired(reply))),
+    ),
     ({ operation, name, expiresAtMs, answerUntilMs }, space) => {
       const { policies, former, defined } = limitKeys(space);
       return [
@@ -250,18 +270,20 @@ const STEPS: { readonly [Name in StepName]: Send<Name> } = {
         [name, expiresAtMs, answerUntilMs],
       ];
     },
-    (reply) => (reply[0] === "deleted" ? { kind: "deleted" } : expired(reply)),
   ),
   readPolicies: script<"readPolicies">(
-    readPoliciesSource,
+    defineScript(
+      readPoliciesSource,
+      fromList((reply) =>
+        inGroups(reply, 3).map(([name, policy, defined]) => {
+          return { name: text(name), text: text(policy), definitionRevision: integer(defined) };
+        }),
+      ),
+    ),
     ({ name }, space) => {
       const { policies, defined } = limitKeys(space);
       return [[policies, defined], [name]];
     },
-    (reply) =>
-      inGroups(reply, 3).map(([name, policy, defined]) => {
-        return { name: text(name), text: text(policy), definitionRevision: integer(defined) };
-      }),
   ),
   async policyTexts({ names, mayBeBehind }, { redis, space, options }) {
     const command = ["HMGET", limitKeys(space).policies, ...names] as const;

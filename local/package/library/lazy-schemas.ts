@@ -47,7 +47,7 @@ export interface LazyOptions {
 export function lazySchemas(code: string, program: Program, options: LazyOptions): LazyModule {
   const { lazy, builders } = options.isEager
     ? options.imported
-    : analyze(program, options.imported);
+    : findSchemaNames(program, options.imported);
   const own = constantsOf(program).filter(({ name }) => lazy.includes(name));
   const edits: Edit[] = [];
   const visit = (node: Node, parent: Node | null): boolean => {
@@ -83,7 +83,8 @@ export function lazySchemas(code: string, program: Program, options: LazyOptions
   return { code: header + applyEdits(code, edits), lazy, builders };
 }
 
-function analyze(program: Program, imported: SchemaNames): SchemaNames {
+/** The imported names, and those of the module itself. */
+export function findSchemaNames(program: Program, imported: SchemaNames): SchemaNames {
   const lazy = [...imported.lazy];
   const builders = [...imported.builders];
   const functions = program.body

@@ -1,33 +1,68 @@
 /**
  * @module
- * Removes what only the OpenAPI document needs from a module of `functions/`. The package contains that document prebuilt
+ * Removes what only the OpenAPI document needs. The package contains that document prebuilt
  * (`local/console/api-reference.ts`). The schemas of responses then have no users left, so tree-shaking drops them too.
+ *
+ * Documentation is recognized by its declared type or by its origin in zod, never by its name alone. Whatever is written in
+ * another form stays in the package, which only costs size.
  */
-import { applyEdits, type Edit, keyOf, type Node, type Program, walk } from "./syntax.ts";
+import { applyEdits, type Edit, isCallOf, keyOf, type Node, type Program, walk } from "./syntax.ts";
 
-/** Of an `EndpointSpec`, or of an object that is spread into one. */
 const SPEC_FIELDS = ["summary", "example", "replies", "problems"];
-/** An object with one of these is such a spec. */
-const SPEC_MARKS = ["summary", "mutates"];
 
-export function omitApiDocs(code: string, program: Program): string {
+/** Removes the documentation fields of the object literals that TypeScript source declares as an `EndpointSpec`. */
+export function omitEndpointDocs(code: string, program: Program): string {
   const edits: Edit[] = [];
-  const visit = (node: Node, parent: Node | null) => {
-    if (node.type === "Property" && parent?.type === "ObjectExpression") {
-      const isSpec = parent.properties.some((one) => SPEC_MARKS.includes(keyOf(one) ?? ""));
-      const key = keyOf(node) ?? "";
-      if (key !== "description" && !(isSpec && SPEC_FIELDS.includes(key))) return true;
-      const next = parent.properties[parent.properties.indexOf(node) + 1];
-      edits.push({ start: node.start, end: next?.start ?? parent.end - 1, text: "" });
-      return false;
+  const omitFrom = (spec: Node | null | undefined): void => {
+    if (spec?.type === "TSAsExpression") omitFrom(spec.expression);
+    if (spec?.type !== "ObjectExpression") return;
+    for (const [index, property] of spec.properties.entries()) {
+      if (!SPEC_FIELDS.includes(keyOf(property) ?? "")) continue;
+      const end = spec.properties[index + 1]?.start ?? spec.end - 1;
+      edits.push({ start: property.start, end, text: "" });
     }
+  };
+  walk(program, (node) => {
+    if (isCallOf(node, "endpoint")) omitFrom(node.arguments[1]);
+    if (node.type !== "TSSatisfiesExpression") return true;
+    const type = code.slice(node.typeAnnotation.start, node.typeAnnotation.end);
+    if (type === "EndpointSpec") omitFrom(node.expression);
+    if (/^Record<string, (?:EndpointSpec|Partial<EndpointSpec>)>$/.test(type)) {
+      const { expression } = node;
+      const record = expression.type === "TSAsExpression" ? expression.expression : expression;
+      for (const entry of record.type === "ObjectExpression" ? record.properties : []) {
+        if (entry.type === "Property") omitFrom(entry.value as Node);
+      }
+    }
+    return true;
+  });
+  return applyEdits(code, edits);
+}
+
+/**
+ * Removes `.meta({ … })` from each chain of calls that starts at a schema, as in `z.string().meta({ … })`.
+ *
+ * @param schemas the module-level names that lead to zod
+ */
+export function omitSchemaDocs(code: string, program: Program, schemas: readonly string[]): string {
+  const edits: Edit[] = [];
+  const visit = (node: Node) => {
     if (node.type !== "CallExpression" || node.callee.type !== "MemberExpression") return true;
-    const { object, property } = node.callee;
-    if (property.type !== "Identifier" || property.name !== "meta") return true;
+    const { object, property, computed } = node.callee;
+    const isMeta = !computed && property.type === "Identifier" && property.name === "meta";
+    // Without an argument, `meta` reads the metadata.
+    if (!isMeta || node.arguments.length !== 1 || !schemas.includes(rootName(object))) return true;
     edits.push({ start: code.lastIndexOf(".", property.start), end: node.end, text: "" });
     walk(object, visit);
     return false;
   };
   walk(program, visit);
   return applyEdits(code, edits);
+}
+
+/** `a` of `a.b().c`. */
+function rootName(node: Node): string {
+  if (node.type === "CallExpression") return rootName(node.callee);
+  if (node.type === "MemberExpression") return rootName(node.object);
+  return node.type === "Identifier" ? node.name : "";
 }

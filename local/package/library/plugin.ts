@@ -19,8 +19,8 @@ import { transform } from "esbuild";
 import type { Rolldown } from "tsdown";
 import { ROOT } from "../../command/install-location.ts";
 import { eagerCompile } from "./eager-compile.ts";
-import { lazySchemas, type SchemaNames } from "./lazy-schemas.ts";
-import { omitApiDocs } from "./omit-api-docs.ts";
+import { findSchemaNames, lazySchemas, type SchemaNames } from "./lazy-schemas.ts";
+import { omitEndpointDocs, omitSchemaDocs } from "./omit-api-docs.ts";
 import { pureConstants } from "./pure-constants.ts";
 import { slimZod, ZOD_SCHEMAS } from "./slim-zod.ts";
 import { splitDestructuring } from "./split-destructuring.ts";
@@ -37,13 +37,12 @@ export function lightStart(withEffects: Set<string>): Rolldown.Plugin {
     async transform(source, id) {
       if (ZOD_SCHEMAS.test(id)) return slimZod(source, this.parse(source), schemaUsers());
       if (!id.endsWith(".ts")) return null;
-      let code = await javaScriptOf(source);
+      let code = await javaScriptOf(omitEndpointDocs(source, this.parse(source, { lang: "ts" })));
       if (this.parse(code).body.some(({ type }) => type === "ExpressionStatement"))
         withEffects.add(id);
       code = splitDestructuring(code, this.parse(code));
       // The schemas in `shared/` check the configuration, which every first request reads.
       if (!resolve(id).startsWith(FUNCTIONS)) return { code, moduleType: "js" };
-      code = omitApiDocs(code, this.parse(code));
       const program = this.parse(code);
       const imported = await importedNames(program, async (specifier) => {
         const target = await this.resolve(specifier, id);
@@ -51,8 +50,10 @@ export function lightStart(withEffects: Set<string>): Rolldown.Plugin {
         await this.load(target);
         return exported.get(target.id);
       });
+      const { lazy, builders } = findSchemaNames(program, imported);
+      code = omitSchemaDocs(code, program, [...lazy, ...builders]);
       const isEager = this.getModuleInfo(id)?.isEntry ?? false;
-      const result = lazySchemas(code, program, { imported, oncePath: ONCE, isEager });
+      const result = lazySchemas(code, this.parse(code), { imported, oncePath: ONCE, isEager });
       exported.set(id, result);
       return { code: result.code, moduleType: "js" };
     },

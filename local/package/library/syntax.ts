@@ -53,6 +53,15 @@ export function isFunction({ type }: Node): boolean {
   return type === "ArrowFunctionExpression" || type === "FunctionExpression";
 }
 
+/** Whether the node calls the function of that name directly. */
+export function isCallOf(
+  node: Node | null,
+  name: string,
+): node is Extract<Node, { type: "CallExpression" }> & { readonly callee: { name: string } } {
+  if (node?.type !== "CallExpression") return false;
+  return node.callee.type === "Identifier" && node.callee.name === name;
+}
+
 /** The name of a property, unless it is computed or a spread. */
 export function keyOf(property: Property): string | undefined {
   if (property.type !== "Property" || property.computed) return undefined;
