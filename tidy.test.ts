@@ -20,8 +20,24 @@ const OF_SEVERAL = ["metrics", "records", "hash-ring", "waiting"];
 const LINES_USUAL_MAX = 400;
 const FOLDER_ENTRIES_MAX = 25;
 
+/** The one way in which each adapter may import its SDK. */
+const SDK_IMPORTS: Readonly<Record<string, string>> = {
+  "shared/redis/rest-api.ts": 'from "@upstash/redis/cloudflare"',
+  "shared/postgres/sql-over-http.ts": 'import("@neondatabase/serverless"',
+  "functions/rate-limiting/upstash/sdk.ts": 'from "@upstash/redis/cloudflare"',
+};
+
+/** These call the HTTP service or a user's webhook, never a store. */
+const FETCH_CALLERS = [
+  "shared/client/",
+  "functions/console/",
+  "functions/line-streams/consumers/webhook.ts",
+];
+
 const isCode = (path: string) => /\.tsx?$/.test(path) && !path.endsWith(".d.ts");
 const isTest = (path: string) => path.endsWith(".test.ts") || /\/test(?:ing)?\//.test(path);
+const isProduct = (path: string) =>
+  isCode(path) && !isTest(path) && /^(?:functions|durable-objects|shared)\//.test(path);
 const patternOf = (path: string) =>
   /^(?:functions|durable-objects|shared\/protocols)\/([^/]+)\//.exec(path)?.[1];
 const builtPatterns = (files: readonly SourceFile[]) =>
@@ -118,17 +134,34 @@ const RULES: readonly Rule[] = [
     example: [{ path: "durable-objects/lock-server/x.ts", text: "" }],
   },
   {
-    name: "only the @upstash/ratelimit entry point imports a store's SDK",
-    reason: "the SDKs cannot be tree-shaken, and would add 70 KiB gzipped to every Worker",
-    broken: perFile(
-      (path) =>
-        isCode(path) &&
-        !isTest(path) &&
-        /^(functions|durable-objects|shared)\//.test(path) &&
-        path !== "functions/rate-limiting/upstash/sdk.ts",
-      matches(/from "@(?:upstash\/redis|neondatabase\/serverless)[^"]*"/),
-    ),
-    example: [{ path: "functions/x.ts", text: 'import { Redis } from "@upstash/redis";' }],
+    name: "only the adapters import a store's SDK, and Neon's driver is imported lazily",
+    reason: "the adapters send each write once and keep users' data out of errors",
+    broken: perFile(isProduct, ({ path, text }) => {
+      const allowed = SDK_IMPORTS[path];
+      const imports = text.match(
+        /(?:from |import\(?\s*)"@(?:upstash\/redis|neondatabase\/)[^"]*"/g,
+      );
+      return imports?.find((found) => found !== allowed) ?? null;
+    }),
+    example: [
+      {
+        path: "shared/postgres/sql-over-http.ts",
+        text: 'import { neon } from "@neondatabase/serverless";',
+      },
+    ],
+  },
+  {
+    name: "no module builds a request to Upstash or Neon itself",
+    reason: "the providers' SDKs own their wire protocols",
+    broken: perFile(isProduct, ({ path, text }) => {
+      const code = text.replace(/^\s*(?:\/\/|\/?\*).*$/gm, "");
+      const protocol =
+        /["'`](?:Neon-[A-Z]|Upstash-(?:Encoding|Sync))|\/(?:pipeline|multi-exec)["`]/i;
+      const request = /(?<![\w.]|async )fetch\((?!\w+: )|\b(?:globalThis|self)\.fetch\b/;
+      const mayFetch = FETCH_CALLERS.some((prefix) => path.startsWith(prefix));
+      return (protocol.exec(code) ?? (mayFetch ? null : request.exec(code)))?.[0] ?? null;
+    }),
+    example: [{ path: "shared/redis/x.ts", text: "await fetch(url, { body: command });" }],
   },
   {
     name: "a Lua script has its header, its wrapper and its test",

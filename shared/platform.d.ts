@@ -1,7 +1,6 @@
 /**
  * The few web globals that `shared/` may use. Its project loads no platform types on purpose: a name
- * that is not declared here does not compile, so nothing can reach for the clock. Only the adapters of the stores may use
- * `fetch`.
+ * that is not declared here does not compile, so nothing can read the clock or bypass the stores' SDKs.
  */
 declare class TextEncoder {
   encode(text: string): Uint8Array;
@@ -33,16 +32,6 @@ declare class URL {
   readonly port: string;
   readonly pathname: string;
 }
-
-declare function fetch(
-  url: string,
-  init: {
-    readonly method: "POST";
-    readonly headers: Readonly<Record<string, string>>;
-    readonly body: string;
-    readonly signal: AbortSignal | null;
-  },
-): Promise<{ readonly ok: boolean; readonly status: number; text(): Promise<string> }>;
 
 declare function setTimeout(callback: () => void, ms: number): unknown;
 declare function clearTimeout(timer: unknown): void;

@@ -1,6 +1,7 @@
-/** The emulator could share a mistake with the adapter. The SDK, which is known to work with Upstash, cannot. */
+/** The adapter calls a protected member of the SDK. These tests fail if an upgrade changes how that behaves. */
 import { Redis } from "@upstash/redis/cloudflare";
-import { afterEach, describe, inject, it, vi } from "vitest";
+import { afterEach, describe, it, vi } from "vitest";
+import { useTestStores } from "../../local/testing/use-test-stores.ts";
 import { UpstreamError } from "../kernel/errors.ts";
 import { refusalOf } from "./classify-error.ts";
 import { restApi } from "./rest-api.ts";
@@ -9,10 +10,12 @@ const KEY = `rest-api-${crypto.randomUUID()}`;
 const TEXT = 'ü"\\\n\u0000\u2028😀';
 const NESTED = "return {ARGV[1], 7, false, {'T0s=', {}}, '{\"a\":1}'}";
 
+const { redis: stores, direct } = useTestStores("redis");
+
 afterEach(() => void vi.restoreAllMocks());
 
-function connect(token = inject("redis").token) {
-  const address = { url: `${inject("redis").url}/`, token };
+function connect(token = stores.token) {
+  const address = { url: `${stores.url}/`, token };
   const sdk = new Redis({
     ...address,
     enableAutoPipelining: false,
@@ -29,8 +32,8 @@ function connect(token = inject("redis").token) {
 
 const codeOf = (message: string) => refusalOf(message)?.storeCode;
 
-describe("the REST adapter and @upstash/redis", () => {
-  it("send the same requests, apart from two optional headers", async ({ expect }) => {
+describe("the adapter and the SDK's public API", () => {
+  it("send the same requests, apart from the encoding", async ({ expect }) => {
     const { sdk, ours } = connect();
     const { calls } = vi.spyOn(globalThis, "fetch").mock;
     await ours(["set", KEY, TEXT, "px", 60_000]);
@@ -44,14 +47,13 @@ describe("the REST adapter and @upstash/redis", () => {
       headers: Object.fromEntries(new Headers(init?.headers)),
       body: init?.body,
     }));
-    // Our replies are text, and our reads go to the primary (`upstash.ts`), so we need neither.
     const optional = { "upstash-encoding": "base64", "upstash-sync-token": expect.any(String) };
     expect(requests.slice(2)).toEqual(
       requests.slice(0, 2).map((one) => ({ ...one, headers: { ...one.headers, ...optional } })),
     );
   });
 
-  it("decode the same replies, although only the SDK asks for base64", async ({ expect }) => {
+  it("decode the same replies, with and without base64", async ({ expect }) => {
     const { sdk, ours } = connect();
     const nested = [TEXT, 7, null, ["T0s=", []], '{"a":1}'];
     expect([await sdk.eval(NESTED, [], [TEXT])]).toEqual([nested]);
@@ -87,5 +89,39 @@ describe("the REST adapter and @upstash/redis", () => {
       await ours(["evalsha", unknown, 0], ["echo", "next"]),
       await stranger.ours(["ping"], ["ping"]),
     ]).toEqual(bySdk);
+  });
+});
+
+describe("the adapter", () => {
+  const REQUESTS = [
+    { name: "a command", commands: [["INCR", KEY]] },
+    { name: "a pipeline", commands: [["INCR", KEY], ["PING"]] },
+  ];
+
+  it.for(REQUESTS)(
+    "sends $name once when the response is lost",
+    async ({ commands }, { expect }) => {
+      await direct.del(KEY);
+      stores.faults.add({ target: "main", kind: "drop-response", count: 1 });
+      await expect(restApi(stores)(commands, null)).rejects.toMatchObject({ outcome: "unknown" });
+      expect(await direct.get(KEY)).toBe("1");
+    },
+  );
+
+  it.for(REQUESTS)(
+    "aborts $name, and does not take that for a reply",
+    async ({ commands }, { expect }) => {
+      const fetch = vi.spyOn(globalThis, "fetch");
+      const signal = AbortSignal.abort("late");
+      await expect(restApi(stores)(commands, signal)).rejects.toMatchObject({ fault: "timeout" });
+      expect(fetch.mock.calls[0]?.[1]?.signal).toBe(signal);
+    },
+  );
+
+  it("classifies an error by the store's words, not by the command's", async ({ expect }) => {
+    const { ours } = connect();
+    expect(await ours(["evalsha", "0".repeat(40), 0, "Too many subrequests"])).toEqual([
+      "NOSCRIPT",
+    ]);
   });
 });

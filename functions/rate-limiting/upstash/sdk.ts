@@ -8,6 +8,7 @@ import { readMainRedis } from "../../../shared/config/main-redis.ts";
 import type { WorkerEnv } from "../../../shared/config/read-binding.ts";
 import { isSubrequestLimit, SUBREQUESTS, UpstreamError } from "../../../shared/kernel/errors.ts";
 import { refusalOf } from "../../../shared/redis/classify-error.ts";
+import { SDK_OPTIONS } from "../../../shared/redis/rest-api.ts";
 import { NotConfigured } from "../../http/problems/not-configured.ts";
 import { logged } from "../../runtime/middleware-redis.ts";
 import type { SdkConfig, SdkLimiter } from "./options.ts";
@@ -26,18 +27,9 @@ export class BlockedCallers extends Map<string, number> {
   }
 }
 
-/**
- * A client that concurrent requests can share. Retries are off, because a retried check may count twice. Auto-pipelining is
- * off, because a pipeline that holds commands of several requests is cancelled with the request that sent it.
- */
+/** A client that concurrent requests can share. */
 export function sdkRedis({ url, token }: { readonly url: string; readonly token: string }): Redis {
-  return new Redis({
-    url,
-    token,
-    retry: { retries: 0 },
-    enableAutoPipelining: false,
-    enableTelemetry: false,
-  });
+  return new Redis({ url, token, ...SDK_OPTIONS });
 }
 
 /** @throws NotConfigured if `env` names no Redis database */

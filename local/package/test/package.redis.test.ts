@@ -86,15 +86,22 @@ describe("what a Worker carries", () => {
   };
 
   it.for([
-    ["limiter.ts", 41],
-    ["objects.ts", 80],
-    ["cache.ts", 82],
-    ["all-patterns.ts", 228],
+    ["limiter.ts", 65, []],
+    ["objects.ts", 105, []],
+    ["cache.ts", 155, ["@neondatabase/serverless"]],
+    ["all-patterns.ts", 305, ["@neondatabase/serverless"]],
   ] as const)(
-    "%s: at most %i KiB gzipped, without SDKs and API docs",
-    async ([file, kibMax], { expect }) => {
+    "%s: at most %i KiB gzipped, without API docs",
+    async ([file, kibMax, drivers], { expect }) => {
       const { code, packages } = await installed.bundle(file);
-      expect(packages).toEqual(["@noble/hashes", "edge-kv-patterns", "hono"]);
+      expect(packages).toEqual([
+        ...drivers,
+        "@noble/hashes",
+        "@upstash/redis",
+        "edge-kv-patterns",
+        "hono",
+        "uncrypto",
+      ]);
       expect(Object.entries(NEVER_BUNDLED).filter(([, text]) => code.includes(text))).toEqual([]);
       expect(gzipSync(code).length / 1024).toBeLessThanOrEqual(kibMax);
     },
