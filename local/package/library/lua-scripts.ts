@@ -14,7 +14,9 @@ import { compileScript } from "../../../shared/redis/script.ts";
 import { ROOT } from "../../command/install-location.ts";
 import {
   applyEdits,
+  constantsOf,
   declarationOf,
+  type Edit,
   isCallOf,
   isFunction,
   type Node,
@@ -46,12 +48,14 @@ export function luaScripts(entries: readonly string[]): Rolldown.Plugin {
       order: "pre",
       filter: { id: /\.ts$/, code: "defineScript" },
       handler(code, id) {
-        const edits = sourceArguments(this.parse(code, { lang: "ts" })).map((node) => {
+        const program = this.parse(code, { lang: "ts" });
+        const scripts = sourceArguments(program);
+        const edits = scripts.map((node) => {
           const site = siteName(id, node);
           const source = sources.get(site) ?? this.error(`No entry point defines ${site} on load.`);
           return { start: node.start, end: node.end, text: JSON.stringify(compileScript(source)) };
         });
-        return applyEdits(code, edits);
+        return applyEdits(code, [...edits, ...dropIfUnused(scripts, program)]);
       },
     },
   };
@@ -74,6 +78,22 @@ function sourceArguments(program: Program): Node[] {
     });
   }
   return found;
+}
+
+/** Marks the constants that the scripts were joined from as pure. Otherwise their calls, and so the fragments, would remain. */
+function dropIfUnused(scripts: readonly Node[], program: Program): Edit[] {
+  const constants = new Map(constantsOf(program).map(({ name, init }) => [name, init]));
+  const parts = new Set(scripts);
+  for (const part of parts) {
+    walk(part, (node) => {
+      const init = node.type === "Identifier" ? constants.get(node.name) : undefined;
+      if (init?.type === "CallExpression") parts.add(init);
+      return true;
+    });
+  }
+  return [...parts]
+    .filter((part) => !scripts.includes(part))
+    .flatMap((init) => wrap(init, "/* @__PURE__ */ (() => ", ")()"));
 }
 
 async function recordSources(
