@@ -33,9 +33,22 @@ interface Pass {
 export interface Sweep {
   readonly epoch: number;
   readonly begunAtMs: number;
-  readonly after: string;
+  /** The nodes whose marks remain to be read. */
+  readonly nodes: readonly string[];
+  /** Into the marks of the first node. */
+  readonly cursor: string | null;
+  readonly backfill: Backfill | null;
+  /** The node whose backfill has finished last. */
+  readonly backfilled?: string;
   /** When the next deleted record can be removed; null if there is none. */
   readonly leftAtMs: number | null;
+}
+
+/** A pass over one node's keys, to mark the records that an earlier release wrote. */
+export interface Backfill {
+  readonly after: string;
+  /** `MarkPage.unmarked` before the pass. */
+  readonly unmarked: string;
 }
 
 /** The stored state. A change is durable before any later message leaves the object. */

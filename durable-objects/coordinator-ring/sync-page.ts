@@ -21,13 +21,15 @@ import {
   hasQuorum,
 } from "../../shared/protocols/coordinator-ring/configuration.ts";
 import { waitMs } from "../../shared/protocols/coordinator-ring/expiry.ts";
-import type {
-  Keyed,
-  Listed,
-  RecordsAsk,
-  Refusal,
-  RingKey,
-  RingMaintenance,
+import {
+  type Keyed,
+  type Listed,
+  listRecords,
+  type Mark,
+  type RecordsAsk,
+  type Refusal,
+  type RingKey,
+  type RingMaintenance,
 } from "../../shared/protocols/coordinator-ring/node-interface.ts";
 import { indexMember } from "../../shared/protocols/coordinator-ring/partition.ts";
 import { onNodeClock } from "../../shared/protocols/coordinator-ring/protocol-context.ts";
@@ -46,6 +48,9 @@ export interface Page {
   readonly others: readonly string[];
   /** Nodes that need not be read, because their digests say that they have the same as the leader, or nothing. */
   readonly known: { readonly like: readonly string[]; readonly empty: readonly string[] };
+}
+
+export interface PageRange {
   readonly after: string;
   readonly limit: number;
 }
@@ -53,8 +58,13 @@ export interface Page {
 export interface Copied {
   /** Where the next page starts. Null after the last one. */
   readonly after: string | null;
-  /** When the first record of the page can be removed that is deleted or expires. Null if none is left. */
+}
+
+export interface Synced {
+  /** When the first of the remaining deleted or expiring records can be removed. Null if none is left. */
   readonly leftAtMs: number | null;
+  /** The keys whose record was removed from every node. */
+  readonly removed: readonly RingKey[];
 }
 
 /**
@@ -66,20 +76,55 @@ const WRITE_MS = 8_000;
 const RECORDS_MAX = 10;
 
 /** @throws UpstreamError if a node does not answer or refuses. The page must be repeated then. */
-export async function copyPage(given: CopyParts, page: Page): Promise<Copied> {
-  const parts = { ...given, nodes: onTheirClocks(given) };
-  const { partition, configuration, others, known, after, limit } = page;
-  const { leader, epoch } = configuration;
-  const names = [leader, ...others];
-  const list = async (node: string) =>
-    accepted(await parts.nodes.list(node, { partition, epoch, after, limit })).entries;
+export async function copyPage(parts: CopyParts, page: Page & PageRange): Promise<Copied> {
+  const { partition, configuration, after, limit } = page;
+  const range = { partition, epoch: configuration.epoch, after, limit };
+  const lists = await listOnAll(
+    page,
+    async (node) => accepted(await parts.nodes.list(node, range)).entries,
+  );
+  const { keys, next } = merged(lists, limit);
+  await sync(parts, page, keys, lists);
+  return { after: next };
+}
+
+/** Like `copyPage`, for these keys only. */
+export async function syncKeys(
+  parts: CopyParts,
+  page: Page,
+  keys: readonly RingKey[],
+): Promise<Synced> {
+  const read = { partition: page.partition, epoch: page.configuration.epoch, keys, isWhole: false };
+  const lists = await listOnAll(page, async (node) =>
+    listRecords(keys, accepted(await parts.nodes.read(node, read))).filter(
+      ({ ballot }) => ballot.epoch > 0,
+    ),
+  );
+  return await sync(parts, page, new Map(keys.map((key) => [indexMember(key), key])), lists);
+}
+
+/** One list per node, the leader's first. */
+function listOnAll(
+  { configuration: { leader }, others, known }: Page,
+  list: (node: string) => Promise<readonly Listed[]>,
+): Promise<(readonly Listed[])[]> {
   const own = list(leader);
   const listOf = (node: string) => {
     if (node === leader || known.like.includes(node)) return own;
     return known.empty.includes(node) ? [] : list(node);
   };
-  const lists = await Promise.all(names.map(listOf));
-  const { keys, next } = merged(lists, limit);
+  return Promise.all([leader, ...others].map(listOf));
+}
+
+async function sync(
+  given: CopyParts,
+  page: Page,
+  keys: ReadonlyMap<string, RingKey>,
+  lists: readonly (readonly Listed[])[],
+): Promise<Synced> {
+  const parts = { ...given, nodes: onTheirClocks(given) };
+  const { configuration, others } = page;
+  const names = [configuration.leader, ...others];
   const found = rowsOf(keys, names, lists);
   const isWhole =
     names.length === new Set([...configuration.holders, ...configuration.members]).size;
@@ -87,15 +132,19 @@ export async function copyPage(given: CopyParts, page: Page): Promise<Copied> {
   const isGone = (row: Row) =>
     isWhole &&
     !hasOlder(row) &&
-    row.entries.every((entry) => entry === undefined || (goneAtMs(entry) ?? oldest) < oldest);
-  await collect(parts, page, found.filter(isGone));
+    row.entries.every((entry) => entry === undefined || wasGoneBefore(entry, oldest));
+  const gone = found.filter(isGone);
+  await collect(parts, page, gone);
   const rows = found.filter((row) => !isGone(row) && isUneven(row));
   const unsettled = rows.filter((row) => !isAcknowledged(configuration, row));
   await settle(parts, page, unsettled);
   await send(parts, page, rows, new Set(unsettled));
   const left = found.filter((row) => !isGone(row) && isGoneAnywhere(row));
   const leftAtMs = left.map((row) => removableAtMs(row, parts.clock()) + parts.collectAfterMs);
-  return { after: next, leftAtMs: left.length === 0 ? null : Math.min(...leftAtMs) };
+  return {
+    leftAtMs: left.length === 0 ? null : Math.min(...leftAtMs),
+    removed: gone.filter(({ entries }) => !entries.includes(undefined)).map(({ key }) => key),
+  };
 }
 
 /** Repeats a call when a node refuses it as expired because its clock is ahead. */
@@ -163,9 +212,13 @@ function hasOlder(row: Row): boolean {
 }
 
 /** Since when the key does not exist, or from when on it will not. Null if that is not known. */
-function goneAtMs({ isDeleted, atMs, endsAtMs }: Listed): number | null {
+export function goneAtMs({ isDeleted, atMs, endsAtMs }: Mark): number | null {
   if (isDeleted) return atMs;
   return endsAtMs === undefined ? null : Math.max(atMs, endsAtMs);
+}
+
+export function wasGoneBefore(entry: Mark, atMs: number): boolean {
+  return (goneAtMs(entry) ?? atMs) < atMs;
 }
 
 function isGoneAnywhere({ entries }: Row): boolean {
@@ -173,13 +226,14 @@ function isGoneAnywhere({ entries }: Row): boolean {
 }
 
 function removableAtMs({ entries }: Row, nowMs: number): number {
-  const times = entries.map((entry) => {
-    // A node without the record has got it just now.
-    if (entry === undefined) return nowMs;
-    const goneMs = goneAtMs(entry) ?? entry.atMs;
-    return Math.max(goneMs + waitMs(goneMs - entry.atMs), entry.endsAtMs ?? 0);
-  });
-  return Math.max(...times);
+  // A node without the record has got it just now.
+  return Math.max(...entries.map((entry) => (entry === undefined ? nowMs : dueAtMs(entry))));
+}
+
+/** When a deleted or expiring record is worth a sweep, before the allowance for late messages. */
+export function dueAtMs(entry: Mark): number {
+  const goneMs = goneAtMs(entry) ?? entry.atMs;
+  return Math.max(goneMs + waitMs(goneMs - entry.atMs), entry.endsAtMs ?? 0);
 }
 
 /** Whether the leader has ordered the record in this epoch, or a quorum has it and no node has a newer one. */
@@ -284,7 +338,8 @@ async function collect({ nodes, clock }: CopyParts, page: Page, rows: readonly R
   }
 }
 
-function accepted<Reply extends { readonly kind: string }>(
+/** @throws UpstreamError if the node rejected the call. */
+export function accepted<Reply extends { readonly kind: string }>(
   reply: Reply | Refusal | Expired,
 ): Exclude<Reply, Refusal | Expired> {
   if (reply.kind === "stale" || reply.kind === "absent" || reply.kind === "expired") {

@@ -152,7 +152,7 @@ async function copyPartition(
 }
 
 /** The subrequest limit ends a round like its time limit: no node has failed, and the next round has a new budget. */
-function atSubrequestLimit(error: unknown): "limited" {
+export function atSubrequestLimit(error: unknown): "limited" {
   if (isBeyondPlan(error)) return "limited";
   throw error;
 }

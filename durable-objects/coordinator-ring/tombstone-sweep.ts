@@ -5,15 +5,19 @@
  * Workers report partitions with such records, each one at most once in `DELETED_REPORT_MS`. So the keys of a partition are
  * checked later than that, and late enough to remove what was deleted until then. Without a report nothing is checked.
  *
- * A check reads all keys of a partition. So expired values wait for a part of the time that they have lived: otherwise
- * values that expire one after another would cause a check every few minutes.
+ * A sweep reads the marks that each node keeps of such records (`marks.lua`), so its cost grows with the deletions, not
+ * with the keys. It lists a node's keys only once, after an earlier release has written to the partition. Expired values
+ * wait for a part of their lifetime: otherwise values that expire one after another would cause a sweep every few minutes.
  */
 import { nodesOf } from "../../shared/protocols/coordinator-ring/configuration.ts";
 import { waitMs } from "../../shared/protocols/coordinator-ring/expiry.ts";
+import type { RingKey } from "../../shared/protocols/coordinator-ring/node-interface.ts";
+import { indexMember } from "../../shared/protocols/coordinator-ring/partition.ts";
 import { answerOf } from "./node-calls.ts";
-import type { PartitionRow, RoundParts, Sweep } from "./round-context.ts";
-import { copyPage } from "./sync-page.ts";
+import type { Backfill, PartitionRow, RoundParts, Sweep } from "./round-context.ts";
+import { accepted, dueAtMs, goneAtMs, type Page, syncKeys, wasGoneBefore } from "./sync-page.ts";
 import {
+  atSubrequestLimit,
   type Digests,
   digestsOf,
   isCurrent,
@@ -85,26 +89,82 @@ async function sweepPartition(
 ): Promise<void> {
   const { row, others } = pass;
   const { partition, current: configuration } = row;
-  const { sweeps, clock, pageKeys: limit } = parts;
+  const { sweeps, clock } = parts;
   const { epoch } = configuration;
+  const page = { partition, configuration, others, known: knownBy(pass, digests) };
   const begun = sweeps.get(partition);
-  let sweep =
-    begun?.epoch === epoch ? begun : { epoch, begunAtMs: clock(), after: "", leftAtMs: null };
-  while (parts.hasTime()) {
-    const known = knownBy(pass, digests);
-    const page = { partition, configuration, others, known, after: sweep.after, limit };
-    const copied = await answerOf(() => copyPage(parts, page));
-    if (copied === null || !isCurrent(parts, row)) {
-      sweeps.delete(partition);
-      return end(parts, partition, { ...sweep, leftAtMs: clock() });
+  const start = { nodes: nodesOf(configuration), cursor: null, backfill: null, leftAtMs: null };
+  let sweep: Sweep = begun?.epoch === epoch ? begun : { ...start, epoch, begunAtMs: clock() };
+  for (let node = sweep.nodes[0]; node !== undefined; node = sweep.nodes[0]) {
+    if (!parts.hasTime()) return;
+    const step: Promise<Sweep> =
+      sweep.backfill === null
+        ? sweepMarks(parts, { ...page, node }, sweep)
+        : backfillMarks(parts, { ...page, node }, sweep, sweep.backfill);
+    const next = await answerOf(() => step.catch(atSubrequestLimit));
+    if (next === "limited") return;
+    if (next === null || !isCurrent(parts, row)) {
+      sweep = { ...sweep, leftAtMs: clock() };
+      break;
     }
-    const leftAtMs = earliest(sweep.leftAtMs, copied.leftAtMs);
-    sweep = { ...sweep, after: copied.after ?? "", leftAtMs };
+    sweep = next;
     sweeps.set(partition, sweep);
-    if (copied.after !== null) continue;
-    sweeps.delete(partition);
-    return end(parts, partition, sweep);
   }
+  sweeps.delete(partition);
+  end(parts, partition, sweep);
+}
+
+type NodePage = Page & { readonly node: string };
+
+/** Reads a page of one node's marks, and removes the records that are due from all nodes. */
+async function sweepMarks(parts: RoundParts, page: NodePage, sweep: Sweep): Promise<Sweep> {
+  const { nodes, clock, collectAfterMs, pageKeys } = parts;
+  const { node, partition } = page;
+  const { marks, cursor, unmarked } = await nodes.marks(node, partition, sweep.cursor);
+  // At most once per sweep: during a deploy, old isolates keep writing, and report their deletions for a later one.
+  if (unmarked !== null && sweep.cursor === null && sweep.backfilled !== node) {
+    return { ...sweep, backfill: { after: "", unmarked } };
+  }
+  const oldestMs = clock() - collectAfterMs;
+  const isUneven = page.known.like.length < page.others.length;
+  let { leftAtMs } = sweep;
+  const due: RingKey[] = [];
+  for (const mark of marks) {
+    // A node that has missed a deletion gets it now, with its fencing tokens.
+    if (wasGoneBefore(mark, oldestMs) || (mark.isDeleted && isUneven)) due.push(mark.key);
+    else leftAtMs = earliest(leftAtMs, dueAtMs(mark) + collectAfterMs);
+  }
+  for (let from = 0; from < due.length; from += pageKeys) {
+    const keys = due.slice(from, from + pageKeys);
+    const synced = await syncKeys(parts, page, keys);
+    leftAtMs = earliest(leftAtMs, synced.leftAtMs);
+    const kept = keys.filter((key) => !synced.removed.includes(key));
+    if (kept.length === 0) continue;
+    accepted(
+      await nodes.refresh(node, { partition, epoch: sweep.epoch, keys: kept, covers: null }),
+    );
+  }
+  return { ...sweep, nodes: sweep.nodes.slice(cursor === null ? 1 : 0), cursor, leftAtMs };
+}
+
+/** Lists a page of one node's keys, and marks those that are deleted or expire. */
+async function backfillMarks(
+  { nodes, pageKeys: limit }: RoundParts,
+  { node, partition }: NodePage,
+  sweep: Sweep,
+  { after, unmarked }: Backfill,
+): Promise<Sweep> {
+  const { epoch } = sweep;
+  const { entries } = accepted(await nodes.list(node, { partition, epoch, after, limit }));
+  const keys = entries.filter((entry) => goneAtMs(entry) !== null).map(({ key }) => key);
+  const last = entries[limit - 1];
+  const covers = last === undefined ? unmarked : null;
+  if (keys.length > 0 || covers !== null) {
+    accepted(await nodes.refresh(node, { partition, epoch, keys, covers }));
+  }
+  return last === undefined
+    ? { ...sweep, backfill: null, backfilled: node }
+    : { ...sweep, backfill: { after: indexMember(last.key), unmarked } };
 }
 
 /** Deletes that were reported after the check has begun need another one. */

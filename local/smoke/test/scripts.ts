@@ -18,7 +18,14 @@ export const NOT_REACHED: readonly string[] = [
   ...inFolder(QUORUM, "join-as-candidate", "admit-voter"),
   ...inFolder(SHARDS, "set-slot-marks", "read-shard-state"),
   // Alarms run them in the background, during a run or long after it. No response shows their results.
-  ...inFolder(RING, "probe", "partition-status", "collect-tombstones"),
+  ...inFolder(
+    RING,
+    "probe",
+    "partition-status",
+    "list-marks",
+    "refresh-marks",
+    "collect-tombstones",
+  ),
   ...inFolder(
     QUORUM,
     "probe",

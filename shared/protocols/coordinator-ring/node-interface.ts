@@ -87,6 +87,16 @@ export interface ReadAsk extends InPartition {
   readonly isWhole: boolean;
 }
 
+/** The records of a `ReadAsk` without values. A key without a record has the ballot `NEVER`. */
+export function listRecords(keys: readonly RingKey[], { records }: Read): readonly Listed[] {
+  return keys.flatMap((key, at) => {
+    const record = records[at];
+    if (record === undefined) return [];
+    const { ballot, value, atMs, endsAtMs } = record;
+    return [{ key, ballot, isDeleted: value === null, atMs, endsAtMs }];
+  });
+}
+
 export interface Read {
   readonly kind: "read";
   readonly promised: number;
@@ -177,6 +187,23 @@ export interface Listed {
   readonly endsAtMs?: number | undefined;
 }
 
+/** What a record looked like when it was stored deleted or expiring. A plain value may have replaced it since. */
+export type Mark = Omit<Listed, "ballot">;
+
+export interface MarkPage {
+  readonly marks: readonly Mark[];
+  /** Null after the last page. */
+  readonly cursor: string | null;
+  /** Identifies the writes that an earlier release stored without marks. Null if a refresh has covered them. */
+  readonly unmarked: string | null;
+}
+
+export interface RefreshAsk extends InPartition {
+  readonly keys: readonly RingKey[];
+  /** An `unmarked` that was read before all keys of the partition were listed and refreshed. */
+  readonly covers: string | null;
+}
+
 export interface NodePartitionStatus {
   readonly promised: number;
   /** `configurationText` of the newest configuration that the node knows. */
@@ -214,6 +241,10 @@ export interface RingMaintenance extends RingNodes {
     node: string,
     ask: ListAsk,
   ): Promise<Refusal | { readonly kind: "listed"; readonly entries: readonly Listed[] }>;
+  /** Lists the marks of a partition in no particular order. The first page has the cursor null. */
+  marks(node: string, partition: number, cursor: string | null): Promise<MarkPage>;
+  /** Sets or removes the marks of these keys, according to their records. */
+  refresh(node: string, ask: RefreshAsk): Promise<Refusal | { readonly kind: "refreshed" }>;
   /** Tells the leader that it knows everything that was acknowledged before these epochs. */
   complete(
     node: string,

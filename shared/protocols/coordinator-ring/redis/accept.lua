@@ -12,6 +12,7 @@
 -- Retry: changes nothing.
 --
 -- Needs from partition.lua: RECORD_ARGS, digest, enter, guard, is_newer, keep, now_ms, record_of, save
+-- Needs from marks.lua: add_mark
 
 local refusal, partition = guard(KEYS[1], tonumber(ARGV[2]))
 if refusal then
@@ -27,6 +28,7 @@ for i = 3, #KEYS do
   if is_newer(epoch, counter, old) then
     newer[#newer + 1] = { key = KEYS[i], old = old, at = at, epoch = epoch, counter = counter }
     digest(partition, old, epoch, counter)
+    add_mark(partition, ARGV[at], ARGV[at + 3], ARGV[at + 6], ARGV[at + 7])
     is_new = is_new or old.epoch == 0
   end
 end

@@ -14,6 +14,7 @@
 --
 -- Needs from partition.lua: digest, guard, now_ms, record_of, save
 -- Needs from expiry.lua: expiry
+-- Needs from marks.lua: mark_field
 
 local refusal, partition = guard(KEYS[1], tonumber(ARGV[2]))
 if refusal then
@@ -24,6 +25,7 @@ if now > tonumber(ARGV[1]) then
   return { 'expired', now }
 end
 local members = {}
+local marks = {}
 for i = 3, #KEYS do
   local at = 3 * i - 6
   local old = record_of(KEYS[i])
@@ -34,10 +36,12 @@ for i = 3, #KEYS do
     redis.call('PEXPIRE', KEYS[i], 120000)
     digest(partition, old, 0, 0)
     members[#members + 1] = ARGV[at]
+    marks[#marks + 1] = mark_field(ARGV[at])
   end
 end
 if #members > 0 then
   redis.call('ZREM', KEYS[2], unpack(members))
+  redis.call('HDEL', KEYS[1], unpack(marks))
   save(KEYS[1], partition)
 end
 return { 'collected' }

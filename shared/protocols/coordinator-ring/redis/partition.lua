@@ -5,8 +5,9 @@
 --   { 'stale', promised }. The partition's `is_complete` says whether the leader has everything from before this epoch.
 -- * record_of(key) reads a record without its value. The epoch is 0 if the record does not exist.
 -- * digest(partition, old, epoch, counter) updates the digest for a record that gets a new ballot, or 0 for none.
--- * save(key, partition) stores the counter and the digest. Call it before storing records, so that no ballot is issued
---   twice.
+-- * save(key, partition) stores the counter, the digest and the queued `partition.fields`. Call it before storing
+--   records, so that no ballot is issued twice. Scripts of earlier releases leave no marks (marks.lua) and do not
+--   update `marked_digest`, so its difference from the digest reveals their writes.
 -- * enter(key, old, index, member) adds a new record to the index and removes its TTL. Call it first, because the index
 --   may be full.
 -- * keep(key, old, at, epoch, counter, at_ms) stores the record whose RECORD_ARGS arguments start at ARGV[at]: index
@@ -17,7 +18,8 @@
 local RECORD_ARGS = 8
 
 local function guard(key, epoch)
-  local known = redis.call('HMGET', key, 'epoch', 'complete', 'counter', 'digest_1', 'digest_2', 'configuration')
+  local known =
+    redis.call('HMGET', key, 'epoch', 'complete', 'counter', 'digest_1', 'digest_2', 'configuration', 'marked_digest')
   if not known[1] then
     return { 'absent' }
   end
@@ -34,6 +36,8 @@ local function guard(key, epoch)
       counter = tonumber(known[3] or 0),
       digests = { tonumber(known[4] or 0), tonumber(known[5] or 0) },
       configuration = known[6],
+      unmarked = tonumber(known[4] or 0) - tonumber(known[7] or 0),
+      fields = {},
     }
 end
 
@@ -77,7 +81,10 @@ local function save(key, partition)
     'digest_1',
     whole(partition.digests[1]),
     'digest_2',
-    whole(partition.digests[2])
+    whole(partition.digests[2]),
+    'marked_digest',
+    whole(partition.digests[1] - partition.unmarked),
+    unpack(partition.fields)
   )
 end
 

@@ -13,6 +13,7 @@
 -- Retry: changes nothing, because records that have a ballot of this epoch are skipped.
 --
 -- Needs from partition.lua: RECORD_ARGS, digest, enter, guard, is_newer, keep, now_ms, record_of, save
+-- Needs from marks.lua: add_mark
 
 local this = tonumber(ARGV[2])
 local refusal, partition = guard(KEYS[1], this)
@@ -31,10 +32,13 @@ for i = 3, #KEYS do
     local counter = partition.counter + 1
     partition.counter = counter
     digest(partition, old, this, counter)
-    save(KEYS[1], partition)
     if not partition.is_complete and is_newer(tonumber(ARGV[at + 1]), tonumber(ARGV[at + 2]), old) then
+      add_mark(partition, ARGV[at], ARGV[at + 3], ARGV[at + 6], now)
+      save(KEYS[1], partition)
       keep(KEYS[i], old, at, this, counter, now)
     else
+      add_mark(partition, ARGV[at], old.version or '', old.ops, now)
+      save(KEYS[1], partition)
       redis.call('HSET', KEYS[i], 'epoch', this, 'counter', counter, 'at', now)
     end
   end

@@ -5,24 +5,34 @@
 import { membersOf } from "../../../redis/members.ts";
 import type { RedisArgument, RedisCallOptions } from "../../../redis/port.ts";
 import { integer, list, MalformedReply, nullable, text } from "../../../redis/reply.ts";
-import { defineScript, joinedSource } from "../../../redis/script.ts";
-import type { Admission, Identity, InPartition, RingMaintenance } from "../node-interface.ts";
+import { defineScript } from "../../../redis/script.ts";
+import {
+  type Admission,
+  type Identity,
+  type InPartition,
+  listRecords,
+  type RingMaintenance,
+} from "../node-interface.ts";
 import { indexMember, keyOfMember } from "../partition.ts";
 import admitSource from "./admit-node.lua";
 import identifySource from "./assign-identity.lua";
 import collectSource from "./collect-tombstones.lua";
 import forgetSource from "./drop-partition.lua";
-import expirySource from "./expiry.lua";
+import marksSource from "./list-marks.lua";
 import completeSource from "./mark-recovered.lua";
 import { recordKeys } from "./node-keys.ts";
-import { partitionScript } from "./partition-script.ts";
+import { partitionScript, recordScript } from "./partition-script.ts";
 import toldSource from "./partition-status.lua";
 import probeSource from "./probe.lua";
 import { configurationArgs, NODE_TIMEOUT_MS, type RedisNodes, redisNodes } from "./redis-nodes.ts";
-import { plain, timely, toldOf } from "./replies.ts";
+import refreshSource from "./refresh-marks.lua";
+import { markPage, plain, timely, toldOf } from "./replies.ts";
 
 /** Keys that one call of `forget` removes. */
 const FORGET_MAX = 100;
+
+/** About this many marks are read in one call. */
+const MARKS_PER_PAGE = 500;
 
 /** Calls with many keys or records get a timeout that is longer by this factor. */
 const BATCH_TIMEOUT_FACTOR = 2;
@@ -47,8 +57,13 @@ const runComplete = defineScript<string[], Args, Reply<"complete">>(
   (reply) => list(reply).map(plain("completed")),
 );
 const runCollect = defineScript<string[], Args, Reply<"collect">>(
-  partitionScript(joinedSource(expirySource, collectSource)),
+  recordScript(collectSource),
   timely("collected"),
+);
+const runMarks = defineScript<[string], Args, Reply<"marks">>(marksSource, markPage);
+const runRefresh = defineScript<string[], Args, Reply<"refresh">>(
+  recordScript(refreshSource),
+  plain("refreshed"),
 );
 const runForget = defineScript<string[], Args, Reply<"forget">>(
   forgetSource,
@@ -69,15 +84,22 @@ export function redisMaintenance(parts: RedisNodes): RingMaintenance {
       const members = await membersOf(redisOf(node), keysOf(node).index(partition), ask, options());
       const keys = members.map(keyOfMember);
       const reply = await nodes.read(node, { partition, epoch, keys, isWhole: false });
-      if (reply.kind !== "read") return reply;
-      const entries = keys.flatMap((key, at) => {
-        const record = reply.records[at];
-        if (record === undefined) return [];
-        const { ballot, value, atMs, endsAtMs } = record;
-        return [{ key, ballot, isDeleted: value === null, atMs, endsAtMs }];
-      });
-      return { kind: "listed", entries };
+      return reply.kind === "read" ? { kind: "listed", entries: listRecords(keys, reply) } : reply;
     },
+    marks: (node, partition, cursor) =>
+      runMarks(
+        redisOf(node),
+        [keysOf(node).partition(partition)],
+        [cursor ?? "0", MARKS_PER_PAGE],
+        options(),
+      ),
+    refresh: (node, { partition, epoch, keys, covers }) =>
+      runRefresh(
+        redisOf(node),
+        [keysOf(node).partition(partition), ...keys.map(keysOf(node).record)],
+        [epoch, covers ?? "", ...keys.map(indexMember)],
+        options(),
+      ),
     complete: (node, asks) =>
       runComplete(
         redisOf(node),

@@ -24,7 +24,7 @@ import acceptSource from "./accept.lua";
 import expirySource from "./expiry.lua";
 import rangeSource from "./list-keys.lua";
 import { type NodeKeys, recordKeys } from "./node-keys.ts";
-import { partitionScript } from "./partition-script.ts";
+import { partitionScript, recordScript } from "./partition-script.ts";
 import promiseSource from "./promise.lua";
 import readSource from "./read.lua";
 import settleSource from "./recover-key.lua";
@@ -32,8 +32,8 @@ import { inRange, type Ordered, ordered, plain, records, timely } from "./replie
 import writeSource from "./write.lua";
 
 const READ_SOURCE = joinedSource(expirySource, readSource);
-const WRITE_SOURCE = conditionalScript(partitionScript(joinedSource(expirySource, writeSource)));
-const ACCEPT_SOURCE = partitionScript(acceptSource);
+const WRITE_SOURCE = conditionalScript(recordScript(writeSource));
+const ACCEPT_SOURCE = recordScript(acceptSource);
 
 /** Default timeout of one call to a node. */
 export const NODE_TIMEOUT_MS = 300;
@@ -64,7 +64,7 @@ const runAccept = defineScript<string[], Args, Awaited<ReturnType<RingNodes["acc
   timely("held"),
 );
 const runSettle = defineScript<string[], Args, Awaited<ReturnType<RingNodes["settle"]>>>(
-  partitionScript(settleSource),
+  recordScript(settleSource),
   timely("settled"),
 );
 const runRead = defineScript<string[], Args, Awaited<ReturnType<RingNodes["readAll"]>>>(

@@ -6,15 +6,19 @@ import type { Expired } from "../../../kernel/attempts.ts";
 import type { RedisReply } from "../../../redis/port.ts";
 import { expired, integer, list, MalformedReply, nullable, text } from "../../../redis/reply.ts";
 import { judgeReply } from "../../records/conditional-script.ts";
+import { FENCES_KEPT_MS } from "../../records/write-conditions.ts";
 import { NEVER } from "../ballot.ts";
 import type {
   InRange,
+  Mark,
+  MarkPage,
   NodePartitionStatus,
   Read,
   Refusal,
   RingRecord,
   WriteReply,
 } from "../node-interface.ts";
+import { keyOfMember } from "../partition.ts";
 
 /** Decodes a reply without content, or a refusal. */
 export function plain<Kind extends string>(done: Kind) {
@@ -111,6 +115,27 @@ function record(reply: RedisReply): RingRecord {
     atMs: nullable(atMs, integer) ?? 0,
     ...(endsMs !== null && { endsAtMs: endsMs }),
     ...(isLeftOut && { isLeftOut }),
+  };
+}
+
+/** See `marks.lua` for the fields and their values. */
+export function markPage(reply: RedisReply): MarkPage {
+  const [cursor, pairs, unmarked] = list(reply);
+  const fields = list(pairs);
+  const marks: Mark[] = [];
+  for (let at = 0; at < fields.length; at += 2) {
+    const [atMs, endsAtMs, isDeleted, isFenced] = text(fields[at + 1]).split(",");
+    marks.push({
+      key: keyOfMember(text(fields[at]).slice("mark ".length)),
+      isDeleted: isDeleted === "1",
+      atMs: integer(atMs) + (isFenced === "1" ? FENCES_KEPT_MS : 0),
+      endsAtMs: integer(endsAtMs) || undefined,
+    });
+  }
+  return {
+    marks,
+    cursor: cursor === "0" ? null : text(cursor),
+    unmarked: nullable(unmarked, text),
   };
 }
 

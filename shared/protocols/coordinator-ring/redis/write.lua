@@ -20,6 +20,7 @@
 -- Needs from write-conditions.lua: judge, known, now
 -- Needs from partition.lua: digest, enter, guard, record_of, save, store
 -- Needs from expiry.lua: expiring, expiry
+-- Needs from marks.lua: add_mark
 
 local epoch = tonumber(ARGV[8])
 local refusal, partition = guard(KEYS[1], epoch)
@@ -52,7 +53,6 @@ enter(KEYS[2], old, KEYS[3], ARGV[9])
 local counter = partition.counter + 1
 partition.counter = counter
 digest(partition, old, epoch, counter)
-save(KEYS[1], partition)
 local version, effect = '', 'deleted'
 if not reply then
   if ARGV[10] == 'put' then
@@ -65,10 +65,13 @@ if not reply then
     ops = expiring(version, now + ARGV[14]) .. ops
   end
 end
+local keeps_value = reply and not is_over
+add_mark(partition, ARGV[9], keeps_value and old.version or version, ops, now)
+save(KEYS[1], partition)
 local fields = { 'epoch', ARGV[8], 'counter', counter, 'ops', ops, 'at', now }
 -- A rejected write may be retried under another leader. With a new ballot, the rejection is copied to that node. So is
 -- the end of an expired value: the caller learns that the key does not exist, and no later leader may think otherwise.
-if reply and not is_over then
+if keeps_value then
   redis.call('HSET', KEYS[2], unpack(fields))
 else
   store(KEYS[2], old, fields, version, ARGV[11], ARGV[12])

@@ -19,6 +19,8 @@ export function modelPort(
     identify: (node, nonce) => call(node, (model) => model.identify(nonce)),
     admit: (node, ask) => call(node, (model) => model.admit(ask)),
     list: (node, ask) => call(node, (model) => model.list(ask)),
+    marks: (node, partition) => call(node, (model) => model.marks(partition)),
+    refresh: (node, ask) => call(node, (model) => model.refresh(ask)),
     complete: (node, ask) => call(node, (model) => model.complete(ask)),
     collect: (node, ask) => call(node, (model) => model.collect(ask)),
     forget: (node, ask) => call(node, (model) => model.forget(ask)),

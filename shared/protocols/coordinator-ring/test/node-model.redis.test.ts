@@ -169,6 +169,16 @@ class Pair {
     return await ask();
   }
 
+  /** The model's marks that Redis lacks. Redis may have more, which are outdated. */
+  async missingMarks() {
+    const { marks, unmarked } = await this.#real.marks(NODE, 0, null);
+    const names = marks.map(({ key, isDeleted }) => `${key.key} ${isDeleted}`);
+    const missing = this.#model
+      .marks(0)
+      .marks.filter(({ key, isDeleted }) => !names.includes(`${key.key} ${isDeleted}`));
+    return unmarked === null ? missing : [unmarked];
+  }
+
   async state() {
     const read = { partition: 0, epoch: 1_000, keys: keysOf(0), isWhole: true };
     const list = { partition: 0, epoch: 1_000, after: "", limit: 10 };
@@ -193,6 +203,7 @@ describe("the model of a node", () => {
         expect(withoutNow(ours), `after ${what}, seed ${seed}, turn ${turn}`).toEqual(
           withoutNow(theirs),
         );
+        if (what !== "forget") expect(await pair.missingMarks(), `after ${what}`).toEqual([]);
       }
     };
     await Promise.all(Array.from({ length: 20 }, (_, at) => compare(at + 1)));

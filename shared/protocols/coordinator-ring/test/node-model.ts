@@ -199,6 +199,20 @@ export class NodeModel {
     return { kind: "listed", entries };
   }
 
+  /** Derived from the records, so none is outdated or missing. */
+  marks(partition: number): Reply<"marks"> {
+    const listed = this.list({ partition, epoch: Infinity, after: "", limit: Infinity });
+    const marks = (listed.kind === "listed" ? listed.entries : []).filter(
+      ({ isDeleted, endsAtMs }) => isDeleted || endsAtMs !== undefined,
+    );
+    return { marks, cursor: null, unmarked: null };
+  }
+
+  refresh(ask: InPartition): Reply<"refresh"> {
+    const meta = this.raised(ask);
+    return "kind" in meta ? meta : { kind: "refreshed" };
+  }
+
   complete(asks: readonly InPartition[]): Reply<"complete"> {
     return asks.map((ask) => {
       const meta = this.raised(ask);
