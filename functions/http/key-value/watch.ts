@@ -19,7 +19,7 @@ import { after } from "../../../shared/kernel/time.ts";
 import { WAITERS_MAX } from "../../../shared/protocols/waiting/monitor.ts";
 import type { Stores } from "../../runtime/deps.ts";
 import { streamMonitor } from "../../runtime/stream-monitors.ts";
-import { type Call, endpoint } from "../endpoint.ts";
+import { type Call, type EndpointSpec, endpoint } from "../endpoint.ts";
 import { problemsOf, Refusal } from "../problems/problem.ts";
 import { empty } from "../reply.ts";
 import { queryInteger } from "../request/names.ts";
@@ -81,7 +81,7 @@ export function watchedKeyRoutes<ReadQuery>(
       429: ["too_many_waiters"],
       503: ["durable_object_unavailable"],
     }),
-  };
+  } satisfies EndpointSpec;
   return [
     ...keyValueRoutes(specs, {
       ...pattern,

@@ -39,6 +39,17 @@ export function omitEndpointDocs(code: string, program: Program): string {
   return applyEdits(code, edits);
 }
 
+/** @throws if what is left of a module reads one of those fields, which would be undefined in the package */
+export function assertNoDocsRead(code: string, program: Program): void {
+  walk(program, (node) => {
+    if (node.type !== "MemberExpression" || node.computed) return true;
+    if (!SPEC_FIELDS.includes(node.property.name)) return true;
+    throw new Error(
+      `${code.slice(node.start, node.end)} reads API documentation, which the package omits. If it is part of another endpoint's documentation, declare that with \`satisfies EndpointSpec\`.`,
+    );
+  });
+}
+
 /**
  * Removes `.meta({ … })` from each chain of calls that starts at a schema, as in `z.string().meta({ … })`.
  *

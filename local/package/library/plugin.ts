@@ -20,13 +20,14 @@ import type { Rolldown } from "tsdown";
 import { ROOT } from "../../command/install-location.ts";
 import { eagerCompile } from "./eager-compile.ts";
 import { findSchemaNames, lazySchemas, type SchemaNames } from "./lazy-schemas.ts";
-import { omitEndpointDocs, omitSchemaDocs } from "./omit-api-docs.ts";
+import { assertNoDocsRead, omitEndpointDocs, omitSchemaDocs } from "./omit-api-docs.ts";
 import { pureConstants } from "./pure-constants.ts";
 import { slimZod, ZOD_SCHEMAS } from "./slim-zod.ts";
 import { splitDestructuring } from "./split-destructuring.ts";
 import type { Program } from "./syntax.ts";
 
 const FUNCTIONS = join(ROOT, "functions") + sep;
+const DECLARES_ENDPOINTS = /[\\/]http[\\/](?!openapi)/;
 const ONCE = join(ROOT, "shared", "kernel", "once.ts");
 
 /** @param withEffects receives the modules that have a top-level statement, such as a call */
@@ -44,6 +45,7 @@ export function lightStart(withEffects: Set<string>): Rolldown.Plugin {
       // The schemas in `shared/` check the configuration, which every first request reads.
       if (!resolve(id).startsWith(FUNCTIONS)) return { code, moduleType: "js" };
       const program = this.parse(code);
+      if (DECLARES_ENDPOINTS.test(id.slice(ROOT.length))) assertNoDocsRead(code, program);
       const imported = await importedNames(program, async (specifier) => {
         const target = await this.resolve(specifier, id);
         if (target === null || target.external) return undefined;
