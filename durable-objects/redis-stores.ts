@@ -7,7 +7,11 @@ import type { WorkerEnv } from "../shared/config/read-binding.ts";
 import { type ReadStores, readStores } from "../shared/config/redis-stores.ts";
 import type { Deadline } from "../shared/kernel/deadline.ts";
 import { UpstreamError } from "../shared/kernel/errors.ts";
-import { storeTraffic } from "../shared/kernel/store-calls/store-call-counter.ts";
+import {
+  databaseShare,
+  type RequestPlaces,
+  storeTraffic,
+} from "../shared/kernel/store-calls/store-call-counter.ts";
 import type { Clock } from "../shared/kernel/time.ts";
 import type { RedisPort } from "../shared/redis/port.ts";
 import { type RedisDatabase, upstashDatabase } from "../shared/redis/upstash.ts";
@@ -26,16 +30,19 @@ export function objectStores(env: WorkerEnv, clock: Clock): ObjectStores {
   const config = readStores({ ...env });
   const databases = new Map(redisDatabases(config).map((database) => [database.name, database]));
   // Made on first use: an isolate may have thousands of objects, and most of them ask one database.
-  const clients = new Map<string, RedisDatabase>();
+  const clients = new Map<string, { database: RedisDatabase; share: RequestPlaces }>();
   const traffic = storeTraffic(clock);
   return {
     config,
     redisNamed(name, deadline) {
-      const database = databases.get(name);
-      if (database === undefined) throw notConfigured();
-      const client = clients.get(name) ?? upstashDatabase(database, clock);
+      const address = databases.get(name);
+      if (address === undefined) throw notConfigured();
+      const client = clients.get(name) ?? {
+        database: upstashDatabase(address, clock),
+        share: databaseShare(traffic, clock),
+      };
       clients.set(name, client);
-      return client.port({ traffic, deadline });
+      return client.database.port({ traffic: client.share, deadline });
     },
   };
 }

@@ -65,8 +65,8 @@ export type Undecidable =
 export interface CheckOptions {
   /** Reserves the costs instead of charging them. */
   readonly hold?: Hold | undefined;
-  /** When the time that the decision may take began. Default: now. */
-  readonly startedAtMs?: number;
+  /** The time that was left until the deadline when the decision began. Default: what is left now. */
+  readonly leftAtStartMs?: number;
 }
 
 /**
@@ -82,7 +82,7 @@ export async function checkNamed(
   hold?: Hold,
   carried?: CarriedPolicy,
 ): Promise<Decision | Undecidable> {
-  const options = { hold, startedAtMs: access.attempts.clock() };
+  const options = { hold, leftAtStartMs: access.attempts.deadline.remainingMs() };
   const decision =
     (await checkByGuess(access, named, carried, options)) ??
     (await checkByStored(access, named, options));
@@ -257,18 +257,19 @@ function isOpen(policies: readonly Policy[]): boolean {
 
 /** Returns the timeouts for each next call of a decision. */
 function timeoutsOf(
-  { attempts: { clock, deadline }, timeoutMs }: LimiterAccess,
+  { attempts: { deadline }, timeoutMs }: LimiterAccess,
   policies: readonly Policy[],
-  { startedAtMs = clock() }: CheckOptions,
+  { leftAtStartMs = deadline.remainingMs() }: CheckOptions,
 ): () => Timeouts {
   const untilDeadlineMs = deadline.remainingMs();
   const budgetMs = Math.min(
     Math.max(untilDeadlineMs - REFUSAL_MS, Math.floor(untilDeadlineMs / 2)),
-    (timeoutMs ?? Number.POSITIVE_INFINITY) - (clock() - startedAtMs),
+    (timeoutMs ?? Number.POSITIVE_INFINITY) - (leftAtStartMs - untilDeadlineMs),
   );
-  const leftMs = timeLeft(clock, budgetMs);
-  const nearbyMs = timeoutMs === undefined && isOpen(policies) ? OPEN_BUDGET_MS : budgetMs;
-  return () => ({ timeoutMs: nearbyMs, timeoutMaxMs: leftMs() });
+  const leftMs = timeLeft(deadline, budgetMs);
+  const failsOpen = isOpen(policies);
+  const nearbyMs = timeoutMs === undefined && failsOpen ? OPEN_BUDGET_MS : budgetMs;
+  return () => ({ timeoutMs: nearbyMs, timeoutMaxMs: leftMs(), failsOpen });
 }
 
 async function onFailure(policies: readonly Policy[], error: unknown): Promise<Decision> {

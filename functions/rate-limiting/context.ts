@@ -1,9 +1,9 @@
 import { type Attempts, attemptWrite, type Expired } from "../../shared/kernel/attempts.ts";
 import type { BoundedCache, BoundedCacheOptions } from "../../shared/kernel/bounded-cache.ts";
+import type { Deadline } from "../../shared/kernel/deadline.ts";
 import type { Dependency } from "../../shared/kernel/errors.ts";
 import { ANSWER_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
 import type { Timeouts } from "../../shared/kernel/store-calls/store-link.ts";
-import type { Clock } from "../../shared/kernel/time.ts";
 import type {
   CallOf,
   ExpectedPolicy,
@@ -68,10 +68,10 @@ const POLICY_TTL_MS = 5_000;
 export const POLICIES: BoundedCacheOptions = { entriesMax: 1_000, ttlMs: POLICY_TTL_MS };
 export const LAST_KNOWN: BoundedCacheOptions = { entriesMax: 1_000, ttlMs: 600_000 };
 
-/** Says how much of `budgetMs` is left, counted from now. One budget covers all round trips of a call. */
-export function timeLeft(clock: Clock, budgetMs: number): () => number {
-  const endsAtMs = clock() + budgetMs;
-  return () => Math.max(0, endsAtMs - clock());
+/** Says how much of `budgetMs` is left, counted from now. One budget covers all round trips of a call, and excludes stalls. */
+export function timeLeft(deadline: Deadline, budgetMs: number): () => number {
+  const beyondMs = deadline.remainingMs() - budgetMs;
+  return () => Math.max(0, deadline.remainingMs() - beyondMs);
 }
 
 /** Sends a write until the store has answered. All its copies are one operation, so it takes effect once. */

@@ -63,7 +63,7 @@ export type Turn =
 
 /** Waits until the check may be sent, or until another one's rejection answers it. */
 export async function takeTurn(access: LimiterAccess, pending: PendingCheck): Promise<Turn> {
-  const { clock, sleep } = access.attempts;
+  const { clock, sleep, deadline } = access.attempts;
   const keys = exhaustedKeys.get(access.blocked) ?? boundedCache<ExhaustedKey>(EXHAUSTED);
   exhaustedKeys.set(access.blocked, keys);
   const name = memoryKey(pending.levels);
@@ -79,7 +79,10 @@ export async function takeTurn(access: LimiterAccess, pending: PendingCheck): Pr
     for (let waitedMs = 0; waitedMs < waitMsMax; ) {
       dropSentBefore(key, clock() - overdueMs);
       if (key.inFlight.size < checksRegained(key.latest, pending.checks, clock())) break;
+      const dueAtMs = clock() + pollMs;
       await sleep(pollMs);
+      // Other requests' computing must not use up the budget, or this check would fail open.
+      deadline.exclude?.({ fromMs: dueAtMs, toMs: clock() });
       waitedMs = Math.max(waitedMs + pollMs, clock() - arrivedAtMs);
       const { rejection } = key;
       if (rejection === earlier || (pending.mustBeFresh && rejection.sentAtMs < arrivedAtMs))

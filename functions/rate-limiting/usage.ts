@@ -110,7 +110,7 @@ async function peek(access: LimiterAccess, lookups: readonly Lookup[]): Promise<
   const [first] = lookups;
   if (first === undefined) return [];
   const verdicts = await attemptRead(access.attempts, async (timeoutMs) => {
-    const leftMs = timeLeft(access.attempts.clock, timeoutMs);
+    const leftMs = timeLeft(access.attempts.deadline, timeoutMs);
     if (!hasLevels(first.policy)) return await peekWindows(windowPort(access, leftMs), lookups);
     const checks = lookups.map(({ policy, key }) => ({ ...levelOf(access, policy, key), cost: 1 }));
     return (await judgeGcra(access.store, checks, { timeout: leftMs, charges: false })).verdicts;

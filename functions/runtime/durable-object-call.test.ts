@@ -1,31 +1,15 @@
-import { describe, it } from "vitest";
+import { describe, it, vi } from "vitest";
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { INITIAL_TIMEOUT_MS } from "../../shared/kernel/store-calls/round-trip-time.ts";
 import { storeTraffic } from "../../shared/kernel/store-calls/store-call-counter.ts";
+import { virtualTime } from "../../shared/kernel/test/virtual-time.ts";
 import { callObject, objectBinding, objectsOf } from "./durable-object-call.ts";
 
 function scope(deadlineMs = 10_000) {
-  let nowMs = 0;
-  const clock = () => nowMs;
-  const traffic = storeTraffic(clock);
-  const timers: { readonly ms: number; isStopped: boolean }[] = [];
-  const after = (ms: number, work: () => void) => {
-    const started = { ms, isStopped: false };
-    timers.push(started);
-    if (ms <= 5_000) {
-      queueMicrotask(() => {
-        nowMs += ms;
-        work();
-      });
-    }
-    return {
-      cancel() {
-        started.isStopped = true;
-      },
-    };
-  };
-  return { traffic, deadline: deadlineAfter(clock, deadlineMs), after, timers };
+  const { clock, after, advance } = virtualTime();
+  const deadline = deadlineAfter(clock, deadlineMs);
+  return { traffic: storeTraffic(clock), deadline, clock, after: vi.fn(after), advance };
 }
 
 const never = () => new Promise<never>(() => undefined);
@@ -44,7 +28,9 @@ describe("a call to a Durable Object", () => {
     const parts = scope();
     const reply = await callObject(parts, { outcome: "unknown" }, async () => "reply");
     expect(reply).toBe("reply");
-    expect(parts.timers).toEqual([{ ms: 10_000, isStopped: true }]);
+    // A timer that was left running would start its next step.
+    await parts.advance(10_000);
+    expect(parts.after).toHaveBeenCalledOnce();
     expect(parts.traffic.spent()).toMatchObject({ trips: 0, requests: 0 });
   });
 
@@ -67,13 +53,16 @@ describe("a call to a Durable Object", () => {
       [200, 300, 200],
     ] as const) {
       const parts = scope(deadlineMs);
-      const error = await errorOf(callObject(parts, { timeoutMs, outcome: "unknown" }, never));
+      const call = errorOf(callObject(parts, { timeoutMs, outcome: "unknown" }, never));
+      const ended = call.then((error) => ({ error, atMs: parts.clock() }));
+      await parts.advance(deadlineMs);
+      const { error, atMs } = await ended;
       expect(error).toMatchObject({
         dependency: "durable-object",
         fault: "timeout",
         outcome: "unknown",
       });
-      expect(parts.timers).toEqual([{ ms: boundMs, isStopped: false }]);
+      expect(atMs).toBe(boundMs);
     }
   });
 

@@ -37,6 +37,8 @@ export interface ObjectCallOptions {
   readonly timeoutMs?: number;
   /** The longest wait, however far away the object is. The deadline always applies as well. */
   readonly timeoutMaxMs?: number;
+  /** The caller treats a timeout as permission (`store-link.ts`). */
+  readonly failsOpen?: boolean | undefined;
   /** The outcome of a call whose response is lost: `not_applied` for reads. */
   readonly outcome: Outcome;
 }
@@ -122,17 +124,19 @@ export function notBound({ binding }: ObjectBinding<unknown>): NotConfigured {
  * @throws UpstreamError of the dependency `durable-object`
  */
 export function callObject<Reply>(
-  { traffic, deadline, after }: ObjectCallScope,
+  { traffic, deadline, after, clock }: ObjectCallScope,
   options: ObjectCallOptions,
   call: () => Promise<Reply>,
-  link: StoreLink = newLink(),
+  link: StoreLink = newLink(clock),
 ): Promise<Reply> {
   const { timeoutMs = Number.POSITIVE_INFINITY, timeoutMaxMs = Number.POSITIVE_INFINITY } = options;
   return traffic.run("durable-object", () =>
     link.request({
       timeoutMs,
       timeoutMaxMs: Math.min(timeoutMaxMs, deadline.remainingMs()),
+      failsOpen: options.failsOpen,
       after,
+      deadlines: [deadline],
       send: call,
       failureOf: (error) => failureOf(error, options.outcome),
     }),

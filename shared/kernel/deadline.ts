@@ -3,15 +3,33 @@ import type { Clock } from "./time.ts";
 /** A store starts rejecting a write this long before the caller's deadline. */
 export const WRITE_EXPIRY_MARGIN_MS = 100;
 
+/** The most by which stalls extend a call, so that it ends even in an isolate that is always busy. */
+export const STALLED_MS_MAX = 10_000;
+
 /** The instant until which the caller waits for an answer. */
 export interface Deadline {
   /** Milliseconds since 1970 UTC, by the Worker's clock. */
   readonly expiresAtMs: number;
   /** Never negative. */
   remainingMs(): number;
+  /**
+   * Adds a period in which the isolate was too busy to work on the call to `remainingMs`. Overlapping periods count once.
+   * `expiresAtMs` stays, because the caller relies on no write taking effect after it.
+   */
+  exclude?(stall: { readonly fromMs: number; readonly toMs: number }): void;
 }
 
 export function deadlineAfter(clock: Clock, ms: number): Deadline {
   const expiresAtMs = clock() + ms;
-  return { expiresAtMs, remainingMs: () => Math.max(0, expiresAtMs - clock()) };
+  let excludedMs = 0;
+  let excludedUntilMs = Number.NEGATIVE_INFINITY;
+  return {
+    expiresAtMs,
+    remainingMs: () => Math.max(0, expiresAtMs + excludedMs - clock()),
+    exclude({ fromMs, toMs }) {
+      const newMs = Math.max(0, toMs - Math.max(fromMs, excludedUntilMs));
+      excludedMs = Math.min(excludedMs + newMs, STALLED_MS_MAX);
+      excludedUntilMs = Math.max(excludedUntilMs, toMs);
+    },
+  };
 }

@@ -276,7 +276,6 @@ describe("the Neon adapter", () => {
       nowMs += OPEN_AFTER_MS;
     }
     expect(breaker.state(nowMs)).toBe("closed");
-    expect(breaker.isSuspect()).toBe(false);
   });
 
   it("never sends a statement twice", async ({ expect }) => {

@@ -107,13 +107,11 @@ describe("the calls of one tick", () => {
   });
 
   it("time out one by one, without ending the request of the others", async ({ expect }) => {
-    const { port, database, sizes } = connect();
-    // Only requests to a suspect store can be aborted.
-    database.breaker.failed("unreachable", 0, Date.now());
+    const { port, sizes } = connect();
     inject({ kind: "delay-response", delayMs: 200 });
     const hasty = port.command(["PING"], { timeoutMaxMs: 20 }).catch(summary);
     expect(await Promise.all([hasty, echo(port, "waited")])).toEqual(["timeout unknown", "waited"]);
-    expect([sizes(), database.breaker.isSuspect()]).toEqual([[2], false]);
+    expect(sizes()).toEqual([2]);
   });
 });
 

@@ -22,6 +22,8 @@ export interface RedisCallOptions {
   readonly timeoutMs?: number;
   /** The longest wait, however far away the store is. The caller's deadline always applies as well. */
   readonly timeoutMaxMs?: number;
+  /** The caller treats a timeout as permission (`store-link.ts`). */
+  readonly failsOpen?: boolean | undefined;
   /** The reply to a reading command may be a moment old: then it costs one command less. */
   readonly mayBeBehind?: true;
 }

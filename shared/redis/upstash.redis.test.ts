@@ -257,16 +257,19 @@ describe("the Upstash adapter", () => {
     expect(breaker.state(Date.now())).toBe("closed");
   });
 
-  it("aborts the requests of a store that has left one unanswered", async ({ expect }) => {
+  it("aborts the requests that a store leaves unanswered", async ({ expect }) => {
     const aborted: boolean[] = [];
     const { port } = await connectTo((_, response) => {
       const which = aborted.push(false) - 1;
+      // The second response hangs in the middle of its body.
+      if (which === 1) response.writeHead(200, { "Content-Length": "100" }).write('{"result":');
       response.once("close", () => {
         aborted[which] = true;
       });
     });
-    for (let i = 0; i < 3; i += 1) await errorOf(port.command(["PING"], { timeoutMs: 50 }));
-    await expect.poll(() => aborted).toEqual([false, true, true]);
+    const timeouts = { timeoutMs: 500, timeoutMaxMs: 500 };
+    for (let i = 0; i < 3; i += 1) await errorOf(port.command(["PING"], timeouts));
+    await expect.poll(() => aborted, { timeout: 20_000 }).toEqual([true, true, true]);
   });
 
   it("does not count errors of a store that answers", async ({ expect }) => {

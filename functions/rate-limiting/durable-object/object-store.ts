@@ -104,11 +104,12 @@ export function objectStore(work: ObjectWork, space: LimitSpace): LimitStore {
     send(call, timeout, (stub) => stub.run(step, call));
   const apart: { readonly [Name in StepName]?: Run<Name> } = {
     judgeLevels(call, timeout) {
+      const timeouts = timeoutOptions(timeout);
       const { timeoutMs = Number.POSITIVE_INFINITY, timeoutMaxMs = Number.POSITIVE_INFINITY } =
-        timeoutOptions(timeout);
-      const leftMs = timeLeft(attempts.clock, timeoutMaxMs);
+        timeouts;
+      const leftMs = timeLeft(attempts.deadline, timeoutMaxMs);
       const judge: Run<"judgeLevels"> = (part) =>
-        ask("judgeLevels", part, { timeoutMs, timeoutMaxMs: leftMs() });
+        ask("judgeLevels", part, { ...timeouts, timeoutMs, timeoutMaxMs: leftMs() });
       return judgeTogether(judge, call, newId);
     },
     async scanCounts(call, timeout) {

@@ -15,6 +15,7 @@ import type { SdkConfig, SdkLimiter } from "./options.ts";
 
 /** The SDK's own default is 5 seconds. */
 const TIMEOUT_MS = 2_000;
+const ABORT_DELAY_MS = 1_000;
 const BLOCKED_CALLERS_MAX = 10_000;
 
 /** The SDK removes a blocked caller only when that caller returns, so a plain `Map` grows with every address of a flood. */
@@ -27,9 +28,18 @@ export class BlockedCallers extends Map<string, number> {
   }
 }
 
-/** A client that concurrent requests can share. */
-export function sdkRedis({ url, token }: { readonly url: string; readonly token: string }): Redis {
-  return new Redis({ url, token, ...SDK_OPTIONS });
+/**
+ * A client that concurrent requests can share. `Ratelimit` stops waiting at its timeout but leaves the request open, so the
+ * client aborts it a little later.
+ *
+ * @param timeoutMs that of the `Ratelimit`, or 0 for none
+ */
+export function sdkRedis(
+  { url, token }: { readonly url: string; readonly token: string },
+  timeoutMs: number = TIMEOUT_MS,
+): Redis {
+  const signal = () => AbortSignal.timeout(Math.ceil(timeoutMs) + ABORT_DELAY_MS);
+  return new Redis({ url, token, ...SDK_OPTIONS, ...(timeoutMs > 0 && { signal }) });
 }
 
 /** @throws NotConfigured if `env` names no Redis database */
@@ -38,7 +48,7 @@ export function ratelimitOf(env: WorkerEnv, config: SdkConfig): SdkLimiter {
   if (redis === null) throw logged(new NotConfigured(faults.redis ?? ""));
   return new Ratelimit({
     ...config,
-    redis: sdkRedis(redis),
+    redis: sdkRedis(redis, config.timeout),
     timeout: config.timeout ?? TIMEOUT_MS,
     ephemeralCache: config.ephemeralCache ?? new BlockedCallers(),
   });

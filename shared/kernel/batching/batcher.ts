@@ -11,8 +11,9 @@
  */
 import type { Deadline } from "../deadline.ts";
 import { type Dependency, UpstreamError } from "../errors.ts";
-import type { StoreTraffic } from "../store-calls/store-call-counter.ts";
+import type { RequestPlaces } from "../store-calls/store-call-counter.ts";
 import type { StoreLink, Timeouts } from "../store-calls/store-link.ts";
+import { StoreTimer } from "../store-calls/store-timer.ts";
 import { after, type Timer } from "../time.ts";
 import { TimedOut } from "../timeout.ts";
 import { collectInTick } from "./tick.ts";
@@ -39,12 +40,14 @@ export interface BatchedStore<Command, Reply> {
 }
 
 export interface CallScope {
-  readonly traffic: StoreTraffic;
+  readonly traffic: RequestPlaces;
   readonly deadline: Deadline;
   /** The timeout if the store is nearby (`store-link.ts`). It starts when the request is sent. */
   readonly timeoutMs: number;
   /** The longest wait, however far away the store is. The deadline always applies as well. */
   readonly timeoutMaxMs?: number | undefined;
+  /** See `Timeouts`. */
+  readonly failsOpen?: boolean | undefined;
 }
 
 interface Call<Command, Reply> {
@@ -125,7 +128,8 @@ async function exchange<Command, Reply>(
       call.scope.deadline.remainingMs(),
     );
     const timeoutMs = link.timeoutOf({ timeoutMs: call.scope.timeoutMs, timeoutMaxMs });
-    if (typeof timeoutMs === "number") calls.push({ call, timeoutMs, timeoutMaxMs });
+    const { failsOpen } = call.scope;
+    if (typeof timeoutMs === "number") calls.push({ call, timeoutMs, timeoutMaxMs, failsOpen });
     else call.reject(timeoutMs);
   }
   if (calls.length === 0) return;
@@ -138,18 +142,28 @@ async function exchange<Command, Reply>(
   const longest = {
     timeoutMs: Math.max(...calls.map((one) => one.timeoutMs)),
     timeoutMaxMs: Math.max(...calls.map((one) => one.timeoutMaxMs)),
+    failsOpen: calls.some((one) => one.failsOpen),
   };
+  const deadlines = calls.map(({ call }) => call.scope.deadline);
   const timers: Timer[] = [];
+  const timeOutAfter = (ms: number, due: readonly Timed<Command, Reply>[]) => {
+    const timer = new StoreTimer({ clock: link.clock, after, deadlines });
+    timers.push(timer);
+    timer.start(ms, () => {
+      for (const one of due) {
+        const graceMs = link.graceMs({ ...one, timeoutMs: ms });
+        if (graceMs > 0) timeOutAfter(graceMs, [{ ...one, failsOpen: false }]);
+        else one.call.reject(failureOf(new TimedOut()));
+      }
+    });
+  };
   for (const [ms, due] of calls.length > 1 ? shorterTimeouts(calls, longest) : []) {
-    const timeOut = () => {
-      for (const call of due) call.reject(failureOf(new TimedOut()));
-    };
-    timers.push(after(ms, timeOut));
+    timeOutAfter(ms, due);
   }
   const commands = calls.map(({ call }) => call.command);
   try {
     const send = (signal: AbortSignal | null) => store.send(commands, signal);
-    const results = await link.request({ ...longest, send, failureOf });
+    const results = await link.request({ ...longest, deadlines, send, failureOf });
     for (const [index, result] of results.entries()) {
       if (result instanceof UpstreamError) calls[index]?.call.reject(result);
       else calls[index]?.call.resolve(result);
@@ -165,13 +179,16 @@ async function exchange<Command, Reply>(
 function shorterTimeouts<Command, Reply>(
   calls: readonly Timed<Command, Reply>[],
   request: Timeouts,
-): ReadonlyMap<number, readonly Call<Command, Reply>[]> {
-  const ends = calls.map(({ call, timeoutMs, timeoutMaxMs }) => {
+): ReadonlyMap<number, readonly Timed<Command, Reply>[]> {
+  const ends = calls.map((call) => {
+    const { timeoutMs, timeoutMaxMs, failsOpen } = call;
     // The link extends the request's timeout while it waits for a connection, up to `timeoutMaxMs`.
-    const isShorter = timeoutMs < request.timeoutMs - TIMEOUT_SLACK_MS;
+    // Its grace period is only for the calls that fail open.
+    const isShorter =
+      timeoutMs < request.timeoutMs - TIMEOUT_SLACK_MS || (request.failsOpen && !failsOpen);
     return { call, ms: isShorter ? timeoutMs : timeoutMaxMs };
   });
-  const groups = new Map<number, Call<Command, Reply>[]>();
+  const groups = new Map<number, Timed<Command, Reply>[]>();
   let groupMs = request.timeoutMaxMs;
   for (const { call, ms } of ends.sort((a, b) => b.ms - a.ms)) {
     if (ms < groupMs - TIMEOUT_SLACK_MS) {

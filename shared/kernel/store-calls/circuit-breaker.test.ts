@@ -81,7 +81,7 @@ describe("the breaker", () => {
   it("treats a refusal as an answer", ({ expect }) => {
     const guard = opened(0);
     guard.failed("refused", 1_000, 0);
-    expect([guard.admits(0), guard.isSuspect()]).toEqual([true, false]);
+    expect(guard.admits(0)).toBe(true);
   });
 
   it("ignores timeouts that were too short", ({ expect }) => {
@@ -99,14 +99,5 @@ describe("the breaker", () => {
     guard.admits(OPEN_MS);
     guard.failed("timeout", SILENCE_MS - 1, OPEN_MS + 4);
     expect([guard.state(OPEN_MS + 4), guard.admits(OPEN_MS + 4)]).toEqual(["half_open", true]);
-  });
-
-  it("suspects a store from any timeout until the next answer", ({ expect }) => {
-    const guard = breaker();
-    expect(guard.isSuspect()).toBe(false);
-    guard.failed("timeout", 1, 0);
-    expect(guard.isSuspect()).toBe(true);
-    guard.succeeded();
-    expect(guard.isSuspect()).toBe(false);
   });
 });

@@ -30,8 +30,6 @@ export interface Breaker {
   succeeded(): void;
   /** A request with a timeout of `boundMs` has failed. */
   failed(fault: UpstreamFault, boundMs: number, nowMs: number): void;
-  /** Whether the last request got no answer, for whatever reason. */
-  isSuspect(): boolean;
   state(nowMs: number): BreakerState;
   /** Milliseconds until the next trial; 0 when requests are admitted. */
   retryAfterMs(nowMs: number): number;
@@ -42,12 +40,10 @@ export function breaker(): Breaker {
   let firstFailureAtMs = 0;
   let isOpen = false;
   let trialAtMs = 0;
-  let isSuspect = false;
 
   const succeeded = () => {
     failures = 0;
     isOpen = false;
-    isSuspect = false;
   };
 
   return {
@@ -60,7 +56,6 @@ export function breaker(): Breaker {
     succeeded,
     failed(fault, boundMs, nowMs) {
       if (fault === "refused") return succeeded();
-      isSuspect = true;
       if (fault === "timeout" && boundMs < SILENCE_MS) {
         trialAtMs = Math.min(trialAtMs, nowMs);
         return;
@@ -70,7 +65,6 @@ export function breaker(): Breaker {
       isOpen ||= failures >= FAILURES_TO_OPEN && nowMs - firstFailureAtMs >= OPEN_AFTER_MS;
       trialAtMs = nowMs + OPEN_MS;
     },
-    isSuspect: () => isSuspect,
     state(nowMs) {
       if (!isOpen) return "closed";
       return nowMs < trialAtMs ? "open" : "half_open";

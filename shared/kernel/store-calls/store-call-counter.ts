@@ -18,6 +18,9 @@ import type { Clock } from "../time.ts";
 /** Connections that may wait for response headers at once (Workers limits, "Simultaneous open connections"). */
 export const STORE_CALLS_IN_FLIGHT_MAX = 6;
 
+/** One more request may stay open after its timeout (`store-link.ts`), which still leaves a connection free. */
+const DATABASE_CALLS_IN_FLIGHT_MAX = STORE_CALLS_IN_FLIGHT_MAX - 2;
+
 /** More waiting calls than this are a bug in the caller's fan-out. */
 const STORE_CALLS_QUEUED_MAX = 1_000;
 
@@ -40,8 +43,20 @@ export interface StoreTraffic {
   objectTrips(): number;
 }
 
+/** What an adapter needs to send requests. */
+export type RequestPlaces = Pick<StoreTraffic, "run" | "join">;
+
 export function storeTraffic(clock: Clock): StoreTraffic {
-  return new Traffic(clock);
+  return new Traffic(clock, STORE_CALLS_IN_FLIGHT_MAX);
+}
+
+/** One database's share of `traffic`. If that database hangs, its requests queue up here and leave places for the others. */
+export function databaseShare(traffic: StoreTraffic, clock: Clock): RequestPlaces {
+  const share = new Traffic(clock, DATABASE_CALLS_IN_FLIGHT_MAX);
+  return {
+    run: (dependency, call) => share.run(dependency, () => traffic.run(dependency, call)),
+    join: (dependency, request) => traffic.join(dependency, request),
+  };
 }
 
 /** The open calls to one dependency, and since when there is at least one. */
@@ -53,6 +68,7 @@ interface Window {
 /** A class, because there is one for every request: methods of a prototype cost nothing to make. */
 class Traffic implements StoreTraffic {
   readonly #clock: Clock;
+  readonly #placesMax: number;
   readonly #waiting: (() => void)[] = [];
   readonly #windows: Partial<Record<Dependency, Window>> = {};
   readonly #durationMs: Partial<Record<Dependency, number>> = {};
@@ -63,12 +79,13 @@ class Traffic implements StoreTraffic {
   #tripsEnded = 0;
   #objectTrips = 0;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, placesMax: number) {
+    this.#placesMax = placesMax;
     this.#clock = clock;
   }
 
   async run<Reply>(dependency: Dependency, call: () => Promise<Reply>): Promise<Reply> {
-    if (this.#placesTaken < STORE_CALLS_IN_FLIGHT_MAX) this.#placesTaken += 1;
+    if (this.#placesTaken < this.#placesMax) this.#placesTaken += 1;
     else if (this.#waiting.length < STORE_CALLS_QUEUED_MAX) {
       await new Promise<void>((resolve) => this.#waiting.push(resolve));
     } else throw new RangeError("too many store calls");

@@ -1,24 +1,29 @@
 import { describe, it } from "vitest";
+import { deadlineAfter, STALLED_MS_MAX } from "../deadline.ts";
 import type { UpstreamError } from "../errors.ts";
 import { failure } from "../test/manual-clock.ts";
 import { virtualTime } from "../test/virtual-time.ts";
 import { breaker } from "./circuit-breaker.ts";
-import { storeLink, type Timeouts } from "./store-link.ts";
+import { type StoreRequest, storeLink, type Timeouts } from "./store-link.ts";
 
 const NEVER = 1e9;
 
 function setUp() {
-  const { clock, after, sleep, advance } = virtualTime();
+  const { clock, after, sleep, advance, stall } = virtualTime();
   const guard = breaker();
   const link = storeLink({ dependency: "redis", clock, breaker: guard });
   const signals: (AbortSignal | null)[] = [];
   /** Resolves to how the request ended, and after how many milliseconds. */
-  const start = async (takesMs: number, timeouts: Partial<Timeouts> = {}) => {
+  const start = async (
+    takesMs: number,
+    timeouts: Partial<Pick<StoreRequest<string>, keyof Timeouts | "deadlines">> = {},
+  ) => {
     const startMs = clock();
     const ended = await link
       .request({
         timeoutMs: 300,
         timeoutMaxMs: 5_000,
+        deadlines: [],
         ...timeouts,
         after,
         async send(signal) {
@@ -41,7 +46,7 @@ function setUp() {
     await advance(5_000);
     return await Promise.all(requests);
   };
-  return { guard, signals, start, series, advance };
+  return { guard, signals, start, series, advance, stall, link, clock };
 }
 
 describe("a request to a store", () => {
@@ -84,11 +89,87 @@ describe("a request to a store", () => {
     expect(await impatient).toBe("timeout 450");
   });
 
-  it("is aborted while the store is suspect, except for one every three seconds", async ({
+  it("is aborted at its timeout, except for one at a time, which ends after three seconds", async ({
     expect,
   }) => {
-    const { series, signals } = setUp();
-    await series(5, 1_000, NEVER, { timeoutMaxMs: 100 });
-    expect(signals.map((signal) => signal?.aborted)).toEqual([undefined, true, true, false, true]);
+    const { start, advance, signals } = setUp();
+    const aborted = () => signals.map((signal) => signal?.aborted);
+    for (let i = 0; i < 3; i += 1) {
+      void start(NEVER, { timeoutMaxMs: 100 });
+      await advance(900);
+    }
+    expect(aborted()).toEqual([false, true, true]);
+    await advance(300);
+    expect(aborted()).toEqual([true, true, true]);
   });
+
+  it("is not aborted once it has its response", async ({ expect }) => {
+    const { series, signals } = setUp();
+    expect(await series(1, 0, 200, { timeoutMaxMs: 100 })).toEqual(["timeout 100"]);
+    expect(signals[0]?.aborted).toBe(false);
+  });
+});
+
+describe("a request while the isolate computes", () => {
+  it("gets its response, and counts the stall against neither store nor deadline", async ({
+    expect,
+  }) => {
+    const { series, start, advance, stall, link, clock } = setUp();
+    await series(3, 10, 2);
+    const deadline = deadlineAfter(clock, 1_000);
+    const timeouts = { timeoutMaxMs: 1_000, deadlines: [deadline] };
+    const requests = [start(2_010, timeouts), start(2_010, timeouts)];
+    stall(2_000);
+    await advance(10);
+    expect(await Promise.all(requests)).toEqual(["ok 2010", "ok 2010"]);
+    expect(link.roundTrip.smoothedMs()).toBe(2);
+    // The stall shows from the first step of the timers on, and counts once.
+    expect(deadline.remainingMs()).toBe(890);
+    expect(deadline.expiresAtMs).toBeLessThan(clock());
+  });
+
+  it("ignores the round trip of a response that is read before the overdue timer", async ({
+    expect,
+  }) => {
+    const { series, start, advance, stall, link } = setUp();
+    await series(3, 10, 2);
+    const request = start(2);
+    stall(1_000);
+    await advance(0);
+    expect([await request, link.roundTrip.smoothedMs()]).toEqual(["ok 1000", 2]);
+  });
+
+  it("still ends if the isolate is always busy", async ({ expect }) => {
+    const { start, advance, stall } = setUp();
+    const request = start(NEVER);
+    for (let i = 0; i < 30; i += 1) {
+      stall(1_000);
+      await advance(0);
+    }
+    const [fault, ms] = (await request).split(" ");
+    expect(fault).toBe("timeout");
+    expect(Number(ms)).toBeLessThan(2 * STALLED_MS_MAX);
+  });
+});
+
+// Virtual time stands still while code runs, like Cloudflare's clock. Earlier computing then looks like a slow response.
+describe("a request that fails open, on a frozen clock", () => {
+  const FAILS_OPEN = { failsOpen: true, timeoutMaxMs: 1_600 };
+
+  it("waits as long as it can for a store that has been responding", async ({ expect }) => {
+    const { series } = setUp();
+    await series(3, 10, 2);
+    expect(await series(1, 0, 1_500, FAILS_OPEN)).toEqual(["ok 1500"]);
+  });
+
+  it("gives up quickly once the store has missed a timeout", async ({ expect }) => {
+    const { series } = setUp();
+    await series(3, 10, 2);
+    expect(await series(2, 2_000, NEVER, FAILS_OPEN)).toEqual(["timeout 1600", "timeout 300"]);
+  });
+});
+
+it("gives no grace period on a running clock", ({ expect }) => {
+  const link = storeLink({ dependency: "redis", clock: Date.now });
+  expect(link.graceMs({ timeoutMs: 300, timeoutMaxMs: 1_600, failsOpen: true })).toBe(0);
 });

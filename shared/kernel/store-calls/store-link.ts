@@ -11,16 +11,19 @@
  *    connection, so this one may only just have left.
  * 3. A response that arrives after its timeout still updates the estimate and closes the breaker. That is how an
  *    isolate learns that a store has become slower.
- * 4. Requests to a suspect store are aborted at their timeout, which frees their connections. One every
- *    `TIMEOUT_MAX_MS` is left open for the sake of invariant 3. Requests to other stores have no signal, which would cost
- *    a twelfth of a short call.
+ * 4. Every request ends, because Cloudflare allows six open connections and never times one out. It is aborted at its
+ *    timeout. For the sake of invariant 3, one at a time stays open until `TIMEOUT_MAX_MS` after it was sent.
+ * 5. Time that the isolate spent computing counts toward no timeout and no estimate (`store-timer.ts`). Where the clock hides
+ *    that time, a call that would fail open gets a grace period instead.
  */
 
+import type { Deadline } from "../deadline.ts";
 import { type Dependency, isBeyondPlan, UpstreamError, type UpstreamFault } from "../errors.ts";
-import { type After, after, type Clock, type Timer } from "../time.ts";
+import { type After, after, type Clock } from "../time.ts";
 import { TimedOut } from "../timeout.ts";
 import type { Breaker } from "./circuit-breaker.ts";
 import { type RoundTripTime, roundTripEstimator, TIMEOUT_MAX_MS } from "./round-trip-time.ts";
+import { isFrozen, StoreTimer } from "./store-timer.ts";
 
 export interface StoreLinkOptions {
   readonly dependency: Dependency;
@@ -34,20 +37,30 @@ export interface Timeouts {
   readonly timeoutMs: number;
   /** The most that the caller can wait, such as the time until its deadline. */
   readonly timeoutMaxMs: number;
+  /** The caller treats a timeout as permission, so a premature one does more harm than a late one. */
+  readonly failsOpen?: boolean | undefined;
 }
 
 export interface StoreRequest<Reply> extends Timeouts {
   /** Default: the platform's timer. */
   readonly after?: After;
+  /** The deadlines of the calls in this request. */
+  readonly deadlines: readonly Deadline[];
   readonly send: (signal: AbortSignal | null) => Promise<Reply>;
   /** Translates what `send` throws, and `TimedOut`. The fault `refused` means that the store has responded. */
   readonly failureOf: (error: unknown) => UpstreamError;
 }
 
 export interface StoreLink {
+  readonly clock: Clock;
   readonly roundTrip: RoundTripTime;
   /** The timeout of a request that is sent now, or its error if there is no time left. */
   timeoutOf(timeouts: Timeouts): number | UpstreamError;
+  /**
+   * How much longer to wait for a call whose `timeoutMs` has just passed. On a frozen clock, computing before the call may have
+   * used up the timeout unnoticed. So a call that fails open waits as long as it can, until the store has missed one timeout.
+   */
+  graceMs(timeouts: Timeouts): number;
   /**
    * Sends one request, unless the breaker is open or there is no time left.
    *
@@ -61,7 +74,10 @@ export function storeLink({ dependency, clock, breaker }: StoreLinkOptions): Sto
   let requests = 0;
   /** Which request got the latest response, and when. */
   let latest = { number: 0, atMs: Number.NEGATIVE_INFINITY };
-  let leftOpenUntilMs = 0;
+  let leftOpenUntilMs = Number.NEGATIVE_INFINITY;
+  /** A request has timed out since the latest response. */
+  let isSilent = false;
+  let hasFrozenClock: boolean | undefined;
 
   const notSent = (fault: UpstreamFault) =>
     new UpstreamError({ dependency, fault, outcome: "not_applied" });
@@ -69,6 +85,13 @@ export function storeLink({ dependency, clock, breaker }: StoreLinkOptions): Sto
   function timeoutOf({ timeoutMs, timeoutMaxMs }: Timeouts): number | UpstreamError {
     if (Math.min(timeoutMs, timeoutMaxMs) < 1) return notSent("timeout");
     return Math.min(Math.max(timeoutMs, roundTrip.timeoutMs()), timeoutMaxMs);
+  }
+
+  function graceMs({ timeoutMs, timeoutMaxMs, failsOpen }: Timeouts): number {
+    const ms = Math.min(timeoutMaxMs, TIMEOUT_MAX_MS) - timeoutMs;
+    if (!failsOpen || isSilent || ms <= 0) return 0;
+    hasFrozenClock ??= isFrozen(clock);
+    return hasFrozenClock ? ms : 0;
   }
 
   function request<Reply>(call: StoreRequest<Reply>): Promise<Reply> {
@@ -79,20 +102,23 @@ export function storeLink({ dependency, clock, breaker }: StoreLinkOptions): Sto
     requests += 1;
     const number = requests;
     const isFair = timeoutMs >= roundTrip.timeoutMs();
-    const controller = breaker?.isSuspect() ? new AbortController() : null;
+    // A call to a Durable Object cannot be aborted.
+    const controller = dependency === "durable-object" ? null : new AbortController();
+    const timer = new StoreTimer({ clock, after: call.after ?? after, deadlines: call.deadlines });
+    const endsAtMs = (ms: number) => sentAtMs + timer.stalledMs + ms;
 
     return new Promise((resolve, reject) => {
-      let timer: Timer | undefined;
       let hasTimedOut = false;
 
       const onResponse = () => {
         latest = { number, atMs: clock() };
-        roundTrip.observe(latest.atMs - sentAtMs);
+        isSilent = false;
+        if (timer.stalledMs === 0) roundTrip.observe(latest.atMs - sentAtMs);
         breaker?.succeeded();
       };
 
       const onError = (error: unknown) => {
-        timer?.cancel();
+        timer.cancel();
         const failure = call.failureOf(error);
         reject(failure);
         if (isBeyondPlan(failure)) return;
@@ -101,26 +127,33 @@ export function storeLink({ dependency, clock, breaker }: StoreLinkOptions): Sto
       };
 
       const wait = (startMs: number, ms: number) => {
-        timer = (call.after ?? after)(ms, () => {
+        timer.start(ms, () => {
           const wasQueued = latest.number < number && latest.atMs > startMs;
-          const endMs = Math.min(latest.atMs + timeoutMs, sentAtMs + call.timeoutMaxMs);
-          const leftMs = endMs - clock();
-          if (wasQueued && leftMs > 0) wait(latest.atMs, leftMs);
-          else onTimeout(isFair && !wasQueued);
+          const leftMs = Math.min(latest.atMs + timeoutMs, endsAtMs(call.timeoutMaxMs)) - clock();
+          if (wasQueued && leftMs > 0) return wait(latest.atMs, leftMs);
+          const timeOut = () => onTimeout(isFair && !wasQueued);
+          const waitedMs = Math.max(timeoutMs, clock() - endsAtMs(0));
+          const extraMs = graceMs({ ...call, timeoutMs: waitedMs });
+          if (extraMs > 0) timer.start(extraMs, timeOut);
+          else timeOut();
         });
       };
 
       const onTimeout = (wasFair: boolean) => {
         hasTimedOut = true;
+        isSilent ||= wasFair;
         const nowMs = clock();
         breaker?.failed("timeout", wasFair ? timeoutMs : 0, nowMs);
-        if (nowMs < leftOpenUntilMs) controller?.abort();
-        else leftOpenUntilMs = nowMs + TIMEOUT_MAX_MS;
         reject(call.failureOf(new TimedOut()));
+        if (controller === null) return;
+        const openMs = endsAtMs(TIMEOUT_MAX_MS) - nowMs;
+        if (nowMs < leftOpenUntilMs || openMs <= 0) return controller.abort();
+        leftOpenUntilMs = nowMs + openMs;
+        timer.start(openMs, () => controller.abort());
       };
 
       call.send(controller?.signal ?? null).then((reply) => {
-        timer?.cancel();
+        timer.cancel();
         onResponse();
         resolve(reply);
       }, onError);
@@ -128,5 +161,5 @@ export function storeLink({ dependency, clock, breaker }: StoreLinkOptions): Sto
     });
   }
 
-  return { roundTrip, timeoutOf, request };
+  return { clock, roundTrip, timeoutOf, graceMs, request };
 }

@@ -13,6 +13,8 @@ export interface VirtualTime {
   readonly sleep: Sleep;
   /** Fires the timers that become due, in order, and lets the promises behind each one settle. */
   advance(ms: number): Promise<void>;
+  /** Moves the clock without firing timers, as computing does. They fire late, at the next `advance`. */
+  stall(ms: number): void;
 }
 
 export function virtualTime(startMs = 0): VirtualTime {
@@ -27,13 +29,16 @@ export function virtualTime(startMs = 0): VirtualTime {
     clock: () => nowMs,
     after,
     sleep: (ms) => new Promise((resolve) => after(ms, resolve)),
+    stall(ms) {
+      nowMs += ms;
+    },
     async advance(ms) {
       const endMs = nowMs + ms;
       for (;;) {
         for (let i = 0; i < MICROTASKS_MAX; i += 1) await undefined;
         const atMs = Math.min(...[...timers].map((timer) => timer.atMs));
         if (atMs > endMs) break;
-        nowMs = atMs;
+        nowMs = Math.max(nowMs, atMs);
         for (const timer of [...timers]) {
           if (timer.atMs === atMs && timers.delete(timer)) timer.work();
         }

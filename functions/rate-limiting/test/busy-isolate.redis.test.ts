@@ -1,0 +1,56 @@
+/** A limiter that fails open must not take the isolate's own computing for an outage. */
+import { setImmediate as nextTick } from "node:timers/promises";
+import { it, vi } from "vitest";
+import { useTestStores } from "../../../local/testing/use-test-stores.ts";
+import type { Clock } from "../../../shared/kernel/time.ts";
+import { check, OPEN_BUDGET_MS } from "../check.ts";
+import { createLimiter } from "../limiter.ts";
+import { definitionOf, MONTH_MS } from "./fixture.ts";
+
+const { redis } = useTestStores("redis");
+
+/** A limiter that knows that Redis is nearby, and a key that has used up its limit. */
+async function setUp({ clock, timeoutMs }: { clock?: Clock; timeoutMs?: number }) {
+  const limiter = createLimiter({ url: redis.url, token: redis.token, clock });
+  const definition = definitionOf({ limit: 1, windowMs: MONTH_MS, onError: "open" });
+  const policy = { ...definition, name: crypto.randomUUID(), revision: 1 };
+  const decide = async (key: string, ms = timeoutMs) => {
+    const decision = await check(limiter.access(ms), [{ policy, key, cost: 1 }]);
+    return decision.kind === "judged" ? decision.allowed : decision.kind;
+  };
+  for (const key of ["ann", "bob", "eve"]) await decide(key, 9_000);
+  return decide;
+}
+
+function blockFor(ms: number): void {
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+}
+
+it("rejects although the isolate computes for longer than the whole budget", async ({ expect }) => {
+  const decide = await setUp({ timeoutMs: OPEN_BUDGET_MS });
+  const decision = decide("ann");
+  await nextTick();
+  blockFor(2 * OPEN_BUDGET_MS);
+  expect(await decision).toBe(false);
+});
+
+it("has time left for a second round trip after such a stall", async ({
+  expect,
+  onTestFinished,
+}) => {
+  const decide = await setUp({ timeoutMs: 2 * OPEN_BUDGET_MS });
+  redis.faults.add({ target: "main", kind: "error", status: 400, message: "NOSCRIPT", count: 1 });
+  const sent = vi.spyOn(globalThis, "fetch");
+  onTestFinished(() => sent.mockRestore());
+  const decision = decide("ann");
+  await nextTick();
+  blockFor(3 * OPEN_BUDGET_MS);
+  expect([await decision, sent.mock.calls.length]).toEqual([false, 2]);
+});
+
+it("outlasts its usual timeout on a clock that hides computing", async ({ expect }) => {
+  const nowMs = Date.now();
+  const decide = await setUp({ clock: () => nowMs });
+  redis.faults.add({ target: "main", kind: "delay-response", delayMs: 2 * OPEN_BUDGET_MS });
+  expect(await decide("ann")).toBe(false);
+});
