@@ -3,6 +3,8 @@
  * Stores tables in R2, for stores that are too large for a Durable Object. R2 is strongly consistent: every
  * read after a confirmed write sees it (Cloudflare docs, "Consistency model").
  */
+import { after } from "../../../shared/kernel/time.ts";
+import { within } from "../../../shared/kernel/timeout.ts";
 import type { TableStorage } from "./table-storage.ts";
 
 /** How many objects one call can delete (Cloudflare docs, "Workers API reference"). */
@@ -10,16 +12,23 @@ const REMOVED_AT_ONCE = 1_000;
 /** The error code of R2 for a range that begins after the end of the object. */
 const BEHIND_THE_END = "(10039)";
 
+/**
+ * R2's binding has no timeout and takes no signal, so one hanging call would block flushes and compaction for good. A call that
+ * finishes after it was given up is harmless, because table names are never reused.
+ */
+const TIMEOUT_MS = 30_000;
+
 /** @param place the prefix of all objects of this store; no other store may have the same */
 export function r2Tables(bucket: R2Bucket, place: string): TableStorage {
+  const inTime = <Result>(call: Promise<Result>) => within(after, TIMEOUT_MS, call);
   return {
     async write(table, bytes) {
-      await bucket.put(place + table, bytes);
+      await inTime(bucket.put(place + table, bytes));
     },
     async read(table, offset, length) {
       try {
-        const part = await bucket.get(place + table, { range: { offset, length } });
-        return new Uint8Array((await part?.arrayBuffer()) ?? new ArrayBuffer());
+        const part = await inTime(bucket.get(place + table, { range: { offset, length } }));
+        return new Uint8Array(part === null ? new ArrayBuffer() : await inTime(part.arrayBuffer()));
       } catch (error) {
         if (String(error).includes(BEHIND_THE_END)) return new Uint8Array();
         throw error;
@@ -28,7 +37,7 @@ export function r2Tables(bucket: R2Bucket, place: string): TableStorage {
     async remove(tables) {
       for (let at = 0; at < tables.length; at += REMOVED_AT_ONCE) {
         const next = tables.slice(at, at + REMOVED_AT_ONCE);
-        await bucket.delete(next.map((table) => place + table));
+        await inTime(bucket.delete(next.map((table) => place + table)));
       }
     },
     async list() {
@@ -36,7 +45,7 @@ export function r2Tables(bucket: R2Bucket, place: string): TableStorage {
       let cursor: string | null = "";
       while (cursor !== null) {
         const from: R2ListOptions = cursor === "" ? {} : { cursor };
-        const page = await bucket.list({ prefix: place, ...from });
+        const page = await inTime(bucket.list({ prefix: place, ...from }));
         names.push(...page.objects.map(({ key }) => key.slice(place.length)));
         cursor = page.truncated ? page.cursor : null;
       }
