@@ -16,6 +16,12 @@ import { isUnavailable } from "../problem.ts";
 import type { Answer } from "../response.ts";
 import type { Dispatch } from "./invoke.ts";
 
+/**
+ * In the library a check fails open by itself, usually much sooner. This deadline leaves it the middleware's 1.6 s for when the
+ * isolate may have been computing (`store-link.ts`).
+ */
+const LIBRARY_CHECK_MS = 2_250;
+
 /** How long calls have taken, by service. An estimate expires, so one that is too short to ever see a response ends too. */
 const estimates = /* @__PURE__ */ boundedCache<RoundTripEstimator>({
   entriesMax: 100,
@@ -45,8 +51,9 @@ export function failOpen(
     const { timeoutMs } = Object(input.body);
     // The service rejects an invalid `timeoutMs`, so it must get the call.
     const storeMs = timeoutMs > 0 ? Number(timeoutMs) : 0;
-    const { deadlineMs = OPEN_MS + storeMs + (estimate?.timeoutMs() ?? INITIAL_TIMEOUT_MS) } =
-      input;
+    const usualMs = OPEN_MS + storeMs + (estimate?.timeoutMs() ?? INITIAL_TIMEOUT_MS);
+    const isLibraryCheck = service.perform !== undefined && !route.includes("settle");
+    const { deadlineMs = Math.max(usualMs, isLibraryCheck ? LIBRARY_CHECK_MS : 0) } = input;
     const result = await dispatch(route, { ...input, deadlineMs });
     // A rejection may have come from memory, which says nothing about the distance.
     if (Object(result.data).allowed) observe(service, service.clock() - startedAtMs);
