@@ -28,6 +28,7 @@ declare class URL {
   readonly origin: string;
   readonly protocol: string;
   readonly username: string;
+  readonly password: string;
   readonly hostname: string;
   readonly port: string;
   readonly pathname: string;

@@ -1,7 +1,7 @@
 /**
  * @module
  * Decides whether a request is allowed. It loads the policies, consults the isolate's cache of rejections, then calls the
- * store. If the store is unavailable, the policies' `onError` decides.
+ * store. If the store is unavailable, the policies' `onError` decides. A rejected token always fails the check.
  *
  * Invariants:
  *
@@ -16,6 +16,7 @@ import { TIMEOUT_MAX_MS } from "../../shared/kernel/store-calls/round-trip-time.
 import type { Timeouts } from "../../shared/kernel/store-calls/store-link.ts";
 import { warnOnce } from "../../shared/kernel/warn-once.ts";
 import type { Hold, Rate } from "../../shared/protocols/rate-limiting/store-operations.ts";
+import { isTokenRejected } from "../../shared/redis/classify-error.ts";
 import { keepAliveFor } from "../runtime/wait-until.ts";
 import { type Blocked, isExact, memoryKey, noteChange, recall } from "./blocked-cache.ts";
 import { type LimiterAccess, timeLeft, WrongGuess } from "./context.ts";
@@ -274,6 +275,8 @@ function timeoutsOf(
 
 async function onFailure(policies: readonly Policy[], error: unknown): Promise<Decision> {
   if (!(error instanceof UpstreamError) || !isOpen(policies)) throw error;
+  // Failing open would switch the limiter off for good.
+  if (isTokenRejected(error)) throw error;
   // If the store has only become slower, its late response corrects the timeout. The runtime would cancel it with the request.
   if (error.fault === "timeout") await keepAliveFor(TIMEOUT_MAX_MS);
   return { kind: "let_pass", policies };

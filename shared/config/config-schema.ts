@@ -66,7 +66,7 @@ export const SessionOrigins = Origins.refine((origins) => !origins.includes("*")
 /** The conditions of the driver, which would put the whole string into its error. */
 function isPostgresUrl(text: string): boolean {
   if (!URL.canParse(text)) return false;
-  const { protocol, username, hostname, pathname } = new URL(text);
+  const { protocol, username, password, hostname, pathname } = new URL(text);
   const isPostgres = protocol === "postgres:" || protocol === "postgresql:";
-  return isPostgres && username !== "" && hostname !== "" && pathname.length > 1;
+  return isPostgres && username !== "" && password !== "" && hostname !== "" && pathname.length > 1;
 }

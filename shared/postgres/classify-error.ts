@@ -4,7 +4,7 @@
  *
  * The proxy has no SQLSTATE for what it rejects itself, so such errors get codes of their own here. It connects to the
  * database before it sends a statement: a call that could not connect has applied nothing (neondatabase/neon,
- * `sql_over_http.rs` and `control_plane/messages.rs`).
+ * `sql_over_http.rs`, `serverless/error.rs` and `control_plane/messages.rs`).
  */
 import type { Outcome, UpstreamFault } from "../kernel/errors.ts";
 
@@ -27,6 +27,9 @@ const NOT_SENT: readonly (readonly [start: RegExp, storeCode?: string])[] = [
   [/^(?:The endpoint has been|Control plane request failed: endpoint is) disabled/, "DISABLED"],
   [/^(?:The requested|Control plane request failed:) endpoint c.* be found/, "NO_ENDPOINT"],
   [/^(?:password|SASL) authentication failed/, "28P01"],
+  [/^(?:missing authentication credentials|(?:missing|invalid) username)/, "28P01"],
+  [/^(?:missing|invalid) database name/, "3D000"],
+  [/^(?:(?:missing|invalid) hostname|malformed endpoint|invalid connection string)/, "NO_ENDPOINT"],
   [/^This (?:IP address .* is not allowed|connection .* from a blocked network)/, "NOT_ALLOWED"],
   [/^(?:Too many connections|Failed to acquire permit to connect)/, "53300"],
   [/^request is too large/, "REQUEST_SIZE"],

@@ -2,7 +2,7 @@
  * @module
  * Classifies errors from Redis and Upstash: the error code, and whether the command took effect.
  */
-import type { Outcome } from "../kernel/errors.ts";
+import type { Outcome, UpstreamError } from "../kernel/errors.ts";
 
 export interface Refusal {
   readonly storeCode: string;
@@ -46,6 +46,14 @@ const LIMITS: readonly (readonly [start: string, storeCode: string])[] = [
   ["ERR DB capacity quota exceeded", "OOM"],
 ];
 
+/** The token is wrong, or it is the database's read-only token. */
+const TOKEN_REJECTIONS: ReadonlySet<string | null> = new Set(["WRONGPASS", "NOAUTH", "NOPERM"]);
+
+/** Unlike an outage, this lasts until someone corrects the secret. */
+export function isTokenRejected({ storeCode }: UpstreamError): boolean {
+  return TOKEN_REJECTIONS.has(storeCode);
+}
+
 /** With which every error of Redis begins. One without it comes from the front, which could not ask Redis. */
 const REDIS_CODE = /^[A-Z]{2,}/;
 
@@ -65,6 +73,8 @@ export function refusalOf(error: string): Refusal | null {
     // Whatever the code: Upstash checks each command of a script, so earlier ones may have taken effect.
     return { storeCode: refusalOf(inner)?.storeCode ?? "ERR", outcome: "unknown" };
   }
+  // The other form of Upstash's 401 (Upstash docs, "REST API").
+  if (/^Unauthorized\b/.test(error)) return { storeCode: "WRONGPASS", outcome: "not_applied" };
   const code = REDIS_CODE.exec(error)?.[0];
   if (code === undefined) return null;
   const limit = LIMITS.find(([start]) => error.startsWith(start));

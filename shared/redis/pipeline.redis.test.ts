@@ -102,7 +102,11 @@ describe("the calls of one tick", () => {
     const indexes = Array.from({ length: count }, (_, index) => String(index));
     expect(await times(count, (index) => echo(port, index))).toEqual(indexes);
     await times(3, () => port.command(["SET", "big", "x".repeat(400_000)], PATIENT));
-    await Promise.all([echo(port, 1), port.command(["SCAN", 0], PATIENT), echo(port, 2)]);
+    await Promise.all([
+      echo(port, 1),
+      port.command(["SCAN", 0], { ...PATIENT, mayBeBehind: true }),
+      echo(port, 2),
+    ]);
     expect(sizes()).toEqual([64, 2, 2, 1, 2, 1]);
   });
 

@@ -1,23 +1,15 @@
 #!lua flags=no-writes,allow-key-locking
 -- Runs one read command. It is a script because a plain command cannot be forced onto the primary.
 --
--- KEYS[1]    the key to read
+-- KEYS       the keys that it reads
 -- ARGV[1]    command name
--- ARGV[2..]  its arguments
+-- ARGV[2..]  its arguments after the keys
 --
 -- Returns the command's reply.
 -- Retry: safe, changes nothing.
 
-local name = ARGV[1]
-if
-  name == 'HGET'
-  or name == 'HGETALL'
-  or name == 'HMGET'
-  or name == 'SMEMBERS'
-  or name == 'ZCARD'
-  or name == 'ZRANGE'
-  or name == 'ZSCORE'
-then
-  return redis.call(name, unpack(ARGV, 2))
+local args = { unpack(KEYS) }
+for i = 2, #ARGV do
+  args[#args + 1] = ARGV[i]
 end
-return redis.error_reply('ERR not a reading command: ' .. name)
+return redis.call(ARGV[1], unpack(args))

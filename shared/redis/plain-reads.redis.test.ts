@@ -28,6 +28,9 @@ it("sends no read that a replica of the database may answer", async ({ expect })
   expect(await port.command(["ZSCORE", "plain-set", "b"])).toBe("2");
   expect(await port.command(["ZCARD", "plain-set"])).toBe(1);
   expect(await port.command(["SMEMBERS", "plain-names"])).toEqual(["c"]);
+  expect(await port.command(["MGET", "none", "plain", "none"])).toEqual([null, "1", null]);
+  expect(await port.command(["EXISTS", "none", "plain"])).toBe(1);
+  expect(() => port.command(["STRLEN", "plain"])).toThrow("A replica may serve STRLEN");
   expect(await port.command(["HGET", "plain-hash", "none"])).toBeNull();
   expect(await port.command(["HLEN", "plain-hash"], { mayBeBehind: true })).toBe(1);
   await direct.ping();

@@ -34,6 +34,7 @@ export interface RedisPort {
    *
    * @throws UpstreamError with the outcome `not_applied` only if Redis has refused the command or it was never sent;
    * when the response is lost, with `unknown`.
+   * @throws TypeError if `routing.ts` does not list the command
    */
   command(
     args: readonly [string, ...RedisArgument[]],

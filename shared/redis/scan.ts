@@ -15,7 +15,10 @@ export interface Scan {
   readonly count: number;
 }
 
-/** One step of a scan; `next` is null after the last one. A key that exists all the time is found, now and then in two steps. */
+/**
+ * One step of a scan; `next` is null after the last one. A key that exists all the time is found, now and then in two steps.
+ * A key that was just written may be missed.
+ */
 export function scanKeys(
   redis: RedisPort,
   { from, glob, count }: Scan,
@@ -23,7 +26,8 @@ export function scanKeys(
 ): Promise<{ readonly keys: readonly string[]; readonly next: string | null }> {
   return decodedRead(async () => {
     const command = ["SCAN", from, "MATCH", glob, "COUNT", count] as const;
-    const [next, keys] = list(await redis.command(command, options));
+    // No script may scan without locking the whole database, so a replica may serve this.
+    const [next, keys] = list(await redis.command(command, { ...options, mayBeBehind: true }));
     return {
       keys: [...new Set(list(keys).map(text))],
       next: next === SCAN_START ? null : text(next),

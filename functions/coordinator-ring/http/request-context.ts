@@ -25,6 +25,7 @@ import { askObject, objectBinding } from "../../runtime/durable-object-call.ts";
 import { sharedObjectRead } from "../../runtime/shared-object-read.ts";
 import { timeoutMaxAmong } from "../../runtime/unmeasured-node.ts";
 import { KnownRing, type MapSource, type MapText } from "../ring-map.ts";
+import { checkTokens } from "./check-tokens.ts";
 
 type CoordinatorStub = Pick<
   DurableObjectStub<RingCoordinator>,
@@ -79,7 +80,7 @@ export function ringOf(call: Call, bytesMax?: number): RingClient {
     attempts,
     afterReply: deps.waitUntil,
     subrequestLimit: { isReached: false },
-    isUsedUp: (node) => databaseOf(node)?.isUsedUp() ?? false,
+    isUsedUp: (node) => Boolean(databaseOf(node)?.isUsedUp() || databaseOf(node)?.rejectsToken()),
   };
 }
 
@@ -110,10 +111,15 @@ function mapSource(deps: Deps): MapSource {
       }
     });
   return {
-    map: () =>
-      sharedMap({ deadline: deps.attempts.deadline, after }, config.instance, () =>
-        coordinatorOf(deps, (stub) => stub.map()),
-      ),
+    async map() {
+      const map = await sharedMap(
+        { deadline: deps.attempts.deadline, after },
+        config.instance,
+        () => coordinatorOf(deps, (stub) => stub.map()),
+      );
+      await checkTokens(deps, map);
+      return map;
+    },
     mapLater: (take) => askLater(async (stub) => take(await stub.map())),
     report: ({ news, ...report }, lost) =>
       askLater((stub) => stub.complain([{ ...report, complaint: news }]), lost),

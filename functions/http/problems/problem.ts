@@ -6,8 +6,9 @@
 import type { Outcome } from "../../../shared/kernel/errors.ts";
 import { isInstanceOf } from "../../../shared/kernel/isolate-wide.ts";
 import type { Deps } from "../../runtime/deps.ts";
+import { rejectedTokens } from "../../runtime/rejected-tokens.ts";
 import type { Problem } from "./problem-reply.ts";
-import { USED_UP } from "./store-limits.ts";
+import { USED_UP, WRONG_TOKEN } from "./store-limits.ts";
 
 /** The reply that is a problem. A class, so that `instanceof` tells it from any result. */
 export class Refusal {
@@ -60,9 +61,20 @@ function defaultOutcome({ status }: Problem): Outcome | undefined {
   return status >= 500 ? "unknown" : undefined;
 }
 
-/** Patterns with several nodes see only that these do not answer. Here the caller learns why, if it is the plan. */
-function reasonOf({ deps }: Refused, { status, detail }: Problem): Partial<Problem> {
+const NO_MAJORITY: ReadonlySet<string> = new Set([
+  "no_leader",
+  "too_few_replicas",
+  "too_few_nodes",
+]);
+
+/** Patterns with several nodes see only that these do not answer. Here the caller learns why, if it is a token or the plan. */
+function reasonOf({ deps }: Refused, { status, code, detail }: Problem): Partial<Problem> {
   if (status !== 503 || detail === USED_UP.detail) return {};
+  const { nodes, isFatal } = rejectedTokens(deps.isolate);
+  if (NO_MAJORITY.has(code) && nodes.length > 0) {
+    const reason = `${WRONG_TOKEN.detail} Affected nodes: ${nodes.join(", ")}.`;
+    return isFatal ? { ...WRONG_TOKEN, detail: reason } : { detail: `${detail} ${reason}` };
+  }
   const databases = [...deps.isolate.redisByName.values()];
   if (!databases.some((database) => database.isUsedUp())) return {};
   return { detail: `${detail} ${USED_UP.detail}` };

@@ -25,6 +25,10 @@ const WRONG_DATABASE_URL = closed(
   "Neon rejected the database name, user or password in DATABASE_URL. Copy the connection string from the Neon console, and set the secret again.",
 );
 
+export const WRONG_TOKEN: StoreLimit = /* @__PURE__ */ closed(
+  "The Redis database rejected the token. Copy it from the Upstash console, and set the secret again.",
+);
+
 /** By the `storeCode` of an UpstreamError (`classify-error.ts` of each store). */
 export const STORE_LIMITS: ReadonlyMap<string | null, StoreLimit> = new Map([
   [
@@ -55,7 +59,14 @@ export const STORE_LIMITS: ReadonlyMap<string | null, StoreLimit> = new Map([
   ],
   ["NO_ENDPOINT", WRONG_DATABASE_URL],
   ["28P01", WRONG_DATABASE_URL],
+  ["28000", WRONG_DATABASE_URL],
   ["3D000", WRONG_DATABASE_URL],
+  [
+    "42501",
+    closed(
+      "The user in DATABASE_URL lacks a privilege on the library's tables. Grant it, or use the connection string of the tables' owner.",
+    ),
+  ],
   [
     "53100",
     {
@@ -63,10 +74,12 @@ export const STORE_LIMITS: ReadonlyMap<string | null, StoreLimit> = new Map([
         "The Postgres database is full and rejects writes. Delete data, or upgrade to a plan with more storage.",
     },
   ],
+  ["WRONGPASS", WRONG_TOKEN],
+  ["NOAUTH", WRONG_TOKEN],
   [
-    "WRONGPASS",
+    "NOPERM",
     closed(
-      "The Redis database rejected the token. Copy it from the Upstash console, and set the secret again.",
+      "The Redis token lacks a permission, and may be the read-only one. Copy the read-write token from the Upstash console, and set the secret again.",
     ),
   ],
   [MAX_REQUESTS, USED_UP],

@@ -137,16 +137,27 @@ describe("upstashRateLimit", () => {
 
   it("logs a failing database once, without the caller's id", async ({ expect }) => {
     const logged = warnings();
-    const { get } = appOf({ limiter, onError: "open" }, "wrong-token");
+    const fetch = vi.spyOn(globalThis, "fetch").mockRejectedValue(new TypeError("lost"));
+    onTestFinished(() => fetch.mockRestore());
+    const { get } = appOf({ limiter, onError: "open" });
     for (const response of [await get(), await get()]) {
       expect(response.headers.get("Kv-Limiter")).toBe("fail-open");
     }
     expect(logged).toEqual([
       [
-        'upstashRateLimit "upstash" failed (redis: refused WRONGPASS), so requests are allowed without a limit.',
+        'upstashRateLimit "upstash" failed (redis: unreachable), so requests are allowed without a limit.',
       ],
     ]);
-    expect((await appOf({ limiter }, "wrong-token").get()).status).toBe(503);
+  });
+
+  it("does not fail open on a wrong token", async ({ expect }) => {
+    const logged = warnings();
+    expect((await appOf({ limiter, onError: "open" }, "wrong-token").get()).status).toBe(503);
+    expect(logged).toEqual([
+      [
+        'upstashRateLimit "upstash" failed (redis: refused WRONGPASS), so requests are rejected with 503.',
+      ],
+    ]);
   });
 
   it("never retries a check, which could count twice", async ({ expect }) => {

@@ -6,6 +6,7 @@ import type { Context, Env, MiddlewareHandler } from "hono";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { PLAIN_NAME } from "../../../shared/kernel/name-rule.ts";
 import { throttledWarning } from "../../../shared/kernel/warn-throttled.ts";
+import { isTokenRejected } from "../../../shared/redis/classify-error.ts";
 import type { AnyEnv } from "../../http/hono/any-env.ts";
 import { checkCallbacks } from "../../http/hono/check-callbacks.ts";
 import { executionContextOf } from "../../http/hono/execution-context.ts";
@@ -34,7 +35,7 @@ const NO_ENV = {};
  * - The headers and the 429 are those of `rateLimit`.
  * - With `enableProtection`, an identifier, address, user agent or country on a deny list gets 403 `caller_denied`.
  * - If Redis fails or the SDK times out, `onError` decides, and the failure is logged. A request that is allowed then has the
- *   header `Kv-Limiter: fail-open`.
+ *   header `Kv-Limiter: fail-open`. A wrong token always results in a 503.
  * - The SDK's `pending` work, such as analytics, goes to `waitUntil`.
  * - Limiters with the same `prefix` share their counters, so give each its own.
  *
@@ -91,7 +92,8 @@ export function sdkMiddleware<E extends Env>(
     const request = { ...(usesDenyLists(limiter) && listedValues(c, caller)), rate };
     const result = await runSdk(c, () => limiter.limit(identifierOf(caller), request), warnPending);
     if (result instanceof UpstreamError) {
-      const { onError = result.fault === "timeout" ? "open" : "closed" } = options;
+      const byDefault = result.fault === "timeout" ? "open" : "closed";
+      const onError = isTokenRejected(result) ? "closed" : (options.onError ?? byDefault);
       const effect = onError === "open" ? "allowed without a limit" : "rejected with 503";
       warn(`upstashRateLimit "${name}" failed (${result.message}), so requests are ${effect}.`);
       if (onError === "closed") return unavailable(c);

@@ -40,7 +40,7 @@ export interface RingClient {
   readonly attempts: Attempts;
   /** Lets work continue after the response. */
   readonly afterReply: (work: Promise<unknown>) => void;
-  /** True while the plan of the node's database allows no further commands. Default: never. */
+  /** True while the node's database rejects all commands, because of its plan or the token. Default: never. */
   readonly isUsedUp?: (node: string) => boolean;
   /** Whether this call has hit the subrequest limit of the Workers plan. Without it, the error blames the nodes. */
   readonly subrequestLimit?: { isReached: boolean };

@@ -1,0 +1,52 @@
+/**
+ * @module
+ * How each command reaches the primary. Upstash lets any replica of a paid database serve a plain read, however far behind it is
+ * (Upstash docs, "Replication"). So every command must be listed here, and one that is not is rejected.
+ */
+import type { RedisArgument } from "./port.ts";
+
+const setOf = (names: string): ReadonlySet<string> => new Set(names.split(" "));
+
+/** Only the primary accepts these. */
+const WRITES = setOf(
+  "DEL EVAL FLUSHALL GETEX HDEL HINCRBY HSET INCR LPUSH MSET PERSIST PEXPIRE PEXPIREAT RENAME RPUSH SADD SET SREM UNLINK XADD ZADD ZREM",
+);
+
+/** These read no key, so any server will do. */
+const KEYLESS = setOf("ECHO INFO PING REPLICAOF TIME WAIT");
+
+/** The first argument is the only key. */
+const READS_OF_ONE_KEY = setOf(
+  "GET HEXISTS HGET HGETALL HKEYS HLEN HMGET HVALS LRANGE PEXPIRETIME PTTL SMEMBERS TYPE XLEN XRANGE ZCARD ZRANGE ZSCORE",
+);
+
+/** Every argument is a key. */
+const READS_OF_KEYS = setOf("EXISTS MGET");
+
+type Args = readonly [string, ...RedisArgument[]];
+
+export type Route =
+  /** `isRead`: it changes nothing, so it can be sent twice. */
+  | { readonly kind: "command"; readonly args: Args; readonly isRead: boolean }
+  /** Through `plain-read.lua`, which costs one command more. */
+  | { readonly kind: "script"; readonly keys: readonly string[]; readonly args: Args };
+
+/**
+ * @param mayBeBehind the caller accepts a replica's reply
+ * @throws TypeError if a replica could serve the command and the caller does not accept that
+ */
+export function routeCommand(args: Args, mayBeBehind: boolean): Route {
+  const [name, ...rest] = args;
+  const isRead = READS_OF_ONE_KEY.has(name) || READS_OF_KEYS.has(name);
+  if (mayBeBehind || WRITES.has(name) || KEYLESS.has(name))
+    return { kind: "command", args, isRead };
+  // Without options `GETEX` changes nothing, but Upstash treats it as a write.
+  if (name === "GET") return { kind: "command", args: ["GETEX", ...rest], isRead };
+  if (isRead) {
+    const keys = (READS_OF_KEYS.has(name) ? rest : rest.slice(0, 1)).map(String);
+    return { kind: "script", keys, args: [name, ...rest.slice(keys.length)] };
+  }
+  throw new TypeError(
+    `A replica may serve ${name}. List it in shared/redis/routing.ts, or pass mayBeBehind.`,
+  );
+}
