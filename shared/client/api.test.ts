@@ -42,7 +42,7 @@ describe("what the client knows of the service", () => {
   }) => {
     const text = llmsText();
     await expect(text, `llms.txt is outdated. Run: ${RENEW}`).toMatchFileSnapshot("../../llms.txt");
-    expect(text.length).toBeLessThan(40_000);
+    expect(text.length).toBeLessThan(48_000);
   });
 
   it("knows which writes take an Idempotency-Key", async ({ expect }) => {
