@@ -18,6 +18,7 @@
  * 7. A send that succeeds will be delivered. So once one of its messages is cancelled, a replay of that send is rejected.
  * 8. A retry whose computed delay has shrunk is a replay too (`delayed-retry.ts`).
  */
+import { uploadMs } from "../../shared/client/limits.ts";
 import { attemptWrite, type Expired, type WriteAttempt } from "../../shared/kernel/attempts.ts";
 import { hash32 } from "../../shared/kernel/encoding/hash32.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
@@ -103,10 +104,16 @@ export async function produce(
   const keyless = Math.floor(access.random() * SPREAD);
   const send = hasDelays ? delay : append;
   const startedAtMs = access.attempts.clock();
+  // Otherwise a large batch would time out and be sent again while it is still on its way.
+  const sendingMs = uploadMs(messages.reduce((sum, { payload }) => sum + payload.length, 0));
   const written = await access.announced(name, () =>
     attemptWrite("redis", access.attempts, (attempt) =>
       withTopic(access, name, { timeoutMs: attempt.timeoutMs, mayGuess: true }, (topic) =>
-        send(access, { name, topic, messages, operation, keyless, startedAtMs }, attempt),
+        send(
+          access,
+          { name, topic, messages, operation, keyless, startedAtMs },
+          { ...attempt, timeoutMs: attempt.timeoutMs + sendingMs },
+        ),
       ),
     ),
   );

@@ -20,6 +20,7 @@ import {
   DEADLINE_MS_MAX,
   SERVICE_MS_MAX,
   TRAVEL_MS,
+  uploadMs,
 } from "./limits.ts";
 import type { Problem } from "./problem.ts";
 import { type ApiRequest, type Input, requestOf, unusableParameter } from "./request.ts";
@@ -58,10 +59,11 @@ export async function call(service: Service, route: Route, input: Input): Promis
   if (!(deadlineMs > 0)) return { error: withoutTime(request, deadlineMs) };
   const endsAtMs = service.clock() + request.waitMs + Math.min(deadlineMs, DEADLINE_MS_MAX);
   const mayRepeat = isRepeatable(route, input.body);
+  const sendingMs = typeof request.body === "string" ? uploadMs(request.body.length) : 0;
   let mayHaveActed = false;
   for (let attempt = 0; ; attempt += 1) {
     const leftMs = endsAtMs - service.clock();
-    const growingMs = request.waitMs + ATTEMPT_MS_FIRST * 2 ** attempt;
+    const growingMs = request.waitMs + sendingMs + ATTEMPT_MS_FIRST * 2 ** attempt;
     const timeoutMs = mayRepeat ? Math.min(leftMs, growingMs) : leftMs;
     const answer = await send(service, request, { timeoutMs, signal });
     const { error } = answer;

@@ -12,6 +12,8 @@ export const DEADLINE_MS_MAX = 50_000;
 export const ATTEMPTS_MAX = 6;
 /** Each further attempt gets twice the time, so that a slow service can answer. */
 export const ATTEMPT_MS_FIRST = 2_500;
+/** The extra time for sending so many characters: a second per megabyte, and none for ordinary requests. */
+export const uploadMs = (characters: number): number => 100 * Math.floor(characters / 100_000);
 /** The service takes no longer `Kv-Deadline-Ms`. */
 export const SERVICE_MS_MAX = 10_000;
 /** What the way to the service and back takes of an attempt: so much, and at most a quarter of it. */

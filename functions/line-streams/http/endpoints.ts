@@ -9,7 +9,13 @@ import type { EndpointSpec } from "../../http/endpoint.ts";
 import { IDEMPOTENCY_KEY, LAST_EVENT_ID } from "../../http/request/headers.ts";
 import { queryInteger } from "../../http/request/names.ts";
 import { GroupBody, GroupReply } from "./group-schema.ts";
-import { CancelBody, CancelledReply, MessagesBody, ProducedReply } from "./message-schema.ts";
+import {
+  CancelBody,
+  CancelledReply,
+  MESSAGES_BYTES_MAX,
+  MessagesBody,
+  ProducedReply,
+} from "./message-schema.ts";
 import {
   AckBody,
   ExtendBody,
@@ -64,6 +70,7 @@ export const PRODUCE = {
   mutates: true,
   params: TopicParams,
   body: MessagesBody,
+  bodyBytesMax: MESSAGES_BYTES_MAX,
   example: { messages: ["ann", "ben", "cleo"].map((key) => ({ key, payload: { total: 12 } })) },
   headers: [IDEMPOTENCY_KEY],
   replies: {

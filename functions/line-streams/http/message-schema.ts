@@ -11,6 +11,8 @@ import { delay } from "./durations.ts";
 
 const KEY_CHARACTERS_MAX = 512;
 export const PAYLOAD_BYTES_MAX = 64 * 1024;
+/** A full batch of the largest payloads, each with 4 KiB for its key and its other fields. */
+export const MESSAGES_BYTES_MAX: number = BATCH_MAX * (PAYLOAD_BYTES_MAX + 4 * 1024);
 
 export const Key = z
   .string()

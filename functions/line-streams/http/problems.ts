@@ -33,7 +33,7 @@ export const refuse = problemsOf({
     status: 404,
     title: "No such message",
     detail:
-      "No delayed message was sent with this idempotency key. A key expires a day after its last message was due.",
+      "No message was sent with this idempotency key. A key expires a day after its last message was due.",
     outcome: "not_applied",
   },
   already_cancelled: {

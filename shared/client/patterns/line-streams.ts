@@ -65,7 +65,7 @@ export interface Topic<Payload = unknown> {
     options?: IdempotentOptions,
   ): Promise<SentMessage[]>;
   /**
-   * Cancels the delayed messages that were sent with this idempotency key. Returns `null` if there are none.
+   * Cancels the delayed messages that were sent with this idempotency key. Returns `null` if nothing was sent with it.
    * A retry returns the same counts. It does not stop a send that is still in flight: after the outcome `unknown`, retry the
    * send first.
    *
@@ -194,7 +194,7 @@ export type SentMessage = {
 export type CancelResult = {
   /** Messages that no group will receive. */
   cancelled: number;
-  /** Messages that were already due. */
+  /** Messages that were already due, or had no delay. */
   tooLate: number;
 };
 

@@ -141,7 +141,18 @@ describe("cancelling", () => {
     expect(await takeLater()).toEqual(["a"]);
   });
 
-  it("knows no key of appended messages, of an earlier version or of a deleted topic", async ({
+  it("is too late for messages without a delay, whose send stays valid", async ({ expect }) => {
+    const sent = await send("now", { a: 0, b: 0 });
+    expect([await takeBack("now"), await takeBack("now")]).toEqual([counts(0, 2), counts(0, 2)]);
+    expect(await send("now", { a: 0, b: 0 })).toMatchObject({
+      ...sent,
+      isReplay: true,
+      isAwaited: true,
+    });
+    expect(await takeLater()).toEqual(["a", "b"]);
+  });
+
+  it("is too late for a send of an earlier version, and knows no key of a deleted topic", async ({
     expect,
   }) => {
     await send("at-once", { a: 0 });
@@ -150,10 +161,10 @@ describe("cancelling", () => {
     const answer = `${await store("GET", answerOf("earlier"))}`;
     await store("SET", answerOf("earlier"), answer.replace(/delayed:\d+:/, ""), "KEEPTTL");
     expect(await send("earlier", { c: 1_000 })).toEqual({ ...sent, isReplay: true });
-    expect([await takeBack("at-once"), await takeBack("earlier")]).toEqual([UNKNOWN, UNKNOWN]);
+    expect(await takeBack("earlier")).toEqual(counts(0, 1));
     await removeTopic(fixture.request(), topic);
     await send("new", { d: 1_000 });
-    expect(await takeBack("deleted")).toEqual(UNKNOWN);
+    expect([await takeBack("at-once"), await takeBack("deleted")]).toEqual([UNKNOWN, UNKNOWN]);
   });
 
   it("by a late copy does nothing to what was sent after the refusal", async ({ expect }) => {
