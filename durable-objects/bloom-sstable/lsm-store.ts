@@ -59,6 +59,8 @@ import type {
 
 /** The shortest time between two calls of `onWork` by writes that were slowed down. */
 const CALL_MS = 1_000;
+/** How many tables are deleted before requests may run. SQLite reads every page that it frees. */
+const REMOVED_AT_ONCE = 4;
 
 /** What an increment weighs for backpressure: no sum is longer. */
 const COUNTER = { type: "application/json", value: new Uint8Array(25) };
@@ -342,7 +344,7 @@ export class LsmStore {
   async #flushFrozen(): Promise<void> {
     const frozen = this.#state.freeze();
     if (frozen === null) return;
-    // The new table is in memory twice: in parts, and joined.
+    // The new table, and a copy of it on its way to storage.
     await this.#holding(2 * frozen.memtable.bytes, () => {
       const [state, rows, committer] = [this.#state, this.#rows, this.#committer];
       return flush(frozen, { ...this.#parts, state, rows, committer, expiry: this.#expiry });
@@ -359,7 +361,10 @@ export class LsmStore {
   }
 
   async #remove(tables: readonly string[]): Promise<void> {
-    if (tables.length > 0) await this.#parts.storage.remove(tables);
+    for (let at = 0; at < tables.length; at += REMOVED_AT_ONCE) {
+      if (at > 0) await this.#parts.sleep(0);
+      await this.#parts.storage.remove(tables.slice(at, at + REMOVED_AT_ONCE));
+    }
   }
 
   #inTurn<Result>(work: () => Promise<Result>): Promise<Result> {

@@ -91,7 +91,7 @@ export class Compactor {
     const inputs = inputsOf(state.levels, running);
     const below = state.levels[running.level + 1] ?? [];
     if (this.#isMove(running, inputs, below)) return this.#finish(running, inputs, inputs);
-    const writer = new TableWriter(shape.blockBytes);
+    const writer = new TableWriter(shape);
     let { after } = running;
     let firstBelow: number | null = null;
     const nowMs = expiry.nowMs();

@@ -10,7 +10,7 @@
  * | `facts` | how far the log is flushed, the running compaction, and the time up to which values have expired | 2 |
  * | `ops`, `batches` | results of recent writes that are not in the log (`idempotency-rows.ts`) | 2 |
  * | `fences` | the highest fencing tokens of each key (`fencing-token-rows.ts`) | 2 |
- * | `table_parts` | the tables in parts of 64 KiB, unless they are in R2 (`sqlite-tables.ts`) | 1 |
+ * | `table_chunks` | the tables in chunks of 64 KiB, unless they are in R2 (`sqlite-tables.ts`) | 1 |
  */
 import type { KnownOp } from "../../../shared/protocols/records/write-conditions.ts";
 import type { Levels, Whole } from "../compaction/levels.ts";

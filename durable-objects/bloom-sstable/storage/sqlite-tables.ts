@@ -1,58 +1,93 @@
+/**
+ * @module
+ * Stores tables in the SQLite database of the object, in chunks of one row each.
+ *
+ * A chunk is found by its rowid, which is a hash of the table's id followed by the chunk's number. Any other primary key
+ * would be expensive: an index doubles the rows that Cloudflare bills, and in a `WITHOUT ROWID` table SQLite reads each
+ * row that it compares with in full.
+ *
+ * Every statement also checks the table's id. So if two hashes ever collide, the write of the second table fails and is
+ * retried under a new id, and the first table is unharmed.
+ */
 import { concatBytes } from "../../../shared/kernel/encoding/concat-bytes.ts";
 import type { Sql } from "../rows/sql.ts";
+import { hash64 } from "../table/hash64.ts";
+import { withLegacyTables } from "./legacy-tables.ts";
 import type { TableStorage } from "./table-storage.ts";
 
-/**
- * The size of a row. SQLite reads whole rows: small rows are better for reading a block, large rows for a whole table.
- */
-const PART_BYTES = 65_536;
+/** Smaller chunks would make reading a block cheaper, but each row is billed. */
+const CHUNK_BYTES = 65_536;
+/** Enough for a table of 256 MiB, which is more than fits in memory. */
+const CHUNKS_MAX = 2 ** 12;
+/** With the chunk's number, a hash of 41 bits fills a safe integer. */
+const HASH_HIGH_BITS = 9;
 
 const SCHEMA = `
-  CREATE TABLE IF NOT EXISTS table_parts (
-    table_id TEXT NOT NULL, part INTEGER NOT NULL, bytes BLOB NOT NULL, PRIMARY KEY (table_id, part)
-  ) WITHOUT ROWID;
+  CREATE TABLE IF NOT EXISTS table_chunks (id INTEGER PRIMARY KEY, table_id TEXT NOT NULL, bytes BLOB NOT NULL);
 `;
 
-/** Lists the table ids. It jumps from id to id through the index, because a table has many parts. */
-const NAMES = `
-  WITH RECURSIVE names (name) AS (
-    SELECT MIN(table_id) FROM table_parts
+/** Jumps from one table's first chunk to the next one's. */
+const TABLE_IDS = `
+  WITH RECURSIVE firsts (first) AS (
+    SELECT MIN(id) FROM table_chunks
     UNION ALL
-    SELECT (SELECT MIN(table_id) FROM table_parts WHERE table_id > name) FROM names WHERE name IS NOT NULL
+    SELECT (SELECT MIN(id) FROM table_chunks WHERE id > first | ${CHUNKS_MAX - 1}) FROM firsts WHERE first IS NOT NULL
   )
-  SELECT name FROM names WHERE name IS NOT NULL
+  SELECT table_id FROM firsts JOIN table_chunks ON id = first
 `;
 
-/** Stores tables in the SQLite database of the object. */
 export function sqliteTables(sql: Sql): TableStorage {
-  sql.run(SCHEMA);
+  return withLegacyTables(sql, chunkedTables(sql));
+}
+
+function chunkedTables(sql: Sql): TableStorage {
+  // Created by the first write, so that a store also opens when its database is full.
+  let isCreated = false;
+  const hasChunks = () => {
+    isCreated ||= sql.all("SELECT 1 FROM sqlite_master WHERE name = 'table_chunks'").length > 0;
+    return isCreated;
+  };
   return {
     async write(table, bytes) {
-      for (let part = 0; part * PART_BYTES < bytes.length; part += 1) {
-        const chunk = bytes.slice(part * PART_BYTES, (part + 1) * PART_BYTES);
-        sql.run("INSERT OR REPLACE INTO table_parts VALUES (?, ?, ?)", table, part, chunk);
+      if (!hasChunks()) sql.run(SCHEMA);
+      for (let at = 0, id = firstRowid(table); at < bytes.length; at += CHUNK_BYTES, id += 1) {
+        const chunk = bytes.subarray(at, at + CHUNK_BYTES);
+        sql.run("INSERT INTO table_chunks VALUES (?, ?, ?)", id, table, chunk);
       }
     },
-    async read(table, at, sizeBytes) {
-      const first = Math.floor(at / PART_BYTES);
-      const last = Math.floor((at + sizeBytes - 1) / PART_BYTES);
-      const parts = sql.all<{ bytes: ArrayBuffer | Uint8Array<ArrayBuffer> }>(
-        "SELECT bytes FROM table_parts WHERE table_id = ? AND part BETWEEN ? AND ? ORDER BY part",
-        table,
-        first,
-        last,
-      );
-      const chunks = parts.map(({ bytes }) => new Uint8Array(bytes));
-      const from = at - first * PART_BYTES;
-      const [only] = chunks;
-      if (only !== undefined && chunks.length === 1) return only.subarray(from, from + sizeBytes);
-      return concatBytes(chunks).subarray(from, from + sizeBytes);
+    async read(table, from, sizeBytes) {
+      const pieces: Uint8Array<ArrayBuffer>[] = [];
+      const [first, end] = [firstRowid(table), from + sizeBytes];
+      for (let at = from; at < end && hasChunks(); at += CHUNK_BYTES - (at % CHUNK_BYTES)) {
+        const [row] = sql.all<{ piece: ArrayBuffer | Uint8Array<ArrayBuffer> }>(
+          "SELECT substr(bytes, ?, ?) AS piece FROM table_chunks WHERE id = ? AND table_id = ?",
+          1 + (at % CHUNK_BYTES),
+          end - at,
+          first + Math.floor(at / CHUNK_BYTES),
+          table,
+        );
+        if (row === undefined) break;
+        pieces.push(new Uint8Array(row.piece));
+      }
+      const [only] = pieces;
+      return only !== undefined && pieces.length === 1 ? only : concatBytes(pieces);
     },
     async remove(tables) {
-      for (const table of tables) sql.run("DELETE FROM table_parts WHERE table_id = ?", table);
+      if (!hasChunks()) return;
+      for (const table of tables) {
+        const first = firstRowid(table);
+        const statement = "DELETE FROM table_chunks WHERE id >= ? AND id < ? AND table_id = ?";
+        sql.run(statement, first, first + CHUNKS_MAX, table);
+      }
     },
     async list() {
-      return sql.all<{ name: string }>(NAMES).map(({ name }) => name);
+      const rows = hasChunks() ? sql.all<{ table_id: string }>(TABLE_IDS) : [];
+      return rows.map(({ table_id }) => table_id);
     },
   };
+}
+
+function firstRowid(table: string): number {
+  const { high, low } = hash64(table);
+  return ((high % 2 ** HASH_HIGH_BITS) * 2 ** 32 + low) * CHUNKS_MAX;
 }

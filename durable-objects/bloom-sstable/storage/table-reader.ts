@@ -79,30 +79,27 @@ export class TableReader {
     for (const table of tables) {
       if (looked === 0) this.#finds += 1;
       looked += 1;
-      const entry = await this.#findIn(table, key);
+      // Most tables are ruled out by a cached filter, which costs less than an `await`.
+      const { index, filter } = this.#guides.get(table.id) ?? (await this.#readGuide(table));
+      if (filter !== null && !this.#probe(filter, key)) continue;
+      const place = blockOf(index, key);
+      if (place === index.blocks.length) continue;
+      const entry = findInBlock(await this.#block(table, index, place), key);
       if (entry !== null) return entry;
+      if (filter !== null) this.#filterCounts.falsePositives += 1;
     }
     return null;
   }
 
-  async #findIn(table: TableMeta, key: string): Promise<Entry | null> {
-    const { index, filter } = await this.#guide(table);
-    if (filter !== null) {
-      this.#filterCounts.probes += 1;
-      if (!mayContain(filter, key)) {
-        this.#filterCounts.negatives += 1;
-        return null;
-      }
-    }
-    const place = blockOf(index, key);
-    if (place === index.blocks.length) return null;
-    const entry = findInBlock(await this.#block(table, index, place), key);
-    if (entry === null && filter !== null) this.#filterCounts.falsePositives += 1;
-    return entry;
+  #probe(filter: Uint8Array, key: string): boolean {
+    const isPossible = mayContain(filter, key);
+    this.#filterCounts.probes += 1;
+    if (!isPossible) this.#filterCounts.negatives += 1;
+    return isPossible;
   }
 
   async index(table: TableMeta): Promise<TableIndex> {
-    return (await this.#guide(table)).index;
+    return (this.#guides.get(table.id) ?? (await this.#readGuide(table))).index;
   }
 
   /**
@@ -139,9 +136,8 @@ export class TableReader {
     const known = this.#blocks.get(name);
     if (known !== undefined) return known;
     const { at, sizeBytes } = blocks[place] as BlockHandle;
-    // Copied, because it may be a view of a much larger buffer.
-    const block = unsealed(await this.#storage.read(table.id, at, sizeBytes))?.slice();
-    if (block === undefined) throw damaged(table, place, "the block is damaged");
+    const block = unsealed(await this.#storage.read(table.id, at, sizeBytes));
+    if (block === null) throw damaged(table, place, "the block is damaged");
     this.#blocks.set(name, block, block.length);
     return block;
   }
@@ -151,7 +147,7 @@ export class TableReader {
     table: TableMeta,
   ): Promise<{ readonly index: TableIndex; readonly hasFilter: boolean }> {
     this.forget(table);
-    const { index, filter } = await this.#guide(table, true);
+    const { index, filter } = await this.#readGuide(table, true);
     return { index, hasFilter: filter !== null };
   }
 
@@ -162,9 +158,7 @@ export class TableReader {
     this.#guides.delete(table.id);
   }
 
-  async #guide(table: TableMeta, isFresh = false): Promise<Guide> {
-    const known = this.#guides.get(table.id);
-    if (known !== undefined) return known;
+  async #readGuide(table: TableMeta, isFresh = false): Promise<Guide> {
     const { id, indexAt, sizeBytes } = table;
     const bytes = unsealed(await this.#storage.read(id, indexAt, sizeBytes - indexAt, isFresh));
     if (bytes === null) throw damaged(table, null, "the index is damaged");
@@ -172,8 +166,7 @@ export class TableReader {
     if (index === null)
       throw damaged(table, null, "a later version of the software wrote this table");
     const { at, sizeBytes: filterBytes } = index.filter;
-    const filter =
-      unsealed(await this.#storage.read(id, at, filterBytes, isFresh))?.slice() ?? null;
+    const filter = unsealed(await this.#storage.read(id, at, filterBytes, isFresh));
     const guide = { index, filter };
     const guideBytes = bytes.length + filterBytes + index.blocks.length * PLACE_OVERHEAD_BYTES;
     this.#guides.set(id, guide, guideBytes);

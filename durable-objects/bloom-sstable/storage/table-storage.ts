@@ -5,7 +5,8 @@
 export interface TableStorage {
   write(table: string, bytes: Uint8Array<ArrayBuffer>): Promise<void>;
   /**
-   * Returns fewer bytes if the table ends earlier, and none if it does not exist.
+   * Returns fewer bytes if the table ends earlier, and none if it does not exist. The result is never a view of a larger
+   * buffer, so a cache may keep it.
    *
    * @param isFresh reads the table itself, not a cache
    */

@@ -8,27 +8,34 @@
  *     block    entry ... | place of each restart uint32 ... | restarts uint32 | seal (`checksum.ts`)
  */
 import { ByteReader } from "./byte-reader.ts";
-import { ByteWriter } from "./byte-writer.ts";
-import { sealed } from "./checksum.ts";
+import type { ByteWriter } from "./byte-writer.ts";
+import { seal } from "./checksum.ts";
 import { type Entry, type KeyedEntry, readEntry, writeEntry } from "./entry.ts";
 
 const RESTART_EVERY = 16;
 const UINT32_BYTES = 4;
 
+/** Appends one block to the bytes of a table. */
 export class BlockWriter {
-  readonly #writer = new ByteWriter(16_384);
+  readonly #writer: ByteWriter;
+  readonly #from: number;
   readonly #restarts: number[] = [];
   #entries = 0;
   #lastKey = "";
 
+  constructor(writer: ByteWriter) {
+    this.#writer = writer;
+    this.#from = writer.sizeBytes;
+  }
+
   get sizeBytes(): number {
-    return this.#writer.sizeBytes;
+    return this.#writer.sizeBytes - this.#from;
   }
 
   /** Requires keys in ascending order, each once. */
   add(key: string, entry: Entry): void {
     const isRestart = this.#entries % RESTART_EVERY === 0;
-    if (isRestart) this.#restarts.push(this.#writer.sizeBytes);
+    if (isRestart) this.#restarts.push(this.sizeBytes);
     const common = isRestart ? 0 : commonOf(this.#lastKey, key);
     this.#writer.varint(common);
     this.#writer.varint(key.length - common);
@@ -38,10 +45,10 @@ export class BlockWriter {
     this.#entries += 1;
   }
 
-  finish(): Uint8Array<ArrayBuffer> {
+  finish(): void {
     for (const at of this.#restarts) this.#writer.uint32(at);
     this.#writer.uint32(this.#restarts.length);
-    return sealed(this.#writer);
+    seal(this.#writer, this.#from);
   }
 }
 
@@ -60,18 +67,15 @@ export function findInBlock(block: Uint8Array<ArrayBuffer>, wanted: string): Ent
   let [low, high] = [0, restarts - 1];
   while (low < high) {
     const middle = (low + high + 1) >>> 1;
-    if (keyAt(block, restartAt(middle), "").key <= wanted) low = middle;
+    if (readKey(new ByteReader(block, restartAt(middle)), "") <= wanted) low = middle;
     else high = middle - 1;
   }
   let key = "";
-  for (let at = restartAt(low); at < entriesEnd; ) {
-    const found = keyAt(block, at, key);
-    key = found.key;
+  for (const reader = new ByteReader(block, restartAt(low)); reader.at < entriesEnd; ) {
+    key = readKey(reader, key);
     if (key > wanted) return null;
-    const reader = new ByteReader(block, found.at);
     const entry = readEntry(reader);
     if (key === wanted) return entry;
-    at = reader.at;
   }
   return null;
 }
@@ -81,13 +85,10 @@ export function entriesOfBlock(block: Uint8Array<ArrayBuffer>): readonly KeyedEn
   const { entriesEnd } = layoutOf(block);
   const entries: KeyedEntry[] = [];
   let key = "";
-  for (let at = 0; at < entriesEnd; ) {
-    const found = keyAt(block, at, key);
-    key = found.key;
-    const reader = new ByteReader(block, found.at);
+  for (const reader = new ByteReader(block); reader.at < entriesEnd; ) {
+    key = readKey(reader, key);
     const { sequence, content } = readEntry(reader);
     entries.push({ key, sequence, content });
-    at = reader.at;
   }
   return entries;
 }
@@ -98,10 +99,7 @@ function layoutOf(block: Uint8Array<ArrayBuffer>) {
   return { restarts, entriesEnd: countAt - restarts * UINT32_BYTES };
 }
 
-/** Reads the key of the entry at `from`. `at` is where the rest of the entry begins. */
-function keyAt(block: Uint8Array<ArrayBuffer>, from: number, before: string) {
-  const reader = new ByteReader(block, from);
+function readKey(reader: ByteReader, previous: string): string {
   const common = reader.varint();
-  const key = before.slice(0, common) + reader.key(reader.varint());
-  return { key, at: reader.at };
+  return previous.slice(0, common) + reader.key(reader.varint());
 }

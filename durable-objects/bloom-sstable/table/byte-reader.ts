@@ -3,6 +3,9 @@ import { assert } from "../../../shared/kernel/assert.ts";
 /** `ignoreBOM` keeps a byte order mark at the beginning, which belongs to the text. */
 const DECODER = new TextDecoder("utf-8", { fatal: false, ignoreBOM: true });
 
+/** Most entries have the same content type, and a call of the decoder costs more than the rest of an entry. */
+let lastText = { text: "", bytes: new Uint8Array() };
+
 /** Reads what a `ByteWriter` wrote. The checksum was already verified, so a malformed format is a bug. */
 export class ByteReader {
   readonly #bytes: Uint8Array<ArrayBuffer>;
@@ -35,7 +38,7 @@ export class ByteReader {
     let value = 0;
     for (let scale = 1; ; scale *= 0x80) {
       const byte = this.byte();
-      value += (byte % 0x80) * scale;
+      value += (byte & 0x7f) * scale;
       if (byte < 0x80) return value;
     }
   }
@@ -53,6 +56,20 @@ export class ByteReader {
   }
 
   text(): string {
-    return DECODER.decode(this.bytes(this.varint()));
+    const sizeBytes = this.varint();
+    if (sizeBytes === lastText.bytes.length && this.#continuesWith(lastText.bytes)) {
+      this.#at += sizeBytes;
+    } else {
+      const bytes = this.bytes(sizeBytes).slice();
+      lastText = { text: DECODER.decode(bytes), bytes };
+    }
+    return lastText.text;
+  }
+
+  #continuesWith(expected: Uint8Array): boolean {
+    for (let offset = 0; offset < expected.length; offset += 1) {
+      if (this.#bytes[this.#at + offset] !== expected[offset]) return false;
+    }
+    return true;
   }
 }

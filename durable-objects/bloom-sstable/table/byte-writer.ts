@@ -8,6 +8,9 @@ const ENCODER = new TextEncoder();
 export class ByteWriter {
   #bytes: Uint8Array<ArrayBuffer>;
   #size = 0;
+  /** Most entries have the same content type, and a call of the encoder costs more than the rest of an entry. */
+  #lastText = "";
+  #lastTextBytes = new Uint8Array();
 
   constructor(expectedBytes = 1_024) {
     this.#bytes = new Uint8Array(expectedBytes);
@@ -32,7 +35,7 @@ export class ByteWriter {
     this.#reserve(8);
     let rest = value;
     while (rest >= 0x80) {
-      this.#bytes[this.#size++] = (rest % 0x80) | 0x80;
+      this.#bytes[this.#size++] = (rest & 0x7f) | 0x80;
       rest = Math.floor(rest / 0x80);
     }
     this.#bytes[this.#size++] = rest;
@@ -52,19 +55,17 @@ export class ByteWriter {
 
   /** Writes the size of the text, then its UTF-8 bytes. */
   text(value: string): void {
-    const bytes = ENCODER.encode(value);
-    this.varint(bytes.length);
-    this.bytes(bytes);
+    if (value !== this.#lastText) {
+      this.#lastText = value;
+      this.#lastTextBytes = new Uint8Array(ENCODER.encode(value));
+    }
+    this.varint(this.#lastTextBytes.length);
+    this.bytes(this.#lastTextBytes);
   }
 
-  /** Returns a copy of everything that was written so far. */
-  written(): Uint8Array<ArrayBuffer> {
-    return this.view().slice();
-  }
-
-  /** The same without a copy. It is valid only until the next write. */
-  view(): Uint8Array<ArrayBuffer> {
-    return this.#bytes.subarray(0, this.#size);
+  /** What was written so far, from position `from` on. Not a copy. */
+  view(from = 0): Uint8Array<ArrayBuffer> {
+    return this.#bytes.subarray(from, this.#size);
   }
 
   #reserve(more: number): void {

@@ -10,10 +10,15 @@ import { crc32c } from "./crc32c.ts";
 
 const SEAL_BYTES = 4;
 
+/** Appends the checksum of everything that was written since position `from`. */
+export function seal(writer: ByteWriter, from: number): void {
+  writer.uint32(crc32c(writer.view(from)));
+}
+
 /** Returns the content of a writer with its checksum. */
 export function sealed(writer: ByteWriter): Uint8Array<ArrayBuffer> {
-  writer.uint32(crc32c(writer.view()));
-  return writer.written();
+  seal(writer, 0);
+  return writer.view();
 }
 
 /** Returns the content without the checksum, or null when it is damaged. */

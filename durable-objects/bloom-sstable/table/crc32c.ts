@@ -1,15 +1,37 @@
-/** The effect of each byte on the checksum, with the reversed Castagnoli polynomial (RFC 3720, appendix B.4). */
-const TABLE = Uint32Array.from({ length: 256 }, (_, byte) => {
-  let crc = byte;
-  for (let bit = 0; bit < 8; bit += 1) crc = crc & 1 ? (crc >>> 1) ^ 0x82f63b78 : crc >>> 1;
+/** The Castagnoli polynomial, reversed (RFC 3720, appendix B.4). */
+const POLYNOMIAL = 0x82f63b78;
+/** Bytes per step (Kounavis and Berry, "A Systematic Approach to Building High Performance Software-Based CRC Generators", 2005). */
+const SLICES = 8;
+
+/** At `256 * n + byte`, the effect on the checksum of a byte that is followed by `n` more. */
+const TABLE = new Int32Array(256 * SLICES).map((_, at) => {
+  let crc = at % 256;
+  for (let bits = 8 * (1 + (at >>> 8)); bits > 0; bits -= 1) {
+    crc = crc & 1 ? (crc >>> 1) ^ POLYNOMIAL : crc >>> 1;
+  }
   return crc;
 });
 
 /** CRC-32C. It notices every change within 32 consecutive bits, and misses one in four billion other changes. */
 export function crc32c(bytes: Uint8Array): number {
-  let crc = 0xffffffff;
-  for (let at = 0; at < bytes.length; at += 1) {
-    crc = (TABLE[(crc ^ (bytes[at] ?? 0)) & 0xff] ?? 0) ^ (crc >>> 8);
+  const { length } = bytes;
+  const words = new DataView(bytes.buffer, bytes.byteOffset, length);
+  const table = TABLE;
+  let crc = -1;
+  let at = 0;
+  for (; at + SLICES <= length; at += SLICES) {
+    const low = crc ^ words.getInt32(at, true);
+    const high = words.getInt32(at + 4, true);
+    crc =
+      (table[0x700 + (low & 0xff)] ?? 0) ^
+      (table[0x600 + ((low >>> 8) & 0xff)] ?? 0) ^
+      (table[0x500 + ((low >>> 16) & 0xff)] ?? 0) ^
+      (table[0x400 + (low >>> 24)] ?? 0) ^
+      (table[0x300 + (high & 0xff)] ?? 0) ^
+      (table[0x200 + ((high >>> 8) & 0xff)] ?? 0) ^
+      (table[0x100 + ((high >>> 16) & 0xff)] ?? 0) ^
+      (table[high >>> 24] ?? 0);
   }
-  return (crc ^ 0xffffffff) >>> 0;
+  for (; at < length; at += 1) crc = (table[(crc ^ words.getUint8(at)) & 0xff] ?? 0) ^ (crc >>> 8);
+  return ~crc >>> 0;
 }

@@ -25,7 +25,7 @@ const hex = (bytes: Uint8Array) => Buffer.from(bytes).toString("hex");
 const fromHex = (text: string) => new Uint8Array(Buffer.from(text, "hex"));
 
 function tableOf(entries: readonly KeyedEntry[]) {
-  const writer = new TableWriter(100);
+  const writer = new TableWriter({ blockBytes: 100, tableBytes: 100 });
   for (const { key, ...entry } of entries) writer.add(key, entry);
   return writer.finish("id");
 }

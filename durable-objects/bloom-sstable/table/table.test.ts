@@ -29,7 +29,7 @@ describe("bytes", () => {
     for (const number of numbers) writer.varint(number);
     writer.uint32(0xfedcba98);
     writer.text("\ufeff語 and more");
-    const reader = new ByteReader(writer.written());
+    const reader = new ByteReader(writer.view());
     expect(numbers.map(() => reader.varint())).toEqual(numbers);
     expect(reader.uint32()).toBe(0xfedcba98);
     expect(reader.text()).toBe("\ufeff語 and more");
@@ -46,7 +46,7 @@ describe("bytes", () => {
 describe("a table", () => {
   it("with lost entries has version 3, which earlier Workers refuse to read", ({ expect }) => {
     const versionWith = (content: typeof LOST | null) => {
-      const writer = new TableWriter(100);
+      const writer = new TableWriter({ blockBytes: 100, tableBytes: 100 });
       writer.add("a", { sequence: 1, content });
       const { meta, bytes } = writer.finish("id");
       return bytes[meta.indexAt];

@@ -10,18 +10,20 @@
  * where the index begins. Each part has its own checksum, so damage affects only the keys of one block, and a damaged
  * filter only makes reads slower.
  */
-import { concatBytes } from "../../../shared/kernel/encoding/concat-bytes.ts";
 import { lowerBound } from "../lower-bound.ts";
+import type { Shape } from "../size-settings.ts";
 import { BlockWriter } from "./block.ts";
 import { bloomFilter } from "./bloom-filter.ts";
 import { ByteReader } from "./byte-reader.ts";
 import { ByteWriter } from "./byte-writer.ts";
-import { sealed } from "./checksum.ts";
+import { seal } from "./checksum.ts";
 import { canExpire, type Entry, Lost } from "./entry.ts";
 
 const VERSION = 1;
 const VERSION_WITH_LOST = 3;
 const VERSION_WITH_EXPIRY = 4;
+/** A full table still gets its last entry, its filter and its index. */
+const SPARE_ROOM = 1.25;
 
 /** The description of a table in the manifest. */
 export interface TableMeta {
@@ -53,23 +55,24 @@ export interface TableIndex {
 
 export class TableWriter {
   readonly #blockBytes: number;
-  readonly #parts: Uint8Array<ArrayBuffer>[] = [];
+  readonly #bytes: ByteWriter;
   readonly #index = new ByteWriter();
   readonly #keys: string[] = [];
   readonly #expiring: ExpiringValue[] = [];
-  #block = new BlockWriter();
-  #partsBytes = 0;
+  #block: BlockWriter;
   #lastSequence = 0;
   #deletions = 0;
   #version = VERSION;
 
-  /** @param blockBytes a block ends with the entry that reaches this size */
-  constructor(blockBytes: number) {
+  /** A block ends with the entry that reaches `blockBytes`. A table may exceed `tableBytes`, at the cost of a copy. */
+  constructor({ blockBytes, tableBytes }: Pick<Shape, "blockBytes" | "tableBytes">) {
     this.#blockBytes = blockBytes;
+    this.#bytes = new ByteWriter(Math.ceil(SPARE_ROOM * tableBytes));
+    this.#block = new BlockWriter(this.#bytes);
   }
 
   get sizeBytes(): number {
-    return this.#partsBytes + this.#block.sizeBytes;
+    return this.#bytes.sizeBytes;
   }
 
   get isEmpty(): boolean {
@@ -96,20 +99,19 @@ export class TableWriter {
   finish(id: string): { readonly meta: TableMeta; readonly bytes: Uint8Array<ArrayBuffer> } {
     const [firstKey = "", lastKey = ""] = [this.#keys[0], this.#keys.at(-1)];
     if (this.#block.sizeBytes > 0) this.#endBlock(lastKey);
-    const expiry = expiryOf(this.#expiring, this.#partsBytes);
-    const filter = new ByteWriter();
-    filter.bytes(bloomFilter(this.#keys));
-    const sealedFilter = sealed(filter);
-    this.#push(sealedFilter);
-    const indexAt = this.#partsBytes;
-    const index = new ByteWriter();
-    index.byte(this.#version);
-    index.uint32(sealedFilter.length);
-    index.bytes(this.#index.written());
-    this.#push(sealed(index));
+    const bytes = this.#bytes;
+    const filterAt = bytes.sizeBytes;
+    const expiry = expiryOf(this.#expiring, filterAt);
+    bytes.bytes(bloomFilter(this.#keys));
+    seal(bytes, filterAt);
+    const indexAt = bytes.sizeBytes;
+    bytes.byte(this.#version);
+    bytes.uint32(indexAt - filterAt);
+    bytes.bytes(this.#index.view());
+    seal(bytes, indexAt);
     const meta = {
       id,
-      sizeBytes: this.#partsBytes,
+      sizeBytes: bytes.sizeBytes,
       indexAt,
       entries: this.#keys.length,
       deletions: this.#deletions,
@@ -118,7 +120,7 @@ export class TableWriter {
       lastSequence: this.#lastSequence,
       ...(expiry === null ? {} : { expiry }),
     };
-    return { meta, bytes: concatBytes(this.#parts) };
+    return { meta, bytes: bytes.view() };
   }
 
   #raiseVersion(version: number): void {
@@ -126,17 +128,11 @@ export class TableWriter {
   }
 
   #endBlock(lastKey: string): void {
-    const block = this.#block.finish();
+    this.#block.finish();
     this.#index.varint(lastKey.length);
     this.#index.key(lastKey);
-    this.#index.varint(block.length);
-    this.#push(block);
-    this.#block = new BlockWriter();
-  }
-
-  #push(part: Uint8Array<ArrayBuffer>): void {
-    this.#parts.push(part);
-    this.#partsBytes += part.length;
+    this.#index.varint(this.#block.sizeBytes);
+    this.#block = new BlockWriter(this.#bytes);
   }
 }
 

@@ -36,9 +36,9 @@ function opened(port: RedisPort) {
   const cached = cachedTables({ tables, redis: () => port, keyOf, counts });
   /** Flips a byte of the only table. A second call flips it back. */
   const damage = (at: number) => {
-    const [part] = sql.all<{ bytes: Uint8Array<ArrayBuffer> }>("SELECT bytes FROM table_parts");
+    const [part] = sql.all<{ bytes: Uint8Array<ArrayBuffer> }>("SELECT bytes FROM table_chunks");
     const bytes = part?.bytes.with(at, (part.bytes[at] ?? 0) ^ 1) ?? new Uint8Array();
-    sql.run("UPDATE table_parts SET bytes = ?", bytes);
+    sql.run("UPDATE table_chunks SET bytes = ?", bytes);
   };
   return { cached, counts, keyOf, damage, reads: () => reads };
 }

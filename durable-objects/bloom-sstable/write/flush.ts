@@ -27,7 +27,7 @@ export interface FlushParts {
 /** Writes a memtable into a table of level 0, and deletes its rows of the log. */
 export async function flush({ memtable, through }: Frozen, parts: FlushParts): Promise<void> {
   const { state, rows, committer, expiry, storage, shape, sleep, newId } = parts;
-  const writer = new TableWriter(shape.blockBytes);
+  const writer = new TableWriter({ ...shape, tableBytes: memtable.bytes });
   const nowMs = expiry.nowMs();
   const entries = memtable.list(ALL_KEYS, { liveMax: Number.POSITIVE_INFINITY, nowMs });
   for (const [place, entry] of entries.entries()) {
