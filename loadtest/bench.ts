@@ -1,7 +1,8 @@
 /**
  * @module
  * `npm run bench`: is the Worker slower than in an earlier commit? With `--steady`: does it get slower or larger over 50,000
- * requests? With `--slow-node`: how much does a slow voter slow down `quorum-consistency`?
+ * requests? With `--slow-node`: how much does a slow voter slow down `quorum-consistency`? With `--store`: how does
+ * `kv.store` compare with a plain Durable Object?
  */
 import {
   type CommandSpec,
@@ -16,6 +17,7 @@ import { verdictOf, verdictText } from "./bench/regression-check.ts";
 import { runSteady } from "./bench/run-soak.ts";
 import { runSlowNode } from "./bench/slow-node.ts";
 import { STEADY_RUNS } from "./bench/soak.ts";
+import { BATCH_KEYS, compareStores, comparisonTable } from "./bench/store-comparison.ts";
 import { EXIT_FAILED, exitCodeOf } from "./exit-code.ts";
 import { discoverJourneys } from "./plan/discover.ts";
 import { choosePatterns, OptionError } from "./plan/options.ts";
@@ -46,6 +48,8 @@ const COMMAND = {
       kind: "flag",
       help: "instead, measure how much a slow voter slows down quorum-consistency",
     },
+    store: { kind: "flag", help: "instead, compare kv.store with a plain Durable Object" },
+    keys: { kind: "number", value: "N", help: "keys of 1,000 bytes for --store", default: 300_000 },
     runs: {
       kind: "number",
       value: "N",
@@ -71,6 +75,7 @@ Exit codes: 0 nothing is slower and every bound is met, 1 otherwise, 2 invalid a
 } as const satisfies CommandSpec<Record<string, OptionSpec>>;
 
 const PAIRS_MIN = 4;
+const STORE_ROUNDS = { rounds: 7, callsPerRound: 1_000 };
 
 const say = (line: string) => process.stdout.write(`${line}\n`);
 
@@ -84,6 +89,14 @@ async function main(): Promise<number> {
   }
   const only = options.only === null ? null : options.only.split(",");
   const signal = stopSignal();
+  if (options.store) {
+    const { keys } = options;
+    if (keys <= BATCH_KEYS || keys % BATCH_KEYS !== 0) {
+      throw new OptionError(`--keys must be a multiple of ${BATCH_KEYS}, and larger than that.`);
+    }
+    say(`\n${comparisonTable(await compareStores({ ...STORE_ROUNDS, keys, say, signal }))}`);
+    return 0;
+  }
   if (!options.steady && !options["slow-node"]) {
     const [rows, versions] = [chooseRows(only), versionsOf(options)];
     say(`old: ${versions.old.title}\nnew: ${versions.new.title}`);

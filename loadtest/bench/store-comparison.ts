@@ -1,0 +1,196 @@
+/**
+ * @module
+ * `npm run bench -- --store`: compares `kv.store` with a Durable Object that uses its own key-value storage. Each runs in
+ * a workerd of its own, whose CPU time includes the calling Worker and all background work.
+ */
+import { mkdtemp, readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { build } from "esbuild";
+import { ROOT } from "../../local/command/install-location.ts";
+import { throwIfStopped } from "../../local/command/stop-signals.ts";
+import { type HostedWorker, hostWorker } from "../../local/supervisor/worker/hosted-worker.ts";
+import { processReader } from "../runner/sampler/processes.ts";
+import { median } from "../statistics/quantile.ts";
+import { BenchError } from "./compare-versions.ts";
+
+export const BATCH_KEYS = 500;
+const READ_PAUSE_MS = 50;
+/** A workerd that uses at most this much CPU in the window has finished its background work. */
+const IDLE = { cpuMs: 20, windowMs: 1_000 };
+
+const CALLS = {
+  read: "Read a key",
+  miss: "Read a missing key",
+  list: "List 20 keys",
+  write: "Write a key",
+};
+
+export interface StoreComparison {
+  /** A multiple of `BATCH_KEYS`. */
+  readonly keys: number;
+  /** Measured rounds, after one to warm up. */
+  readonly rounds: number;
+  readonly callsPerRound: number;
+  readonly say: (line: string) => void;
+  readonly signal: AbortSignal;
+}
+
+export interface Figure {
+  readonly title: string;
+  readonly unit: string;
+  /** Of `kv.store`, then of the plain object. */
+  readonly values: readonly number[];
+}
+
+/** @throws BenchError if a call fails or returns a wrong result */
+export async function compareStores(options: StoreComparison): Promise<readonly Figure[]> {
+  const bundleDir = await mkdtemp(join(tmpdir(), "store-comparison-"));
+  const subjects: Subject[] = [];
+  try {
+    await writeBundle(bundleDir);
+    for (const name of ["kv.store", "plain"]) {
+      const persistDir = join(bundleDir, name);
+      const worker = await hostWorker({ bundleDir, persistDir, bindings: { SUBJECT: name } });
+      subjects.push(new Subject({ name, worker, persistDir, signal: options.signal }));
+    }
+    return await measure(subjects, options);
+  } finally {
+    await Promise.all(subjects.map(({ worker }) => worker.stop()));
+    await rm(bundleDir, { recursive: true, force: true });
+  }
+}
+
+export function comparisonTable(figures: readonly Figure[]): string {
+  const rows = figures.map(({ title, unit, values }) => {
+    const [ours = 0, plain = 0] = values;
+    const cells = values.map((value) => `${Math.round(value).toLocaleString("en")} ${unit}`);
+    return `| ${[title, ...cells, (ours / plain).toFixed(1)].join(" | ")} |`;
+  });
+  return ["| | `kv.store` | Plain object | Ratio |", "|---|--:|--:|--:|", ...rows].join("\n");
+}
+
+async function measure(subjects: readonly Subject[], options: StoreComparison): Promise<Figure[]> {
+  const { keys, rounds, callsPerRound, say } = options;
+  const loads = [];
+  for (const subject of subjects) {
+    say(`Loading ${keys} keys into ${subject.name}`);
+    loads.push(await load(subject, keys));
+  }
+  const figures: Figure[] = [];
+  for (const [call, title] of Object.entries(CALLS)) {
+    say(`Measuring: ${title}`);
+    const samples = subjects.map((subject) => ({ subject, callUs: new Array<number>() }));
+    for (let round = 0; round <= rounds; round += 1) {
+      for (const { subject, callUs } of samples) {
+        const beforeMs = await subject.cpuMs();
+        await subject.send(call, { keys, count: callsPerRound });
+        if (round > 0) callUs.push((1_000 * ((await subject.cpuMs()) - beforeMs)) / callsPerRound);
+      }
+    }
+    figures.push({ title, unit: "µs", values: samples.map(({ callUs }) => median(callUs)) });
+  }
+  return [
+    ...figures,
+    { title: "Load, per key", unit: "µs", values: loads.map(({ keyUs }) => keyUs) },
+    { title: "Slowest batch of the load", unit: "ms", values: loads.map(({ batchMs }) => batchMs) },
+    { title: "Slowest read meanwhile", unit: "ms", values: loads.map(({ readMs }) => readMs) },
+    { title: "Disk", unit: "MiB", values: await Promise.all(subjects.map((one) => one.diskMib())) },
+  ];
+}
+
+/** One writer awaits each batch, while one reader reads keys that are already there. */
+async function load(subject: Subject, keys: number) {
+  const beforeMs = await subject.cpuMs();
+  // Not timed, because these start the isolate and the object.
+  await subject.send("load", { keys: 0, count: BATCH_KEYS });
+  await subject.send("read", { keys: BATCH_KEYS, count: 1 });
+  let [loaded, batchMs, readMs] = [BATCH_KEYS, 0, 0];
+  const write = async () => {
+    for (; loaded < keys; loaded += BATCH_KEYS) {
+      batchMs = Math.max(batchMs, await subject.send("load", { keys: loaded, count: BATCH_KEYS }));
+    }
+  };
+  const read = async () => {
+    for (; loaded < keys; await sleep(READ_PAUSE_MS)) {
+      readMs = Math.max(readMs, await subject.send("read", { keys: loaded, count: 1 }));
+    }
+  };
+  await Promise.all([write(), read()]);
+  return { batchMs, readMs, keyUs: (1_000 * ((await subject.cpuMsOnceIdle()) - beforeMs)) / keys };
+}
+
+interface SubjectParts {
+  readonly name: string;
+  readonly worker: HostedWorker;
+  readonly persistDir: string;
+  readonly signal: AbortSignal;
+}
+
+class Subject {
+  readonly name: string;
+  readonly worker: HostedWorker;
+  readonly #parts: SubjectParts;
+  readonly #processes = processReader();
+
+  constructor(parts: SubjectParts) {
+    this.name = parts.name;
+    this.worker = parts.worker;
+    this.#parts = parts;
+  }
+
+  /** Returns how many milliseconds the request took. */
+  async send(call: string, { keys, count }: { keys: number; count: number }): Promise<number> {
+    throwIfStopped(this.#parts.signal);
+    const startMs = performance.now();
+    // workerd closes idle connections, and a request that reuses one at that moment is lost.
+    const init = { headers: { Connection: "close" } };
+    const response = await fetch(`${this.worker.url}/${call}?keys=${keys}&count=${count}`, init);
+    const text = await response.text();
+    if (!response.ok) throw new BenchError(`${this.name} failed to ${call} at ${keys} keys: ${text}`);
+    return performance.now() - startMs;
+  }
+
+  async cpuMs(): Promise<number> {
+    const [workerd] = await this.#processes.some([this.worker.workerPid]);
+    if (workerd === undefined) throw new BenchError(`The workerd of ${this.name} has exited.`);
+    return workerd.cpuMs;
+  }
+
+  async cpuMsOnceIdle(): Promise<number> {
+    for (;;) {
+      const beforeMs = await this.cpuMs();
+      await sleep(IDLE.windowMs);
+      if ((await this.cpuMs()) - beforeMs <= IDLE.cpuMs) return beforeMs;
+    }
+  }
+
+  async diskMib(): Promise<number> {
+    const { persistDir } = this.#parts;
+    const names = await readdir(persistDir, { recursive: true });
+    const files = await Promise.all(names.map((name) => stat(join(persistDir, name))));
+    return files.reduce((sum, { size }) => sum + size, 0) / 2 ** 20;
+  }
+}
+
+async function writeBundle(dir: string): Promise<void> {
+  await build({
+    entryPoints: [join(ROOT, "functions/bloom-sstable/test/comparison/worker.ts")],
+    outfile: join(dir, "index.js"),
+    bundle: true,
+    format: "esm",
+    conditions: ["workerd", "worker", "browser"],
+    loader: { ".lua": "text", ".sql": "text" },
+    external: ["cloudflare:*", "node:*"],
+  });
+  const config = await readFile(join(ROOT, "wrangler.toml"), "utf8");
+  const options = {
+    compatibilityDate: /^compatibility_date = "(.*)"/m.exec(config)?.[1],
+    durableObjects: {
+      SSTABLE_STORE: { className: "SstableStore", useSQLite: true },
+      PLAIN_STORE: { className: "PlainStore", useSQLite: true },
+    },
+  };
+  await writeFile(join(dir, "options.json"), JSON.stringify(options));
+}
