@@ -26,7 +26,7 @@
  * A read tries the memtables, then the tables from newest to oldest. Bloom filters rule out most tables; the others cost
  * one block each, read through a cache.
  */
-import type { Sleep } from "../../shared/kernel/time.ts";
+import type { After, Sleep } from "../../shared/kernel/time.ts";
 import type { GroupCommitWindow } from "../group-commit-window.ts";
 import { Compactor } from "./compaction/compactor.ts";
 import { Corrupt } from "./corruption.ts";
@@ -72,6 +72,7 @@ export interface LsmParts {
   readonly shape: Shape;
   readonly clock: () => number;
   readonly sleep: Sleep;
+  readonly after: After;
   readonly gatherTime: GroupCommitWindow;
   readonly newId: () => string;
   /** New writes get higher sequences than this one. Default: 0. */
@@ -121,7 +122,7 @@ export class LsmStore {
       if (this.hasWork) onBehind();
     };
     const pressed = { state, rows, account, shape, clock, sleep, onBehind, onFull };
-    this.#backpressure = new Backpressure(pressed);
+    this.#backpressure = new Backpressure({ ...pressed, after: parts.after, background: this });
     // An earlier alarm may be lost: the platform gives up after an alarm has failed several times.
     if (this.hasWork) onBehind();
   }
@@ -160,7 +161,8 @@ export class LsmStore {
     const replayed = this.#committer.replayOf(write);
     if (replayed !== null) return replayed;
     const content = "by" in write ? COUNTER : write.content;
-    return await this.#backpressure.during([{ key: write.key, content }], async () => {
+    const asBatch = { operations: [{ key: write.key, content }], expiresAtMs: write.expiresAtMs };
+    return await this.#backpressure.during(asBatch, async () => {
       for (;;) {
         const lookup = await this.#lookFor(write);
         const answer = await this.#commit({ kind: "write", write, lookup });
@@ -176,7 +178,7 @@ export class LsmStore {
       const answer = await this.#commit({ kind: "batch", batch, lookup: new Map() });
       if (answer.kind !== "look_again") return answer;
     }
-    return await this.#backpressure.during(batch.operations, async () => {
+    return await this.#backpressure.during(batch, async () => {
       for (;;) {
         const lookup = await this.#lookForAll(batch.operations);
         const answer = await this.#commit({ kind: "batch", batch, lookup });
@@ -216,6 +218,7 @@ export class LsmStore {
     await this.#inTurn(async () => {
       await this.#flushDue();
       await this.#holding(2 * this.#parts.shape.tableBytes, () => this.#compactor.step());
+      this.#backpressure.stepped();
       const retired = this.#state.pins.release();
       for (const table of retired) this.#state.reader.forget(table);
       await this.#remove(retired.map(({ id }) => id));

@@ -9,7 +9,7 @@ import type { WorkerEnv } from "../../shared/config/read-binding.ts";
 import { readStores } from "../../shared/config/redis-stores.ts";
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { storeTraffic } from "../../shared/kernel/store-calls/store-call-counter.ts";
-import { sleep } from "../../shared/kernel/time.ts";
+import { after, sleep } from "../../shared/kernel/time.ts";
 import { storeKey } from "../../shared/redis/keys.ts";
 import { upstashDatabase } from "../../shared/redis/upstash.ts";
 import { needsNoBinding } from "../binding-fallback.ts";
@@ -237,6 +237,7 @@ export class SstableStore extends DurableObject<WorkerEnv> {
         shape: bucket ? SHAPE_IN_R2 : SHAPE,
         clock,
         sleep,
+        after,
         gatherTime: new GroupCommitWindow(() => this.ctx.storage.sync()),
         newId: () => crypto.randomUUID(),
         firstSequence: firstSequence(),

@@ -6,13 +6,14 @@
 
 import { onAbort } from "../../shared/client/abortable.ts";
 import type { ApiRequest } from "../../shared/client/request.ts";
-import type { Answer } from "../../shared/client/response.ts";
+import type { Answer, ResponseLike } from "../../shared/client/response.ts";
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";
 import { outliving } from "../http/client-disconnect.ts";
 import type { Arrival, ArrivedBody, Endpoint } from "../http/endpoint.ts";
 import { account, type Performed, perform } from "../http/perform.ts";
 import { tooLarge } from "../http/problems/common-problems.ts";
 import { type Problem, problemParts } from "../http/problems/problem-reply.ts";
+import type { ContentReply, ReplyHeaders } from "../http/reply.ts";
 import type { Principal } from "../http/request/auth.ts";
 import type { HasRoomFor } from "../http/request/body.ts";
 import { Overloaded } from "../http/request/overloaded.ts";
@@ -50,10 +51,14 @@ export async function callEndpoint(
   const deps = depsFor(env, { deadlineMs, waitUntil, operation: () => operation });
   const arrival = new DirectArrival(request, { deps, principal, takesBytes, signal });
   const answer = perform(endpoint, arrival).then((performed) => {
-    account(deps, operation, performed, performance.now() - startedAtMs);
+    const durationMs = performance.now() - startedAtMs;
+    const report = () => account(deps, operation, performed, durationMs);
+    // The method goes on waiting if its deadline allows, and a stall that is waited out is no failure.
+    if (performed.code === "stalled") return { ...answerFrom(performed), report };
+    report();
     // A lock or messages, for a caller who has stopped waiting.
     if (performed.reply.kind === "late" && signal?.aborted) performed.reply.giveBack();
-    const result = answerFrom(performed, request);
+    const result = answerFrom(performed);
     return registering === undefined ? result : registering.then(() => result);
   });
   if (signal === undefined) return await answer;
@@ -72,7 +77,7 @@ export async function outlivingRequest<Result>(work: () => Promise<Result>): Pro
   return await outliving({ waitUntil }, work());
 }
 
-function answerFrom({ reply, headers }: Performed, { method }: ApiRequest): Answer {
+function answerFrom({ reply, headers }: Performed): Answer {
   switch (reply.kind) {
     case "problem":
       return errorOf(reply.problem);
@@ -80,14 +85,10 @@ function answerFrom({ reply, headers }: Performed, { method }: ApiRequest): Answ
       return { data: JSON.parse(JSON.stringify(reply.data)) };
     case "late":
       return { data: JSON.parse(reply.json()) };
-    case "json_text": {
-      // A Response is expensive. It is created only for the version of an item.
-      const hasVersion = method === "GET" && "ETag" in headers;
-      const data: unknown = JSON.parse(reply.text);
-      return hasVersion ? { data, response: new Response(null, { headers }) } : { data };
-    }
+    case "json_text":
+      return { data: JSON.parse(reply.text), response: responseLike(reply.text, headers) };
     case "content": {
-      const response = new Response(reply.content, { headers });
+      const response = responseLike(reply.content, headers);
       return { data: response, response };
     }
     case "empty":
@@ -95,6 +96,17 @@ function answerFrom({ reply, headers }: Performed, { method }: ApiRequest): Answ
     case "events":
       throw new TypeError("No method reads a stream. Use kv.request.");
   }
+}
+
+const DECODER = new TextDecoder();
+
+/** A real `Response` costs more than the rest of a call. Header names must be spelled as the endpoint spells them. */
+function responseLike(body: ContentReply["content"], headers: ReplyHeaders): ResponseLike {
+  return {
+    ok: true,
+    headers: { get: (name) => headers[name] ?? null },
+    text: async () => (typeof body === "string" ? body : DECODER.decode(body)),
+  };
 }
 
 function errorOf(problem: Problem): Answer {

@@ -79,12 +79,15 @@ export async function call(service: Service, route: Route, input: Input): Promis
     const isUseless = !error.retryable || (route.includes("/loaded/") && error.code !== "deadline");
     const isUnsafe = error.outcome === "applied" || (error.outcome === "unknown" && !mayRepeat);
     const isStale = input.failsOnContention && error.code === "contended" && !mayHaveActed;
-    const failure = { ...answer, error: finalProblem(error, request, mayHaveActed) };
-    if (isLast || service.isFinal?.(error) || isUseless || isUnsafe || isStale) return failure;
+    const giveUp = () => {
+      answer.report?.();
+      return { ...answer, error: finalProblem(error, request, mayHaveActed) };
+    };
+    if (isLast || service.isFinal?.(error) || isUseless || isUnsafe || isStale) return giveUp();
     await pause(pauseMs, signal);
     signal?.throwIfAborted();
     // The pause ends late if the event loop was blocked or the machine was asleep.
-    if (endsAtMs - service.clock() <= request.waitMs) return failure;
+    if (endsAtMs - service.clock() <= request.waitMs) return giveUp();
   }
 }
 

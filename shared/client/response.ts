@@ -10,7 +10,14 @@ import { isRaw, isRead, isStream } from "./routes.ts";
 export interface Answer {
   readonly data?: unknown;
   readonly error?: Problem;
-  readonly response?: Response;
+  readonly response?: ResponseLike;
+  /** Logs and counts the error. Set if that should happen only when the call gives up. */
+  readonly report?: () => void;
+}
+
+/** What the methods read of a response. */
+export interface ResponseLike extends Pick<Response, "ok" | "text"> {
+  readonly headers: Pick<Headers, "get">;
 }
 
 export async function readAnswer(request: ApiRequest, response: Response): Promise<Answer> {

@@ -67,8 +67,6 @@ describe("the log", () => {
     expect([...kinds]).toEqual(["written", "stalled"]);
     expect(logBytes(store)).toBeLessThan(50_000);
     const next = store.restarted({ storage: tables });
-    expect((await next.put("hot", "1")).kind).toBe("stalled");
-    await next.rest();
     expect((await next.put("hot", "1")).kind).toBe("written");
   });
 
@@ -163,16 +161,21 @@ describe("a store that takes no writes", () => {
     const onWork = () => {
       calls += 1;
     };
-    const store = new TestStore({ sql: nodeSql(), clock: () => nowMs, onWork });
+    const first = new TestStore({ sql: nodeSql(), clock: () => nowMs, onWork });
     for (let table = 0; table < 20; table += 1) {
-      expect(await store.put(`${table}`, "1")).toMatchObject({ kind: "written" });
-      await store.lsm.flush();
+      expect(await first.put(`${table}`, "1")).toMatchObject({ kind: "written" });
+      await first.lsm.flush();
     }
+    const write = () => Promise.reject(new Error("no table can be written"));
+    // Otherwise the writes would do the compaction themselves.
+    const storage: TableStorage = { ...first.storage, write };
+    const store = first.restarted({ storage });
     nowMs += 60_000;
     calls = 0;
     const turnedAway = [await store.put("a", "1"), await store.put("b", "1")];
     expect(turnedAway.map(({ kind }) => kind)).toEqual(["stalled", "stalled"]);
     expect(calls).toBe(1);
+    storage.write = first.storage.write;
     await store.rest();
     expect(await store.put("a", "1")).toMatchObject({ kind: "written" });
   });

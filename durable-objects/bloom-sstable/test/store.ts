@@ -1,3 +1,4 @@
+import type { After } from "../../../shared/kernel/time.ts";
 import type { Precondition } from "../../../shared/protocols/records/write-types.ts";
 import { GroupCommitWindow } from "../../group-commit-window.ts";
 import { LsmStore } from "../lsm-store.ts";
@@ -20,6 +21,8 @@ export interface TestStoreOptions {
   readonly ledger?: IsolateMemory;
   readonly shape?: Shape;
   readonly clock?: () => number;
+  /** Default: timers never fire, so the speed of the machine decides nothing. */
+  readonly after?: After;
   readonly onWork?: () => void;
   readonly gatherTime?: GroupCommitWindow;
 }
@@ -55,6 +58,7 @@ export class TestStore {
       shape,
       clock,
       sleep: () => new Promise((resolve) => setImmediate(resolve)),
+      after: options.after ?? (() => ({ cancel() {} })),
       newId: () => crypto.randomUUID(),
       onWork,
     });

@@ -1,16 +1,21 @@
 /**
  * @module
- * Backpressure: decides whether the store can take a write. While flushes and compactions are behind, writes are slowed
- * down. When they are too far behind, or memory is used up, writes are rejected before any part of them was applied.
+ * Backpressure: keeps writers from outrunning flushes and compactions.
  *
- * A write that is slowed down or rejected also starts the background work: an alarm that was lost would otherwise never
- * be set again.
+ * While level 0 is too large, each write incurs a debt of compaction steps, in proportion to its size and to the backlog.
+ * The next write waits until those steps are done. So writers settle at the pace of the compactions, whatever the speed
+ * of the machine, long before level 0 reaches its limit. A waiting write runs the steps itself, in turn with the alarm,
+ * which may be late.
+ *
+ * A write waits here only briefly, and not at all when memory is used up. Then it is `stalled`: nothing of it was
+ * applied, and the Worker sends it again until its deadline.
  */
-import type { Sleep } from "../../../shared/kernel/time.ts";
+import type { After, Sleep } from "../../../shared/kernel/time.ts";
+import { TimedOut, within } from "../../../shared/kernel/timeout.ts";
 import type { StoreRows } from "../rows/store-rows.ts";
 import type { Shape } from "../size-settings.ts";
 import type { StoreState } from "../store-state.ts";
-import type { StoreWrite, StoreWritten } from "../write-types.ts";
+import type { Stalled, StoreBatch, StoreWritten } from "../write-types.ts";
 import type { Account } from "./isolate-memory.ts";
 import { sizeOfEntry } from "./memtable.ts";
 
@@ -20,6 +25,13 @@ const FLUSHED_STOP = 20;
 /** The same for data that is in no table yet. The unit is one full memtable, or the log that one memtable may fill. */
 const UNSORTED_SLOW = 2;
 const UNSORTED_STOP = 4;
+/** The debt per written byte, in compacted bytes, at `FLUSHED_STOP`. Well above the write amplification of any store. */
+const DEBT_PER_BYTE_MAX = 64;
+/** Half the time after which a Worker takes a write for lost, and sends a copy. */
+const WAIT_MS_MAX = 250;
+/** Cloudflare's clock stands still while an object computes, so steps bound the wait too. */
+const WAIT_STEPS_MAX = 8;
+/** The pause of a write when memory is nearly used up. */
 const DELAY_MS_MAX = 20;
 const STALLED_MS = 1_000;
 
@@ -30,7 +42,9 @@ export interface BackpressureParts {
   readonly shape: Shape;
   readonly clock: () => number;
   readonly sleep: Sleep;
-  /** Starts the background work. */
+  readonly after: After;
+  readonly background: { readonly hasWork: boolean; work(): Promise<unknown> };
+  /** Starts the background work: an alarm that was lost would otherwise never be set again. */
   readonly onBehind: () => void;
   /** Starts the background work if it may free space. */
   readonly onFull: () => void;
@@ -40,6 +54,9 @@ export class Backpressure {
   readonly #parts: BackpressureParts;
   #arrivingBytes = 0;
   #stalls = 0;
+  #owedSteps = 0;
+  /** The step that the waiting writes share. */
+  #step: Promise<unknown> | null = null;
 
   constructor(parts: BackpressureParts) {
     this.#parts = parts;
@@ -50,12 +67,17 @@ export class Backpressure {
     return this.#stalls;
   }
 
+  /** Call it after each step of the background work. */
+  stepped(): void {
+    this.#owedSteps = Math.max(0, this.#owedSteps - 1);
+  }
+
   /**
    * Runs `work`, which applies the operations, unless the store is full or cannot keep up. The operations count as
    * memory from now on; otherwise a burst of writes would be noticed only after it was over.
    */
   async during(
-    operations: readonly Pick<StoreWrite, "key" | "content">[],
+    { operations, expiresAtMs }: Pick<StoreBatch, "operations" | "expiresAtMs">,
     work: () => Promise<StoreWritten>,
   ): Promise<StoreWritten> {
     const { state, shape, onFull } = this.#parts;
@@ -67,7 +89,7 @@ export class Backpressure {
     const bytes = operations.reduce((sum, { key, content }) => sum + sizeOfEntry(key, content), 0);
     this.#count(bytes);
     try {
-      return (await this.#stalled()) ?? (await work());
+      return (await this.#throttle(bytes, expiresAtMs)) ?? (await work());
     } finally {
       this.#count(-bytes);
     }
@@ -78,33 +100,70 @@ export class Backpressure {
     this.#parts.account.add(bytes);
   }
 
-  async #stalled(): Promise<StoreWritten | null> {
-    const { state, rows, account, clock, sleep, onBehind } = this.#parts;
+  /** Null when the write may proceed. */
+  async #throttle(bytes: number, expiresAtMs: number): Promise<Stalled | null> {
+    const { account, shape, clock, sleep, background, onBehind } = this.#parts;
     if (account.pressure() > 0) account.reclaim(clock());
-    const pressure = Math.max(account.pressure(), this.#lag());
-    if (pressure <= 0) return null;
+    if (this.#pressure() <= 0) return null;
     this.#stalls += 1;
     onBehind();
-    if (pressure >= 1) {
-      const isBlocked = (state.levels[0]?.length ?? 0) >= FLUSHED_STOP;
-      const damage = isBlocked ? rows.facts.damage : null;
-      return { kind: "stalled", retryAfterMs: STALLED_MS, damage };
+    const hasMemory = this.#arrivingBytes < UNSORTED_STOP * shape.memtableBytes;
+    if (!hasMemory || account.pressure() >= 1) return this.#stalled();
+    // The reply needs time too.
+    const untilMs = clock() + Math.min(WAIT_MS_MAX, (expiresAtMs - clock()) / 2);
+    for (let steps = 0; this.#isBehind() && background.hasWork; steps += 1) {
+      const step = steps < WAIT_STEPS_MAX ? await this.#awaitStep(untilMs) : "late";
+      if (step === "late") return this.#stalled();
+      // While the storage is down, writes continue up to the limits. The alarm reports the error.
+      if (step === "failed") break;
     }
-    await sleep(pressure * DELAY_MS_MAX);
+    if (this.#pressure() >= 1) return this.#stalled();
+    const debtBytes = bytes * DEBT_PER_BYTE_MAX * Math.max(0, this.#compactionLag());
+    // Without a limit, writes during an outage would run up a debt that the backlog cannot account for.
+    this.#owedSteps = Math.min(this.#owedSteps, 1) + debtBytes / shape.tableBytes;
+    if (account.pressure() > 0) await sleep(account.pressure() * DELAY_MS_MAX);
     return null;
   }
 
-  /** 0 or less while flushes and compactions keep up; 1 or more when writes must be rejected. */
-  #lag(): number {
+  async #awaitStep(untilMs: number): Promise<"done" | "late" | "failed"> {
+    const { background, after, clock } = this.#parts;
+    this.#step ??= background.work().finally(() => {
+      this.#step = null;
+    });
+    try {
+      await within(after, Math.max(0, untilMs - clock()), this.#step);
+      return "done";
+    } catch (error) {
+      return error instanceof TimedOut ? "late" : "failed";
+    }
+  }
+
+  #stalled(): Stalled {
+    const damage = this.#compactionLag() >= 1 ? this.#parts.rows.facts.damage : null;
+    return { kind: "stalled", retryAfterMs: STALLED_MS, damage };
+  }
+
+  #isBehind(): boolean {
+    return this.#owedSteps >= 1 || this.#compactionLag() >= 1 || this.#flushLag(0) > 0;
+  }
+
+  /** Like both lags, it is 0 or less while the store keeps up, and 1 or more when writes must be rejected. */
+  #pressure(): number {
+    const flushLag = this.#flushLag(this.#arrivingBytes);
+    return Math.max(this.#parts.account.pressure(), this.#compactionLag(), flushLag);
+  }
+
+  #compactionLag(): number {
+    const flushed = this.#parts.state.levels[0]?.length ?? 0;
+    return (flushed - FLUSHED_SLOW) / (FLUSHED_STOP - FLUSHED_SLOW);
+  }
+
+  #flushLag(arrivingBytes: number): number {
     const { state, shape } = this.#parts;
-    const flushed = state.levels[0]?.length ?? 0;
     const unsorted = Math.max(
-      (state.unsortedBytes + this.#arrivingBytes) / shape.memtableBytes,
+      (state.unsortedBytes + arrivingBytes) / shape.memtableBytes,
       state.logBytes / shape.logBytes,
     );
-    return Math.max(
-      (flushed - FLUSHED_SLOW) / (FLUSHED_STOP - FLUSHED_SLOW),
-      (unsorted - UNSORTED_SLOW) / (UNSORTED_STOP - UNSORTED_SLOW),
-    );
+    return (unsorted - UNSORTED_SLOW) / (UNSORTED_STOP - UNSORTED_SLOW);
   }
 }

@@ -30,8 +30,15 @@ const DAMAGED = { kind: "corrupt", place: PLACE, isClosed: false } as const;
 const WRITTEN = { kind: "written", version: "7", isCreated: true, isReplayed: false } as const;
 
 describe("a write that the store rejects", () => {
-  it("is answered at once with the outcome not_applied", async ({ expect }) => {
-    const put = serviceThatAnswers([STALLED, WRITTEN]);
+  it("is sent again while the store is stalled", async ({ expect }) => {
+    const put = serviceThatAnswers([STALLED, STALLED, WRITTEN]);
+    expect(await put()).toEqual({ status: 201, body: { version: "7" } });
+  });
+
+  it("is answered at once with the outcome not_applied if damage causes the stall", async ({
+    expect,
+  }) => {
+    const put = serviceThatAnswers([{ ...STALLED, damage: PLACE }, WRITTEN]);
     const { status, body } = await put();
     expect(status).toBe(503);
     expect(body).toMatchObject({ code: "stalled", outcome: "not_applied", retryAfterMs: 1_000 });

@@ -10,7 +10,7 @@ import { dispatcher, unwrap } from "../methods/invoke.ts";
 import { roundDurations } from "../methods/options.ts";
 import type { Pages } from "../methods/pages.ts";
 import type { Input } from "../request.ts";
-import { parsed } from "../response.ts";
+import { parsed, type ResponseLike } from "../response.ts";
 import { isRaw } from "../routes.ts";
 import type { HeldLock } from "../with-lock.ts";
 import {
@@ -164,7 +164,7 @@ export function valuesOf(
     const result = await call("GET", key, { deadlineMs, signal, read });
     if (result.error?.code === "not_found") return null;
     const data = unwrap(result);
-    const text = isBytes ? await (data as Response).text() : "";
+    const text = isBytes ? await (data as ResponseLike).text() : "";
     // A proxy that compresses the response puts `W/` before the quotes. The service rejects a condition with an empty version.
     const version = result.response?.headers.get("ETag")?.split('"')[1] ?? "";
     return { value: isBytes ? parsed(text, text) : data, version };

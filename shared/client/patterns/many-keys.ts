@@ -14,6 +14,8 @@ const KEYS_PER_REQUEST = 100;
 /** Responses can have 4 MiB each, and a Worker has six connections. */
 const PARALLEL_REQUESTS = 4;
 
+const DECODER = /* @__PURE__ */ new TextDecoder();
+
 export interface ListOptions extends PageOptions {
   /** List only keys that start with this. */
   readonly prefix?: string | undefined;
@@ -157,6 +159,6 @@ function entryOf(entry: WireEntry): ListEntry {
 
 function decode(wire: WireValue): unknown {
   if ("value" in wire) return wire.value;
-  const text = new TextDecoder().decode(fromBase64(wire.valueBase64));
+  const text = DECODER.decode(fromBase64(wire.valueBase64));
   return parsed(text, text);
 }

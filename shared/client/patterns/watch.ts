@@ -8,7 +8,7 @@ import { untilAnswered } from "../consumer/poll-loop.ts";
 import type { JsonOf } from "../json-of.ts";
 import { WATCH_PAUSE_MS, WATCH_WAIT_MS } from "../limits.ts";
 import type { Dispatch } from "../methods/invoke.ts";
-import { parsed } from "../response.ts";
+import { parsed, type ResponseLike } from "../response.ts";
 
 export interface Watching<Stored = unknown> {
   /**
@@ -51,7 +51,7 @@ export function watchOf(dispatch: Dispatch, keyPath: WatchablePath): Watching["w
       return result.error?.code === "not_found" ? { data: new Response("null") } : result;
     };
     while (!signal?.aborted) {
-      const response = (await untilAnswered(next, onError, signal)) as Response | null;
+      const response = (await untilAnswered(next, onError, signal)) as ResponseLike | null;
       if (response?.ok && known !== response.headers.get("ETag")) {
         known = response.headers.get("ETag");
         const text = await response.text();

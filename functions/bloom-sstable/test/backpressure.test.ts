@@ -1,0 +1,88 @@
+import { afterEach, describe, it, vi } from "vitest";
+import { SHAPE } from "../../../durable-objects/bloom-sstable/size-settings.ts";
+import { TestStore } from "../../../durable-objects/bloom-sstable/test/store.ts";
+import type {
+  StoreBatch,
+  StoreWritten,
+} from "../../../durable-objects/bloom-sstable/write-types.ts";
+import { nodeSql } from "../../../local/testing/node-sql.ts";
+import { patternsOf } from "../../direct/patterns-of.ts";
+import { bloomSstable } from "../index.ts";
+
+/** `kv.store` in front of an object that answers batches in this way. */
+function storeBehind(answer: (batch: StoreBatch) => Promise<StoreWritten>) {
+  const writeBatch = async (batch: StoreBatch) => {
+    return { kind: "answered", answer: await answer(batch) };
+  };
+  const env = { SSTABLE_STORE: { getByName: () => ({ writeBatch }) } };
+  return patternsOf(bloomSstable)(env).store("load");
+}
+
+afterEach(() => {
+  vi.useRealTimers();
+  vi.restoreAllMocks();
+});
+
+describe("one writer that awaits each batch", () => {
+  const KIB = 1_024;
+  /** As in a real store, four batches fill a memtable. */
+  const shape = {
+    ...SHAPE,
+    memtableBytes: 8 * KIB,
+    tableBytes: 8 * KIB,
+    level1Bytes: 32 * KIB,
+    blockBytes: KIB / 2,
+  };
+  const keyOf = (number: number) => (Math.imul(number, 0x85ebca6b) >>> 0).toString(16);
+
+  it("loads several levels without an error, even if the alarm never comes", async ({ expect }) => {
+    const engine = new TestStore({ sql: nodeSql(), shape });
+    const { state } = engine.lsm.parts;
+    let flushedMost = 0;
+    const store = storeBehind((batch) => {
+      flushedMost = Math.max(flushedMost, state.levels[0]?.length ?? 0);
+      return engine.lsm.writeBatch(batch);
+    });
+    const keys = Array.from({ length: 1_200 }, (_, number) => keyOf(number));
+    const value = "x".repeat(1_000);
+    for (let at = 0; at < keys.length; at += 2) {
+      await store.batch(keys.slice(at, at + 2).map((key) => ({ put: { key, value } })));
+    }
+    expect(state.levels.length).toBeGreaterThanOrEqual(4);
+    // Slowed down from 10 tables on, and long before the hard stop at 20.
+    expect(flushedMost).toBeGreaterThan(10);
+    expect(flushedMost).toBeLessThan(18);
+    expect((await engine.list("", null, keys.length)).map(([key]) => key)).toEqual(keys.toSorted());
+  });
+});
+
+describe("a stall", () => {
+  const STALLED = { kind: "stalled", retryAfterMs: 1_000, damage: null } as const;
+  const WRITTEN = { kind: "written", version: "7", isCreated: false, isReplayed: false } as const;
+
+  /** Sends a batch with a deadline of 50 s, in virtual time. */
+  async function duringStall(stallMs: number) {
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "Date", "performance"] });
+    const logged = vi.spyOn(console, "error").mockImplementation(() => {});
+    const startMs = Date.now();
+    const store = storeBehind(async () => (Date.now() < startMs + stallMs ? STALLED : WRITTEN));
+    const ended = store
+      .batch([{ put: { key: "a", value: 1 } }], { deadlineMs: 50_000 })
+      .catch((error: unknown) => error)
+      .then((result) => ({ result, afterMs: Date.now() - startMs }));
+    await vi.advanceTimersByTimeAsync(50_000);
+    return { ...(await ended), logged: logged.mock.calls.flat() };
+  }
+
+  it("is waited out for as long as the deadline allows, and not logged", async ({ expect }) => {
+    const { result, afterMs, logged } = await duringStall(45_000);
+    expect([result, logged]).toEqual([{ version: "7" }, []]);
+    expect(afterMs).toBeLessThan(47_000);
+  });
+
+  it("that outlasts the deadline is thrown and logged once", async ({ expect }) => {
+    const { result, logged } = await duringStall(60_000);
+    expect(result).toMatchObject({ code: "stalled", outcome: "not_applied" });
+    expect(logged).toEqual([expect.stringContaining('"code":"stalled"')]);
+  });
+});
