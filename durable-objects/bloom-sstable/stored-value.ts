@@ -17,11 +17,11 @@ export interface ReadValue extends StoredValue {
 /** Null for a deletion. */
 export function storedValue({ sequence, content }: Entry, nowMs: number): StoredValue | null {
   if (content === null) return null;
-  const { untilMs, ...value } = content;
+  const { type, value, untilMs } = content;
   const version = String(sequence);
-  if (untilMs === undefined) return { ...value, version };
+  if (untilMs === undefined) return { type, value, version };
   // It may have expired since the read began.
-  return { ...value, version, expiresInMs: Math.max(0, untilMs - nowMs) };
+  return { type, value, version, expiresInMs: Math.max(0, untilMs - nowMs) };
 }
 
 export function readValue(read: ReadEntry | null, nowMs: number): ReadValue | null {

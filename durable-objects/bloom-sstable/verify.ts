@@ -65,13 +65,13 @@ export async function verify(
       const detail = "the bloom filter is damaged; nothing is lost, but reads are slower";
       corrupt.push({ table: table.id, block: null, detail });
     }
-    for (let place = 0; place < index.blocks.length; ) {
+    for (let place = 0; place < index.blockCount; ) {
       await pause();
       for (const block of await reader.span(table, index, place, SPAN_BYTES)) {
         if (block instanceof Corrupt) corrupt.push(block.place);
         else {
           const entries = entriesOfBlock(block);
-          if (entries.at(-1)?.key !== index.blocks[place]?.lastKey) {
+          if (entries.at(-1)?.key !== index.lastKey(place)) {
             const detail = "the block's last key is not the one in the index";
             corrupt.push({ table: table.id, block: place, detail });
           }

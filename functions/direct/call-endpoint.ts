@@ -82,7 +82,7 @@ function answerFrom({ reply, headers }: Performed): Answer {
     case "problem":
       return errorOf(reply.problem);
     case "json":
-      return { data: JSON.parse(JSON.stringify(reply.data)) };
+      return { data: reply.inProcess ?? JSON.parse(JSON.stringify(reply.data)) };
     case "late":
       return { data: JSON.parse(reply.json()) };
     case "json_text":

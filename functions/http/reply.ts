@@ -20,6 +20,8 @@ export interface JsonReply<Data = unknown, Status extends number = number>
   extends Head<"json", Status> {
   /** For `JSON.stringify`. Values of callers in it may have numbers that `parseExactly` has kept as they were written. */
   readonly data: Data;
+  /** What a method in this isolate gets instead of a copy of `data`. It must share no object with a cache. */
+  readonly inProcess?: unknown;
   /** What it is counted under, if it tells of a failure and is no problem. */
   readonly code?: string;
   /** Of a call for many keys: how a call for one that has failed would have ended. */
@@ -32,6 +34,18 @@ export function json<const Data, const Status extends number>(
   headers?: ReplyHeaders,
 ): JsonReply<Data, Status> {
   return { kind: "json", status, data, headers };
+}
+
+/** For values in bytes, which a method in this isolate takes as they are. `encode` is called only for other callers. */
+export function jsonOrBytes<Data>(inProcess: unknown, encode: () => Data): JsonReply<Data, 200> {
+  return {
+    kind: "json",
+    status: 200,
+    inProcess,
+    get data() {
+      return encode();
+    },
+  };
 }
 
 interface TextReply extends Head<"json_text"> {

@@ -81,7 +81,7 @@ async function measure(subjects: readonly Subject[], options: StoreComparison): 
   const figures: Figure[] = [];
   for (const [call, title] of Object.entries(CALLS)) {
     say(`Measuring: ${title}`);
-    const samples = subjects.map((subject) => ({ subject, callUs: new Array<number>() }));
+    const samples = subjects.map((subject) => ({ subject, callUs: [] as number[] }));
     for (let round = 0; round <= rounds; round += 1) {
       for (const { subject, callUs } of samples) {
         const beforeMs = await subject.cpuMs();
@@ -148,7 +148,8 @@ class Subject {
     const init = { headers: { Connection: "close" } };
     const response = await fetch(`${this.worker.url}/${call}?keys=${keys}&count=${count}`, init);
     const text = await response.text();
-    if (!response.ok) throw new BenchError(`${this.name} failed to ${call} at ${keys} keys: ${text}`);
+    if (!response.ok)
+      throw new BenchError(`${this.name} failed to ${call} at ${keys} keys: ${text}`);
     return performance.now() - startMs;
   }
 

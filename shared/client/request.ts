@@ -100,7 +100,10 @@ function waitMsOf(fields: unknown): number {
 }
 
 function searchOf(query: Values): string {
-  return new URLSearchParams(given(query)).toString().replaceAll("+", "%20");
+  const texts = given(query);
+  // Most calls have no parameters, and in a Worker `URLSearchParams` is expensive.
+  if (Object.keys(texts).length === 0) return "";
+  return new URLSearchParams(texts).toString().replaceAll("+", "%20");
 }
 
 /** The values as JSON has them, which leaves out what is undefined. Strings need no round trip. */

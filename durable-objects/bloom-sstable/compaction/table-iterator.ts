@@ -8,12 +8,13 @@ import { lowerBound } from "../lower-bound.ts";
 import type { TableReader } from "../storage/table-reader.ts";
 import { entriesOfBlock } from "../table/block.ts";
 import { type KeyedEntry, Lost } from "../table/entry.ts";
-import { blockOf, type TableIndex, type TableMeta } from "../table/table.ts";
+import type { TableMeta } from "../table/table.ts";
+import type { TableIndex } from "../table/table-index.ts";
 import { firstEndingFrom } from "./levels.ts";
 import type { Run } from "./merge.ts";
 
 /**
- * How much of a table is read at once. It doubles with each read, because many runs are read only at their beginning.
+ * How much of a table is read at once. It quadruples with each read, because many runs are read only at their beginning.
  */
 const AHEAD_BYTES_MIN = 4_096;
 const AHEAD_BYTES_MAX = 256 * 1_024;
@@ -49,12 +50,12 @@ export function tableIterator(
     for (let table = tables[at]; table !== undefined; table = tables[at]) {
       const index = await indexOf(table);
       const next = place ?? (index === null ? 0 : firstBlock(index, range));
-      if (index !== null && index.blocks[next] !== undefined) {
+      if (index !== null && next >= 0 && next < index.blockCount) {
         const { first, sizeBytes } = spanAt(index, next, aheadBytes, range);
         blocks = [...(await reader.span(table, index, first, sizeBytes))];
         if (range.isReversed) blocks.reverse();
         place = next + step * blocks.length;
-        aheadBytes = Math.min(2 * aheadBytes, AHEAD_BYTES_MAX);
+        aheadBytes = Math.min(4 * aheadBytes, AHEAD_BYTES_MAX);
         return true;
       }
       at += step;
@@ -86,22 +87,22 @@ function firstTable(tables: readonly TableMeta[], { from, end, isReversed }: Key
 }
 
 function firstBlock(index: TableIndex, { from, end, isReversed }: KeyRange): number {
-  if (!isReversed) return blockOf(index, from);
-  const last = index.blocks.length - 1;
-  return end === null ? last : Math.min(blockOf(index, end), last);
+  if (!isReversed) return index.blockFor(from);
+  const last = index.blockCount - 1;
+  return end === null ? last : Math.min(index.blockFor(end), last);
 }
 
 /** The blocks to read at once: the one at `place`, and those after it in the order of the run. */
 function spanAt(
-  { blocks }: TableIndex,
+  index: TableIndex,
   place: number,
   aheadBytes: number,
   { isReversed }: KeyRange,
 ): { readonly first: number; readonly sizeBytes: number } {
   if (!isReversed) return { first: place, sizeBytes: aheadBytes };
-  const at = (block: number) => blocks[block]?.at ?? 0;
-  const first = lowerBound(place, (block) => at(block) <= at(place) - aheadBytes);
-  return { first, sizeBytes: at(place) - at(first) + 1 };
+  const at = index.offset(place);
+  const first = lowerBound(place, (block) => index.offset(block) <= at - aheadBytes);
+  return { first, sizeBytes: at - index.offset(first) + 1 };
 }
 
 function entriesFrom(

@@ -20,7 +20,8 @@ const TABLE_IDS = `
 `;
 
 export function withLegacyTables(sql: Sql, current: TableStorage): TableStorage {
-  if (sql.all("SELECT 1 FROM sqlite_master WHERE name = 'table_parts'").length === 0) return current;
+  if (sql.all("SELECT 1 FROM sqlite_master WHERE name = 'table_parts'").length === 0)
+    return current;
   return {
     write: (table, bytes) => current.write(table, bytes),
     async read(table, at, sizeBytes) {

@@ -10,21 +10,16 @@ import { findInBlock } from "../table/block.ts";
 import { mayContain } from "../table/bloom-filter.ts";
 import { unsealed } from "../table/checksum.ts";
 import type { Entry } from "../table/entry.ts";
-import {
-  type BlockHandle,
-  blockOf,
-  readIndex,
-  type TableIndex,
-  type TableMeta,
-} from "../table/table.ts";
+import { readIndex, type TableMeta } from "../table/table.ts";
+import type { TableIndex } from "../table/table-index.ts";
 import type { Account } from "../write/isolate-memory.ts";
 import { ByteCache, type CacheCounts } from "./byte-cache.ts";
 import type { TableStorage } from "./table-storage.ts";
 
 const BLOCKS_BYTES_MAX = 16 * 1_024 * 1_024;
 const GUIDES_BYTES_MAX = 8 * 1_024 * 1_024;
-/** An estimate of the memory that one block needs in an index, beside its last key. */
-const PLACE_OVERHEAD_BYTES = 100;
+/** An estimate of the memory that the objects of one guide need, beside their content. */
+const GUIDE_OVERHEAD_BYTES = 1_000;
 
 /** The parts of a table that are read before any block. */
 interface Guide {
@@ -82,8 +77,8 @@ export class TableReader {
       // Most tables are ruled out by a cached filter, which costs less than an `await`.
       const { index, filter } = this.#guides.get(table.id) ?? (await this.#readGuide(table));
       if (filter !== null && !this.#probe(filter, key)) continue;
-      const place = blockOf(index, key);
-      if (place === index.blocks.length) continue;
+      const place = index.blockFor(key);
+      if (place === index.blockCount) continue;
       const entry = findInBlock(await this.#block(table, index, place), key);
       if (entry !== null) return entry;
       if (filter !== null) this.#filterCounts.falsePositives += 1;
@@ -109,34 +104,33 @@ export class TableReader {
    */
   async span(
     table: TableMeta,
-    { blocks }: TableIndex,
+    index: TableIndex,
     first: number,
     bytesMax: number,
   ): Promise<readonly (Uint8Array<ArrayBuffer> | Corrupt)[]> {
-    const from = blocks[first]?.at ?? 0;
-    const behind = lowerBound(blocks.length, (place) => (blocks[place]?.at ?? 0) < from + bytesMax);
-    const places = blocks.slice(first, behind);
-    const sizeBytes = places.reduce((sum, place) => sum + place.sizeBytes, 0);
-    const bytes = await this.#storage.read(table.id, from, sizeBytes, true);
-    return places.map((place, offset) => {
-      const at = place.at - from;
-      const block = unsealed(bytes.subarray(at, at + place.sizeBytes));
-      return block ?? damaged(table, first + offset, "the block is damaged");
-    });
+    const from = index.offset(first);
+    const behind = lowerBound(index.blockCount, (place) => index.offset(place) < from + bytesMax);
+    const bytes = await this.#storage.read(table.id, from, index.offset(behind) - from, true);
+    const blocks = [];
+    for (let place = first; place < behind; place += 1) {
+      const block = bytes.subarray(index.offset(place) - from, index.offset(place + 1) - from);
+      blocks.push(unsealed(block) ?? damaged(table, place, "the block is damaged"));
+    }
+    return blocks;
   }
 
   /** Reads one block through the cache. */
   async #block(
     table: TableMeta,
-    { blocks }: TableIndex,
+    index: TableIndex,
     place: number,
   ): Promise<Uint8Array<ArrayBuffer>> {
     const name = `${table.id} ${place}`;
     this.#blocksRead += 1;
     const known = this.#blocks.get(name);
     if (known !== undefined) return known;
-    const { at, sizeBytes } = blocks[place] as BlockHandle;
-    const block = unsealed(await this.#storage.read(table.id, at, sizeBytes));
+    const at = index.offset(place);
+    const block = unsealed(await this.#storage.read(table.id, at, index.offset(place + 1) - at));
     if (block === null) throw damaged(table, place, "the block is damaged");
     this.#blocks.set(name, block, block.length);
     return block;
@@ -168,7 +162,7 @@ export class TableReader {
     const { at, sizeBytes: filterBytes } = index.filter;
     const filter = unsealed(await this.#storage.read(id, at, filterBytes, isFresh));
     const guide = { index, filter };
-    const guideBytes = bytes.length + filterBytes + index.blocks.length * PLACE_OVERHEAD_BYTES;
+    const guideBytes = GUIDE_OVERHEAD_BYTES + filterBytes + index.memoryBytes;
     this.#guides.set(id, guide, guideBytes);
     return guide;
   }

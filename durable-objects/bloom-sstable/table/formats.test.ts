@@ -43,8 +43,8 @@ describe("entries that do not expire", () => {
     };
     expect(readLogRow(row)?.entries).toEqual(ENTRIES);
     const index = unsealed(fromHex(EARLIER.table).slice(meta.indexAt)) ?? new Uint8Array();
-    const [block] = readIndex(index, meta.indexAt)?.blocks ?? [];
-    const stored = unsealed(fromHex(EARLIER.table).slice(0, block?.sizeBytes)) ?? new Uint8Array();
+    const blockBytes = readIndex(index, meta.indexAt)?.offset(1);
+    const stored = unsealed(fromHex(EARLIER.table).slice(0, blockBytes)) ?? new Uint8Array();
     expect(entriesOfBlock(stored)).toEqual(ENTRIES);
   });
 });

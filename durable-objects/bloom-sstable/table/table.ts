@@ -10,7 +10,6 @@
  * where the index begins. Each part has its own checksum, so damage affects only the keys of one block, and a damaged
  * filter only makes reads slower.
  */
-import { lowerBound } from "../lower-bound.ts";
 import type { Shape } from "../size-settings.ts";
 import { BlockWriter } from "./block.ts";
 import { bloomFilter } from "./bloom-filter.ts";
@@ -18,6 +17,7 @@ import { ByteReader } from "./byte-reader.ts";
 import { ByteWriter } from "./byte-writer.ts";
 import { seal } from "./checksum.ts";
 import { canExpire, type Entry, Lost } from "./entry.ts";
+import { TableIndex } from "./table-index.ts";
 
 const VERSION = 1;
 const VERSION_WITH_LOST = 3;
@@ -40,17 +40,6 @@ export interface TableMeta {
   readonly lastSequence: number;
   /** Missing if no value of the table expires. */
   readonly expiry?: TableExpiry;
-}
-
-export interface BlockHandle {
-  readonly lastKey: string;
-  readonly at: number;
-  readonly sizeBytes: number;
-}
-
-export interface TableIndex {
-  readonly blocks: readonly BlockHandle[];
-  readonly filter: { readonly at: number; readonly sizeBytes: number };
 }
 
 export class TableWriter {
@@ -141,20 +130,7 @@ export function readIndex(index: Uint8Array<ArrayBuffer>, indexAt: number): Tabl
   const reader = new ByteReader(index);
   if (reader.byte() > VERSION_WITH_EXPIRY) return null;
   const filterBytes = reader.uint32();
-  const blocks: BlockHandle[] = [];
-  let at = 0;
-  while (!reader.isAtEnd) {
-    const lastKey = reader.key(reader.varint());
-    const sizeBytes = reader.varint();
-    blocks.push({ lastKey, at, sizeBytes });
-    at += sizeBytes;
-  }
-  return { blocks, filter: { at: indexAt - filterBytes, sizeBytes: filterBytes } };
-}
-
-/** The number of the block that has the key, if any block has it. `blocks.length` when the key is after all blocks. */
-export function blockOf({ blocks }: TableIndex, key: string): number {
-  return lowerBound(blocks.length, (place) => (blocks[place]?.lastKey ?? "") < key);
+  return new TableIndex(reader, { at: indexAt - filterBytes, sizeBytes: filterBytes });
 }
 
 /** When the values of a table expire. Compactions then free their space. */

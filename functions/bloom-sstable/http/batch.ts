@@ -1,8 +1,9 @@
 /** @module Writes and deletes several keys, all or none of them. */
+import { bytesToHex } from "@noble/hashes/utils.js";
 import type { BatchOperation } from "../../../durable-objects/bloom-sstable/write-types.ts";
 import { assert } from "../../../shared/kernel/assert.ts";
 import { fromBase64 } from "../../../shared/kernel/encoding/base64.ts";
-import { shortHash } from "../../../shared/kernel/encoding/short-hash.ts";
+import { HASH_BYTES } from "../../../shared/kernel/encoding/short-hash.ts";
 import { MINUTE_KEY } from "../../../shared/kernel/idempotency.ts";
 import { mayChangeNumbers, parseExactly } from "../../../shared/kernel/json/lossless-numbers.ts";
 import type { Precondition } from "../../../shared/protocols/records/write-types.ts";
@@ -33,7 +34,7 @@ export async function writeBatch(call: StoreCall, sent: Batch) {
   }
   const hasConditions = asked.some((one) => one.condition !== undefined);
   const idempotencyKey = call.header("Idempotency-Key");
-  const body = idempotencyKey === undefined ? "" : shortHash(JSON.stringify(sent));
+  const body = idempotencyKey === undefined ? "" : await fingerprint(sent);
   const condition = hasConditions ? body : "";
   const op = opOf({ method: "POST", idempotencyKey, body, condition }, call.deps.newId);
   const isBrief = idempotencyKey?.startsWith(MINUTE_KEY) ?? false;
@@ -65,6 +66,12 @@ export async function writeBatch(call: StoreCall, sent: Batch) {
   }
 }
 
+/** Equal to `shortHash` of the JSON, but computed by the runtime, which is many times faster for a long text. */
+async function fingerprint(batch: Batch): Promise<string> {
+  const digest = await crypto.subtle.digest("SHA-256", ENCODER.encode(JSON.stringify(batch)));
+  return bytesToHex(new Uint8Array(digest, 0, HASH_BYTES));
+}
+
 /** The parsed body has rounded numbers, such as ids above 2^53. This takes the JSON values from its text instead. */
 function withExactNumbers({ operations }: Batch, bodyText: string): readonly Operation[] {
   const hasJson = operations.some(({ put }) => put?.value !== undefined);
@@ -90,6 +97,6 @@ function operationOf({ put, delete: target = put }: Operation): BatchOperation {
 function contentOf(put: NonNullable<Operation["put"]>): BatchOperation["content"] {
   const { valueBase64, contentType: type, ttlMs } = put;
   if (valueBase64 !== undefined) return { type, value: fromBase64(valueBase64), ttlMs };
-  const value = new Uint8Array(ENCODER.encode(JSON.stringify(put.value)));
+  const value = ENCODER.encode(JSON.stringify(put.value)) as Uint8Array<ArrayBuffer>;
   return { type: "application/json", value, ttlMs };
 }

@@ -2,7 +2,7 @@ import type * as z from "zod";
 import type { Listed, ListQuery } from "../../../durable-objects/bloom-sstable/sstable-store.ts";
 import { attemptRead } from "../../../shared/kernel/attempts.ts";
 import { skipEmptyPages } from "../../http/key-value/skip-empty-pages.ts";
-import { json } from "../../http/reply.ts";
+import { jsonOrBytes } from "../../http/reply.ts";
 import { type ReplySize, withReplyMemory } from "../../http/request/reply-memory.ts";
 import { ask, type StoreCall, storeOf } from "./call-store.ts";
 import { type Cursor, decodeCursor, encodeCursor } from "./cursor.ts";
@@ -40,8 +40,13 @@ export async function listKeys(call: StoreCall, asked: z.output<typeof LIST.quer
     return listed ?? BAD_CURSOR;
   });
   if (page === BAD_CURSOR) return refuse("bad_cursor");
-  const items = page.items.map(({ key, ...value }) => ({ key, ...inJson(value) }));
-  return json({ items, cursor: page.next === null ? null : encodeCursor(list, page.next) }, 200);
+  const next = page.next === null ? null : encodeCursor(list, page.next);
+  const items = page.items.map(({ key, version, value, expiresInMs }) => {
+    return { key, version, bytes: value, expiresInMs };
+  });
+  return jsonOrBytes({ items, cursor: next }, () => {
+    return { items: page.items.map((item) => ({ key: item.key, ...inJson(item) })), cursor: next };
+  });
 }
 
 /** What is left of a list behind the last key of the previous page. */

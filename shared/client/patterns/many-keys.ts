@@ -74,8 +74,11 @@ interface ReadOptions extends CallOptions {
   readonly read?: string | undefined;
 }
 
-/** Items of cache-aside have an `id` and a JSON `value`; keys of the other patterns have bytes. */
-type WireValue = { readonly valueBase64: string } | { readonly value: unknown };
+/** Items of cache-aside have an `id` and a JSON `value`; keys of the other patterns have bytes, in base64 if they went through JSON. */
+type WireValue =
+  | { readonly valueBase64: string }
+  | { readonly bytes: Uint8Array }
+  | { readonly value: unknown };
 type WireResult = WireValue & { readonly status: number };
 type WireEntry = WireValue &
   ({ readonly key: string } | { readonly id: string }) &
@@ -159,6 +162,6 @@ function entryOf(entry: WireEntry): ListEntry {
 
 function decode(wire: WireValue): unknown {
   if ("value" in wire) return wire.value;
-  const text = DECODER.decode(fromBase64(wire.valueBase64));
+  const text = DECODER.decode("bytes" in wire ? wire.bytes : fromBase64(wire.valueBase64));
   return parsed(text, text);
 }

@@ -1,7 +1,7 @@
 import { sha256 } from "@noble/hashes/sha2.js";
 import { bytesToHex } from "@noble/hashes/utils.js";
 
-const HASH_BYTES = 16;
+export const HASH_BYTES = 16;
 const ENCODER = new TextEncoder();
 
 /** The first 16 bytes of SHA-256 as hex: short enough to be kept by the million, and nobody finds two alike. */
