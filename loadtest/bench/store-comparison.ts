@@ -177,7 +177,7 @@ class Subject {
 
 async function writeBundle(dir: string): Promise<void> {
   await build({
-    entryPoints: [join(ROOT, "functions/bloom-sstable/test/comparison/worker.ts")],
+    entryPoints: [join(ROOT, "functions/bloom-sstable/test/comparison/index.ts")],
     outfile: join(dir, "index.js"),
     bundle: true,
     format: "esm",

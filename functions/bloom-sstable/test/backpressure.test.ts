@@ -9,12 +9,12 @@ import { nodeSql } from "../../../local/testing/node-sql.ts";
 import { patternsOf } from "../../direct/patterns-of.ts";
 import { bloomSstable } from "../index.ts";
 
-/** `kv.store` in front of an object that answers batches in this way. */
+/** `kv.store` in front of an object that answers writes and batches in this way. */
 function storeBehind(answer: (batch: StoreBatch) => Promise<StoreWritten>) {
   const writeBatch = async (batch: StoreBatch) => {
     return { kind: "answered", answer: await answer(batch) };
   };
-  const env = { SSTABLE_STORE: { getByName: () => ({ writeBatch }) } };
+  const env = { SSTABLE_STORE: { getByName: () => ({ write: writeBatch, writeBatch }) } };
   return patternsOf(bloomSstable)(env).store("load");
 }
 
@@ -60,14 +60,14 @@ describe("a stall", () => {
   const STALLED = { kind: "stalled", retryAfterMs: 1_000, damage: null } as const;
   const WRITTEN = { kind: "written", version: "7", isCreated: false, isReplayed: false } as const;
 
-  /** Sends a batch with a deadline of 50 s, in virtual time. */
+  /** Sends a write with a deadline of 50 s, in virtual time. */
   async function duringStall(stallMs: number) {
     vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "Date", "performance"] });
     const logged = vi.spyOn(console, "error").mockImplementation(() => {});
     const startMs = Date.now();
     const store = storeBehind(async () => (Date.now() < startMs + stallMs ? STALLED : WRITTEN));
     const ended = store
-      .batch([{ put: { key: "a", value: 1 } }], { deadlineMs: 50_000 })
+      .set("a", 1, { deadlineMs: 50_000 })
       .catch((error: unknown) => error)
       .then((result) => ({ result, afterMs: Date.now() - startMs }));
     await vi.advanceTimersByTimeAsync(50_000);
