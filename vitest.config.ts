@@ -3,6 +3,7 @@ import { readFile } from "node:fs/promises";
 import { availableParallelism } from "node:os";
 import { cloudflareTest } from "@cloudflare/vitest-plugin";
 import { defineConfig, type Plugin } from "vitest/config";
+import { useInstalledPackage } from "./local/package/test/use-installed-package.ts";
 import { withSubsetChecks } from "./local/testing/lua-subset.ts";
 
 /** Imports a `.lua` or `.sql` file as its text, as wrangler's rules do for the Worker. Lua gets the checks for Upstash. */
@@ -27,8 +28,19 @@ const ALONE = [
   "functions/cache-aside/test/idle.redis.test.ts",
 ];
 const IN_WORKERD = "**/*.worker.test.ts";
+const AGAINST_PACKAGE = "functions/direct/test/package.worker.test.ts";
 
 const TIMEOUTS = { testTimeout: 60_000, hookTimeout: 120_000 };
+
+const inWorkerd = () =>
+  cloudflareTest(({ inject }) => ({
+    wrangler: { configPath: "./wrangler.toml" },
+    miniflare: {
+      // Each runtime has Durable Objects of its own. On one instance they would take each other's nodes and shards.
+      bindings: { ...inject("workerBindings"), INSTANCE: `test-${randomUUID().slice(0, 8)}` },
+      r2Buckets: ["TEST_TABLES"],
+    },
+  }));
 
 export default defineConfig({
   // Here and not in the projects: without plugins of their own they share a server, which transforms each file once.
@@ -63,27 +75,19 @@ export default defineConfig({
         test: { ...TIMEOUTS, name: "alone", include: ALONE, exclude: NOT_OURS },
       },
       {
-        plugins: [
-          cloudflareTest(({ inject }) => ({
-            wrangler: { configPath: "./wrangler.toml" },
-            miniflare: {
-              // Each runtime has Durable Objects of its own. On one instance they would take each other's nodes and shards.
-              bindings: {
-                ...inject("workerBindings"),
-                INSTANCE: `test-${randomUUID().slice(0, 8)}`,
-              },
-              r2Buckets: ["TEST_TABLES"],
-            },
-          })),
-        ],
+        plugins: [inWorkerd()],
         test: {
           ...TIMEOUTS,
           name: "workerd",
           include: [IN_WORKERD],
           setupFiles: ["./functions/http/test/load-worker.ts"],
-          exclude: NOT_OURS,
+          exclude: [...NOT_OURS, AGAINST_PACKAGE],
           isolate: false,
         },
+      },
+      {
+        plugins: [useInstalledPackage(), inWorkerd()],
+        test: { ...TIMEOUTS, name: "package", include: [AGAINST_PACKAGE] },
       },
     ],
   },

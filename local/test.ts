@@ -24,7 +24,7 @@ const { options, operands, passedOn } = readCommandLine({
     project: {
       kind: "text",
       value: "NAME",
-      help: "only the tests of this project: node, stores, alone or workerd",
+      help: "only the tests of this project: node, stores, alone, workerd or package",
     },
     "test-name": {
       kind: "text",

@@ -188,7 +188,7 @@ export interface GuestSpec {
 
 /**
  * `summary`, `example`, `replies` and `problems` are only for the OpenAPI document and the compiler. The package's build
- * removes them, like every `description` and `.meta()`, so no other code may read them.
+ * removes them from literals that are declared with `satisfies EndpointSpec`, so no other code may read them.
  */
 export interface EndpointSpec {
   /** `pattern.verb`: the operation's name in metrics and OpenAPI. */

@@ -3,11 +3,11 @@
  * Builds the part of the npm package that others import: a small file for each entry point, and the code in a few chunks
  * that they share. `library/` makes sure that a Worker gets only what it uses from those.
  */
-import { readFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { build, type InlineConfig } from "tsdown";
 import { ROOT } from "../command/install-location.ts";
 import { prebuiltReference, REFERENCE_SOURCE } from "../console/api-reference.ts";
+import { entryPoints } from "./entry-points.ts";
 import { chunkNames } from "./library/chunks.ts";
 import { luaScripts } from "./library/lua-scripts.ts";
 import { lightStart } from "./library/plugin.ts";
@@ -15,28 +15,18 @@ import { lightStart } from "./library/plugin.ts";
 /** The folder of the package; default: this project. */
 const [PACKAGE = ROOT] = process.argv.slice(2);
 
-const ZOD_LICENSE = `/*\n${await readFile(join(ROOT, "node_modules", "zod", "LICENSE"), "utf8")}*/`;
-const SQL_COMMENT_OR_INDENT = /^ *(?:--.*)?/gm;
-
-/** The sources of the entries in package.json: `./dist/functions/leaderboard/index.js` is made from the `.ts` file there. */
-async function entries(): Promise<string[]> {
-  const { exports } = JSON.parse(await readFile(join(ROOT, "package.json"), "utf8"));
-  const files = Object.values<{ readonly default?: string; readonly browser?: string }>(
-    exports,
-  ).flatMap((entry) => [entry.default ?? [], entry.browser ?? []].flat());
-  return files.map((file) => file.replace("./dist/", "").replace(/\.js$/, ".ts"));
-}
-
 const common = {
   config: false,
   cwd: ROOT,
   root: ROOT,
   outDir: resolve(PACKAGE, "dist"),
-  entry: await entries(),
+  entry: entryPoints().map(({ source }) => source),
   tsconfig: "local/package/tsconfig.json",
   platform: "neutral",
   target: "es2023",
   loader: { ".lua": "text", ".sql": "text" },
+  // The build fails if the library imports a package that is not among its dependencies.
+  deps: { neverBundle: [/^cloudflare:/], onlyBundle: [] },
   checks: { pluginTimings: false },
   report: false,
   logLevel: "warn",
@@ -47,7 +37,6 @@ const common = {
 await build({
   ...common,
   unbundle: true,
-  deps: { neverBundle: [/^cloudflare:/] },
   dts: { generator: "oxc", dtsOnly: true },
 });
 
@@ -61,14 +50,12 @@ await build({
   ...common,
   clean: false,
   dts: false,
-  deps: { neverBundle: [/^cloudflare:/], alwaysBundle: ["zod"], onlyBundle: ["zod"] },
   inputOptions: {
     // A constant that is written into another file leaves an import behind that does nothing, and bundlers warn of it.
     optimization: { inlineConst: false },
     preserveEntrySignatures: "allow-extension",
   },
   outputOptions: {
-    banner: ({ name }) => (name === "zod" ? ZOD_LICENSE : ""),
     chunkFileNames: "chunks/[name].js",
     // It would run after the plugin, and remove its annotations.
     minify: false,
@@ -79,13 +66,6 @@ await build({
   },
   plugins: [
     luaScripts(common.entry),
-    {
-      name: "strip-sql",
-      load: async (id) =>
-        id.endsWith(".sql")
-          ? (await readFile(id, "utf8")).replace(SQL_COMMENT_OR_INDENT, "")
-          : null,
-    },
     {
       name: "prebuilt-api-reference",
       load: (id) => (resolve(id) === join(ROOT, REFERENCE_SOURCE) ? prebuiltReference(ROOT) : null),

@@ -25,12 +25,14 @@ export const KEYS = keyValueSpecs({
   writeProblems: RING_PROBLEMS,
 });
 
-export const { mget: MGET, list: LIST } = manyKeysSpecs({
+const MANY_KEYS = manyKeysSpecs({
   pattern: "coordinator-ring",
   readQuery: NO_QUERY,
   replyHeaders: {},
   readProblems: RING_PROBLEMS,
 });
+export const MGET = MANY_KEYS.mget;
+export const LIST = MANY_KEYS.list;
 
 const OBJECT_PROBLEMS = {
   503: ["no_leader", "durable_object_unavailable"],
@@ -153,7 +155,8 @@ const OPERATIONS = operationSpecs({
   problems: OBJECT_PROBLEMS,
 });
 
-export const { bootstrap: BOOTSTRAP, operation: OPERATION } = OPERATIONS;
+export const BOOTSTRAP = OPERATIONS.bootstrap;
+export const OPERATION = OPERATIONS.operation;
 
 export const RECOVER = {
   operation: "coordinator-ring.recover",

@@ -1,15 +1,16 @@
 /** @module The package's build rewrites the library (`local/package/library/`). It must do less work, and validate exactly as the source does. */
 import { execFile } from "node:child_process";
+import { hash } from "node:crypto";
+import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { promisify } from "node:util";
-import { afterAll, beforeAll, it, vi } from "vitest";
+import { afterAll, beforeAll, it } from "vitest";
 import { ROOT } from "../../../local/command/install-location.ts";
 import {
   type InstalledPackage,
   installPackage,
 } from "../../../local/package/test/installed-package.ts";
-import { startTestRedis } from "../../../local/testing/stores.ts";
 import { PATTERNS } from "../../../shared/patterns.ts";
 import type { Endpoint, EndpointSpec } from "../../http/endpoint.ts";
 import { PLAIN } from "../../http/perform.ts";
@@ -22,11 +23,15 @@ beforeAll(async () => {
 
 afterAll(() => installed?.remove());
 
-it("loads few files, and builds only the schemas that a call needs", async ({ expect }) => {
+it("loads few files and no Postgres driver, and builds only the schemas that a call needs", async ({
+  expect,
+}) => {
   const options = { cwd: installed.folder };
   const { stdout } = await promisify(execFile)(process.execPath, ["start-up.mjs"], options);
-  const { files, atStart, forOneCall } = JSON.parse(stdout);
+  const { files, atStart, forOneCall, packages } = JSON.parse(stdout);
   expect(files).toBeLessThanOrEqual(20);
+  expect(packages).toContain("@upstash/redis");
+  expect(packages).not.toContain("@neondatabase/serverless");
   // Those of the configuration.
   expect(atStart).toBeLessThanOrEqual(180);
   expect(forOneCall).toBeGreaterThan(0);
@@ -35,24 +40,19 @@ it("loads few files, and builds only the schemas that a call needs", async ({ ex
 
 it("keeps the hints for eager compilation in a minified Worker", async ({ expect }) => {
   const { code } = await installed.bundle("limiter.ts");
-  expect(code.match(/=\((?:async )?function\(/g)?.length).toBeGreaterThan(100);
+  expect(code.match(/\(\((?:async )?function\(/g)?.length).toBeGreaterThan(100);
 });
 
-it("calls a script by the SHA-1 that the build computed", async ({ expect, onTestFinished }) => {
-  const redis = await startTestRedis();
-  onTestFinished(() => redis.stop());
+it("gives every Lua script the SHA-1 of its own text", async ({ expect }) => {
   const dist = join(installed.folder, "node_modules", "edge-kv-patterns", "dist");
-  const { patterns }: typeof import("../index.ts") = await import(
-    pathToFileURL(join(dist, "functions", "direct", "index.js")).href
-  );
-  const env = { UPSTASH_REDIS_REST_URL: redis.url, UPSTASH_REDIS_REST_TOKEN: redis.token };
-  const board = patterns(env).leaderboard("arena", { order: "desc", mode: "increment" });
-  await board.submit("ada", 1);
-  const sent = vi.spyOn(globalThis, "fetch");
-  onTestFinished(() => sent.mockRestore());
-  await board.submit("ada", 1);
-  // After a wrong hash, an EVAL would follow.
-  expect(sent.mock.calls.map(([, init]) => JSON.parse(String(init?.body))[0])).toEqual(["EVALSHA"]);
+  const code = globSync(join(dist, "**", "*.js"))
+    .map((file) => readFileSync(file, "utf8"))
+    .join("");
+  const scripts = [...code.matchAll(/"source": (".*"),\s+"sha1": "(\w+)"/g)];
+  expect(scripts.length).toBeGreaterThan(90);
+  // No script or fragment is left over.
+  expect(code.match(/#!lua flags=[\w,-]+\\n/g)).toHaveLength(scripts.length);
+  for (const [, source = "", sha1] of scripts) expect(hash("sha1", JSON.parse(source))).toBe(sha1);
 });
 
 it.for(PATTERNS)("validates the input of $id as the source does", async ({ id }, { expect }) => {

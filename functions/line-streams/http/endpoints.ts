@@ -187,7 +187,7 @@ const SETTLE = {
     409: ["stale_receipt"],
     ...STORE_PROBLEMS,
   },
-} as const;
+} as const satisfies Partial<EndpointSpec>;
 
 export const ACK = {
   ...SETTLE,

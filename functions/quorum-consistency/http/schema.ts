@@ -37,12 +37,14 @@ export const KEYS = keyValueSpecs({
   writeProblems: { 409: ["contended"], 503: NO_QUORUM },
 });
 
-export const { mget: MGET, list: LIST } = manyKeysSpecs({
+const MANY_KEYS = manyKeysSpecs({
   pattern: "quorum-consistency",
   readQuery: ReadQuery,
   replyHeaders: CONSISTENCY,
   readProblems: READ_PROBLEMS,
 });
+export const MGET = MANY_KEYS.mget;
+export const LIST = MANY_KEYS.list;
 
 const NODE_PROBLEMS = { 503: ["redis_unavailable", "too_few_nodes"], 504: ["deadline"] } as const;
 
@@ -110,7 +112,8 @@ const OPERATIONS = operationSpecs({
   problems: OBJECT_PROBLEMS,
 });
 
-export const { bootstrap: BOOTSTRAP, operation: OPERATION } = OPERATIONS;
+export const BOOTSTRAP = OPERATIONS.bootstrap;
+export const OPERATION = OPERATIONS.operation;
 
 const ADMIN = {
   ...OPERATIONS.begin,

@@ -34,7 +34,6 @@ export function chunkNames(
   };
   return (id, graph) => {
     const path = relative(ROOT, id).replaceAll("\\", "/");
-    if (path.includes("node_modules/zod/")) return "zod";
     if (withEffects.has(id)) return /([^/]+)\.ts$/.exec(path)?.[1] ?? null;
     // In a common chunk, such a module would make two files import each other.
     const isApart = (one: string) => withEffects.has(one) || graph.getModuleInfo(one)?.isEntry;

@@ -7,7 +7,6 @@
 
 /** For each folder, the prefixes of the paths in it. */
 const COMMON_PATHS: Readonly<Record<string, string>> = {
-  "node_modules/zod/v4": "core/parse core/schemas core/checks core/util core/api classic/",
   "shared/kernel":
     "attempts batching/ bounded-cache deadline encoding/ idempotency isolate-wide once store-calls/ time.ts",
   "shared/redis": "cached-config keys pipeline reply rest-api script upstash",

@@ -23,7 +23,7 @@ import {
 } from "./syntax.ts";
 
 /** How the bundler marks the start of each module in a chunk. */
-const MODULE_START = /^\/\/ (\S+\.[jt]s)\n/gm;
+const MODULE_START = /^\/\/ (\S+\.ts)\n/gm;
 
 export function eagerCompile(chunk: string, { body }: Program): string {
   const modules = [...chunk.matchAll(MODULE_START)].map(({ 0: line, 1: path = "", index }) => ({

@@ -53,12 +53,19 @@ export function lazySchemas(code: string, program: Program, options: LazyOptions
   const visit = (node: Node, parent: Node | null): boolean => {
     if (node.type === "ImportDeclaration") return false;
     if (node.type === "ExportNamedDeclaration" && node.declaration === null) {
-      const exported = node.specifiers.map(({ local }) => code.slice(local.start, local.end));
-      const leaked = options.isEager && exported.find((name) => lazy.includes(name));
-      if (leaked)
-        throw new Error(
-          `An entry point exports ${leaked}, which needs a schema. Wrap that use in a function.`,
-        );
+      for (const { local, exported } of node.specifiers) {
+        const name = code.slice(local.start, local.end);
+        if (!lazy.includes(name)) continue;
+        if (options.isEager) {
+          throw new Error(
+            `An entry point exports ${name}, which needs a schema. Wrap that use in a function.`,
+          );
+        }
+        // Importers would not know that it has become a function.
+        if (code.slice(exported.start, exported.end) !== name) {
+          throw new Error(`${name} needs a schema, so export it under its own name.`);
+        }
+      }
       return false;
     }
     if (own.some(({ id }) => id === node)) return false;

@@ -8,6 +8,7 @@
  */
 import { applyEdits, type Edit, isCallOf, keyOf, type Node, type Program, walk } from "./syntax.ts";
 
+const SPEC_TYPES = ["EndpointSpec", "Partial<EndpointSpec>"];
 const SPEC_FIELDS = ["summary", "example", "replies", "problems"];
 
 /** Removes the documentation fields of the object literals that TypeScript source declares as an `EndpointSpec`. */
@@ -26,8 +27,8 @@ export function omitEndpointDocs(code: string, program: Program): string {
     if (isCallOf(node, "endpoint")) omitFrom(node.arguments[1]);
     if (node.type !== "TSSatisfiesExpression") return true;
     const type = code.slice(node.typeAnnotation.start, node.typeAnnotation.end);
-    if (type === "EndpointSpec") omitFrom(node.expression);
-    if (/^Record<string, (?:EndpointSpec|Partial<EndpointSpec>)>$/.test(type)) {
+    if (SPEC_TYPES.includes(type)) omitFrom(node.expression);
+    if (SPEC_TYPES.some((one) => type === `Record<string, ${one}>`)) {
       const { expression } = node;
       const record = expression.type === "TSAsExpression" ? expression.expression : expression;
       for (const entry of record.type === "ObjectExpression" ? record.properties : []) {

@@ -1,19 +1,15 @@
 /**
  * @module
- * The build step that keeps a Worker from carrying or building what it does not call. It applies the transforms of this
- * folder, none of which changes what a call returns.
+ * Applies the transforms of this folder to the library's modules and chunks. `docs/architecture.md` lists what each one saves.
+ * None of them changes a dependency, or what a call returns.
  *
- * `functions/direct/test/packed.redis.test.ts` compares the result with the source, which must follow these rules:
+ * The source must follow three rules. The build fails where it can see that one is broken.
  *
- * - Only the OpenAPI code may read `summary`, `example`, `replies` and `problems` of endpoints, any `description` property in
- *   `functions/`, or `.meta()`. The build removes them.
- * - Import module-level schemas of `functions/` by name, and use them in an entry point only inside functions. The build makes
- *   them lazy.
- * - Call a method of zod by its name, not as `schema[name]()`. The build removes the methods that the source never calls.
- * - A side effect must be a top-level statement, which gives its module a file of its own. The build merges all other modules
- *   into a few chunks, and marks their constants as pure.
+ * - Only the OpenAPI code may read `summary`, `example`, `replies` and `problems` of an endpoint, or the `.meta()` of a schema.
+ * - Import module-level schemas of `functions/` by name, and use them in an entry point only inside functions.
+ * - A side effect must be a top-level statement, which gives its module a file of its own. The constants of all other modules
+ *   are marked as pure.
  */
-import { readdirSync, readFileSync } from "node:fs";
 import { join, resolve, sep } from "node:path";
 import { transform } from "esbuild";
 import type { Rolldown } from "tsdown";
@@ -22,8 +18,6 @@ import { eagerCompile } from "./eager-compile.ts";
 import { findSchemaNames, lazySchemas, type SchemaNames } from "./lazy-schemas.ts";
 import { assertNoDocsRead, omitEndpointDocs, omitSchemaDocs } from "./omit-api-docs.ts";
 import { pureConstants } from "./pure-constants.ts";
-import { slimZod, ZOD_SCHEMAS } from "./slim-zod.ts";
-import { splitDestructuring } from "./split-destructuring.ts";
 import type { Program } from "./syntax.ts";
 
 const FUNCTIONS = join(ROOT, "functions") + sep;
@@ -36,12 +30,10 @@ export function lightStart(withEffects: Set<string>): Rolldown.Plugin {
   return {
     name: "light-start",
     async transform(source, id) {
-      if (ZOD_SCHEMAS.test(id)) return slimZod(source, this.parse(source), schemaUsers());
       if (!id.endsWith(".ts")) return null;
       let code = await javaScriptOf(omitEndpointDocs(source, this.parse(source, { lang: "ts" })));
       if (this.parse(code).body.some(({ type }) => type === "ExpressionStatement"))
         withEffects.add(id);
-      code = splitDestructuring(code, this.parse(code));
       // The schemas in `shared/` check the configuration, which every first request reads.
       if (!resolve(id).startsWith(FUNCTIONS)) return { code, moduleType: "js" };
       const program = this.parse(code);
@@ -88,30 +80,25 @@ async function importedNames(
   const lazy: string[] = [];
   const builders: string[] = [];
   for (const statement of body) {
-    if (statement.type !== "ImportDeclaration") continue;
-    const { source, specifiers } = statement;
-    const names = source.value.startsWith(".") ? await namesOf(source.value) : undefined;
+    if (statement.type !== "ImportDeclaration" && statement.type !== "ExportAllDeclaration")
+      continue;
+    const from = statement.source.value;
+    const names = from.startsWith(".") ? await namesOf(from) : undefined;
+    const specifiers = statement.type === "ImportDeclaration" ? statement.specifiers : [];
+    const isWhole =
+      statement.type === "ExportAllDeclaration" ||
+      specifiers.some(({ type }) => type === "ImportNamespaceSpecifier");
+    if (isWhole && names?.lazy.length) {
+      throw new Error(`${from} has schemas. Import each one by its own name instead of with *.`);
+    }
     for (const specifier of specifiers) {
       const local = specifier.local.name;
       const isNamed =
         specifier.type === "ImportSpecifier" && specifier.imported.type === "Identifier";
       const name = isNamed ? Reflect.get(specifier.imported, "name") : "";
       if (names?.lazy.includes(name)) lazy.push(local);
-      if (names?.builders.includes(name) || source.value === "zod") builders.push(local);
+      if (names?.builders.includes(name) || from === "zod") builders.push(local);
     }
   }
   return { lazy, builders };
-}
-
-function schemaUsers(): string {
-  return ["functions", "shared"]
-    .flatMap((folder) => readdirSync(join(ROOT, folder), { recursive: true, withFileTypes: true }))
-    .map(({ parentPath, name }) => join(parentPath, name))
-    .filter(
-      (path) =>
-        path.endsWith(".ts") &&
-        !/\.test\.ts$|[\\/](?:test|openapi)[\\/]/.test(path.slice(ROOT.length)),
-    )
-    .map((path) => readFileSync(path, "utf8"))
-    .join("\n");
 }

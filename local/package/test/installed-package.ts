@@ -22,7 +22,8 @@ const RECIPE = [
   "tsconfig.base.json",
   "local/console/api-reference.ts",
   "local/package/build.ts",
-  ...globSync("local/package/library/*.ts", { cwd: ROOT }).sort(),
+  "local/package/entry-points.ts",
+  ...globSync("local/package/library/*.ts", { cwd: ROOT, exclude: ["**/*.test.ts"] }).sort(),
   "local/package/tsconfig.json",
   "local/package/test/installed-package.ts",
 ];
@@ -68,7 +69,8 @@ export async function installPackage(app: string): Promise<InstalledPackage> {
   };
 }
 
-async function sharedInstallation(): Promise<string> {
+/** The folder of that installation. Do not write to it. */
+export async function sharedInstallation(): Promise<string> {
   const recipe = RECIPE.map((path) => readFileSync(join(ROOT, path), "utf8")).join();
   const installed = join(SHARED, sourcesHash(ROOT, recipe));
   await mkdir(SHARED, { recursive: true });
@@ -141,6 +143,7 @@ async function bundle(folder: string, file: string): Promise<Bundle> {
     absWorkingDir: folder,
     bundle: true,
     minify: true,
+    keepNames: true,
     write: false,
     metafile: true,
     format: "esm",

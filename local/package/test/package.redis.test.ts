@@ -1,4 +1,5 @@
-import { writeFile } from "node:fs/promises";
+import { globSync } from "node:fs";
+import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { convertV4MiniflareOptions, Miniflare } from "miniflare";
@@ -20,6 +21,8 @@ const OBJECTS = [
   "StreamMonitor",
 ];
 const HUB = { METRICS_HUB: { className: "MetricsHub", useSQLite: true } };
+/** A static or dynamic import outside of docstrings. Group 1 is the package. */
+const IMPORT = /^(?!\s*\/?\*).*\b(?:from |import |import\()"((?:@[\w-]+\/)?[\w-]+)["/]/gm;
 
 let installed: InstalledPackage;
 const workers: Miniflare[] = [];
@@ -68,6 +71,15 @@ describe("the installed package", () => {
     expect(await installed.typeFaults("nodenext")).toBe("");
   });
 
+  it("imports exactly its dependencies, and Hono", async ({ expect }) => {
+    const folder = join(installed.folder, "node_modules", "edge-kv-patterns");
+    const files = globSync("dist/**/*.{js,d.ts}", { cwd: folder });
+    const texts = await Promise.all(files.map((file) => readFile(join(folder, file), "utf8")));
+    const imported = texts.flatMap((text) => [...text.matchAll(IMPORT)].map(([, name]) => name));
+    const { dependencies } = JSON.parse(await readFile(join(folder, "package.json"), "utf8"));
+    expect(new Set(imported)).toEqual(new Set([...Object.keys(dependencies), "hono"]));
+  });
+
   it("contains no path of the machine that packed it", ({ expect }) => {
     expect(machinePathsIn(installed.folder)).toEqual([]);
   });
@@ -79,37 +91,25 @@ describe("what a Worker carries", () => {
     "a summary": "Read an item through the cache",
     "a description": "Changes with every write",
     "a response schema": '["closed","open","half_open"]',
-    "zod's JSON Schema code": "draft-2020-12",
-    "zod's unused formats": "ZodEmoji",
     "a Lua comment": "-- KEYS",
-    "an SQL comment": "-- The items",
   };
 
   it.for([
-    ["limiter.ts", 65, []],
-    ["objects.ts", 105, []],
-    ["cache.ts", 155, ["@neondatabase/serverless"]],
-    ["all-patterns.ts", 305, ["@neondatabase/serverless"]],
+    ["session.ts", 57, []],
+    ["limiter.ts", 64, []],
+    ["objects.ts", 120, ["zod"]],
+    ["cache.ts", 173, ["@neondatabase/serverless", "zod"]],
+    ["all-patterns.ts", 340, ["@neondatabase/serverless", "zod"]],
   ] as const)(
     "%s: at most %i KiB gzipped, without API docs",
-    async ([file, kibMax, drivers], { expect }) => {
+    async ([file, kibMax, others], { expect }) => {
       const { code, packages } = await installed.bundle(file);
-      expect(packages).toEqual([
-        ...drivers,
-        "@noble/hashes",
-        "@upstash/redis",
-        "edge-kv-patterns",
-        "hono",
-        "uncrypto",
-      ]);
+      const always = ["@noble/hashes", "@upstash/redis", "edge-kv-patterns", "hono", "uncrypto"];
+      expect(packages).toEqual([...always, ...others].sort());
       expect(Object.entries(NEVER_BUNDLED).filter(([, text]) => code.includes(text))).toEqual([]);
       expect(gzipSync(code).length / 1024).toBeLessThanOrEqual(kibMax);
     },
   );
-
-  it("has no zod with only the limiter", async ({ expect }) => {
-    expect((await installed.bundle("limiter.ts")).code).not.toContain("ZodType");
-  });
 });
 
 describe("a Worker with one pattern as objects", () => {

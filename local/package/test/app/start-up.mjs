@@ -1,10 +1,12 @@
-// Prints what importing the library costs: the files that it loads, and the zod schemas that it builds.
+// Prints what importing the library costs: the files and packages that it loads, and the zod schemas that it builds.
 import { registerHooks } from "node:module";
 
 let files = 0;
+const packages = [];
 registerHooks({
   load(url, context, next) {
-    if (url.includes("/node_modules/edge-kv-patterns/") || url.includes("/zod/")) files += 1;
+    if (url.includes("/node_modules/edge-kv-patterns/")) files += 1;
+    packages.push(/.*node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(url)?.[1]);
     return next(url, context);
   },
 });
@@ -26,4 +28,4 @@ await patterns({})
   .leaderboard("arena")
   .top()
   .catch(() => {});
-console.log(JSON.stringify({ files, atStart, forOneCall: schemas - atStart }));
+console.log(JSON.stringify({ files, packages, atStart, forOneCall: schemas - atStart }));
