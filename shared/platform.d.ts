@@ -38,4 +38,7 @@ declare function setTimeout(callback: () => void, ms: number): unknown;
 declare function clearTimeout(timer: unknown): void;
 declare function btoa(bytes: string): string;
 declare function atob(text: string): string;
+declare const crypto: {
+  readonly subtle: { digest(algorithm: string, data: Uint8Array): Promise<ArrayBuffer> };
+};
 declare const console: { warn(message: string): void };

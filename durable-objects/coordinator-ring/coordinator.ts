@@ -302,6 +302,7 @@ export class Coordinator {
     const { rows, nodes, clock, newId } = this.#parts;
     const startedAtMs = clock();
     const states = new Map(this.members().map((node) => [node, rows.node(node)]));
+    const isAlive = (node: string) => (states.get(node) ?? rows.node(node)).state !== "down";
     return {
       nodes,
       ledger: ledgerOf(rows, clock),
@@ -311,7 +312,8 @@ export class Coordinator {
       sweeps: this.#sweeps,
       pageKeys: PAGE_KEYS,
       syncedOf: (row) => syncedOf(rows, row),
-      isAlive: (node) => (states.get(node) ?? rows.node(node)).state !== "down",
+      isAlive,
+      canDelete: (node) => isAlive(node) || this.#watch.isFull(node),
       hasTime: () => clock() - startedAtMs < roundMs,
       targetFor: ({ partition, current }) => {
         const members = rows.facts.assignment[partition] ?? current.members;

@@ -76,6 +76,7 @@ class RingLeftByD {
       sweeps: new Map(),
       syncedOf: (row) => row.synced,
       isAlive: (node) => node !== "d" || this.isDAlive,
+      canDelete: (node) => node !== "d" || this.isDAlive,
       hasTime: () => looks-- > 0,
       targetFor: () => ({ leader: "a", members: ["a", "b", "d"] }),
     };

@@ -24,7 +24,8 @@ export async function runRound(parts: RoundParts): Promise<boolean> {
   if (passes.length > 0) return (await copyRound(parts, passes)) || hasChanged;
   const crowded = found.filter(
     ({ row, step }) =>
-      (step.kind === "settled" && row.leftovers.some(parts.isAlive)) || takesBack(parts, row, step),
+      (step.kind === "settled" && row.leftovers.some(parts.canDelete)) ||
+      takesBack(parts, row, step),
   );
   for (const { row } of crowded) {
     if (parts.hasTime()) await clean(parts, row);
@@ -46,7 +47,7 @@ export function leftAfter(parts: RoundParts): {
     ),
     isStuck: found.some(
       ({ row, step }) =>
-        step.kind === "copy" || step.kind === "configure" || row.leftovers.some(parts.isAlive),
+        step.kind === "copy" || step.kind === "configure" || row.leftovers.some(parts.canDelete),
     ),
   };
 }
@@ -117,9 +118,9 @@ async function configure(parts: RoundParts): Promise<boolean> {
 }
 
 /** Deletes the data of the partition on its former nodes. */
-async function clean({ ledger, nodes, isAlive }: RoundParts, row: PartitionRow): Promise<void> {
+async function clean({ ledger, nodes, canDelete }: RoundParts, row: PartitionRow): Promise<void> {
   const { partition, current } = row;
-  for (const node of row.leftovers.filter(isAlive)) {
+  for (const node of row.leftovers.filter(canDelete)) {
     const reply = await answerOf(() => nodes.forget(node, { partition, epoch: current.epoch }));
     if (reply === null) continue;
     const now = ledger.row(partition);

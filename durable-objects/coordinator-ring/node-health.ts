@@ -2,7 +2,9 @@
  * @module
  * Probes the nodes for liveness and data loss, and stores the results.
  */
+
 import { nodesOf, QUORUM } from "../../shared/protocols/coordinator-ring/configuration.ts";
+import { isFull } from "../../shared/redis/even-if-full.ts";
 import { afterProbe, nodeTimeoutMs } from "./failure-detector.ts";
 import type { CoordinatorParts } from "./lifecycle.ts";
 import { inspect } from "./maintenance-round.ts";
@@ -14,6 +16,7 @@ export const PROBE_EVERY_MS = 1_000;
 
 export class NodeHealthMonitor {
   readonly #parts: Pick<CoordinatorParts, "rows" | "nodes" | "clock">;
+  readonly #full = new Set<string>();
   #probedAtMs = 0;
   #probing: Promise<boolean> | null = null;
 
@@ -33,6 +36,11 @@ export class NodeHealthMonitor {
 
   down(): readonly string[] {
     return this.#watched().filter((node) => this.#parts.rows.node(node).state === "down");
+  }
+
+  /** Whether the node failed its last probe only because it is full. It can still delete data then. */
+  isFull(node: string): boolean {
+    return this.#full.has(node);
   }
 
   /** Also nodes that have left, while they still store data of a partition. Nobody waits for them if they are down. */
@@ -102,7 +110,11 @@ export class NodeHealthMonitor {
   /** Reads the node's identity. If it has changed, the node may have lost its data. */
   async #identify(node: string): Promise<void> {
     const { rows, nodes, clock } = this.#parts;
-    const identity = await nodes.identity(node);
+    this.#full.delete(node);
+    const identity = await nodes.identity(node).catch((error: unknown) => {
+      if (isFull(error)) this.#full.add(node);
+      throw error;
+    });
     const text = identity === null ? "none" : `${identity.nonce} ${identity.createdAt}`;
     if (rows.node(node).identity === text) return;
     await inspect({ ledger: ledgerOf(rows, clock), nodes }, node);

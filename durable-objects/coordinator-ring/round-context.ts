@@ -75,6 +75,8 @@ export interface RoundParts extends CopyParts {
   readonly newId: () => string;
   readonly targetFor: (row: PartitionRow) => Target;
   readonly isAlive: (node: string) => boolean;
+  /** The node is alive, or is down only because it is full. */
+  readonly canDelete: (node: string) => boolean;
   /** The nodes of `synced` that have not been down since. */
   readonly syncedOf: (row: PartitionRow) => readonly string[];
   readonly pageKeys: number;

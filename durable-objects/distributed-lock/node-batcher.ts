@@ -3,8 +3,10 @@
  * Sends steps to one node, in batches. Steps that arrive while requests are open go together with the next request.
  * So a space with a hundred busy locks needs no more connections than one with a single lock. `batches/batch-scheduler.ts` decides when.
  */
+
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import type { Clock } from "../../shared/kernel/time.ts";
+import { fullError } from "../../shared/redis/even-if-full.ts";
 import type { BatchScheduler } from "./batches/batch-scheduler.ts";
 import {
   type LockNode,
@@ -77,8 +79,7 @@ export class NodeBatcher implements LockNode {
       batch.forEach(({ resolve, reject }, at) => {
         const answer = stepped[at];
         if (answer) resolve(answer);
-        else
-          reject(new UpstreamError({ dependency: "redis", fault: "refused", outcome: "unknown" }));
+        else reject(fullError("unknown"));
       });
     } catch (error) {
       for (const { reject } of batch) reject(error);

@@ -1,4 +1,5 @@
 import type { SpaceKeys } from "../../shared/protocols/distributed-lock/redis-keys.ts";
+import { evenIfFull, isFull } from "../../shared/redis/even-if-full.ts";
 import type { RedisPort, RedisReply } from "../../shared/redis/port.ts";
 import { integer, list, MalformedReply } from "../../shared/redis/reply.ts";
 import { defineScript } from "../../shared/redis/script.ts";
@@ -10,10 +11,34 @@ const runSteps = defineScript<readonly string[], readonly (string | number)[], (
   readStepped,
 );
 
+interface Space {
+  readonly keys: SpaceKeys;
+  readonly object: string;
+}
+
 /** Runs the steps on one node, in order and in one request. Null: the node has no room for it. @throws UpstreamError */
-export function askRedis(
+export async function askRedis(
   redis: RedisPort,
-  { keys, object }: { readonly keys: SpaceKeys; readonly object: string },
+  space: Space,
+  steps: readonly Step[],
+  timeoutMs: number,
+): Promise<readonly (Stepped | null)[]> {
+  const others = steps.filter(({ verb }) => verb !== "take");
+  if (others.length < steps.length) {
+    try {
+      return await send(redis, space, steps, timeoutMs);
+    } catch (error) {
+      if (!isFull(error) || others.length === 0) throw error;
+    }
+  }
+  // A full database grants no lease, but still renews and releases the existing ones.
+  const stepped = await send(evenIfFull(redis), space, others, timeoutMs);
+  return steps.map((step) => stepped[others.indexOf(step)] ?? null);
+}
+
+function send(
+  redis: RedisPort,
+  { keys, object }: Space,
   steps: readonly Step[],
   timeoutMs: number,
 ): Promise<readonly (Stepped | null)[]> {

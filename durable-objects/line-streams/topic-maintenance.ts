@@ -15,6 +15,7 @@
  * In a topic without writes, a message is deleted up to a twenty-fourth of `retentionMs` late. If it was acknowledged even later,
  * it is deleted once its group's consumers have been silent for three times `visibilityMs`, and at least 30 s.
  */
+
 import { type Attempts, attemptRead, attemptWrite } from "../../shared/kernel/attempts.ts";
 import { isBeyondPlan } from "../../shared/kernel/errors.ts";
 import { ANSWER_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
@@ -26,6 +27,7 @@ import {
 import { CONSUMERS_MAX, PENDING_MAX } from "../../shared/protocols/line-streams/limits.ts";
 import { runReassign } from "../../shared/protocols/line-streams/reassign.ts";
 import { trimmingSource } from "../../shared/protocols/line-streams/trimming.ts";
+import { evenIfFull } from "../../shared/redis/even-if-full.ts";
 import type { RedisPort } from "../../shared/redis/port.ts";
 import { integer, list, MalformedReply, text } from "../../shared/redis/reply.ts";
 import { defineScript } from "../../shared/redis/script.ts";
@@ -115,7 +117,7 @@ async function replaceDead(parts: MaintenanceParts, keys: TopicKeys, name: strin
     const operation = keys.operation(workerOperationId(parts.newId()));
     const { reply } = await attemptWrite("redis", parts.attempts, ({ timeoutMs, expiresAtMs }) =>
       runReassign(
-        parts.redis,
+        evenIfFull(parts.redis),
         [operation, groupKeys.group, ...partitionKeys(keys, groupKeys, partitions)],
         [
           config,
@@ -152,7 +154,11 @@ async function trimOld(
   if (maxLength === null && retentionMs === null) return Number.POSITIVE_INFINITY;
   const streams = Array.from({ length: partitions }, (_, partition) => keys.stream(partition));
   const trim = () =>
-    runTrim(redis, [keys.topic, ...streams], [config, maxLength ?? 0, retentionMs ?? 0, TRIM_MAX]);
+    runTrim(
+      evenIfFull(redis),
+      [keys.topic, ...streams],
+      [config, maxLength ?? 0, retentionMs ?? 0, TRIM_MAX],
+    );
   let done = await trim();
   for (let trims = 1; done.trimmed >= TRIM_MAX && trims < TRIMS_MAX; trims += 1)
     done = await trim();

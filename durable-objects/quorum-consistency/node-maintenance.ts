@@ -249,8 +249,9 @@ export class NodeMaintenance {
     while (isRepairing && clock() < untilMs) isRepairing = await this.#repair(quorum);
     if (isRepairing) return AT_ONCE;
     if (isAllReplayed) return await this.#collect(quorum);
-    // A node may answer and yet take no record, because it is full.
-    return movedInAll > 0 ? AT_ONCE : BLOCKED;
+    if (movedInAll > 0) return AT_ONCE;
+    // A node may respond and yet take no record, because it is full. Collecting may be what frees its space.
+    return (await this.#collect(quorum)).inMs === 0 ? AT_ONCE : BLOCKED;
   }
 
   async #restoreHint({ voters }: KeeperQuorum): Promise<void> {

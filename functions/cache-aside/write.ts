@@ -11,11 +11,18 @@
  *    it, a later one does (`outbox-scheduler.ts`).
  * 4. A deletion that finds no item invalidates, too: an earlier deletion may have failed to.
  */
+
 import { attemptRead, attemptWrite } from "../../shared/kernel/attempts.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { OPEN_MS } from "../../shared/kernel/store-calls/circuit-breaker.ts";
 import { createOutboxScheduler, type Settler } from "./outbox-scheduler.ts";
-import { type ItemWrite, type ItemWritten, writeItem } from "./postgres/items.ts";
+import {
+  DISK_FULL,
+  type ItemWrite,
+  type ItemWritten,
+  purgeItem,
+  writeItem,
+} from "./postgres/items.ts";
 import { invalidateItems } from "./redis/cache.ts";
 import type { ItemRef } from "./redis/keys.ts";
 import type { AfterReply, CacheStores } from "./stores.ts";
@@ -86,7 +93,7 @@ async function applyWrite(
     const { reply } = await attemptWrite("postgres", attempts, ({ timeoutMs, expiresAtMs }) => {
       // A database that scales to zero takes about half a second to wake.
       const patientMs = Math.floor(attempts.deadline.remainingMs() / 2);
-      return writeItem(postgres, change, {
+      return writeOrPurge(postgres, change, {
         timeoutMs: Math.max(timeoutMs, patientMs),
         expiresAtMs,
       });
@@ -100,6 +107,19 @@ async function applyWrite(
     throw error;
   }
 }
+
+/** One attempt. An unconditional delete works on a full database too. */
+const writeOrPurge: typeof writeItem = async (postgres, change, attempt) => {
+  try {
+    return await writeItem(postgres, change, attempt);
+  } catch (error) {
+    const isFull = error instanceof UpstreamError && error.storeCode === DISK_FULL;
+    if (!isFull || change.value !== null || change.condition.kind !== "none") throw error;
+    const purged = await purgeItem(postgres, change.item, attempt);
+    if (purged === null) throw error;
+    return purged;
+  }
+};
 
 function invalidate({ redis, attempts }: Pick<CacheStores, "redis" | "attempts">, item: ItemRef) {
   return attemptRead(attempts, (timeoutMs) => invalidateItems(redis, [item], timeoutMs));

@@ -5,8 +5,11 @@
  * Every call has an operation id. The store retains the result for that id until the call has expired, and returns it
  * for a late duplicate of the call. So a duplicate neither restores a deleted board nor clears a new one.
  */
+
 import { attemptWrite } from "../../shared/kernel/attempts.ts";
 import { ANSWER_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
+import { evenIfFull, isFull } from "../../shared/redis/even-if-full.ts";
+import type { RedisPort } from "../../shared/redis/port.ts";
 import { type BoardDefinition, definitionText } from "./board-config.ts";
 import { type LeaderboardAccess, withDay } from "./context.ts";
 import { everyRankingId } from "./open-rankings.ts";
@@ -27,14 +30,24 @@ export async function createBoard(
   const keys = boardKeys(access.space, name);
   const revision = access.newId();
   const operation = keys.operation(workerOperationId(access.newId()));
-  const { reply } = await attemptWrite("redis", access.attempts, ({ timeoutMs, expiresAtMs }) =>
-    runCreateBoard(
-      access.redis,
-      [operation, keys.board, keys.metadata],
-      [definitionText(definition), revision, expiresAtMs, expiresAtMs + ANSWER_MARGIN_MS],
-      { timeoutMs },
-    ),
-  );
+  const { reply } = await attemptWrite("redis", access.attempts, async (attempt) => {
+    const { timeoutMs, expiresAtMs } = attempt;
+    const send = (redis: RedisPort) =>
+      runCreateBoard(
+        redis,
+        [operation, keys.board, keys.metadata],
+        [definitionText(definition), revision, expiresAtMs, expiresAtMs + ANSWER_MARGIN_MS],
+        { timeoutMs },
+      );
+    try {
+      return await send(access.redis);
+    } catch (error) {
+      // A caller with a definition sends it before any other call, including one that frees space.
+      if (!isFull(error) || !(await access.redis.command(["GET", keys.board], { timeoutMs })))
+        throw error;
+      return await send(evenIfFull(access.redis));
+    }
+  });
   access.known.set(keys.board, reply.board, access.attempts.clock());
   return reply;
 }
@@ -59,7 +72,7 @@ async function clear(access: LeaderboardAccess, name: string, revision: string):
   const { reply } = await attemptWrite("redis", access.attempts, ({ timeoutMs, expiresAtMs }) =>
     withDay(access, (day) =>
       runClearBoard(
-        access.redis,
+        evenIfFull(access.redis),
         [
           operation,
           keys.board,

@@ -2,8 +2,10 @@
  * @module
  * Changing a member without a score: its metadata, or removing it.
  */
+
 import { attemptWrite } from "../../shared/kernel/attempts.ts";
 import { ANSWER_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
+import { evenIfFull } from "../../shared/redis/even-if-full.ts";
 import { type LeaderboardAccess, withDay } from "./context.ts";
 import { everyRankingId } from "./open-rankings.ts";
 import { ALL_TIME, boardKeys } from "./redis/keys.ts";
@@ -50,7 +52,7 @@ export async function removeMember(
     withDay(access, (day) => {
       const ids = everyRankingId(day);
       return runRemoveMember(
-        access.redis,
+        evenIfFull(access.redis),
         [
           operation,
           keys.board,

@@ -15,6 +15,7 @@ import { attemptWrite } from "../../shared/kernel/attempts.ts";
 import { shortHash } from "../../shared/kernel/encoding/short-hash.ts";
 import { ANSWER_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
 import { partitionKeys } from "../../shared/protocols/line-streams/keys.ts";
+import { evenIfFull } from "../../shared/redis/even-if-full.ts";
 import {
   type GroupName,
   keysOf,
@@ -71,7 +72,7 @@ export async function settle(
     withGroup(access, topic, groupName, attempt, (group) => {
       known = group;
       return runSettle(
-        access.redis,
+        evenIfFull(access.redis),
         [
           operationIn(group.revision),
           groupKeys.group,

@@ -5,9 +5,11 @@
  * To redrive a letter is to append its message again, for its group only. The message gets a new id and new deliveries, and
  * comes behind what was produced since.
  */
+
 import { assert } from "../../shared/kernel/assert.ts";
 import { attemptRead } from "../../shared/kernel/attempts.ts";
 import type { Stale } from "../../shared/redis/cached-config.ts";
+import { evenIfFull } from "../../shared/redis/even-if-full.ts";
 import {
   afterSteps,
   type GroupName,
@@ -176,7 +178,7 @@ async function discard(
   const { group: groupKey, dead, letters } = keysOf(access, topic).group(name);
   return await writeToGroup(access, topic, name, (group, { operation, until, timeoutMs }) =>
     runDiscard(
-      access.redis,
+      evenIfFull(access.redis),
       [operation, groupKey, dead, letters],
       [group.text, ...until, ...which],
       { timeoutMs },

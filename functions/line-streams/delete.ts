@@ -2,11 +2,13 @@
  * @module
  * Deletes groups and topics.
  */
+
 import { attemptRead, attemptWrite } from "../../shared/kernel/attempts.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { ANSWER_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
 import { partitionKeys } from "../../shared/protocols/line-streams/keys.ts";
 import { withConfig } from "../../shared/redis/cached-config.ts";
+import { evenIfFull } from "../../shared/redis/even-if-full.ts";
 import {
   afterSteps,
   keysOf,
@@ -39,7 +41,7 @@ async function deleteGroup(access: StreamsAccess, topic: string, name: string): 
   const group = keys.group(name);
   await writeToGroup(access, topic, name, (known, { operation, until, timeoutMs }) =>
     runDeleteGroup(
-      access.redis,
+      evenIfFull(access.redis),
       [
         operation,
         keys.topic,
@@ -89,7 +91,7 @@ async function removeEmpty(access: StreamsAccess, name: string): Promise<boolean
     const deleted = await withConfig(access, config, attempt, (known) => {
       const partitions = partitionsOf(known);
       return runDeleteTopic(
-        access.redis,
+        evenIfFull(access.redis),
         [
           operation,
           keys.topics,

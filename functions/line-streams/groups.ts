@@ -2,9 +2,11 @@
  * @module
  * Creates and reads consumer groups, and changes their settings.
  */
+
 import { attemptRead, attemptWrite } from "../../shared/kernel/attempts.ts";
 import { ANSWER_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
 import { rememberConfig } from "../../shared/redis/cached-config.ts";
+import { evenIfFull } from "../../shared/redis/even-if-full.ts";
 import { decodedRead, integer, list, nullable, text } from "../../shared/redis/reply.ts";
 import { groupConfig, keysOf, type NoSuchTopic, type StreamsAccess, tell } from "./context.ts";
 import {
@@ -62,7 +64,7 @@ export async function putGroup(
   const { reply } = await attemptWrite("redis", access.attempts, (attempt) =>
     withTopic(access, topic, attempt, (known) =>
       runPutGroup(
-        access.redis,
+        evenIfFull(access.redis),
         [
           operation,
           keys.topic,

@@ -30,6 +30,7 @@ import {
   PENDING_MAX,
 } from "../../shared/protocols/line-streams/limits.ts";
 import type { Stale } from "../../shared/redis/cached-config.ts";
+import { evenIfFull } from "../../shared/redis/even-if-full.ts";
 import {
   keysOf,
   type NoSuchGroup,
@@ -205,7 +206,7 @@ async function lookAt(
   const waitMs = wait.mayRest ? REST_MS : Math.min(wait.waitMs, WAIT_MS_MAX);
   const marks = waitMs > 0 ? partitionsOf(group).map(keys.mark) : [];
   const { result: reply, deadLetters } = await runPoll(
-    access.redis,
+    evenIfFull(access.redis),
     [
       keys.operation(workerOperationId(nonce)),
       groupKeys.group,

@@ -31,6 +31,7 @@ import {
   workerOperationId,
 } from "../../shared/kernel/idempotency.ts";
 import type { Again, Stale } from "../../shared/redis/cached-config.ts";
+import { evenIfFull } from "../../shared/redis/even-if-full.ts";
 import {
   keysOf,
   type NoSuchTopic,
@@ -156,7 +157,7 @@ export async function cancel(
   const sent = keys.operation(callerOperationId(SCOPE, idempotencyKey));
   const { reply } = await attemptWrite("redis", access.attempts, ({ timeoutMs, expiresAtMs }) =>
     runCancel(
-      access.redis,
+      evenIfFull(access.redis),
       [operation, sent, keys.topic, keys.delayed, keys.delayedMessages],
       [expiresAtMs, expiresAtMs + ANSWER_MARGIN_MS],
       { timeoutMs },

@@ -5,6 +5,7 @@
  * A group has places for so many consumers. Short-lived ones, each with a name of its own, would soon fill them, so one that
  * holds no message gives its place to a new one.
  */
+
 import { type Attempts, attemptRead } from "../../shared/kernel/attempts.ts";
 import { partitionKeys } from "../../shared/protocols/line-streams/keys.ts";
 import { CONSUMERS_MAX, PENDING_MAX } from "../../shared/protocols/line-streams/limits.ts";
@@ -15,6 +16,7 @@ import {
   runReassign,
   type TooManyConsumers,
 } from "../../shared/protocols/line-streams/reassign.ts";
+import { evenIfFull } from "../../shared/redis/even-if-full.ts";
 import {
   type GroupName,
   keysOf,
@@ -79,7 +81,7 @@ async function move(
   const reply = await withPlace(access, { topic, group: name }, access.attempts, () =>
     writeToGroup(access, topic, name, (group, { operation, until, timeoutMs }) =>
       runReassign(
-        access.redis,
+        evenIfFull(access.redis),
         [operation, groupKeys.group, ...partitionKeys(keys, groupKeys, partitionsOf(group))],
         [
           group.text,
@@ -123,7 +125,7 @@ export async function withPlace<Reply extends { readonly kind: string }>(
     const freed = await attemptRead(attempts, (timeoutMs) =>
       withGroup(access, topic, name, { timeoutMs }, (group) =>
         runRemoveIdle(
-          access.redis,
+          evenIfFull(access.redis),
           [keys.group(name).group, ...partitionsOf(group).map(keys.stream)],
           [group.text, name, CONSUMERS_MAX, PLACES],
           { timeoutMs },

@@ -2,6 +2,7 @@
  * @module
  * Creates, changes, reads and lists topics.
  */
+
 import { attemptRead, attemptWrite } from "../../shared/kernel/attempts.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { ANSWER_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
@@ -12,6 +13,7 @@ import {
   type Stale,
   withConfig,
 } from "../../shared/redis/cached-config.ts";
+import { evenIfFull } from "../../shared/redis/even-if-full.ts";
 import type { RedisCallOptions, RedisReply } from "../../shared/redis/port.ts";
 import { decodedRead, integer, list, text } from "../../shared/redis/reply.ts";
 import { keysOf, type NoSuchTopic, type StreamsAccess, tell, topicConfig } from "./context.ts";
@@ -131,7 +133,7 @@ async function put(
   const revision = access.newId();
   const { reply } = await attemptWrite("redis", access.attempts, ({ timeoutMs, expiresAtMs }) =>
     runPutTopic(
-      access.redis,
+      evenIfFull(access.redis),
       [
         operation,
         keys.topics,

@@ -22,6 +22,7 @@ const CLOSED = "Connection is closed.";
 /** Upstash's flag is unknown to a plain Redis, which needs no substitute for it. */
 function forPlainRedis(source: string): string {
   return source
+    .replace(/^#!lua flags=allow-key-locking,/, "#!lua flags=")
     .replace(/^#!lua flags=allow-key-locking/, "#!lua")
     .replace(/^#!lua flags=no-writes,allow-key-locking/, "#!lua flags=no-writes");
 }

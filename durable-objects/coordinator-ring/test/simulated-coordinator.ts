@@ -187,6 +187,7 @@ export class SimulatedCoordinator {
       newId: () => `${life}-${++ids}`,
       targetFor: () => this.#target,
       isAlive: (node) => !this.#down.has(node),
+      canDelete: (node) => !this.#down.has(node),
       syncedOf: ({ synced, syncedAtMs }) =>
         synced.filter((node) => (this.#sinceMs.get(node) ?? 0) < syncedAtMs),
       pageKeys: 1,

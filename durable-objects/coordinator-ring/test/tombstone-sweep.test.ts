@@ -81,6 +81,7 @@ async function runRounds(ledger: Ledger, rounds: number): Promise<void> {
       sweeps,
       syncedOf: (row) => row.synced,
       isAlive: () => true,
+      canDelete: () => true,
       hasTime: () => looks-- > 0,
       targetFor: ({ current }) => current,
     };

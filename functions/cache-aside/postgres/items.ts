@@ -72,6 +72,45 @@ export async function writeItem(
   return decodeWritten(rows[0]);
 }
 
+/** The error of a statement for which Postgres would have to grow a file (`disk_full`). */
+export const DISK_FULL = "53100";
+
+/**
+ * A row stays while it remembers a write, because a duplicate of that write would resurrect the item. That also keeps a late
+ * duplicate of this statement from deleting a newer value. The outbox is named for the same reason as in `item-list.ts`.
+ */
+const PURGE = `WITH clock AS (
+  SELECT floor(extract(epoch FROM clock_timestamp()) * 1000) AS now_ms
+), purged AS (
+  DELETE FROM edge_kv_items i USING clock
+  WHERE i.instance = $1 AND i.tenant = $2 AND i.id = $3 AND now_ms < $4
+    AND NOT EXISTS (SELECT queued_at FROM edge_kv_items_outbox WHERE false)
+    AND NOT EXISTS (
+      SELECT FROM jsonb_each(i.ops) op
+      WHERE (op.value ->> 'u')::bigint + CASE op.value ->> 'b' WHEN '' THEN 0 ELSE ${REPEATS_KEPT_MS} END > now_ms
+    )
+  RETURNING 1
+)
+SELECT now_ms, CASE
+  WHEN now_ms >= $4 THEN 'expired'
+  WHEN EXISTS (SELECT FROM purged) THEN 'deleted'
+  WHEN EXISTS (SELECT FROM edge_kv_items WHERE instance = $1 AND tenant = $2 AND id = $3 AND deleted_at IS NULL) THEN 'kept'
+  ELSE 'deleted'
+END AS kind FROM clock`;
+
+/**
+ * Deletes an item from a full database, which has no room for its tombstone and its row in the outbox. Neon accepts `DELETE`
+ * at its size limit, but no `UPDATE`. Null if the item was written too recently.
+ */
+export async function purgeItem(
+  postgres: PostgresPort,
+  { instance, tenant, id }: ItemRef,
+  { timeoutMs, expiresAtMs }: { readonly timeoutMs: number; readonly expiresAtMs: number },
+): Promise<ItemWritten | null> {
+  const [row] = await postgres.query(PURGE, [instance, tenant, id, expiresAtMs], { timeoutMs });
+  return row?.["kind"] === "kept" ? null : decodeWritten(row);
+}
+
 function decodeWritten(row: PostgresRow | undefined): ItemWritten {
   const version = row?.["at_version"] ?? null;
   const isReplayed = row?.["replayed"] === "t";

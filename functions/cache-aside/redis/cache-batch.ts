@@ -3,6 +3,7 @@
  * The calls of `cache.ts` for many items. Each function sends one request. The scripts are the same: they run once for each
  * item, so the same invariants hold.
  */
+import { evenIfFull } from "../../../shared/redis/even-if-full.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { decodedRead, integer, list } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
@@ -101,7 +102,7 @@ export interface ItemGrant extends Grant {
 export async function releaseItems(redis: RedisPort, grants: readonly ItemGrant[]): Promise<void> {
   const keys = grants.map(({ item }) => leaseKey(item));
   await runReleases(
-    redis,
+    evenIfFull(redis),
     keys,
     grants.flatMap(({ token, grant }) => [token, grant]),
   );

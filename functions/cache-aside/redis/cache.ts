@@ -10,6 +10,7 @@
  * 2. For `LEASE_MS` after a grant no other read gets one. So many reads of a missing item make one query.
  */
 
+import { evenIfFull } from "../../../shared/redis/even-if-full.ts";
 import type { RedisCallOptions, RedisPort, RedisReply } from "../../../shared/redis/port.ts";
 import { integer, list, MalformedReply, text } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
@@ -108,7 +109,7 @@ export async function releaseItem(
   item: ItemRef,
   { token, grant }: Grant,
 ): Promise<void> {
-  await runRelease(redis, [leaseKey(item)], [token, grant]);
+  await runRelease(evenIfFull(redis), [leaseKey(item)], [token, grant]);
 }
 
 const runRelease = defineScript<[lease: string], [token: string, grant: string], number>(
@@ -160,7 +161,7 @@ export function invalidateAndCount(
   timeoutMs: number,
 ): Promise<number> {
   const keys = items.flatMap(keysOf);
-  return runInvalidate(redis, keys, [], { timeoutMs });
+  return runInvalidate(evenIfFull(redis), keys, [], { timeoutMs });
 }
 
 const runInvalidate = defineScript<string[], [], number>(invalidateSource, integer);

@@ -71,7 +71,7 @@ export const STORE_LIMITS: ReadonlyMap<string | null, StoreLimit> = new Map([
     "53100",
     {
       detail:
-        "The Postgres database is full and rejects writes. Delete data, or upgrade to a plan with more storage.",
+        "The Postgres database is full and rejects writes. Upgrade to a plan with more storage, or delete items and then run VACUUM FULL in Postgres. Until then, an item can only be deleted unconditionally, and a minute after its last write.",
     },
   ],
   ["WRONGPASS", WRONG_TOKEN],
@@ -95,7 +95,7 @@ export const STORE_LIMITS: ReadonlyMap<string | null, StoreLimit> = new Map([
     "OOM",
     {
       detail:
-        "The Redis database is full and rejects writes. Delete data, or upgrade to a plan with more storage.",
+        "The Redis database is full and rejects writes. Delete data or set a retention on topics. If the database rejects that too, upgrade to a plan with more storage.",
     },
   ],
 ]);

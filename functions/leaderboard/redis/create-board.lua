@@ -30,7 +30,9 @@ else
   local now_ms = string.format('%.0f', now)
   board = ARGV[2] .. '-' .. now_ms .. ' ' .. now_ms .. ' ' .. ARGV[1]
 end
-redis.call('SET', KEYS[1], answer .. ' ' .. board, 'PXAT', ARGV[4])
+-- A full store still confirms an existing board.
+local remember = answer == 'created' and redis.call or redis.pcall
+remember('SET', KEYS[1], answer .. ' ' .. board, 'PXAT', ARGV[4])
 local made = answer == 'created' and redis.pcall('SET', KEYS[2], board) or {}
 if made.err then
   redis.call('DEL', KEYS[1])

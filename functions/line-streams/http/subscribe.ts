@@ -12,11 +12,13 @@
  * 3. The stream ends after `SUBSCRIPTION_MS`, or before it has sent more requests than the Workers plan allows. A browser then
  *    reconnects with the id of its last event.
  */
+
 import { isBeyondPlan } from "../../../shared/kernel/errors.ts";
 import { after } from "../../../shared/kernel/time.ts";
 import { TimedOut, within } from "../../../shared/kernel/timeout.ts";
 import { partitionKeys } from "../../../shared/protocols/line-streams/keys.ts";
 import { PENDING_MAX } from "../../../shared/protocols/line-streams/limits.ts";
+import { evenIfFull } from "../../../shared/redis/even-if-full.ts";
 import { isStillThere, mayHaveGone, PROBES } from "../../http/client-disconnect.ts";
 import { type Consumed, consume, giveBack } from "../consume.ts";
 import {
@@ -76,7 +78,7 @@ export async function resume(
   const groupKeys = keys.group(name);
   return await writeToGroup(access, topic, name, (group, { operation, until, timeoutMs }) =>
     runResume(
-      access.redis,
+      evenIfFull(access.redis),
       [operation, groupKeys.group, ...partitionKeys(keys, groupKeys, partitionsOf(group))],
       [
         group.text,

@@ -1,5 +1,6 @@
 import { subrequestLimitError } from "../../../shared/kernel/errors.ts";
 import { NoAgreement } from "../../../shared/protocols/quorum-consistency/round-failure.ts";
+import { fullError } from "../../../shared/redis/even-if-full.ts";
 import type { EndpointSpec } from "../../http/endpoint.ts";
 import { dependencyUnavailable } from "../../http/problems/common-problems.ts";
 import { problemsOf, type Refusal } from "../../http/problems/problem.ts";
@@ -49,6 +50,7 @@ export function explainNoAgreement(error: unknown, { mutates }: EndpointSpec): R
   if (reason === "subrequest_limit") {
     return dependencyUnavailable(subrequestLimitError("redis", outcome));
   }
+  if (reason === "full") return dependencyUnavailable(fullError(outcome));
   if (mutates) return refuse(reason, { outcome });
   // A read conflicts with nothing, so 409 would be wrong.
   return refuse(reason, reason === "contended" ? { status: 503 } : {});

@@ -86,5 +86,7 @@ if wanted > tonumber(defined) and answer ~= 'differs' and answer ~= 'too_many' t
   defined = ARGV[8]
   redis.call('HSET', KEYS[5], ARGV[1], defined)
 end
-redis.call('SET', KEYS[1], answer .. ' ' .. defined .. ' ' .. policy, 'PXAT', ARGV[6])
+-- A full store still confirms an existing policy.
+local remember = answer == 'unchanged' and redis.pcall or redis.call
+remember('SET', KEYS[1], answer .. ' ' .. defined .. ' ' .. policy, 'PXAT', ARGV[6])
 return { answer, defined, policy }

@@ -2,6 +2,7 @@
  * @module
  * The limiter's store in Redis: for each step its script, with the order of its arguments and the form of its reply.
  */
+
 import type { Expired } from "../../../shared/kernel/attempts.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import {
@@ -16,6 +17,7 @@ import {
   type SettleReply,
   type StepName,
 } from "../../../shared/protocols/rate-limiting/store-operations.ts";
+import { evenIfFull } from "../../../shared/redis/even-if-full.ts";
 import type {
   RedisArgument,
   RedisCallOptions,
@@ -53,11 +55,17 @@ import settleLevelSource from "./settle-gcra.lua";
 import slidingWindowSource from "./sliding-window.lua";
 import tokenBucketSource from "./token-bucket.lua";
 
+/** These free space. A caller with a definition sends `putPolicy` first, and the number of policies is limited. */
+const EVEN_IF_FULL: readonly StepName[] = ["reset", "deletePolicy", "putPolicy"];
+
 export function redisStore(redis: RedisPort, space: LimitSpace): LimitStore {
   const storeWith = (guess: Target["guess"]): LimitStore => ({
     dependency: "redis",
-    run: (step, call, timeout) =>
-      STEPS[step](call, { redis, space, guess, options: timeoutOptions(timeout) }),
+    run(step, call, timeout) {
+      const isRead = "charges" in call && call.charges === false;
+      const port = isRead || EVEN_IF_FULL.includes(step) ? evenIfFull(redis) : redis;
+      return STEPS[step](call, { redis: port, space, guess, options: timeoutOptions(timeout) });
+    },
     expecting: (expected, onStored) => storeWith({ expected, onStored }),
   });
   return storeWith(null);

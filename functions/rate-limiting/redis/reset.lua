@@ -14,7 +14,9 @@ local now = time[1] * 1000 + math.floor(time[2] / 1000)
 if now > tonumber(ARGV[1]) then
   return redis.call('EXISTS', KEYS[1]) == 1 and { 'reset', 0 } or { 'expired', now }
 end
-if redis.call('SET', KEYS[1], '1', 'NX', 'PXAT', ARGV[2]) then
+-- A full store cannot record the operation, but still deletes.
+local marked = redis.pcall('SET', KEYS[1], '1', 'NX', 'PXAT', ARGV[2])
+if marked and (not marked.err or redis.call('EXISTS', KEYS[1]) == 0) then
   redis.call('DEL', unpack(KEYS, 2))
 end
 return { 'reset', 0 }

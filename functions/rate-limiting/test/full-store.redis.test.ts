@@ -4,13 +4,13 @@ import { describe, it } from "vitest";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { checkNamed } from "../check.ts";
-import { deletePolicy, putPolicy, readPolicy } from "../policies.ts";
+import { deletePolicy, readPolicy } from "../policies.ts";
 import { ALGORITHMS } from "../policy.ts";
 import { redisStore } from "../redis/redis-store.ts";
 import { settleUsage } from "../settle-usage.ts";
 import { readUsage, resetUsage } from "../usage.ts";
 import { createCalls } from "./calls.ts";
-import { createFixture, definitionOf, MONTH_MS } from "./fixture.ts";
+import { createFixture, MONTH_MS } from "./fixture.ts";
 
 const { redis, direct } = useTestStores("redis");
 
@@ -66,7 +66,20 @@ describe("a store that is full", () => {
     expect(await settleUsage(fixture.request(), settlement, "job-1")).toMatchObject(settled);
   });
 
-  it("refuses every change before it begins", async ({ expect }) => {
+  it("resets a key even if it cannot record that", async ({ expect, onTestFinished }) => {
+    const fixture = createFixture(redis);
+    const calls = createCalls(fixture);
+    const name = await calls.newPolicy({ limit: 10, windowMs: MONTH_MS });
+    await calls.check(name, "ann", 6);
+    const policy = await readPolicy(fixture.request(), name);
+    if (policy === null) throw new Error("no policy");
+    await direct.acl("SETUSER", "default", "-set");
+    onTestFinished(async () => void (await direct.acl("SETUSER", "default", "+@all")));
+    await resetUsage(fixture.request(), [policy], "ann");
+    expect(await readUsage(fixture.request(), [policy], "ann")).toMatchObject({ remaining: 10 });
+  });
+
+  it("rejects checks and settlements before they begin", async ({ expect }) => {
     const fixture = createFixture(redis);
     const calls = createCalls(fixture);
     const hurried = () => fixture.request({ deadlineMs: 1_000 });
@@ -88,13 +101,8 @@ describe("a store that is full", () => {
       const policy = policies[i];
       if (!policy) throw new Error("no policy");
       await expect(calls.check(name), name).rejects.toMatchObject(refused);
-      const changes = [
-        resetUsage(hurried(), [policy], "ann"),
-        settleUsage(hurried(), { policy, key: "ann", units: -1 }, null),
-        deletePolicy(hurried(), name),
-        putPolicy(hurried(), name, definitionOf({ ...policy, onError: "open" })),
-      ];
-      await Promise.all(changes.map((change) => expect(change).rejects.toMatchObject(refused)));
+      const settlement = settleUsage(hurried(), { policy, key: "ann", units: -1 }, null);
+      await expect(settlement).rejects.toMatchObject(refused);
     }
 
     await direct.config("SET", "maxmemory", "0");

@@ -2,8 +2,10 @@
  * @module
  * The scripts for callers that do not have the user's cookie.
  */
+
 import type { Expired, WriteAttempt } from "../../../shared/kernel/attempts.ts";
 import { ANSWER_MARGIN_MS } from "../../../shared/kernel/idempotency.ts";
+import { evenIfFull } from "../../../shared/redis/even-if-full.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { expired, integer, list, nullable, text } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
@@ -61,7 +63,9 @@ export function sendEndOfUser(
   keys: SessionKeys,
   { publicId, attempt: { timeoutMs, expiresAtMs } }: UserSessionEnding,
 ): Promise<{ readonly kind: "ended" } | Expired> {
-  return runEnd(redis, [keys.user, keys.session], [publicId, expiresAtMs], { timeoutMs });
+  return runEnd(evenIfFull(redis), [keys.user, keys.session], [publicId, expiresAtMs], {
+    timeoutMs,
+  });
 }
 
 const runEnd = defineScript<
@@ -92,9 +96,14 @@ export function sendEndAllOfUser(
   redis: RedisPort,
   { operationKey, userKey, attempt: { timeoutMs, expiresAtMs } }: AllEnding,
 ): Promise<AllEnded | Expired> {
-  return runEndAll(redis, [operationKey, userKey], [expiresAtMs, expiresAtMs + ANSWER_MARGIN_MS], {
-    timeoutMs,
-  });
+  return runEndAll(
+    evenIfFull(redis),
+    [operationKey, userKey],
+    [expiresAtMs, expiresAtMs + ANSWER_MARGIN_MS],
+    {
+      timeoutMs,
+    },
+  );
 }
 
 const runEndAll = defineScript<

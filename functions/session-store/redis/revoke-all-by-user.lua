@@ -32,7 +32,7 @@ for i = 1, #user, 2 do
     ended[#ended + 1] = string.sub(user[i], 3)
   end
 end
-redis.call('SET', KEYS[1], #ended, 'PXAT', ARGV[2])
+redis.pcall('SET', KEYS[1], #ended, 'PXAT', ARGV[2]) -- a full store still revokes
 if #fields > 0 then
   -- The epoch goes first: Redis deletes an empty hash, and its TTL with it. The sessions end even if a full store
   -- rejects it.

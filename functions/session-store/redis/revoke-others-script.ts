@@ -1,5 +1,6 @@
 import type { Expired, WriteAttempt } from "../../../shared/kernel/attempts.ts";
 import { ANSWER_MARGIN_MS } from "../../../shared/kernel/idempotency.ts";
+import { evenIfFull } from "../../../shared/redis/even-if-full.ts";
 import { expired, integer, list, nullable } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
 import { keysOf, type NoSession, type SessionAccess } from "../context.ts";
@@ -33,7 +34,7 @@ export function sendEndOthers(
 ): Promise<OthersEndingDone | NoSession | Expired> {
   const keys = keysOf(access, cookie);
   return runEndOthers(
-    access.redis,
+    evenIfFull(access.redis),
     [
       keys.operation(operationId),
       keys.session,

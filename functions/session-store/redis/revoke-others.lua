@@ -81,7 +81,9 @@ for field in pairs(s) do
   end
 end
 local life_ms = is_fresh and string.format('%.0f', s['m:absolute'] - s['m:created']) or nil
-redis.call('SET', KEYS[1], ended .. ' ' .. (is_fresh and '1 ' .. life_ms or '0'), 'PXAT', ARGV[5])
+-- A full store still revokes the others, unless it has to store a fresh token.
+local remember = is_fresh and redis.call or redis.pcall
+remember('SET', KEYS[1], ended .. ' ' .. (is_fresh and '1 ' .. life_ms or '0'), 'PXAT', ARGV[5])
 
 -- In this order the caller's session stays active, whichever write a full store rejects. A retry must then not find the
 -- operation.
@@ -93,6 +95,9 @@ end
 for _, write in ipairs(writes) do
   local stored = redis.pcall('HSET', unpack(write))
   if type(stored) == 'table' then
+    if not is_fresh then
+      break
+    end
     redis.call('DEL', KEYS[1])
     return stored
   end

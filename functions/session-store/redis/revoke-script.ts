@@ -1,4 +1,5 @@
 import type { Expired, WriteAttempt } from "../../../shared/kernel/attempts.ts";
+import { evenIfFull } from "../../../shared/redis/even-if-full.ts";
 import { expired, list } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
 import { keysOf, type SessionAccess } from "../context.ts";
@@ -28,7 +29,7 @@ export function sendEnd(
   const keys = keysOf(access, cookie);
   const toEnd = keysOf(access, { ...cookie, publicId });
   return runEnd(
-    access.redis,
+    evenIfFull(access.redis),
     [
       keys.session,
       keys.user,

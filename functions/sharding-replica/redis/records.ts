@@ -20,6 +20,7 @@ import type { ShardKeys } from "../../../shared/protocols/sharding-replica/keys.
 import { sequenceOf, TOMBSTONE_MS } from "../../../shared/protocols/sharding-replica/sequence.ts";
 import { WRITE_ATTEMPT_MS_MAX } from "../../../shared/protocols/sharding-replica/shard-map.ts";
 import { type Mark, parseMark } from "../../../shared/protocols/sharding-replica/slot-marks.ts";
+import { evenIfFull } from "../../../shared/redis/even-if-full.ts";
 import type { RedisPort, RedisReply } from "../../../shared/redis/port.ts";
 import { integer, list, MalformedReply, nullable, text } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
@@ -68,7 +69,7 @@ export async function writeRecords(
   { writes, judged, timeoutMs }: ShardWrites,
 ): Promise<Expired | { readonly kind: "answered"; readonly writes: readonly ShardWritten[] }> {
   const replies = await runWrite(
-    redis,
+    writes.every(({ content }) => content === null) ? evenIfFull(redis) : redis,
     writes.flatMap(({ member, slot }) => [
       keys.stripe(slot),
       keys.record(member),

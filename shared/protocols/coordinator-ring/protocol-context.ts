@@ -2,8 +2,10 @@
  * @module
  * The dependencies that a Worker injects into this protocol, and its parallel calls to several nodes.
  */
+
 import type { Attempts, Expired } from "../../kernel/attempts.ts";
 import { isBeyondPlan, subrequestLimitError, UpstreamError } from "../../kernel/errors.ts";
+import { isFull } from "../../redis/even-if-full.ts";
 import { type Configuration, hasQuorum, nodesOf } from "./configuration.ts";
 import type { RingNodes } from "./node-interface.ts";
 
@@ -44,16 +46,19 @@ export interface RingClient {
   readonly isUsedUp?: (node: string) => boolean;
   /** Whether this call has hit the subrequest limit of the Workers plan. Without it, the error blames the nodes. */
   readonly subrequestLimit?: { isReached: boolean };
+  /** Whether a full node has rejected a part of this call. */
+  readonly sizeLimit?: { isReached: boolean };
 }
 
 /** Reports a node that a call got no response from. A request that the runtime never sent says nothing about the node. */
 export function reportUnanswered(
-  { map, subrequestLimit }: Pick<RingClient, "map" | "subrequestLimit">,
+  { map, subrequestLimit, sizeLimit }: Pick<RingClient, "map" | "subrequestLimit" | "sizeLimit">,
   { partition, node, failure }: { partition: number; node: string; failure: NodeFailure },
   error: UpstreamError,
 ): void {
   const isUnsent = isBeyondPlan(error);
   if (isUnsent && subrequestLimit !== undefined) subrequestLimit.isReached = true;
+  if (isFull(error) && sizeLimit !== undefined) sizeLimit.isReached = true;
   // It has missed the write all the same.
   if (!isUnsent || failure === "behind") map.reportFailure(partition, node, failure);
 }
@@ -93,7 +98,7 @@ export interface CallTargets {
  * data are left out.
  */
 export async function collect<Reply extends { readonly kind: string }>(
-  client: Pick<RingClient, "map" | "afterReply" | "subrequestLimit">,
+  client: Pick<RingClient, "map" | "afterReply" | "subrequestLimit" | "sizeLimit">,
   { partition, nodes, failure }: CallTargets,
   ask: (node: string) => Promise<Reply>,
   isEnough: (replies: ReadonlyMap<string, Reply>) => boolean,

@@ -6,8 +6,10 @@
  * A write with an unknown outcome is retried with the same operation id and the newest configuration. Each record
  * remembers its latest writes, so the write takes effect once.
  */
+
 import { attemptWrite, type Expired, type WriteAttempt } from "../../kernel/attempts.ts";
 import { isBeyondPlan, UpstreamError } from "../../kernel/errors.ts";
+import { fullError } from "../../redis/even-if-full.ts";
 import {
   type Content,
   isRefusal,
@@ -45,6 +47,17 @@ export interface RingWritten {
 
 /** @throws UpstreamError with the true `outcome`, and a RingFault as `storeCode` if nodes answered but could not write */
 export async function writeRecord(client: RingClient, write: RingWrite): Promise<RingWritten> {
+  const sizeLimit = { isReached: false };
+  try {
+    return await writeUntilDeadline({ ...client, sizeLimit }, write);
+  } catch (error) {
+    // Not at the first rejection: a node that still has space may take over before the deadline.
+    if (sizeLimit.isReached && error instanceof UpstreamError) throw fullError(error.outcome);
+    throw error;
+  }
+}
+
+async function writeUntilDeadline(client: RingClient, write: RingWrite): Promise<RingWritten> {
   const { map, attempts } = client;
   let beyond = 0;
   const attempt = async (sent: WriteAttempt) => {

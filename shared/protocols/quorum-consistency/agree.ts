@@ -70,6 +70,8 @@ export interface AgreeOptions<Answer = never> {
   readonly needsRecord?: boolean;
   /** `change` needs the time. */
   readonly withTime?: boolean;
+  /** `change` adds no data, so it may use full nodes. */
+  readonly isDeletion?: boolean;
   /** The result of the call if this chosen record decides it without any change; otherwise null. */
   readonly decidedBy?: ((chosen: VotedRecord) => Answer | null) | undefined;
 }
@@ -80,6 +82,7 @@ interface Memory<Answer> {
   epoch: string;
   withContent: boolean;
   readonly withTime: boolean;
+  readonly isDeletion: boolean;
   /** Only in the first round: if the nodes differ, the second one settles it. */
   needsRecord: boolean;
   /** Proposals that some node may have accepted: version to answer, oldest first. */
@@ -108,12 +111,13 @@ export async function agree<Answer>(
   quorum: Quorum,
   name: string,
   change: MakeChange<Answer>,
-  { withContent, needsRecord = false, withTime = false, decidedBy }: AgreeOptions<Answer>,
+  { decidedBy, ...options }: AgreeOptions<Answer>,
 ): Promise<Agreed<Answer>> {
   const { attempts } = quorum;
   const expiresAtMs = attempts.deadline.expiresAtMs - WRITE_EXPIRY_MARGIN_MS;
   const [ballot, epoch] = [NO_BALLOT, NO_BALLOT];
-  const memory = { ballot, epoch, withContent, needsRecord, withTime, proposed: new Map() };
+  const defaults = { needsRecord: false, withTime: false, isDeletion: false };
+  const memory = { ...defaults, ...options, ballot, epoch, proposed: new Map() };
   let reason: RoundFailure["reason"] = "deadline";
   for (let round = 0; round < ROUNDS_MAX && attempts.clock() < expiresAtMs; round += 1) {
     const startedMs = attempts.clock();

@@ -82,7 +82,7 @@ export async function renew(
   { withContent }: AgreeOptions = { withContent: true },
 ): Promise<boolean> {
   const asItIs = (found: RecordHead) => ({ record: whole(found), answer: null });
-  const { missed } = await agree(quorum, name, asItIs, { withContent });
+  const { missed } = await agree(quorum, name, asItIs, { withContent, isDeletion: !withContent });
   return (await missed).length === 0;
 }
 

@@ -2,8 +2,10 @@
  * @module
  * Why a majority did not agree in a round, and what the next round should know.
  */
+
 import { isFinal } from "../../kernel/attempts.ts";
 import { isBeyondPlan, type Outcome } from "../../kernel/errors.ts";
+import { isFull } from "../../redis/even-if-full.ts";
 import { later, NO_BALLOT } from "./ballot.ts";
 import { MAJORITY, type Reply } from "./query-voters.ts";
 import type { NoVote, Preempted } from "./voter.ts";
@@ -13,6 +15,7 @@ import type { NoVote, Preempted } from "./voter.ts";
  * - `deadline`: there was too little time for a round, or voters did not answer in time. They may be slow only because of
  *   the load.
  * - `too_few_nodes`: two voters are unreachable or have lost their data.
+ * - `full`: the same, and at least one of the two has rejected the request because its database is full.
  * - `other_members`: the nodes hold the data of other voters than the configured ones.
  * - `subrequest_limit`: the Workers plan allows this invocation no further requests.
  */
@@ -20,6 +23,7 @@ export type NoAgreementReason =
   | "contended"
   | "deadline"
   | "too_few_nodes"
+  | "full"
   | "other_members"
   | "subrequest_limit";
 
@@ -82,10 +86,11 @@ export function roundFailureOf(replies: readonly Reply<AnyAnswer>[]): RoundFailu
   const isForeign = foreign >= MAJORITY;
   const isSilent = silent + foreign >= MAJORITY;
   const isTooFew = silent - slow + foreign >= MAJORITY;
+  const shortage = replies.some(({ error }) => isFull(error)) ? "full" : "too_few_nodes";
   const reason = isForeign
     ? "other_members"
     : isTooFew
-      ? "too_few_nodes"
+      ? shortage
       : isSilent || expired > 0
         ? "deadline"
         : "contended";
@@ -105,5 +110,6 @@ export function reasonAfter(
   { reason }: RoundFailure,
   isTimeOver: boolean,
 ): NoAgreementReason {
-  return isTimeOver && reason === "deadline" && before === "too_few_nodes" ? before : reason;
+  const wasTooFew = before === "too_few_nodes" || before === "full";
+  return isTimeOver && reason === "deadline" && wasTooFew ? before : reason;
 }

@@ -74,11 +74,13 @@ async function askPromise(
   { attempts: { clock }, peers }: Quorum,
   voter: Voter,
   name: string,
-  { epoch, ballot, withContent, needsRecord, withTime: needsTime = false }: PrepareRequest,
+  { withTime: needsTime = false, isDeletion = false, ...asked }: PrepareRequest,
 ): Promise<PrepareAnswer> {
   const askedAtMs = clock();
   const withTime = needsTime || peers.aheadMs(voter.id, askedAtMs) === null;
-  const answer = await voter.prepare(name, { epoch, ballot, withContent, needsRecord, withTime });
+  const { epoch, ballot, withContent, needsRecord } = asked;
+  const request = { epoch, ballot, withContent, needsRecord, withTime, isDeletion };
+  const answer = await voter.prepare(name, request);
   if (answer.kind === "promised") noteTime(peers, voter, answer.nowMs, [askedAtMs, clock()]);
   return answer;
 }

@@ -102,6 +102,8 @@ export interface Prepare {
   readonly needsRecord: boolean;
   /** The proposer must know the node's clock. */
   readonly withTime: boolean;
+  /** The proposer wants to delete the record, so a full node promises too. */
+  readonly isDeletion?: boolean;
 }
 
 export interface Accept {

@@ -38,6 +38,7 @@ export function write(
     },
     {
       withTime: ttlMs !== undefined,
+      isDeletion: asked.content === null,
       withContent: kind !== "none" && isNamed,
       // A refusal must be stored too when the caller can repeat the write.
       needsRecord: (kind === "exists" || kind === "version") && !isNamed,

@@ -78,3 +78,17 @@ describe("ending all other sessions when the store refuses it in the middle", ()
     });
   }
 });
+
+describe("a store that accepts nothing but reads and deletes", () => {
+  it("still signs out the other sessions of a user, and then all of them", async ({ expect }) => {
+    const fixture = createFixture(redis);
+    const { begin, endOthers, lives } = createCalls(fixture);
+    const userId = "only-deletes";
+    const [cookie, other] = [await begin({ userId }), await begin({ userId })];
+    for (const command of ["set", "hset", "hincrby"]) await refuse(command);
+    expect(await endOthers(cookie)).toMatchObject({ kind: "ended", ended: 1 });
+    expect([await lives(cookie), await lives(other)]).toEqual([true, false]);
+    await createCalls(fixture).endAllOfUser(userId);
+    expect(await lives(cookie)).toBe(false);
+  });
+});

@@ -2,6 +2,7 @@
  * @module
  * The calls to nodes in Redis that only the coordinator makes.
  */
+import { evenIfFull } from "../../../redis/even-if-full.ts";
 import { membersOf } from "../../../redis/members.ts";
 import type { RedisArgument, RedisCallOptions } from "../../../redis/port.ts";
 import { integer, list, MalformedReply, nullable, text } from "../../../redis/reply.ts";
@@ -102,14 +103,14 @@ export function redisMaintenance(parts: RedisNodes): RingMaintenance {
       ),
     complete: (node, asks) =>
       runComplete(
-        redisOf(node),
+        evenIfFull(redisOf(node)),
         asks.map(({ partition }) => keysOf(node).partition(partition)),
         asks.map(({ epoch }) => epoch),
         options(),
       ),
     collect(node, { partition, epoch, expiresAtMs, records }) {
       return runCollect(
-        redisOf(node),
+        evenIfFull(redisOf(node)),
         recordKeys(keysOf(node), partition, records),
         [
           expiresAtMs,
@@ -136,7 +137,7 @@ export function redisMaintenance(parts: RedisNodes): RingMaintenance {
         partition,
         members.map((member) => ({ key: keyOfMember(member) })),
       );
-      return await runForget(redisOf(node), all, [epoch, ...members], options());
+      return await runForget(evenIfFull(redisOf(node)), all, [epoch, ...members], options());
     },
   };
 }

@@ -3,7 +3,9 @@
  * The Redis implementation of a ring's nodes. Each call runs one script, always on the primary of the database: a
  * replica may not know the latest records and promises.
  */
+
 import { UpstreamError } from "../../../kernel/errors.ts";
+import { evenIfFull } from "../../../redis/even-if-full.ts";
 import type { RedisArgument, RedisCallOptions, RedisPort } from "../../../redis/port.ts";
 import { list } from "../../../redis/reply.ts";
 import { defineScript, joinedSource } from "../../../redis/script.ts";
@@ -88,7 +90,7 @@ export function redisNodes(parts: RedisNodes): RingNodes {
     async write(node, ask) {
       const keys = keysOf(node);
       const reply = await runWrite(
-        redisOf(node),
+        ask.content === null ? evenIfFull(redisOf(node)) : redisOf(node),
         [keys.partition(ask.partition), keys.record(ask.key), keys.index(ask.partition)],
         [
           ...judgeArgs(ask),
@@ -106,21 +108,21 @@ export function redisNodes(parts: RedisNodes): RingNodes {
     },
     accept: (node, ask) =>
       runAccept(
-        redisOf(node),
+        ask.records.every(isTombstone) ? evenIfFull(redisOf(node)) : redisOf(node),
         recordKeys(keysOf(node), ask.partition, ask.records),
         [ask.expiresAtMs, ask.epoch, ...ask.records.flatMap(recordArgs)],
         options(node),
       ),
     settle: (node, ask) =>
       runSettle(
-        redisOf(node),
+        evenIfFull(redisOf(node)),
         recordKeys(keysOf(node), ask.partition, ask.records),
         [ask.expiresAtMs, ask.epoch, ...ask.records.flatMap(recordArgs)],
         options(node),
       ),
     promise: (node, { partitions }) =>
       runPromise(
-        redisOf(node),
+        evenIfFull(redisOf(node)),
         partitions.map(({ partition }) => keysOf(node).partition(partition)),
         partitions.flatMap(configurationArgs),
         options(node),
@@ -160,6 +162,10 @@ function readingOf(parts: RedisNodes): Pick<RingNodes, "read" | "readAll" | "ran
       );
     },
   };
+}
+
+function isTombstone({ record }: Keyed): boolean {
+  return record.value === null;
 }
 
 function optionsOf(parts: RedisNodes, node: string): RedisCallOptions {

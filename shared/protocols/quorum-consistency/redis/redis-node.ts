@@ -5,7 +5,9 @@
  * All scripts run on the database's primary. A read replica may lag behind what the node has accepted, and two nodes
  * could then agree on an old record.
  */
+
 import { UpstreamError } from "../../../kernel/errors.ts";
+import { evenIfFull } from "../../../redis/even-if-full.ts";
 import { membersOf } from "../../../redis/members.ts";
 import type { RedisPort } from "../../../redis/port.ts";
 import { integer, list, text } from "../../../redis/reply.ts";
@@ -120,8 +122,9 @@ export class RedisNode implements Node {
     const caller = [this.#members, epoch, ballot] as const;
     const wanted = [needsRecord ? 1 : 0, withTime ? 1 : 0] as const;
     const args = [...caller, withContent ? "value" : "", PROMISE_MS, this.id, ...wanted];
+    const redis = asked.isDeletion ? evenIfFull(this.#redis) : this.#redis;
     return this.#ask(async () => {
-      const answer = await runPrepare(this.#redis, keys, args, this.#options);
+      const answer = await runPrepare(redis, keys, args, this.#options);
       return answer.kind === "promised" && !withContent && answer.record.content !== null
         ? { ...answer, record: { ...answer.record, content: "withheld" } }
         : answer;
@@ -141,7 +144,8 @@ export class RedisNode implements Node {
       ...(content === null ? [keptLongerMs(ops)] : [content.contentType, content.valueBase64]),
     ];
     const keys = [...recordKeys(this.#keys, name), expiringKey(this.#keys, name)];
-    return this.#ask(() => runAccept(this.#redis, keys, args, this.#options));
+    const redis = content === null ? evenIfFull(this.#redis) : this.#redis;
+    return this.#ask(() => runAccept(redis, keys, args, this.#options));
   }
 
   deleteExpired(values: readonly ExpiredValue[]): Promise<DeleteExpiredAnswer> {
@@ -153,11 +157,16 @@ export class RedisNode implements Node {
       return [epoch.split(" ")[0] ?? "", ballot, successorOf(ballot), name];
     });
     const all = [this.#members, FENCES_KEPT_MS, ...args];
-    return this.#ask(() => runDeleteExpired(this.#redis, keys, all, this.#options));
+    return this.#ask(() => runDeleteExpired(evenIfFull(this.#redis), keys, all, this.#options));
   }
 
   standing(): Promise<Standing> {
-    return runBegin(this.#redis, markKeys(this.#keys), [this.#members, "", this.id], this.#options);
+    return runBegin(
+      evenIfFull(this.#redis),
+      markKeys(this.#keys),
+      [this.#members, "", this.id],
+      this.#options,
+    );
   }
 
   /** Whether the node has its data. Costs two commands, where `standing` reads the epoch of every stripe. */
@@ -178,7 +187,7 @@ export class RedisNode implements Node {
   async begin(epoch: string): Promise<boolean> {
     const keys = markKeys(this.#keys);
     const standing = await runBegin(
-      this.#redis,
+      evenIfFull(this.#redis),
       keys,
       [this.#members, epoch, this.id],
       this.#options,
@@ -225,7 +234,7 @@ export class RedisNode implements Node {
 
   collect(name: string, ballot: string): Promise<boolean> {
     const keys = recordKeys(this.#keys, name);
-    return runCollect(this.#redis, keys, [this.#members, ballot, name], this.#options);
+    return runCollect(evenIfFull(this.#redis), keys, [this.#members, ballot, name], this.#options);
   }
 
   async relist(names: readonly string[]): Promise<void> {
@@ -233,7 +242,7 @@ export class RedisNode implements Node {
       const [record, , , deleted] = recordKeys(this.#keys, name);
       return [record, deleted, expiringKey(this.#keys, name)];
     });
-    await runRelist(this.#redis, keys, [...names], this.#options);
+    await runRelist(evenIfFull(this.#redis), keys, [...names], this.#options);
   }
 
   /** Takes the node's vote away. This cannot be undone. */

@@ -1,0 +1,50 @@
+/**
+ * @module
+ * Lets a script that frees space run on a full database.
+ *
+ * A full Redis rejects every script with a `#!lua` line, even one that only deletes, unless the script has the flag
+ * `allow-oom`. Upstash does not document that flag. It only says that reads and deletes keep working (Upstash docs, "ERR
+ * DB capacity quota exceeded"). So the flag is added only after a full database has rejected the script, and nothing
+ * depends on it while there is space.
+ */
+import { UpstreamError } from "../kernel/errors.ts";
+import type { RedisPort, Script } from "./port.ts";
+
+export function isFull(error: unknown): boolean {
+  return error instanceof UpstreamError && error.storeCode === "OOM";
+}
+
+/** The error of work that a full database has stopped. `outcome` is that of the work as a whole. */
+export function fullError(outcome: UpstreamError["outcome"]): UpstreamError {
+  return new UpstreamError({ dependency: "redis", fault: "refused", storeCode: "OOM", outcome });
+}
+
+/**
+ * The same port, whose scripts may exceed the size limit of the database. Use it only for scripts that are safe to retry,
+ * and that free space or store a bounded amount on the way to freeing it.
+ */
+export function evenIfFull(redis: RedisPort): RedisPort {
+  return {
+    command: (...call) => redis.command(...call),
+    async script(script, ...call) {
+      try {
+        return await redis.script(script, ...call);
+      } catch (first) {
+        if (!(first instanceof UpstreamError && isFull(first))) throw first;
+        return await redis.script(await allowingOom(script), ...call).catch((second: unknown) => {
+          if (!(second instanceof UpstreamError)) throw second;
+          const outcome = first.outcome === "unknown" ? "unknown" : second.outcome;
+          // `ERR`: the database does not know the flag.
+          throw (second.storeCode === "ERR" ? first : second).withOutcome(outcome);
+        });
+      }
+    },
+  };
+}
+
+async function allowingOom(script: Script): Promise<Script> {
+  const source = script.source.replace("\n", ",allow-oom\n");
+  const digest = await crypto.subtle.digest("SHA-1", new TextEncoder().encode(source));
+  const bytes = Array.from(new Uint8Array(digest), (byte) => byte.toString(16).padStart(2, "0"));
+  return { ...script, source, sha1: bytes.join("") };
+}
