@@ -18,6 +18,7 @@ import {
   type Lot,
   type Movers,
   movesOf,
+  prune,
   restart,
   SourceLost,
   slotOf,
@@ -31,10 +32,10 @@ export async function cutOver(movers: Movers, lot: Lot): Promise<void> {
   const { rows, clock, storeOf } = movers;
   const { slots, source } = lot;
   const steps = new Set(movesOf(rows, slots).map(({ step }) => step));
-  // This copies recent writes before the pause, and finds out before the pause if a shard does not answer.
+  // This catches up before the pause, and finds out before the pause if a shard does not answer.
   if (steps.has("verified")) {
     await copy(movers, lot);
-    await unlikeOf(movers, lot);
+    await prune(movers, { ...lot, slots: await unlikeOf(movers, lot) });
   }
   const fencedAtMs = clock();
   const epoch = rows.nextEpoch();
@@ -75,7 +76,9 @@ async function handOver(movers: Movers, lot: Lot, epoch: number): Promise<void> 
 async function unlikeWhenFenced(movers: Movers, lot: Lot): Promise<ReadonlySet<number>> {
   try {
     const refused = await copy(movers, lot);
-    return new Set([...refused, ...(await unlikeOf(movers, lot))]);
+    const unlike = { ...lot, slots: await unlikeOf(movers, lot) };
+    await prune(movers, unlike);
+    return new Set([...refused, ...(await unlikeOf(movers, unlike))]);
   } catch (error) {
     const moves = movesOf(movers.rows, lot.slots);
     if (moves.every(({ step }) => step === "switching")) await giveBack(movers, lot);

@@ -3,11 +3,13 @@
  * Every operation of the shard directory, which decides which shard owns which slots. Workers fetch the shard map from
  * it every few seconds, and whenever a shard reports that their map is stale.
  */
+
 import type { StoreShard } from "../../shared/config/databases.ts";
 import { isBeyondPlan, UpstreamError } from "../../shared/kernel/errors.ts";
 import type { Clock, Sleep } from "../../shared/kernel/time.ts";
 import { shardKeys } from "../../shared/protocols/sharding-replica/keys.ts";
 import { placeOf, type ShardMap } from "../../shared/protocols/sharding-replica/shard-map.ts";
+import { isFull } from "../../shared/redis/even-if-full.ts";
 import type { RedisPort } from "../../shared/redis/port.ts";
 import type { Sql } from "../sql.ts";
 import { acceptLoss, addShard, type Beginners, begin } from "./bootstrap.ts";
@@ -76,7 +78,7 @@ export interface MigrationState {
   readonly totalSlots: number;
   readonly copiedKeys: number;
   readonly longestPauseMs: number;
-  /** Why the migration does not continue; null when nothing is wrong. */
+  /** Why the migration is stalled, has given up or has left copies behind; null when nothing is wrong. */
   readonly trouble: string | null;
 }
 
@@ -94,6 +96,10 @@ export class Directory {
   #waiting = 0;
   /** Why migrations do not continue, by the database or shard that is the reason. */
   readonly #troubles = new Map<string, string>();
+  /** The databases that were too full for their last write. */
+  readonly #full = new Set<string>();
+  /** Why the last `work()` failed. Each reason is logged once. */
+  #loggedTrouble: string | undefined;
 
   constructor(parts: DirectoryParts) {
     this.#parts = parts;
@@ -165,7 +171,8 @@ export class Directory {
     const { phase, totalSlots, copiedKeys, longestPauseMs } = migration;
     const movedSlots = this.#movedSlots(migration);
     const isRunning = rows.runningMigration()?.id === migration.id;
-    const trouble = isRunning ? ([...this.#troubles.values()][0] ?? null) : null;
+    const stalled = isRunning ? [...this.#troubles.values()].slice(0, 1) : [];
+    const trouble = [...rows.notices(migration.id), ...stalled].join(" ") || null;
     return { phase, movedSlots, totalSlots, copiedKeys, longestPauseMs, trouble };
   }
 
@@ -207,22 +214,44 @@ export class Directory {
     return this.#inTurn(async () => {
       const untilMs = this.#parts.clock() + WORK_MS_MAX;
       const mayGoOn = () => this.#waiting === 0 && this.#parts.clock() < untilMs;
-      const migrators = { ...this.#beginners, clock: this.#parts.clock, mayGoOn };
+      const notify = (text: string) => this.#notify(text);
+      const migrators = { ...this.#beginners, clock: this.#parts.clock, mayGoOn, notify };
       try {
         await resumeOldPrimaries(this.#promoters());
         const waitMs = await migrate(migrators);
         this.#troubles.clear();
+        this.#loggedTrouble = undefined;
         return waitMs ?? (this.hasWork() ? RETRY_MS : null);
       } catch (error) {
         // No shard is failing, and the next alarm has a new budget.
         if (isBeyondPlan(error)) return 0;
-        if (error instanceof SourceLost) {
-          const text = `Shard ${error.shard} has lost the data of some slots. Restore its Redis database, or accept the loss: POST /sharding-replica/bootstrap.`;
-          this.#troubles.set(error.shard, text);
-        }
+        this.#noteStall(error);
         throw error;
       }
     });
+  }
+
+  #noteStall(error: unknown): void {
+    if (error instanceof SourceLost) {
+      const text = `Shard ${error.shard} has lost the data of some slots. Restore its Redis database, or accept the loss: POST /sharding-replica/bootstrap.`;
+      this.#troubles.set(error.shard, text);
+    }
+    for (const database of isFull(error) ? this.#full : []) {
+      const text = `The Redis database ${database} is full. Free space in it or upgrade its plan, or roll the migration back.`;
+      this.#troubles.set(database, text);
+    }
+    const [trouble] = this.#troubles.values();
+    if (trouble === undefined || trouble === this.#loggedTrouble) return;
+    this.#loggedTrouble = trouble;
+    const migration = this.#rows.runningMigration();
+    if (migration !== null) console.warn(`Shard migration ${migration.id} is stalled. ${trouble}`);
+  }
+
+  #notify(text: string): void {
+    const migration = this.#rows.runningMigration();
+    if (migration === null || this.#rows.notices(migration.id).includes(text)) return;
+    this.#rows.addNotice(migration.id, text);
+    console.warn(`Shard migration ${migration.id}: ${text}`);
   }
 
   #promoters(): Promoters {
@@ -264,13 +293,16 @@ export class Directory {
     const { redisNamed, instance } = this.#parts;
     const redis = watched(
       () => redisNamed(database),
-      (error) => {
-        if (error === null) this.#troubles.delete(database);
-        else
-          this.#troubles.set(
-            database,
-            `The Redis database ${database} is failing (${error.fault}). Check that it is running and reachable.`,
-          );
+      (error, isWrite) => {
+        // Whether that stalls the migration is known only later, because a call that frees space is sent again.
+        if (isFull(error)) this.#full.add(database);
+        else if (error !== null) {
+          const text = `The Redis database ${database} is failing (${error.fault}). Check that it is running and reachable.`;
+          this.#troubles.set(database, text);
+        } else if (isWrite || !this.#full.has(database)) {
+          this.#full.delete(database);
+          this.#troubles.delete(database);
+        }
       },
     );
     return { redis, keys: shardKeys(instance, shard) };
@@ -278,20 +310,23 @@ export class Directory {
 }
 
 /** Calls `note` after each call: with the error, or with null when the call succeeded. */
-function watched(redis: () => RedisPort, note: (error: UpstreamError | null) => void): RedisPort {
-  const watch = async <Reply>(call: () => Promise<Reply>): Promise<Reply> => {
+function watched(
+  redis: () => RedisPort,
+  note: (error: UpstreamError | null, isWrite: boolean) => void,
+): RedisPort {
+  const watch = async <Reply>(isWrite: boolean, call: () => Promise<Reply>): Promise<Reply> => {
     try {
       const reply = await call();
-      note(null);
+      note(null, isWrite);
       return reply;
     } catch (error) {
-      if (error instanceof UpstreamError && !isBeyondPlan(error)) note(error);
+      if (error instanceof UpstreamError && !isBeyondPlan(error)) note(error, isWrite);
       throw error;
     }
   };
   return {
-    command: (...given) => watch(() => redis().command(...given)),
-    script: (...given) => watch(() => redis().script(...given)),
+    command: (...given) => watch(false, () => redis().command(...given)),
+    script: (...given) => watch(!given[0].isReadOnly, () => redis().script(...given)),
   };
 }
 

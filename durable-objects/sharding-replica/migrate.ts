@@ -5,13 +5,24 @@
  *
  * Everything is decided from rows. This code may stop at any moment, and the next call continues.
  */
+
 import { isBeyondPlan, UpstreamError } from "../../shared/kernel/errors.ts";
 import {
   MAP_TTL_MS,
   WRITE_ATTEMPT_MS_MAX,
 } from "../../shared/protocols/sharding-replica/shard-map.ts";
+import { isFull } from "../../shared/redis/even-if-full.ts";
 import { cutOver, giveBack } from "./cutover.ts";
-import { copy, empty, emptyCopy, type Lot, type Movers, prepare, verify } from "./move-slots.ts";
+import {
+  copy,
+  empty,
+  emptyCopy,
+  type Lot,
+  type Movers,
+  movesOf,
+  prepare,
+  verify,
+} from "./move-slots.ts";
 import { canBeUndone, type MigrationPhase, type Move, type MoveStep } from "./rows.ts";
 
 /** How many slots move together. They share one pause at their switch. */
@@ -31,6 +42,8 @@ export const ROLLBACK_MS = MAP_TTL_MS + WRITE_ATTEMPT_MS_MAX;
 export interface Migrators extends Movers {
   /** False when other work waits for the directory. Then no further lot is started. */
   readonly mayGoOn: () => boolean;
+  /** Tells the operator about the running migration, in its status and in the log. */
+  readonly notify: (text: string) => void;
 }
 
 /**
@@ -38,16 +51,22 @@ export interface Migrators extends Movers {
  * done.
  */
 export async function migrate(migrators: Migrators): Promise<number | null> {
-  const { rows, clock, mayGoOn } = migrators;
+  const { rows, clock, mayGoOn, notify } = migrators;
   for (;;) {
     const migration = rows.runningMigration();
     if (migration === null) return null;
     const { id, phase } = migration;
     const isGoingOn = () => mayGoOn() && rows.migration(id)?.phase === phase;
-    const isGivenUp = () => canBeUndone(phase) && isHopeless(rows.moves());
-    while (isGoingOn() && !isGivenUp() && (await goOn(migrators, phase, isGoingOn)));
+    const hopeless = () => (canBeUndone(phase) ? rows.moves().find(isHopeless) : undefined);
+    while (isGoingOn() && !hopeless() && (await goOn(migrators, phase, isGoingOn)));
     if (!mayGoOn()) return 0;
-    if (isGivenUp()) rows.setPhase(id, phase, "rolling_back");
+    const move = hopeless();
+    if (move !== undefined) {
+      notify(
+        `The migration gave up, because the copy of slot ${move.slot} on shard ${move.target} differed from shard ${move.source} ${move.restarts} times. Check that neither database evicts keys and that no other program changes them, then start the migration again.`,
+      );
+      rows.setPhase(id, phase, "rolling_back");
+    }
     if (phase === "verifying" || phase === "switching") {
       const switchedAtMs = rows.migration(id)?.switchedAtMs ?? 0;
       const waitMs = switchedAtMs + ROLLBACK_MS - clock();
@@ -57,8 +76,8 @@ export async function migrate(migrators: Migrators): Promise<number | null> {
   }
 }
 
-function isHopeless(moves: readonly Move[]): boolean {
-  return moves.some(({ restarts }) => restarts > RESTARTS_MAX);
+function isHopeless({ restarts }: Move): boolean {
+  return restarts > RESTARTS_MAX;
 }
 
 const NEXT: Readonly<Record<MigrationPhase, MigrationPhase>> = {
@@ -72,7 +91,7 @@ const NEXT: Readonly<Record<MigrationPhase, MigrationPhase>> = {
   rolled_back: "rolled_back",
 };
 
-type Work = (movers: Movers, lot: Lot) => Promise<void>;
+type Work = (movers: Migrators, lot: Lot) => Promise<void>;
 type Steps = Partial<Readonly<Record<MoveStep, Work>>>;
 
 const copyOnce: Work = async (movers, lot) => {
@@ -96,6 +115,11 @@ const forget: Work = async (movers, { target, slots }) => {
     await empty(movers, target, slots);
   } catch (error) {
     if (!(error instanceof UpstreamError) || isBeyondPlan(error)) throw error;
+    if (movesOf(movers.rows, slots).some(({ importEpoch }) => importEpoch > 0)) {
+      movers.notify(
+        `The rollback could not delete the copies on shard ${target}, because its database ${isFull(error) ? "is full and rejects even deletes" : "failed"}. They are never read, but take up space. To delete them, fix the database, then start the migration again and let it finish or roll it back.`,
+      );
+    }
   }
   for (const slot of slots) movers.rows.endMove(slot);
 };

@@ -8,7 +8,7 @@
  *
  *     prepare   the target is emptied, then marked `importing`
  *     copy      records in the order of their last change, until there are no more
- *     verify    the digests of both sides are compared
+ *     verify    the digests of both sides are compared, and the target is pruned if they differ
  *     switch    see `cutover.ts`
  *     empty     the source deletes its copy
  *
@@ -18,11 +18,14 @@
  *
  * 1. Each step can be retried from the start, even if it was half done and duplicates of its calls still arrive.
  * 2. A copied record never replaces a newer change. The target accepts only newer records, and remembers deletions for
- *    `TOMBSTONE_MS`. If a deletion was forgotten before it was copied, the digests differ and the copy restarts from
- *    scratch.
+ *    `TOMBSTONE_MS`.
+ * 3. A migration may take any time. If the source has forgotten a deletion before it was copied, the digests differ and
+ *    `prune` deletes the key on the target. Only if they differ for another reason does the copy restart from scratch.
  */
+
 import type { Clock } from "../../shared/kernel/time.ts";
 import { sequenceOf, TOMBSTONE_MS } from "../../shared/protocols/sharding-replica/sequence.ts";
+import { evenIfFull } from "../../shared/redis/even-if-full.ts";
 import {
   type Change,
   changesAfter,
@@ -30,6 +33,7 @@ import {
   exportRecords,
   importRecords,
   mark,
+  pruneRecords,
   type RawRecord,
   removeLeftovers,
   removeRecords,
@@ -41,6 +45,9 @@ import type { DirectoryRows, Move } from "./rows.ts";
 /** How many records of a slot, and how many bytes of values, one call reads. */
 const PAGE_RECORDS = 32;
 const PAGE_BYTES = 1024 * 1024;
+
+/** How many names of a slot one call compares. */
+const PAGE_NAMES = 256;
 
 /** How often both sides are compared while clients write. The switch compares them once more, when nobody writes. */
 const VERIFY_ROUNDS = 3;
@@ -144,7 +151,10 @@ export async function copy(
       return record === null ? [] : [{ slot, member, record, epoch: epochs.get(slot) ?? 0 }];
     });
     if (records.length > 0) {
-      for (const slot of await importRecords(storeOf(target), records)) refused.add(slot);
+      const { redis, keys } = storeOf(target);
+      // A rollback returns keys to the shard that had them, which may have been full when the migration began.
+      const port = moves.every(({ isBack }) => isBack === 1) ? evenIfFull(redis) : redis;
+      for (const slot of await importRecords({ redis: port, keys }, records)) refused.add(slot);
       rows.countCopied(records.length);
     }
     const copied = new Set(changes.slice(0, found.length));
@@ -185,6 +195,48 @@ function advance(
   return cursor;
 }
 
+/**
+ * Deletes the values on the target that are no longer in the indexes of the source. The source has either deleted them, or
+ * changed them and then the next copy brings them back. Returns the slots in which something was deleted.
+ */
+export async function prune(
+  { rows, storeOf }: Movers,
+  { source, target, slots }: Lot,
+): Promise<ReadonlySet<number>> {
+  const pruned = new Set<number>();
+  let cursors = slots.map((slot) => ({ slot, after: 0 }));
+  while (cursors.length > 0) {
+    const [originals, copies] = await Promise.all([
+      changesAfter(storeOf(source), cursors, PAGE_NAMES),
+      changesAfter(storeOf(target), cursors, PAGE_NAMES),
+    ]);
+    requireOwner(source, originals);
+    const known = new Set(originals.flatMap(({ changes }) => changes.map(nameOf)));
+    const pages = copies.map((copy, index) => {
+      const after = Math.min(endOf(copy), endOf(originals[index]));
+      const epoch = rows.move(copy.slot)?.importEpoch ?? 0;
+      const stale = copy.changes.filter((one) => one.sequence <= after && !known.has(nameOf(one)));
+      return { slot: copy.slot, after, stale: stale.map((one) => ({ ...one, epoch })) };
+    });
+    const stale = pages.flatMap((page) => page.stale);
+    for (let from = 0; from < stale.length; from += PAGE_NAMES) {
+      const some = stale.slice(from, from + PAGE_NAMES);
+      for (const slot of await pruneRecords(storeOf(target), some)) pruned.add(slot);
+    }
+    cursors = pages.filter(({ after }) => Number.isFinite(after));
+  }
+  return pruned;
+}
+
+function nameOf({ member, entry = member, sequence }: Change): string {
+  return `${sequence} ${entry}`;
+}
+
+/** Up to which sequence a page lists everything. */
+function endOf(page: SlotChanges | undefined): number {
+  return page === undefined || page.isAll ? Number.POSITIVE_INFINITY : page.upTo;
+}
+
 /** Compares both sides. If they differ only because clients keep writing, the switch compares them again. */
 export async function verify(movers: Movers, lot: Lot): Promise<void> {
   const { rows, storeOf } = movers;
@@ -195,11 +247,11 @@ export async function verify(movers: Movers, lot: Lot): Promise<void> {
     unlike = await unlikeOf(movers, { ...lot, slots: unlike.filter((slot) => !refused.has(slot)) });
     const cursors = movesOf(rows, unlike).map(({ slot, cursor }) => ({ slot, after: cursor }));
     const since = cursors.length === 0 ? [] : await changesAfter(storeOf(lot.source), cursors, 1);
-    restart(
-      rows,
-      since.flatMap(({ slot, changes }) => (changes.length === 0 ? [slot] : [])),
-    );
-    unlike = since.flatMap(({ slot, changes }) => (changes.length === 0 ? [] : [slot]));
+    const idle = since.flatMap(({ slot, changes }) => (changes.length === 0 ? [slot] : []));
+    const pruned = await prune(movers, { ...lot, slots: idle });
+    const unexplained = idle.filter((slot) => !pruned.has(slot));
+    restart(rows, unexplained);
+    unlike = unlike.filter((slot) => !unexplained.includes(slot));
   }
   const copied = movesOf(rows, lot.slots).filter(({ step }) => step === "copied");
   change(rows, copied.map(slotOf), () => ({ step: "verified" }));

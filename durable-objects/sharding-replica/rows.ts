@@ -107,6 +107,7 @@ const SCHEMA = `
     slot INTEGER PRIMARY KEY, source TEXT NOT NULL, target TEXT NOT NULL, step TEXT NOT NULL, isBack INTEGER NOT NULL,
     importEpoch INTEGER NOT NULL, cursor INTEGER NOT NULL, restarts INTEGER NOT NULL
   );
+  CREATE TABLE IF NOT EXISTS notices (migration TEXT NOT NULL, text TEXT NOT NULL, PRIMARY KEY (migration, text));
 `;
 
 const PLANNED = {
@@ -215,6 +216,7 @@ export class DirectoryRows {
     this.#sql.exec(insert, id, shard, kind, moves.length);
     const old = "SELECT rowid FROM migrations ORDER BY rowid DESC LIMIT -1 OFFSET ?";
     this.#sql.exec(`DELETE FROM migrations WHERE rowid IN (${old})`, MIGRATIONS_KEPT);
+    this.#sql.exec("DELETE FROM notices WHERE migration NOT IN (SELECT id FROM migrations)");
     this.#sql.exec("DELETE FROM moves");
     for (const move of moves) this.saveMove({ ...move, ...PLANNED });
   }
@@ -222,6 +224,16 @@ export class DirectoryRows {
   /** Does nothing when the migration has left the phase `from`. */
   setPhase(id: string, from: MigrationPhase, to: MigrationPhase): void {
     this.#sql.exec("UPDATE migrations SET phase = ? WHERE id = ? AND phase = ?", to, id, from);
+  }
+
+  /** What an operator must know about a migration even after it has ended, oldest first. */
+  notices(id: string): readonly string[] {
+    const query = "SELECT text FROM notices WHERE migration = ? ORDER BY rowid";
+    return this.#read<{ text: string }>(query, id).map(({ text }) => text);
+  }
+
+  addNotice(id: string, text: string): void {
+    this.#sql.exec("INSERT INTO notices VALUES (?, ?)", id, text);
   }
 
   noteSwitched(nowMs: number): void {

@@ -9,8 +9,8 @@
  *
  * - After a crash, the next request for the map restarts the migration, which repeats its last step.
  * - A shard that does not respond is retried after a second, and then with backoff up to once a minute.
- * - If the copies differ at the cutover, the source accepts writes again and the copy restarts. After five restarts the
- *   migration is rolled back.
+ * - If the copies still differ after pruning, the source accepts writes again and the copy restarts. After five restarts the
+ *   migration is rolled back, and its status says why.
  * - If the target loses its data, `acceptLoss` returns the slots to the source, provided that it still has its copy. If the
  *   target never responds again, `rollBack` works without it.
  * - If this object loses its storage, the marks replace it (`ownership.ts`). `REDIS_SHARDS` must then name promoted primaries.

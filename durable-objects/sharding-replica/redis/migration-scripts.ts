@@ -1,8 +1,9 @@
 /**
  * @module
  * Typed wrappers of the scripts that the directory runs on the shards. Every call is safe to retry. A call that arrives
- * after the slot got a newer mark changes nothing.
+ * after the slot got a newer mark changes nothing. Only an import needs free space.
  */
+
 import { FENCES_KEPT_MS } from "../../../shared/protocols/records/write-conditions.ts";
 import { memberIn, withExpiring } from "../../../shared/protocols/sharding-replica/expiring.ts";
 import type { ShardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
@@ -13,6 +14,7 @@ import {
   parseMark,
 } from "../../../shared/protocols/sharding-replica/slot-marks.ts";
 import { stripeOf } from "../../../shared/protocols/sharding-replica/slots.ts";
+import { evenIfFull } from "../../../shared/redis/even-if-full.ts";
 import type { RedisPort, RedisReply } from "../../../shared/redis/port.ts";
 import { integer, list, nullable, text } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
@@ -21,6 +23,7 @@ import digestSource from "./digest.lua";
 import exportSource from "./export.lua";
 import importSource from "./import.lua";
 import changesSource from "./list-changes.lua";
+import pruneSource from "./prune.lua";
 import stateSource from "./read-shard-state.lua";
 import removeSource from "./remove.lua";
 import markSource from "./set-slot-marks.lua";
@@ -50,7 +53,7 @@ export async function mark(
   const stripes = [...new Set(slots.map(stripeOf))];
   const slotsOf = (stripe: number) => slots.filter((slot) => stripeOf(slot) === stripe).join(" ");
   return await runMark(
-    redis,
+    evenIfFull(redis),
     stripes.map((stripe) => keys.stripe(stripe)),
     [epoch, state, after.join(" "), reached, ...stripes.map(slotsOf)],
   );
@@ -189,11 +192,31 @@ export function removeRecords(
   records: readonly Pick<Change, "slot" | "member" | "entry">[],
 ): Promise<ReadonlySet<number>> {
   const args = records.flatMap(({ slot, member, entry = "" }) => [slot, member, entry]);
-  return runRemove(redis, recordKeys(keys, records), [`${epoch} gone`, ...args]);
+  return runRemove(evenIfFull(redis), recordKeys(keys, records), [`${epoch} gone`, ...args]);
 }
 
 const runRemove = defineScript<string[], (string | number)[], ReadonlySet<number>>(
   removeSource,
+  slotsOf,
+);
+
+/**
+ * Deletes copied values that still have these sequences. Returns the slots in which it deleted something.
+ *
+ * @param records `epoch` is that of the slot's mark `importing`
+ */
+export function pruneRecords(
+  { redis, keys }: ShardStore,
+  records: readonly (Change & Pick<Import, "epoch">)[],
+): Promise<ReadonlySet<number>> {
+  const args = records.flatMap(({ slot, epoch, member, entry = "", sequence }) => {
+    return [slot, `${epoch} importing`, member, entry, sequence];
+  });
+  return runPrune(evenIfFull(redis), recordKeys(keys, records), args);
+}
+
+const runPrune = defineScript<string[], (string | number)[], ReadonlySet<number>>(
+  pruneSource,
   slotsOf,
 );
 
@@ -204,7 +227,7 @@ export function removeLeftovers(
 ): Promise<null> {
   const stored = changes.flatMap(({ slot, member }) => [keys.expiring(slot), keys.record(member)]);
   return runLeftovers(
-    redis,
+    evenIfFull(redis),
     stored,
     changes.map(({ entry = "" }) => entry),
   );

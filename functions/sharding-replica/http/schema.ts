@@ -115,7 +115,7 @@ export const MigrationReply = z.object({
     .meta({ description: "The longest time for which a slot rejected writes" }),
   trouble: z.string().nullable().meta({
     description:
-      "Why the migration is stalled; it retries at least once a minute. Null when it is not stalled",
+      "Why the migration is stalled, has given up, or has left copies behind in a rollback. A stalled one retries at least once a minute. Null when nothing is wrong",
   }),
 });
 

@@ -1,4 +1,4 @@
-import { beforeEach, describe, it } from "vitest";
+import { beforeEach, describe, it, onTestFinished, vi } from "vitest";
 import { ROLLBACK_MS } from "../../../durable-objects/sharding-replica/migrate.ts";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
@@ -87,6 +87,12 @@ async function finish(): Promise<string | undefined> {
   return fixture.directory.migration("latest")?.phase;
 }
 
+function watchWarnings() {
+  const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
+  onTestFinished(() => warn.mockRestore());
+  return warn;
+}
+
 /** The states of all marks on a shard. */
 async function statesOf(shard: string): Promise<readonly string[]> {
   const states = new Set<string>();
@@ -117,8 +123,37 @@ describe("a migration", () => {
     let digests = 0;
     instead = (call) =>
       isDigest(call) ? Array.from({ length: 16 }, () => `${++digests}`) : undefined;
+    const warn = watchWarnings();
     expect(await finish()).toBe("rolled_back");
     expect(await statesOf("d")).toEqual(["gone"]);
+    const reason = expect.stringMatching(
+      /gave up, because the copy of slot \d+ on shard d differed/,
+    );
+    expect(fixture.replaceDirectory().migration("latest")?.trouble).toEqual(reason);
+    expect(warn.mock.calls).toEqual([[reason]]);
+  });
+
+  it("says so when its rollback leaves copies behind, and the advice removes them", async ({
+    expect,
+  }) => {
+    const { directory, instance } = fixture;
+    const copies = () => redis.command(["KEYS", `${shardKeys(instance, "d").record("")}*key-*`]);
+    instead = (call) => (isDigest(call) ? unreachable() : undefined);
+    const warn = watchWarnings();
+    await expect(directory.work()).rejects.toThrow("unreachable");
+    instead = ({ shard }) => (shard === "d" ? unreachable() : undefined);
+    directory.rollBack("latest");
+    expect(await finish()).toBe("rolled_back");
+    expect(await copies()).not.toEqual([]);
+    const reason = expect.stringContaining("could not delete the copies on shard d");
+    expect(directory.migration("latest")?.trouble).toEqual(reason);
+    expect(warn.mock.calls).toEqual([[expect.stringContaining("is stalled")], [reason]]);
+
+    instead = () => undefined;
+    await directory.start("join", "d");
+    directory.rollBack("latest");
+    expect(await finish()).toBe("rolled_back");
+    expect([await copies(), directory.migration("latest")?.trouble]).toEqual([[], null]);
   });
 
   it("to a shard that does not answer can be undone", async ({ expect }) => {

@@ -40,6 +40,7 @@ export const NOT_REACHED: readonly string[] = [
   ...inFolder(RING, "drop-partition"),
   ...inFolder(QUORUM, "store-hint", "begin-epoch"),
   ...inFolder(SHARDS, "list-changes", "digest", "export", "import", "clean-expiry-index", "remove"),
+  ...inFolder(SHARDS, "prune"),
   // They repair data that an earlier version wrote.
   ...inFolder(QUORUM, "repair-indexes"),
   ...inFolder(STREAMS, "topics/index-topics"),

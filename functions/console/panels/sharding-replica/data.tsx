@@ -171,7 +171,7 @@ function Moving({ kv }: Kv) {
               {PHASES[phase]} {movedSlots} of {totalSlots} slots have moved, with {copiedKeys} keys.
               The longest write pause of a slot was {longestPauseMs} ms.
             </p>
-            {trouble !== null && <p class="problem">The migration is stuck: {trouble}</p>}
+            {trouble !== null && <p class="problem">{trouble}</p>}
             {CAN_BE_UNDONE.has(phase) && (
               <Command
                 label="Undo the migration"
