@@ -88,7 +88,8 @@ async function runMonitorAlarm(topic: string): Promise<void> {
   const deadline = deadlineAfter(Date.now, SOON.timeout);
   const attempts = { deadline, clock: Date.now, random: Math.random, sleep };
   const parts = { redis: port, attempts, newId: () => crypto.randomUUID() };
-  await maintainTopic(parts, { instance: "dev", tenant, topic }).finally(port.close);
+  const round = maintainTopic(parts, { instance: "local", tenant, topic });
+  expect(await round.finally(port.close)).not.toBeNull();
 }
 
 /** Throws the problem, as the methods do. */
