@@ -70,8 +70,12 @@ function sealOf(text: string, instance: string, secret: string): string {
 
 /** The name of the cookie, and whether it has the attribute `Secure`. */
 export interface CookieContext {
-  readonly name: "__Host-sid" | "sid";
+  readonly name: "__Host-sid" | "sid" | "__Secure-sid" | "domain-sid";
   readonly isSecure: boolean;
+  /** For a cookie that subdomains share: their domain. */
+  readonly domain?: string;
+  /** With `domain`: the cookie that browsers may still have from before it was set. */
+  readonly hostOnly?: CookieContext;
 }
 
 /**
@@ -125,6 +129,15 @@ export function cookieIn<Opened>(
   return valid.length === 1 ? (valid[0] ?? null) : null;
 }
 
+/** Like `cookieIn`, for the cookie that counts in this context: the shared one, or else the host's own. */
+export function sessionCookieIn<Opened>(
+  header: string | undefined,
+  { name, hostOnly }: CookieContext,
+  open: (text: string) => Opened | null,
+): Opened | null {
+  return cookieIn(header, name, open) ?? (hostOnly ? cookieIn(header, hostOnly.name, open) : null);
+}
+
 /**
  * Undoes what backends and proxies do to a cookie that they pass on: percent-encoding, quotes, and a `+` that was decoded
  * to a space. None of these characters is in a cookie that `sealCookie` has made.
@@ -140,10 +153,15 @@ function plainText(value: string): string {
 }
 
 /** The value of a `Set-Cookie` header. */
-export function setCookie({ name, isSecure }: CookieContext, text: string, maxAgeMs: number) {
+export function setCookie(
+  { name, isSecure, domain }: CookieContext,
+  text: string,
+  maxAgeMs: number,
+) {
   const secure = isSecure ? "; Secure" : "";
+  const scope = domain ? `; Domain=${domain}` : "";
   const maxAgeS = Math.floor(maxAgeMs / 1_000);
-  return `${name}=${text}; Max-Age=${maxAgeS}; Path=/; HttpOnly${secure}; SameSite=Lax`;
+  return `${name}=${text}; Max-Age=${maxAgeS}${scope}; Path=/; HttpOnly${secure}; SameSite=Lax`;
 }
 
 /** The value of a `Set-Cookie` header that deletes the cookie. */

@@ -5,6 +5,9 @@
  * A retry with the same idempotency key gets the same cookie. The token is never stored: it is derived from the key, a
  * signing secret, and a nonce that the store keeps with the result.
  *
+ * A browser has one cookie, so the session whose cookie is replaced ends in the same step. Otherwise it would survive the
+ * sign-out.
+ *
  * At sign-in, the new session can adopt the guest's. The cart and fields move to a new id and token, and the old
  * session ends in the same step. This prevents session fixation, and a concurrent edit is either carried over or
  * rejected. A session is adopted once: signing in again with its cookie, after a lost response or a double click,
@@ -44,6 +47,8 @@ export interface CreateSessionOptions extends SessionTimeouts {
    * begins without anything to adopt.
    */
   readonly adopts?: SessionCookie | null | undefined;
+  /** The cookie that the new one replaces in the browser. Its session ends, whoever it belongs to. */
+  readonly replaces?: SessionCookie | null | undefined;
   /** A repeat with the same key gets the same session. With null every call creates another one. */
   readonly idempotencyKey: string | null;
 }
@@ -104,7 +109,7 @@ export async function createSession(
   );
   if (reply.kind === "session_ended" && adopted !== null) {
     // The session that has adopted this one has ended too: nothing is left to adopt.
-    return await createSession(access, { ...options, adopts: null });
+    return await createSession(access, { ...options, adopts: null, replaces: null });
   }
   if (reply.kind !== "created") return reply;
   removeAfterReply(access, tenant, reply.ended);

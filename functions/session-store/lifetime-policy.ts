@@ -1,8 +1,8 @@
 /** How long sessions live. */
 export interface SessionPolicy {
   /**
-   * Idle timeout: a session expires after this long without use. Activity is recorded only after half of this time, or
-   * after a day if that is sooner, so a session can expire that much earlier.
+   * Idle timeout: a session expires after this long without use. Every write renews it. A read does so after a tenth of
+   * this time, or after a day if that is sooner, so a session can expire that much earlier.
    */
   readonly idleMs: number;
   /** Absolute timeout: a session expires this long after creation, regardless of use. */

@@ -9,8 +9,9 @@ import { checkCallbacks } from "../http/hono/check-callbacks.ts";
 import { watched } from "../http/hono/monitoring-hook.ts";
 import { joinHeaders } from "../http/hono/raw-response-headers.ts";
 import type { SessionAccess } from "./context.ts";
-import { setCookie } from "./cookie.ts";
+import { type SessionCookie, setCookie } from "./cookie.ts";
 import { CurrentSession } from "./current-session.ts";
+import { migrateCookie } from "./http/domain-cookie.ts";
 import { envAccess, sessionDeadlines } from "./http/env-context.ts";
 import { refuseAfter, refuseBefore } from "./http/middleware-problems.ts";
 import {
@@ -162,8 +163,7 @@ export function session<E extends SessionEnv>(
     readWith.set(c, source);
     const access = withoutLateErrors(accessOf(c));
     const cookie = presentedCookie(c, access);
-    const found =
-      cookie && (await orUnavailable(() => watched(c, READ, () => readSession(access, cookie))));
+    const found = cookie && (await orUnavailable(() => read(c, access, cookie)));
     if (found === "store_unavailable") return refuseBefore(c, found);
     if (cookie !== null && found?.kind === "session") {
       setCurrent(c, new CurrentSession(() => accessOf(c), cookie, found));
@@ -208,10 +208,16 @@ function checkDeadline({ deadlineMs, access }: { deadlineMs?: unknown; access?: 
   );
 }
 
+async function read(c: Context, access: SessionAccess, cookie: SessionCookie) {
+  const migrated = await migrateCookie(access, cookieContextOf(c), c.req.header("Cookie"));
+  const found = await watched(c, READ, () => readSession(access, cookie));
+  return found.kind === "session" ? { ...found, cookie: found.cookie ?? migrated } : found;
+}
+
 /**
  * Stores what the route has changed, and sends the cookie.
  *
- * @param successor of the cookie that was sent, if that one has been rotated
+ * @param successor of the cookie that was sent, if that one has been rotated or must be migrated
  */
 async function finish(c: Context, successor: string | null): Promise<void> {
   const current = currentSessions.get(c) ?? null;

@@ -10,7 +10,7 @@ export type Read =
   | NoSession;
 
 /**
- * Reads a session in one round trip. Past half of the idle limit it also records, after the reply, that the
+ * Reads a session in one round trip. After a tenth of the idle limit it also records, after the reply, that the
  * session is in use.
  */
 export async function readSession(access: SessionAccess, cookie: SessionCookie): Promise<Read> {

@@ -48,7 +48,7 @@ export interface Session extends Lifetime {
   /** In the order of adding. */
   readonly cart: readonly CartLine[];
   readonly version: string;
-  /** Too early by half of the idle limit at most, and by no more than a day. */
+  /** Too early by a tenth of the idle limit at most, and by no more than a day. */
   readonly lastSeenAtMs: number;
 }
 

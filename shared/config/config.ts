@@ -12,6 +12,7 @@
 
 import type * as z from "zod";
 import { ApiKeys, DatabaseUrl, Origins, SessionOrigins } from "./config-schema.ts";
+import { readCookieDomain } from "./cookie-domain.ts";
 import { allowsLanHttp } from "./origins.ts";
 import { type LimitStoreChoice, readLimitStore } from "./rate-limit-store.ts";
 import {
@@ -21,6 +22,7 @@ import {
   jsonSetting,
   optional,
   required,
+  type Setting,
   type SettingFault,
   textListSetting,
   textSetting,
@@ -47,6 +49,7 @@ export interface Config extends StoresConfig, Pick<ReadStores, "isWithoutRedis" 
   /** Origins of browsers that may call with a session cookie, beside the service's own. */
   readonly sessionOrigins: readonly string[];
   readonly allowsLanHttp: boolean;
+  readonly cookieDomain: Setting<string>;
   readonly limitStore: LimitStoreChoice;
   /** Addresses to which line-streams sends messages. */
   readonly webhooks: readonly Webhook[];
@@ -65,9 +68,14 @@ export interface ConfigFaults extends StoresFaults {
 }
 
 /** Every setting that cannot be used, whether a deployment needs it or not. */
-export function settingFaults({ faults, limitStore, lockStore }: Config): SettingFault[] {
-  const choices = [limitStore, lockStore].map((store) =>
-    store?.kind === "malformed" ? store : null,
+export function settingFaults({
+  faults,
+  limitStore,
+  lockStore,
+  cookieDomain,
+}: Config): SettingFault[] {
+  const choices = [limitStore, lockStore, cookieDomain].map((choice) =>
+    choice?.kind === "malformed" ? choice : null,
   );
   return [...Object.values<SettingFault | null>({ ...faults }), ...choices].filter(
     (fault) => fault !== null,
@@ -90,6 +98,7 @@ export function readConfig(env: Bindings): Config {
     sessionSecrets: given(sessionSecrets),
     sessionOrigins: given(sessionOrigins) ?? [],
     allowsLanHttp: allowsLanHttp(env),
+    cookieDomain: readCookieDomain(env),
     limitStore: readLimitStore(env),
     webhooks: given(webhooks) ?? [],
     durability: isSpread ? "replicated" : "single-database",

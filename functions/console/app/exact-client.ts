@@ -10,14 +10,22 @@ interface ExactClientOptions {
   readonly key: string;
   /** Once it is aborted, requests may outlive the page. */
   readonly closed?: AbortSignal | undefined;
+  readonly credentials?: RequestCredentials | undefined;
 }
 
-export function exactClient({ url, key, closed }: ExactClientOptions): Client {
+export function exactClient({
+  url,
+  key,
+  closed,
+  credentials = "same-origin",
+}: ExactClientOptions): Client {
   const client = createClient({
     url,
     key,
     fetch: async (url, init) =>
-      readableTwice(await fetch(url, { ...init, keepalive: closed?.aborted ?? false })),
+      readableTwice(
+        await fetch(url, { ...init, credentials, keepalive: closed?.aborted ?? false }),
+      ),
   });
   const request = async (route: Route, input?: Input) => {
     const answer = await (client.request as AnyCall)(route, input);

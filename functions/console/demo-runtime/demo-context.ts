@@ -16,6 +16,8 @@ import { Trace } from "./timeline-events.ts";
 export interface Stage {
   /** The service. Requests wait for their turn: at most 6 are in flight, and 50 start in a second. */
   readonly kv: Client;
+  /** The same, as from another browser: it neither sends nor stores cookies. */
+  readonly withoutCookies: Client;
   /** Breaks the stores of the local stack. Null on a deployment. */
   readonly faults: Faults | null;
   /** Begins the names of what this panel stores, so that two tabs do not meet. */
@@ -73,8 +75,12 @@ function deleting(work: Promise<void>): void {
  *
  * Without `closed` it is the page's own client. It first deletes what panels have left, so that no list shows it.
  */
-export function pacedClient(key: string, closed?: AbortSignal): Client {
-  const client = exactClient({ url: location.origin, key, closed });
+export function pacedClient(
+  key: string,
+  closed?: AbortSignal,
+  credentials?: RequestCredentials,
+): Client {
+  const client = exactClient({ url: location.origin, key, closed, credentials });
   const send = client.request as AnyCall;
   if (closed === undefined) deleting(deleteLeftovers(send));
   const request = async (route: Route, input?: Input) => {
@@ -94,6 +100,7 @@ export function openStage(key: string): OpenStage {
   const deletions = keepDeletions(prefix, closing.signal);
   const stage: Stage = {
     kv: { ...client, request },
+    withoutCookies: pacedClient(key, closing.signal, "omit"),
     faults: LOCAL_STACK ? openFaults(key) : null,
     prefix,
     trace: new Trace(),

@@ -23,7 +23,7 @@ const BODY_BYTES_MAX = 256 * 1024;
 
 const SET_COOKIE = {
   "Set-Cookie":
-    "The session cookie: `__Host-sid`, HttpOnly, SameSite=Lax. Requests that change the session with it need an `Origin` header: the service's own origin, or one of `SESSION_ORIGINS`, whose pages also get CORS with credentials",
+    "The session cookie: `__Host-sid`, or `__Secure-sid` with `SESSION_COOKIE_DOMAIN`; HttpOnly, SameSite=Lax. Requests that change the session with it need an `Origin` header: the service's own origin, or one of `SESSION_ORIGINS`, whose pages also get CORS with credentials",
 };
 const SUCCESSOR = {
   "Set-Cookie": "The new cookie, if the one that was sent has been rotated",
@@ -56,7 +56,7 @@ export const CREATE = {
   replies: {
     201: {
       description:
-        "The session was created. A retry with the same Idempotency-Key returns the same cookie. If that session has ended, it gets 409 `session_ended`: use a new key. Successful responses are stored for 24 hours, and rejections until the request's deadline",
+        "The session was created. If the request has the browser's `Cookie` and an allowed `Origin`, its previous session has ended. A retry with the same Idempotency-Key returns the same cookie. If that session has ended, it gets 409 `session_ended`: use a new key. Successful responses are stored for 24 hours, and rejections until the request's deadline",
       schema: CreateReply,
       headers: { ...SET_COOKIE, ...REPLAYED },
     },

@@ -4,20 +4,16 @@
  * and the cookie and cache headers of the response.
  */
 import type { Context } from "hono";
+import { readCookieDomain } from "../../../shared/config/cookie-domain.ts";
 import { allowsLanHttp, originsIn } from "../../../shared/config/origins.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
 import { writableHeaders } from "../../http/hono/writable-headers.ts";
 import type { SessionAccess } from "../context.ts";
-import {
-  type CookieContext,
-  cookieContext,
-  cookieIn,
-  openCookie,
-  type SessionCookie,
-} from "../cookie.ts";
+import { type CookieContext, openCookie, type SessionCookie, sessionCookieIn } from "../cookie.ts";
 import type { CurrentSession } from "../current-session.ts";
 import { isTrusted } from "./csrf.ts";
+import { cookieContextFor, cookieHeaders } from "./domain-cookie.ts";
 import { envOrigins } from "./env-origins.ts";
 
 /** The session that the routes behind `session()` have; null for none. */
@@ -59,14 +55,17 @@ export function isFromPageOf(c: Context, origins: Origins = envOrigins(c.env ?? 
 }
 
 export function cookieContextOf(c: Context): CookieContext {
-  return cookieContext(c.req.url, allowsLanHttp(c.env));
+  return cookieContextFor(c.req.url, {
+    allowsLanHttp: allowsLanHttp(c.env),
+    cookieDomain: readCookieDomain(c.env),
+  });
 }
 
 /** The session cookie that counts in this request; null when it has none that is valid. */
 export function presentedCookie(c: Context, access: SessionAccess): SessionCookie | null {
   const begun = begunSessions.get(c);
   if (begun !== undefined) return openCookie(begun, access);
-  return cookieIn(c.req.header("Cookie"), cookieContextOf(c).name, (text) =>
+  return sessionCookieIn(c.req.header("Cookie"), cookieContextOf(c), (text) =>
     openCookie(text, access),
   );
 }
@@ -74,9 +73,10 @@ export function presentedCookie(c: Context, access: SessionAccess): SessionCooki
 /** Sends the cookie with the reply, in place of one that was set before. `text`: the value of the header. */
 export function sendCookie(c: Context, text: string): void {
   const others = c.res.headers.getSetCookie().filter((one) => !isOurs(c, one));
+  const ours = cookieHeaders(text, cookieContextOf(c), c.req.header("Cookie"));
   c.header("Set-Cookie", undefined);
   // Which has made the headers writable, if the reply was a Response of the route's own.
-  for (const one of [...others, text]) c.res.headers.append("Set-Cookie", one);
+  for (const one of [...others, ...ours]) c.res.headers.append("Set-Cookie", one);
 }
 
 /** Whether the reply sets or deletes the session cookie already. */
@@ -85,7 +85,8 @@ export function sendsCookie(c: Context): boolean {
 }
 
 function isOurs(c: Context, cookie: string): boolean {
-  return cookie.startsWith(`${cookieContextOf(c).name}=`);
+  const { name, hostOnly } = cookieContextOf(c);
+  return cookie.startsWith(`${name}=`) || cookie.startsWith(`${hostOnly?.name ?? name}=`);
 }
 
 const VARIES = /(?:^|,)\s*(?:cookie|\*)\s*(?:,|$)/i;

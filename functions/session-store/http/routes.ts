@@ -13,7 +13,7 @@ import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
 import { preconditionOf } from "../../http/request/precondition.ts";
 import { type Change, type Fields, fieldChanges } from "../changes.ts";
 import type { NoSession, Successor, UnknownSecret } from "../context.ts";
-import { cookieContext, forgetCookie, setCookie } from "../cookie.ts";
+import { forgetCookie, setCookie } from "../cookie.ts";
 import { createSession } from "../create.ts";
 import { type Device, listSessions } from "../devices.ts";
 import { encodeFields } from "../fields.ts";
@@ -22,6 +22,7 @@ import { articleName, type CartLine, type Lifetime, lifeMsOf, type Session } fro
 import { endOtherSessions, endSession } from "../revoke.ts";
 import { rotateSession } from "../rotate.ts";
 import { updateSession } from "../update.ts";
+import { cookieContextFor, cookieHeaders, migrateCookie } from "./domain-cookie.ts";
 import {
   ADD_ARTICLE,
   CREATE,
@@ -48,15 +49,19 @@ export const sessionStoreRoutes = [
     if (data instanceof Refusal) return data;
     const { tenant } = call.principal;
     const idempotencyKey = call.header(IDEMPOTENCY_KEY.name) ?? null;
-    const adopts = adopt ? presentedCookie(call) : undefined;
-    if (adopts === "bad_origin") return refuse(adopts);
+    const presented = presentedCookie(call);
+    if (adopt && presented === "bad_origin") return refuse(presented);
+    // Without a trusted `Origin`, the cookie may be another user's, from the cookie jar of the backend.
+    const replaces = presented === "bad_origin" ? null : presented;
+    if (replaces !== null) await migrate(call);
     const options = {
       ...body,
       tenant,
       data,
       device,
       isGuest: guest,
-      ...(adopts === undefined ? {} : { adopts }),
+      replaces,
+      ...(adopt ? { adopts: replaces } : {}),
       idempotencyKey,
     };
     const created = await createSession(accessOf(call), options, legacyOwnerOf(call));
@@ -101,9 +106,10 @@ export const sessionStoreRoutes = [
     return ended.kind === "left_behind" ? refuse("no_session") : empty(204);
   }),
   endpoint("GET /session", READ, async (call) => {
+    const migrated = await migrate(call);
     const found = await readSession(accessOf(call), cookieOf(call));
     if (found.kind === "no_session") return noSession(found);
-    sendCookie(call, found);
+    sendCookie(call, { cookie: found.cookie ?? migrated, lifeMs: lifeMsOf(found.session) });
     return jsonText(sessionJson(found.session), {
       ETag: `"${entityTag(found.session)}"`,
     });
@@ -160,19 +166,25 @@ function unknownSecret({ isRemoved = false }: UnknownSecret): Refusal {
 /** Adds the cookie to the reply, if there is one. */
 function sendCookie(call: Call, next: Successor): void {
   if (next.cookie === null) return;
-  const text = setCookie(
-    cookieContext(call.url, call.deps.config.allowsLanHttp),
-    next.cookie,
-    next.lifeMs,
-  );
-  call.addCookie(text);
+  addCookie(call, setCookie(contextOf(call), next.cookie, next.lifeMs));
 }
+
+function addCookie(call: Call, line: string): void {
+  for (const one of cookieHeaders(line, contextOf(call), call.header("Cookie")))
+    call.addCookie(one);
+}
+
+const contextOf = (call: Call) => cookieContextFor(call.url, call.deps.config);
+
+const migrate = (call: Call) =>
+  migrateCookie(accessOf(call), contextOf(call), call.header("Cookie"));
 
 /** Also 204 when the session had ended before. Not for a session that is open under a newer cookie. */
 async function signOut(call: Call) {
+  await migrate(call);
   const ended = await endSession(accessOf(call), cookieOf(call));
   if (ended.kind === "left_behind") return refuse("no_session");
-  call.addCookie(forgetCookie(cookieContext(call.url, call.deps.config.allowsLanHttp)));
+  addCookie(call, forgetCookie(contextOf(call)));
   return empty(204);
 }
 

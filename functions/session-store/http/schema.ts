@@ -159,7 +159,7 @@ const Instant = z.int().meta({ description: "Unix time in milliseconds" });
 
 const LastSeen = Instant.meta({
   description:
-    "Can lag by up to 15 minutes, because activity is recorded only after half the idle timeout has passed. With a custom `idleMs`, by up to half of that, and at most a day",
+    "Can lag by up to 3 minutes, because a read is recorded only after a tenth of the idle timeout has passed. With a custom `idleMs`, by up to a tenth of that, and at most a day",
 });
 
 const lifetime = {

@@ -12,6 +12,7 @@ import { type Created, type CreateSessionOptions, createSession } from "../creat
 import { CurrentSession } from "../current-session.ts";
 import { readSession } from "../read.ts";
 import { lifeMsOf, type Session } from "../record.ts";
+import { migrateCookie } from "./domain-cookie.ts";
 import { envAccess } from "./env-context.ts";
 import { answeringFailures, refusalError } from "./middleware-problems.ts";
 import {
@@ -42,8 +43,8 @@ export type SignInArguments = readonly [SignIn] | readonly [SessionAccess, Parse
 
 /**
  * Creates a session and sends its cookie with the response, whatever the route returns. Call it after you have checked who the
- * user is. The new session inherits nothing from an earlier one, unless you set `adopt`. Behind `session()`,
- * `c.get("session")` is the new session from here on.
+ * user is. The browser's previous session ends, and the new one inherits nothing from it unless you set `adopt`.
+ * Behind `session()`, `c.get("session")` is the new session from here on.
  *
  * The route needs a middleware in front of it: `session({ optional: true })`, or any other. Without one, Hono drops the cookie
  * when a route returns a `Response` of its own, such as `Response.redirect()`.
@@ -115,10 +116,15 @@ async function begin(
   // What the route has changed belongs to the session until now, and may be adopted with it.
   const refused = (await current?.save()) ?? null;
   if (refused === "too_large" || refused === "too_many_fields") return { kind: refused };
-  const adopts = isAdopting ? { adopts: presentedCookie(c, access) } : {};
-  let created = await createSession(access, { ...options, ...adopts });
+  // `session()` has done this already.
+  if (current === undefined)
+    await migrateCookie(access, cookieContextOf(c), c.req.header("Cookie"));
+  const replaces = presentedCookie(c, access);
+  const adopts = isAdopting ? { adopts: replaces } : {};
+  let created = await createSession(access, { ...options, replaces, ...adopts });
   // Somebody else is still signed in at this browser. Their cart stays theirs.
-  if (created.kind === "other_user") created = await createSession(access, options);
+  if (created.kind === "other_user")
+    created = await createSession(access, { ...options, replaces });
   if (created.kind !== "created") return created;
   joinHeaders(c);
   sendCookie(c, setCookie(cookieContextOf(c), created.cookie, lifeMsOf(created)));

@@ -4,9 +4,10 @@
  */
 import type { Call, CredentialSpec } from "../../http/endpoint.ts";
 import { signingSecretsOf } from "../../runtime/signing-secrets.ts";
-import { cookieContext, cookieIn, openCookie, type SessionCookie } from "../cookie.ts";
+import { openCookie, type SessionCookie, sessionCookieIn } from "../cookie.ts";
 import { storedTenantOf } from "../tenants.ts";
 import { isTrusted } from "./csrf.ts";
+import { cookieContextFor } from "./domain-cookie.ts";
 import { refuse } from "./problems.ts";
 
 export const SESSION_COOKIE: CredentialSpec = {
@@ -27,12 +28,12 @@ export const SESSION_COOKIE: CredentialSpec = {
 export function presentedCookie(
   call: Pick<Call, "deps" | "method" | "url" | "header">,
 ): SessionCookie | null | "bad_origin" {
-  const { instance, sessionOrigins, allowsLanHttp } = call.deps.config;
+  const { instance, sessionOrigins } = call.deps.config;
   const secrets = signingSecretsOf(call.deps.config);
   const { method, url } = call;
   const header = (name: string) => call.header(name);
   if (!isTrusted({ method, url, header }, sessionOrigins)) return "bad_origin";
-  return cookieIn(call.header("Cookie"), cookieContext(url, allowsLanHttp).name, (text) =>
+  return sessionCookieIn(call.header("Cookie"), cookieContextFor(url, call.deps.config), (text) =>
     openCookie(text, { instance, secrets }),
   );
 }

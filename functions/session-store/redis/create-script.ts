@@ -24,6 +24,8 @@ export interface Creation extends SessionTimeouts {
   readonly isGuest?: boolean | undefined;
   /** Of the same tenant, or a legacy session that the tenant can see. */
   readonly adopts: SessionCookie | null;
+  /** Of any tenant. Ignored with `adopts`. */
+  readonly replaces?: SessionCookie | null | undefined;
   readonly publicId: string;
   readonly token: string;
   /** Names the secret that `token` is derived from, if it is. */
@@ -62,7 +64,8 @@ export function sendCreation(
   const { idleMs = policy.idleMs, absoluteMs = policy.absoluteMs } = creation;
   const space = { instance, tenant };
   const keys = sessionKeys(space, { userHash: userHashOf(userId), publicId });
-  const adopted = adopts === null ? null : sessionKeys({ instance, tenant: adopts.tenant }, adopts);
+  const old = adopts ?? creation.replaces ?? null;
+  const replaced = old && sessionKeys({ instance, tenant: old.tenant }, old);
   const { timeoutMs, expiresAtMs } = attempt;
   return runCreate(
     redis,
@@ -70,7 +73,7 @@ export function sendCreation(
       creationKey(space, operation.id),
       keys.session,
       keys.user,
-      ...(adopted === null ? [] : [adopted.session, adopted.user]),
+      ...(replaced === null ? [] : [replaced.session, replaced.user]),
     ],
     [
       expiresAtMs,
@@ -88,7 +91,8 @@ export function sendCreation(
       SESSIONS_MAX,
       SESSION_BYTES_MAX,
       FIELDS_MAX,
-      adopts === null ? "" : tokenHash(adopts.token),
+      old === null ? "" : tokenHash(old.token),
+      adopts === null ? "" : "adopt",
       ...factsOf(creation),
     ],
     { timeoutMs },
@@ -105,7 +109,7 @@ function factsOf({ data, idleMs, isGuest = false }: Creation): string[] {
 }
 
 const runCreate = defineScript<
-  [operation: string, session: string, user: string, ...adopted: string[]],
+  [operation: string, session: string, user: string, ...replaced: string[]],
   [
     expiresAtMs: number,
     answerUntilMs: number,
@@ -122,7 +126,8 @@ const runCreate = defineScript<
     sessionsMax: number,
     bytesMax: number,
     fieldsMax: number,
-    adoptedTokenHash: string,
+    replacedTokenHash: string,
+    mode: string,
     ...facts: string[],
   ],
   CreationReply | Expired

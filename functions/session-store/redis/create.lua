@@ -1,10 +1,10 @@
 #!lua flags=allow-key-locking
--- Creates a session. It can adopt the cart and fields of another session, which is then revoked.
+-- Creates a session. It can replace another session, which is then revoked, and adopt that one's cart and fields.
 --
 -- KEYS[1]     operation (string): `<fingerprint> <nonce> <answer>`
 -- KEYS[2]     session (hash, see record.ts)
 -- KEYS[3]     user (hash): `epoch` and `s:<public id>`, see list-script.ts
--- KEYS[4]     optional: the session to adopt
+-- KEYS[4]     optional: the session to replace
 -- KEYS[5]     optional: that session's user
 -- ARGV[1]     expires_at_ms
 -- ARGV[2]     answer_until_ms
@@ -21,8 +21,9 @@
 -- ARGV[13]    sessions_max
 -- ARGV[14]    bytes_max
 -- ARGV[15]    fields_max
--- ARGV[16]    token hash of the session to adopt, or ''
--- ARGV[17..]  name and value of the session's fields and optional attributes, see record.ts
+-- ARGV[16]    token hash of the session to replace, or ''
+-- ARGV[17]    'adopt' to take over its cart and fields, or ''
+-- ARGV[18..]  name and value of the session's fields and optional attributes, see record.ts
 --
 -- Returns { 'answer', nonce, text, replayed, { public id, ... } }, listing the sessions evicted because there were too
 --   many. The text is `created <kid> <public id> <created> <until> <absolute>`, plus ` adopted` after an adoption. Only
@@ -65,9 +66,10 @@ local function remember(answer, until_ms)
   return { 'answer', ARGV[5], answer, 0, {} }
 end
 
--- What the session has, by name. `adopted` is the entry that the adopted session has with its user.
+-- What the session has, by name. `replaced` is the entry that the replaced session has with its user.
 local facts = {}
-local adopted = nil
+local replaced = nil
+local adopted = false
 if KEYS[4] then
   local flat = redis.call('HGETALL', KEYS[4])
   local s = {}
@@ -80,10 +82,12 @@ if KEYS[4] then
     and (s['m:token'] == ARGV[16] or tonumber(grace or 0) > now)
   local user = is_open and redis.call('HMGET', KEYS[5], 'epoch', 's:' .. s['m:public'])
   if user and user[2] and tonumber(s['m:epoch']) >= tonumber(user[1] or 0) then
+    replaced, adopted = 's:' .. s['m:public'], ARGV[17] == 'adopt'
+  end
+  if adopted then
     if not s['m:guest'] and s['m:user'] ~= ARGV[9] then
       return remember('other_user', ARGV[3])
     end
-    adopted = 's:' .. s['m:public']
     for name, value in pairs(s) do
       if string.find(name, '^[cd]:') then
         facts[name] = value
@@ -95,7 +99,7 @@ if KEYS[4] then
     end
   end
 end
-for i = 17, #ARGV, 2 do
+for i = 18, #ARGV, 2 do
   facts[ARGV[i]] = ARGV[i + 1]
 end
 
@@ -131,7 +135,7 @@ for i = 1, #user, 2 do
   local seen, until_ms = string.match(user[i + 1], '^%S+ (%S+) (%S+) ')
   if user[i] == 'epoch' then
     epoch = user[i + 1]
-  elseif user[i] == adopted or tonumber(until_ms) <= now then
+  elseif user[i] == replaced or tonumber(until_ms) <= now then
     gone[#gone + 1] = user[i]
   else
     open[#open + 1] = { field = user[i], seen = tonumber(seen) }
@@ -179,7 +183,7 @@ local session = {
 local entry = { KEYS[3], 's:' .. ARGV[7], table.concat({ times[1], times[1], times[2], ARGV[10] }, ' ') }
 local reply = remember(answer, ARGV[2])
 for _, write in ipairs({ session, entry }) do
-  -- A full store can reject a write mid-script. Nothing of the session then remains, and the adopted one stays active.
+  -- A full store can reject a write mid-script. Nothing of the session then remains, and the replaced one stays active.
   local stored = redis.pcall('HSET', unpack(write))
   if type(stored) == 'table' then
     redis.call('DEL', KEYS[1], KEYS[2])
@@ -205,10 +209,10 @@ end
 if #gone > 0 then
   redis.call('HDEL', KEYS[3], unpack(gone))
 end
-if adopted then
+if replaced then
   redis.call('DEL', KEYS[4])
   if KEYS[5] ~= KEYS[3] then
-    redis.call('HDEL', KEYS[5], adopted)
+    redis.call('HDEL', KEYS[5], replaced)
   end
 end
 return reply

@@ -24,7 +24,7 @@ export interface ListedSession {
   /** The name that the creator of the session gave to the device. */
   readonly device: string | null;
   readonly createdAtMs: number;
-  /** Too early by half of the idle limit at most, and by no more than a day. */
+  /** Too early by a tenth of the idle limit at most, and by no more than a day. */
   readonly lastSeenAtMs: number;
   readonly expiresAtMs: number;
 }

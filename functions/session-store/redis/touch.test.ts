@@ -5,9 +5,9 @@ const due = (nowMs: number, idleExpiresAtMs: number, absoluteExpiresAtMs: number
   isTouchDue({ nowMs, idleExpiresAtMs, absoluteExpiresAtMs }, 100);
 
 describe("the use of a session", () => {
-  it("is recorded past half of its idle limit", ({ expect }) => {
-    expect(due(1_000, 1_050, 9_000)).toBe(false);
-    expect(due(1_001, 1_050, 9_000)).toBe(true);
+  it("is recorded after a tenth of its idle limit", ({ expect }) => {
+    expect(due(1_010, 1_100, 9_000)).toBe(false);
+    expect(due(1_011, 1_100, 9_000)).toBe(true);
     expect(due(1_000, 1_100, 9_000)).toBe(false);
   });
 

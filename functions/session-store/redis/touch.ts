@@ -12,13 +12,13 @@ export interface Life {
   readonly idleMs: number | null;
 }
 
-/** Use is recorded after this time at the latest, so that long sessions also end when they should. `update.lua` has it too. */
+/** Use is recorded after this time at the latest, so that long sessions also end when they should. */
 const RECORDED_AFTER_MS_MAX = 24 * 60 * 60_000;
 
-/** Whether to record the use: past half of the idle limit, unless the absolute limit ends the session anyway. */
+/** Whether to record the use: after a tenth of the idle limit, unless the absolute limit ends the session anyway. */
 export function isTouchDue(life: Omit<Life, "idleMs">, idleMs: number): boolean {
   const { nowMs, idleExpiresAtMs, absoluteExpiresAtMs } = life;
-  const recordedAfterMs = Math.min(idleMs / 2, RECORDED_AFTER_MS_MAX);
+  const recordedAfterMs = Math.min(idleMs / 10, RECORDED_AFTER_MS_MAX);
   return (
     idleExpiresAtMs - nowMs < idleMs - recordedAfterMs && idleExpiresAtMs < absoluteExpiresAtMs
   );

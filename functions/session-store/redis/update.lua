@@ -1,6 +1,5 @@
 #!lua flags=allow-key-locking
--- Updates a session's fields and cart, all or nothing. It also records activity once half of the idle timeout has
--- passed, or after a day at the latest.
+-- Updates a session's fields and cart, all or nothing. It also restarts the idle timeout, even without changes.
 --
 -- KEYS[1]     operation (string): `<fingerprint> <nonce> <answer>`
 -- KEYS[2]     session (hash, see record.ts)
@@ -176,10 +175,9 @@ for name, quantity in pairs(ARGV[13] == 'cart' and s or {}) do
 end
 local reply = finish(text, ARGV[3])
 
-local ends = tonumber(s['m:until'])
 local absolute = tonumber(s['m:absolute'])
 local idle_ms = tonumber(s['m:idle'] or ARGV[8])
-local is_used = ends < absolute and ends - now < math.max(idle_ms / 2, idle_ms - 86400000)
+local is_used = tonumber(s['m:until']) < absolute
 local seen, until_ms = digits(now), digits(math.min(now + idle_ms, absolute))
 
 local function also(...)

@@ -101,7 +101,7 @@ describe("one round trip is enough for", () => {
     expect(await trips(() => set(cookie, { a: 1 }))).toBe(1);
   });
 
-  it("a read past half of the idle limit, and one more after the reply", async ({ expect }) => {
+  it("a read after a tenth of the idle limit, and one more after the reply", async ({ expect }) => {
     fixture = createFixture(redis, { policy: { idleMs: 2_000 } });
     const { begin, read } = calls();
     const cookie = await begin();
@@ -134,17 +134,16 @@ describe("the commands that Redis runs", () => {
       calls().begin({ adopts: shopper }),
     );
     fixture = createFixture(redis, { policy: { idleMs: 2_000 } });
-    const [read, edited] = [await calls().begin(), await calls().begin()];
+    const read = await calls().begin();
     await sleep(1_100);
     await calls().read(read);
     spent["touch after a read"] = await commands(() => fixture.settled());
-    spent["touch in a write"] = await commands(() => calls().set(edited, { a: 1 }));
     fixture = createFixture(redis);
     expect(spent).toEqual({
       creation: 9,
       read: 4,
-      "write of a field": 7,
-      "add to the cart": 7,
+      "write of a field": 9,
+      "add to the cart": 9,
       rotation: 5,
       login: 5,
       list: 4,
@@ -154,10 +153,9 @@ describe("the commands that Redis runs", () => {
       "list for the backend": 3,
       "end of one by the backend": 3,
       "end of all by the backend": 7,
-      "last one taken from the cart": 8,
+      "last one taken from the cart": 10,
       "creation that adopts a guest's": 13,
       "touch after a read": 7,
-      "touch in a write": 9,
     });
   });
 });

@@ -33,10 +33,10 @@ describe("the idle limit", () => {
     expect(await lives(unused)).toBe(false);
   });
 
-  it("starts again with a read, but only past half of it", async ({ expect }) => {
+  it("starts again with a read, but only after a tenth of it", async ({ expect }) => {
     const { begin, lives, later, fixture, read } = timed();
     const cookie = await begin();
-    later(14 * MINUTE_MS);
+    later(2 * MINUTE_MS);
     await lives(cookie);
     expect(await fixture.settled()).toBe(0);
     later(2 * MINUTE_MS);
@@ -45,7 +45,7 @@ describe("the idle limit", () => {
     const found = await read(cookie);
     if (found.kind !== "session") throw new Error("ended");
     const { lastSeenAtMs, createdAtMs, idleExpiresAtMs } = found.session;
-    expect(lastSeenAtMs - createdAtMs).toBeGreaterThanOrEqual(16 * MINUTE_MS);
+    expect(lastSeenAtMs - createdAtMs).toBeGreaterThanOrEqual(4 * MINUTE_MS);
     expect(idleExpiresAtMs - lastSeenAtMs).toBe(30 * MINUTE_MS);
     later(29 * MINUTE_MS);
     expect(await lives(cookie)).toBe(true);
@@ -67,9 +67,16 @@ describe("the idle limit", () => {
     expect([await lives(lister), await lives(reader)]).toEqual([true, true]);
   });
 
-  it("starts again with a write past half of it, also in the list of sessions", async ({
-    expect,
-  }) => {
+  it("starts again with every write", async ({ expect }) => {
+    const { begin, lives, later, set } = timed();
+    const cookie = await begin();
+    later(2 * MINUTE_MS);
+    await set(cookie, { a: 1 });
+    later(29 * MINUTE_MS);
+    expect(await lives(cookie)).toBe(true);
+  });
+
+  it("starts again with a write, also in the list of sessions", async ({ expect }) => {
     const { begin, lives, later, set, list, fixture } = timed();
     const userId = "seen-user";
     const [cookie, other] = [await begin({ userId, device: "my phone" }), await begin({ userId })];

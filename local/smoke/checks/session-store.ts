@@ -38,8 +38,8 @@ export const SESSION_CHECKS: readonly Check[] = [
       const userId = `${fixture.key}-devices`;
       const sessions = fixture.kv.sessions(userId);
       const { request, signIn } = browserOf(fixture);
-      const first = await signIn({ userId });
-      await signIn({ userId });
+      const first = await browserOf(fixture).signIn({ userId });
+      await browserOf(fixture).signIn({ userId });
       const last = await signIn({ userId });
       await expectListed(
         "number of sessions in the list of users",

@@ -48,7 +48,7 @@ export type SessionInfo = {
   device: string | null;
   /** In Unix milliseconds. */
   createdAt: number;
-  /** Approximate: activity is recorded only after half the idle timeout (15 minutes by default, a day at most). */
+  /** Approximate: a read is recorded only after a tenth of the idle timeout (3 minutes by default, a day at most). */
   lastSeenAt: number;
 };
 

@@ -4,7 +4,8 @@
  * with what was acknowledged.
  *
  * A browser has one session cookie for this page. So the devices take turns: each gets its own cookie again when it repeats
- * its sign-in with the same idempotency key.
+ * its sign-in with the same idempotency key. A new sign-in would end the session of the cookie that the browser has, so it is
+ * sent without cookies.
  */
 import { type Signal, signal } from "@preact/signals";
 import { newId } from "../../../../shared/client/new-id.ts";
@@ -31,6 +32,8 @@ export class Shopper {
   readonly out = new InvariantCheck();
   readonly #stage: Stage;
   readonly #path: { readonly userId: string };
+  /** The idempotency keys of the sign-ins that have created their session. */
+  readonly #created = new Set<string>();
   /** Until Ann wants to be signed out, no session may end. */
   #wantsOut = false;
 
@@ -75,7 +78,7 @@ export class Shopper {
     const come = async () => {
       // If the sign-in fails, the session of the visitor ends by itself.
       const visitor = { userId: `${prefix}-visitor`, guest: true, idleMs: 60_000 };
-      await unwrap(kv.request("POST /session-store/sessions", { body: visitor }));
+      await unwrap(this.#signIn({ body: visitor, idempotencyKey: newId() }));
       await unwrap(kv.request(ADD, { path: { sku: "pen" }, body: { quantity: 3 } }));
       await unwrap(kv.request("POST /session-store/sessions", { body: { userId, adopt: true } }));
       const session = await unwrap(kv.request("GET /session-store/session"));
@@ -99,10 +102,18 @@ export class Shopper {
     return this.#withCookie(async () => {
       const { name, signIn: idempotencyKey } = device.value;
       const signIn = { body: { ...this.#path, device: name }, idempotencyKey };
-      await work(
-        (await this.#stage.kv.request("POST /session-store/sessions", signIn)).error?.code,
-      );
+      await work((await this.#signIn(signIn)).error?.code);
     });
+  }
+
+  async #signIn(input: { body: { userId: string }; idempotencyKey: string }) {
+    const { kv, withoutCookies } = this.#stage;
+    if (!this.#created.has(input.idempotencyKey)) {
+      const created = await withoutCookies.request("POST /session-store/sessions", input);
+      if (created.error) return created;
+      this.#created.add(input.idempotencyKey);
+    }
+    return await kv.request("POST /session-store/sessions", input);
   }
 
   #use(device: Signal<Device>): Promise<void> {

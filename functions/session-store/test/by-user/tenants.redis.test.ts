@@ -76,7 +76,8 @@ describe("sessions that earlier versions stored under app", () => {
     expect(
       (await send("POST /session-store/sessions", { body, cookie: cookies.legacy })).json.adopted,
     ).toBe(false);
-    expect(await openOf(cookies)).toEqual(["app", "legacy", "main", "other"]);
+    // Its cookie was replaced, so it has ended without being adopted.
+    expect(await openOf(cookies)).toEqual(["app", "main", "other"]);
   });
 
   for (const [caller, ended] of [
@@ -110,7 +111,7 @@ describe("sessions that earlier versions stored under app", () => {
       const cookie = await signedIn({ userId: "ann", tenant, adopt: true }, guest);
       const { cart } = (await send("GET /session-store/session", { cookie })).json;
       expect([cart, await isOpen(guest)]).toEqual(
-        tenant === "other" ? [{}, true] : [{ pen: 2 }, false],
+        tenant === "other" ? [{}, false] : [{ pen: 2 }, false],
       );
     }
   });

@@ -1,0 +1,73 @@
+/**
+ * @module
+ * The cookie that subdomains share with `SESSION_COOKIE_DOMAIN`, and the migration to it.
+ *
+ * Invariants:
+ *
+ * 1. The shared cookie has a name of its own, and takes precedence over a host's cookie, which is older.
+ * 2. A host's cookie is copied and not moved, so that a Worker without the setting still finds it during a deployment.
+ * 3. Once the shared cookie has another value, the host's cookie is deleted. If that was of another session, the session
+ *    ends: otherwise it would reappear after a sign-out.
+ */
+import type { Config } from "../../../shared/config/config.ts";
+import { warnOnce } from "../../../shared/kernel/warn-once.ts";
+import type { SessionAccess } from "../context.ts";
+import {
+  type CookieContext,
+  cookieContext,
+  cookieIn,
+  forgetCookie,
+  openCookie,
+} from "../cookie.ts";
+import { endSession } from "../revoke.ts";
+
+/** The cookie of a request to `url`. Browsers would reject the shared one on a host outside its domain. */
+export function cookieContextFor(
+  url: string,
+  { allowsLanHttp, cookieDomain }: Pick<Config, "allowsLanHttp" | "cookieDomain">,
+): CookieContext {
+  const hostOnly = cookieContext(url, allowsLanHttp);
+  if (cookieDomain.kind === "malformed") {
+    warnOnce(`${cookieDomain.sentence} Subdomains do not share the session cookie.`);
+  }
+  if (cookieDomain.kind !== "set") return hostOnly;
+  const [{ isSecure }, domain] = [hostOnly, cookieDomain.value];
+  if (`.${new URL(url).hostname}`.endsWith(`.${domain}`)) {
+    return { name: isSecure ? "__Secure-sid" : "domain-sid", isSecure, domain, hostOnly };
+  }
+  if (isSecure) warnOnce(`A host outside SESSION_COOKIE_DOMAIN (${domain}) gets its own cookie.`);
+  return hostOnly;
+}
+
+/**
+ * Returns the value with which the response must set the shared cookie, or null if the browser's cookies are in order.
+ * Calls Redis only to end the session of a host's cookie that a sign-in on another subdomain has replaced.
+ */
+export async function migrateCookie(
+  access: SessionAccess,
+  { name, hostOnly }: CookieContext,
+  header: string | undefined,
+): Promise<string | null> {
+  if (hostOnly === undefined) return null;
+  const open = (text: string) => {
+    const cookie = openCookie(text, access);
+    return cookie && { ...cookie, text };
+  };
+  const own = cookieIn(header, hostOnly.name, open);
+  if (own === null) return null;
+  const shared = cookieIn(header, name, open);
+  if (shared === null) return own.text;
+  if (shared.publicId !== own.publicId) await endSession(access, own);
+  return shared.text === own.text ? null : shared.text;
+}
+
+/** The `Set-Cookie` headers of a response that sets or deletes the cookie with `line`. */
+export function cookieHeaders(
+  line: string,
+  { name, hostOnly }: CookieContext,
+  header: string | undefined,
+): string[] {
+  const isOutdated = (text: string) => (line.startsWith(`${name}=${text};`) ? null : true);
+  const hasOutdated = hostOnly && cookieIn(header, hostOnly.name, isOutdated);
+  return hasOutdated ? [line, forgetCookie(hostOnly)] : [line];
+}

@@ -1,0 +1,135 @@
+import { Hono } from "hono";
+import { describe, inject, it, vi } from "vitest";
+import { session, sessionStore, signInOrThrow } from "../../index.ts";
+import { ownApp } from "../own-app.ts";
+
+const app = new Hono()
+  .post("/sign-in", session({ optional: true }), async (c) =>
+    c.text((await signInOrThrow(c, await c.req.json())).kind),
+  )
+  .get("/me", session(), (c) => c.json({ userId: c.get("session").userId }))
+  .delete("/me", session(), async (c) => c.text(await c.get("session").end()))
+  .route("/api", sessionStore({ caller: () => ({}) }));
+
+const DOORS = [
+  { door: "the middleware", signIn: "/sign-in", me: "/me" },
+  { door: "the HTTP routes", signIn: "/api/sessions", me: "/api/session" },
+];
+
+describe.for(DOORS)("a browser behind $door", (paths) => {
+  /** A browser, and a deployment whose `SESSION_COOKIE_DOMAIN` the test can change. */
+  function open() {
+    let { env } = ownApp(inject("redis"));
+    /** `name=value` by `scope name`. The scope of a shared cookie starts with a dot. */
+    const jar = new Map<string, string>();
+    async function send(method: string, host: string, path: string, body?: object) {
+      const sent = [...jar].filter(([id]) => id.startsWith(`${host} `) || id.startsWith("."));
+      const headers = {
+        Cookie: sent.map(([, pair]) => pair).join("; "),
+        Origin: `https://${host}`,
+        "Content-Type": "application/json",
+      };
+      const init = { method, headers, body: body ? JSON.stringify(body) : null };
+      const response = await app.request(`https://${host}${path}`, init, env);
+      for (const line of response.headers.getSetCookie()) {
+        const [pair = ""] = line.split(";");
+        const domain = /; Domain=([^;]+)/.exec(line)?.[1];
+        const id = `${domain ? `.${domain}` : host} ${pair.split("=")[0]}`;
+        if (line.includes("Max-Age=0;")) jar.delete(id);
+        else jar.set(id, pair);
+      }
+      return response;
+    }
+    return {
+      jar,
+      setDomain(domain: string) {
+        env = Object.assign({}, env, { SESSION_COOKIE_DOMAIN: domain });
+      },
+      signIn: (host: string, user: object) => send("POST", host, paths.signIn, user),
+      signOut: (host: string) => send("DELETE", host, paths.me),
+      userAt: async (host: string) =>
+        Object(await (await send("GET", host, paths.me)).json()).userId,
+      isValid: async (Cookie = "") =>
+        (await app.request(`https://${WWW}/me`, { headers: { Cookie } }, env)).ok,
+    };
+  }
+  const [WWW, ACCOUNT] = ["www.shop.test", "account.shop.test"];
+  const [OWN, SHARED] = [`${WWW} __Host-sid`, ".shop.test __Secure-sid"];
+
+  it.for([{ userId: "ann" }, { userId: "bob" }, { userId: "visitor", guest: true }])(
+    "loses the session of $userId when Ann signs in",
+    async (user, { expect }) => {
+      const { jar, signIn, isValid, userAt } = open();
+      await signIn(WWW, user);
+      const first = jar.get(OWN);
+      expect(await isValid(first)).toBe(true);
+      await signIn(WWW, { userId: "ann" });
+      expect([await isValid(first), await userAt(WWW)]).toEqual([false, "ann"]);
+    },
+  );
+
+  it("shares its session between subdomains", async ({ expect }) => {
+    const { jar, setDomain, signIn, signOut, userAt } = open();
+    setDomain(".Shop.test");
+    await signIn(ACCOUNT, { userId: "ann" });
+    expect([[...jar.keys()], await userAt(WWW)]).toEqual([[SHARED], "ann"]);
+    await signOut(WWW);
+    expect(jar.size).toBe(0);
+  });
+
+  it("stays signed in when sharing is turned on, and signs out of both cookies", async ({
+    expect,
+  }) => {
+    const { jar, setDomain, signIn, signOut, userAt } = open();
+    await signIn(WWW, { userId: "ann" });
+    setDomain("shop.test");
+    expect([await userAt(WWW), await userAt(ACCOUNT)]).toEqual(["ann", "ann"]);
+    expect([...jar.keys()]).toEqual([OWN, SHARED]);
+    await signOut(WWW);
+    expect(jar.size).toBe(0);
+  });
+
+  it("loses a host's session after a sign-in on another subdomain", async ({ expect }) => {
+    const { jar, setDomain, signIn, userAt, isValid } = open();
+    await signIn(WWW, { userId: "ann" });
+    const first = jar.get(OWN);
+    setDomain("shop.test");
+    await signIn(ACCOUNT, { userId: "bob" });
+    expect(await userAt(WWW)).toBe("bob");
+    expect([[...jar.keys()], await isValid(first)]).toEqual([[SHARED], false]);
+  });
+
+  it("gets the host's cookie, and the log a warning, if the domain does not fit", async ({
+    expect,
+    onTestFinished,
+  }) => {
+    const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
+    onTestFinished(() => warn.mockRestore());
+    for (const domain of ["hop.test", "https://shop.test", `${crypto.randomUUID()}.test`]) {
+      const { jar, setDomain, signIn } = open();
+      setDomain(domain);
+      await signIn(WWW, { userId: "ann" });
+      expect([...jar.keys()]).toEqual([OWN]);
+    }
+    expect(warn).toHaveBeenCalledWith(expect.stringContaining("SESSION_COOKIE_DOMAIN"));
+  });
+});
+
+describe("a sign-in", () => {
+  it("ends a session of another tenant, or one that it may not adopt", async ({ expect }) => {
+    const { signedIn, isOpen } = ownApp(inject("redis"));
+    for (const user of [{ userId: "bob" }, { userId: "ann", tenant: "other" }]) {
+      const first = await signedIn(user);
+      const second = await signedIn({ userId: "ann", adopt: true }, first);
+      expect([await isOpen(first), await isOpen(second)]).toEqual([false, true]);
+    }
+  });
+
+  it("by a backend spares the session in that backend's cookie jar", async ({ expect }) => {
+    const { signedIn, send, isOpen } = ownApp(inject("redis"));
+    const cookie = await signedIn({ userId: "bob" });
+    const sent = { body: { userId: "ann" }, cookie, origin: "" };
+    expect(await send("POST /session-store/sessions", sent)).toMatchObject({ status: 201 });
+    expect(await isOpen(cookie)).toBe(true);
+  });
+});

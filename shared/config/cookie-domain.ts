@@ -1,0 +1,14 @@
+/** @module `SESSION_COOKIE_DOMAIN`: the domain whose subdomains share the session cookie. */
+import { ruleOf, type Setting, textSetting } from "./read-binding.ts";
+
+/** A leading dot means nothing to browsers, but is customary. The last label rules out IP addresses. */
+const DOMAIN = /^\.?((?:[a-z0-9-]+\.)+[a-z][a-z0-9-]*)$/;
+
+const CookieDomain = /* @__PURE__ */ ruleOf<string>((value) => {
+  const data = DOMAIN.exec(String(value).toLowerCase())?.[1];
+  return data ? { data } : { message: "it must be a domain such as shop.example" };
+});
+
+export function readCookieDomain(env: unknown): Setting<string> {
+  return textSetting(Object(env), "SESSION_COOKIE_DOMAIN", CookieDomain);
+}
