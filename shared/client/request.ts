@@ -2,6 +2,7 @@
  * @module
  * Makes the HTTP request of a call.
  */
+import { jsonValue, toJson } from "../kernel/json/opaque-values.ts";
 import { newId } from "./new-id.ts";
 import { isRaw, type Route, takesKey } from "./routes.ts";
 
@@ -86,7 +87,7 @@ export function requestOf(
       "Idempotency-Key": idempotencyKey,
       ...headers,
     }),
-    body: isJson ? JSON.stringify(body) : (body as BodyInit | undefined),
+    body: isJson ? toJson(jsonValue("body", body)) : (body as BodyInit | undefined),
     idempotencyKey,
     // An operation with a key has no wait, but its body may be the caller's own.
     waitMs: idempotencyKey === undefined ? waitMsOf(body ?? query) : 0,

@@ -21,6 +21,7 @@ import {
 } from "./limits.ts";
 import { isEmptyList, roundDurations } from "./methods/options.ts";
 import { storedName } from "./methods/stored-name.ts";
+import { checkOptions } from "./methods/unknown-options.ts";
 import { newId } from "./new-id.ts";
 import { KvError, type Problem } from "./problem.ts";
 import { type Input, requestOf } from "./request.ts";
@@ -71,6 +72,15 @@ async function hold<Result>(
   work: (held: HeldLock) => Result | Promise<Result>,
   { limitMs, workSignal }: Holding,
 ): Promise<Result> {
+  checkOptions("lock", params, [
+    "space",
+    "name",
+    "owner",
+    "ttlMs",
+    "waitMs",
+    "maxHoldMs",
+    "holders",
+  ]);
   const { owner = newId(), ttlMs = LEASE_MS, ...options } = roundDurations(params);
   const lockWithin = (signal: AbortSignal) =>
     nestedLock(service, { space: params.space, owner, signal });

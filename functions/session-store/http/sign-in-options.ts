@@ -2,6 +2,7 @@
  * @module
  * The options of a sign-in, checked by the same rules as the body of `POST /sessions`.
  */
+import { checkOptions as warnOfUnknown } from "../../../shared/client/methods/unknown-options.ts";
 import { MAIN_TENANT } from "../../../shared/config/scopes-and-tenants.ts";
 import { parseJson } from "../../../shared/kernel/json/parse-json.ts";
 import { PLAIN_NAME } from "../../../shared/kernel/name-rule.ts";
@@ -51,7 +52,20 @@ export interface SignIn extends SessionTimeouts, Adoption {
 
 export type ParsedSignInOptions = CreateSessionOptions & Adoption;
 
+const OPTIONS = [
+  "userId",
+  "tenant",
+  "guest",
+  "data",
+  "device",
+  "idleMs",
+  "absoluteMs",
+  "adopt",
+  "origins",
+];
+
 export function optionsOf(user: SignIn): ParsedSignInOptions {
+  warnOfUnknown("signIn", user, OPTIONS);
   const { userId, tenant = MAIN_TENANT, guest: isGuest, data = {}, device = null } = user;
   const { idleMs, absoluteMs, adopt, origins } = user;
   if (typeof data !== "object" || data === null || Symbol.iterator in data) {

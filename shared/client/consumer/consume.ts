@@ -6,6 +6,7 @@
 import { TIMEOUT_MS_MAX } from "../../protocols/line-streams/limits.ts";
 import type { Service } from "../call.ts";
 import { PARALLEL_MAX, RETRY_MS } from "../limits.ts";
+import { checkOptions } from "../methods/unknown-options.ts";
 import { newId } from "../new-id.ts";
 import type { ConsumerGroup } from "./held-messages.ts";
 import {
@@ -52,6 +53,15 @@ export async function consume(
   params: ConsumeOptions,
   work: Work,
 ): Promise<void> {
+  checkOptions("consume", params, [
+    "topic",
+    "group",
+    "parallel",
+    "consumer",
+    "retryMs",
+    "timeoutMs",
+    "onError",
+  ]);
   const {
     topic,
     group,

@@ -1,6 +1,6 @@
 /**
  * @module
- * Restates a validation error for the caller of a method, who passed arguments and never saw a request.
+ * Restates an error for the caller of a method, who passed arguments and never saw a request.
  */
 
 interface Invalid {
@@ -24,10 +24,23 @@ const HEADER_DETAILS: Readonly<Record<string, string>> = {
     "held must be the argument that kv.lock passed to your callback, and kv.items does not accept it.",
 };
 
-/** Turns `body.messages.0.delayMs must be…` into `messages[0].delayMs must be…`. Any other detail stays as it is. */
+/** What the service's details call the things that a method has other names for. */
+const TERMS: readonly (readonly [http: RegExp, ours: string])[] = [
+  [/The ETag header has its current version: read/, "Read"],
+  [/(the )?Kv-Deadline-Ms( header)?/g, "deadlineMs"],
+  [/Idempotency-Key/g, "idempotencyKey"],
+  [/Retry-After/g, "retryAfterMs"],
+  [/ with the Kv-Request-Id of this response/, ""],
+  [/a different body/, "different arguments"],
+  [/^The body /, "The data "],
+];
+
+/** Turns `body.messages.0.delayMs must be…` into `messages[0].delayMs must be…`, and headers into options. */
 export function argumentDetail({ detail, errors }: Invalid): string {
   const at = errors?.[0]?.at;
-  if (at === undefined || !detail.startsWith(`${at} `)) return detail;
+  if (at === undefined || !detail.startsWith(`${at} `)) {
+    return TERMS.reduce((text, [http, ours]) => text.replace(http, ours), `${detail}`);
+  }
   return HEADER_DETAILS[at] ?? argumentAt(at) + detail.slice(at.length);
 }
 

@@ -11,6 +11,7 @@ import type { Input } from "../request.ts";
 import type { Answer } from "../response.ts";
 import type { Route } from "../routes.ts";
 import { needsEscaping, storedName } from "./stored-name.ts";
+import { checkOptions } from "./unknown-options.ts";
 
 /** Calls an operation, with retries, and returns its data or its error. Untyped, so that it can be wrapped. */
 export type Dispatch = (route: Route, input: Input) => Promise<Answer>;
@@ -45,8 +46,14 @@ export function dispatcher(service: Service): Dispatch {
   };
 }
 
+/** Methods without fields of their own spread their options among these. */
+const INPUT_PARTS = ["path", "query", "headers", "body", "idempotencyKey"];
+
 export function invoker(dispatch: Dispatch): Invoke {
-  return (async (route: Route, input: Input) => unwrap(await dispatch(route, input))) as Invoke;
+  return (async (route: Route, input: Input) => {
+    checkOptions(`A method of ${route.split("/")[1]}`, input, INPUT_PARTS);
+    return unwrap(await dispatch(route, input));
+  }) as Invoke;
 }
 
 /** Adds the types of `kv.request`, for code that handles errors as values. */

@@ -2,12 +2,14 @@
  * @module
  * `kv.store`: keys in a Durable Object. The methods for single keys are in `key-value.ts`.
  */
+import { jsonValue } from "../../kernel/json/opaque-values.ts";
 import type { Service } from "../call.ts";
 import type { CallOptions } from "../call-types.ts";
 import type { JsonOf } from "../json-of.ts";
 import { dispatcher, invoker } from "../methods/invoke.ts";
 import { isEmptyList, mapList, roundDurations, splitOptions } from "../methods/options.ts";
 import type { Pages } from "../methods/pages.ts";
+import { checkOptions } from "../methods/unknown-options.ts";
 import {
   fenceOf,
   type KeyOptions,
@@ -108,6 +110,7 @@ function storeOf(service: Service, store: string): Store {
     ...valuesOf(service, `${STORE}/keys/{key}`, { store }),
 
     async increment(key, options) {
+      checkOptions("increment", options, ["by", "ttlMs", "held", "idempotencyKey"]);
       const [call, { held, ...body }] = splitOptions(options);
       const headers = { "Kv-Fence": fenceOf({ held }) };
       const input = { ...call, path: { store, key }, headers, body };
@@ -115,15 +118,20 @@ function storeOf(service: Service, store: string): Store {
     },
 
     async batch(operations, options) {
+      checkOptions("batch", options, ["held", "idempotencyKey"], " in each operation");
       if (isEmptyList(operations)) return { version: "" };
       const headers = { "Kv-Fence": fenceOf(options) };
-      const body = { operations: mapList(operations, roundTtl) };
-      return await invoke(`POST ${STORE}/batch`, { ...options, path, headers, body });
+      const body = { operations: mapList(operations, toWire) };
+      const [call] = splitOptions(options);
+      return await invoke(`POST ${STORE}/batch`, { ...call, path, headers, body });
     },
   };
 }
 
-function roundTtl(operation: BatchOperation): BatchOperation {
+function toWire(operation: BatchOperation): BatchOperation {
   const { put } = Object(operation);
-  return put ? { ...operation, put: roundDurations(put) } : operation;
+  if (!put) return operation;
+  checkOptions("put", put, ["key", "value", "ttlMs", "ifVersion", "ifAbsent"]);
+  jsonValue("The value", put.value);
+  return { ...operation, put: roundDurations(put) };
 }

@@ -3,12 +3,14 @@
  * JSON values under keys: the methods that `kv.store`, `kv.ring`, `kv.quorum`, `kv.shards` and `kv.items` share.
  */
 
+import { jsonValue, toJson } from "../../kernel/json/opaque-values.ts";
 import type { Service } from "../call.ts";
 import type { CallOptions } from "../call-types.ts";
 import type { JsonOf } from "../json-of.ts";
 import { dispatcher, unwrap } from "../methods/invoke.ts";
 import { roundDurations } from "../methods/options.ts";
 import type { Pages } from "../methods/pages.ts";
+import { checkOptions } from "../methods/unknown-options.ts";
 import type { Input } from "../request.ts";
 import { parsed, type ResponseLike } from "../response.ts";
 import { isRaw } from "../routes.ts";
@@ -56,7 +58,7 @@ export interface Values<Options = KeyOptions, ReadOptions = object, Stored = unk
   list<Value extends JsonOf<Stored> = JsonOf<Stored>>(
     options?: ReadOptions & ListOptions,
   ): Pages<ListPage<Value>, ListEntry<Value>>;
-  /** Returns the value with its version, for use with `ifVersion`, or `null` if there is none. */
+  /** Returns the value with its version, for use with `ifVersion`, and its remaining TTL, or `null` if there is none. */
   entry<Value extends JsonOf<Stored> = JsonOf<Stored>>(
     key: string,
     options?: ReadOptions & CallOptions,
@@ -84,7 +86,7 @@ export interface Values<Options = KeyOptions, ReadOptions = object, Stored = unk
   update<Value extends JsonOf<Stored> = JsonOf<Stored>>(
     key: string,
     change: (value: Value | null) => Value | Promise<Value>,
-    options?: Options & CallOptions,
+    options?: Options & UpdateOptions,
   ): Promise<Value>;
   /** Deletes the value. Does nothing if there is none. */
   delete(key: string, options?: Omit<Options, "ttlMs"> & WriteOptions): Promise<void>;
@@ -93,6 +95,13 @@ export interface Values<Options = KeyOptions, ReadOptions = object, Stored = unk
 export interface Entry<Value> {
   value: Value;
   version: string;
+  /** The remaining time to live, if the key expires. */
+  expiresInMs?: number | undefined;
+}
+
+export interface UpdateOptions extends CallOptions {
+  /** Preserves the key's expiry, to within a round trip. `ttlMs` then applies only if the key is new or has none. Default: false. */
+  readonly keepTtl?: boolean | undefined;
 }
 
 export interface KeyOptions {
@@ -125,7 +134,15 @@ export function fenceOf({ held }: Pick<KeyOptions, "held"> = {}): string | undef
   return held && held.proof !== "" ? `${held.proof}` : undefined;
 }
 
-type AnyOptions = KeyOptions & SetOptions & ReplicaOptions & Pick<Input, "failsOnContention">;
+type AnyOptions = KeyOptions &
+  SetOptions &
+  UpdateOptions &
+  ReplicaOptions &
+  Pick<Input, "failsOnContention">;
+
+const READ_OPTIONS = ["read"];
+const WRITE_OPTIONS = ["ttlMs", "held", "ifVersion", "ifAbsent", "idempotencyKey"];
+const UPDATE_OPTIONS = ["ttlMs", "held", "keepTtl", "idempotencyKey", "read"];
 
 /** Adds `typed`, which changes only the type. */
 export function withTyped<Methods extends object>(methods: Methods): Methods & { typed(): never } {
@@ -167,17 +184,22 @@ export function valuesOf(
     const text = isBytes ? await (data as ResponseLike).text() : "";
     // A proxy that compresses the response puts `W/` before the quotes. The service rejects a condition with an empty version.
     const version = result.response?.headers.get("ETag")?.split('"')[1] ?? "";
-    return { value: isBytes ? parsed(text, text) : data, version };
+    const expiresIn = result.response?.headers.get("Kv-Expires-In-Ms");
+    const value = isBytes ? parsed(text, text) : data;
+    return { value, version, ...(expiresIn && { expiresInMs: Number(expiresIn) }) };
   };
-  const set = async (key: string, value: unknown = null, options?: AnyOptions) =>
-    unwrap(await call("PUT", key, options, isBytes ? JSON.stringify(value) : value));
+  const set = async (key: string, value: unknown = null, options?: AnyOptions) => {
+    jsonValue("The value", value);
+    return unwrap(await call("PUT", key, options, isBytes ? toJson(value, "value") : value));
+  };
   const update = (key: string, change: (value: unknown) => unknown, options?: AnyOptions) => {
     const versioned: VersionedKey = {
       name: `${keyPath} ${store} ${key}`,
       read: () => entry(key, options),
-      write: (value, ifVersion) =>
+      write: (value, ifVersion, leftMs) =>
         set(key, value, {
           ...options,
+          ttlMs: (options?.keepTtl ? leftMs : undefined) ?? options?.ttlMs,
           ifVersion,
           ifAbsent: ifVersion === undefined,
           failsOnContention: true,
@@ -189,12 +211,30 @@ export function valuesOf(
     (await entry(key, options))?.value ?? null;
   const space = { dispatch, keyPath, store, read: readDefaults?.read, get };
   return {
-    get,
-    getMany: (keys: readonly string[], options?: AnyOptions) => getMany(space, keys, options),
+    async get(key: string, options?: AnyOptions) {
+      checkOptions("get", options, READ_OPTIONS);
+      return await get(key, options);
+    },
+    async getMany(keys: readonly string[], options?: AnyOptions) {
+      checkOptions("getMany", options, READ_OPTIONS);
+      return await getMany(space, keys, options);
+    },
     list: (options?: ListOptions) => list(space, options),
-    entry,
-    set,
-    update,
-    delete: async (key: string, options?: AnyOptions) => unwrap(await call("DELETE", key, options)),
+    async entry(key: string, options?: AnyOptions) {
+      checkOptions("entry", options, READ_OPTIONS);
+      return await entry(key, options);
+    },
+    async set(key: string, value: unknown, options?: AnyOptions) {
+      checkOptions("set", options, WRITE_OPTIONS);
+      return await set(key, value, options);
+    },
+    async update(key: string, change: (value: unknown) => unknown, options?: AnyOptions) {
+      checkOptions("update", options, UPDATE_OPTIONS);
+      return await update(key, change, options);
+    },
+    async delete(key: string, options?: AnyOptions) {
+      checkOptions("delete", options, WRITE_OPTIONS);
+      return unwrap(await call("DELETE", key, options));
+    },
   } as Values<KeyOptions, ReplicaOptions>;
 }

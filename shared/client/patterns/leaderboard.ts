@@ -2,6 +2,7 @@
  * @module
  * `kv.leaderboard`: ranked scores.
  */
+import { jsonValue } from "../../kernel/json/opaque-values.ts";
 import type { Service } from "../call.ts";
 import type { CallOptions } from "../call-types.ts";
 import { type Definition, ensureDefinition } from "../methods/ensure-definition.ts";
@@ -180,14 +181,20 @@ function leaderboard(
   const resource = { route: `PUT ${BOARD}`, path, definition, travels: true } as const;
   const invoke = invoker(ensureDefinition(service, resource));
   return {
-    submit(member, score, options) {
+    async submit(member, score, options) {
       const [call, fields] = splitOptions(options);
-      return invoke(`POST ${BOARD}/scores`, { ...call, path, body: { ...fields, member, score } });
+      jsonValue("metadata", fields.metadata);
+      return await invoke(`POST ${BOARD}/scores`, {
+        ...call,
+        path,
+        body: { ...fields, member, score },
+      });
     },
 
     async submitAll(scores, options) {
       if (isEmptyList(scores)) return [];
       const [call, fields] = splitOptions(options);
+      for (const one of [scores].flat()) jsonValue("metadata", one?.metadata);
       const body = { ...fields, scores };
       return (await invoke(`POST ${BOARD}/scores/batch`, { ...call, path, body })).results;
     },

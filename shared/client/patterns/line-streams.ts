@@ -2,6 +2,7 @@
  * @module
  * `kv.topic`: message queues with consumer groups.
  */
+import { jsonValue } from "../../kernel/json/opaque-values.ts";
 import type { Service } from "../call.ts";
 import type { CallOptions } from "../call-types.ts";
 import { type ConsumeOptions, consume } from "../consumer/consume.ts";
@@ -293,6 +294,7 @@ function topicOf(service: Service, topic: string, definition: TopicDefinition | 
 }
 
 function toWire({ deliverAt, ...message }: OutgoingMessage) {
+  jsonValue("The payload", message.payload);
   const time = typeof deliverAt === "object" ? Number(deliverAt) : deliverAt;
   return { ...roundDurations(message), deliverAt: time };
 }

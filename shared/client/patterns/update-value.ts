@@ -15,9 +15,13 @@ import { PAUSE_MS, UPDATE_PAUSE_MS_MAX, UPDATE_PAUSE_READS, UPDATES_MAX } from "
 export interface VersionedKey {
   /** Distinguishes it from the other keys of the service. */
   readonly name: string;
-  read(): Promise<{ readonly value: unknown; readonly version: string } | null>;
-  /** Writes if the key has this version, or without one, if it does not exist. */
-  write(value: unknown, version: string | undefined): Promise<unknown>;
+  read(): Promise<{
+    readonly value: unknown;
+    readonly version: string;
+    readonly expiresInMs?: number;
+  } | null>;
+  /** Writes if the key has this version, or without one, if it does not exist. `leftMs` is what remains of its TTL. */
+  write(value: unknown, version: string | undefined, leftMs: number | undefined): Promise<unknown>;
 }
 
 const turns = /* @__PURE__ */ new KeyMutex();
@@ -41,8 +45,13 @@ export async function updateValue(
       const current = await key.read();
       const readMs = clock() - startedAtMs;
       const value = await change(current?.value ?? null);
+      // Counted from before the read, which makes up for the time that the write travels.
+      const leftMs =
+        current?.expiresInMs === undefined
+          ? undefined
+          : current.expiresInMs - (clock() - startedAtMs);
       try {
-        await key.write(value, current?.version);
+        await key.write(value, current?.version, leftMs);
         return { kind: "written", value } as const;
       } catch (error) {
         if (!hasLostRace(error) || attempt >= UPDATES_MAX) throw error;

@@ -8,6 +8,7 @@ import { untilAnswered } from "../consumer/poll-loop.ts";
 import type { JsonOf } from "../json-of.ts";
 import { WATCH_PAUSE_MS, WATCH_WAIT_MS } from "../limits.ts";
 import type { Dispatch } from "../methods/invoke.ts";
+import { checkOptions } from "../methods/unknown-options.ts";
 import { parsed, type ResponseLike } from "../response.ts";
 
 export interface Watching<Stored = unknown> {
@@ -38,7 +39,9 @@ export type WatchablePath =
   `/${"coordinator-ring" | "quorum-consistency" | "sharding-replica"}/keys/{key}`;
 
 export function watchOf(dispatch: Dispatch, keyPath: WatchablePath): Watching["watch"] {
-  return async (key, listener, { signal, onError = console.error } = {}) => {
+  return async (key, listener, options = {}) => {
+    checkOptions("watch", options, ["onError"]);
+    const { signal, onError = console.error } = options;
     /** The ETag of what the listener has. Null for no value, and undefined at first. */
     let known: string | null | undefined;
     const next = async () => {

@@ -1,0 +1,50 @@
+/**
+ * @module
+ * Options that a method does not know, and that never reach the service's validation. JavaScript callers pass them, often in
+ * code that was written for Workers KV, Redis or Deno KV.
+ */
+import { warnOnce } from "../../kernel/warn-once.ts";
+import { KvError } from "../problem.ts";
+
+/** Our options for expiry and conditions, with what other stores call them. Ignoring one would store the wrong thing. */
+const EQUIVALENTS = [
+  ["ttlMs", /^(ttl(ms|seconds)?|[ep]x(at)?|expir(ation(ttl)?|y|es?(in|at)?)|maxage)$/i],
+  ["ifAbsent", /^(nx|ifabsent|ifnotexists|onlyifnew|ifnonematch)$/i],
+  ["ifVersion", /^(xx|ifversion|ifmatch|ifeq|onlyif(match)?|condition)$/i],
+] as const;
+
+const OF_EVERY_CALL = ["deadlineMs", "signal"];
+
+/**
+ * Rejects another store's option if the method has an equivalent that is not set, and logs any other unknown option once.
+ *
+ * @param known the method's options, besides `deadlineMs` and `signal`
+ * @param elsewhere where to set the equivalents, if the method takes them in another argument
+ * @throws KvError
+ */
+export function checkOptions(
+  method: string,
+  options: object | undefined,
+  known: readonly string[],
+  elsewhere = "",
+): void {
+  const given: Readonly<Record<string, unknown>> = Object(options);
+  for (const name of Object.keys(given)) {
+    if (known.includes(name) || OF_EVERY_CALL.includes(name)) continue;
+    if (given[name] === undefined || given[name] === false) continue;
+    const fault = `${method} has no option ${name}`;
+    const [ours = ""] = EQUIVALENTS.find(([, theirs]) => theirs.test(name)) ?? [];
+    if (ours && (elsewhere || (known.includes(ours) && given[ours] === undefined))) {
+      const unit = ours === "ttlMs" ? ", a duration in milliseconds" : "";
+      throw badOption(`${fault}. Use ${ours}${elsewhere}${unit}.`);
+    }
+    if (/^keepttl$/i.test(name) && known.includes("ifAbsent")) {
+      throw badOption(`${fault}. Use update with keepTtl.`);
+    }
+    warnOnce(`${fault}, so it is ignored.`);
+  }
+}
+
+function badOption(detail: string): KvError {
+  return new KvError({ code: "bad_query", status: 400, retryable: false, detail });
+}
