@@ -133,6 +133,33 @@ describe("a slow loader", () => {
     expect(next.sent).toEqual(["GET", "PUT"]);
   });
 
+  it("that keeps failing makes nobody wait for more than two failures", async ({ expect }) => {
+    const fail = () => new Promise((_, reject) => setTimeout(reject, 10_000, new Error("down")));
+    const waitsMs = Array.from({ length: 8 }, async (_, at) => {
+      // Some arrive late, and compete with those that are waiting.
+      await new Promise((resolve) => setTimeout(resolve, Math.max(0, at - 5) * 10_100));
+      const startedAtMs = performance.now();
+      await expect(caller().kv.cached(id, fail)).rejects.toThrow("down");
+      return performance.now() - startedAtMs;
+    });
+    expect(Math.max(...(await run(Promise.all(waitsMs))))).toBeLessThan(36_000);
+  });
+
+  it("that fails once is replaced by a single load", async ({ expect }) => {
+    const load = () =>
+      new Promise((resolve, reject) => setTimeout(++loads === 1 ? reject : resolve, 10_000, loads));
+    const reads = Array.from({ length: 4 }, () => caller().kv.cached(id, load).catch(String));
+    expect([await run(Promise.all(reads)), loads]).toEqual([["1", 2, 2, 2], 2]);
+  });
+
+  it("whose value gets no TTL serves its waiters, and no later caller", async ({ expect }) => {
+    const load = () => new Promise<number>((resolve) => setTimeout(resolve, 10_000, ++loads));
+    const options = { ttlMs: (value: number) => (value === 1 ? 0 : 59_999.5), maxStaleMs: 9_000 };
+    const read = () => caller().kv.cached(id, load, options);
+    expect(await run(Promise.all([read(), read(), read()]))).toEqual([1, 1, 1]);
+    expect([await run(read()), await run(caller().read(0))]).toEqual([2, 2]);
+  });
+
   it("cannot store, or keep others waiting, after an invalidation", async ({ expect }) => {
     const holder = caller();
     const outdated = holder.read(20_000);

@@ -94,7 +94,7 @@ describe("`cached`", () => {
     for (const load of [() => Promise.reject(new Error("BigInt")), async () => 1n]) {
       const { request, sent } = answering(GRANTED);
       await expect(cached(request, "a", load)).rejects.toThrow("BigInt");
-      expect(sent).toEqual(["GET", "PUT g 0 {}"]);
+      expect(sent).toEqual(["GET", expect.stringMatching(/^PUT g 1 \d+ {"grant":null}$/)]);
     }
   });
 

@@ -6,14 +6,17 @@
  * the load began.
  */
 
+import { jsonValue, toJson } from "../../kernel/json/opaque-values.ts";
 import { throttledWarning } from "../../kernel/warn-throttled.ts";
 import type { CallOptions, TypedCall } from "../call-types.ts";
 import type { JsonOf } from "../json-of.ts";
 import { CACHED_MS, CACHED_MS_MAX, FORGOTTEN_MAX } from "../limits.ts";
+import { checkOptions } from "../methods/unknown-options.ts";
 import { clock } from "../platform.ts";
 import { isUnavailable, type Problem, Refused } from "../problem.ts";
 import { awaitValueOrGrant, holdLease, LOAD_MS_MAX } from "./lease.ts";
 import { evicting, type LocalScope, readLocally } from "./local-copies.ts";
+import { loadScope } from "./nested-loads.ts";
 import { storedCacheId } from "./stored-id.ts";
 
 const warn = /* @__PURE__ */ throttledWarning(clock);
@@ -40,6 +43,11 @@ export interface CachedOptions extends CallOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
+export interface CachedOptionsFor<Value> extends Omit<CachedOptions, "ttlMs"> {
+  /** How long the value is cached, or a function that picks that for the loaded value: 0 does not cache it. Default: a minute. */
+  readonly ttlMs?: number | ((value: Value) => number) | undefined;
+}
+
 /**
  * Returns the cached value. On a miss, calls `load` and caches its result.
  *
@@ -49,12 +57,16 @@ export async function cached<Value>(
   request: TypedCall,
   givenId: string,
   load: () => Value | PromiseLike<Value>,
-  { ttlMs = CACHED_MS, maxStaleMs = 0, ...options }: CachedOptions = {},
+  given: CachedOptionsFor<Value> = {},
   scope?: LocalScope,
 ): Promise<JsonOf<Value>> {
+  checkOptions("kv.cached", given, ["ttlMs", "maxStaleMs"]);
+  const { ttlMs = CACHED_MS, maxStaleMs = 0, ...options } = given;
   if (!Number.isFinite(maxStaleMs) || maxStaleMs < 0) throw badMaxStale(maxStaleMs);
-  // Checked as text, like the query that it becomes: it may come from an environment variable.
-  if (!/^\d+$/.test(String(ttlMs)) || ttlMs > CACHED_MS_MAX) throw badTtl();
+  if (typeof ttlMs !== "function") checkTtl(ttlMs);
+  const loading = loadScope(givenId, scope?.name);
+  const loadJson = async () => loadedOf(await loading.run(load), ttlMs);
+  if (loading.isNested) return JSON.parse((await loadJson()).json).value;
   const id = await storedCacheId(givenId);
   options.signal?.throwIfAborted();
   const local = scope && maxStaleMs > 0 ? readLocally(scope, id, maxStaleMs) : undefined;
@@ -66,43 +78,58 @@ export async function cached<Value>(
   if (isCached && data.ttlMs) local?.keep(JSON.stringify({ value: data.value }), data.ttlMs);
   if (isCached) return data.value as JsonOf<Value>;
   const grant = data?.grant;
-  const keeping = (loaded: Loaded<Value>) => {
-    local?.keep(JSON.stringify(loaded), ttlMs);
-    return loaded.value;
-  };
-  // The cache is unavailable, the wait is over, or this caller may not store anything.
-  if (!grant) return keeping(await loadJson(load));
+  // Without a grant, the cache is unavailable, the wait is over, or this caller may not store anything.
+  const { json, keptMs } = grant
+    ? await loadAndStore(request, { id, grant, deadlineMs: options.deadlineMs }, loadJson)
+    : await loadJson();
+  if (keptMs > 0) local?.keep(json, keptMs);
+  return JSON.parse(json).value;
+}
+
+interface Granted {
+  readonly id: string;
+  readonly grant: string;
+  readonly deadlineMs: number | undefined;
+}
+
+async function loadAndStore(
+  request: TypedCall,
+  { id, grant, deadlineMs }: Granted,
+  load: () => Promise<Loaded>,
+): Promise<Loaded> {
   const startedAtMs = clock();
-  const store = async (body: Partial<Loaded<Value>> & { grant?: null }, keptMs: number) => {
+  /** With a `keptMs` of 0, only the callers that are already waiting get the body. */
+  const store = async (body: { value?: unknown; grant?: null }, keptMs: number) => {
     const put = (loadMs?: number) =>
       request("PUT /cache-aside/loaded/{id}", {
         path: { id },
-        query: { grant, ttlMs: keptMs, ...(loadMs && { loadMs }) },
+        query: { grant, ttlMs: keptMs || 1, ...(loadMs && { loadMs }) },
         body,
-        deadlineMs: options.deadlineMs,
+        deadlineMs,
       });
-    const loadMs = Math.min(Math.ceil(clock() - startedAtMs), LOAD_MS_MAX);
+    const loadMs = Math.min(Math.ceil(clock() - startedAtMs) || 1, LOAD_MS_MAX);
     // Only a load that uses up much of the TTL can expire before its waiters poll.
-    if (keptMs === 0 || 2 * loadMs <= keptMs) return await put();
+    if (2 * loadMs <= keptMs) return await put();
     const result = await put(loadMs);
     // An older service takes no `loadMs`.
     return result.error?.code === "bad_query" ? await put() : result;
   };
   const stopHeartbeats = holdLease(request, id, grant);
-  let loaded: Loaded<Value>;
+  let loaded: Loaded;
   try {
-    loaded = await loadJson(load).finally(stopHeartbeats);
+    loaded = await load().finally(stopHeartbeats);
   } catch (reason) {
-    // Lets the next caller load. Even if that fails, this caller must get its loader's error.
-    await store({}, 0).catch(() => undefined);
+    // Tells the waiters (`lease.ts`). Even if that fails, this caller must get its loader's error.
+    await store({ grant: null }, 0).catch(() => undefined);
     throw reason;
   }
-  const stored = await store(loaded, ttlMs);
+  const { json, keptMs } = loaded;
+  const stored = await store(JSON.parse(json), keptMs);
   // For example, the value is too large. Then others are told not to wait for it.
-  if (stored.error?.retryable === false) report((await store({ grant: null }, ttlMs)).error);
+  if (stored.error?.retryable === false) report((await store({ grant: null }, keptMs)).error);
   else report(stored.error);
   // A value that was invalidated during its load is known to be outdated.
-  return stored.data?.stored === false ? loaded.value : keeping(loaded);
+  return stored.data?.stored === false ? { json, keptMs: 0 } : loaded;
 }
 
 function badMaxStale(given: unknown): Refused {
@@ -111,20 +138,29 @@ function badMaxStale(given: unknown): Refused {
   return new Refused({ code: "bad_query", status: 400, retryable: false, detail });
 }
 
-/** The error that the service would return after the load. */
-function badTtl(): Refused {
+/** @throws Refused with the error that the service would return after the load */
+function checkTtl(ttlMs: number): void {
+  // Checked as text, like the query that it becomes: it may come from an environment variable.
+  if (/^\d+$/.test(String(ttlMs)) && ttlMs <= CACHED_MS_MAX) return;
   const [at, message] = ["query.ttlMs", `must be an integer between 0 and ${CACHED_MS_MAX}`];
   const [detail, errors] = [`${at} ${message}.`, [{ at, message }]];
-  return new Refused({ code: "bad_query", status: 400, retryable: false, detail, errors });
+  throw new Refused({ code: "bad_query", status: 400, retryable: false, detail, errors });
 }
 
-interface Loaded<Value> {
-  readonly value: JsonOf<Value>;
+interface Loaded {
+  /** `{"value":…}`, which every caller parses, including the loader. `undefined` is omitted, and so preserved. */
+  readonly json: string;
+  readonly keptMs: number;
 }
 
-/** Every caller, including the loader, gets the value after a JSON round trip. `undefined` is omitted, and so preserved. */
-async function loadJson<Value>(load: () => Value | PromiseLike<Value>): Promise<Loaded<Value>> {
-  return JSON.parse(JSON.stringify({ value: await load() }));
+function loadedOf<Value>(value: Value, ttlMs: number | ((value: Value) => number)): Loaded {
+  const json = toJson({ value: jsonValue("The result of the loader", value) });
+  if (typeof ttlMs !== "function") return { json, keptMs: ttlMs };
+  const chosen = ttlMs(value);
+  // It may have been computed from a time that has passed.
+  const keptMs = typeof chosen === "number" ? Math.max(0, Math.ceil(chosen)) : chosen;
+  checkTtl(keptMs);
+  return { json, keptMs };
 }
 
 /** @throws Refused if the service did not confirm the invalidation. Retry the call */

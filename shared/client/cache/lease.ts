@@ -13,12 +13,16 @@
  * | a minute or more | 15 s | 18 s | a fifth of its wait so far |
  *
  * The first waiter to poll after the lease has ended takes over. The others keep waiting.
+ *
+ * A load that fails leaves a null grant, which only its waiters see. After the first, they start over and one of them loads.
+ * After the second they all load, so that nobody waits for more than two failures however many callers there are.
  */
 import { exponentialDelayMs } from "../../kernel/backoff.ts";
 import { pause } from "../abortable.ts";
 import type { AnswerOf, CallOptions, TypedCall } from "../call-types.ts";
 import { newId } from "../new-id.ts";
 import { clock } from "../platform.ts";
+import { warnIfMaybeNested } from "./nested-loads.ts";
 
 /** A grant is valid for this long. */
 export const LOAD_MS_MAX = 300_000;
@@ -29,6 +33,9 @@ const EARLY_POLLS = { firstMs: 40, maxMs: 200 };
 const POLL_FAILURES_MAX = 3;
 /** A first request that got no response is retried only if that delays the load very little. */
 const QUICK_FAILURE_MS = 500;
+
+/** A wait this long may be a deadlock. */
+const LONG_WAIT_MS = 3_000;
 
 const HEARTBEAT_MS_MIN = 1_000;
 const HEARTBEAT_MS_MAX = 15_000;
@@ -51,6 +58,7 @@ export async function awaitValueOrGrant(
   const token = newId();
   let cursor: number | undefined;
   let failures = 0;
+  let restartedAtMs: number | undefined;
   for (let poll = 0; ; poll += 1) {
     const input = { path: { id }, deadlineMs, signal };
     const result = await request("GET /cache-aside/loaded/{id}", {
@@ -73,13 +81,20 @@ export async function awaitValueOrGrant(
       if (!result.error.retryable || !(mayHaveGrant || isWaiting)) return result;
     } else {
       failures = 0;
+      const hasLoadFailed = cursor !== undefined && result.data.grant === null;
       cursor = result.data.cursor;
+      if (hasLoadFailed && restartedAtMs === undefined) {
+        restartedAtMs = clock();
+        continue;
+      }
       if (cursor === undefined) return result;
     }
+    if (waitedMs > LONG_WAIT_MS) warnIfMaybeNested(id);
     const leftMs = (deadlineMs ?? LOAD_MS_MAX) - waitedMs;
     if (leftMs <= 0) return result;
     const earlyMs = exponentialDelayMs(poll, EARLY_POLLS);
-    await pause(Math.min(leftMs, Math.max(earlyMs, waitedMs / 5)), signal);
+    const lateMs = (clock() - (restartedAtMs ?? startedAtMs)) / 5;
+    await pause(Math.min(leftMs, Math.max(earlyMs, lateMs)), signal);
   }
 }
 

@@ -2,7 +2,7 @@
  * @module
  * `kv.cached`, `kv.forget` and `kv.items`: a Redis cache in front of your own data, or of JSON in Postgres.
  */
-import { type CachedOptions, cached, forget } from "../cache/cached.ts";
+import { type CachedOptionsFor, cached, forget } from "../cache/cached.ts";
 import type { Service } from "../call.ts";
 import type { JsonOf } from "../json-of.ts";
 import { dispatcher, requester } from "../methods/invoke.ts";
@@ -21,12 +21,13 @@ export interface CacheAsideApi {
    *
    * @example
    * const user = await kv.cached(`user:${id}`, () => db.findUser(id), { ttlMs: 300_000 });
+   * const profile = await kv.cached(name, () => db.findProfile(name), { ttlMs: (found) => (found ? 3_600_000 : 0) });
    * const flags = await kv.cached("flags", () => db.flags(), { maxStaleMs: 5_000 }); // may come from memory
    */
   cached<Value>(
     id: string,
     load: () => Value | PromiseLike<Value>,
-    options?: CachedOptions,
+    options?: CachedOptionsFor<Value>,
   ): Promise<JsonOf<Value>>;
   /**
    * Invalidates cached values. Call it after changing the data that `load` reads: no later read gets an older value,

@@ -1,0 +1,88 @@
+/**
+ * @module
+ * Detects a `kv.cached` inside the loader of the same id, which would wait for its own caller.
+ *
+ * Only `AsyncLocalStorage` can tell such a call from a concurrent one after the loader's first `await`. Browsers and Workers
+ * without Node.js compatibility lack it, so there a long wait is logged instead.
+ */
+import { isolateWide } from "../../kernel/isolate-wide.ts";
+import { warnOnce } from "../../kernel/warn-once.ts";
+
+/** A loader that is nested this often in its own id is recursive. */
+const DEPTH_MAX = 8;
+
+interface Load {
+  readonly id: string;
+  /** Tells apart the caches of one isolate. */
+  readonly cache: string | undefined;
+  /** Work that a loader has started can outlive it. */
+  isRunning: boolean;
+}
+
+/** The part of `AsyncLocalStorage` that carries the loads around a call. */
+interface Context {
+  run<Result>(loads: readonly Load[], work: () => Result): Result;
+  getStore(): readonly Load[] | undefined;
+  readonly endsAtAwait?: true;
+}
+
+/** Created by the first load: a Worker takes milliseconds to load `process`, which hits should not pay for. */
+const shared = /* @__PURE__ */ isolateWide<{ context?: Context }>("cache-loads@1", () => ({}));
+
+export interface LoadScope {
+  readonly isNested: boolean;
+  run<Value>(load: () => Value | PromiseLike<Value>): Promise<Value>;
+}
+
+/** Call it before the first `await`. @throws RangeError if the loader is recursive */
+export function loadScope(id: string, cacheName: (() => string) | undefined): LoadScope {
+  const outer = shared.context?.getStore()?.filter(({ isRunning }) => isRunning) ?? [];
+  const depth = outer.filter((one) => one.id === id && one.cache === cacheName?.()).length;
+  if (depth > 0) {
+    const mistake = `kv.cached("${id}") was called inside its own loader`;
+    if (depth >= DEPTH_MAX) throw new RangeError(`${mistake}, recursively.`);
+    warnOnce(`${mistake}, so it skips the cache. Remove one of the calls, or use two ids.`);
+  }
+  return {
+    isNested: depth > 0,
+    async run(load) {
+      const own = { id, cache: cacheName?.(), isRunning: true };
+      shared.context ??= newContext();
+      try {
+        return await shared.context.run([...outer, own], load);
+      } finally {
+        own.isRunning = false;
+      }
+    },
+  };
+}
+
+/** For a caller that has waited long for another one's load. */
+export function warnIfMaybeNested(id: string): void {
+  if (!shared.context?.endsAtAwait) return;
+  warnOnce(
+    `kv.cached("${id}") is still waiting for another load. If it was called inside its own loader, remove one of the calls. In a Worker, the flag nodejs_compat lets it detect that.`,
+  );
+}
+
+function newContext(): Context {
+  try {
+    const { process } = Object(globalThis);
+    return new (process.getBuiltinModule("node:async_hooks").AsyncLocalStorage)();
+  } catch {
+    let current: readonly Load[] | undefined;
+    return {
+      endsAtAwait: true,
+      getStore: () => current,
+      run(loads, work) {
+        const before = current;
+        current = loads;
+        try {
+          return work();
+        } finally {
+          current = before;
+        }
+      },
+    };
+  }
+}
