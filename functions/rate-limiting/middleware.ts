@@ -32,7 +32,7 @@ export interface RateLimitOptions<E extends Env> extends CallerOptions<E> {
    */
   readonly access?: ((c: Context<E>) => LimiterAccess) | undefined;
   /**
-   * 1 to 8 policies. Several must all be `gcra` or `quota`; a request then counts for all of them or for none.
+   * Up to 8 policies; with none, every request is allowed. Several must all be `gcra` or `quota`; a request then counts for all of them or for none.
    *
    * A function chooses them for each request, such as by the customer's plan. A caller's usage of a `name` is preserved
    * when `limit` or `burst` change, and also a `gcra`'s `windowMs` or a quota's `timeZone`. Another `algorithm` or `period`,
@@ -145,7 +145,8 @@ export function rateLimit<E extends Env = AnyEnv>(options: RateLimitOptions<E>):
     // A table of costs need not have every route.
     const units = unitsOf("cost", (await cost(c)) ?? 1);
     const checks = policies.map((policy) => ({ policy, key, cost: units }));
-    const decision = await decide(c, () => check(inlineAccess(c), checks));
+    const decision =
+      constantDecision(policies) ?? (await decide(c, () => check(inlineAccess(c), checks)));
     const isCharged = decision?.kind === "judged" && decision.allowed;
     if (isCharged) charges.set(c, { policies, key, units, access: () => inlineAccess(c) });
     const isPassing = isCharged || decision?.kind === "let_pass";
@@ -215,7 +216,7 @@ async function correct(
   units: number,
 ): Promise<boolean> {
   const by = units - charged;
-  if (by === 0) return true;
+  if (by === 0 || policies.length === 0) return true;
   try {
     const limiter = access();
     const settled = policies.map((policy) =>
@@ -247,6 +248,22 @@ async function refuse<E extends Env>(
 
 /** Null when the store does not answer and a policy is `closed`. */
 type Decided = Decision | Extract<Undecidable, { kind: "cost_too_high" }> | null;
+
+/** Without a policy, or with a limit of 0, there is nothing to count. Null otherwise. */
+function constantDecision(policies: readonly Policy[]): Decision | null {
+  const judged = policies
+    .filter(({ limit }) => limit === 0)
+    .map((policy) => {
+      // No wait helps, but a caller that retries should not do so at once.
+      const { windowMs: resetMs } = policy;
+      return {
+        policy,
+        verdict: { allowed: false, limit: 0, remaining: 0, resetMs, retryAfterMs: resetMs },
+      };
+    });
+  const allowed = policies.length === 0;
+  return allowed || judged.length > 0 ? { kind: "judged", allowed, judged } : null;
+}
 
 async function decide(c: Context, ask: () => ReturnType<typeof check>): Promise<Decided> {
   try {

@@ -85,14 +85,16 @@ export function noSuchPolicy(name: string, at = "path.policy"): Refusal {
   });
 }
 
-function verdictOf(decision: Decision): CheckResult {
+type Verdict = CheckResult & { readonly failedOpen?: true };
+
+function verdictOf(decision: Decision): Verdict {
   const [verdict] = verdictsOf(decision);
   assert(verdict !== undefined, "a decision has a verdict for each check");
   return verdict;
 }
 
 /** When the store did not answer, nobody knows what is left: the reply then promises nothing more. */
-export function verdictsOf(decision: Decision): readonly CheckResult[] {
+export function verdictsOf(decision: Decision): readonly Verdict[] {
   if (decision.kind === "judged") return decision.judged.map(({ verdict }) => verdict);
   return decision.policies.map(({ limit }) => ({
     allowed: true,
@@ -100,5 +102,6 @@ export function verdictsOf(decision: Decision): readonly CheckResult[] {
     remaining: 0,
     resetMs: 0,
     retryAfterMs: 0,
+    failedOpen: true,
   }));
 }

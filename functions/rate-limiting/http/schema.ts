@@ -218,6 +218,10 @@ export const VerdictReply = z.strictObject({
     description:
       "Milliseconds until the same check can be allowed, if nothing else is consumed first. 0 if it was allowed",
   }),
+  failedOpen: z.boolean().optional().meta({
+    description:
+      "True if the store was unavailable and `onError` allowed the request, which may not have been counted. Otherwise omitted",
+  }),
 });
 
 /** A cursor is `<part>.<after>`. */

@@ -43,7 +43,9 @@ describe("a policy of an app", () => {
     for (const name of [undefined, null, 5]) {
       expect(() => policiesOf({ ...MINUTE, name })).toThrow("each policy needs its own `name`");
     }
-    expect(() => inlinePolicies({} as [], "test")).toThrow("`policies` must have 1 to 8 entries");
+    expect(() => inlinePolicies({} as [], "test")).toThrow(
+      "`policies` must be a list of at most 8 entries",
+    );
   });
 
   it("logs once if it is too large to be exact", ({ expect, onTestFinished }) => {

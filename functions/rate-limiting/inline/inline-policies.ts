@@ -26,7 +26,7 @@ import { counterOf, perCallPolicy } from "./counter-names.ts";
 /** A policy that is defined in code. It shares no counters with a stored policy of the same name. */
 export interface InlinePolicy extends CommonSettings {
   readonly algorithm: Algorithm;
-  /** Units per window, a positive integer. */
+  /** Units per window, an integer. 0 rejects every request and `Infinity` allows every one, without calling the store. */
   readonly limit: number;
   /** The length of the window. A fraction is rounded up. */
   readonly windowMs: number;
@@ -109,21 +109,26 @@ export function parseInlinePolicy(given: GivenPolicy): Policy | SettingIssue[] {
 
 const NAME_FORM = "1 to 128 characters of A-Z a-z 0-9 . _ ~ : @ -";
 
+/** Leaves out the policies without a limit. */
 function checked(given: InlinePolicies): readonly Policy[] {
   assert(
-    Array.isArray(given) && given.length >= 1 && given.length <= CHECKS_MAX,
-    "`policies` must have 1 to 8 entries",
+    Array.isArray(given) && given.length <= CHECKS_MAX,
+    "`policies` must be a list of at most 8 entries",
   );
   const names = new Set(given.map(({ name }) => name).filter(isName));
   assert(names.size === given.length, `each policy needs its own \`name\`, of ${NAME_FORM}`);
-  const policies = given.map((one) => {
-    const policy = parseInlinePolicy(one);
+  const policies = given.flatMap((one) => {
+    const { limit } = one;
+    const isConstant = limit === 0 || limit === Number.POSITIVE_INFINITY;
+    // Its other settings are checked too, so that a mistake shows on every plan.
+    const policy = parseInlinePolicy(isConstant ? { ...one, limit: 1, burst: undefined } : one);
     const issues = Array.isArray(policy) ? policy : [];
     assert(!Array.isArray(policy), issues.map((issue) => describe(one.name, issue)).join("; "));
-    return policy;
+    if (!isConstant) return policy;
+    return limit === 0 ? { ...policy, limit, burst: 0 } : [];
   });
   assert(
-    policies.length === 1 || policies.every(hasLevels),
+    policies.length <= 1 || policies.every(hasLevels),
     "several `policies` must all have the algorithm gcra or quota",
   );
   return policies;

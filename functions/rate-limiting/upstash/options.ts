@@ -19,7 +19,10 @@ export interface MiddlewareOptions<E extends Env> extends CallerOptions<E> {
    * follows the SDK: `open` after its timeout, `closed` after an error.
    */
   readonly onError?: "open" | "closed" | undefined;
-  /** The units that this request consumes, rounded up: the SDK's `rate`. Default: 1. */
+  /**
+   * The units that this request consumes, rounded up: the SDK's `rate`. Default: 1. Above 1, `Retry-After` can be too early: the
+   * SDK reports only its next refill or window, and not how many units that restores.
+   */
   readonly cost?: ((c: Context<E>) => number | Promise<number>) | undefined;
   /** A custom response to a request over the limit. The headers are added to it. */
   readonly onLimited?:

@@ -4,7 +4,7 @@ import type { Answer } from "../response.ts";
 import { failOpen } from "./fail-open.ts";
 
 const ALLOWED = { data: { allowed: true, limit: 5, remaining: 4, resetMs: 9, retryAfterMs: 0 } };
-const UNCOUNTED = { data: { ...ALLOWED.data, remaining: 0, resetMs: 0 } };
+const UNCOUNTED = { data: { ...ALLOWED.data, remaining: 0, resetMs: 0, failedOpen: true } };
 const DOWN = {
   error: { code: "deadline", status: 504, retryable: true, detail: "Too late." },
 } as const;
@@ -63,6 +63,14 @@ describe("a limiter that fails open", () => {
     const call = setUp();
     expect((await call(1, failure(true))).result).toEqual(UNCOUNTED);
     expect((await call(1, failure(false))).result).toEqual(failure(false));
+  });
+
+  it("adds `failedOpen` to the result of an older service", async ({ expect, onTestFinished }) => {
+    const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
+    onTestFinished(() => warn.mockRestore());
+    const response = new Response(null, { headers: { "Kv-Limiter": "fail-open" } });
+    const { result } = await setUp()(1, { ...ALLOWED, response });
+    expect(result.data).toMatchObject({ failedOpen: true });
   });
 
   it("allows every call during an outage, and warns once in ten seconds", async ({

@@ -65,17 +65,27 @@ export function failOpen(
         `${route} failed and may not be counted. The policy's onError is "open", so the call continues. ${reason}`,
       );
     }
-    if (!hasFailed) return result;
+    if (!hasFailed)
+      return hasFailedOpen(result)
+        ? { ...result, data: { ...Object(result.data), failedOpen: true } }
+        : result;
     return {
-      data: { allowed: true, limit, remaining: 0, resetMs: 0, retryAfterMs: 0, ...fields() },
+      data: {
+        allowed: true,
+        limit,
+        remaining: 0,
+        resetMs: 0,
+        retryAfterMs: 0,
+        failedOpen: true,
+        ...fields(),
+      },
     };
   };
 }
 
-/** Whether the service has allowed a check without its store. With nothing remaining, a real result has a time until its reset. */
-export function hasFailedOpen({ data }: Answer): boolean {
-  const { allowed, remaining, resetMs } = Object(data);
-  return allowed === true && remaining === 0 && resetMs === 0;
+/** Whether the service has allowed a check without its store. An older service says so only in a header. */
+export function hasFailedOpen({ data, response }: Answer): boolean {
+  return Object(data).failedOpen === true || response?.headers.get("Kv-Limiter") === "fail-open";
 }
 
 function observe({ url, clock }: Service, elapsedMs: number): void {

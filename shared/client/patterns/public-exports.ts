@@ -2,7 +2,7 @@
  * @module
  * What both `edge-kv-patterns` and `edge-kv-patterns/client` export.
  */
-export type { CachedOptions } from "../cache/cached.ts";
+export type { CachedOptions, CachedOptionsFor } from "../cache/cached.ts";
 export type { CallOptions } from "../call-types.ts";
 export type { ConsumeOptions, ConsumeWish } from "../consumer/consume.ts";
 export { MessageLost } from "../consumer/held-messages.ts";
@@ -37,6 +37,7 @@ export type {
   KeyOptions,
   ReplicaOptions,
   SetOptions,
+  UpdateOptions,
   Values,
   WriteOptions,
 } from "./key-value.ts";
@@ -76,6 +77,7 @@ export type {
 export type { ListEntry, ListOptions, ListPage } from "./many-keys.ts";
 export type {
   CheckOptions,
+  ComputedDefinition,
   LimitedKey,
   LimitedPage,
   Limiter,

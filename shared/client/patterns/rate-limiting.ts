@@ -4,6 +4,7 @@
  */
 import type { Service } from "../call.ts";
 import type { CallOptions } from "../call-types.ts";
+import { constantDispatcher, isConstant } from "../methods/constant-limit.ts";
 import { type Definition, ensureDefinition } from "../methods/ensure-definition.ts";
 import { failOpen, hasFailedOpen } from "../methods/fail-open.ts";
 import { type Dispatch, dispatcher, type Invoke, invoker } from "../methods/invoke.ts";
@@ -37,7 +38,11 @@ export interface RateLimitingApi {
    * burst of a `token-bucket`: that throws `policy_differs`. While the store is unavailable, an isolate uses the policy that it
    * last saw for ten minutes, and then throws, unless `definition` has `onError: "open"`.
    */
-  rateLimit(policy: string, definition?: RateLimitDefinition, options?: LimitOptions): RateLimit;
+  rateLimit<Algorithm extends ComputedDefinition["algorithm"]>(
+    policy: string,
+    definition?: RateLimitDefinition | (ComputedDefinition & UnknownKind<Algorithm>),
+    options?: LimitOptions,
+  ): RateLimit;
 }
 
 export interface LimitOptions {
@@ -118,10 +123,27 @@ export type LimiterPolicy = (RateRule | QuotaRule) & {
 
 export type RateLimitDefinition = (RateRule | QuotaRule) & Definition;
 
+/** A definition whose algorithm is known only at run time. The service checks that its fields fit. */
+export interface ComputedDefinition
+  extends Definition,
+    Pick<RateRule, "limit" | "burst" | "onError">,
+    Pick<QuotaRule, "timeZone"> {
+  algorithm: RateRule["algorithm"] | "quota";
+  windowMs?: number | undefined;
+  period?: QuotaRule["period"] | undefined;
+}
+
+/** Matches only an algorithm that may or may not be a quota, so that the fields of a known one are still checked. */
+type UnknownKind<Algorithm> = { algorithm: Algorithm } & ("quota" extends Algorithm
+  ? [Algorithm] extends ["quota"]
+    ? never
+    : unknown
+  : never);
+
 /** A limit per window. Prefer `gcra`, which refills one unit at a time. */
 export interface RateRule {
   algorithm: "gcra" | "fixed-window" | "sliding-window" | "token-bucket";
-  /** Units allowed per window. */
+  /** Units allowed per window. 0 rejects everything and `Infinity` allows everything, without counting. */
   limit: number;
   windowMs: number;
   /** With `gcra` and `token-bucket`: units allowed at once. Default: `limit`. */
@@ -167,6 +189,8 @@ export type RateLimitResult = {
   resetMs: number;
   /** The time until the same check can succeed. 0 if it was allowed. */
   retryAfterMs: number;
+  /** True if the store was unavailable and `onError: "open"` let the call through, perhaps uncounted. Otherwise absent. */
+  failedOpen?: boolean | undefined;
 };
 
 export type ReserveResult = RateLimitResult & {
@@ -198,7 +222,8 @@ function limiter(
   defaults: LimitOptions | undefined,
 ): Limiter {
   const policy = policyFields(given);
-  const dispatch = dispatcher(service);
+  const stored = dispatcher(service);
+  const dispatch = isConstant(policy) ? constantDispatcher(policy, unheldReservation) : stored;
   const invoke = invoker(dispatch);
   const invokeOr = (fields: () => object) => checkInvoker(service, dispatch, policy, fields);
   return {
@@ -235,7 +260,10 @@ function limiter(
     },
 
     reset(key, options) {
-      return invoke(`POST ${LIMITER}/reset`, { ...options, body: { policy, key: keyFields(key) } });
+      // The key may have a count from another plan, which any limit finds.
+      const counted = isConstant(policy) ? { ...policy, limit: 1, burst: undefined } : policy;
+      const body = { policy: counted, key: keyFields(key) };
+      return invoker(stored)(`POST ${LIMITER}/reset`, { ...options, body });
     },
   };
 }
@@ -271,17 +299,21 @@ const POLICY = "/rate-limiting/policies/{policy}";
 function rateLimit(
   service: Service,
   policy: string,
-  definition: RateLimitDefinition | undefined,
+  definition: ComputedDefinition | undefined,
   defaults: LimitOptions | undefined,
 ): RateLimit {
   const path = { policy };
-  const dispatch = ensureDefinition(service, {
-    route: `PUT ${POLICY}`,
-    path,
-    definition,
-    travels: (route) => route === `POST ${POLICY}/check` || route === `POST ${POLICY}/reserve`,
-    isOutage: hasFailedOpen,
-  });
+  const dispatch =
+    definition && isConstant(definition)
+      ? constantDispatcher(definition, unheldReservation)
+      : ensureDefinition(service, {
+          route: `PUT ${POLICY}`,
+          path,
+          definition,
+          travels: (route) =>
+            route === `POST ${POLICY}/check` || route === `POST ${POLICY}/reserve`,
+          isOutage: hasFailedOpen,
+        });
   const invoke = invoker(dispatch);
   const invokeOr = (fields: () => object) => checkInvoker(service, dispatch, definition, fields);
   return {
@@ -318,10 +350,10 @@ function rateLimit(
       );
     },
 
-    reset(key, options) {
-      return fitsInPath(key)
-        ? invoke(`DELETE ${POLICY}/keys/{key}`, { ...options, path: { policy, key } })
-        : invoke(`POST ${POLICY}/reset`, { ...options, path, body: { key } });
+    async reset(key, options) {
+      if (fitsInPath(key))
+        await invoke(`DELETE ${POLICY}/keys/{key}`, { ...options, path: { policy, key } });
+      else await invoke(`POST ${POLICY}/reset`, { ...options, path, body: { key } });
     },
   };
 }
@@ -346,7 +378,7 @@ function checkInvoker(
   rule: Pick<RateRule, "limit" | "onError"> | undefined,
   fields: () => object,
 ): Invoke {
-  if (rule?.onError !== "open") return invoker(dispatch);
+  if (rule?.onError !== "open" || isConstant(rule)) return invoker(dispatch);
   return invoker(failOpen(service, dispatch, { limit: rule.limit, fields }));
 }
 

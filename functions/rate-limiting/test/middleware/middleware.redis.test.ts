@@ -251,8 +251,7 @@ describe("the middleware", () => {
     "refuses policies that do not fit together, and a cost that can never pass",
     async ({ expect }) => {
       const fixed = policy({ name: "fixed", algorithm: "fixed-window" });
-      expect(() => appOf([])).toThrow("1 to 8 entries");
-      expect(() => appOf(Array.from({ length: 9 }, () => policy()))).toThrow("1 to 8 entries");
+      expect(() => appOf(Array.from({ length: 9 }, () => policy()))).toThrow("at most 8 entries");
       expect(() => appOf([policy(), fixed])).toThrow("algorithm gcra");
       expect(() => appOf([policy(), policy({ limit: 9 })])).toThrow("its own `name`");
       for (const name of ["", 'a"b', "ä"]) {
