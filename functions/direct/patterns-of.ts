@@ -46,7 +46,8 @@ export function patternsOf<Id extends keyof PatternMembers>(
     return { ...kv, ...(lock && { lock: outlivingLock(lock) }), request };
   };
   const withoutOptions = new WeakMap<WorkerEnv, object>();
-  return (env, options) => {
+  return (maybeEnv, options) => {
+    const env = maybeEnv ?? NO_ENV;
     assertEnv(env, "patterns(env)");
     const members =
       options === undefined
@@ -56,6 +57,9 @@ export function patternsOf<Id extends keyof PatternMembers>(
     return Object.assign(Object.create(missing), members);
   };
 }
+
+/** As while a framework prerenders. Exported Durable Objects need no setting, and other calls name the one that they lack. */
+const NO_ENV = {};
 
 /** Otherwise the work would stop half-way when its request ends, and the lock would stay held. */
 function outlivingLock(lock: Kv["lock"]): Kv["lock"] {

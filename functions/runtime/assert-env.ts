@@ -5,8 +5,11 @@
  */
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";
 
-/** Under these names, frameworks keep `env`, or the request beside it. */
-const CONTEXT_FIELDS = ["env", "cloudflare", "platform", "request", "req"];
+/** Under these names, frameworks keep an object with `env`. */
+const HOLDERS = ["cloudflare", "platform", "runtime"];
+/** What they keep beside `env`. */
+const BESIDE_ENV = ["ctx", "context", "executionCtx", "cf", "caches", "request", "req"];
+const OPTIONS = ["tenant", "deadlineMs"];
 
 /** @param usage the call, for the message: `patterns(env)` */
 export function assertEnv(value: unknown, usage: string): asserts value is WorkerEnv {
@@ -21,12 +24,37 @@ function mistakeOf(value: unknown): string | null {
   if (value === undefined || value === null) return String(value);
   if (typeof value !== "object") return `a ${typeof value}`;
   const field = (name: string): unknown => Reflect.get(value, name);
-  const hasString = (name: string) => typeof field(name) === "string";
-  if (hasString("INSTANCE") || hasString("UPSTASH_REDIS_REST_URL")) return null;
-  if (CONTEXT_FIELDS.some((name) => typeof field(name) === "object")) return "a request context";
+  if (hasSettings(value)) return null;
+  if (isContext(value)) return "a request context";
   if (typeof field("waitUntil") === "function") return "an execution context";
-  if (hasString("tenant") || typeof field("deadlineMs") === "number") return "the options";
+  const names = Object.keys(value);
+  if (names.length > 0 && names.every((name) => OPTIONS.includes(name))) return "the options";
   // A Request, a promise, a single binding. `env` is a plain object, or a proxy of one.
   const className = value.constructor?.name ?? "Object";
   return className === "Object" ? null : `an instance of ${className || "a class"}`;
+}
+
+/** Goes by more than names, because a variable or a binding can have any of them. */
+function isContext(value: object): boolean {
+  const env = objectAt(value, "env");
+  const isWrapper = Object.keys(value).length === 1 || BESIDE_ENV.some((name) => name in value);
+  return (
+    (env !== undefined && (isWrapper || hasSettings(env))) ||
+    HOLDERS.some((name) => objectAt(objectAt(value, name), "env")) ||
+    ["request", "req"].some((name) => {
+      const request = objectAt(value, name);
+      return typeof Object(request).url === "string" && objectAt(request, "headers");
+    })
+  );
+}
+
+function hasSettings(value: object): boolean {
+  return ["INSTANCE", "UPSTASH_REDIS_REST_URL"].some(
+    (name) => typeof Reflect.get(value, name) === "string",
+  );
+}
+
+function objectAt(value: object | undefined, name: string): object | undefined {
+  const field: unknown = value && Reflect.get(value, name);
+  return typeof field === "object" && field !== null ? field : undefined;
 }

@@ -60,6 +60,9 @@ export type Stubs<Stub> = (name: string) => Stub;
 /** Finds the objects of a binding; null when the deployment does not have it. */
 export type ObjectLookup = <Stub>(binding: ObjectBinding<Stub>) => Stubs<Stub> | null;
 
+const NO_RPC =
+  "Calls to Durable Objects need RPC. Raise the Worker's compatibility_date to 2024-04-03 or later.";
+
 export function objectsOf(env: object): ObjectLookup {
   const namespaces = env as Readonly<Record<string, DurableObjectNamespace | undefined>>;
   const hint = readLocationHint(namespaces);
@@ -71,7 +74,10 @@ export function objectsOf(env: object): ObjectLookup {
     return (name: string) => {
       // An object never moves, so none is created in a place that was not meant.
       if (hint.kind === "malformed") throw new NotConfigured(hint);
-      return namespace.getByName(name, options) as Stub;
+      const stub = namespace.getByName(name, options);
+      // With RPC, a stub has a method of every name.
+      if (stub.id !== undefined && !Reflect.get(stub, "anyMethod")) throw new NotConfigured(NO_RPC);
+      return stub as Stub;
     };
   };
 }
@@ -92,7 +98,9 @@ export async function askObject<Stub, Reply>(
   const stubs = object.objects(object.of);
   if (stubs === null) throw notBound(object.of);
   const link = options.timeoutMs === undefined ? newLink(scope.clock) : linkTo(object, scope.clock);
-  return await callObject(scope, options, () => ask(stubs(object.name)), link);
+  // Outside the call, whose failures count as an outage.
+  const stub = stubs(object.name);
+  return await callObject(scope, options, () => ask(stub), link);
 }
 
 /** Each object has its own, because the objects of one class can be in different places. */

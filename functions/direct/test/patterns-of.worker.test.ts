@@ -19,7 +19,8 @@ describe("what is passed instead of env", () => {
     ["a promise", Promise.resolve(env), "an instance of Promise"],
     ["the options", { tenant: "shop" }, "the options"],
     ["a tenant", "shop", "a string"],
-    ["null", null, "null"],
+    ["an event without a platform", { request }, "a request context"],
+    ["a wrapped env", { env: {} }, "a request context"],
   ])("throws: %s", ([, value, got], { expect }) => {
     const message = `needs the Worker's env, but got ${got}.`;
     expect(() => patterns(value)).toThrow(`patterns(env) ${message}`);
@@ -31,6 +32,20 @@ describe("what is passed instead of env", () => {
     for (const value of [env, {}, new Proxy({}, {}), { env: "production" }, { ...env, env: {} }]) {
       expect(() => patterns(value)).not.toThrow();
     }
+  });
+
+  it.for(["platform", "cloudflare", "request", "req", "env", "tenant"])(
+    "is not an env with a variable named %s",
+    (name, { expect }) => {
+      for (const variable of [{ name: "shop", env: "production", url: "https://a.test" }, "shop"]) {
+        expect(() => patterns({ [name]: variable, REGION: "eu" })).not.toThrow();
+      }
+    },
+  );
+
+  it.for([undefined, null])("is not %s, which has no settings", async (value, { expect }) => {
+    const top = patterns(value).leaderboard("arena").top();
+    await expect(top).rejects.toMatchObject({ code: "not_configured" });
   });
 });
 
