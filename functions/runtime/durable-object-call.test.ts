@@ -46,6 +46,19 @@ describe("a call to a Durable Object", () => {
     }
   });
 
+  it("blames the token, not the object, if Redis rejected the object's", async ({ expect }) => {
+    const thrown = {
+      dependency: "redis",
+      fault: "refused",
+      storeCode: "WRONGPASS",
+      outcome: "not_applied",
+    } as const;
+    const call = () => Promise.reject(new Error(String(new UpstreamError(thrown))));
+    expect(await errorOf(callObject(scope(), { outcome: "not_applied" }, call))).toMatchObject(
+      thrown,
+    );
+  });
+
   it("ends with its own timeout or the deadline, whichever comes first", async ({ expect }) => {
     for (const [deadlineMs, timeoutMs, boundMs] of [
       [2_000, 1_500, 1_500],

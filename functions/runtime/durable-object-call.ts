@@ -155,8 +155,20 @@ export function failureOf(error: unknown, outcome: Outcome): UpstreamError {
   if (error instanceof TimedOut) return failure("timeout", outcome);
   if (isSubrequestLimit(error)) return subrequestLimitError("durable-object");
   if (isUsedUp(error)) return failure("refused", "not_applied", "FREE_TIER");
+  const tokenCode = error instanceof Error ? TOKEN_REJECTED.exec(error.message)?.[1] : undefined;
+  if (tokenCode !== undefined) {
+    return new UpstreamError({
+      dependency: "redis",
+      fault: "refused",
+      storeCode: tokenCode,
+      outcome,
+    });
+  }
   return isOverloaded(error) ? failure("refused", "not_applied") : failure("unreachable", outcome);
 }
+
+/** The `UpstreamError` of an object whose Redis token is wrong. At older compatibility dates only its message survives RPC. */
+const TOKEN_REJECTED = /\bredis: refused (WRONGPASS|NOAUTH|NOPERM)$/;
 
 /** An overloaded object refuses before it runs anything (Durable Objects docs, "Error handling"). */
 function isOverloaded(error: unknown): boolean {

@@ -1,5 +1,6 @@
 import type { Call } from "../../http/endpoint.ts";
 import { problemsOf, type Refusal } from "../../http/problems/problem.ts";
+import { WRONG_TOKEN } from "../../http/problems/store-limits.ts";
 import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
 import { isSchemaMissing } from "../postgres/auto-migrate.ts";
 import { OPS_MAX } from "../postgres/items.ts";
@@ -60,6 +61,10 @@ export function explainOutdatedTables(error: unknown): Refusal | null {
 /** @param version of the item that the write made; null when there was nothing to delete */
 export function invalidationPending(call: Call, version: string | null): Refusal {
   const headers = version === null ? {} : { ETag: `"${version}"` };
+  if (call.deps.isolate.redis?.rejectsToken()) {
+    const detail = `${PENDING} ${WRONG_TOKEN.detail}`;
+    return refuse("invalidation_pending", { ...WRONG_TOKEN, headers, detail });
+  }
   if (call.header(IDEMPOTENCY_KEY.name) === undefined) {
     return refuse("invalidation_pending", { headers });
   }

@@ -49,8 +49,8 @@ describe("the number of commands that Redis runs", () => {
       spent.push([requests, commands, queries]);
     }
     expect(spent).toEqual([
-      [3, 53, 1],
-      [1, 1, 0],
+      [3, 54, 1],
+      [1, 2, 0],
     ]);
   });
 });

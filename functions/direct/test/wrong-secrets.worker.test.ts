@@ -13,6 +13,7 @@ const CALLS: Readonly<Record<string, (kv: Kv) => Promise<unknown>>> = {
   "rateLimit.check": (kv) => kv.rateLimit("wrong-secret", OPEN).check("ann"),
   "limiter.check": (kv) => kv.limiter({ name: "wrong-secret", ...OPEN }).check("ann"),
   cached: (kv) => kv.cached("wrong-secret", () => 1),
+  "items.set": (kv) => kv.items.set("wrong-secret", 1),
   "leaderboard.submit": (kv) => kv.leaderboard("wrong-secret", { mode: "best" }).submit("ann", 1),
   "topic.send": (kv) => kv.topic("wrong-secret", {}).send(1),
   "ring.get": (kv) => kv.ring.get("wrong-secret"),
