@@ -1,4 +1,4 @@
-import { merge, runOf } from "./compaction/merge.ts";
+import { merge, type Run, runOf } from "./compaction/merge.ts";
 import { tableIterator } from "./compaction/table-iterator.ts";
 import { Corrupt, lostInLog } from "./corruption.ts";
 import type { Expiry } from "./expiry.ts";
@@ -11,8 +11,10 @@ import type { Account } from "./write/isolate-memory.ts";
 
 /** The size of an entry in a reply, without its key, type and value. */
 const ENTRY_OVERHEAD_BYTES = 100;
-/** A page ends after so many bytes of values that it reads and leaves out: they have expired, or nobody asked for them. */
+/** A page ends after reading this many bytes of values that it leaves out, because they are garbage or not wanted. */
 const LEFT_OUT_BYTES_MAX = 8 * 1_024 * 1_024;
+/** A page that has read this many bytes of deleted, expired and replaced values has them collected. */
+const GARBAGE_BYTES_MAX = LEFT_OUT_BYTES_MAX / 2;
 /** The maximum size of a page while memory is scarce. */
 const SHORT_PAGE_BYTES = 256 * 1_024;
 
@@ -38,7 +40,7 @@ export interface ScanParts {
   readonly account: Pick<Account, "add" | "pressure">;
   readonly expiry: Expiry;
   readonly shape: Pick<Shape, "goneMax">;
-  /** Called when a page has passed over `goneMax` keys in this range. */
+  /** Called when a page has skipped much garbage in this range. */
   readonly onGone: (range: KeyRange) => void;
 }
 
@@ -58,7 +60,7 @@ export async function scan(state: StoreState, range: Range, parts: ScanParts): P
     const recent = state.recent(range, { liveMax: range.entriesMax + 1, nowMs });
     const all = [
       ...recent.map(runOf),
-      ...runs.map((tables) => tableIterator(reader, tables, range)),
+      ...runs.map((tables) => page.metered(tableIterator(reader, tables, range))),
     ];
     await merge(all, (entry) => page.take(entry), range);
   };
@@ -68,9 +70,10 @@ export async function scan(state: StoreState, range: Range, parts: ScanParts): P
     parts.account.add(-page.heldBytes);
   }
   const { entries, after } = page;
-  if (page.isEndedByGone && after !== null) {
+  if (page.hasSkippedMuch) {
     const { from, end, isReversed } = range;
-    parts.onGone(isReversed ? { from: after, end } : { from, end: `${after}\0` });
+    if (after === null) parts.onGone({ from, end });
+    else parts.onGone(isReversed ? { from: after, end } : { from, end: `${after}\0` });
   }
   return { entries, after };
 }
@@ -83,7 +86,10 @@ class OpenPage {
   #heldBytes = 0;
   #bytes = 0;
   #gone = 0;
-  #leftOutBytes = 0;
+  /** The sizes of values: all in the blocks that the merge has finished, those of existing keys, and the unwanted among those. */
+  #readBytes = 0;
+  #liveBytes = 0;
+  #unwantedBytes = 0;
   #last = "";
   #isOver = true;
 
@@ -96,13 +102,29 @@ class OpenPage {
     return this.#isOver ? null : this.#last;
   }
 
-  get isEndedByGone(): boolean {
-    return this.#gone > this.#parts.shape.goneMax;
+  get hasSkippedMuch(): boolean {
+    return this.#gone > this.#parts.shape.goneMax || this.#garbageBytes > GARBAGE_BYTES_MAX;
+  }
+
+  get #garbageBytes(): number {
+    return Math.max(0, this.#readBytes - this.#liveBytes);
   }
 
   /** The size of the values in it, which count as memory. */
   get heldBytes(): number {
     return this.#heldBytes;
+  }
+
+  /** Counts what is read from a run. `take` sees only the newest entry of a key, and not the values that it hides. */
+  metered(run: Run): Run {
+    let part: readonly KeyedEntry[] | null = null;
+    return {
+      next: async () => {
+        for (const entry of part ?? []) this.#readBytes += sizeOfValue(entry);
+        part = await run.next();
+        return part;
+      },
+    };
   }
 
   /** Returns false when the page ends before this entry. */
@@ -111,11 +133,13 @@ class OpenPage {
     const { expiry, nowMs } = this.#parts;
     const isThere = expiry.existing(entry, nowMs) !== null;
     const shown = isThere && this.#range.hasValues !== false ? entry : withoutValue(entry);
-    this.#leftOutBytes += sizeOfValue(entry) - sizeOfValue(shown);
-    if (!isThere) this.#gone += 1;
+    if (isThere) {
+      this.#liveBytes += sizeOfValue(entry);
+      this.#unwantedBytes += sizeOfValue(entry) - sizeOfValue(shown);
+    } else this.#gone += 1;
     this.#isOver =
-      !this.isEndedByGone &&
-      this.#leftOutBytes <= LEFT_OUT_BYTES_MAX &&
+      this.#gone <= this.#parts.shape.goneMax &&
+      this.#garbageBytes + this.#unwantedBytes <= LEFT_OUT_BYTES_MAX &&
       (!isThere || this.#hasRoomFor(shown));
     if (!this.#isOver) return false;
     if (entry.content instanceof Lost) throw new Corrupt(lostInLog(entry.sequence));
