@@ -16,8 +16,8 @@
  * - Between two steps of a compaction, the next alarm continues after the last finished table.
  * - Before replaced tables are deleted, the next alarm deletes them.
  *
- * Expiry sets no alarm. Tables of which half has expired are rewritten after the next flush, restart, or write that finds the
- * store full.
+ * Deleted, expired and replaced values are garbage. It is collected when there is much of it (`garbage.ts`), when a write
+ * finds no space (`space-guard.ts`), and where it slows down a list (`scan.ts`).
  *
  * A write passes `backpressure.ts` and joins a group of up to 32 (`write-group.ts`). `committer.ts` checks conditions and
  * replays, appends one row to the log, and then updates the memtable. A full memtable becomes a level 0 table, in the
@@ -31,8 +31,9 @@ import type { GroupCommitWindow } from "../group-commit-window.ts";
 import { Compactor } from "./compaction/compactor.ts";
 import { Corrupt } from "./corruption.ts";
 import { Expiry } from "./expiry.ts";
-import type { KeyRange } from "./key-range.ts";
+import { ALL_KEYS, type KeyRange } from "./key-range.ts";
 import { KEYS_AT_ONCE, type ReadEntry, readMany } from "./read-many.ts";
+import { Headroom } from "./rows/headroom.ts";
 import type { Sql } from "./rows/sql.ts";
 import { StoreRows } from "./rows/store-rows.ts";
 import { type Page, type Range, scan } from "./scan.ts";
@@ -48,6 +49,7 @@ import { type Committed, Committer, type PendingWrite } from "./write/committer.
 import { flush } from "./write/flush.ts";
 import { IdempotencyCache } from "./write/idempotency-cache.ts";
 import type { Account } from "./write/isolate-memory.ts";
+import { SpaceGuard } from "./write/space-guard.ts";
 import { WriteGroup } from "./write/write-group.ts";
 import type {
   BatchOperation,
@@ -97,7 +99,7 @@ export class LsmStore {
 
   /** @throws Corrupt when the log or the manifest is damaged so badly that no key can be served */
   constructor(parts: LsmParts) {
-    const { sql, storage, account, shape, clock, sleep, newId, firstSequence = 0 } = parts;
+    const { sql, storage, account, shape, clock, sleep, firstSequence = 0 } = parts;
     this.#parts = parts;
     this.#rows = new StoreRows(sql);
     const reader = new TableReader(storage, account);
@@ -111,17 +113,18 @@ export class LsmStore {
     const expiry = new Expiry(rows, clock);
     this.#expiry = expiry;
     this.#committer = new Committer({ ...parts, state, rows, recent, expiry, firstSequence });
-    this.#compactor = new Compactor({ state, rows, expiry, storage, shape, sleep, newId });
+    const headroom = new Headroom({ sql, rows, shape, clock });
+    const compactor = new Compactor({ ...parts, state, rows, expiry, headroom });
+    this.#compactor = compactor;
     this.#group = new WriteGroup(
       (pending) => this.#committer.commit(pending),
       sleep,
       parts.gatherTime,
     );
     const onBehind = () => this.#callBackground();
-    const onFull = () => {
-      if (this.hasWork) onBehind();
-    };
-    const pressed = { state, rows, account, shape, clock, sleep, onBehind, onFull };
+    const collect = () => this.#collect(ALL_KEYS);
+    const space = new SpaceGuard({ ...parts, state, rows, headroom, compactor, collect });
+    const pressed = { state, rows, account, shape, clock, sleep, onBehind, space };
     this.#backpressure = new Backpressure({ ...pressed, after: parts.after, background: this });
     // An earlier alarm may be lost: the platform gives up after an alarm has failed several times.
     if (this.hasWork) onBehind();
@@ -189,7 +192,9 @@ export class LsmStore {
 
   /** @throws Corrupt */
   scan(range: Range): Promise<Page> {
-    const onGone = (passed: KeyRange) => this.#removeGone(passed);
+    const onGone = (passed: KeyRange) => {
+      void this.#collect(passed).then(() => this.hasWork && this.#parts.onWork());
+    };
     return scan(this.#state, range, { ...this.#parts, expiry: this.#expiry, onGone });
   }
 
@@ -229,6 +234,11 @@ export class LsmStore {
   /** Whether `work()` has something to do. */
   get hasWork(): boolean {
     return this.#isFlushDue || this.#compactor.hasWork;
+  }
+
+  /** When expired values will next give `work()` something to do. Null if they never will. */
+  get nextExpiryMs(): number | null {
+    return this.#compactor.nextExpiryMs;
   }
 
   /** Whether readers still use tables that will be deleted after that. */
@@ -355,12 +365,11 @@ export class LsmStore {
     if (this.#compactor.hasWork) this.#parts.onWork();
   }
 
-  /** Removes deleted and expired keys for good in the background, so that the next list need not pass over them again. */
-  #removeGone(range: KeyRange): void {
-    this.#compactor.planRemoval(range);
-    const compact = () => this.#parts.onWork();
-    // `work()` repeats a flush that fails here.
-    this.flush().then(compact, compact);
+  /** Plans to remove the garbage of a range, including what only the memtable hides so far. */
+  async #collect(range: KeyRange): Promise<void> {
+    // `work()` repeats a flush that fails here, and reports the error.
+    await this.flush().catch(() => {});
+    this.#compactor.planCollection(range);
   }
 
   async #remove(tables: readonly string[]): Promise<void> {

@@ -16,6 +16,8 @@ export interface Shape {
   readonly growth: number;
   /** When all tables together have this size, the store takes only deletions. */
   readonly storeBytes: number;
+  /** The store also takes only deletions when its database has less free space than this, which they and compactions need. */
+  readonly reserveBytes: number;
   /**
    * A page of a list ends after so many deleted or expired keys, even if it is empty, so that one page never reads too much.
    * Then they are removed for good in the background.
@@ -33,11 +35,11 @@ export const SHAPE: Shape = {
   flushedMax: 4,
   level1Bytes: 16 * MIB,
   growth: 8,
-  // A Durable Object can have 10 GB. The rest is for deletions, and for compactions, which need space before they free
-  // some.
+  // A Durable Object holds 10 GB on the Paid plan. On the Free plan, the reserve is reached first.
   storeBytes: 8_192 * MIB,
+  reserveBytes: 16 * MIB,
   goneMax: 10_000,
 };
 
-/** In R2 the size of a store is limited by the list of its tables, which is kept in memory. */
-export const SHAPE_IN_R2: Shape = { ...SHAPE, storeBytes: 65_536 * MIB };
+/** In R2 the size of a store is limited by the list of its tables, which is kept in memory. Only the log needs a reserve. */
+export const SHAPE_IN_R2: Shape = { ...SHAPE, storeBytes: 65_536 * MIB, reserveBytes: 4 * MIB };

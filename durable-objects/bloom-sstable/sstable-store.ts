@@ -211,9 +211,10 @@ export class SstableStore extends DurableObject<WorkerEnv> {
       this.#isAtWork = false;
     }
     // No await may stand between these reads and `#isAtWork = false`: work that came up in between would set no alarm.
-    const { hasWork, isRead } = this.#store;
+    const { hasWork, isRead, nextExpiryMs } = this.#store;
     if (hasWork) await this.ctx.storage.setAlarm(clock());
     else if (isRead) await this.ctx.storage.setAlarm(clock() + READ_MS);
+    else if (nextExpiryMs !== null) await this.ctx.storage.setAlarm(nextExpiryMs);
   }
 
   /** Sets an alarm. A running alarm notices new work by itself. */

@@ -5,6 +5,7 @@
  * 1. A write is in the memtable only if its row is in the log. So everything that a reader sees survives a crash.
  * 2. A memtable that is being flushed (`frozen`) still serves reads, after the new memtable and before all tables.
  */
+import { entrySize, guessHiddenBytes, shrinkage } from "./compaction/garbage.ts";
 import { type Levels, sizeOfLevel, tablesFor } from "./compaction/levels.ts";
 import { PinnedTables } from "./compaction/pinned-tables.ts";
 import { Corrupt, lostInLog } from "./corruption.ts";
@@ -17,6 +18,10 @@ import { type Entry, isLive, type KeyedEntry, Lost, ownEntry } from "./table/ent
 import type { TableMeta } from "./table/table.ts";
 import type { Account } from "./write/isolate-memory.ts";
 import { type LiveMax, Memtable } from "./write/memtable.ts";
+
+/** A memtable is flushed early if it may hide this share of all tables, and at least the size of this many. */
+const HIDDEN_SHARE_MAX = 1 / 16;
+const HIDDEN_TABLES_MIN = 2;
 
 export interface Frozen {
   readonly memtable: Memtable;
@@ -31,6 +36,12 @@ export interface KeyLookup {
   readonly generation: number;
 }
 
+interface LoggedGroup {
+  readonly entries: readonly KeyedEntry[];
+  /** The previous entries of their keys, as far as they were looked up. */
+  readonly replaced: ReadonlyMap<string, Entry | null>;
+}
+
 export class StoreState {
   readonly reader: TableReader;
   readonly pins: PinnedTables = new PinnedTables();
@@ -38,6 +49,11 @@ export class StoreState {
   #memtable = new Memtable();
   /** The size of the log's rows for this memtable, including writes that were replaced since then. */
   #logBytes = 0;
+  /**
+   * The space in tables that the tombstones and small values of this memtable hide. `guessed` covers all writes, but is too
+   * low for tables with few large values. `seen` is exact, but covers only single writes since the last restart.
+   */
+  #hiddenBytes = { guessed: 0, seen: 0 };
   #frozen: Frozen | null = null;
   #levels: Levels;
   #tableBytes: number;
@@ -94,9 +110,17 @@ export class StoreState {
     return this.#tableBytes;
   }
 
-  /** Whether the memtable should be flushed. */
-  isFull({ memtableBytes, logBytes }: Shape): boolean {
-    return this.#memtable.bytes >= memtableBytes || this.#logBytes >= logBytes;
+  /** Whether the memtable should be flushed. Compactions cannot remove what it hides until then. */
+  isFull({ memtableBytes, logBytes, tableBytes }: Shape): boolean {
+    const hiddenBytesMax = Math.max(
+      HIDDEN_TABLES_MIN * tableBytes,
+      HIDDEN_SHARE_MAX * this.#tableBytes,
+    );
+    return (
+      this.#memtable.bytes >= memtableBytes ||
+      this.#logBytes >= logBytes ||
+      Math.max(this.#hiddenBytes.guessed, this.#hiddenBytes.seen) >= hiddenBytesMax
+    );
   }
 
   get isFlushed(): boolean {
@@ -126,9 +150,15 @@ export class StoreState {
   }
 
   /** Makes entries visible after they were appended to the log. */
-  apply(entries: readonly KeyedEntry[], loggedBytes: number): void {
+  apply({ entries, replaced }: LoggedGroup, loggedBytes: number): void {
     this.#logBytes += loggedBytes;
-    for (const entry of entries) this.#put(entry);
+    for (const entry of entries) {
+      const olderBytes = replaced.get(entry.key)?.content?.value.length ?? 0;
+      if (olderBytes > 0 && this.inMemory(entry.key) === undefined) {
+        this.#hiddenBytes.seen += shrinkage(olderBytes, entrySize(entry));
+      }
+      this.#put(entry);
+    }
     this.#sequence = entries.at(-1)?.sequence ?? this.#sequence;
   }
 
@@ -149,6 +179,7 @@ export class StoreState {
       this.#frozen = { memtable, through: this.#sequence, logBytes };
       this.#memtable = new Memtable();
       this.#logBytes = 0;
+      this.#hiddenBytes = { guessed: 0, seen: 0 };
     }
     return this.#frozen;
   }
@@ -171,6 +202,10 @@ export class StoreState {
   }
 
   #put({ key, sequence, content }: KeyedEntry): void {
+    const hiddenBy = (entry: Entry) => guessHiddenBytes(this.#levels, entrySize({ ...entry, key }));
+    const previous = this.#memtable.get(key);
+    if (previous === undefined || hiddenBy(previous) === 0)
+      this.#hiddenBytes.guessed += hiddenBy({ sequence, content });
     const before = this.#memtable.bytes;
     this.#memtable.put(key, { sequence, content });
     this.#account.addUnsorted(this.#memtable.bytes - before);

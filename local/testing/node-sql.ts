@@ -7,6 +7,7 @@ export interface NodeSql {
   run(statement: string, ...bindings: readonly SqlValue[]): void;
   all<Row>(query: string, ...bindings: readonly SqlValue[]): Row[];
   atomically(work: () => void): void;
+  sizeBytes(): number;
 }
 
 /** Like the storage of a Durable Object. `beforeRun` may throw, to simulate that the process dies there. */
@@ -33,9 +34,14 @@ export function nodeSql(beforeRun: (statement: string) => void = () => {}): Node
         work();
         database.exec("COMMIT");
       } catch (error) {
-        database.exec("ROLLBACK");
+        // SQLite itself rolls back after some errors, such as a full database.
+        if (database.isTransaction) database.exec("ROLLBACK");
         throw error;
       }
+    },
+    sizeBytes() {
+      const pragma = (name: string) => Number(prepared(`PRAGMA ${name}`).get()?.[name]);
+      return (pragma("page_count") - pragma("freelist_count")) * pragma("page_size");
     },
   };
 }

@@ -62,6 +62,14 @@ export function isSubrequestLimit(error: unknown): boolean {
   return error instanceof Error && error.message.includes("Too many subrequests");
 }
 
+/** The `storeCode` when a Durable Object has reached the storage limit of its plan. */
+export const SQLITE_FULL = "SQLITE_FULL";
+
+/** Whether SQLite has thrown this because of that limit. */
+export function isStorageFull(error: unknown): boolean {
+  return error instanceof Error && error.message.includes("database or disk is full");
+}
+
 /** Whether an adapter has thrown this because of the limit. */
 export function isBeyondPlan(error: unknown): boolean {
   return error instanceof UpstreamError && error.storeCode === SUBREQUESTS;

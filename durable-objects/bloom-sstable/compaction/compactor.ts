@@ -1,28 +1,35 @@
 /**
  * @module
- * Compacts in steps. Each step writes one table and a row with the progress, so that a restart continues there. The new
- * tables become visible together, when the manifest lists all of them. Until then the old tables serve reads.
+ * Compacts in steps. Each step writes one table and a row with the progress, so that a restart continues there. The old
+ * tables serve reads until the manifest lists the new ones in their place.
+ *
+ * A compaction needs little free space, however large it is. Every few steps, its outputs replace the inputs of their own
+ * level that they cover. The inputs of the level above stay until the end, and hide the copies of their entries.
  */
 import type { Sleep } from "../../../shared/kernel/time.ts";
 import { Corrupt } from "../corruption.ts";
 import type { Expiry } from "../expiry.ts";
 import { ALL_KEYS, type KeyRange } from "../key-range.ts";
-import type { RunningCompaction, StoreRows } from "../rows/store-rows.ts";
+import type { Headroom } from "../rows/headroom.ts";
+import type { RunningCompaction, StoreMetadata, StoreRows } from "../rows/store-rows.ts";
 import type { Shape } from "../size-settings.ts";
 import type { TableStorage } from "../storage/table-storage.ts";
 import type { StoreState } from "../store-state.ts";
 import { withoutExpired } from "../table/entry.ts";
 import { type TableMeta, TableWriter } from "../table/table.ts";
+import { type EntrySize, entrySize, hasMuchGarbage, withHiddenBytes } from "./garbage.ts";
 import {
+  type Collection,
   type Compaction,
   firstEndingFrom,
   type Levels,
   nextCompaction,
   nextExpired,
+  nextExpiryMs,
+  nextOfCollection,
   nextOfWhole,
-  nextWithGone,
   overlapping,
-  type PassedOver,
+  sizeOfLevel,
   withCompacted,
 } from "./levels.ts";
 import { merge, type Run } from "./merge.ts";
@@ -32,12 +39,15 @@ import { tableIterator } from "./table-iterator.ts";
 const BELOW_MAX = 10;
 /** How many blocks are merged before requests may run. */
 const BLOCKS_AT_ONCE = 16;
+/** Once its outputs are as large as this many tables, a compaction installs them at the end of the next input. */
+const PENDING_TABLES_MAX = 2;
 
 export interface CompactorParts {
   readonly shape: Shape;
   readonly state: StoreState;
   readonly rows: StoreRows;
   readonly expiry: Expiry;
+  readonly headroom: Headroom;
   readonly storage: TableStorage;
   readonly sleep: Sleep;
   readonly newId: () => string;
@@ -45,7 +55,9 @@ export interface CompactorParts {
 
 export class Compactor {
   readonly #parts: CompactorParts;
-  #passedOver: PassedOver | null = null;
+  /** The running garbage collection, and the range of the one after it. */
+  #pass: Collection | null = null;
+  #queued: KeyRange | null = null;
 
   constructor(parts: CompactorParts) {
     this.#parts = parts;
@@ -53,7 +65,22 @@ export class Compactor {
 
   get hasWork(): boolean {
     const { compaction, damage, whole } = this.#parts.rows.facts;
-    return damage === null && (compaction !== null || whole !== null || this.#due() !== null);
+    return (
+      damage === null && (compaction ?? whole ?? this.#due() ?? this.#nextOfCollection()) !== null
+    );
+  }
+
+  get isCollecting(): boolean {
+    const { damage, compaction } = this.#parts.rows.facts;
+    if (damage !== null) return false;
+    // What a pass does next depends on the outputs of its running compaction.
+    return (compaction !== null && this.#pass !== null) || this.#nextOfCollection() !== null;
+  }
+
+  /** When expired values will next give it work. Null if they never will. */
+  get nextExpiryMs(): number | null {
+    const { rows, state } = this.#parts;
+    return rows.facts.damage === null ? nextExpiryMs(state.levels) : null;
   }
 
   /** Plans to merge all tables into one level. Also continues compactions that damage has stopped. */
@@ -61,15 +88,15 @@ export class Compactor {
     this.#parts.rows.note({ whole: { level: 0, after: "", dropsDamage }, damage: null });
   }
 
-  /** Plans to remove what is deleted or has expired in a range, and in those that were planned before. */
-  planRemoval(range: KeyRange): void {
-    const before = this.#passedOver ?? range;
+  /** Plans to remove the garbage in a range, and in those that were planned before. */
+  planCollection(range: KeyRange): void {
+    const before = this.#queued ?? range;
     const [from = ""] = [range.from, before.from].sort();
     const end =
       range.end === null || before.end === null
         ? null
         : ([range.end, before.end].sort()[1] ?? null);
-    this.#passedOver = { from, end, atMs: this.#parts.expiry.nowMs() };
+    this.#queued = { from, end };
   }
 
   /** Writes one table at most. Does nothing when nothing is due, or when damage has stopped the compactions. */
@@ -79,11 +106,28 @@ export class Compactor {
     const running = rows.facts.compaction ?? this.#begin();
     if (running === null) return;
     try {
-      await this.#advance(running);
+      await this.#advance(this.#fitted(running));
     } catch (error) {
       if (!(error instanceof Corrupt)) throw error;
       rows.note({ damage: error.place });
     }
+  }
+
+  /**
+   * Merging all of level 0 takes as much free space as that level. When space is short, only its oldest table is merged.
+   * The newer ones stay above it, so it does no harm that earlier steps have copied some of their entries.
+   */
+  #fitted(running: RunningCompaction): RunningCompaction {
+    const { rows, state, headroom } = this.#parts;
+    if (headroom.measure() >= 1) return running;
+    const flushed = (state.levels[0] ?? []).map(({ id }) => id);
+    const newer = flushed.filter((id) => running.inputs.includes(id)).slice(0, -1);
+    if (newer.length === 0) return running;
+    const compaction = { ...running, inputs: running.inputs.filter((id) => !newer.includes(id)) };
+    const { whole } = rows.facts;
+    rows.note({ compaction, whole: whole && { ...whole, level: 0, after: "" } });
+    this.#pass &&= { ...this.#pass, level: 0, after: "" };
+    return compaction;
   }
 
   async #advance(running: RunningCompaction): Promise<void> {
@@ -91,26 +135,44 @@ export class Compactor {
     const inputs = inputsOf(state.levels, running);
     const below = state.levels[running.level + 1] ?? [];
     if (this.#isMove(running, inputs, below)) return this.#finish(running, inputs, inputs);
+    // The last of them is replaced when the compaction finishes.
+    const replaced = (state.levels[running.level] ?? [])
+      .filter((table) => inputs.includes(table))
+      .slice(0, -1);
+    const installAtBytes = PENDING_TABLES_MAX * shape.tableBytes - sizeOfLevel(running.outputs);
     const writer = new TableWriter(shape);
-    let { after } = running;
+    const canInstall = (key: string) =>
+      writer.sizeBytes >= installAtBytes && replaced.some(({ lastKey }) => lastKey === key);
+    const mayHideGarbage = !running.isBottom && inputs.some(hasGarbage);
+    const sizes: EntrySize[] = [];
+    let after = running.after ?? "";
     let firstBelow: number | null = null;
     const nowMs = expiry.nowMs();
     const isOver = await merge(this.#runs(running, inputs), (newest) => {
       const entry = withoutExpired(newest, nowMs);
       if (!(running.isBottom && entry.content === null)) writer.add(entry.key, entry);
+      if (mayHideGarbage) sizes.push(entrySize(entry));
       after = entry.key;
       const placeBelow = firstEndingFrom(below, entry.key);
       firstBelow ??= placeBelow;
-      return writer.sizeBytes < shape.tableBytes && placeBelow - firstBelow < BELOW_MAX;
+      const hasRoom = writer.sizeBytes < shape.tableBytes && placeBelow - firstBelow < BELOW_MAX;
+      return hasRoom && !canInstall(after);
     });
+    const covered = canInstall(after) ? replaced.filter(({ lastKey }) => lastKey <= after) : [];
     const outputs = [...running.outputs];
     if (!writer.isEmpty) {
       const { meta, bytes } = writer.finish(newId());
       await storage.write(meta.id, bytes);
-      outputs.push(meta);
+      const older = state.levels.map((tables, level) => (level > running.level ? tables : []));
+      outputs.push(await withHiddenBytes(meta, sizes, { older, reader: state.reader }));
     }
     if (isOver) this.#finish(running, inputs, outputs);
-    else rows.note({ compaction: { ...running, outputs, after } });
+    else if (covered.length === 0) rows.note({ compaction: { ...running, outputs, after } });
+    else {
+      const rest = inputs.filter((table) => !covered.includes(table)).map(({ id }) => id);
+      const compaction = { ...running, inputs: rest, outputs: [], after };
+      this.#install({ level: running.level, inputs: covered }, outputs, { compaction });
+    }
   }
 
   /**
@@ -133,21 +195,32 @@ export class Compactor {
   }
 
   #due(): Compaction | null {
-    const { state, rows, expiry, shape } = this.#parts;
+    const { state, rows, expiry, headroom, shape } = this.#parts;
     const { compactedTo } = rows.facts;
-    const nowMs = expiry.nowMs();
-    const due =
-      nextCompaction(state.levels, shape, (level) => compactedTo[level] ?? "") ??
-      nextExpired(state.levels, nowMs);
-    if (due !== null || this.#passedOver === null) return due;
-    const next = nextWithGone(state.levels, this.#passedOver);
-    if (next === null) this.#passedOver = null;
-    return next;
+    // Level 0 may hold several copies of a key, which a store that is short of space cannot afford.
+    const sizes = headroom.isShort ? { ...shape, flushedMax: 1 } : shape;
+    return (
+      nextCompaction(state.levels, sizes, (level) => compactedTo[level] ?? "") ??
+      nextExpired(state.levels, expiry.nowMs())
+    );
+  }
+
+  /** When a pass is over, this starts the next one: over the planned range, or over everything if that pays off. */
+  #nextOfCollection(): ReturnType<typeof nextOfCollection> {
+    const { state, expiry, shape } = this.#parts;
+    const next = this.#pass && nextOfCollection(state.levels, this.#pass);
+    if (next !== null) return next;
+    const range = hasMuchGarbage(state.levels, shape) ? ALL_KEYS : this.#queued;
+    this.#pass = range && { ...range, atMs: expiry.nowMs(), level: 0, after: "" };
+    this.#queued = null;
+    const first = this.#pass && nextOfCollection(state.levels, this.#pass);
+    if (first === null) this.#pass = null;
+    return first;
   }
 
   #begin(): RunningCompaction | null {
     const { rows, state, expiry } = this.#parts;
-    const due = this.#due();
+    const due = this.#due() ?? this.#advancePass();
     const { whole } = rows.facts;
     const planned =
       due === null && whole !== null ? nextOfWhole(state.levels, whole, expiry.nowMs()) : null;
@@ -160,6 +233,12 @@ export class Compactor {
     const compaction = { ...next, inputs, outputs: [], after: null };
     rows.note({ compaction, whole: planned?.whole ?? whole });
     return compaction;
+  }
+
+  #advancePass(): Compaction | null {
+    const next = this.#nextOfCollection();
+    this.#pass = next?.pass ?? null;
+    return next?.compaction ?? null;
   }
 
   #runs({ after }: RunningCompaction, inputs: readonly TableMeta[]): readonly Run[] {
@@ -180,23 +259,36 @@ export class Compactor {
   }
 
   #finish(
-    { from, level, inputs: ids }: RunningCompaction,
+    { from, level }: RunningCompaction,
     inputs: readonly TableMeta[],
     outputs: readonly TableMeta[],
   ): void {
-    const { rows, state } = this.#parts;
-    const { compactedTo, compactions, storedBytes } = rows.facts;
-    const kept = new Set(outputs.map(({ id }) => id));
-    const gone = inputs.filter(({ id }) => !kept.has(id));
-    const lastKey = inputs[0]?.lastKey ?? "";
-    const written = outputs.filter((table) => !inputs.includes(table));
-    rows.compacted(level, ids, outputs, {
-      compactedTo: { ...compactedTo, [from]: lastKey },
+    const { compactedTo, compactions } = this.#parts.rows.facts;
+    this.#install({ level, inputs }, outputs, {
+      compaction: null,
+      compactedTo: { ...compactedTo, [from]: inputs[0]?.lastKey ?? "" },
       compactions: compactions + 1,
-      storedBytes: storedBytes + written.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
     });
-    state.compacted(withCompacted(state.levels, { level, inputs }, outputs), gone);
   }
+
+  /** Replaces inputs by outputs, in the manifest and for readers. */
+  #install(
+    { level, inputs }: Pick<Compaction, "level" | "inputs">,
+    outputs: readonly TableMeta[],
+    progress: Partial<StoreMetadata>,
+  ): void {
+    const { rows, state } = this.#parts;
+    const retired = inputs.filter((table) => !outputs.includes(table));
+    const written = outputs.filter((table) => !inputs.includes(table));
+    const storedBytes = rows.facts.storedBytes + sizeOfLevel(written);
+    const ids = inputs.map(({ id }) => id);
+    rows.compacted(level, ids, outputs, { ...progress, storedBytes });
+    state.compacted(withCompacted(state.levels, { level, inputs }, outputs), retired);
+  }
+}
+
+function hasGarbage({ deletions, hiddenBytes, expiry }: TableMeta): boolean {
+  return deletions > 0 || hiddenBytes !== undefined || expiry !== undefined;
 }
 
 function inputsOf(levels: Levels, { inputs }: RunningCompaction): readonly TableMeta[] {

@@ -94,33 +94,56 @@ export function nextCompaction(
  */
 export function nextExpired(levels: Levels, nowMs: number): Compaction | null {
   for (const [level, tables] of levels.entries()) {
-    const isExpired = ({ expiry }: TableMeta) =>
-      (expiry?.halfMs ?? Number.POSITIVE_INFINITY) <= nowMs;
-    const next = level === 0 ? undefined : tables.find(isExpired);
+    const next = level === 0 ? undefined : tables.find((table) => halfExpiredMs(table) <= nowMs);
     if (next !== undefined) return rewriting(levels, level, next);
   }
   return null;
 }
 
-/** Where a list had to pass over many deleted or expired keys, and when. */
-export interface PassedOver extends KeyRange {
+/** When `nextExpired` first finds a table. Null if it never will. */
+export function nextExpiryMs(levels: Levels): number | null {
+  const tables = levels.slice(1).flat();
+  const atMs = tables.reduce((firstMs, table) => Math.min(firstMs, halfExpiredMs(table)), Infinity);
+  return Number.isFinite(atMs) ? atMs : null;
+}
+
+function halfExpiredMs({ expiry }: TableMeta): number {
+  return expiry?.halfMs ?? Number.POSITIVE_INFINITY;
+}
+
+/** A pass through the levels, from the top, that removes the garbage of a key range. */
+export interface Collection extends KeyRange {
+  /** Values that expire later are left for another pass. */
   readonly atMs: number;
+  /** All levels above this one are done, and so are the tables of this level up to the key `after`. */
+  readonly level: number;
+  readonly after: string;
 }
 
 /**
- * Removes deletions and expired values from a range, as far as the levels below allow: they move down until nothing is left
- * that they hide. Null when the range has none.
+ * The next compaction of a pass, and the progress after it. Null when the pass is over. Tombstones, expired values and
+ * values that hide larger ones move down until there is nothing left for them to hide.
  */
-export function nextWithGone(levels: Levels, { from, end, atMs }: PassedOver): Compaction | null {
-  for (const [level, tables] of levels.entries()) {
-    const next = tables.find(({ firstKey, lastKey, deletions, expiry }) => {
-      const isWithin = lastKey >= from && (end === null || firstKey < end);
-      return isWithin && (deletions > 0 || (expiry !== undefined && expiry.firstMs <= atMs));
+export function nextOfCollection(
+  levels: Levels,
+  pass: Collection,
+): { readonly compaction: Compaction; readonly pass: Collection } | null {
+  const { from, end, atMs } = pass;
+  for (let { level, after } = pass; level < levels.length; level += 1, after = "") {
+    const tables = levels[level] ?? [];
+    const next = tables.find(({ firstKey, lastKey, deletions, hiddenBytes = 0, expiry }) => {
+      const isWithin = lastKey > after && lastKey >= from && (end === null || firstKey < end);
+      const hasExpired = expiry !== undefined && expiry.firstMs <= atMs;
+      return isWithin && (deletions > 0 || hiddenBytes > 0 || hasExpired);
     });
     if (next === undefined) continue;
-    if (level === 0) return compactionOf(levels, 0, tables);
-    const isLast = isBottom(levels, level, [next]);
-    return isLast ? rewriting(levels, level, next) : compactionOf(levels, level, [next]);
+    if (level === 0) {
+      return { compaction: compactionOf(levels, 0, tables), pass: { ...pass, level: 1 } };
+    }
+    const compaction = isBottom(levels, level, [next])
+      ? rewriting(levels, level, next)
+      : compactionOf(levels, level, [next]);
+    return { compaction, pass: { ...pass, level, after: next.lastKey } };
   }
   return null;
 }

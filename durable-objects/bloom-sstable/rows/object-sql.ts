@@ -13,5 +13,6 @@ export function objectSql(storage: DurableObjectStorage): Sql {
     atomically(work) {
       storage.transactionSync(work);
     },
+    sizeBytes: () => sql.databaseSize,
   };
 }

@@ -9,4 +9,6 @@ export interface Sql {
   run(statement: string, ...bindings: readonly SqlValue[]): void;
   all<Row>(query: string, ...bindings: readonly SqlValue[]): Row[];
   atomically(work: () => void): void;
+  /** The size of the database, without its free pages. */
+  sizeBytes(): number;
 }

@@ -52,6 +52,8 @@ export interface StoreMetadata {
   readonly compactions: number;
   /** The store has said until this time that values have expired (`expiry.ts`). Missing if it never has. */
   readonly expiredMs?: number;
+  /** The database is known to be able to grow to this size (`headroom.ts`). Missing while it is small. */
+  readonly capacityBytes?: number;
 }
 
 const NOTHING_YET: StoreMetadata = {
@@ -226,7 +228,7 @@ export class StoreRows {
     this.#sql.atomically(() => {
       for (const id of inputs) this.#forget(id);
       for (const table of outputs) this.#insert(table, level);
-      this.note({ ...changed, compaction: null });
+      this.note(changed);
     });
   }
 

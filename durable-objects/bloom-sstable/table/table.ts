@@ -40,6 +40,8 @@ export interface TableMeta {
   readonly lastSequence: number;
   /** Missing if no value of the table expires. */
   readonly expiry?: TableExpiry;
+  /** An estimate of the space in older tables that its tombstones and small values hide (`garbage.ts`). Default: 0. */
+  readonly hiddenBytes?: number;
 }
 
 export class TableWriter {

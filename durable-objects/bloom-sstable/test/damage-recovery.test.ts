@@ -188,8 +188,7 @@ describe("a store that takes no writes", () => {
     await store.lsm.flush();
     expect(await store.put("more", "1")).toEqual({ kind: "full" });
     for (const key of keys) expect((await store.put(key, null)).kind).toBe("deleted");
-    await store.lsm.flush();
-    store.lsm.compactAll({ dropsDamage: false });
+    expect((await store.put("more", "1")).kind).toBe("stalled");
     await store.rest();
     expect((await store.put("more", "1")).kind).toBe("written");
   });

@@ -195,7 +195,7 @@ describe("the space of expired values", () => {
     expect((await put()).kind).toBe("full");
     time.nowMs += HOUR_MS;
     const { called } = time;
-    expect([(await put()).kind, time.called]).toEqual(["full", called + 1]);
+    expect([(await put()).kind, time.called]).toEqual(["stalled", called + 1]);
     await store.rest();
     expect((await put()).kind).toBe("written");
     expect(store.lsm.parts.state.tableBytes).toBeLessThan(200_000);

@@ -72,6 +72,37 @@ describe("a store whose keys were deleted", () => {
   });
 });
 
+describe("a list over large values that were replaced", () => {
+  it.for([
+    ["tombstones", null, false],
+    ["tombstones, in reverse", null, true],
+    ["small values", "1", false],
+  ] as const)(
+    "by %s reads a bounded part of them, and has it removed",
+    async ([, text, isReversed], { expect }) => {
+      const sql = nodeSql();
+      const { read, counting } = counted(sqliteTables(sql));
+      const store = new TestStore({ sql, storage: counting });
+      const names = Array.from({ length: 14 }, (_, at) => `k${10 + at}`);
+      for (const name of names) await store.put(name, "x".repeat(1_000_000));
+      await store.lsm.flush();
+      await store.rest();
+      for (const name of names) await store.put(name, text);
+      await store.lsm.flush();
+      read.bytes = 0;
+      const range = { from: "", end: null, entriesMax: 100, bytesMax: 2 ** 20, isReversed };
+      const { after } = await store.lsm.scan(range);
+      expect(after).toBe(isReversed ? "k15" : "k18");
+      expect(read.bytes).toBeGreaterThan(8_000_000);
+      expect(read.bytes).toBeLessThan(13_000_000);
+      const keys = (await store.list("", null, 100, isReversed)).map(([key]) => key);
+      expect(keys.toSorted()).toEqual(text === null ? [] : names);
+      await store.rest();
+      expect(store.lsm.parts.state.tableBytes).toBeLessThan(1_000);
+    },
+  );
+});
+
 describe("a list without values", () => {
   it("ends a page when it has read much that it leaves out", async ({ expect }) => {
     const { store, names } = await filled(50, 250_000);

@@ -36,6 +36,7 @@ function randomShape(random: Random): Shape {
     level1Bytes: between(1_000, 100_000),
     growth: between(2, 8),
     storeBytes: Number.POSITIVE_INFINITY,
+    reserveBytes: 1_000_000,
     goneMax: between(1, 200),
   };
 }

@@ -79,6 +79,7 @@ export class TestStore {
       run: (...statement) => alive().run(...statement),
       all: (...query) => alive().all(...query),
       atomically: (work) => alive().atomically(work),
+      sizeBytes: () => alive().sizeBytes(),
     };
   }
 

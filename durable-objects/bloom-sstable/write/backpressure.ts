@@ -18,6 +18,7 @@ import type { StoreState } from "../store-state.ts";
 import type { Stalled, StoreBatch, StoreWritten } from "../write-types.ts";
 import type { Account } from "./isolate-memory.ts";
 import { sizeOfEntry } from "./memtable.ts";
+import type { SpaceGuard } from "./space-guard.ts";
 
 /** With so many tables in level 0 writes are slowed down, and with so many they are rejected. */
 const FLUSHED_SLOW = 10;
@@ -46,8 +47,7 @@ export interface BackpressureParts {
   readonly background: { readonly hasWork: boolean; work(): Promise<unknown> };
   /** Starts the background work: an alarm that was lost would otherwise never be set again. */
   readonly onBehind: () => void;
-  /** Starts the background work if it may free space. */
-  readonly onFull: () => void;
+  readonly space: SpaceGuard;
 }
 
 export class Backpressure {
@@ -80,16 +80,13 @@ export class Backpressure {
     { operations, expiresAtMs }: Pick<StoreBatch, "operations" | "expiresAtMs">,
     work: () => Promise<StoreWritten>,
   ): Promise<StoreWritten> {
-    const { state, shape, onFull } = this.#parts;
     const isGrowing = operations.some(({ content }) => content !== null);
-    if (isGrowing && state.tableBytes >= shape.storeBytes) {
-      onFull();
-      return { kind: "full" };
-    }
     const bytes = operations.reduce((sum, { key, content }) => sum + sizeOfEntry(key, content), 0);
     this.#count(bytes);
     try {
-      return (await this.#throttle(bytes, expiresAtMs)) ?? (await work());
+      const incoming = { isGrowing, bytes: this.#arrivingBytes };
+      const rejection = await this.#parts.space.rejection(incoming);
+      return rejection ?? (await this.#throttle(bytes, expiresAtMs)) ?? (await work());
     } finally {
       this.#count(-bytes);
     }

@@ -55,6 +55,7 @@ export type Committed = StoreWritten | { readonly kind: "look_again" } | Corrupt
 class Staged {
   readonly entries: KeyedEntry[] = [];
   readonly latest = new Map<string, Entry>();
+  readonly replaced = new Map<string, Entry | null>();
   readonly ops: KnownOp[] = [];
   readonly batches: KnownOp[] = [];
   readonly fences = new Map<string, readonly KnownOp[]>();
@@ -170,7 +171,7 @@ export class Committer {
     const rows = logRows(this.#state.sequence, staged.entries);
     const loggedBytes = this.#rows.append({ ...staged, rows }, nowMs);
     this.#gatherTime.stored();
-    this.#state.apply(staged.entries, loggedBytes);
+    this.#state.apply(staged, loggedBytes);
     for (const op of staged.ops) this.#recent.add(op);
     for (const { key, content } of staged.entries) {
       this.#userBytes += key.length + (content?.value.length ?? 0);
@@ -202,6 +203,7 @@ export class Committer {
       staged.ops.push(knownOp(write, "refused", version));
       return { kind: "refused", version, isReplayed: false };
     }
+    staged.replaced.set(key, lookup.entry);
     const written =
       "by" in write
         ? this.#stageIncrement(write, found.entry, staged)

@@ -1,4 +1,5 @@
 import type { Sleep } from "../../../shared/kernel/time.ts";
+import { type EntrySize, entrySize, withHiddenBytes } from "../compaction/garbage.ts";
 import { withFlushed } from "../compaction/levels.ts";
 import type { Expiry } from "../expiry.ts";
 import { ALL_KEYS } from "../key-range.ts";
@@ -30,12 +31,19 @@ export async function flush({ memtable, through }: Frozen, parts: FlushParts): P
   const writer = new TableWriter({ ...shape, tableBytes: memtable.bytes });
   const nowMs = expiry.nowMs();
   const entries = memtable.list(ALL_KEYS, { liveMax: Number.POSITIVE_INFINITY, nowMs });
-  for (const [place, entry] of entries.entries()) {
-    writer.add(entry.key, withoutExpired(entry, nowMs));
+  const sizes: EntrySize[] = [];
+  for (const [place, listed] of entries.entries()) {
+    const entry = withoutExpired(listed, nowMs);
+    writer.add(entry.key, entry);
+    sizes.push(entrySize(entry));
     if (place % ENTRIES_AT_ONCE === ENTRIES_AT_ONCE - 1) await sleep(0);
   }
-  const { meta, bytes } = writer.finish(newId());
-  await storage.write(meta.id, bytes);
+  const table = writer.finish(newId());
+  await storage.write(table.meta.id, table.bytes);
+  const meta = await withHiddenBytes(table.meta, sizes, {
+    older: state.levels,
+    reader: state.reader,
+  });
   const copied = await rows.ops.copy(committer.remembered(), () => sleep(0));
   const { userBytes, loggedBytes } = committer.takeBytes();
   const { facts } = rows;

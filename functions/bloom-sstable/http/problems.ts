@@ -44,14 +44,14 @@ export const refuse = problemsOf({
     status: 503,
     title: "The store cannot keep up",
     detail:
-      "Writes are arriving faster than the store can flush and compact them. Nothing was applied. Retry later, or spread the keys over more stores.",
+      "Writes are arriving faster than the store can flush and compact them, or it is still freeing space. Nothing was applied. Retry later, or spread the keys over more stores.",
     outcome: "not_applied",
   },
   store_full: {
     status: 409,
     title: "The store is full",
     detail:
-      "The store accepts only deletions until enough space is freed. Spread the keys over more stores.",
+      "The store is at its size limit, and accepts only deletes. Delete keys and write again, or spread the keys over more stores. A store holds about 1 GB on the Workers Free plan, and 8 GiB on the Paid plan.",
     retryable: false,
     outcome: "not_applied",
   },

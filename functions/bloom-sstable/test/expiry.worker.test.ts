@@ -1,4 +1,4 @@
-import { evictDurableObject } from "cloudflare:test";
+import { evictDurableObject, runInDurableObject } from "cloudflare:test";
 import { env, exports } from "cloudflare:workers";
 import { describe, inject, it } from "vitest";
 import { newStore } from "./new-store.ts";
@@ -34,6 +34,16 @@ describe("a login code that is valid for an hour", () => {
       expect(expiresInMs).toBeLessThanOrEqual(HOUR_MS);
     }
     expect((await call("GET", "/keys/name")).headers.get("Kv-Expires-In-Ms")).toBeNull();
+  });
+
+  it("has its space freed by an alarm, even if nobody calls again", async ({ expect }) => {
+    const { call, stub } = opened();
+    const expiresAtMs = Date.now() + HOUR_MS;
+    await call("PUT", `/keys/ann?ttlMs=${HOUR_MS}`, { body: "1234" });
+    await call("POST", "/compact");
+    const alarmMs = () => runInDurableObject(stub, (_, { storage }) => storage.getAlarm());
+    await expect.poll(async () => (await alarmMs()) ?? 0).toBeGreaterThanOrEqual(expiresAtMs);
+    expect(await alarmMs()).toBeLessThanOrEqual(Date.now() + HOUR_MS);
   });
 
   it("can be made anew once it has expired, and not before", async ({ expect }) => {

@@ -1,0 +1,93 @@
+/**
+ * @module
+ * Estimates how much space a compaction would free. A tombstone or a small value takes a few bytes but may hide a
+ * megabyte in an older table, so the sizes of the levels do not tell. Values that were replaced by ones of a similar
+ * size are not counted: they fill the levels, and ordinary compactions remove them.
+ */
+import type { Shape } from "../size-settings.ts";
+import type { TableReader } from "../storage/table-reader.ts";
+import type { KeyedEntry } from "../table/entry.ts";
+import type { TableMeta } from "../table/table.ts";
+import { type Levels, sizeOfLevel, tablesFor } from "./levels.ts";
+import { tableIterator } from "./table-iterator.ts";
+
+/** For each new table, this many keys are compared with the manifest, and this many of those are looked up. */
+const GUESSES_MAX = 256;
+const LOOKUPS_MAX = 16;
+/** Roughly what a table stores for an entry besides its key and value. */
+const ENTRY_OVERHEAD_BYTES = 32;
+/** Garbage is collected once it makes up this share of the tables. That rewrites at most twice as much as it frees. */
+const GARBAGE_SHARE_MAX = 1 / 3;
+
+export interface EntrySize {
+  readonly key: string;
+  /** Null for a tombstone. */
+  readonly sizeBytes: number | null;
+}
+
+export function entrySize({ key, content }: KeyedEntry): EntrySize {
+  return { key, sizeBytes: content && key.length + content.value.length + ENTRY_OVERHEAD_BYTES };
+}
+
+/** What an entry hides if each older table that spans its key has that key, with a value of average size. Reads nothing. */
+export function guessHiddenBytes(older: Levels, entry: EntrySize): number {
+  let bytes = 0;
+  for (const table of tablesFor(older, entry.key)) bytes += shrinkage(averageBytes(table), entry);
+  return bytes;
+}
+
+/** Adds `hiddenBytes` to a new table, extrapolated from a sample of its entries. */
+export async function withHiddenBytes(
+  table: TableMeta,
+  entries: readonly EntrySize[],
+  { older, reader }: { readonly older: Levels; readonly reader: TableReader },
+): Promise<TableMeta> {
+  const guessed = sample(entries, GUESSES_MAX);
+  const candidates = guessed.filter((entry) => guessHiddenBytes(older, entry) > 0);
+  if (candidates.length === 0) return table;
+  const lookedUp = sample(candidates, LOOKUPS_MAX);
+  let bytes = 0;
+  for (const entry of lookedUp) {
+    for (const olderTable of tablesFor(older, entry.key)) {
+      bytes += shrinkage(await storedBytes(reader, olderTable, entry.key), entry);
+    }
+  }
+  const scale = (entries.length / guessed.length) * (candidates.length / lookedUp.length);
+  // Never 0: the sample may have missed something, which a collection must still find.
+  return { ...table, hiddenBytes: Math.max(1, Math.round(bytes * scale)) };
+}
+
+export function hasMuchGarbage(levels: Levels, { tableBytes }: Shape): boolean {
+  const tables = levels.flat();
+  const garbageBytes = tables.reduce((sum, { hiddenBytes = 0 }) => sum + hiddenBytes, 0);
+  return garbageBytes >= Math.max(tableBytes, GARBAGE_SHARE_MAX * sizeOfLevel(tables));
+}
+
+/** How much smaller an entry is than an older one. 0 unless it is less than half the size. */
+export function shrinkage(olderBytes: number, { sizeBytes }: EntrySize): number {
+  const newerBytes = sizeBytes ?? 0;
+  return olderBytes > 2 * newerBytes ? olderBytes - newerBytes : 0;
+}
+
+function averageBytes({ sizeBytes, entries }: TableMeta): number {
+  return sizeBytes / entries;
+}
+
+/** The space of a key's value in a table, or 0. Bypasses the block cache and the read statistics. */
+async function storedBytes(reader: TableReader, table: TableMeta, key: string): Promise<number> {
+  const run = tableIterator(reader, [table], { from: key, end: null }, { skipsDamage: true });
+  const [found] = (await run.next()) ?? [];
+  if (found?.key !== key || found.content === null) return 0;
+  // A table omits the prefixes that its keys share, so a small entry may take much less than its length.
+  const bytes = Math.min(entrySize(found).sizeBytes ?? 0, averageBytes(table));
+  return Math.max(bytes, found.content.value.length);
+}
+
+/** Picks items at irregular distances, because a fixed stride could miss every other key, such as all the large ones. */
+function sample<Item>(items: readonly Item[], countMax: number): readonly Item[] {
+  if (items.length <= countMax) return items;
+  const goldenRatio = (1 + Math.sqrt(5)) / 2;
+  return Array.from({ length: countMax }, (_, step) => (step * goldenRatio) % 1).flatMap(
+    (share) => items[Math.floor(share * items.length)] ?? [],
+  );
+}

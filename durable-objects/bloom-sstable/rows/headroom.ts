@@ -1,0 +1,86 @@
+/**
+ * @module
+ * Finds out how much more the SQLite database can hold, before it is full. A full LSM tree cannot recover: a delete
+ * appends a tombstone, and a compaction writes new tables before it drops the old ones.
+ *
+ * The limit depends on the account's plan, and no API reports it. So whenever the database is about to outgrow the
+ * size that is known to fit, a probe inserts filler rows and rolls them back.
+ */
+import { isStorageFull } from "../../../shared/kernel/errors.ts";
+import type { Clock } from "../../../shared/kernel/time.ts";
+import type { Shape } from "../size-settings.ts";
+import type { Sql } from "./sql.ts";
+import type { StoreRows } from "./store-rows.ts";
+
+/** A filler row takes this share of the reserve, which is how precisely the limit is found. */
+const FILLER_SHARE = 1 / 16;
+/** This share of the reserve is assumed to fit, so that small stores never probe. */
+const ASSUMED_SHARE = 1 / 4;
+/** How long a limit is trusted. An upgrade of the plan raises it. */
+const LIMIT_TTL_MS = 60_000;
+
+/**
+ * With `SELECT`, SQLite undoes only this statement when the database is full. With `VALUES` it would abort the whole
+ * transaction, and Cloudflare would reset the Durable Object. The table exists even in a database with no room for another.
+ */
+const INSERT_FILLER = "INSERT INTO ops (until_ms, known) SELECT 0, zeroblob(?)";
+
+class Rollback extends Error {}
+
+interface HeadroomParts {
+  readonly sql: Sql;
+  readonly rows: StoreRows;
+  readonly shape: Pick<Shape, "reserveBytes">;
+  readonly clock: Clock;
+}
+
+export class Headroom {
+  readonly #parts: HeadroomParts;
+  #capacityBytes: number;
+  #nextProbeMs = 0;
+  #isShort = false;
+
+  constructor(parts: HeadroomParts) {
+    this.#parts = parts;
+    this.#capacityBytes =
+      parts.rows.facts.capacityBytes ?? ASSUMED_SHARE * parts.shape.reserveBytes;
+  }
+
+  /** Whether the last measurement found the reserve in use. */
+  get isShort(): boolean {
+    return this.#isShort;
+  }
+
+  /** The free space after `incomingBytes` more, as a multiple of the reserve. Below 1, the reserve is in use. */
+  measure(incomingBytes = 0): number {
+    const { sql, shape, clock } = this.#parts;
+    const sizeBytes = sql.sizeBytes();
+    // Rewriting a small store takes no more than its own size.
+    const reserveBytes = Math.min(shape.reserveBytes, sizeBytes);
+    const left = () => (this.#capacityBytes - sizeBytes - incomingBytes) / reserveBytes;
+    if (left() < 1 && clock() >= this.#nextProbeMs) {
+      this.#probe({ sizeBytes, wantedBytes: incomingBytes + 2 * reserveBytes });
+    }
+    this.#isShort = left() < 1;
+    return left();
+  }
+
+  #probe({ sizeBytes, wantedBytes }: Record<"sizeBytes" | "wantedBytes", number>): void {
+    const { sql, rows, shape, clock } = this.#parts;
+    const fillerBytes = Math.ceil(FILLER_SHARE * shape.reserveBytes);
+    let freeBytes = 0;
+    try {
+      sql.atomically(() => {
+        for (; freeBytes < wantedBytes; freeBytes += fillerBytes) {
+          sql.run(INSERT_FILLER, fillerBytes);
+        }
+        throw new Rollback();
+      });
+    } catch (error) {
+      if (!(error instanceof Rollback || isStorageFull(error))) throw error;
+    }
+    this.#capacityBytes = sizeBytes + freeBytes;
+    if (freeBytes < wantedBytes) this.#nextProbeMs = clock() + LIMIT_TTL_MS;
+    else rows.note({ capacityBytes: this.#capacityBytes });
+  }
+}

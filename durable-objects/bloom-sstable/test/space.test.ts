@@ -1,0 +1,236 @@
+import { describe, it } from "vitest";
+import { nodeSql } from "../../../local/testing/node-sql.ts";
+import { isStorageFull } from "../../../shared/kernel/errors.ts";
+import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
+import { SHAPE, type Shape } from "../size-settings.ts";
+import type { StoreWritten } from "../write-types.ts";
+import { TestStore } from "./store.ts";
+
+const KIB = 1_024;
+const PAGE_BYTES = 4_096;
+const HOUR_MS = 60 * 60_000;
+const LARGE = "x".repeat(8 * KIB);
+
+/** The real sizes, divided by 32. */
+const SMALL: Shape = {
+  ...SHAPE,
+  memtableBytes: 64 * KIB,
+  logBytes: 256 * KIB,
+  tableBytes: 64 * KIB,
+  level1Bytes: 512 * KIB,
+  reserveBytes: 512 * KIB,
+};
+
+/** A store that works in the background only when it has asked for an alarm, and a caller who retries after it. */
+class Deployed {
+  nowMs = 1_000_000;
+  /** Writes between two alarms. More of them leave more tables in level 0. */
+  writesPerAlarm = 1;
+  readonly sql = nodeSql();
+  store: TestStore;
+  readonly #random = seededRandom(5);
+  #isAlarmSet = false;
+  #writes = 0;
+
+  constructor(shape: Shape = SMALL) {
+    const onWork = () => {
+      this.#isAlarmSet = true;
+    };
+    this.store = new TestStore({ sql: this.sql, shape, onWork, clock: () => this.nowMs });
+  }
+
+  get tableBytes(): number {
+    return this.store.lsm.parts.state.tableBytes;
+  }
+
+  limitTo(bytes: number): void {
+    this.sql.all(`PRAGMA max_page_count = ${bytes / PAGE_BYTES}`);
+  }
+
+  /** Lets the running flush end, and runs the alarm if one is set. */
+  async settle(): Promise<void> {
+    await this.store.lsm.removeOrphans();
+    if (!this.#isAlarmSet) return;
+    this.#isAlarmSet = false;
+    await this.store.rest();
+  }
+
+  put(key: string, text: string | null, ttlMs?: number): Promise<string> {
+    return this.#send(() => this.store.write({ key, text, ttlMs }));
+  }
+
+  /** Deletes keys in one batch. With a `body`, its result is retained for a day. */
+  deleteAll(keys: readonly string[], body = ""): Promise<string> {
+    const operations = keys.map((key) => ({ key, content: null }));
+    const op = { id: crypto.randomUUID(), body, nonce: "" };
+    return this.#send(() =>
+      this.store.lsm.writeBatch({ operations, op, expiresAtMs: this.nowMs + 1 }),
+    );
+  }
+
+  /** Writes large values under random keys until it has `countMax` of them or the store is full. */
+  async fill(countMax: number, ttlMs?: number): Promise<string[]> {
+    const keys: string[] = [];
+    while (keys.length < countMax) {
+      const key = this.#random().toString(36).slice(2);
+      if ((await this.put(key, LARGE, ttlMs)) !== "written") break;
+      keys.push(key);
+    }
+    return keys;
+  }
+
+  async keys(): Promise<string[]> {
+    return (await this.store.list("", null, 10_000)).map(([key]) => key);
+  }
+
+  async #send(write: () => Promise<StoreWritten>): Promise<string> {
+    for (let attempts = 0; attempts < 5; attempts += 1) {
+      const { kind } = await write();
+      this.#writes += 1;
+      const isRejected = kind === "stalled" || (kind === "full" && this.#isAlarmSet);
+      if (isRejected || this.#writes % this.writesPerAlarm === 0) await this.settle();
+      if (!isRejected) return kind;
+      this.nowMs += 1_000;
+    }
+    return "stalled";
+  }
+}
+
+describe("a store with plenty of room", () => {
+  const WAYS: Record<string, (app: Deployed, keys: readonly string[]) => Promise<unknown>> = {
+    async "deleted one by one"(app, keys) {
+      for (const key of keys) await app.put(key, null);
+    },
+    "deleted in one batch": (app, keys) => app.deleteAll(keys),
+    async "deleted with restarts in between"(app, keys) {
+      for (const [at, key] of keys.entries()) {
+        await app.put(key, null);
+        if (at % 10 === 0) app.store = app.store.restarted();
+      }
+    },
+    async "overwritten with small ones"(app, keys) {
+      for (const key of keys) await app.put(key, "1");
+    },
+  };
+
+  it.for(Object.entries(WAYS))(
+    "frees the space of values that were %s",
+    async ([, remove], { expect }) => {
+      const app = new Deployed();
+      const keys = await app.fill(200);
+      expect(app.store.lsm.parts.state.levels.length).toBeGreaterThan(2);
+      expect(app.tableBytes).toBeGreaterThan(1_500 * KIB);
+      await remove(app, keys);
+      expect(app.tableBytes).toBeLessThan(3 * SMALL.tableBytes);
+      expect([app.store.lsm.hasWork, app.store.lsm.nextExpiryMs]).toEqual([false, null]);
+    },
+  );
+
+  it("knows when to free the space of expired values, and then needs no further alarm", async ({
+    expect,
+  }) => {
+    const app = new Deployed();
+    await app.fill(200, HOUR_MS);
+    expect(app.store.lsm.nextExpiryMs).toBe(app.nowMs + HOUR_MS);
+    app.nowMs += HOUR_MS;
+    await app.store.rest();
+    expect(app.tableBytes).toBeLessThan(SMALL.flushedMax * SMALL.tableBytes);
+    expect(app.store.lsm.nextExpiryMs).toBeNull();
+  });
+
+  it("does not rewrite itself for a few deletes, for missing keys or for new small ones", async ({
+    expect,
+  }) => {
+    const app = new Deployed();
+    const keys = await app.fill(200);
+    const deepest = app.store.lsm.parts.state.levels.at(-1) ?? [];
+    await app.deleteAll(keys.slice(0, 20));
+    await app.deleteAll(keys.map((key) => `${key}-missing`));
+    for (const key of keys.slice(0, 60)) await app.put(`${key}-new`, "1");
+    const untouched = app.store.lsm.tables().filter((table) => deepest.includes(table));
+    expect(untouched.length).toBeGreaterThan(deepest.length / 2);
+  });
+});
+
+describe("a full store", () => {
+  const LIMIT_BYTES = 2_560 * KIB;
+
+  function limitedByPlan(): Deployed {
+    const app = new Deployed();
+    app.limitTo(LIMIT_BYTES);
+    return app;
+  }
+
+  it.for([
+    ["its own limit", () => new Deployed({ ...SMALL, storeBytes: 2_048 * KIB }), 1],
+    ["the limit of its database", limitedByPlan, 1],
+    ["that limit while compaction is far behind", limitedByPlan, 120],
+  ] as const)(
+    "at %s takes writes again after deletes, and loses nothing",
+    async ([, deploy, writesPerAlarm], { expect }) => {
+      const app = deploy();
+      app.writesPerAlarm = writesPerAlarm;
+      const first = await app.fill(1_000);
+      expect(await app.put("more", LARGE)).toBe("full");
+      expect(first.length).toBeGreaterThan(180);
+
+      // Too few for the store to collect them unless it has to.
+      const [deleted, kept] = [first.slice(0, 30), first.slice(30)];
+      for (const key of deleted) expect(await app.put(key, null)).toBe("deleted");
+      app.store = app.store.restarted();
+      const second = await app.fill(1_000);
+      expect(second.length).toBeGreaterThan(10);
+      expect(await app.put("more", LARGE)).toBe("full");
+      expect(await app.keys()).toEqual([...kept, ...second].sort());
+
+      expect(await app.deleteAll([...kept, ...second])).toBe("written");
+      expect(await app.keys()).toEqual([]);
+      expect((await app.fill(150)).length).toBe(150);
+    },
+  );
+
+  it("writes no row for a write that it rejects", async ({ expect }) => {
+    const app = limitedByPlan();
+    await app.fill(1_000);
+    const changes = () => app.sql.all("SELECT total_changes()");
+    const before = changes();
+    for (let at = 0; at < 10; at += 1) expect(await app.put("more", LARGE)).toBe("full");
+    expect(changes()).toEqual(before);
+  });
+
+  it("takes writes again a minute after its plan is upgraded", async ({ expect }) => {
+    const app = limitedByPlan();
+    await app.fill(1_000);
+    app.limitTo(10 * LIMIT_BYTES);
+    expect(await app.put("more", LARGE)).toBe("full");
+    app.nowMs += 60_000;
+    expect(await app.put("more", LARGE)).toBe("written");
+  });
+
+  it("takes writes again when the results of batches that filled it have expired", async ({
+    expect,
+  }) => {
+    const app = new Deployed();
+    app.limitTo(1_024 * KIB);
+    while (app.sql.sizeBytes() < 600 * KIB) await app.deleteAll(["a"], "b".repeat(4_000));
+    expect(await app.put("more", "1")).toBe("full");
+    app.nowMs += 25 * HOUR_MS;
+    expect(await app.put("more", "1")).toBe("written");
+  });
+
+  it("whose database has no room at all says so, and serves reads", async ({ expect }) => {
+    const app = new Deployed();
+    const keys = await app.fill(100);
+    // As an earlier version left it, which kept no reserve.
+    app.store.lsm.parts.rows.note({ capacityBytes: 0 });
+    app.limitTo(PAGE_BYTES);
+    const fillUp = () => {
+      for (;;) app.sql.run("INSERT INTO filler VALUES (zeroblob(1000))");
+    };
+    app.sql.run("CREATE TABLE filler (bytes)");
+    await expect(async () => fillUp()).rejects.toSatisfy(isStorageFull);
+    app.store = app.store.restarted();
+    expect(await app.put("more", LARGE)).toBe("full");
+    expect(await app.keys()).toEqual(keys.sort());
+  });
+});

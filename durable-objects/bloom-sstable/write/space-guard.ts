@@ -1,0 +1,72 @@
+/**
+ * @module
+ * Decides whether the store has space for a write. It is out of space when its tables have reached `storeBytes`, or when
+ * only the reserve of its database is left (`headroom.ts`).
+ *
+ * A write that finds no space starts a garbage collection, and is stalled while that runs. So `full` means that there is
+ * no garbage left to collect. Deletes may use the reserve.
+ */
+import type { Clock } from "../../../shared/kernel/time.ts";
+import type { Compactor } from "../compaction/compactor.ts";
+import type { Headroom } from "../rows/headroom.ts";
+import type { StoreRows } from "../rows/store-rows.ts";
+import type { Shape } from "../size-settings.ts";
+import type { StoreState } from "../store-state.ts";
+import type { Full, Stalled } from "../write-types.ts";
+
+/** With less than this share of the reserve left, deletes wait for the compactions that need the rest. */
+const RESERVE_FOR_COMPACTION = 1 / 2;
+/** With less than this share, not even a flush fits. */
+const RESERVE_FOR_FLUSH = 1 / 8;
+
+const COLLECTING: Stalled = { kind: "stalled", retryAfterMs: 250, damage: null };
+const FULL: Full = { kind: "full" };
+
+export interface SpaceGuardParts {
+  readonly state: StoreState;
+  readonly rows: StoreRows;
+  readonly headroom: Headroom;
+  readonly compactor: Compactor;
+  readonly shape: Shape;
+  readonly clock: Clock;
+  /** Flushes, and plans the removal of all garbage. Never rejects. */
+  readonly collect: () => Promise<void>;
+  /** Starts the background work. */
+  readonly onWork: () => void;
+}
+
+export interface Incoming {
+  /** False if the write only deletes. */
+  readonly isGrowing: boolean;
+  /** The size of this write and of all others that are not in the log yet. */
+  readonly bytes: number;
+}
+
+export class SpaceGuard {
+  readonly #parts: SpaceGuardParts;
+
+  constructor(parts: SpaceGuardParts) {
+    this.#parts = parts;
+  }
+
+  /** Null if the write may proceed. */
+  async rejection(incoming: Incoming): Promise<Stalled | Full | null> {
+    const { rows, headroom, compactor, clock, collect, onWork } = this.#parts;
+    if (this.#fits(incoming)) return null;
+    // Otherwise only accepted writes do this, and the results of a day's batches can fill a database.
+    rows.forgetOps(clock());
+    const canCollect = headroom.measure() >= RESERVE_FOR_FLUSH;
+    if (canCollect && !compactor.isCollecting) await collect();
+    if (this.#fits(incoming)) return null;
+    if (!canCollect || !compactor.hasWork) return incoming.isGrowing ? FULL : null;
+    onWork();
+    return incoming.isGrowing && !compactor.isCollecting ? FULL : COLLECTING;
+  }
+
+  #fits({ isGrowing, bytes }: Incoming): boolean {
+    const { state, headroom, shape } = this.#parts;
+    const reserves = headroom.measure(bytes);
+    if (!isGrowing) return reserves >= RESERVE_FOR_COMPACTION;
+    return reserves >= 1 && state.tableBytes < shape.storeBytes;
+  }
+}
