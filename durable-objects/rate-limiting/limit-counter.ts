@@ -18,6 +18,7 @@
 import { DurableObject } from "cloudflare:workers";
 import { exportedNamespace } from "../../shared/config/exported-objects.ts";
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";
+import { isStorageFull } from "../../shared/kernel/errors.ts";
 import type {
   CallOf,
   GuessedStep,
@@ -34,6 +35,9 @@ import { createRows, Rows, sweep } from "./rows.ts";
 /** How long after a write old rows are deleted. A deletion costs a written row, which a caller who comes back before saves. */
 const SWEEP_AFTER_MS = 3_600_000;
 
+/** How often a full object sweeps at most, while calls keep failing. A sweep reads every row. */
+const FULL_SWEEP_EVERY_MS = 60_000;
+
 const BINDING = "LIMIT_COUNTER";
 
 interface Peers {
@@ -44,6 +48,7 @@ needsNoBinding("LimitCounter");
 
 export class LimitCounter extends DurableObject<WorkerEnv> {
   #isSweepPlanned = false;
+  #nextFullSweepMs = 0;
 
   constructor(ctx: DurableObjectState, env: WorkerEnv) {
     super(ctx, env);
@@ -55,7 +60,7 @@ export class LimitCounter extends DurableObject<WorkerEnv> {
     const nowMs = Date.now();
     const rows = new Rows(storage.sql, nowMs);
     const reply = STEPS[step]({ rows, nowMs }, call);
-    if (storage.transactionSync(() => rows.save()) && !this.#isSweepPlanned) {
+    if (this.#save(rows, nowMs) && !this.#isSweepPlanned) {
       await wakeBy(storage, nowMs + SWEEP_AFTER_MS);
       this.#isSweepPlanned = true;
     }
@@ -83,5 +88,19 @@ export class LimitCounter extends DurableObject<WorkerEnv> {
     this.#isSweepPlanned = false;
     const atMs = sweep(this.ctx.storage.sql, Date.now());
     if (atMs !== null) await this.ctx.storage.setAlarm(atMs);
+  }
+
+  /** If the storage is full, starts a sweep now. The planned one may be as far off as the last row's expiry. */
+  #save(rows: Rows, nowMs: number): boolean {
+    const { storage } = this.ctx;
+    try {
+      return storage.transactionSync(() => rows.save());
+    } catch (error) {
+      if (isStorageFull(error) && nowMs >= this.#nextFullSweepMs) {
+        this.#nextFullSweepMs = nowMs + FULL_SWEEP_EVERY_MS;
+        this.ctx.waitUntil(wakeBy(storage, nowMs));
+      }
+      throw error;
+    }
   }
 }

@@ -60,8 +60,9 @@ export class Rows {
   save(): boolean {
     const changed = [...this.#open].filter(([, row]) => row.isChanged);
     for (const [name, { entries }] of changed) {
+      // With `VALUES`, a full database would abort the transaction and reset the object, which then could not plan a sweep.
       this.#sql.exec(
-        "INSERT INTO counts VALUES (?, ?, ?) ON CONFLICT (name) DO UPDATE SET entries = excluded.entries, until_ms = excluded.until_ms",
+        "INSERT INTO counts SELECT ?, ?, ? WHERE TRUE ON CONFLICT (name) DO UPDATE SET entries = excluded.entries, until_ms = excluded.until_ms",
         name,
         JSON.stringify(entries),
         Math.max(0, ...entries.map(([, , untilMs]) => untilMs)),

@@ -9,8 +9,10 @@ import { readLocationHint } from "../../shared/config/location-hint.ts";
 import { type BoundedCache, boundedCache } from "../../shared/kernel/bounded-cache.ts";
 import type { Deadline } from "../../shared/kernel/deadline.ts";
 import {
+  isStorageFull,
   isSubrequestLimit,
   type Outcome,
+  SQLITE_FULL,
   subrequestLimitError,
   UpstreamError,
   type UpstreamFault,
@@ -164,6 +166,8 @@ export function failureOf(error: unknown, outcome: Outcome): UpstreamError {
       outcome,
     });
   }
+  // The error may have reset the object, and then also reaches other calls whose writes were saved.
+  if (isStorageFull(error)) return failure("refused", outcome, SQLITE_FULL);
   return isOverloaded(error) ? failure("refused", "not_applied") : failure("unreachable", outcome);
 }
 

@@ -1,8 +1,13 @@
 import { describe, it } from "vitest";
-import { SUBREQUESTS, UpstreamError } from "../../../shared/kernel/errors.ts";
+import {
+  type Dependency,
+  SQLITE_FULL,
+  SUBREQUESTS,
+  UpstreamError,
+} from "../../../shared/kernel/errors.ts";
 import { causeOf } from "./failure-cause.ts";
 
-const of = (dependency: "redis" | "postgres", storeCode: string) =>
+const of = (dependency: Dependency, storeCode: string) =>
   new UpstreamError({ dependency, fault: "refused", storeCode, outcome: "not_applied" });
 
 describe("the cause of a failure", () => {
@@ -12,6 +17,13 @@ describe("the cause of a failure", () => {
     [409, "store_full", undefined, 1, "store_full"],
     [503, "data_lost", undefined, 1, "data_lost"],
     [503, "redis_unavailable", of("redis", "OOM"), 1, "redis_full"],
+    [
+      503,
+      "durable_object_unavailable",
+      of("durable-object", SQLITE_FULL),
+      1,
+      "durable_object_full",
+    ],
     [503, "redis_unavailable", of("redis", SUBREQUESTS), 1, "redis_unavailable"],
     [503, "too_few_replicas", of("redis", "TOO_FEW_REPLICAS"), 1, "too_few_replicas"],
     [503, "postgres_unavailable", of("postgres", "QUOTA"), 1, "postgres_refused"],

@@ -1,11 +1,11 @@
-import { UpstreamError } from "../../../shared/kernel/errors.ts";
+import { SQLITE_FULL, UpstreamError } from "../../../shared/kernel/errors.ts";
 import { LASTING } from "../../../shared/protocols/metrics/health-signals.ts";
 import { STORE_LIMITS } from "../problems/store-limits.ts";
 
 /** Who allows less time has caused the 504. */
 const HURRIED_MS = 500;
 
-const FULL: ReadonlySet<string | null> = new Set(["OOM", "53100"]);
+const FULL: ReadonlySet<string | null> = new Set(["OOM", "53100", SQLITE_FULL]);
 
 interface Ended {
   readonly status: number;

@@ -2,7 +2,7 @@
  * @module
  * Error details for a database that rejects all requests until someone changes its plan, its settings or a secret.
  */
-import { SUBREQUESTS } from "../../../shared/kernel/errors.ts";
+import { SQLITE_FULL, SUBREQUESTS } from "../../../shared/kernel/errors.ts";
 import { MAX_REQUESTS } from "../../../shared/redis/classify-error.ts";
 import type { Problem } from "./problem-reply.ts";
 
@@ -42,6 +42,13 @@ export const STORE_LIMITS: ReadonlyMap<string | null, StoreLimit> = new Map([
     overQuota(
       "The Cloudflare account has exceeded the Free plan's daily limit for Durable Objects. Upgrade to the Workers Paid plan, or wait until midnight UTC.",
     ),
+  ],
+  [
+    SQLITE_FULL,
+    {
+      detail:
+        "A Durable Object has reached its storage limit: 1 GB on the Workers Free plan, and 10 GB on the Paid plan. Upgrade the plan, or wait until its data expires.",
+    },
   ],
   [
     SUBREQUESTS,

@@ -39,6 +39,7 @@ export const FAILURE = "failure";
 export const LASTING: ReadonlySet<string> = new Set([
   "corrupt",
   "data_lost",
+  "durable_object_full",
   "durable_object_refused",
   "internal",
   "not_configured",

@@ -1,0 +1,112 @@
+/** Durable Objects at their storage limit, in a real workerd. Its experimental API lowers the limit from 1 GB. */
+import { build } from "esbuild";
+import { convertV4MiniflareOptions, Miniflare } from "miniflare";
+import { afterAll, beforeAll, describe, it } from "vitest";
+
+const PATIENT = { timeout: 30_000, interval: 50 };
+
+/** Calls one method of a store or a limiter, and returns its result or its error. */
+const APP = `
+  import { patterns } from "../functions/direct/index.ts";
+  import * as objects from "./index.ts";
+
+  const limited = (Base, pages) => class extends Base {
+    constructor(ctx, env) {
+      ctx.storage.sql.setMaxPageCountForTest(pages);
+      super(ctx, env);
+    }
+  };
+  export const SstableStore = limited(objects.SstableStore, 3_000);
+  export const LimitCounter = limited(objects.LimitCounter, 6);
+
+  export default {
+    async fetch(request, env) {
+      const [part, name, method, ...args] = await request.json();
+      try {
+        return Response.json({ result: await patterns(env)[part](name)[method](...args) });
+      } catch ({ code, outcome, message }) {
+        return Response.json({ code, outcome, message });
+      }
+    },
+  };
+`;
+
+interface Reply {
+  readonly result?: unknown;
+  readonly code?: string;
+  readonly outcome?: string;
+  readonly message?: string;
+}
+
+let worker: Miniflare;
+
+async function call(...steps: readonly unknown[]): Promise<Reply> {
+  const body = JSON.stringify(steps);
+  return (await (
+    await worker.dispatchFetch("http://app", { method: "POST", body })
+  ).json()) as Reply;
+}
+
+beforeAll(async () => {
+  const { outputFiles } = await build({
+    stdin: { contents: APP, resolveDir: import.meta.dirname },
+    bundle: true,
+    write: false,
+    format: "esm",
+    conditions: ["workerd", "worker", "browser"],
+    external: ["cloudflare:*", "node:*"],
+    loader: { ".lua": "text", ".sql": "text" },
+  });
+  const app = {
+    name: "app",
+    modules: [
+      { type: "ESModule" as const, path: "index.js", contents: outputFiles[0]?.text ?? "" },
+    ],
+    compatibilityDate: "2026-10-23",
+    compatibilityFlags: ["experimental"],
+    durableObjects: {
+      SSTABLE_STORE: { className: "SstableStore", useSQLite: true },
+      LIMIT_COUNTER: { className: "LimitCounter", useSQLite: true },
+    },
+  };
+  const quiet = { cf: false as const, logRequests: false, handleStructuredLogs: () => {} };
+  worker = new Miniflare(convertV4MiniflareOptions({ workers: [app], port: 0, ...quiet }));
+  await worker.ready;
+});
+
+afterAll(() => worker?.dispose());
+
+describe("a Durable Object at its storage limit", () => {
+  it("as a store throws store_full, and takes writes again after deletes", async ({ expect }) => {
+    const value = "x".repeat(200_000);
+    const store = (method: string, key: string, ...args: unknown[]) =>
+      call("store", "files", method, key, ...args, { deadlineMs: 20_000 });
+    const keys: string[] = [];
+    let reply: Reply = {};
+    while (reply.code === undefined || reply.code === "stalled") {
+      const key = crypto.randomUUID();
+      reply = await store("set", key, value);
+      if (reply.code === undefined) keys.push(key);
+    }
+    expect(reply).toMatchObject({ code: "store_full", outcome: "not_applied" });
+    expect(reply.message).toContain("Delete keys and write again");
+    expect(keys.length).toBeGreaterThan(20);
+
+    for (const key of keys.splice(0, 10)) expect((await store("delete", key)).code).toBeUndefined();
+    await expect.poll(async () => (await store("set", "new", value)).code, PATIENT).toBeUndefined();
+    for (const key of keys) expect((await store("get", key)).result).toBe(value);
+  });
+
+  it("as a limiter says so, and recovers when its counters expire", async ({ expect }) => {
+    const policy = { name: "brief", algorithm: "gcra", limit: 1, windowMs: 50 };
+    const check = (key: string) => call("limiter", policy, "check", key, { deadlineMs: 20_000 });
+    let key = "";
+    let reply: Reply = {};
+    while (reply.code === undefined) {
+      key = crypto.randomUUID().repeat(7);
+      reply = await check(key);
+    }
+    expect(reply.message).toContain("has reached its storage limit");
+    await expect.poll(async () => (await check(key)).code, PATIENT).toBeUndefined();
+  });
+});
