@@ -12,6 +12,7 @@ import {
   hasQuorum,
   parseConfiguration,
   QUORUM,
+  withPromises,
 } from "../../shared/protocols/coordinator-ring/configuration.ts";
 import type { NodePartitionStatus } from "../../shared/protocols/coordinator-ring/node-interface.ts";
 import type { PartitionRow } from "./round-context.ts";
@@ -51,7 +52,8 @@ export function beginningOf(
     const isFenced =
       !hasPromised(newest.leader) || newest.holders.filter(hasPromised).length < QUORUM;
     // Nobody knows whether there are deleted records.
-    rows.push({ ...newRow(partition, newest), isFenced, emptied, sweepsAtMs: [0] });
+    const current = withPromises(newest, [...statuses.keys()].filter(hasPromised));
+    rows.push({ ...newRow(partition, current), isFenced, emptied, sweepsAtMs: [0] });
   }
   return { kind: "recover", rows, epoch: Math.max(...told.map(({ promised }) => promised)) };
 }

@@ -6,7 +6,7 @@
  * The coordinator sleeps until a Worker reports a failure, an operator changes the ring, or scheduled work is due
  * (`next-wakeup.ts`). It then:
  *
- * 1. probes the nodes (`node-health.ts`),
+ * 1. probes the nodes (`node-health.ts`, `node-addresses.ts`),
  * 2. plans each partition's next step (`partition-plan.ts`),
  * 3. collects promises and publishes configurations (`prepare-configuration.ts`),
  * 4. copies data (`sync-partitions.ts`),
@@ -22,10 +22,7 @@ import {
   join,
   leave,
 } from "../../shared/protocols/coordinator-ring/assignment.ts";
-import {
-  configurationText,
-  nodesOf,
-} from "../../shared/protocols/coordinator-ring/configuration.ts";
+import { nodesOf, publishedText } from "../../shared/protocols/coordinator-ring/configuration.ts";
 import { PARTITIONS } from "../../shared/protocols/coordinator-ring/partition.ts";
 import {
   DELETED_REPORT_MS,
@@ -46,6 +43,7 @@ import {
   refuseRecovery,
 } from "./membership-changes.ts";
 import { nextWakeupMs } from "./next-wakeup.ts";
+import { isReturning, noteAddresses, reinstateNodes } from "./node-addresses.ts";
 import { faultOf } from "./node-calls.ts";
 import { NodeHealthMonitor } from "./node-health.ts";
 import { type Recovered, recover, type Silent } from "./recovery.ts";
@@ -84,6 +82,12 @@ export class Coordinator {
   constructor(parts: CoordinatorParts) {
     this.#parts = parts;
     this.#watch = new NodeHealthMonitor(parts);
+    if (noteAddresses(parts)) this.#soonMs = 0;
+  }
+
+  /** Whether a round is due at once, even if nobody uses the ring. */
+  isRoundDue(): boolean {
+    return this.#soonMs === 0;
   }
 
   /** Milliseconds until the next round; null when none is needed. */
@@ -94,12 +98,16 @@ export class Coordinator {
     if (rows.facts.isUnwanted) await this.#end();
     if (rows.facts.phase !== "ready") {
       this.#triedAtMs = clock();
-      if (await begin(this.#parts)) return 0;
+      if (await begin(this.#parts)) {
+        noteAddresses(this.#parts);
+        return 0;
+      }
       // Workers that need the ring ask for it again.
       const stuckSinceMs = rows.noteStuck(rows.operations.last()?.state === "running", clock());
       return nextWakeupMs({ ...NOTHING_LEFT, stuckSinceMs }, clock());
     }
     const isInDoubt = await this.#watch.probe();
+    if (this.#ending === null) await reinstateNodes(this.#parts);
     // The nodes are promising an epoch that ends the ring or opens closed partitions. A higher one would undo that.
     if (this.#ending !== null || this.#recovering !== null) return PROBE_SUSPECT_MS;
     const isBusy = await runRound(this.#roundParts(isInDoubt ? 0 : ROUND_MS));
@@ -131,10 +139,12 @@ export class Coordinator {
   #left() {
     const { rows } = this.#parts;
     const { sweepsAtMs, isStuck } = leftAfter(this.#roundParts(0));
+    const nodes = this.#watch.serving().map((node) => rows.node(node));
+    const isAnyReturning = nodes.some((node) => isReturning(node) && node.state !== "down");
     return {
-      nodes: this.#watch.serving().map((node) => rows.node(node)),
+      nodes,
       sweepsAtMs,
-      isStuck: isStuck || rows.facts.isUnwanted || this.#watch.isInDoubt(),
+      isStuck: isStuck || isAnyReturning || rows.facts.isUnwanted || this.#watch.isInDoubt(),
     };
   }
 
@@ -302,7 +312,10 @@ export class Coordinator {
     const { rows, nodes, clock, newId } = this.#parts;
     const startedAtMs = clock();
     const states = new Map(this.members().map((node) => [node, rows.node(node)]));
-    const isAlive = (node: string) => (states.get(node) ?? rows.node(node)).state !== "down";
+    const nodeRow = (node: string) => states.get(node) ?? rows.node(node);
+    // A returning node must not be emptied before it has had the chance to be reinstated.
+    const mayUse = (node: string) => !isReturning(nodeRow(node));
+    const isAlive = (node: string) => nodeRow(node).state !== "down" && mayUse(node);
     return {
       nodes,
       ledger: ledgerOf(rows, clock),
@@ -313,7 +326,7 @@ export class Coordinator {
       pageKeys: PAGE_KEYS,
       syncedOf: (row) => syncedOf(rows, row),
       isAlive,
-      canDelete: (node) => isAlive(node) || this.#watch.isFull(node),
+      canDelete: (node) => isAlive(node) || (this.#watch.isFull(node) && mayUse(node)),
       hasTime: () => clock() - startedAtMs < roundMs,
       targetFor: ({ partition, current }) => {
         const members = rows.facts.assignment[partition] ?? current.members;
@@ -326,6 +339,6 @@ export class Coordinator {
   }
 
   texts(): readonly string[] {
-    return this.#parts.rows.partitions.map(({ current }) => configurationText(current));
+    return this.#parts.rows.partitions.map(({ current }) => publishedText(current));
   }
 }

@@ -20,6 +20,8 @@ export interface Watched {
   readonly downs: number;
   readonly lastProbeAt: number | null;
   readonly probeMs: number | null;
+  /** When its address last changed. */
+  readonly movedAtMs?: number;
 }
 
 export interface Probe {
@@ -70,9 +72,13 @@ const AGAIN_MS = 10 * 60_000;
 const STEADY_MS = 5_000;
 const STEADY_MS_MAX = 5 * 60_000;
 
-export function steadyAtMs({ sinceMs, downs }: Watched): number {
+/** How long isolates may still use a node's old address. They could not write to the partitions that it leads. */
+const DEPLOY_MS = 10 * 60_000;
+
+export function steadyAtMs({ sinceMs, downs, movedAtMs }: Watched): number {
   const step = Math.max(0, downs - 1);
-  return sinceMs + exponentialDelayMs(step, { firstMs: STEADY_MS, maxMs: STEADY_MS_MAX });
+  const atMs = sinceMs + exponentialDelayMs(step, { firstMs: STEADY_MS, maxMs: STEADY_MS_MAX });
+  return movedAtMs === undefined ? atMs : Math.max(atMs, movedAtMs + DEPLOY_MS);
 }
 
 /** The timeout for calls to nodes. It is longer when the nodes that answer are slow. */

@@ -6,6 +6,7 @@
  */
 import type { Clock } from "../../shared/kernel/time.ts";
 import { assign, evenlyLed, REPLICAS } from "../../shared/protocols/coordinator-ring/assignment.ts";
+import { withPromises } from "../../shared/protocols/coordinator-ring/configuration.ts";
 import type {
   NodePartitionStatus,
   RingMaintenance,
@@ -20,7 +21,11 @@ export interface CoordinatorParts {
   readonly rows: RingRows;
   readonly nodes: RingMaintenance;
   /** All nodes in `REDIS_NODES`. A new ring consists of its voters. */
-  readonly configured: readonly { readonly id: string; readonly role: "voter" | "spare" }[];
+  readonly configured: readonly {
+    readonly id: string;
+    readonly role: "voter" | "spare";
+    readonly url: string;
+  }[];
   readonly clock: Clock;
   readonly newId: () => string;
 }
@@ -102,10 +107,16 @@ async function createRing(parts: CoordinatorParts): Promise<void> {
   });
   await prepareConfiguration({ nodes, newId, isFounding: true }, changes);
   const promised = changes.map((change) => ({ ...change, newcomers: [] }));
-  const { ready, emptied, newestEpoch } = await prepareConfiguration({ nodes, newId }, promised);
+  const { ready, emptied, newestEpoch, hasPromised } = await prepareConfiguration(
+    { nodes, newId },
+    promised,
+  );
   if (newestEpoch > epoch) return rows.setFacts({ phase: "new" });
   if (ready.length < PARTITIONS || emptied.length > 0) return;
-  for (const { partition, next } of changes) rows.savePartition(newRow(partition, next));
+  for (const { partition, next } of changes) {
+    const promised = next.members.filter((node) => hasPromised(node, partition));
+    rows.savePartition(newRow(partition, withPromises(next, promised)));
+  }
   // A request to delete all keys is fulfilled: there are none yet.
   rows.setFacts({ phase: "ready", isUnwanted: false });
   log(parts, "founded", `on ${[...new Set(assignment.flat())].sort().join(", ")}`);

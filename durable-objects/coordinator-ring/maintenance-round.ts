@@ -5,7 +5,13 @@
  * Rows are read again after every call to a node, because they may have changed meanwhile. They are stored before the
  * next call, so a restarted coordinator continues from them.
  */
-import { nodesOf } from "../../shared/protocols/coordinator-ring/configuration.ts";
+import {
+  type Configuration,
+  minEpochOf,
+  nodesOf,
+  QUORUM,
+  withPromises,
+} from "../../shared/protocols/coordinator-ring/configuration.ts";
 import { answerOf } from "./node-calls.ts";
 import { type Health, nextStep, type Reason, type Step, URGENT } from "./partition-plan.ts";
 import { type Change, prepareConfiguration } from "./prepare-configuration.ts";
@@ -22,13 +28,9 @@ export async function runRound(parts: RoundParts): Promise<boolean> {
     step.kind === "copy" ? [{ row, others: step.others }] : [],
   );
   if (passes.length > 0) return (await copyRound(parts, passes)) || hasChanged;
-  const crowded = found.filter(
-    ({ row, step }) =>
-      (step.kind === "settled" && row.leftovers.some(parts.canDelete)) ||
-      takesBack(parts, row, step),
-  );
-  for (const { row } of crowded) {
-    if (parts.hasTime()) await clean(parts, row);
+  const crowded = found.filter(({ row, step }) => nodesToClean(parts, row, step).length > 0);
+  for (const { row, step } of crowded) {
+    if (parts.hasTime()) await clean(parts, row, nodesToClean(parts, row, step));
   }
   if (hasChanged || crowded.length > 0) return true;
   const settled = found.flatMap(({ row, step }) => (step.kind === "settled" ? [row] : []));
@@ -52,9 +54,30 @@ export function leftAfter(parts: RoundParts): {
   };
 }
 
-function stepOf({ targetFor, isAlive, syncedOf }: RoundParts, row: PartitionRow) {
-  const health: Health = { isAlive, isEmptied: (node) => row.emptied.includes(node) };
-  return nextStep({ ...row, synced: syncedOf(row) }, targetFor(row), health);
+function stepOf(parts: RoundParts, row: PartitionRow) {
+  const { targetFor, syncedOf } = parts;
+  return nextStep({ ...row, synced: syncedOf(row) }, targetFor(row), healthOf(parts, row));
+}
+
+/** A node with stale records counts as down until they are deleted, so that the partition does not wait for that. */
+function healthOf({ isAlive }: RoundParts, row: PartitionRow): Health {
+  return {
+    isAlive: (node) => isAlive(node) && !isStale(row, node),
+    isEmptied: (node) => row.emptied.includes(node),
+  };
+}
+
+function isStale({ emptied, leftovers }: PartitionRow, node: string): boolean {
+  return emptied.includes(node) && leftovers.includes(node);
+}
+
+/** Stale records are deleted only while two holders are available. Otherwise they may be the best that is left. */
+function nodesToClean(parts: RoundParts, row: PartitionRow, step: Step): readonly string[] {
+  const { holders } = row.current;
+  const nodes = row.leftovers.filter((node) => parts.canDelete(node) && !holders.includes(node));
+  if (step.kind === "settled" || takesBack(parts, row, step)) return nodes;
+  const intact = holders.filter((node) => parts.isAlive(node) && !row.emptied.includes(node));
+  return intact.length < QUORUM ? [] : nodes.filter((node) => isStale(row, node));
 }
 
 /**
@@ -80,14 +103,13 @@ async function configure(parts: RoundParts): Promise<boolean> {
   const changes = planned.map(({ row, step }): Change & { readonly why: Reason } => {
     ledger.save({ ...row, isFenced: true, pass: null });
     const { leader, holders, members } = step.next;
-    const next = { epoch, leader, holders, members };
-    const known = nodesOf(row.current).filter((node) => !row.emptied.includes(node));
-    const isNew = (node: string) => !known.includes(node) && parts.isAlive(node);
+    const next = { epoch, leader, holders, members, minEpochs: row.current.minEpochs };
+    const isNew = (node: string) => !hasData(row, node) && healthOf(parts, row).isAlive(node);
     // A node without data may get it back from a backup, so it is not emptied before an operator has decided.
     const newcomers = step.why === "lost" ? [] : nodesOf(next).filter(isNew);
     return { partition: row.partition, next, newcomers, why: step.why };
   });
-  const { ready, emptied, newestEpoch } = await prepareConfiguration(parts, changes);
+  const { ready, emptied, newestEpoch, hasPromised } = await prepareConfiguration(parts, changes);
   if (ledger.isForeign(newestEpoch)) return true;
   for (const { partition, node } of emptied) {
     const row = ledger.row(partition);
@@ -101,15 +123,23 @@ async function configure(parts: RoundParts): Promise<boolean> {
     if (!isReady || row.current.epoch >= epoch) continue;
     const stillEmpty = row.emptied.filter((node) => !newcomers.includes(node));
     const had = [...row.leftovers, ...nodesOf(row.current)];
+    const staysStale = (node: string) => isStale(row, node) && stillEmpty.includes(node);
+    // The promise of an emptied node does not count unless it was admitted: it may come from the wrong database.
+    const promised = nodesOf(next).filter(
+      (node) => hasPromised(node, partition) && (hasData(row, node) || newcomers.includes(node)),
+    );
     ledger.save({
       ...row,
-      current: next,
+      current: withPromises(next, promised),
+      beforeLoss: why === "lost" ? lastOpen(row) : undefined,
       synced: [],
       hasMoved: false,
       isFenced: false,
       emptied: stillEmpty,
       pass: null,
-      leftovers: [...new Set(had)].filter((node) => !nodesOf(next).includes(node)),
+      leftovers: [...new Set(had)].filter(
+        (node) => !nodesOf(next).includes(node) || staysStale(node),
+      ),
     });
     published.push({ partition, next, why });
   }
@@ -117,10 +147,23 @@ async function configure(parts: RoundParts): Promise<boolean> {
   return published.length > 0;
 }
 
-/** Deletes the data of the partition on its former nodes. */
-async function clean({ ledger, nodes, canDelete }: RoundParts, row: PartitionRow): Promise<void> {
+function hasData({ current, emptied }: PartitionRow, node: string): boolean {
+  return nodesOf(current).includes(node) && !emptied.includes(node);
+}
+
+/** The configuration of a partition that is being closed, with the nodes that knew every write as its holders. */
+function lastOpen({ current, hasMoved }: PartitionRow): Configuration {
+  return hasMoved ? { ...current, holders: current.members } : current;
+}
+
+/** Deletes the data of the partition on these nodes. */
+async function clean(
+  { ledger, nodes }: RoundParts,
+  row: PartitionRow,
+  names: readonly string[],
+): Promise<void> {
   const { partition, current } = row;
-  for (const node of row.leftovers.filter(canDelete)) {
+  for (const node of names) {
     const reply = await answerOf(() => nodes.forget(node, { partition, epoch: current.epoch }));
     if (reply === null) continue;
     const now = ledger.row(partition);
@@ -129,7 +172,7 @@ async function clean({ ledger, nodes, canDelete }: RoundParts, row: PartitionRow
   }
 }
 
-/** Notes which partitions a node has lost, and where it has promised an epoch that was never published. */
+/** Notes which partitions a node has lost or has stale records of, and where it has promised an epoch that was never published. */
 export async function inspect(
   { ledger, nodes }: Pick<RoundParts, "ledger" | "nodes">,
   node: string,
@@ -143,10 +186,22 @@ export async function inspect(
   if (ledger.isForeign(newestEpoch)) return;
   for (const [at, { partition, current }] of rows.entries()) {
     const row = ledger.row(partition);
-    if (row.current.epoch !== current.epoch || row.isFenced) continue;
-    const known = told[at] ?? null;
-    if (known === null) {
-      if (!row.emptied.includes(node)) ledger.save({ ...row, emptied: [...row.emptied, node] });
-    } else if (known.promised > current.epoch) ledger.save({ ...row, isFenced: true });
+    if (row.current.epoch !== current.epoch) continue;
+    const next = afterInspection(row, node, told[at]?.promised ?? null);
+    if (next !== row) ledger.save(next);
   }
+}
+
+/** @param promised null if the node does not know the partition */
+function afterInspection(row: PartitionRow, node: string, promised: number | null): PartitionRow {
+  const { current, emptied, leftovers, isFenced } = row;
+  if (promised === null)
+    return emptied.includes(node) ? row : { ...row, emptied: [...emptied, node] };
+  if (promised < minEpochOf(current, node) || emptied.includes(node)) {
+    if (isStale(row, node)) return row;
+    // The next epoch removes the node from the holders, and only then are its records deleted.
+    const stale = { emptied: [...new Set([...emptied, node])], leftovers: [...leftovers, node] };
+    return { ...row, ...stale, isFenced: true };
+  }
+  return promised > current.epoch && !isFenced ? { ...row, isFenced: true } : row;
 }

@@ -23,6 +23,8 @@ export interface PartitionState {
   readonly hasMoved: boolean;
   /** Nodes may have promised a higher epoch than the current one. The partition then needs a new epoch to work. */
   readonly isFenced: boolean;
+  /** What a closed partition continues from if its nodes turn out to have their data after all (`node-addresses.ts`). */
+  readonly beforeLoss?: Configuration | undefined;
 }
 
 export interface Target {
@@ -51,18 +53,29 @@ export type Step =
   | { readonly kind: "lost" }
   | { readonly kind: "settled" };
 
-/** `lost`: the partition is closed. `recovery`: an operator has opened it again (`recovery.ts`). */
+/** `lost`: the partition is closed. `recovery`: it is open again (`recovery.ts`, `node-addresses.ts`). */
 export type Reason = "election" | "repair" | "move" | "moved" | "balance" | "lost" | "recovery";
 
 /** Done first. `moved` is urgent because until then the partition needs a quorum of the old and the new nodes. */
-export const URGENT: ReadonlySet<Reason> = new Set(["election", "repair", "moved", "lost"]);
+export const URGENT: ReadonlySet<Reason> = new Set([
+  "election",
+  "repair",
+  "moved",
+  "lost",
+  "recovery",
+]);
 
 export function nextStep(state: PartitionState, target: Target, health: Health): Step {
-  const step = nextWorking(state, target, health);
-  if (step.kind !== "configure" || step.why === "lost") return step;
+  const { beforeLoss } = state;
+  const from = beforeLoss === undefined ? state : { ...state, current: beforeLoss, isFenced: true };
+  const step = nextWorking(from, target, health);
+  if (step.kind !== "configure" || step.why === "lost") {
+    return beforeLoss === undefined ? step : { kind: "lost" };
+  }
   // A node without its data may answer all the same, when it was admitted and the configuration was not published.
   const holders = step.next.holders.filter((node) => !health.isEmptied(node));
-  return { ...step, next: { ...step.next, holders } };
+  const why = beforeLoss === undefined ? step.why : "recovery";
+  return { kind: "configure", next: { ...step.next, holders }, why };
 }
 
 function nextWorking(state: PartitionState, target: Target, health: Health): Step {

@@ -28,6 +28,8 @@ export interface Change {
 export interface Established {
   /** Partitions whose configuration may be published. */
   readonly ready: readonly number[];
+  /** Whether the node has promised the partition's new epoch, or was admitted in it. */
+  readonly hasPromised: (node: string, partition: number) => boolean;
   /** Nodes that turned out to have lost the data of a partition. */
   readonly emptied: readonly { readonly partition: number; readonly node: string }[];
   /** The highest epoch that a node has promised. If it is higher than that of the changes, they need a new one. */
@@ -82,6 +84,8 @@ export async function prepareConfiguration(
   };
   return {
     newestEpoch,
+    hasPromised: (node, partition) =>
+      ["promised", "admitted"].includes(saysOf(node, partition) ?? ""),
     ready: changes.filter(isReady).map(({ partition }) => partition),
     emptied: [...replies].flatMap(([node, says]) =>
       [...says].filter(([, kind]) => kind === "absent").map(([partition]) => ({ partition, node })),

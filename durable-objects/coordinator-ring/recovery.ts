@@ -7,7 +7,11 @@
  * the node that has kept its data.
  */
 import { REPLICAS } from "../../shared/protocols/coordinator-ring/assignment.ts";
-import { nodesOf, QUORUM } from "../../shared/protocols/coordinator-ring/configuration.ts";
+import {
+  nodesOf,
+  QUORUM,
+  withPromises,
+} from "../../shared/protocols/coordinator-ring/configuration.ts";
 import { EMPTY_DIGEST } from "../../shared/protocols/coordinator-ring/digest.ts";
 import type { NodePartitionStatus } from "../../shared/protocols/coordinator-ring/node-interface.ts";
 import { newRow } from "./bootstrap.ts";
@@ -106,7 +110,7 @@ function changeOf(
   return [{ partition, next: { epoch, leader, holders, members }, newcomers }];
 }
 
-/** The rounds copy the data to the third node, which is treated as empty. */
+/** The rounds empty the third node, and copy the data to it. */
 function publish({ ledger }: Parts, changes: readonly Change[], ready: readonly number[]): void {
   const published = changes.filter(({ partition, next }) => {
     return ready.includes(partition) && ledger.row(partition).current.epoch < next.epoch;
@@ -115,9 +119,9 @@ function publish({ ledger }: Parts, changes: readonly Change[], ready: readonly 
     const { current, leftovers } = ledger.row(partition);
     const former = [...new Set([...leftovers, ...nodesOf(current)])];
     ledger.save({
-      ...newRow(partition, next),
+      ...newRow(partition, withPromises(next, next.members)),
       emptied: next.members.filter((node) => !next.holders.includes(node)),
-      leftovers: former.filter((node) => !next.members.includes(node)),
+      leftovers: former.filter((node) => !next.holders.includes(node)),
       // Nobody knows whether there are deleted records.
       sweepsAtMs: [0],
     });

@@ -22,11 +22,14 @@
  * - Membership changes. While data is copied, a write needs two of the old nodes and two of the new ones.
  * - One empty node. It has forgotten its promises, so it rejects everything until the coordinator readmits and refills
  *   it.
+ * - A replaced database. Each call names the last epoch that the node is known to have promised, and a database that
+ *   has not promised it counts as empty (`configuration.ts`). So only one database acts as a node during a deploy.
  * - Two empty nodes. The coordinator closes the partition by publishing a configuration with a single holder. That has no
- *   quorum, so nobody reads stale data from a restored backup. An operator reopens it (`recovery.ts`).
+ *   quorum, so nobody reads stale data from a restored backup. An operator reopens it (`recovery.ts`), unless
+ *   the nodes only had wrong addresses (`node-addresses.ts`).
  */
 import { DurableObject } from "cloudflare:workers";
-import { storeNodes } from "../../shared/config/databases.ts";
+import { redisDatabases, storeNodes } from "../../shared/config/databases.ts";
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { sleep } from "../../shared/kernel/time.ts";
@@ -62,7 +65,7 @@ const EXAMINE_AGAIN_MS = 100;
 const clock = () => Date.now();
 
 export interface RingMapText {
-  /** `configurationText` of each partition. Empty while there is no ring yet. */
+  /** `publishedText` of each partition. Empty while there is no ring yet. */
   readonly texts: readonly string[];
   readonly down: readonly string[];
 }
@@ -88,6 +91,7 @@ export class RingCoordinator extends DurableObject<WorkerEnv> {
     const stores = objectStores(env, clock);
     const configured = storeNodes(stores.config) ?? [];
     const databaseOf = new Map(configured.map(({ id, database }) => [id, database]));
+    const urls = new Map(redisDatabases(stores.config).map(({ name, url }) => [name, url]));
     const redisOf = (node: string) => {
       const database = databaseOf.get(node);
       if (database === undefined) throw nodeGone();
@@ -100,10 +104,12 @@ export class RingCoordinator extends DurableObject<WorkerEnv> {
         redisOf,
         timeoutMs: () => this.#coordinator.nodeTimeoutMs(),
       }),
-      configured,
+      configured: configured.map((node) => ({ ...node, url: urls.get(node.database) ?? "" })),
       clock,
       newId: () => crypto.randomUUID(),
     });
+    // A deploy has changed an address, which no Worker may have a reason to report.
+    if (this.#coordinator.isRoundDue()) void ctx.blockConcurrencyWhile(() => this.#wakeIn(0));
   }
 
   /** Which nodes serve which partition. The first call creates the ring; call again until there is one. */

@@ -58,6 +58,10 @@ export type RingEvent = {
 export interface NodeRow extends Watched {
   /** The node's identity when it was last examined. Null when it had none. */
   readonly identity: string | null;
+  /** The URL under which it is configured. Missing until the ring exists, and in rows of earlier releases. */
+  readonly url?: string | undefined;
+  /** The URL that it had before, if it had all its data there (`node-addresses.ts`). */
+  readonly intactAtUrl?: string | undefined;
 }
 
 const NEW_NODE: NodeRow = { ...UNKNOWN, identity: null };

@@ -19,7 +19,7 @@ export interface PartitionRow extends PartitionState {
   readonly sweepsAtMs: readonly number[];
   /** Nodes that have missed a write since the copying began. */
   readonly missed: readonly string[];
-  /** Former nodes of the partition that may still store its records. */
+  /** Nodes whose records of the partition must be deleted: former nodes, and emptied ones that still have stale records. */
   readonly leftovers: readonly string[];
 }
 

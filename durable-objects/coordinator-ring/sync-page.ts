@@ -19,9 +19,11 @@ import {
 import {
   type Configuration,
   hasQuorum,
+  minEpochOf,
 } from "../../shared/protocols/coordinator-ring/configuration.ts";
 import { waitMs } from "../../shared/protocols/coordinator-ring/expiry.ts";
 import {
+  type InPartition,
   type Keyed,
   type Listed,
   listRecords,
@@ -77,11 +79,11 @@ const RECORDS_MAX = 10;
 
 /** @throws UpstreamError if a node does not answer or refuses. The page must be repeated then. */
 export async function copyPage(parts: CopyParts, page: Page & PageRange): Promise<Copied> {
-  const { partition, configuration, after, limit } = page;
-  const range = { partition, epoch: configuration.epoch, after, limit };
+  const { after, limit } = page;
   const lists = await listOnAll(
     page,
-    async (node) => accepted(await parts.nodes.list(node, range)).entries,
+    async (node) =>
+      accepted(await parts.nodes.list(node, { ...callTo(page, node), after, limit })).entries,
   );
   const { keys, next } = merged(lists, limit);
   await sync(parts, page, keys, lists);
@@ -94,11 +96,11 @@ export async function syncKeys(
   page: Page,
   keys: readonly RingKey[],
 ): Promise<Synced> {
-  const read = { partition: page.partition, epoch: page.configuration.epoch, keys, isWhole: false };
   const lists = await listOnAll(page, async (node) =>
-    listRecords(keys, accepted(await parts.nodes.read(node, read))).filter(
-      ({ ballot }) => ballot.epoch > 0,
-    ),
+    listRecords(
+      keys,
+      accepted(await parts.nodes.read(node, { ...callTo(page, node), keys, isWhole: false })),
+    ).filter(({ ballot }) => ballot.epoch > 0),
   );
   return await sync(parts, page, new Map(keys.map((key) => [indexMember(key), key])), lists);
 }
@@ -145,6 +147,11 @@ async function sync(
     leftAtMs: left.length === 0 ? null : Math.min(...leftAtMs),
     removed: gone.filter(({ entries }) => !entries.includes(undefined)).map(({ key }) => key),
   };
+}
+
+/** The part of a call that says which partition, epoch and database it is meant for. */
+export function callTo({ partition, configuration }: Page, node: string): InPartition {
+  return { partition, epoch: configuration.epoch, minEpoch: minEpochOf(configuration, node) };
 }
 
 /** Repeats a call when a node refuses it as expired because its clock is ahead. */
@@ -267,13 +274,13 @@ function sourceOf(configuration: Configuration, row: Row): string {
 }
 
 async function settle({ nodes, clock }: CopyParts, page: Page, rows: readonly Row[]) {
-  const { partition, configuration } = page;
-  const { epoch, leader } = configuration;
+  const { configuration } = page;
+  const { leader } = configuration;
   for (const row of rows) {
     const expiresAtMs = clock() + WRITE_MS;
     const [record] = await whole(nodes, page, sourceOf(configuration, row), [row.key]);
     const records = record === undefined ? [] : [record];
-    accepted(await nodes.settle(leader, { partition, epoch, expiresAtMs, records }));
+    accepted(await nodes.settle(leader, { ...callTo(page, leader), expiresAtMs, records }));
   }
 }
 
@@ -284,8 +291,8 @@ async function send(
   rows: readonly Row[],
   settled: ReadonlySet<Row>,
 ): Promise<void> {
-  const { partition, configuration, others } = page;
-  const { epoch, leader } = configuration;
+  const { configuration, others } = page;
+  const { leader } = configuration;
   for (let from = 0; from < rows.length; from += RECORDS_MAX) {
     const some = rows.slice(from, from + RECORDS_MAX);
     const expiresAtMs = clock() + WRITE_MS;
@@ -301,7 +308,7 @@ async function send(
       others.map(async (node, at) => {
         const lacking = records.filter((_, which) => lacks(some[which] as Row, at + 1));
         if (lacking.length === 0) return;
-        const ask = { partition, epoch, expiresAtMs, records: lacking };
+        const ask = { ...callTo(page, node), expiresAtMs, records: lacking };
         accepted(await nodes.accept(node, ask));
       }),
     );
@@ -310,12 +317,13 @@ async function send(
 
 async function whole(
   nodes: RingMaintenance,
-  { partition, configuration }: Page,
+  page: Page,
   node: string,
   keys: readonly RingKey[],
 ): Promise<readonly Keyed[]> {
-  const { epoch } = configuration;
-  const { records } = accepted(await nodes.read(node, { partition, epoch, keys, isWhole: true }));
+  const { records } = accepted(
+    await nodes.read(node, { ...callTo(page, node), keys, isWhole: true }),
+  );
   return keys.flatMap((key, at) => {
     const record = records[at];
     return record === undefined ? [] : [{ key, record }];
@@ -323,7 +331,7 @@ async function whole(
 }
 
 async function collect({ nodes, clock }: CopyParts, page: Page, rows: readonly Row[]) {
-  const { partition, configuration, others } = page;
+  const { configuration, others } = page;
   if (rows.length === 0) return;
   const expiresAtMs = clock() + WRITE_MS;
   for (const [at, node] of [configuration.leader, ...others].entries()) {
@@ -333,8 +341,7 @@ async function collect({ nodes, clock }: CopyParts, page: Page, rows: readonly R
       const { ballot, atMs } = entry;
       return [{ key, record: { ballot, atMs, value: null, ops: "" } }];
     });
-    const { epoch } = configuration;
-    accepted(await nodes.collect(node, { partition, epoch, expiresAtMs, records }));
+    accepted(await nodes.collect(node, { ...callTo(page, node), expiresAtMs, records }));
   }
 }
 

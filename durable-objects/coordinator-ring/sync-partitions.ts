@@ -7,6 +7,7 @@ import { isBeyondPlan } from "../../shared/kernel/errors.ts";
 import {
   type Configuration,
   hasQuorum,
+  minEpochOf,
   nodesOf,
   QUORUM,
 } from "../../shared/protocols/coordinator-ring/configuration.ts";
@@ -172,6 +173,7 @@ async function complete(
     const asks = own.map(({ row: { partition, current } }) => ({
       partition,
       epoch: current.epoch,
+      minEpoch: minEpochOf(current, leader),
     }));
     const replies = await answerOf(() => nodes.complete(leader, asks));
     for (const [at, { row, others }] of own.entries()) {

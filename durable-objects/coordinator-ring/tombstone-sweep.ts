@@ -15,7 +15,15 @@ import type { RingKey } from "../../shared/protocols/coordinator-ring/node-inter
 import { indexMember } from "../../shared/protocols/coordinator-ring/partition.ts";
 import { answerOf } from "./node-calls.ts";
 import type { Backfill, PartitionRow, RoundParts, Sweep } from "./round-context.ts";
-import { accepted, dueAtMs, goneAtMs, type Page, syncKeys, wasGoneBefore } from "./sync-page.ts";
+import {
+  accepted,
+  callTo,
+  dueAtMs,
+  goneAtMs,
+  type Page,
+  syncKeys,
+  wasGoneBefore,
+} from "./sync-page.ts";
 import {
   atSubrequestLimit,
   type Digests,
@@ -140,9 +148,7 @@ async function sweepMarks(parts: RoundParts, page: NodePage, sweep: Sweep): Prom
     leftAtMs = earliest(leftAtMs, synced.leftAtMs);
     const kept = keys.filter((key) => !synced.removed.includes(key));
     if (kept.length === 0) continue;
-    accepted(
-      await nodes.refresh(node, { partition, epoch: sweep.epoch, keys: kept, covers: null }),
-    );
+    accepted(await nodes.refresh(node, { ...callTo(page, node), keys: kept, covers: null }));
   }
   return { ...sweep, nodes: sweep.nodes.slice(cursor === null ? 1 : 0), cursor, leftAtMs };
 }
@@ -150,17 +156,17 @@ async function sweepMarks(parts: RoundParts, page: NodePage, sweep: Sweep): Prom
 /** Lists a page of one node's keys, and marks those that are deleted or expire. */
 async function backfillMarks(
   { nodes, pageKeys: limit }: RoundParts,
-  { node, partition }: NodePage,
+  page: NodePage,
   sweep: Sweep,
   { after, unmarked }: Backfill,
 ): Promise<Sweep> {
-  const { epoch } = sweep;
-  const { entries } = accepted(await nodes.list(node, { partition, epoch, after, limit }));
+  const { node } = page;
+  const { entries } = accepted(await nodes.list(node, { ...callTo(page, node), after, limit }));
   const keys = entries.filter((entry) => goneAtMs(entry) !== null).map(({ key }) => key);
   const last = entries[limit - 1];
   const covers = last === undefined ? unmarked : null;
   if (keys.length > 0 || covers !== null) {
-    accepted(await nodes.refresh(node, { partition, epoch, keys, covers }));
+    accepted(await nodes.refresh(node, { ...callTo(page, node), keys, covers }));
   }
   return last === undefined
     ? { ...sweep, backfill: null, backfilled: node }

@@ -18,7 +18,7 @@ import {
 } from "../../shared/protocols/coordinator-ring/protocol-context.ts";
 
 export interface MapText {
-  /** `configurationText` of each partition. Empty while there is no ring. */
+  /** `publishedText` of each partition. Empty while there is no ring. */
   readonly texts: readonly string[];
   readonly down: readonly string[];
 }

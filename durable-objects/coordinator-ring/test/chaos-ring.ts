@@ -24,6 +24,8 @@ import { SimulatedCoordinator } from "./simulated-coordinator.ts";
 import { SimulatedMap } from "./simulated-map.ts";
 
 const NODES = ["a", "b", "c", "d"];
+const MOVING = "a";
+const OTHER_DATABASE = "a2";
 const CLIENTS = 3;
 const CALLS = 14;
 const PARTITION = 7;
@@ -49,6 +51,8 @@ export interface ChaosOptions {
   readonly hasRepeats?: boolean;
   /** Most values expire. */
   readonly hasExpiry?: boolean;
+  /** A node moves back and forth between two databases, and each deploy reaches the clients at different times. */
+  readonly hasMoves?: boolean;
 }
 
 export async function runChaos(
@@ -73,21 +77,25 @@ class ChaosRing {
   /** Null when no write has an `Idempotency-Key`. */
   readonly #repeats: Repeats | null;
   readonly #hasExpiry: boolean;
+  readonly #hasMoves: boolean;
+  /** By caller, the database that it has configured for `MOVING`. */
+  readonly #addresses = new Map<string, string>();
   #ids = 0;
 
   constructor(
     seed: number,
     atRest: (run: () => void) => unknown,
     planted: Planted,
-    { hasRepeats = false, hasExpiry = false }: ChaosOptions,
+    { hasRepeats = false, hasExpiry = false, hasMoves = false }: ChaosOptions,
   ) {
     this.#world = new Simulation(seed, atRest);
     this.#network = new Network(this.#world);
     this.#planted = planted;
     this.#repeats = hasRepeats ? new Repeats(this.#world) : null;
     this.#hasExpiry = hasExpiry;
+    this.#hasMoves = hasMoves;
     this.#history = new History(this.#world.clock);
-    for (const node of NODES) {
+    for (const node of [...NODES, OTHER_DATABASE]) {
       const clock = () => this.#world.clock() + (this.#clockOffsets.get(node) ?? 0);
       this.#models.set(node, planted.node?.(clock) ?? new NodeModel(clock));
     }
@@ -129,12 +137,20 @@ class ChaosRing {
   }
 
   #portOf(from: string): RingMaintenance {
+    const address = this.#addresses.get(from);
     return modelPort((to, happen) => {
-      const model = this.#models.get(to) as NodeModel;
+      const model = this.#modelOf(to, address);
       const timeoutMs = NODE_TIMEOUT_MS;
       return this.#network.call({ from, to, timeoutMs, happen: () => happen(model) });
     });
   }
+
+  #modelOf(node: string, address = MOVING): NodeModel {
+    return this.#models.get(node === MOVING ? address : node) as NodeModel;
+  }
+
+  /** The database that the coordinator takes for this node. */
+  readonly #deployed = (node: string) => this.#modelOf(node, this.#addresses.get("coordinator"));
 
   #ringClient(name: string, role: "reader" | "writer"): RingClient {
     const world = this.#world;
@@ -235,6 +251,7 @@ class ChaosRing {
     const { clockStepMs = CLOCK_STEP_MS } = this.#planted;
     for (let turn = 0; turn < 10; turn += 1) {
       await world.sleep(world.between(20, 250));
+      if (this.#hasMoves && world.isLucky(0.4)) this.#move();
       const node = world.pick(NODES);
       const other = world.pick([...NODES, "client-0", "client-1", "coordinator"]);
       world.pick([
@@ -247,10 +264,22 @@ class ChaosRing {
         () => this.#leaveOnlyLeader(world.pick(["client-0", "client-1", "client-2"])),
         () => this.#clockOffsets.set(node, world.between(-clockStepMs, clockStepMs)),
         () => this.#coordinator.restart(),
-        () => this.#coordinator.forget(),
+        // Only the rows tell which of a moved node's databases is the current one.
+        () => (this.#hasMoves ? this.#coordinator.restart() : this.#coordinator.forget()),
         () => this.#coordinator.target(),
         () => this.#coordinator.target(),
       ])();
+    }
+  }
+
+  #move(): void {
+    if (!this.#coordinator.canLose(MOVING, this.#deployed)) return;
+    const isBack = this.#addresses.get("coordinator") === OTHER_DATABASE;
+    const address = isBack ? MOVING : OTHER_DATABASE;
+    this.#addresses.set("coordinator", address).set("last", address);
+    this.#coordinator.restart();
+    for (const client of this.#maps.keys()) {
+      this.#world.after(this.#world.between(0, 900), () => this.#addresses.set(client, address));
     }
   }
 
@@ -272,14 +301,11 @@ class ChaosRing {
 
   #restart(node: string, isEmptied: boolean): void {
     const world = this.#world;
-    if (
-      isEmptied &&
-      !this.#coordinator.canLose(node, (one) => this.#models.get(one) as NodeModel)
-    ) {
+    if (isEmptied && !this.#coordinator.canLose(node, this.#deployed)) {
       return;
     }
     this.#network.stop(node);
-    if (isEmptied) this.#models.get(node)?.empty();
+    if (isEmptied) this.#deployed(node).empty();
     world.after(world.between(1, 500), () => this.#network.start(node));
   }
 

@@ -17,6 +17,7 @@ import {
   type Known,
   PLANTED,
   PLANTED_EXPIRY,
+  PLANTED_MOVES,
   type Planted,
   STEPPING_CLOCKS,
 } from "./injected-bugs.ts";
@@ -75,6 +76,15 @@ describe("a simulated ring with many failures", () => {
     }
   });
 
+  it("stays linearizable while isolates disagree about a node's address", {
+    timeout: LONG_RUN_MS,
+  }, async ({ expect }) => {
+    for (const seed of seedsOf(RUNS / 2, seedsIn(PLANTED_MOVES))) {
+      const { verdict, isSettled } = await judged(seed, {}, { hasMoves: true });
+      expect([verdict, isSettled], `seed ${seed}`).toEqual([{ kind: "linearizable" }, true]);
+    }
+  });
+
   it("gives a repeated write its first answer, whichever node leads", {
     timeout: LONG_RUN_MS,
   }, async ({ expect }) => {
@@ -119,6 +129,7 @@ describe("a simulated ring with many failures", () => {
   for (const [all, options] of [
     [PLANTED, {}],
     [PLANTED_EXPIRY, { hasExpiry: true }],
+    [PLANTED_MOVES, { hasMoves: true }],
   ] as const) {
     for (const [name, { seed, planted }] of Object.entries<Known>(all)) {
       it(`finds a planted bug: ${name}`, { timeout: LONG_RUN_MS }, async ({ expect }) => {

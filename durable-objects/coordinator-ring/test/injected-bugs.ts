@@ -31,8 +31,8 @@ export interface Planted {
 
 class NoEpochCheck extends NodeModel {
   override raised(ask: InPartition): Partition | Refusal {
-    const meta = this.partitions.get(ask.partition);
-    return meta ?? { kind: "absent" };
+    const promised = this.partitions.get(ask.partition)?.promised ?? 0;
+    return super.raised({ ...ask, epoch: Math.max(ask.epoch, promised) });
   }
 }
 
@@ -96,6 +96,12 @@ class CountsAnew extends NodeModel {
   }
 }
 
+class IgnoresMinEpoch extends NodeModel {
+  override served({ partition }: InPartition): Partition | undefined {
+    return this.partitions.get(partition);
+  }
+}
+
 const nodeOf = (Model: typeof NodeModel): Planted => ({ node: (clock) => new Model(clock) });
 
 /** Only a repeat of a refused write shows this bug. */
@@ -115,23 +121,36 @@ export interface Known {
 
 let fresh = 0;
 
+function withoutPromises(nodes: RingMaintenance): RingMaintenance {
+  const skipped = new Map<string, number>();
+  return {
+    ...nodes,
+    promise: async (node, { partitions }) =>
+      partitions.map(({ configuration }) => {
+        skipped.set(node, configuration.epoch);
+        return { kind: "promised" };
+      }),
+    told: async (node, partitions) =>
+      (await nodes.told(node, partitions)).map(
+        (known) =>
+          known && { ...known, promised: Math.max(known.promised, skipped.get(node) ?? 0) },
+      ),
+  };
+}
+
 export const PLANTED: Readonly<Record<string, Known>> = {
   "an election without promises of the nodes": {
     seed: 23,
-    planted: {
-      coordinator: (nodes) => ({
-        ...nodes,
-        promise: async (_node, { partitions }) => partitions.map(() => ({ kind: "promised" })),
-      }),
-    },
+    // The checks for replaced databases would notice the missing promises, so they are turned off too.
+    planted: { ...nodeOf(IgnoresMinEpoch), coordinator: withoutPromises },
   },
-  "a node that accepts writes of an old leader": { seed: 99, planted: nodeOf(NoEpochCheck) },
+  "a node that accepts writes of an old leader": { seed: 268, planted: nodeOf(NoEpochCheck) },
   "a new leader that does not ask the others for newer records": {
     seed: 20,
     planted: nodeOf(BelievesItself),
   },
   "a new node that counts before data was copied to it": {
-    seed: 11,
+    seed: 14,
     planted: {
       coordinator: (nodes) => ({ ...nodes, list: async () => ({ kind: "listed", entries: [] }) }),
     },
@@ -141,7 +160,7 @@ export const PLANTED: Readonly<Record<string, Known>> = {
     planted: { reader: (nodes) => ({ ...nodes, accept: async () => ({ kind: "held" }) }) },
   },
   "a read that asks only the leader": {
-    seed: 45,
+    seed: 171,
     planted: {
       reader: (nodes) => ({
         ...nodes,
@@ -168,7 +187,7 @@ export const PLANTED: Readonly<Record<string, Known>> = {
       }),
     },
   },
-  "a node that votes after it has lost its data": { seed: 278, planted: nodeOf(VotesWhenEmpty) },
+  "a node that votes after it has lost its data": { seed: 117, planted: nodeOf(VotesWhenEmpty) },
   "a retry with a new operation id": {
     seed: 1,
     planted: {
@@ -195,13 +214,18 @@ export const PLANTED: Readonly<Record<string, Known>> = {
   },
   "operation ids that are not copied to the other nodes": { seed: 18, planted: nodeOf(ForgetsOps) },
   "a new leader that keeps the old ballots of old records": {
-    seed: 155,
+    seed: 243,
     planted: nodeOf(KeepsOldBallots),
   },
   "deleted records that are removed before late writes have expired": {
-    seed: 120,
+    seed: 132,
     planted: { collectAfterMs: 0 },
   },
+};
+
+/** Bugs that only show when a node moves to another database. */
+export const PLANTED_MOVES: Readonly<Record<string, Known>> = {
+  "a replaced database that still acts as its node": { seed: 20, planted: nodeOf(IgnoresMinEpoch) },
 };
 
 /** Bugs that only values show which expire. */
@@ -227,8 +251,8 @@ export const PLANTED_EXPIRY: Readonly<Record<string, Known>> = {
     },
   },
   "a refusal because a value has expired, which its leader does not store": {
-    seed: 12,
+    seed: 140,
     planted: { ...STEPPING_CLOCKS, ...nodeOf(KeepsExpired) },
   },
-  "copies whose time begins anew": { seed: 6, planted: nodeOf(CountsAnew) },
+  "copies whose time begins anew": { seed: 9, planted: nodeOf(CountsAnew) },
 };

@@ -27,7 +27,7 @@ function ringInMemory() {
       await travel?.(node);
       return happen(models.get(node) as NodeModel);
     });
-    const configured = NODES.map((id) => ({ id, role: "voter" as const }));
+    const configured = NODES.map((id) => ({ id, role: "voter" as const, url: id }));
     const rows = new RingRows(sql);
     const newId = () => `id-${++ids}`;
     return { rows, coordinator: new Coordinator({ rows, nodes, configured, clock, newId }) };

@@ -8,7 +8,9 @@ import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import {
   type Configuration,
   isStable,
+  minEpochOf,
   nodesOf,
+  withPromises,
 } from "../../../shared/protocols/coordinator-ring/configuration.ts";
 import type {
   NodePartitionStatus,
@@ -71,7 +73,7 @@ export class SimulatedCoordinator {
     const newId = () => "first";
     const changes = [{ partition, next, newcomers: members }];
     await prepareConfiguration({ nodes, newId }, changes);
-    this.#row = newRow(partition, next);
+    this.#row = newRow(partition, withPromises(next, members));
     this.#live();
   }
 
@@ -133,7 +135,8 @@ export class SimulatedCoordinator {
     if (row === null) return false;
     const holders = row.hasMoved ? row.current.members : row.current.holders;
     const isWhole = (one: string) =>
-      !row.emptied.includes(one) && modelOf(one).partitions.has(row.partition);
+      !row.emptied.includes(one) &&
+      (modelOf(one).partitions.get(row.partition)?.promised ?? -1) >= minEpochOf(row.current, one);
     return (
       !row.isFenced &&
       (!nodesOf(row.current).includes(node) || (holders.length === 3 && holders.every(isWhole)))

@@ -90,7 +90,7 @@ export class RingFixture {
     return new Coordinator({
       rows: this.#rows,
       nodes: redisMaintenance({ keysOf: this.keysOf, redisOf: (node) => this.#portOf(node) }),
-      configured: NODES.map((id) => ({ id, role: id === "node-4" ? "spare" : "voter" })),
+      configured: NODES.map((id) => ({ id, role: id === "node-4" ? "spare" : "voter", url: "" })),
       clock: () => clock() + this.aheadMs,
       newId: () => crypto.randomUUID(),
     });

@@ -5,6 +5,7 @@ import type { Sql } from "../../../durable-objects/sql.ts";
 import { assert } from "../../../shared/kernel/assert.ts";
 import { deadlineAfter } from "../../../shared/kernel/deadline.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
+import type { RingMaintenance } from "../../../shared/protocols/coordinator-ring/node-interface.ts";
 import type { RingClient } from "../../../shared/protocols/coordinator-ring/protocol-context.ts";
 import { readRecord } from "../../../shared/protocols/coordinator-ring/read.ts";
 import { modelPort } from "../../../shared/protocols/coordinator-ring/test/model-port.ts";
@@ -16,6 +17,14 @@ import { placeOf } from "./fixture.ts";
 export const NODES = ["node-1", "node-2", "node-3"];
 const ALARMS_MAX = 1_000;
 const LOST = new UpstreamError({ dependency: "redis", fault: "timeout", outcome: "unknown" });
+
+/** By node. A node that is not listed has its first address. */
+type Urls = Readonly<Record<string, string>>;
+
+export interface Isolate {
+  readonly nodes: RingMaintenance;
+  readonly known: KnownRing;
+}
 
 /** A ring in memory with a clock of its own. It counts what costs money: calls to nodes, written rows, and alarms. */
 export class InMemoryRing {
@@ -37,13 +46,10 @@ export class InMemoryRing {
   readonly models = new Map(
     NODES.map((node) => [node, new NodeModel(() => this.nowMs + (this.aheadMs.get(node) ?? 0))]),
   );
-  readonly #nodes = modelPort(async (node, happen) => {
-    this.calls += 1;
-    this.nowMs += 1;
-    if (this.down.has(node) || this.isLost()) throw LOST;
-    return happen(this.models.get(node) as NodeModel);
-  });
-  readonly #known = new KnownRing();
+  /** What a node stores at other addresses than its first one, by `<node> <url>`. */
+  readonly elsewhere = new Map<string, NodeModel>();
+  #urls: Urls = {};
+  #isolate: Isolate = { nodes: this.#nodesAt({}), known: new KnownRing() };
   readonly #sql: Sql;
   #coordinator: Coordinator;
 
@@ -59,6 +65,29 @@ export class InMemoryRing {
   /** The platform removes an idle object from memory. */
   evict(): void {
     this.#coordinator = this.#started();
+  }
+
+  /** Restarts the coordinator and the Worker with these addresses. Returns the old isolate, which may keep serving. */
+  deploy(urls: Urls): Isolate {
+    const old = this.#isolate;
+    this.#urls = urls;
+    this.#isolate = { nodes: this.#nodesAt(urls), known: new KnownRing() };
+    this.evict();
+    if (this.#coordinator.isRoundDue()) this.#wakeIn(0);
+    return old;
+  }
+
+  #nodesAt(urls: Urls): RingMaintenance {
+    return modelPort(async (node, happen) => {
+      this.calls += 1;
+      this.nowMs += 1;
+      if (this.down.has(node) || this.isLost()) throw LOST;
+      if (urls[node] === undefined) return happen(this.models.get(node) as NodeModel);
+      const name = `${node} ${urls[node]}`;
+      const model = this.elsewhere.get(name) ?? new NodeModel(this.#clock);
+      this.elsewhere.set(name, model);
+      return happen(model);
+    });
   }
 
   /** Partitions that only an operator can open again. */
@@ -101,16 +130,21 @@ export class InMemoryRing {
     this.nowMs = Math.max(this.nowMs, untilMs);
   }
 
-  async get(key: string): Promise<string | undefined> {
-    return (await readRecord(this.#client(), placeOf(key))).record.value?.valueBase64;
+  async get(key: string, isolate = this.#isolate): Promise<string | undefined> {
+    return (await readRecord(this.#client(isolate), placeOf(key))).record.value?.valueBase64;
   }
 
-  async put(key: string, text: string | null, ttlMs?: number): Promise<void> {
+  async put(
+    key: string,
+    text: string | null,
+    ttlMs?: number,
+    isolate = this.#isolate,
+  ): Promise<void> {
     this.#ids += 1;
     const op = { id: `op${this.#ids}`, body: "", nonce: "" };
     const content = text === null ? null : { valueBase64: text, contentType: "" };
     const write = { ...placeOf(key), content, op, condition: { kind: "none" } } as const;
-    await writeRecord(this.#client(), ttlMs === undefined ? write : { ...write, ttlMs });
+    await writeRecord(this.#client(isolate), ttlMs === undefined ? write : { ...write, ttlMs });
   }
 
   #started(): Coordinator {
@@ -122,8 +156,8 @@ export class InMemoryRing {
     };
     return new Coordinator({
       rows: new RingRows(counting),
-      nodes: this.#nodes,
-      configured: NODES.map((id) => ({ id, role: "voter" as const })),
+      nodes: this.#isolate.nodes,
+      configured: NODES.map((id) => ({ id, role: "voter" as const, url: this.#urls[id] ?? id })),
       clock: this.#clock,
       newId: () => "id",
     });
@@ -140,7 +174,7 @@ export class InMemoryRing {
     this.#alarmAtMs = Math.min(this.#alarmAtMs ?? Number.POSITIVE_INFINITY, this.nowMs + delayMs);
   }
 
-  #client(): RingClient {
+  #client({ nodes, known }: Isolate): RingClient {
     const map = () => {
       this.#wakeIn(this.#coordinator.restMs());
       return { texts: this.#coordinator.texts(), down: this.#coordinator.down() };
@@ -155,8 +189,8 @@ export class InMemoryRing {
       },
     };
     return {
-      nodes: this.#nodes,
-      map: this.#known.mapFor(source, this.#clock),
+      nodes,
+      map: known.mapFor(source, this.#clock),
       attempts: {
         deadline: deadlineAfter(this.#clock, 5_000),
         clock: this.#clock,

@@ -12,6 +12,10 @@
  *    holders without a node that has lost its data. So any two of them include a node of every earlier quorum. When two
  *    of them reject the old epoch, it has ended, and they know everything that was acknowledged in it.
  * 2. The leader is a holder and a member.
+ * 3. A node's id stands for one database: the one that made the node's latest promise to the coordinator. Every call
+ *    carries the epoch of that promise (`minEpochs`), and a database that has not promised as much responds as if it
+ *    were empty. This excludes a replaced database, whether an outdated isolate still calls it or a deploy brings it
+ *    back.
  */
 import { assert } from "../../kernel/assert.ts";
 
@@ -26,6 +30,25 @@ export interface Configuration {
   /** Three nodes, or two after the third one has lost its data. A single one closes the partition: it has no quorum. */
   readonly holders: readonly string[];
   readonly members: readonly string[];
+  /** By node, the last epoch that it is known to have promised. Missing in configurations of earlier releases. */
+  readonly minEpochs?: Readonly<Record<string, number>> | undefined;
+}
+
+/** The lowest promise with which a database counts as this node. */
+export function minEpochOf({ minEpochs = {} }: Configuration, node: string): number {
+  return Object.hasOwn(minEpochs, node) ? (minEpochs[node] ?? 0) : 0;
+}
+
+/** The configuration after these nodes have promised `epoch`. */
+export function withPromises(
+  configuration: Configuration,
+  nodes: readonly string[],
+  epoch: number = configuration.epoch,
+): Configuration {
+  const entries = nodesOf(configuration).map((node) => {
+    return [node, nodes.includes(node) ? epoch : minEpochOf(configuration, node)] as const;
+  });
+  return { ...configuration, minEpochs: Object.fromEntries(entries) };
 }
 
 const nodesKnown = new WeakMap<Configuration, readonly string[]>();
@@ -56,13 +79,24 @@ export function configurationText({ epoch, leader, holders, members }: Configura
   return [epoch, leader, holders.join(","), members.join(",")].join(" ");
 }
 
+/** The form in which Workers get it. Earlier releases ignore the last field. */
+export function publishedText(configuration: Configuration): string {
+  const minEpochs = nodesOf(configuration).map((node) => minEpochOf(configuration, node));
+  return `${configurationText(configuration)} ${minEpochs.join(",")}`;
+}
+
+/** Reads either form. */
 export function parseConfiguration(text: string): Configuration {
-  const [epoch, leader, holders, members] = text.split(" ");
+  const [epoch, leader, holders, members, minEpochs] = text.split(" ");
   assert(leader && holders && members, "a node has stored a malformed configuration");
-  return {
+  const configuration = {
     epoch: Number(epoch),
     leader,
     holders: holders.split(","),
     members: members.split(","),
   };
+  if (minEpochs === undefined) return configuration;
+  const epochs = minEpochs.split(",");
+  const entries = nodesOf(configuration).map((node, at) => [node, Number(epochs[at])] as const);
+  return { ...configuration, minEpochs: Object.fromEntries(entries) };
 }

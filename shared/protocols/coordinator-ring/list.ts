@@ -9,7 +9,7 @@
  */
 import { attemptWrite } from "../../kernel/attempts.ts";
 import { isBeyondPlan, UpstreamError } from "../../kernel/errors.ts";
-import { type Configuration, hasQuorum, nodesOf } from "./configuration.ts";
+import { type Configuration, hasQuorum, minEpochOf, nodesOf } from "./configuration.ts";
 import type { InRing, RangeAsk } from "./node-interface.ts";
 import { indexMember, keyOfMember, PARTITIONS, partitionOf } from "./partition.ts";
 import { type RingClient, ringError, unanswered } from "./protocol-context.ts";
@@ -106,7 +106,7 @@ async function listNode(
     map.reportFailure(partition, node, failure);
     return ringError("TOO_FEW_REPLICAS", "not_applied");
   };
-  const replies = await nodes.range(node, askFor(range, own)).catch((error: unknown) => {
+  const replies = await nodes.range(node, askFor(range, node, own)).catch((error: unknown) => {
     if (isBeyondPlan(error)) throw error;
     throw error instanceof UpstreamError ? fail(own[0]?.partition ?? 0, "silent") : error;
   });
@@ -123,11 +123,19 @@ async function listNode(
   return { names, isCut: names.length >= range.limit };
 }
 
-function askFor({ tenant, prefix, after, limit }: KeyRange, own: readonly Own[]): RangeAsk {
+function askFor(
+  { tenant, prefix, after, limit }: KeyRange,
+  node: string,
+  own: readonly Own[],
+): RangeAsk {
   const from = indexMember({ tenant, key: prefix });
   const isFirst = after !== null && own[0]?.partition === partitionOf({ tenant, key: after });
   return {
-    partitions: own.map(({ partition, configuration: { epoch } }) => ({ partition, epoch })),
+    partitions: own.map(({ partition, configuration }) => ({
+      partition,
+      epoch: configuration.epoch,
+      minEpoch: minEpochOf(configuration, node),
+    })),
     from: `[${from}`,
     fromFirst: isFirst ? `(${indexMember({ tenant, key: after })}` : `[${from}`,
     to: `(${from}${BEHIND_ALL}`,

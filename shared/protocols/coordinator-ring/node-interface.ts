@@ -4,7 +4,8 @@
  * model.
  *
  * For each partition, a node stores the highest epoch that it knows (its *promise*) and rejects lower ones. A node that
- * knows no epoch of a partition rejects every call, because it may have lost a promise together with its data.
+ * knows no epoch of a partition rejects every call, because it may have lost a promise together with its data. So
+ * does a database whose promise is below the call's `minEpoch`: another one has taken its place.
  *
  * Every call may be sent twice. A call that changes records has an expiry, and the node rejects it after that, by its
  * own clock.
@@ -43,6 +44,8 @@ export interface RingRecord {
 export interface InPartition {
   readonly partition: number;
   readonly epoch: number;
+  /** `minEpochOf` the node that is called. Default: any promise will do. */
+  readonly minEpoch?: number;
 }
 
 interface Expiring extends InPartition {
@@ -52,7 +55,7 @@ interface Expiring extends InPartition {
 export type Refusal =
   /** The node knows a higher epoch. */
   | { readonly kind: "stale"; readonly epoch: number }
-  /** The node does not know the partition: it may have lost its data. */
+  /** The node does not know the partition: it may have lost its data, or it has been replaced. */
   | { readonly kind: "absent" };
 
 export interface WriteAsk extends InPartition, JudgedWrite {

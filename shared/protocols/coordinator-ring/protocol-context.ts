@@ -112,8 +112,11 @@ export async function collect<Reply extends { readonly kind: string }>(
     const look = async (node: string) => {
       try {
         const reply = await ask(node);
-        if (reply.kind === "absent") map.reportFailure(partition, node, "absent");
-        else {
+        if (reply.kind === "absent") {
+          map.reportFailure(partition, node, "absent");
+          // If this isolate has an outdated address, the coordinator finds the node intact. It still lacks the write.
+          if (failure === "behind") map.reportFailure(partition, node, failure);
+        } else {
           map.reportAnswer(partition, node);
           if (!isDone) replies.set(node, reply);
         }

@@ -5,7 +5,7 @@
  * as long as they agree.
  */
 import { WRITE_EXPIRY_MARGIN_MS } from "../../kernel/deadline.ts";
-import { type Configuration, nodesOf } from "./configuration.ts";
+import { type Configuration, minEpochOf, nodesOf } from "./configuration.ts";
 import type { InRing, Read, Refusal, RingRecord } from "./node-interface.ts";
 import { collect, companionsOf, type RingClient } from "./protocol-context.ts";
 import { type Agreement, agreementOf, type ReadReplies } from "./read-quorum.ts";
@@ -71,7 +71,14 @@ async function agree(
       { partition, nodes, failure: "silent" },
       (node) => {
         const isWanted = isWhole || node === leader;
-        return client.nodes.read(node, { partition, epoch, keys: [key], isWhole: isWanted });
+        const minEpoch = minEpochOf(configuration, node);
+        return client.nodes.read(node, {
+          partition,
+          epoch,
+          minEpoch,
+          keys: [key],
+          isWhole: isWanted,
+        });
       },
       (replies) => agreement(replies).kind !== "too_few",
     );

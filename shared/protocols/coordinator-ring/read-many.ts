@@ -6,7 +6,7 @@
  */
 import { attemptWrite } from "../../kernel/attempts.ts";
 import { UpstreamError } from "../../kernel/errors.ts";
-import { type Configuration, nodesOf } from "./configuration.ts";
+import { type Configuration, minEpochOf, nodesOf } from "./configuration.ts";
 import { lifeOf } from "./expiry.ts";
 import type { InRing, Read, ReadAsk, Refusal, RingRecord } from "./node-interface.ts";
 import { companionsOf, type RingClient, reportUnanswered } from "./protocol-context.ts";
@@ -76,7 +76,8 @@ async function readTogether(
       const isWhole = isLeaderless || node === leader;
       const asks = asked.get(node) ?? [];
       asked.set(node, asks);
-      asks.push({ ask: { partition, epoch: configuration.epoch, keys, isWhole }, group });
+      const minEpoch = minEpochOf(configuration, node);
+      asks.push({ ask: { partition, epoch: configuration.epoch, minEpoch, keys, isWhole }, group });
     }
   }
   await Promise.all([...asked].map(([node, asks]) => askNode(client, node, asks, bytesMax)));

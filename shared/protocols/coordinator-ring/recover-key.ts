@@ -1,5 +1,5 @@
 import { WRITE_EXPIRY_MARGIN_MS } from "../../kernel/deadline.ts";
-import { type Configuration, hasQuorum, nodesOf } from "./configuration.ts";
+import { type Configuration, hasQuorum, minEpochOf, nodesOf } from "./configuration.ts";
 import type { InRing, Read, Refusal } from "./node-interface.ts";
 import { collect, onNodeClock, type RingClient } from "./protocol-context.ts";
 import { newestEpoch, newestRecord, type ReadReplies } from "./read-quorum.ts";
@@ -23,7 +23,8 @@ export async function settleKey(
   const { nodes, attempts } = client;
   const { epoch } = configuration;
   const [leader = "", ...others] = nodesOf(configuration);
-  const read = (node: string) => nodes.read(node, { partition, epoch, keys: [key], isWhole: true });
+  const on = (node: string) => ({ partition, epoch, minEpoch: minEpochOf(configuration, node) });
+  const read = (node: string) => nodes.read(node, { ...on(node), keys: [key], isWhole: true });
   const readPromised = async (node: string): Promise<Read | Refusal> => {
     const reply = await read(node);
     if (reply.kind !== "read" || reply.promised >= epoch) return reply;
@@ -49,7 +50,7 @@ export async function settleKey(
     { partition, nodes: [leader], failure: "silent" },
     () =>
       onNodeClock(attempts, expiresAtMs, (expiresAtMs) =>
-        nodes.settle(leader, { partition, epoch, expiresAtMs, records: [{ key, record }] }),
+        nodes.settle(leader, { ...on(leader), expiresAtMs, records: [{ key, record }] }),
       ),
     () => true,
   );

@@ -1,4 +1,4 @@
-import { type Configuration, hasQuorum, nodesOf } from "./configuration.ts";
+import { type Configuration, hasQuorum, minEpochOf, nodesOf } from "./configuration.ts";
 import type { RecordsAsk } from "./node-interface.ts";
 import { collect, onNodeClock, type RingClient } from "./protocol-context.ts";
 import { newestEpoch } from "./read-quorum.ts";
@@ -25,7 +25,11 @@ export async function replicate(
     { partition, nodes: others, failure: "behind" },
     (node) =>
       onNodeClock(client.attempts, expiresAtMs, (expiresAtMs) =>
-        client.nodes.accept(node, { ...ask, expiresAtMs }),
+        client.nodes.accept(node, {
+          ...ask,
+          minEpoch: minEpochOf(configuration, node),
+          expiresAtMs,
+        }),
       ),
     (replies) => isHeld(replies) || newestEpoch(replies) > 0,
   );

@@ -17,7 +17,7 @@ import {
   type Precondition,
   type RecordWritten,
 } from "../records/write-types.ts";
-import type { Configuration } from "./configuration.ts";
+import { type Configuration, minEpochOf } from "./configuration.ts";
 import type { InRing, RingRecord, WriteReply } from "./node-interface.ts";
 import {
   onNodeClock,
@@ -129,7 +129,9 @@ async function order(
 ): Promise<WriteReply> {
   const { nodes, map, attempts } = client;
   const { leader, epoch } = configuration;
-  const send = (expiresAtMs: number) => nodes.write(leader, { ...write, epoch, expiresAtMs });
+  const minEpoch = minEpochOf(configuration, leader);
+  const send = (expiresAtMs: number) =>
+    nodes.write(leader, { ...write, epoch, minEpoch, expiresAtMs });
   try {
     // A node whose clock is ahead may have forgotten an earlier attempt already, and would apply the write again.
     const reply = wasAmbiguous

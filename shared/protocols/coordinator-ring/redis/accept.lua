@@ -6,7 +6,8 @@
 -- KEYS[3..]  records
 -- ARGV[1]    expires_at_ms
 -- ARGV[2]    epoch
--- ARGV[3..]  RECORD_ARGS values per record, see partition.lua
+-- ARGV[3]    min_epoch
+-- ARGV[4..]  RECORD_ARGS values per record, see partition.lua
 --
 -- Returns { 'held' }, { 'expired', now } or a rejection from `guard`.
 -- Retry: changes nothing.
@@ -14,14 +15,14 @@
 -- Needs from partition.lua: RECORD_ARGS, digest, enter, guard, is_newer, keep, now_ms, record_of, save
 -- Needs from marks.lua: add_mark
 
-local refusal, partition = guard(KEYS[1], tonumber(ARGV[2]))
+local refusal, partition = guard(KEYS[1], tonumber(ARGV[2]), ARGV[3])
 if refusal then
   return refusal
 end
 local newer = {}
 local is_new = false
 for i = 3, #KEYS do
-  local at = 3 + (i - 3) * RECORD_ARGS
+  local at = 4 + (i - 3) * RECORD_ARGS
   local old = record_of(KEYS[i])
   local epoch = tonumber(ARGV[at + 1])
   local counter = tonumber(ARGV[at + 2])

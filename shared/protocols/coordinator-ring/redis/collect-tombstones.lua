@@ -7,7 +7,8 @@
 -- KEYS[3..]  records
 -- ARGV[1]    expires_at_ms
 -- ARGV[2]    epoch
--- ARGV[3..]  per record: index member, epoch, counter
+-- ARGV[3]    min_epoch
+-- ARGV[4..]  per record: index member, epoch, counter
 --
 -- Returns { 'collected' }, { 'expired', now } or a rejection from `guard`.
 -- Retry: finds nothing to remove.
@@ -16,7 +17,7 @@
 -- Needs from expiry.lua: expiry
 -- Needs from marks.lua: mark_field
 
-local refusal, partition = guard(KEYS[1], tonumber(ARGV[2]))
+local refusal, partition = guard(KEYS[1], tonumber(ARGV[2]), ARGV[3])
 if refusal then
   return refusal
 end
@@ -27,7 +28,7 @@ end
 local members = {}
 local marks = {}
 for i = 3, #KEYS do
-  local at = 3 * i - 6
+  local at = 3 * i - 5
   local old = record_of(KEYS[i])
   local is_same = old.epoch == tonumber(ARGV[at + 1]) and old.counter == tonumber(ARGV[at + 2])
   -- The clock of this node does not count: all nodes must remove the same.

@@ -6,7 +6,7 @@
 -- ARGV[2]    lower bound in the first partition, as for ZRANGEBYLEX
 -- ARGV[3]    lower bound in the others
 -- ARGV[4]    upper bound
--- ARGV[5..]  epochs
+-- ARGV[5..]  per partition: epoch, min_epoch
 --
 -- Returns { 'listed', member, ... } or a rejection for each partition that it scanned.
 -- Retry: safe, read-only.
@@ -16,9 +16,9 @@ local left = tonumber(ARGV[1])
 local from = ARGV[2]
 for i = 1, #KEYS, 2 do
   local promised = tonumber(redis.call('HGET', KEYS[i], 'epoch') or 0)
-  if promised == 0 then
+  if promised == 0 or promised < tonumber(ARGV[i + 5]) then
     replies[#replies + 1] = { 'absent' }
-  elseif tonumber(ARGV[4 + (i + 1) / 2]) < promised then
+  elseif tonumber(ARGV[i + 4]) < promised then
     replies[#replies + 1] = { 'stale', promised }
   else
     local members = redis.call('ZRANGEBYLEX', KEYS[i + 1], from, ARGV[4], 'LIMIT', 0, left)

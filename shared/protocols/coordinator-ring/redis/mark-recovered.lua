@@ -2,7 +2,7 @@
 -- Records that the leader has every write that was acknowledged before these epochs.
 --
 -- KEYS[1..]  partitions
--- ARGV[1..]  the epoch of each
+-- ARGV[1..]  per partition: epoch, min_epoch
 --
 -- Returns per partition { 'completed' } or a rejection from `guard`.
 -- Retry: changes nothing.
@@ -11,9 +11,10 @@
 
 local replies = {}
 for i = 1, #KEYS do
-  local refusal, partition = guard(KEYS[i], tonumber(ARGV[i]))
+  local epoch = ARGV[2 * i - 1]
+  local refusal, partition = guard(KEYS[i], tonumber(epoch), ARGV[2 * i])
   if partition and not partition.is_complete then
-    redis.call('HSET', KEYS[i], 'complete', ARGV[i])
+    redis.call('HSET', KEYS[i], 'complete', epoch)
   end
   replies[i] = refusal or { 'completed' }
 end

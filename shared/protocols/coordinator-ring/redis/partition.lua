@@ -1,8 +1,9 @@
 #!lua flags=allow-key-locking
 -- Fragment: functions for the scripts of a partition. `partitionScript` prepends it to a script.
 --
--- * guard(key, epoch) promises the epoch and returns nil and the partition, or returns a rejection: { 'absent' } or
---   { 'stale', promised }. The partition's `is_complete` says whether the leader has everything from before this epoch.
+-- * guard(key, epoch, min_epoch) promises the epoch and returns nil and the partition, or returns a rejection:
+--   { 'absent' } if it has promised nothing or less than min_epoch, or { 'stale', promised }. The partition's
+--   `is_complete` says whether the leader has everything from before this epoch.
 -- * record_of(key) reads a record without its value. The epoch is 0 if the record does not exist.
 -- * digest(partition, old, epoch, counter) updates the digest for a record that gets a new ballot, or 0 for none.
 -- * save(key, partition) stores the counter, the digest and the queued `partition.fields`. Call it before storing
@@ -17,10 +18,10 @@
 
 local RECORD_ARGS = 8
 
-local function guard(key, epoch)
+local function guard(key, epoch, min_epoch)
   local known =
     redis.call('HMGET', key, 'epoch', 'complete', 'counter', 'digest_1', 'digest_2', 'configuration', 'marked_digest')
-  if not known[1] then
+  if not known[1] or tonumber(known[1]) < tonumber(min_epoch) then
     return { 'absent' }
   end
   local promised = tonumber(known[1])

@@ -2,7 +2,7 @@
 -- Promises to reject lower epochs, for many partitions at once.
 --
 -- KEYS[1..]  partitions
--- ARGV[1..]  per partition: epoch, configuration
+-- ARGV[1..]  per partition: epoch, configuration, min_epoch
 --
 -- Returns per partition { 'promised' } or a rejection from `guard`. It also rejects an epoch that has a different
 --   configuration.
@@ -12,8 +12,8 @@
 
 local replies = {}
 for i = 1, #KEYS do
-  local epoch, text = ARGV[2 * i - 1], ARGV[2 * i]
-  local refusal, partition = guard(KEYS[i], tonumber(epoch))
+  local epoch, text = ARGV[3 * i - 2], ARGV[3 * i - 1]
+  local refusal, partition = guard(KEYS[i], tonumber(epoch), ARGV[3 * i])
   if partition and partition.configuration ~= text then
     if string.match(partition.configuration, '^%d+') == epoch then
       refusal = { 'stale', tonumber(epoch) }

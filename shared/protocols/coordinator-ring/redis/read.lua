@@ -4,7 +4,7 @@
 -- KEYS[1..]  per partition: partition, then its records
 -- ARGV[1]    fences_kept_ms
 -- ARGV[2]    bytes_max: once the values exceed this in total, no further value is read
--- ARGV[3..]  per partition: epoch, 1 for whole records, number of records
+-- ARGV[3..]  per partition: epoch, 1 for whole records, number of records, min_epoch
 --
 -- Returns per partition { 'read', promised, is_complete, record, ... } or a rejection. A whole record is { epoch,
 --   counter, version, at_ms, nil, expires_in_ms, ops, type, value }. Without its value it is
@@ -44,13 +44,13 @@ end
 
 local replies = {}
 local at = 1
-for i = 3, #ARGV, 3 do
+for i = 3, #ARGV, 4 do
   local known = redis.call('HMGET', KEYS[at], 'epoch', 'complete')
   local epoch = tonumber(ARGV[i])
   local count = tonumber(ARGV[i + 2])
   local promised = known[1] and tonumber(known[1])
   local reply = { 'read', promised, known[2] and tonumber(known[2]) == epoch and 1 or 0 }
-  if not promised then
+  if not promised or promised < tonumber(ARGV[i + 3]) then
     reply = { 'absent' }
   elseif epoch < promised then
     reply = { 'stale', promised }

@@ -7,7 +7,8 @@
 -- KEYS[3..]  records
 -- ARGV[1]    expires_at_ms
 -- ARGV[2]    epoch
--- ARGV[3..]  RECORD_ARGS values per record, see partition.lua
+-- ARGV[3]    min_epoch
+-- ARGV[4..]  RECORD_ARGS values per record, see partition.lua
 --
 -- Returns { 'settled' }, { 'expired', now } or a rejection from `guard`.
 -- Retry: changes nothing, because records that have a ballot of this epoch are skipped.
@@ -16,7 +17,7 @@
 -- Needs from marks.lua: add_mark
 
 local this = tonumber(ARGV[2])
-local refusal, partition = guard(KEYS[1], this)
+local refusal, partition = guard(KEYS[1], this, ARGV[3])
 if refusal then
   return refusal
 end
@@ -25,7 +26,7 @@ if now > tonumber(ARGV[1]) then
   return { 'expired', now }
 end
 for i = 3, #KEYS do
-  local at = 3 + (i - 3) * RECORD_ARGS
+  local at = 4 + (i - 3) * RECORD_ARGS
   local old = record_of(KEYS[i])
   if old.epoch ~= this then
     enter(KEYS[i], old, KEYS[2], ARGV[at])

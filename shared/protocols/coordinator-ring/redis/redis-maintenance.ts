@@ -25,7 +25,13 @@ import { recordKeys } from "./node-keys.ts";
 import { partitionScript, recordScript } from "./partition-script.ts";
 import toldSource from "./partition-status.lua";
 import probeSource from "./probe.lua";
-import { configurationArgs, NODE_TIMEOUT_MS, type RedisNodes, redisNodes } from "./redis-nodes.ts";
+import {
+  configurationArgs,
+  epochArgs,
+  NODE_TIMEOUT_MS,
+  type RedisNodes,
+  redisNodes,
+} from "./redis-nodes.ts";
 import refreshSource from "./refresh-marks.lua";
 import { markPage, plain, timely, toldOf } from "./replies.ts";
 
@@ -81,10 +87,10 @@ export function redisMaintenance(parts: RedisNodes): RingMaintenance {
       runTold(redisOf(node), partitions.map(keysOf(node).partition), [], options()),
     ...admission(parts),
     async list(node, ask) {
-      const { partition, epoch } = ask;
+      const { partition, epoch, minEpoch = 0 } = ask;
       const members = await membersOf(redisOf(node), keysOf(node).index(partition), ask, options());
       const keys = members.map(keyOfMember);
-      const reply = await nodes.read(node, { partition, epoch, keys, isWhole: false });
+      const reply = await nodes.read(node, { partition, epoch, minEpoch, keys, isWhole: false });
       return reply.kind === "read" ? { kind: "listed", entries: listRecords(keys, reply) } : reply;
     },
     marks: (node, partition, cursor) =>
@@ -94,27 +100,28 @@ export function redisMaintenance(parts: RedisNodes): RingMaintenance {
         [cursor ?? "0", MARKS_PER_PAGE],
         options(),
       ),
-    refresh: (node, { partition, epoch, keys, covers }) =>
+    refresh: (node, { partition, epoch, minEpoch = 0, keys, covers }) =>
       runRefresh(
         redisOf(node),
         [keysOf(node).partition(partition), ...keys.map(keysOf(node).record)],
-        [epoch, covers ?? "", ...keys.map(indexMember)],
+        [epoch, covers ?? "", minEpoch, ...keys.map(indexMember)],
         options(),
       ),
     complete: (node, asks) =>
       runComplete(
         evenIfFull(redisOf(node)),
         asks.map(({ partition }) => keysOf(node).partition(partition)),
-        asks.map(({ epoch }) => epoch),
+        asks.flatMap(epochArgs),
         options(),
       ),
-    collect(node, { partition, epoch, expiresAtMs, records }) {
+    collect(node, { partition, epoch, minEpoch = 0, expiresAtMs, records }) {
       return runCollect(
         evenIfFull(redisOf(node)),
         recordKeys(keysOf(node), partition, records),
         [
           expiresAtMs,
           epoch,
+          minEpoch,
           ...records.flatMap(({ key, record: { ballot } }) => [
             indexMember(key),
             ballot.epoch,

@@ -11,9 +11,10 @@ import { list } from "../../../redis/reply.ts";
 import { defineScript, joinedSource } from "../../../redis/script.ts";
 import { conditionalScript, judgeArgs } from "../../records/conditional-script.ts";
 import { FENCES_KEPT_MS } from "../../records/write-conditions.ts";
-import { configurationText } from "../configuration.ts";
+import { configurationText, minEpochOf } from "../configuration.ts";
 import type {
   Configured,
+  InPartition,
   Keyed,
   ReadAsk,
   RingNodes,
@@ -100,6 +101,7 @@ export function redisNodes(parts: RedisNodes): RingNodes {
           ask.content?.valueBase64 ?? "",
           ask.content?.contentType ?? "",
           ask.partition,
+          ask.minEpoch ?? 0,
           ...(ask.ttlMs === undefined ? [] : [ask.ttlMs]),
         ],
         options(node),
@@ -110,21 +112,24 @@ export function redisNodes(parts: RedisNodes): RingNodes {
       runAccept(
         ask.records.every(isTombstone) ? evenIfFull(redisOf(node)) : redisOf(node),
         recordKeys(keysOf(node), ask.partition, ask.records),
-        [ask.expiresAtMs, ask.epoch, ...ask.records.flatMap(recordArgs)],
+        [ask.expiresAtMs, ...epochArgs(ask), ...ask.records.flatMap(recordArgs)],
         options(node),
       ),
     settle: (node, ask) =>
       runSettle(
         evenIfFull(redisOf(node)),
         recordKeys(keysOf(node), ask.partition, ask.records),
-        [ask.expiresAtMs, ask.epoch, ...ask.records.flatMap(recordArgs)],
+        [ask.expiresAtMs, ...epochArgs(ask), ...ask.records.flatMap(recordArgs)],
         options(node),
       ),
     promise: (node, { partitions }) =>
       runPromise(
         evenIfFull(redisOf(node)),
         partitions.map(({ partition }) => keysOf(node).partition(partition)),
-        partitions.flatMap(configurationArgs),
+        partitions.flatMap((one) => [
+          ...configurationArgs(one),
+          minEpochOf(one.configuration, node),
+        ]),
         options(node),
       ),
   };
@@ -140,7 +145,12 @@ function readingOf(parts: RedisNodes): Pick<RingNodes, "read" | "readAll" | "ran
       [
         FENCES_KEPT_MS,
         bytesMax,
-        ...asks.flatMap(({ epoch, isWhole, keys }) => [epoch, isWhole ? 1 : 0, keys.length]),
+        ...asks.flatMap(({ epoch, isWhole, keys, minEpoch = 0 }) => [
+          epoch,
+          isWhole ? 1 : 0,
+          keys.length,
+          minEpoch,
+        ]),
       ],
       optionsOf(parts, node),
     );
@@ -157,7 +167,7 @@ function readingOf(parts: RedisNodes): Pick<RingNodes, "read" | "readAll" | "ran
       return runRange(
         redisOf(node),
         partitions.flatMap(({ partition }) => [own.partition(partition), own.index(partition)]),
-        [limit, fromFirst, from, to, ...partitions.map(({ epoch }) => epoch)],
+        [limit, fromFirst, from, to, ...partitions.flatMap(epochArgs)],
         optionsOf(parts, node),
       );
     },
@@ -174,6 +184,10 @@ function optionsOf(parts: RedisNodes, node: string): RedisCallOptions {
     timeoutMs,
     timeoutMaxMs: parts.timeoutMaxMs?.(node, timeoutMs) ?? Number.POSITIVE_INFINITY,
   };
+}
+
+export function epochArgs({ epoch, minEpoch = 0 }: InPartition): Args {
+  return [epoch, minEpoch];
 }
 
 export function configurationArgs({ configuration }: Configured): Args {

@@ -11,7 +11,8 @@
 -- ARGV[11]    value
 -- ARGV[12]    type
 -- ARGV[13]    partition
--- ARGV[14]    optional ttl_ms: when the value expires, or how long the removal of a tombstone may wait
+-- ARGV[14]    min_epoch
+-- ARGV[15]    optional ttl_ms: when the value expires, or how long the removal of a tombstone may wait
 --
 -- Returns { 'applied', counter, effect, version, ops, now }, { 'unsettled' }, a rejection from `guard` or a reply from
 --   `judge`.
@@ -23,7 +24,7 @@
 -- Needs from marks.lua: add_mark
 
 local epoch = tonumber(ARGV[8])
-local refusal, partition = guard(KEYS[1], epoch)
+local refusal, partition = guard(KEYS[1], epoch, ARGV[14])
 if refusal then
   return refusal
 end
@@ -61,8 +62,8 @@ if not reply then
     effect = exists and 'updated' or 'created'
   end
   ops = known(ops, effect, version)
-  if ARGV[14] then
-    ops = expiring(version, now + ARGV[14]) .. ops
+  if ARGV[15] then
+    ops = expiring(version, now + ARGV[15]) .. ops
   end
 end
 local keeps_value = reply and not is_over

@@ -13,7 +13,7 @@ export function modelPort(
     read: (node, ask) => call(node, (model) => model.read(ask)),
     readAll: (node, asks, bytesMax) => call(node, (model) => readAll(model, asks, bytesMax)),
     range: (node, ask) => call(node, (model) => range(model, ask)),
-    promise: (node, ask) => call(node, (model) => model.promise(ask)),
+    promise: (node, ask) => call(node, (model) => model.promise(node, ask)),
     told: (node, partitions) => call(node, (model) => model.told(partitions)),
     identity: (node) => call(node, (model) => model.identity()),
     identify: (node, nonce) => call(node, (model) => model.identify(nonce)),

@@ -67,7 +67,8 @@ class Pair {
     const epoch = Math.max(1, this.#epoch + pick(0, 0, 0, 0, -1, 1));
     const partition = pick(0, 0, 0, 9);
     const expiresAtMs = Date.now() + pick(60_000, 60_000, 60_000, -60_000);
-    const at = { partition, epoch };
+    const minEpoch = pick(0, 0, 0, epoch - 1, epoch);
+    const at = { partition, epoch, minEpoch };
     const keys = keysOf(partition);
     const key = pick(...keys);
     const some = (count: number) =>
@@ -75,6 +76,7 @@ class Pair {
     const configuration = {
       epoch,
       leader: pick("a", "a", "b"),
+      minEpochs: { [NODE]: minEpoch },
       holders: ["a", "b"],
       members: ["a", "b", "c"],
     };
@@ -141,7 +143,7 @@ class Pair {
         [
           "promise",
           await real.promise(NODE, { partitions }),
-          model.promise({ partitions }),
+          model.promise(NODE, { partitions }),
         ] as const,
       async () => ["told", await real.told(NODE, [0, 9]), model.told([0, 9])] as const,
       async () => ["list", await real.list(NODE, list), model.list(list)] as const,

@@ -6,7 +6,7 @@
 import type { Expired } from "../../../kernel/attempts.ts";
 import { judge, knownOp, opsText, parseOps } from "../../records/write-conditions.ts";
 import { type Ballot, compareBallots, NEVER } from "../ballot.ts";
-import { configurationText } from "../configuration.ts";
+import { configurationText, minEpochOf } from "../configuration.ts";
 import { digestOf } from "../digest.ts";
 import type {
   Admission,
@@ -126,8 +126,9 @@ export class NodeModel {
     return { kind: "settled" };
   }
 
-  read({ partition, epoch, keys, isWhole }: ReadAsk): Reply<"read"> {
-    const meta = this.partitions.get(partition);
+  read(ask: ReadAsk): Reply<"read"> {
+    const { partition, epoch, keys, isWhole } = ask;
+    const meta = this.served(ask);
     if (meta === undefined) return { kind: "absent" };
     if (epoch < meta.promised) return { kind: "stale", epoch: meta.promised };
     const records = keys.map((key) => {
@@ -142,10 +143,10 @@ export class NodeModel {
     };
   }
 
-  promise({ partitions }: PromiseAsk): readonly PartitionReply[] {
+  promise(node: string, { partitions }: PromiseAsk): readonly PartitionReply[] {
     return partitions.map(({ partition, configuration }) => {
       const { epoch } = configuration;
-      const meta = this.raised({ partition, epoch });
+      const meta = this.raised({ partition, epoch, minEpoch: minEpochOf(configuration, node) });
       if ("kind" in meta) return meta;
       const text = configurationText(configuration);
       if (meta.text !== text && meta.text.startsWith(`${epoch} `)) return { kind: "stale", epoch };
@@ -186,8 +187,9 @@ export class NodeModel {
     return "admitted";
   }
 
-  list({ partition, epoch, after, limit }: ListAsk): Reply<"list"> {
-    const meta = this.partitions.get(partition);
+  list(ask: ListAsk): Reply<"list"> {
+    const { partition, epoch, after, limit } = ask;
+    const meta = this.served(ask);
     if (meta === undefined) return { kind: "absent" };
     if (epoch < meta.promised) return { kind: "stale", epoch: meta.promised };
     const records = this.records.get(partition);
@@ -256,8 +258,15 @@ export class NodeModel {
     return true;
   }
 
-  protected raised({ partition, epoch }: InPartition): Partition | Refusal {
+  /** Undefined if the node has no data of the partition, or has been replaced. */
+  protected served({ partition, minEpoch = 0 }: InPartition): Partition | undefined {
     const meta = this.partitions.get(partition);
+    return meta !== undefined && meta.promised >= minEpoch ? meta : undefined;
+  }
+
+  protected raised(ask: InPartition): Partition | Refusal {
+    const { epoch } = ask;
+    const meta = this.served(ask);
     if (meta === undefined) return { kind: "absent" };
     if (epoch < meta.promised) return { kind: "stale", epoch: meta.promised };
     meta.promised = epoch;

@@ -1,0 +1,83 @@
+/**
+ * @module
+ * Follows the nodes' addresses across deploys.
+ *
+ * Safety does not depend on addresses: the promise that a database holds decides whether it counts as a node
+ * (`configuration.ts`), so a new token or a second URL loses nothing. Addresses only tell a mistake from a loss. A node
+ * that looked empty at a wrong address is trusted again when it is back at the address where it had its data, unless
+ * another database was admitted in between. A node that looked empty at its own address is not, because whatever
+ * appears there later is a backup.
+ */
+import { nodesOf, withPromises } from "../../shared/protocols/coordinator-ring/configuration.ts";
+import type { CoordinatorParts } from "./lifecycle.ts";
+import { answerOf } from "./node-calls.ts";
+import type { NodeRow, RingRows } from "./ring-rows.ts";
+import { ledgerOf } from "./save-round.ts";
+
+/** Stores the configured addresses. Returns whether a node's address has changed. */
+export function noteAddresses({ rows, configured, clock }: CoordinatorParts): boolean {
+  if (rows.facts.phase !== "ready") return false;
+  let hasChanged = false;
+  for (const { id, url } of configured) {
+    const node = rows.node(id);
+    if (node.url === undefined) rows.saveNode(id, { ...node, url });
+    if (node.url === undefined || node.url === url) continue;
+    hasChanged = true;
+    const intactAtUrl = emptiedRows(rows, id).length === 0 ? node.url : node.intactAtUrl;
+    rows.saveNode(id, { ...node, url, intactAtUrl, identity: null, movedAtMs: clock() });
+    const detail = "its address has changed";
+    rows.log({ at: clock(), kind: "address", node: id, partition: null, detail });
+    // The new address may lead to a copy of the database. A new epoch then excludes the original.
+    for (const row of rows.partitions) {
+      if (!row.isFenced && nodesOf(row.current).includes(id))
+        rows.savePartition({ ...row, isFenced: true });
+    }
+  }
+  return hasChanged;
+}
+
+/** Whether the node is back at the address where it had its data, and has not been reinstated yet. */
+export function isReturning({ url, intactAtUrl }: NodeRow): boolean {
+  return intactAtUrl !== undefined && intactAtUrl === url;
+}
+
+/** Trusts returning nodes again with the partitions that they still have. A node that fails is tried in the next round. */
+export async function reinstateNodes(parts: CoordinatorParts): Promise<void> {
+  const { rows, configured } = parts;
+  for (const { id } of configured) {
+    const node = rows.node(id);
+    if (!isReturning(node) || node.state !== "alive") continue;
+    const isDone = await answerOf(() => reinstate(parts, id));
+    if (isDone) rows.saveNode(id, { ...rows.node(id), intactAtUrl: undefined });
+  }
+}
+
+/** The node promises a new epoch, which excludes any database that was half admitted in its place. */
+async function reinstate({ rows, nodes, clock }: CoordinatorParts, node: string): Promise<true> {
+  const emptied = emptiedRows(rows, node);
+  if (emptied.length === 0) return true;
+  const ledger = ledgerOf(rows, clock);
+  const epoch = ledger.nextEpoch();
+  const partitions = emptied.map((row) => {
+    if (!row.isFenced) ledger.save({ ...row, isFenced: true });
+    return { partition: row.partition, configuration: { ...row.current, epoch } };
+  });
+  const replies = await nodes.promise(node, { partitions });
+  for (const [at, { partition, current }] of emptied.entries()) {
+    const row = ledger.row(partition);
+    if (replies[at]?.kind !== "promised" || row.current.epoch !== current.epoch) continue;
+    ledger.save({
+      ...row,
+      current: withPromises(row.current, [node], epoch),
+      emptied: row.emptied.filter((one) => one !== node),
+      leftovers: row.leftovers.filter((one) => one !== node),
+    });
+  }
+  return true;
+}
+
+function emptiedRows({ partitions }: RingRows, node: string) {
+  return partitions.filter(
+    ({ current, emptied }) => emptied.includes(node) && nodesOf(current).includes(node),
+  );
+}

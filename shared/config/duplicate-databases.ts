@@ -1,0 +1,45 @@
+/**
+ * @module
+ * Finds a database that is listed as several nodes, shards or replicas. That works, because each has its own keys, but
+ * it provides less than the list suggests.
+ */
+import type { StoresConfig } from "./redis-stores.ts";
+
+interface Listed {
+  readonly id: string;
+  readonly url: string;
+}
+
+/** One warning for each such database. A warning names no URL, because `/health/ready` is public. */
+export function duplicateDatabaseWarnings({ redisNodes, redisShards }: StoresConfig): string[] {
+  const servers = (redisShards ?? []).flatMap(({ id, primary, replicas }) => [
+    { id, url: primary.url },
+    ...replicas.map((replica) => ({ id: `${replica.id} of ${id}`, url: replica.url })),
+  ]);
+  return [
+    ...duplicates(redisNodes ?? []).map(
+      (ids) =>
+        `REDIS_NODES lists the same database for ${ids}. coordinator-ring, quorum-consistency and distributed-lock may not survive the loss of that database. Give each node its own: see docs/deploying.md.`,
+    ),
+    ...duplicates(servers).map(
+      (ids) =>
+        `REDIS_SHARDS lists the same database for ${ids}. They share its capacity, and are lost with it. Give each its own: see docs/deploying.md.`,
+    ),
+  ];
+}
+
+function duplicates(listed: readonly Listed[]): string[] {
+  const groups = new Map<string, string[]>();
+  for (const { id, url } of listed) {
+    const address = withoutScheme(url);
+    groups.set(address, [...(groups.get(address) ?? []), id]);
+  }
+  return [...groups.values()].filter((ids) => ids.length > 1).map((ids) => ids.join(" and "));
+}
+
+/** The host's case and a default port make no difference either. */
+function withoutScheme(url: string): string {
+  if (!URL.canParse(url)) return url;
+  const { host, pathname } = new URL(url);
+  return host + pathname;
+}
