@@ -30,6 +30,8 @@ export interface MaintenanceState {
   readonly awaited: readonly string[];
   /** Since when something is wrong that no round could repair. */
   readonly blockedSinceMs: number | null;
+  /** The URLs of the nodes in the last round. */
+  readonly addresses: string;
 }
 
 export interface Operation {
@@ -57,6 +59,7 @@ const NOTHING_YET: MaintenanceState = {
   lostNodes: 0,
   awaited: [],
   blockedSinceMs: null,
+  addresses: "",
 };
 
 export class MaintenanceRows {

@@ -2,7 +2,7 @@ import { describe, it } from "vitest";
 import { memorySql } from "../../local/testing/memory-sql.ts";
 import { handOff } from "../../shared/protocols/quorum-consistency/repair.ts";
 import { stripeOf } from "../../shared/protocols/quorum-consistency/stripe.ts";
-import { Cluster } from "../../shared/protocols/quorum-consistency/test/cluster.ts";
+import { Cluster, FIRST_EPOCH } from "../../shared/protocols/quorum-consistency/test/cluster.ts";
 import { write } from "../../shared/protocols/quorum-consistency/write.ts";
 import { Simulation } from "../../shared/testing/simulation/simulation.ts";
 import { MaintenanceRows } from "./maintenance-rows.ts";
@@ -84,7 +84,7 @@ describe("on the Free plan", () => {
       const { voters, ...rest } = cluster.quorum(process, 20_000);
       const unused = () => Promise.reject(new Error("this test deletes nothing"));
       const kept = voters.map((node) => {
-        const look = async () => (await node.standing()).kind;
+        const look = async () => ({ ...(await node.standing()), born: FIRST_EPOCH });
         return { ...node, look, resign: unused, discard: unused };
       });
       return { ...rest, voters: kept };

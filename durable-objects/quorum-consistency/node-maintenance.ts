@@ -2,7 +2,8 @@
  * @module
  * Maintains the three voting nodes. One round does what is due, in this order:
  *
- * 1. *Probe*: check whether each node still has its data.
+ * 1. *Probe*: check whether each node still has its data. A database that was replaced and is configured again counts as
+ *    empty, because it has missed writes.
  * 2. *Bootstrap* ("found"), once: give all nodes their first votes, only when all of them report that they are empty.
  *    Which candidates are admitted is stored first, so a node that loses its data in between is not mistaken for a new
  *    one.
@@ -15,12 +16,12 @@
  * A round may stop anywhere: the next one resumes from the stored rows and the nodes' state. On the Free plan,
  * the subrequest limit ends most rounds. That is no outage: the next round follows at once, with a new budget.
  */
-import { newBallot } from "../../shared/protocols/quorum-consistency/ballot.ts";
+import { later, newBallot } from "../../shared/protocols/quorum-consistency/ballot.ts";
 import {
   COLLECT_AFTER_MS,
   collect,
 } from "../../shared/protocols/quorum-consistency/collect-tombstones.ts";
-import { epochAfter } from "../../shared/protocols/quorum-consistency/epoch.ts";
+import { epochAfter, isReplaced } from "../../shared/protocols/quorum-consistency/epoch.ts";
 import type { Node, Standing } from "../../shared/protocols/quorum-consistency/node-interface.ts";
 import { MAJORITY } from "../../shared/protocols/quorum-consistency/query-voters.ts";
 import {
@@ -83,6 +84,8 @@ export class NodeMaintenance {
   #scan: { readonly step: string; readonly progress: RepairProgress } | null = null;
   /** A hint that the last round removed and had no request left for. */
   #interruptedHint: { readonly node: string; readonly name: string } | null = null;
+  /** The next stripe to clear. Not stored, because the node may be another database after a restart. */
+  #clearing: { readonly node: string; stripe: number } | null = null;
 
   constructor(parts: KeeperParts) {
     this.#parts = parts;
@@ -127,7 +130,7 @@ export class NodeMaintenance {
     const quorum = this.#parts.quorum();
     // REDIS_NODES is wrong. An operation without nodes would seem to succeed.
     if (quorum.voters.length < VOTERS) return BLOCKED;
-    const standings = await Promise.all(quorum.voters.map(standingOf));
+    const standings = await standingsOf(quorum.voters);
     const awaited = quorum.voters.flatMap(({ id }, at) => (standings[at] === null ? [id] : []));
     if (awaited.join() !== rows.facts.awaited.join()) rows.note({ awaited });
     const bootstrap = rows.operations.running().find(({ kind }) => kind === "bootstrap");
@@ -153,6 +156,7 @@ export class NodeMaintenance {
     if (lost !== undefined) {
       return voting.length < MAJORITY ? BLOCKED : await this.#recover(quorum, lost);
     }
+    this.#clearing = null;
     return await this.#catchUp(quorum, voting);
   }
 
@@ -203,7 +207,10 @@ export class NodeMaintenance {
     const { clock } = quorum.attempts;
     const untilMs = clock() + STEPS_MS;
     const { recovery } = rows.facts;
-    let step = recovery?.lost === lost.id ? recovery : await beginRecovery(quorum, lost, newId());
+    const resumed = recovery?.lost === lost.id ? recovery : null;
+    if (resumed === null && !(await this.#clear(lost, () => clock() < untilMs))) return AT_ONCE;
+    let step = resumed ?? (await beginRecovery(quorum, lost, newId()));
+    this.#clearing = null;
     while (typeof step !== "string") {
       rows.note({ recovery: step });
       if (clock() >= untilMs) return AT_ONCE;
@@ -212,6 +219,25 @@ export class NodeMaintenance {
     }
     rows.note({ recovery: null, ...(step === "admitted" ? { repairFrom: 0 } : {}) });
     return step === "admitted" ? AT_ONCE : BLOCKED;
+  }
+
+  /**
+   * Deletes what a replaced database still holds, because keys that were deleted since would come back. Every node is
+   * cleared before its recovery: one whose clearing was interrupted looks empty too. False if time ran out.
+   */
+  async #clear(node: KeptNode, hasTime: () => boolean): Promise<boolean> {
+    if (this.#clearing?.node !== node.id) {
+      await node.resign();
+      this.#clearing = { node: node.id, stripe: 0 };
+    }
+    const clearing = this.#clearing;
+    while (clearing.stripe < STRIPES) {
+      const stripes = Array.from({ length: STRIPES_AT_ONCE }, (_, at) => clearing.stripe + at);
+      await Promise.all(stripes.map((stripe) => node.discard(stripe)));
+      clearing.stripe += STRIPES_AT_ONCE;
+      if (!hasTime()) return false;
+    }
+    return true;
   }
 
   async #catchUp(quorum: KeeperQuorum, voting: readonly KeptNode[]): Promise<Next> {
@@ -359,6 +385,15 @@ export class NodeMaintenance {
   }
 }
 
-async function standingOf(node: KeptNode): Promise<Standing["kind"] | null> {
-  return await node.look().catch(() => null);
+/** Null for a node that does not respond. */
+async function standingsOf(voters: readonly KeptNode[]): Promise<(Standing["kind"] | null)[]> {
+  const probes = await Promise.all(
+    voters.map(async (node) => ({ id: node.id, probed: await node.look().catch(() => null) })),
+  );
+  const epochs = probes.map(({ probed }) => (probed?.kind === "voting" ? probed.epoch : ""));
+  const latest = epochs.reduce(later, "");
+  return probes.map(({ id, probed }) => {
+    if (probed?.kind !== "voting") return probed?.kind ?? null;
+    return isReplaced({ id, born: probed.born }, latest) ? "empty" : "voting";
+  });
 }

@@ -8,7 +8,7 @@
  * lost their data, it waits for an operator, because nobody can tell which writes were acknowledged.
  */
 import { DurableObject } from "cloudflare:workers";
-import { storeNodes } from "../../shared/config/databases.ts";
+import { redisDatabases, storeNodes } from "../../shared/config/databases.ts";
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
@@ -36,6 +36,7 @@ needsNoBinding("QuorumKeeper");
 export class QuorumKeeper extends DurableObject<WorkerEnv> {
   readonly #rows: MaintenanceRows;
   readonly #keeper: NodeMaintenance;
+  readonly #addresses: string;
   /** While a round runs: the time for which the next one was requested. Null while none runs. */
   #askedForMs: number | null = null;
 
@@ -43,7 +44,8 @@ export class QuorumKeeper extends DurableObject<WorkerEnv> {
     super(ctx, env);
     this.#rows = new MaintenanceRows(ctx.storage.sql);
     const { config, redisNamed } = objectStores(env, clock);
-    const makeVoters = votersOf(config.instance, storeNodes(config) ?? []);
+    const nodes = storeNodes(config) ?? [];
+    const makeVoters = votersOf(config.instance, nodes);
     const peers = new VoterHealth();
     const quorum = () => {
       const deadline = deadlineAfter(clock, ROUND_MS);
@@ -62,6 +64,13 @@ export class QuorumKeeper extends DurableObject<WorkerEnv> {
       quorum,
       newId: () => crypto.randomUUID(),
     });
+    const urls = new Map(redisDatabases(config).map(({ name, url }) => [name, url]));
+    this.#addresses = nodes.map(({ id, database }) => `${id}=${urls.get(database)}`).join(" ");
+    // A deploy may have corrected what the keeper is backing off from, or brought back a replaced database.
+    const { isFounded, addresses } = this.#rows.facts;
+    if (isFounded && addresses !== this.#addresses) {
+      void ctx.blockConcurrencyWhile(() => this.#wake(0));
+    }
   }
 
   /** A record was deleted, or expires. What is left of it is removed in `inMs`, or earlier together with others. */
@@ -107,6 +116,9 @@ export class QuorumKeeper extends DurableObject<WorkerEnv> {
     this.#askedForMs = atMs;
     try {
       await storage.setAlarm(clock() + WATCHDOG_MS);
+      const addresses = this.#addresses;
+      if (this.#rows.facts.addresses !== addresses)
+        this.#rows.note({ addresses, blockedSinceMs: null });
       const inMs = this.#keeper.pauseMs(await this.#round(), clock());
       if (inMs !== null) atMs = clock() + inMs;
       atMs = Math.min(atMs, this.#askedForMs);

@@ -1,7 +1,10 @@
 import { beforeAll, describe, it } from "vitest";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { useTestNodes } from "../../../local/testing/use-test-stores.ts";
-import { COLLECT_AFTER_MS, collect } from "../../../shared/protocols/quorum-consistency/collect-tombstones.ts";
+import {
+  COLLECT_AFTER_MS,
+  collect,
+} from "../../../shared/protocols/quorum-consistency/collect-tombstones.ts";
 import { listNames } from "../../../shared/protocols/quorum-consistency/list.ts";
 import { Fixture, NODES } from "./fixture.ts";
 

@@ -4,11 +4,13 @@
  *
  * A record that exists is on two of the three nodes, so the names of any two nodes together are complete. This is not
  * so when one of the two has lost its data and got its vote back after the other one had responded (`recover-node.ts`).
- * So each must know the epoch in which the other one got its vote.
+ * So each must know the epoch in which the other one got its vote. Nor is it so when one of them has been replaced by
+ * another database, which the other one's epoch tells.
  *
  * A name may stand for a record that was deleted, or is not chosen. Only a read can confirm it.
  */
 
+import { isReplaced } from "./epoch.ts";
 import { queryUntilQuorum } from "./query-until-quorum.ts";
 import { MAJORITY, type Quorum, type Reply } from "./query-voters.ts";
 import { roundFailureOf } from "./round-failure.ts";
@@ -43,11 +45,14 @@ export async function listNames(quorum: Quorum, asked: ListNames): Promise<Names
 
 /** Two answers that list all names together. */
 function pairIn(replies: readonly Reply<ListAnswer>[]): readonly [Page, Page] | null {
-  const pages = replies.flatMap(({ answer }) => (answer?.kind === "lists" ? [answer] : []));
+  const pages = replies.flatMap(({ voter: { id }, answer }) =>
+    answer?.kind === "lists" ? [{ ...answer, id }] : [],
+  );
+  type Listed = (typeof pages)[number];
+  const accepts = ({ epoch }: Listed, other: Listed) =>
+    epoch >= other.born && !isReplaced(other, epoch);
   for (const [at, one] of pages.entries()) {
-    const other = pages
-      .slice(at + 1)
-      .find((page) => one.epoch >= page.born && page.epoch >= one.born);
+    const other = pages.slice(at + 1).find((page) => accepts(one, page) && accepts(page, one));
     if (other !== undefined) return [one, other];
   }
   return null;

@@ -8,6 +8,11 @@ import type { NoVote, Voter } from "./voter.ts";
 /** `voting`: the node has its data; `epoch` is the latest one that it knows. */
 export type Standing = { readonly kind: "voting"; readonly epoch: string } | NoVote;
 
+/** The same from one stripe, with the ballot of the epoch in which the node got its vote. */
+export type Probed =
+  | { readonly kind: "voting"; readonly epoch: string; readonly born: string }
+  | NoVote;
+
 /** Every call may be sent twice and may arrive late. */
 export interface Node extends Voter {
   standing(): Promise<Standing>;

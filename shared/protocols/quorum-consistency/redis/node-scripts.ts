@@ -8,7 +8,7 @@ import { integer, list, MalformedReply, nullable, text } from "../../../redis/re
 import { defineScript } from "../../../redis/script.ts";
 import { ValueTooLarge } from "../../records/value-too-large.ts";
 import { type KnownOp, parseOps } from "../../records/write-conditions.ts";
-import type { Deleted, Standing } from "../node-interface.ts";
+import type { Deleted, Probed, Standing } from "../node-interface.ts";
 import type { VotedRecord } from "../record.ts";
 import type {
   AcceptAnswer,
@@ -140,10 +140,10 @@ export const runBegin = defineScript<
   return kind === "voting" ? { kind, epoch: text(epoch) } : noVote(kind);
 });
 
-export const runLook = defineScript<string[], [members: string], Standing["kind"]>(
-  lookSource,
-  (reply) => (reply === "voting" ? reply : noVote(reply).kind),
-);
+export const runLook = defineScript<string[], [members: string], Probed>(lookSource, (reply) => {
+  const [kind, epoch, born] = list(reply);
+  return kind === "voting" ? { kind, epoch: text(epoch), born: text(born) } : noVote(kind);
+});
 
 export const runJoin = defineScript<Keys, [nonce: string], string | null>(joinSource, (reply) =>
   nullable(reply, text),

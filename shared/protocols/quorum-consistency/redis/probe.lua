@@ -4,10 +4,11 @@
 -- KEYS[1..]  marks of all stripes
 -- ARGV[1]    members
 --
--- Returns 'voting', 'empty' or 'foreign'.
+-- Returns { 'voting', epoch, born }, { 'empty' } or { 'foreign' }.
 -- Retry: safe, changes nothing.
 
 if redis.call('EXISTS', unpack(KEYS)) < #KEYS then
-  return 'empty'
+  return { 'empty' }
 end
-return redis.call('HGET', KEYS[1], 'members') == ARGV[1] and 'voting' or 'foreign'
+local mark = redis.call('HMGET', KEYS[1], 'members', 'epoch', 'born')
+return mark[1] == ARGV[1] and { 'voting', mark[2], mark[3] or '' } or { 'foreign' }

@@ -13,7 +13,7 @@ import type { RedisPort } from "../../../redis/port.ts";
 import { integer, list, text } from "../../../redis/reply.ts";
 import { FENCES_KEPT_MS, keptLongerMs, opsText } from "../../records/write-conditions.ts";
 import { successorOf } from "../ballot.ts";
-import type { Deleted, Hints, Node, Standing } from "../node-interface.ts";
+import type { Deleted, Hints, Node, Probed, Standing } from "../node-interface.ts";
 import { STRIPES, stripeOf } from "../stripe.ts";
 import type {
   Accept,
@@ -170,7 +170,7 @@ export class RedisNode implements Node {
   }
 
   /** Whether the node has its data. Costs two commands, where `standing` reads the epoch of every stripe. */
-  look(): Promise<Standing["kind"]> {
+  look(): Promise<Probed> {
     return runLook(this.#redis, markKeys(this.#keys), [this.#members], this.#options);
   }
 
