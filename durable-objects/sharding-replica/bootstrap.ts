@@ -69,7 +69,8 @@ async function tellShards({ storeOf }: Beginners, owners: readonly OwnerRow[]): 
 
 /**
  * Serves slots again that their shard has lost. A slot that had just moved there gets its data back from its source, if
- * the source still has it. The others start empty. Returns how many are empty.
+ * the source still has it. A database that was replaced and is configured again continues with its old data. The
+ * others start empty. Returns how many are empty.
  */
 export async function acceptLoss(beginners: Beginners): Promise<number> {
   const { rows, storeOf } = beginners;
@@ -79,17 +80,22 @@ export async function acceptLoss(beginners: Beginners): Promise<number> {
     if (owned.length === 0) continue;
     const { marks } = await stateOf(storeOf(shard.id));
     const missing = owned.flatMap(({ slot }) => (marks.has(slot) ? [] : [slot]));
-    if (missing.length === 0) continue;
+    const stale = owned.flatMap(({ slot, since }) => {
+      const found = marks.get(slot);
+      return found?.state === "own" && found.epoch < since ? [slot] : [];
+    });
+    if (missing.length + stale.length === 0) continue;
     // Taken before the epoch of the marks: a directory that is rebuilt from the marks must not reuse this number.
     const incarnation = rows.nextEpoch();
-    const slots = await withoutSource(beginners, shard.id, missing);
+    const empty = await withoutSource(beginners, shard.id, missing);
+    const slots = [...empty, ...stale];
     const epoch = rows.nextEpoch();
-    await mark(storeOf(shard.id), slots, { epoch, state: "own", after: ["absent"] });
+    await mark(storeOf(shard.id), slots, { epoch, state: "own", after: ["absent", "own"] });
     rows.publish(() => {
       rows.saveShard({ ...shard, incarnation });
       for (const slot of slots) rows.saveOwner(slot, shard.id, epoch);
     });
-    lost += slots.length;
+    lost += empty.length;
   }
   return lost;
 }

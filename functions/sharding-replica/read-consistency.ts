@@ -31,7 +31,8 @@ const LOOKS_MAX = 6;
  * - `current`: show the reply.
  * - `behind`: the replica lacks changes; ask the primary.
  * - `moved`: the map may be old; get a new one and ask again.
- * - `lost`: the newest map names this primary as the owner, but it has no mark for the slot.
+ * - `lost`: the newest map names this primary as the owner, but it has no mark for the slot, or one from before it was
+ *   replaced.
  * - `reset`: show the reply, and report that the session had seen data which is lost.
  */
 export type ReadFreshness = "current" | "behind" | "moved" | "lost" | "reset";
@@ -40,7 +41,7 @@ export function verdictOn({ mark, last }: Sight, expected: Expectation): ReadFre
   const { role, mapEpoch, since, needs, looks, isStrict } = expected;
   if (mark === null || mark.epoch < since) {
     if (role === "replica") return "behind";
-    return mark === null && looks > 0 ? "lost" : "moved";
+    return (mark === null || mark.state === "own") && looks > 0 ? "lost" : "moved";
   }
   const isServed = mark.state === "own" && mark.epoch <= mapEpoch;
   // While a slot is between two shards nobody writes to it, so the previous owner has the current data.

@@ -142,6 +142,7 @@ async function writeShard(
           writes,
           judged: { op, condition, expiresAtMs: attempt.expiresAtMs },
           timeoutMs: attempt.timeoutMs,
+          since: map.since,
         });
         session.servedBy(map.epoch);
         return replied.kind === "expired" ? replied : { ...replied, shard };
@@ -150,7 +151,9 @@ async function writeShard(
     const outcome = wasAmbiguous ? "unknown" : "not_applied";
     return writes.map((write, index) => {
       const said = reply.writes[index];
-      if (said?.kind === "moved" && said.mark === null) return [write, { kind: "lost", outcome }];
+      // A database that rejects a write although it has the mark `own` has been replaced.
+      const isLost = said?.kind === "moved" && (said.mark === null || said.mark.state === "own");
+      if (isLost) return [write, { kind: "lost", outcome }];
       if (said === undefined || said.kind === "moved") return [write, { kind: "moving", outcome }];
       if (said.written.kind === "too_many_ops" && wasAmbiguous) {
         const fault = { dependency: "redis", fault: "refused", outcome } as const;

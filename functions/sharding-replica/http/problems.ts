@@ -70,7 +70,7 @@ export const refuse = problemsOf({
     status: 503,
     title: "Shards have lost data",
     detail:
-      'A shard\'s Redis database has lost its data. Restore it from a backup, or accept the loss: POST /sharding-replica/bootstrap with {"discard":true}.',
+      'A shard\'s Redis database has lost its data, or is not the one that has it. Check its address in REDIS_SHARDS, restore it from a backup, or accept the loss: POST /sharding-replica/bootstrap with {"discard":true}.',
     retryable: false,
     retryAfterMs: 60_000,
   },

@@ -60,13 +60,15 @@ export interface ShardWrites {
   /** The same for every write, but each is judged by itself. */
   readonly judged: JudgedWrite;
   readonly timeoutMs: number;
+  /** By slot, the lowest epoch that its mark may have (`ShardMap.since`). Default: any. */
+  readonly since?: readonly number[];
 }
 
 /** Safe to repeat: a write that was applied before gets the same reply again. */
 export async function writeRecords(
   redis: RedisPort,
   keys: ShardKeys,
-  { writes, judged, timeoutMs }: ShardWrites,
+  { writes, judged, timeoutMs, since = [] }: ShardWrites,
 ): Promise<Expired | { readonly kind: "answered"; readonly writes: readonly ShardWritten[] }> {
   const replies = await runWrite(
     writes.every(({ content }) => content === null) ? evenIfFull(redis) : redis,
@@ -88,6 +90,7 @@ export async function writeRecords(
         content?.contentType ?? "",
         content?.valueBase64 ?? "",
         ttlMs,
+        since[slot] ?? 0,
       ]),
     ],
     // A promotion relies on this bound, however far away the shard is.

@@ -5,7 +5,8 @@
 -- ARGV[1..7]  see write-conditions.lua
 -- ARGV[8]     tombstone_ms
 -- ARGV[9]     guarded_ms
--- ARGV[10..]  per write: slot, member, type, value, ttl_ms. An empty type deletes; an empty ttl_ms means no expiry
+-- ARGV[10..]  per write: slot, member, type, value, ttl_ms, since. An empty type deletes; an empty ttl_ms means no
+--   expiry. A mark with a lower epoch than `since` shows that this database has been replaced
 --
 -- Returns per write { 'moved', mark } if the shard does not own the slot, otherwise
 --   { epoch, sequence, reply of the write or of `judge` }.
@@ -44,10 +45,10 @@ end
 
 local function write(k, a)
   local stripe, record, live, dead, guarded, expiring = unpack(KEYS, k, k + 5)
-  local slot, member, type, value, ttl_ms = unpack(ARGV, a, a + 4)
+  local slot, member, type, value, ttl_ms, since = unpack(ARGV, a, a + 5)
   local mark, last = unpack(redis.call('HMGET', stripe, slot, 'last'))
   local epoch = mark and string.match(mark, '^(%d+) own$')
-  if not epoch then
+  if not epoch or tonumber(epoch) < tonumber(since) then
     return { 'moved', mark or '' }
   end
   local time = time_of_stripe(last, now)
@@ -128,6 +129,6 @@ end
 
 local replies = {}
 for i = 0, #KEYS / 6 - 1 do
-  replies[i + 1] = write(6 * i + 1, 5 * i + 10)
+  replies[i + 1] = write(6 * i + 1, 6 * i + 10)
 end
 return replies

@@ -1,6 +1,6 @@
 import { beforeEach, describe, it } from "vitest";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
+import { useBareRedis, useDirectRedis } from "../../../local/testing/use-test-stores.ts";
 import { shardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
 import { MAP_TTL_MS, placeOf } from "../../../shared/protocols/sharding-replica/shard-map.ts";
 import { memberNamed } from "../stored-key.ts";
@@ -10,6 +10,7 @@ const SHARDS = ["a", "b", "c", "d"].map((id) => ({ id, primary: "main", replicas
 const KEYS = Array.from({ length: 30 }, (_, index) => `key-${index}`);
 
 const redis = useDirectRedis();
+const other = useBareRedis();
 let fixture: Fixture;
 
 beforeEach(() => {
@@ -51,6 +52,31 @@ describe("a shard that comes back empty", () => {
       const wanted = (await shardOf(key)) === "b" ? null : key;
       expect([key, await worker.textOf(session, key)]).toEqual([key, wanted]);
     }
+  });
+});
+
+describe("a shard whose address changes", () => {
+  it("is served by one database at a time, and the other one is reported as lost", async ({
+    expect,
+  }) => {
+    const databases = { first: redis, second: other.port };
+    let address: keyof typeof databases = "first";
+    const shards = [{ id: "a", primary: "a", replicas: [] }];
+    fixture = createFixture({ sql: memorySql(), shards, redisNamed: () => databases[address] });
+    const put = async (value: string) =>
+      (await fixture.isolate().put(newSession(), "k", value)).kind;
+    const get = async () => (await fixture.isolate().get(newSession(), "k")).kind;
+    await put("first");
+    address = "second";
+    expect([await put("rejected"), await get()]).toEqual(["lost", "lost"]);
+    await fixture.directory.acceptLoss();
+    expect(await put("second")).toBe("judged");
+    address = "first";
+    expect([await put("rejected"), await get()]).toEqual(["lost", "lost"]);
+    expect(await fixture.directory.acceptLoss()).toBe(0);
+    expect(await fixture.isolate().textOf(newSession(), "k")).toBe("first");
+    address = "second";
+    expect(await put("rejected")).toBe("lost");
   });
 });
 

@@ -5,7 +5,8 @@
  *
  *     <epoch> <state>
  *
- * A slot without a mark is rejected: a database that lost its data never responds as if the keys did not exist.
+ * A slot without a mark is rejected: a database that lost its data never responds as if the keys did not exist. So is a
+ * mark that is older than the map says (`since`): another database has taken over, after a promotion or an accepted loss.
  */
 
 /**
