@@ -4,6 +4,7 @@
  * provide.
  */
 import { type Config, settingFaults } from "../../shared/config/config.ts";
+import { duplicateDatabaseWarnings } from "../../shared/config/duplicate-databases.ts";
 import { lockStoreOf } from "../../shared/config/lock-store.ts";
 import { sleep } from "../../shared/kernel/time.ts";
 import type { Watched } from "../../shared/protocols/metrics/health-signals.ts";
@@ -138,5 +139,9 @@ function notPromisedBy(config: Config): string[] {
       ? "sharding-replica has all its shards in one Redis database. It does not spread the load, and it has no replicas. To change that, set REDIS_SHARDS: see docs/deploying.md."
       : null,
   ];
-  return [...ofMainDatabase.filter((sentence) => sentence !== null), ...ofLocks];
+  return [
+    ...ofMainDatabase.filter((sentence) => sentence !== null),
+    ...duplicateDatabaseWarnings(config),
+    ...ofLocks,
+  ];
 }

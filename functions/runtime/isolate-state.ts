@@ -6,10 +6,12 @@
 
 import { type Config, readConfig } from "../../shared/config/config.ts";
 import { redisDatabases } from "../../shared/config/databases.ts";
+import { duplicateDatabaseWarnings } from "../../shared/config/duplicate-databases.ts";
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";
 import { withIncluded } from "../../shared/config/scopes-and-tenants.ts";
 import { type BoundedCache, boundedCache } from "../../shared/kernel/bounded-cache.ts";
 import type { Clock, Random, Sleep } from "../../shared/kernel/time.ts";
+import { warnOnce } from "../../shared/kernel/warn-once.ts";
 import { type RedisDatabase, upstashDatabase } from "../../shared/redis/upstash.ts";
 import { delivery } from "../http/metrics/delivery.ts";
 import { type MetricsFlush, metricsFlush } from "../http/metrics/flush.ts";
@@ -55,6 +57,7 @@ export interface IsolateParts {
 /** Call it inside a request: outside of one the platform gives no random numbers. */
 export function isolateOf(env: WorkerEnv, { clock, sleep, random, newId }: IsolateParts): Isolate {
   const config = readConfig({ ...env });
+  for (const warning of duplicateDatabaseWarnings(config)) warnOnce(warning);
   const canServe = config.faults.instance === null;
   const redisByName = new Map(
     (canServe ? redisDatabases(config) : []).map(({ name, ...address }) => [

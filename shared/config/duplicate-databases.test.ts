@@ -12,7 +12,11 @@ function warnings(nodes: readonly object[], shards: readonly object[]): string[]
 
 describe("a database that is listed twice", () => {
   it("is found however its URL is written, and whatever the token", ({ expect }) => {
-    const nodes = [node("a", at("one.io")), node("b", at("two.io")), node("c", at("ONE.io:443/", "other"))];
+    const nodes = [
+      node("a", at("one.io")),
+      node("b", at("two.io")),
+      node("c", at("ONE.io:443/", "other")),
+    ];
     const shards = [
       { id: "s", primary: at("three.io"), replicas: [{ id: "r", ...at("three.io") }] },
       { id: "t", primary: at("four.io"), replicas: [] },
@@ -26,7 +30,11 @@ describe("a database that is listed twice", () => {
   });
 
   it("is not another port or path, or a node that is also a shard", ({ expect }) => {
-    const nodes = [node("a", at("one.io")), node("b", at("one.io:8443")), node("c", at("one.io/c"))];
+    const nodes = [
+      node("a", at("one.io")),
+      node("b", at("one.io:8443")),
+      node("c", at("one.io/c")),
+    ];
     expect(warnings(nodes, [{ id: "s", primary: at("one.io"), replicas: [] }])).toEqual([]);
   });
 });

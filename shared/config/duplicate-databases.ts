@@ -37,9 +37,7 @@ function duplicates(listed: readonly Listed[]): string[] {
   return [...groups.values()].filter((ids) => ids.length > 1).map((ids) => ids.join(" and "));
 }
 
-/** The host's case and a default port make no difference either. */
+/** Case and a default port make no difference either. */
 function withoutScheme(url: string): string {
-  if (!URL.canParse(url)) return url;
-  const { host, pathname } = new URL(url);
-  return host + pathname;
+  return url.toLowerCase().replace(/^https?:\/\/([^/]*?)(?::(?:80|443))?(?=\/|$)/, "$1");
 }

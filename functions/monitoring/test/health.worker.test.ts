@@ -88,7 +88,7 @@ describe("/health/ready", () => {
     expect(readiness).toMatchObject({
       status: "not_ready",
       durability: "replicated",
-      notPromised: [],
+      notPromised: [expect.stringContaining("the same database for shard-1 and r1 of shard-1")],
     });
     expect(readiness.dependencies.map(({ name, state, detail }) => [name, state, detail])).toEqual([
       ["redis", "up", undefined],
@@ -101,6 +101,20 @@ describe("/health/ready", () => {
       ["ring-coordinator", "up", undefined],
       ["quorum-keeper", "up", undefined],
     ]);
+  });
+
+  it("warns here and in the log if two nodes have the same database", async ({ expect }) => {
+    const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
+    const REDIS_NODES = JSON.stringify(["x", "y"].map((id) => ({ id, role: "voter", url, token })));
+    const { status, notPromised } = (
+      await shell({ REDIS_NODES }).call("/health/ready")
+    ).json() as Readiness;
+    const logged = warn.mock.calls.flat();
+    warn.mockRestore();
+    const warning = expect.stringContaining("REDIS_NODES lists the same database for x and y");
+    expect(status).toBe("ready");
+    expect(notPromised).toContainEqual(warning);
+    expect(logged).toContainEqual(warning);
   });
 
   it("warns only about the patterns that have no databases of their own", async ({ expect }) => {
