@@ -3,8 +3,8 @@
  * A pattern's routes, mountable in any Hono app. They run in their own context, so their variables never collide with
  * the app's, and they handle every path under their prefix as the service does.
  */
-import { Hono, type HonoRequest } from "hono";
-import { basePath } from "hono/route";
+import { type Context, Hono, type HonoRequest } from "hono";
+import { basePath, routePath } from "hono/route";
 import type { Service } from "../../shared/client/call.ts";
 import { depsFor } from "../runtime/deps.ts";
 import type { TenantSource } from "../runtime/tenant-source.ts";
@@ -56,7 +56,7 @@ export function mounted(routes: Hono<AppEnv>, options: MountOptions = {}, paths 
     })
     .route("/", routes);
   return new Hono().on("ALL", paths, async (c) => {
-    const path = c.req.path.slice(basePath(c).length);
+    const path = c.req.path.slice(prefixLength(c, paths));
     const said = caller === undefined ? undefined : authenticationOf(await caller(c));
     const request = await unread(c.req);
     arrivals.set(request, { path: path.startsWith("/") ? path : `/${path}`, caller: said });
@@ -65,6 +65,17 @@ export function mounted(routes: Hono<AppEnv>, options: MountOptions = {}, paths 
     if (isPersonal(reply)) c.header("Cache-Control", undefined);
     return reply;
   });
+}
+
+/**
+ * The length of the path that the routes are mounted at. When one `route()` is nested in another, older versions of Hono
+ * report only the outer one as the base path, so the segments of the matched route are counted too.
+ */
+function prefixLength(c: Context, paths: readonly string[]): number {
+  const route = routePath(c);
+  const own = paths.find((path) => route.endsWith(path)) ?? route;
+  const segments = route.slice(0, -own.length).split("/").filter(Boolean).length;
+  return Math.max(basePath(c).length, c.req.path.split("/", segments + 1).join("/").length);
 }
 
 /** Whether the reply is for one visitor. What the app says of caches then does not count. */

@@ -48,6 +48,14 @@ describe("mounted routes", () => {
     expect([reply.status, await reply.text()]).toEqual([200, `shop ${SCORE}`]);
   });
 
+  it("find their prefix when Hono has lost the base path of a nested app", async ({ expect }) => {
+    const inner = new Hono().route("/:shop/game", mounted(routes, { caller: () => ({}) }));
+    const app = new Hono().basePath("/api");
+    // As `route()` copies them in Hono 4.11.
+    for (const { method, path, handler } of inner.routes) app.on(method, path, handler);
+    expect(await (await app.request("/api/a/game/scores", post)).text()).toBe(`main ${SCORE}`);
+  });
+
   it("use the names of the API keys' default tenant, unless the app names another", async ({
     expect,
   }) => {
