@@ -13,6 +13,7 @@ import { withArguments } from "./command/suggest-command.ts";
 import { knownValues, textsOf } from "./deploy/binding-values.ts";
 import { rejectOptionsTakenByNpm, uncheckedOptionNotes } from "./deploy/misplaced-options.ts";
 import { forgottenParts, longValues } from "./deploy/oversized-values.ts";
+import { rejectOwnWorker } from "./deploy/own-worker.ts";
 import {
   type Deployment,
   deploymentNotes,
@@ -31,6 +32,8 @@ import { databaseName, type SchemaTarget, schemaTarget } from "./deploy/schema-t
 import { readSecretsFile } from "./deploy/secrets-file.ts";
 import { unknownNames } from "./deploy/unknown-settings.ts";
 import { listSecrets, readWorkerConfig, upload } from "./deploy/wrangler.ts";
+import { optionOf, optionValues } from "./project/invocation.ts";
+import { findProject } from "./project/project.ts";
 import { readSchema } from "./supervisor/schema.ts";
 
 const USAGE = commandText("deploy");
@@ -38,7 +41,7 @@ const USAGE = commandText("deploy");
 const { options, given, passedOn } = readCommandLine({
   usage: USAGE,
   summary:
-    "Checks the secrets and bindings, creates the tables in Postgres, then runs wrangler deploy.",
+    "Deploys the ready-made HTTP service, and never your own Worker. It checks the secrets and bindings, creates the tables in Postgres, then runs wrangler deploy.",
   options: {
     env: {
       kind: "text",
@@ -111,12 +114,16 @@ async function deploy(): Promise<number> {
     process.env,
   );
   for (const note of uncheckedOptionNotes(passedOn)) say(`note: ${note}`);
+  const project = findProject();
   if (IS_PACKAGE && name === null) {
     const example = withArguments(USAGE, "--name my-key-values");
+    const own =
+      project === null ? "" : "\nTo deploy your own Worker, run your deploy script instead.";
     throw new Error(
-      `Pass --name: the Worker to create or replace in your account. Example: ${example}`,
+      `This command deploys the edge-kv-patterns HTTP service. Pass --name: the Worker to create or replace in your account. Example: ${example}${own}`,
     );
   }
+  rejectOwnWorker(project, optionValues(process.argv, "--name"));
   // As wrangler chooses it.
   const env = options.env ?? process.env["CLOUDFLARE_ENV"] ?? null;
   if (options.env === null && env) say(`note: this shell's CLOUDFLARE_ENV selects [env.${env}].`);
@@ -181,6 +188,10 @@ async function gather(
     return null;
   }
   const own = env === null ? topLevel : await readWorkerConfig(ROOT, env);
+  const name = optionOf(passedOn, "--name") ?? options.name ?? own.name;
+  say(
+    `${isDryRun ? "Checking" : "Deploying"} the edge-kv-patterns HTTP service, as the Worker ${name}.`,
+  );
   if (own.defersObjectUpdates)
     say(
       `note: busy Durable Objects keep their old code and secrets for a while after this deploy. To update them at once, add to wrangler.toml: [${env === null ? "" : `env.${env}.`}durable_objects.code_update_strategy] with mode = "immediate"`,

@@ -1,49 +1,123 @@
 /**
  * @module
- * `npm run doctor`: lists what is missing on this machine, each with the command that fixes it. Exits with 1 when
- * `npm start` or `npm test` cannot work.
+ * `doctor`: lists what is missing on this machine and, in a user's project, what its Worker needs for production. Each
+ * finding comes with its fix. Exits with 1 if something is missing.
  */
-import { resolve } from "node:path";
+import { spawnSync } from "node:child_process";
+import { relative, resolve } from "node:path";
 import { readCommandLine } from "./command/command-line.ts";
 import { commandText, DATA_DIR } from "./command/install-location.ts";
 import { examine, type Finding } from "./doctor/checks.ts";
 import { k6 } from "./doctor/k6.ts";
+import { examineProject } from "./doctor/project-checks.ts";
 import { ensureRedisServer } from "./doctor/redis-server.ts";
+import { readInvocation } from "./project/invocation.ts";
+import { environmentNames, findProject, type Project } from "./project/project.ts";
 
 const AS_FOR_START = `as for ${commandText("start")}`;
 const GRADES: Readonly<Record<Finding["grade"], string>> = {
   fine: "ok     ",
   missing: "MISSING",
+  warning: "warning",
   optional: "no     ",
 };
 
-const { options } = readCommandLine({
-  usage: commandText("doctor"),
-  summary: "Lists what is missing on this machine, and the command that fixes it.",
-  options: {
-    install: {
-      kind: "flag",
-      help: "install redis-server and k6, if that is possible without sudo",
+const argv = process.argv.slice(2);
+const { options, passedOn } = readCommandLine(
+  {
+    usage: commandText("doctor"),
+    summary:
+      "Lists what is missing on this machine, and checks your own Worker for production. Each finding comes with its fix.",
+    options: {
+      install: {
+        kind: "flag",
+        help: "install redis-server and k6, if that is possible without sudo",
+      },
+      port: { kind: "number", value: "N", default: 8787, help: AS_FOR_START },
+      "redis-port": { kind: "number", value: "N", default: 7400, help: AS_FOR_START },
+      data: { kind: "text", value: "DIR", help: AS_FOR_START },
+      env: {
+        kind: "text",
+        value: "NAME",
+        short: "e",
+        help: "the environment of your Worker to check (default: CLOUDFLARE_ENV, or the top level)",
+      },
     },
-    port: { kind: "number", value: "N", default: 8787, help: AS_FOR_START },
-    "redis-port": { kind: "number", value: "N", default: 7400, help: AS_FOR_START },
-    data: { kind: "text", value: "DIR", help: AS_FOR_START },
+    passedOn:
+      "form a deploy command, which runs only if your Worker lacks nothing: -- wrangler deploy",
+    more: `It finds the patterns that your Worker uses by searching its source files, and lists its secrets through Wrangler.
+Exit code: 1 if something is missing, otherwise 0 or that of the deploy command.`,
   },
-});
+  // Some package managers remove the first `--`.
+  argv[0]?.startsWith("-") === false ? ["--", ...argv] : argv,
+);
 const say = (line: string) => process.stdout.write(`${line}\n`);
-if (options.install) {
-  await ensureRedisServer(say);
-  // Ctrl-C ends this process together with the build.
-  await k6(say, new AbortController().signal).catch((error: Error) => say(error.message));
+
+try {
+  process.exitCode = passedOn.length === 0 ? await checkEverything() : await checkAndDeploy();
+} catch (error) {
+  process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);
+  process.exitCode = 1;
 }
-const findings = await examine({
-  dataDir: resolve(options.data ?? DATA_DIR),
-  bases: { port: options.port, redisPort: options["redis-port"] },
-  argv: process.argv.slice(2).filter((argument) => argument !== "--install"),
-});
-const width = Math.max(...findings.map(({ subject }) => subject.length));
-for (const { subject, grade, detail, fix } of findings) {
-  say(`${GRADES[grade]}  ${subject.padEnd(width)}  ${detail}`);
-  if (fix !== null) say(`${" ".repeat(width + 9)}to fix it: ${fix}`);
+
+async function checkEverything(): Promise<number> {
+  if (options.install) {
+    await ensureRedisServer(say);
+    // Ctrl-C ends this process together with the build.
+    await k6(say, new AbortController().signal).catch((error: Error) => say(error.message));
+  }
+  const ofMachine = await examine({
+    dataDir: resolve(options.data ?? DATA_DIR),
+    bases: { port: options.port, redisPort: options["redis-port"] },
+    argv: argv.filter((argument) => argument !== "--install"),
+  });
+  print(ofMachine);
+  const project = findProject(options.env ?? undefined);
+  if (project === null) return isMissing(ofMachine) ? 1 : 0;
+  const others = environmentNames(project);
+  if (options.env !== null && !others.includes(options.env))
+    throw new Error(
+      `${titleOf(project)} is not declared. The environments are: ${others.join(", ") || "none"}.`,
+    );
+  const ofProject = await examineProject(project, null);
+  say(`\nFor production, ${titleOf(project)}:`);
+  print(ofProject);
+  if (project.environment === undefined && others.length > 0)
+    say(`\nTo check another environment, pass --env: ${others.join(", ")}.`);
+  return isMissing([...ofMachine, ...ofProject]) ? 1 : 0;
 }
-if (findings.some(({ grade }) => grade === "missing")) process.exitCode = 1;
+
+async function checkAndDeploy(): Promise<number> {
+  const [program = "", ...args] = passedOn;
+  const env = { ...process.env, ...(options.env === null ? {} : { CLOUDFLARE_ENV: options.env }) };
+  const invocation = readInvocation(passedOn, { cwd: process.cwd(), env });
+  const { project } = invocation;
+  if (project.file === null) throw new Error("There is no Worker configuration to check here.");
+  const findings = await examineProject(project, invocation.args);
+  print(findings.filter(({ grade }) => grade !== "fine"));
+  if (isMissing(findings))
+    throw new Error(
+      `Not deployed: ${titleOf(project)}. To skip these checks, run npx ${passedOn.join(" ")}`,
+    );
+  const { status, error } = spawnSync(program, args, { env, stdio: "inherit" });
+  if (error !== undefined) throw new Error(`${program} could not be run: ${error.message}`);
+  return status ?? 1;
+}
+
+function titleOf({ file, environment }: Project): string {
+  const path = relative(".", file?.path ?? "");
+  return environment === undefined ? path : `the environment ${environment} of ${path}`;
+}
+
+function isMissing(findings: readonly Finding[]): boolean {
+  return findings.some(({ grade }) => grade === "missing");
+}
+
+function print(findings: readonly Finding[]): void {
+  const width = Math.max(...findings.map(({ subject }) => subject.length));
+  for (const { subject, grade, detail, fix } of findings) {
+    say(`${GRADES[grade]}  ${subject.padEnd(width)}  ${detail}`.trimEnd());
+    const indent = " ".repeat(width + 11);
+    if (fix !== null) say(`${indent}to fix it: ${fix.replaceAll("\n", `\n${indent}  `)}`);
+  }
+}

@@ -7,6 +7,7 @@ import {
   appendFileSync,
   existsSync,
   renameSync,
+  rmSync,
   statSync,
   truncateSync,
   writeFileSync,
@@ -57,7 +58,11 @@ export async function exportFile<Entry>(
   let { next, start, ...written } = await begin(partial, goesOn ? progress : null, copied);
   for (;;) {
     if (signal.aborted) return { records: written.records, isComplete: false };
-    const page = await copied.read(next);
+    const page = await copied.read(next).catch((error: unknown) => {
+      // Without a first page there is nothing to resume, and a full backup may go on without this file.
+      if (next === "") rmSync(partial);
+      throw error;
+    });
     if (page.isVoid) {
       truncateSync(partial, start.bytes);
       written = start;

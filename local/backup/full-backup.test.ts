@@ -246,6 +246,7 @@ describe("a backup", () => {
     expect(await exportAll(without("DATABASE_URL is not set."))).toMatchObject({
       isComplete: true,
     });
+    expect(readdirSync(join(folder, "part", "main"))).toEqual(["rate-limiting.jsonl"]);
   });
 
   it("recognizes a missing database by missingSetting, whatever the text", async ({ expect }) => {

@@ -14,6 +14,7 @@ import { findTarget, type Target, TargetError } from "../command/find-target.ts"
 import { commandText } from "../command/install-location.ts";
 import { progressLine } from "../command/progress-line.ts";
 import { onStopSignal } from "../command/stop-signals.ts";
+import { targetFetch } from "../command/target-fetch.ts";
 import type { Copy } from "./export-file.ts";
 import { type Backup, type Ended, notServed } from "./full-backup.ts";
 import { isTooOld, ServiceFailed } from "./pattern-adapter.ts";
@@ -239,7 +240,9 @@ function clientOf({ url, key }: { readonly url: string; readonly key: string }, 
       key,
       deadlineMs: CALL_MS,
       fetch: async (url, init) =>
-        readableTwice(await fetch(url, { ...init, headers: { ...init.headers, ...inTenant } })),
+        readableTwice(
+          await targetFetch(url, { ...init, headers: { ...init.headers, ...inTenant } }),
+        ),
     });
   } catch (error) {
     const { message } = error as Error;

@@ -5,7 +5,7 @@
  */
 import { resolve } from "node:path";
 import { hasApp, readApp } from "../dev/app-file.ts";
-import { appDataDir, findProject } from "../dev/project.ts";
+import { appDataDir, findConfig } from "../project/locate.ts";
 import { readStack, type StackFile } from "../stack-file.ts";
 import { commandText, DATA_DIR } from "./install-location.ts";
 
@@ -14,7 +14,7 @@ export const KEY_VARIABLE = "KV_KEY";
 
 /** The help text of `--target`. */
 export const TARGET_HELP =
-  "URL of your Worker or of the service (default: the app that dev is running, or else the local stack)";
+  "URL of your Worker or of the service (default: the app that dev is running, or else the local stack). Behind Cloudflare Access, set CLOUDFLARE_ACCESS_CLIENT_ID and CLOUDFLARE_ACCESS_CLIENT_SECRET";
 
 export interface ServiceOptions {
   readonly target: string | null;
@@ -50,7 +50,7 @@ export function findService({ target, key, data }: ServiceOptions): FoundService
   }
   if (app !== null) return { url: app.url, key: key ?? app.key, stack: null };
   // The Worker may be in a subfolder, or be configured by a file with another name.
-  if (findProject() !== null || hasApp(appDataDir(data))) {
+  if (findConfig() !== null || hasApp(appDataDir(data))) {
     const service =
       stack === null
         ? ""

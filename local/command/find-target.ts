@@ -5,6 +5,7 @@
  */
 import { PATTERNS, type PatternId } from "../../shared/patterns.ts";
 import { MANIFEST_PATH, type Manifest, TOOLING_PATH } from "../../shared/tooling.ts";
+import { ACCESS_VARIABLES, accessHeaders, isFromAccess, targetFetch } from "./target-fetch.ts";
 
 export interface Address {
   /** A Worker's URL, the full URL of its tooling mount, or the URL of the service. */
@@ -21,7 +22,8 @@ export interface Target {
   readonly mount: Manifest | null;
 }
 
-type Reason = "bad_url" | "unreachable" | "no_mount" | "not_configured" | "bad_key";
+/** `blocked`: a certificate or Cloudflare Access keeps every request from the Worker. */
+type Reason = "bad_url" | "unreachable" | "blocked" | "no_mount" | "not_configured" | "bad_key";
 
 /** The message is written for the user, and never contains the key. */
 export class TargetError extends Error {
@@ -88,13 +90,15 @@ interface Reply {
   readonly status: number;
   /** Whether this package wrote the response, rather than the user's app or a proxy. */
   readonly isOurs: boolean;
+  readonly isFromAccess: boolean;
+  readonly isHtml: boolean;
   readonly location: string | null;
   readonly body: Partial<Manifest> & { readonly code?: string; readonly detail?: string };
 }
 
 async function get(url: string, key: string): Promise<Reply> {
   try {
-    const response = await fetch(url, {
+    const response = await targetFetch(url, {
       headers: { Authorization: `Bearer ${key}` },
       redirect: "manual",
       signal: AbortSignal.timeout(TIMEOUT_MS),
@@ -103,7 +107,14 @@ async function get(url: string, key: string): Promise<Reply> {
     const isOurs = headers.has("Kv-Request-Id");
     const isJson = isOurs && /json/.test(headers.get("Content-Type") ?? "");
     const body = isJson ? await response.json() : await response.body?.cancel();
-    return { status, isOurs, location: headers.get("Location"), body: Object(body) };
+    return {
+      status,
+      isOurs,
+      isFromAccess: !isOurs && isFromAccess(response),
+      isHtml: /html/.test(headers.get("Content-Type") ?? ""),
+      location: headers.get("Location"),
+      body: Object(body),
+    };
   } catch (error) {
     throw unreachable(url, error);
   }
@@ -112,6 +123,12 @@ async function get(url: string, key: string): Promise<Reply> {
 export function unreachable(url: string, error: unknown): TargetError {
   const { cause = error } = Object(error);
   const { code, message } = Object(cause);
+  if (typeof code === "string" && /CERT|UNABLE_TO_VERIFY/.test(code)) {
+    return new TargetError(
+      "blocked",
+      `${new URL(url).origin} has an HTTPS certificate that Node.js does not trust (${code}). For a local certificate, set NODE_EXTRA_CA_CERTS to its file or to that of its authority, or serve the app over HTTP.`,
+    );
+  }
   return new TargetError(
     "unreachable",
     `${new URL(url).origin} did not respond (${typeof code === "string" ? code : message}). Check the URL, and that the Worker is running.`,
@@ -143,6 +160,13 @@ function assertAccepted({ status, body }: Reply, url: string): void {
 
 function noMount(url: string, responses: readonly Reply[]): TargetError {
   const [first] = responses;
+  if (first?.isFromAccess) {
+    const advice =
+      accessHeaders() === null
+        ? `Create a service token, and set both ${ACCESS_VARIABLES}.`
+        : `It rejected the service token in ${ACCESS_VARIABLES}. Check that the token is valid, and that a Service Auth policy allows it.`;
+    return new TargetError("blocked", `${url} is behind Cloudflare Access. ${advice}`);
+  }
   if (first?.location) {
     return new TargetError(
       "no_mount",
@@ -158,12 +182,15 @@ function noMount(url: string, responses: readonly Reply[]): TargetError {
   if (responses.every(({ status }) => REJECTED.includes(status))) {
     return new TargetError(
       "no_mount",
-      `${url} responded with status ${first?.status} before the request reached a tooling mount. Register the mount before any middleware that checks sign-in or limits requests, and exempt its path in any firewall or proxy. If the Worker has no mount yet, add one from edge-kv-patterns/tooling.`,
+      `${url} responded with status ${first?.status} before the request reached a tooling mount. Register the mount before any middleware that checks sign-in or limits requests, and exempt its path in any firewall or proxy. For Cloudflare Access, set ${ACCESS_VARIABLES}. If the Worker has no mount yet, add one from edge-kv-patterns/tooling.`,
     );
   }
+  const assets = first?.isHtml
+    ? ` It returned a web page. If the Worker has static assets and a list in assets.run_worker_first, add the mount's path to that list: "${TOOLING_PATH}/*". Otherwise, add`
+    : " Add";
   return new TargetError(
     "no_mount",
-    `${url} has no tooling mount (status ${first?.status}). Add one to the Worker, before any app-wide middleware:
+    `${url} has no tooling mount (status ${first?.status}).${assets} one to the Worker, before any app-wide middleware:
 
   import { tooling } from "edge-kv-patterns/tooling";
   app.route("${TOOLING_PATH}", tooling({ patterns: [/* the patterns that you use */] }));

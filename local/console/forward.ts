@@ -2,6 +2,7 @@
 import type { IncomingMessage } from "node:http";
 import { buffer } from "node:stream/consumers";
 import { type Target, unreachable } from "../command/find-target.ts";
+import { targetFetch } from "../command/target-fetch.ts";
 
 export interface Reply {
   readonly status: number;
@@ -36,7 +37,7 @@ export async function forward(
   );
   const body = await buffer(request);
   try {
-    const response = await fetch(url, {
+    const response = await targetFetch(url, {
       method,
       headers: {
         ...Object.fromEntries(headers),

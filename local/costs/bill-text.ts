@@ -177,17 +177,29 @@ function assumptions(app: App, { amounts, operations, setup, lockNodes }: Bill):
     hasRedis && `A request to Redis, or a message of a batch, transfers ${ASSUMED.redisKb} KB.`,
     hasRedis &&
       uses("rate-limiting") &&
+      app.stores?.["rate-limiting"] === undefined &&
       setup.withoutRedis.includes("rate-limiting") &&
       "The limiter is cheaper in Durable Objects: set RATE_LIMIT_STORE to durable-objects.",
     hasRedis &&
       uses("distributed-lock") &&
+      app.stores?.["distributed-lock"] === undefined &&
       lockNodes.length === 0 &&
       setup.withoutRedis.includes("distributed-lock") &&
       "Locks are cheaper in Durable Objects alone: set LOCK_STORE to durable-objects.",
+    ...Object.entries(app.stores ?? {}).map(
+      ([id, store]) =>
+        uses(id) &&
+        `${id} runs in ${store === "redis" ? "Redis" : "Durable Objects"}, as in this project.`,
+    ),
     lockNodes.length > 0
       ? "Locks use three Redis databases, each with its own plan. Everything else uses the first."
       : hasRedis &&
-        uses("coordinator-ring", "quorum-consistency", "sharding-replica", "distributed-lock") &&
+        uses(
+          "coordinator-ring",
+          "quorum-consistency",
+          "sharding-replica",
+          ...(app.stores?.["distributed-lock"] === "durable-objects" ? [] : ["distributed-lock"]),
+        ) &&
         "There is one Redis database. To survive its loss you need more, each with its own plan (for locks: --lock-nodes).",
     uses("coordinator-ring", "quorum-consistency") &&
       "coordinator-ring and quorum-consistency keep 3 copies.",

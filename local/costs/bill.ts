@@ -38,7 +38,7 @@ export interface Line {
   readonly fits: boolean;
 }
 
-/** With the limiter and the locks in Redis or in Durable Objects, whichever is cheaper. */
+/** With the limiter and the locks in Redis or in Durable Objects, whichever is cheaper, unless the app has chosen. */
 export function billOf(app: App, measured: Measured, replaced: readonly PatternId[] = []): Bill {
   const bill = (...withoutRedis: PatternId[]) =>
     billWith(app, { withoutRedis, replaced }, measured);
@@ -47,7 +47,12 @@ export function billOf(app: App, measured: Measured, replaced: readonly PatternI
   // Where it makes no difference, a Worker that has Redis anyway needs no setting.
   const needsRedis = without.amounts.redisCommands || without.amounts.redisGb;
   const bills = needsRedis ? [bill(), ...mixed, without] : [without, bill(), ...mixed];
-  return cheapest(bills) ?? bill();
+  const allowed = bills.filter(({ setup }) =>
+    Object.entries(app.stores ?? {}).every(
+      ([id, store]) => setup.withoutRedis.some((one) => one === id) === (store !== "redis"),
+    ),
+  );
+  return cheapest(allowed) ?? allowed.find((one) => one !== without) ?? without;
 }
 
 function billWith(app: App, setup: Setup, measured: Measured): Bill {

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { describe, it } from "vitest";
 import { ROOT } from "../command/install-location.ts";
+import { projectFolder } from "../project/test/project-folder.ts";
 
 const MAIN = join(import.meta.dirname, "main.ts");
 const run = promisify(execFile);
@@ -34,6 +35,15 @@ describe("costs", () => {
     expect(await found(`${app} --items --polling --lock-nodes`)).toEqual(
       new Set(["wait for a minute", "Neon, ", "Upstash (lock node 3), "]),
     );
+  });
+
+  it("prices limits and locks in the stores that the project has chosen", async ({ expect }) => {
+    const vars = '[vars]\nRATE_LIMIT_STORE = "durable-objects"\nLOCK_STORE = "redis"';
+    const { dir } = projectFolder({ "wrangler.toml": vars });
+    const app = "--customers 9 --requests 9 --patterns leaderboard,rate-limiting,distributed-lock";
+    const { stdout } = await run(process.execPath, [MAIN, ...app.split(" ")], { cwd: dir });
+    expect(stdout).toContain("check, without Redis");
+    expect(stdout).not.toContain("kv.lock, without Redis");
   });
 
   it.for([

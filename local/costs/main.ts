@@ -1,11 +1,14 @@
-/** @module The command `costs`. It runs on the user's Node, from 20 on, and needs no dependency. */
+/** @module The command `costs`. It runs on the user's Node, from 20 on, and installs nothing. */
 import { createInterface } from "node:readline";
 import { PATTERNS, type PatternId } from "../../shared/patterns.ts";
 import { nearest, parseCommandLine, readCommandLine } from "../command/command-line.ts";
 import { commandText } from "../command/install-location.ts";
 import { withArguments } from "../command/suggest-command.ts";
+import { movablePatterns, STORE_SETTINGS } from "../project/app-needs.ts";
+import { findProject, variable } from "../project/project.ts";
 import { billText } from "./bill-text.ts";
 import { pinnedCounts } from "./recorded-counts.ts";
+import type { App } from "./usage.ts";
 
 const EXIT_USAGE = 2;
 const COUNT_MAX = 10_000_000_000;
@@ -77,6 +80,7 @@ const COMMAND = {
     },
   },
   more: `In a terminal, it prompts for any of the first three that are missing.
+In your project, it prices limits and locks in the stores that RATE_LIMIT_STORE and LOCK_STORE select.
 
 Patterns:
 ${IDS.map((id) => `  ${id}`).join("\n")}
@@ -126,7 +130,22 @@ const replaced = (options.instead?.split(",") ?? []).map(
     used.find((pattern) => pattern === name) ??
     fail(`--instead names "${name}", which is not one of your patterns: ${used.join(", ")}.`),
 );
-process.stdout.write(billText(app, pinnedCounts(), replaced));
+process.stdout.write(billText({ ...app, stores: projectStores() }, pinnedCounts(), replaced));
+
+/** What the Worker in this folder has chosen. `--service` prices another Worker, and `--lock-nodes` moves the locks. */
+function projectStores(): NonNullable<App["stores"]> {
+  try {
+    const project = options.service ? null : findProject();
+    const chosen = movablePatterns(used).flatMap((id) => {
+      const store = project && variable(project, STORE_SETTINGS[id]);
+      const isMoved = id === "distributed-lock" && options["lock-nodes"];
+      return !isMoved && (store === "redis" || store === "durable-objects") ? [[id, store]] : [];
+    });
+    return Object.fromEntries(chosen);
+  } catch (error) {
+    return fail(error instanceof Error ? error.message : String(error));
+  }
+}
 
 /** As arguments. Asks again after a wrong answer. */
 async function answersTo(names: readonly PromptedOption[]): Promise<string[]> {

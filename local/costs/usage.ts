@@ -26,6 +26,8 @@ export interface App {
   readonly hasItems: boolean;
   /** Locks take a majority of three Redis databases. */
   readonly hasLockNodes: boolean;
+  /** Where the project keeps its limits and locks. Of those that are not named, the cheaper store is priced. */
+  readonly stores?: Readonly<Partial<Record<PatternId, "redis" | "durable-objects">>>;
 }
 
 /** How the app is built. */

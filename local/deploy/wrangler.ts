@@ -31,6 +31,8 @@ export interface Target {
   readonly env: string | null;
   /** In place of the name in `wrangler.toml`. */
   readonly name?: string | null;
+  /** The configuration of a user's own Worker. */
+  readonly config?: string | null;
 }
 
 /** Without `node@24`, npm on Node 20 takes an old wrangler, or one that does not start. */
@@ -173,8 +175,10 @@ async function inPrivateFolder<Result>(
   }
 }
 
-function targetArgs({ env, name = null }: Target): readonly string[] {
-  return [...(env === null ? [] : ["--env", env]), ...(name === null ? [] : ["--name", name])];
+function targetArgs({ env, name = null, config = null }: Target): readonly string[] {
+  return Object.entries({ env, name, config }).flatMap(([option, value]) =>
+    value === null ? [] : [`--${option}`, value],
+  );
 }
 
 const STOP_SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;

@@ -2,6 +2,8 @@
 import { createRequire } from "node:module";
 import { basename, dirname, join } from "node:path";
 import { stripVTControlCharacters } from "node:util";
+import { optionOf, ownDevCommand } from "../project/invocation.ts";
+import { findProject, usesCf } from "../project/project.ts";
 
 export interface AppCommand {
   readonly program: string;
@@ -10,14 +12,25 @@ export interface AppCommand {
 }
 
 /**
+ * The whole command line, with the program.
+ *
+ * @param typed the arguments after `--`: a command, options for the default command, or nothing
+ */
+export function commandWords(typed: readonly string[]): readonly string[] {
+  if (typed[0]?.startsWith("-") === false) return typed;
+  const project = optionOf(typed, "--config", "-c", "--cwd") === undefined ? findProject() : null;
+  if (project !== null && usesCf(project) && typed.length > 0) return ["cf", "dev", ...typed];
+  const own = project !== null && typed.length === 0 ? ownDevCommand(project) : null;
+  return own ?? ["wrangler", "dev", ...typed];
+}
+
+/**
  * Wrangler runs on this process's Node, which is new enough for it even if the user's is not.
  *
- * @param typed the arguments after `--`: a command, options for `wrangler dev`, or nothing
  * @throws Error with a message for the user
  */
-export function appCommand(typed: readonly string[], port: number | null): AppCommand {
-  const isOptions = typed[0]?.startsWith("-") ?? true;
-  const [program = "", ...args] = isOptions ? ["wrangler", "dev", ...typed] : typed;
+export function appCommand(words: readonly string[], port: number | null): AppCommand {
+  const [program = "", ...args] = words;
   if (program !== "wrangler") return { program, args, isWrangler: false };
   const addsPort = port !== null && optionOf(args, "--port") === undefined;
   return {
@@ -38,18 +51,6 @@ function wranglerScript(): string {
       `Wrangler is not installed in ${basename(process.cwd())}. Run npm install, or add it with: npm install --save-dev wrangler`,
     );
   }
-}
-
-/** The value of an option, written as `--name value` or `--name=value`. */
-export function optionOf(args: readonly string[], ...names: readonly string[]): string | undefined {
-  const index = args.findLastIndex((one) => names.includes(one.replace(/=.*/s, "")));
-  if (index === -1) return undefined;
-  return /=(.*)/s.exec(args[index] ?? "")?.[1] ?? args[index + 1];
-}
-
-/** The environment of the Wrangler configuration that these arguments select. */
-export function environmentOf(args: readonly string[]): string | undefined {
-  return (optionOf(args, "--env", "-e") ?? process.env["CLOUDFLARE_ENV"]) || undefined;
 }
 
 /** Wrangler's "Ready on", the "Local:" of Vite, Next.js and Astro, and the usual wording of other servers. */

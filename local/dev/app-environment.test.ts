@@ -1,37 +1,30 @@
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { existsSync, rmSync } from "node:fs";
+import { join } from "node:path";
 import { parseEnv } from "node:util";
-import { describe, it, onTestFinished } from "vitest";
+import { describe, it } from "vitest";
 import { readConfig } from "../../shared/config/config.ts";
+import type { Store } from "../project/app-needs.ts";
+import { readInvocation } from "../project/invocation.ts";
+import { type Files, projectFolder } from "../project/test/project-folder.ts";
 import { callRedis } from "../testing/stack-calls.ts";
 import { freeBases } from "../testing/started-stack.ts";
 import { openEnvironment } from "./app-environment.ts";
 import { appInstance } from "./app-instance.ts";
-import type { Store } from "./app-needs.ts";
 import { variablesFile } from "./app-variables.ts";
-import { readProject } from "./project.ts";
 
 const OWN_KEYS = JSON.stringify([
   { id: "local", sha256: "a".repeat(64), tenant: "main", scopes: ["read"] },
 ]);
 
-function projectWith(files: Readonly<Record<string, string>> = {}) {
-  const dir = mkdtempSync(join(tmpdir(), "dev-"));
-  onTestFinished(() => rmSync(dir, { recursive: true }));
-  for (const [path, text] of Object.entries({
-    "data/.gitignore": "*",
-    "wrangler.toml": "",
-    ...files,
-  })) {
-    mkdirSync(dirname(join(dir, path)), { recursive: true });
-    writeFileSync(join(dir, path), text);
-  }
+function projectWith(files: Files = {}, shell: NodeJS.ProcessEnv = {}) {
+  const { dir, read } = projectFolder({ "data/.gitignore": "*", "wrangler.toml": "", ...files });
   const dataDir = join(dir, "data");
-  const open = async (stores: readonly Store[] = [], args: readonly string[] = []) =>
-    openEnvironment({
-      project: readProject(join(dir, "wrangler.toml"), args),
-      file: variablesFile(dir, args),
+  const open = async (stores: readonly Store[] = [], args: readonly string[] = []) => {
+    const words = args[0] === "node" ? args : ["wrangler", "dev", ...args];
+    const invocation = readInvocation(words, { cwd: dir, env: shell });
+    return openEnvironment({
+      project: invocation.project,
+      file: variablesFile(invocation),
       dataDir,
       stores,
       isSingleDatabase: false,
@@ -40,7 +33,8 @@ function projectWith(files: Readonly<Record<string, string>> = {}) {
       stopped: new AbortController().signal,
       say: () => undefined,
     });
-  return { dir, dataDir, open, read: (path: string) => readFileSync(join(dir, path), "utf8") };
+  };
+  return { dir, dataDir, open, read };
 }
 
 describe("the variables of dev", () => {
@@ -48,7 +42,7 @@ describe("the variables of dev", () => {
     const own = `API_KEYS='${OWN_KEYS}'\nUPSTASH_REDIS_REST_URL=https://redis.example\nDATABASE_URL=mine\n`;
     const { open, read, dataDir } = projectWith({
       ".dev.vars": own,
-      "wrangler.toml": 'SESSION_SECRETS = "mine"',
+      "wrangler.toml": 'vars.SESSION_SECRETS = "mine"',
     });
     const { variables, close } = await open(["redis-nodes", "postgres"]);
     const { apiKeys } = readConfig(parseEnv(read(".dev.vars")));
@@ -74,6 +68,40 @@ describe("the variables of dev", () => {
     expect(variables).not.toHaveProperty("SESSION_SECRETS");
     expect(existsSync(join(dir, ".dev.vars"))).toBe(false);
     await close();
+  });
+});
+
+describe("a variable from the shell", () => {
+  const shell = { DATABASE_URL: "postgres://mine" };
+
+  it.for<[string, Files, NodeJS.ProcessEnv, string[]]>([
+    ["a declared secret", { "wrangler.toml": 'secrets.required = ["DATABASE_URL"]' }, shell, []],
+    ["the whole environment", {}, { ...shell, CLOUDFLARE_INCLUDE_PROCESS_ENV: "true" }, []],
+    ["what another program reads", { ".env": "" }, shell, ["node", "server.js"]],
+  ])("is neither hidden nor replaced: %s", async ([, files, env, args], { expect }) => {
+    const { open, read, dir } = projectWith(files, env);
+    const { variables, close } = await open(["postgres"], args);
+    expect(variables).not.toHaveProperty("DATABASE_URL");
+    expect(existsSync(join(dir, ".dev.vars"))).toBe(false);
+    expect(read(".env.local")).toContain("API_KEYS=");
+    await close();
+  });
+});
+
+describe("a blank variable", () => {
+  it.for([
+    [".dev.vars", [], ".dev.vars"],
+    [".env.qa", ["--env", "qa"], ".env.qa.local"],
+    ["b.env", ["--env-file", "a.env", "b.env"], "b.env"],
+  ] as const)("in %s counts as not set", async ([path, args, written], { expect }) => {
+    const own = 'UPSTASH_REDIS_REST_URL=""\nAPI_KEYS=';
+    const { open, read } = projectWith({ [path]: own });
+    const { close } = await open(["redis"], args);
+    const seen = parseEnv(read(written));
+    await close();
+    expect(seen["UPSTASH_REDIS_REST_URL"]).toMatch("http://127.0.0.1:");
+    expect(seen["API_KEYS"]).toMatch("sha256");
+    expect(read(path)).toBe(own);
   });
 });
 

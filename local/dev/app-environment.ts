@@ -1,22 +1,23 @@
 /** @module Provides everything that the app needs while `dev` runs: its stores, and its variables in the file that Wrangler reads. */
 import { existsSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { parseEnv } from "node:util";
+import { STORES, type Store } from "../project/app-needs.ts";
+import { type Project, variable } from "../project/project.ts";
 import { readStack, type StackFile } from "../stack-file.ts";
 import { loadSecrets } from "../supervisor/secrets.ts";
 import { addDevVars, removeDevVars } from "../supervisor/worker/dev-vars.ts";
 import { devVarsOf, workerBindings } from "../supervisor/worker/worker-bindings.ts";
 import { appInstance, hasObjectsOf, LEGACY_INSTANCE } from "./app-instance.ts";
-import { STORES, type Store } from "./app-needs.ts";
 import { type StoresOptions, startStores } from "./app-stores.ts";
 import {
   appVariables,
   isExternal,
-  undeclaredSecrets,
+  STORE_VARIABLES,
+  undeclaredNotice,
   type Variables,
   type VariablesFile,
 } from "./app-variables.ts";
-import { type Project, setsVariable } from "./project.ts";
 
 const REDIS_URL = "UPSTASH_REDIS_REST_URL";
 
@@ -63,10 +64,14 @@ export async function openEnvironment(options: EnvironmentOptions): Promise<AppE
     throw new Error(notes.join("\n"));
   }
   for (const note of notes) say(note);
-  const undeclared = undeclaredSecrets(project, variables);
-  if (undeclared.length > 0)
+  const undeclared = undeclaredNotice(project, variables);
+  if (undeclared !== null) say(undeclared);
+  const ignored = stores
+    .flatMap((store) => STORE_VARIABLES[store])
+    .filter((name) => process.env[name] && !(name in file.own));
+  if (ignored.length > 0)
     say(
-      `Wrangler passes on only the secrets that its configuration declares. Add to secrets.required those that your app needs: ${undeclared.join(", ")}`,
+      `Wrangler does not pass this shell's ${ignored.join(", ")} to the Worker, so it gets a local store. To use yours, copy the values into ${basename(file.path)}.`,
     );
   return { key: source.key, variables, close };
 }
@@ -78,9 +83,9 @@ function localStores(options: EnvironmentOptions, isLegacy: boolean): Store[] {
   const hasRedisData = (id: string) => existsSync(join(dataDir, "redis", id));
   if (needed.has("redis-nodes")) needed.add("redis");
   // Locks and limits would use that Redis, whose token only the deployment has.
-  if (setsVariable(project, REDIS_URL)) needed.add("redis");
+  if (variable(project, REDIS_URL)) needed.add("redis");
   // `start` always provided Redis, so the rate limiter stored its policies there.
-  if (isLegacy && hasRedisData("main") && !setsVariable(project, "RATE_LIMIT_STORE"))
+  if (isLegacy && hasRedisData("main") && !variable(project, "RATE_LIMIT_STORE"))
     needed.add("redis");
   const wasSingleDatabase = isLegacy && hasRedisData("main") && !hasRedisData("node-1");
   if (options.isSingleDatabase || wasSingleDatabase) needed.delete("redis-nodes");
@@ -98,7 +103,7 @@ function localStores(options: EnvironmentOptions, isLegacy: boolean): Store[] {
 
 /** By default the rate limiter moves to Redis as soon as there is one, which would hide its policies and counts. */
 function limiterSetting({ project, file, say }: EnvironmentOptions): Variables {
-  const isChosen = "RATE_LIMIT_STORE" in file.own || setsVariable(project, "RATE_LIMIT_STORE");
+  const isChosen = "RATE_LIMIT_STORE" in file.own || variable(project, "RATE_LIMIT_STORE");
   if (isChosen || !hasObjectsOf(project.dir, "LimitCounter")) return {};
   say(
     'The rate limiter keeps using its local data in Durable Objects. For the same in a deployment, set RATE_LIMIT_STORE to "durable-objects" in the vars of your Wrangler configuration.',

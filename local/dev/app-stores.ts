@@ -9,6 +9,7 @@ import { throwIfStopped } from "../command/stop-signals.ts";
 import type { TypedCommand } from "../command/suggest-command.ts";
 import { ensureRedisServer } from "../doctor/redis-server.ts";
 import { installParts } from "../package/install-dependencies.ts";
+import type { Store } from "../project/app-needs.ts";
 import {
   basesProblem,
   type PortBases,
@@ -24,7 +25,6 @@ import { planStack, type StackPlan } from "../supervisor/stack-plan.ts";
 import { StackProcesses } from "../supervisor/stack-processes.ts";
 import { portUses } from "../supervisor/topology.ts";
 import { databaseUrl, type Surroundings, sqlUrl } from "../supervisor/worker/worker-bindings.ts";
-import type { Store } from "./app-needs.ts";
 
 /** The same as for `start`, so that addresses copied from there keep working. */
 const DEFAULT_BASES: PortBases = { port: 8787, redisPort: 7400 };

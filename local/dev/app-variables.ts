@@ -7,41 +7,97 @@ import { existsSync, readFileSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { parseEnv } from "node:util";
 import { CONTINUED_LISTS, partNames } from "../../shared/config/split-variables.ts";
+import type { Store } from "../project/app-needs.ts";
+import { asList, asText, isTable } from "../project/config-file.ts";
+import { type Invocation, optionValues } from "../project/invocation.ts";
+import { type Project, setting, usesCf, variable } from "../project/project.ts";
 import { userVariables } from "../supervisor/worker/dev-vars.ts";
-import { environmentOf } from "./app-command.ts";
-import type { Store } from "./app-needs.ts";
-import { type Project, setsVariable } from "./project.ts";
 
 export type Variables = Readonly<Record<string, string>>;
 
 export interface VariablesFile {
   /** The file that gets our lines while `dev` runs. */
   readonly path: string;
-  /** What the user has set in the files that Wrangler reads. */
+  /** What the app would get without `dev`, from files, options and the shell. Blank values count as not set. */
   readonly own: Variables;
 }
 
-/** Follows Wrangler's rules. In particular, creating a `.dev.vars` would make it ignore the project's `.env` files. */
-export function variablesFile(projectDir: string, args: readonly string[]): VariablesFile {
-  const inProject = (names: readonly string[]) => names.map((name) => resolve(projectDir, name));
-  const using = (path: string, read: readonly string[] = [path]) => ({
-    path,
-    own: Object.assign({}, ...read.map(userVariables)),
-  });
+/** Follows Wrangler's rules. In particular, creating a `.dev.vars` would make it ignore `.env` files and the shell. */
+export function variablesFile({ project, host, args, env }: Invocation): VariablesFile {
+  const inProject = (names: readonly string[]) => names.map((name) => resolve(project.dir, name));
+  const shell = shellVariables(project, env);
+  const ofOptions = optionValues(args, "--var").map((pair) => pair.split(/:(.*)/s));
+  const using = (path: string, read: readonly string[], ofShell: NodeJS.ProcessEnv | null) => {
+    const all = Object.assign(
+      Object.fromEntries(ofOptions),
+      ...read.map(userVariables),
+      withoutBlanks((host === null ? env : ofShell) ?? {}),
+    );
+    // A blank line in a later file would override ours.
+    const hasBlank = (one: string) =>
+      Object.values(userVariables(one)).some((value) => !asText(value));
+    const later = read.slice(read.indexOf(path)).findLast(hasBlank);
+    const hasLocal = later !== undefined && read.includes(`${later}.local`);
+    return { path: hasLocal ? `${later}.local` : (later ?? path), own: withoutBlanks(all) };
+  };
   const named = inProject(envFilesIn(args));
-  if (named[0] !== undefined) return using(named[0], named);
-  const environment = environmentOf(args);
-  const suffixes = environment ? [`.${environment}`, ""] : [""];
+  if (named[0] !== undefined) return using(named[0], named, shell);
+  const suffixes = project.environment ? [`.${project.environment}`, ""] : [""];
   const devVars = inProject(suffixes.map((end) => `.dev.vars${end}`)).find((path) =>
     existsSync(path),
   );
-  if (devVars !== undefined) return using(devVars);
+  if (devVars !== undefined) return using(devVars, [devVars], null);
   const dotEnv = inProject(
     suffixes.toReversed().flatMap((end) => [`.env${end}`, `.env${end}.local`]),
   );
-  return dotEnv.some((path) => existsSync(path))
-    ? using(join(projectDir, ".env.local"), dotEnv)
-    : using(join(projectDir, ".dev.vars"));
+  const usesDotEnv =
+    env["CLOUDFLARE_LOAD_DEV_VARS_FROM_DOT_ENV"] !== "false" &&
+    (shell !== null || dotEnv.some((path) => existsSync(path)));
+  return usesDotEnv
+    ? using(join(project.dir, ".env.local"), dotEnv, shell)
+    : using(join(project.dir, ".dev.vars"), [], null);
+}
+
+/** What Wrangler takes from the shell when there is no `.dev.vars`. Null if it ignores the shell. */
+function shellVariables(project: Project, env: NodeJS.ProcessEnv): NodeJS.ProcessEnv | null {
+  const declared = declaredNames(project);
+  if (declared !== null) return Object.fromEntries(declared.map((name) => [name, env[name]]));
+  return env["CLOUDFLARE_INCLUDE_PROCESS_ENV"] === "true" ? env : null;
+}
+
+/** With `secrets` in its configuration, Wrangler drops every variable that the configuration does not name. Null without. */
+function declaredNames(project: Project): string[] | null {
+  if (!isTable(setting(project, "secrets"))) return null;
+  const required = asList(setting(project, "secrets", "required")).map(String);
+  return [...required, ...Object.keys(Object(setting(project, "vars")))];
+}
+
+function withoutBlanks(variables: NodeJS.Dict<string>): Variables {
+  return Object.fromEntries(
+    Object.entries(variables).flatMap(([name, value]) =>
+      asText(value) ? [[name, `${value}`]] : [],
+    ),
+  );
+}
+
+/**
+ * The environment of the app's command. What the shell sets stays, except for a stale copy of a local store's address.
+ *
+ * @param added the variables of `dev`
+ */
+export function commandEnvironment(
+  { host, env }: Invocation,
+  { path, own }: VariablesFile,
+  added: Variables,
+): NodeJS.ProcessEnv {
+  const shell = withoutBlanks(process.env);
+  const refreshed = Object.entries(added).filter(
+    ([name]) => name in own && env[name] === own[name],
+  );
+  // Another program reads no `.dev.vars` itself. Frameworks load `.env` files on their own, and expand their values.
+  const isRead = host === "wrangler" || !basename(path).startsWith(".dev.vars");
+  const devVars = isRead ? {} : parseEnv(readFileSync(path, "utf8"));
+  return { ...process.env, ...added, ...devVars, ...shell, ...Object.fromEntries(refreshed) };
 }
 
 /** `--env-file` can be repeated, and takes every argument up to the next option. */
@@ -54,12 +110,7 @@ function envFilesIn(args: readonly string[]): string[] {
   );
 }
 
-/** For a command that reads no `.dev.vars` itself. Frameworks load `.env` files on their own, and expand their values. */
-export function devVarsIn(path: string): NodeJS.Dict<string> {
-  return basename(path).startsWith(".dev.vars") ? parseEnv(readFileSync(path, "utf8")) : {};
-}
-
-const STORE_VARIABLES: Readonly<Record<Store, readonly string[]>> = {
+export const STORE_VARIABLES: Readonly<Record<Store, readonly string[]>> = {
   redis: ["UPSTASH_REDIS_REST_URL", "UPSTASH_REDIS_REST_TOKEN"],
   "redis-nodes": ["REDIS_NODES", "REDIS_SHARDS"],
   postgres: ["DATABASE_URL"],
@@ -86,7 +137,7 @@ interface App {
  * stores take precedence over the `vars` of the Wrangler configuration, which name the databases of a deployment.
  */
 export function appVariables(ofStack: Variables, { project, own, stores }: App): Variables {
-  const isSet = (name: string) => name in own || setsVariable(project, name);
+  const isSet = (name: string) => name in own || variable(project, name) !== undefined;
   const entries = Object.entries(ofStack).flatMap(([name, value]): [string, string][] => {
     const store = Object.entries(STORE_VARIABLES).find(([, names]) => names.includes(name))?.[0];
     if (store !== undefined) return stores.some((one) => one === store) ? [[name, value]] : [];
@@ -114,11 +165,11 @@ function keysNotIn(own: Variables, apiKeys: string): string | null {
   return keys.length === 0 ? null : JSON.stringify(keys);
 }
 
-/** With `secrets.required` in its configuration, Wrangler drops every variable that the configuration does not name. */
-export function undeclaredSecrets({ section }: Project, variables: Variables): string[] {
-  if (!/\[(?:[\w.-]+\.)?secrets\]|\bsecrets"?\s*[=:]\s*\{|\bsecrets\.required\b/.test(section))
-    return [];
-  return Object.keys(variables).filter(
-    (name) => !new RegExp(String.raw`\b${name}\b`).test(section),
-  );
+/** Tells the user which of the variables the Worker will not get. */
+export function undeclaredNotice(project: Project, variables: Variables): string | null {
+  const declared = declaredNames(project);
+  const names = Object.keys(variables).filter((name) => declared?.includes(name) === false);
+  if (names.length === 0) return null;
+  const how = usesCf(project) ? "to env, as bindings.secret()," : "to secrets.required";
+  return `The Worker gets only the secrets that its configuration declares. Add ${how} those that your app needs: ${names.join(", ")}`;
 }

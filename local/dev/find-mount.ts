@@ -15,6 +15,8 @@ export interface MountSearch {
   /** Most likely first. */
   readonly paths: readonly string[];
   readonly key: string;
+  /** The file that `dev` has added the key to. */
+  readonly variablesFile: string;
   readonly stopped: AbortSignal;
 }
 
@@ -25,7 +27,8 @@ export interface FoundMount {
   readonly problem: string | null;
 }
 
-export async function findMount({ origin, paths, key, stopped }: MountSearch): Promise<FoundMount> {
+export async function findMount(search: MountSearch): Promise<FoundMount> {
+  const { origin, paths, key, stopped } = search;
   const giveUpAtMs = performance.now() + RETRY_FOR_MS;
   for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(pauseMs * 2, PAUSE_MAX_MS)) {
     const errors: TargetError[] = [];
@@ -40,13 +43,18 @@ export async function findMount({ origin, paths, key, stopped }: MountSearch): P
     }
     const [error] = errors;
     if (error?.reason !== "unreachable" || stopped.aborted || performance.now() > giveUpAtMs) {
-      // Here the user passes no --target.
-      const problem = error?.message.replace(
-        "include that path in --target",
-        "pass it with --mount",
-      );
-      return { app: { url: origin + (paths[0] ?? TOOLING_PATH), key }, problem: problem ?? null };
+      const url = origin + (paths[0] ?? TOOLING_PATH);
+      return { app: { url, key }, problem: error === undefined ? null : explain(error, search) };
     }
     await sleep(pauseMs);
   }
+}
+
+function explain({ reason, message }: TargetError, { variablesFile }: MountSearch): string {
+  const hint = `If its configuration declares secrets, declare API_KEYS too. If your command selects an environment in a way that dev cannot see, also set CLOUDFLARE_ENV in this shell. If it selects another configuration file, run dev in that file's folder.`;
+  const cause = `The Worker may not have read ${variablesFile}, where dev has put its key. ${hint}`;
+  if (reason === "bad_key") return cause;
+  if (reason === "not_configured") return `${message}\n${cause}`;
+  // Here the user passes no --target.
+  return message.replace("include that path in --target", "pass it with --mount");
 }

@@ -3,27 +3,30 @@
  * `npx edge-kv-patterns dev`: runs the user's Worker with the stores that it needs, and a console for its data. Everything stops
  * when the app's command ends, at Ctrl-C, or when the terminal is closed.
  */
-import { existsSync } from "node:fs";
-import { join } from "node:path";
+import { delimiter, join, relative } from "node:path";
 import { readCommandLine } from "../command/command-line.ts";
 import { commandText, makeDataDir, OF_PACKAGE } from "../command/install-location.ts";
 import { STOP_SIGNALS, throwIfStopped } from "../command/stop-signals.ts";
 import { suggestCommand, withArguments } from "../command/suggest-command.ts";
 import { startConsole } from "../console/server.ts";
 import { runCommand } from "../exec/run-command.ts";
+import { mountPaths, neededStores, STORES } from "../project/app-needs.ts";
+import { optionOf, readInvocation } from "../project/invocation.ts";
+import { appDataDir, packageDir } from "../project/locate.ts";
+import { type Project, setting } from "../project/project.ts";
+import { readSources } from "../project/sources.ts";
+import { readStack } from "../stack-file.ts";
 import { checkDataFolder } from "../supervisor/data-folder.ts";
 import { isTaken } from "../supervisor/ports.ts";
 import { whenLauncherGone } from "../supervisor/processes/exit-with-parent.ts";
 import { tryLockFolder } from "../supervisor/processes/folder-lock.ts";
-import { type AppCommand, appCommand, optionOf, urlWatcher } from "./app-command.ts";
+import { removeDevVars } from "../supervisor/worker/dev-vars.ts";
+import { type AppCommand, appCommand, commandWords, urlWatcher } from "./app-command.ts";
 import { type AppEnvironment, openEnvironment } from "./app-environment.ts";
 import { clearApp, readApp, writeApp } from "./app-file.ts";
-import { mountPaths, neededStores, STORES } from "./app-needs.ts";
 import { appSummary } from "./app-summary.ts";
-import { devVarsIn, variablesFile } from "./app-variables.ts";
+import { commandEnvironment, variablesFile } from "./app-variables.ts";
 import { findMount } from "./find-mount.ts";
-import { appDataDir, configuredPort, findProject, type Project, readProject } from "./project.ts";
-import { readSources } from "./sources.ts";
 
 const USAGE = commandText("dev");
 const URL_HINT_AFTER_MS = 30_000;
@@ -75,7 +78,8 @@ const { options, passedOn } = readCommandLine(
     },
     passedOn: `form the command to run, or are options for wrangler dev: ${withArguments(USAGE, "-- vite")}`,
     more: `The variables are added to your .dev.vars while it runs. Your own lines stay, and take precedence. If you set API_KEYS,
-the local keys go into API_KEYS_2. With --env, --env-file or .env files, the variables go into the file that Wrangler reads.
+the local keys go into API_KEYS_2. With --env, --env-file, .env files or secrets from the shell, the variables go into the
+file that Wrangler reads. Without a command, a project with Cloudflare's Vite plugin or a cloudflare.config.ts runs its own.
 If your configuration has secrets.required, dev names the variables to declare there.
 The command's output is piped, so Wrangler's hotkeys are off. On Linux, stopping also ends every process that it has started.
 Exit code: 0 after a signal, otherwise the command's.`,
@@ -108,8 +112,15 @@ if (stopped.aborted) say("\nStopped. Your data is kept.");
 process.stdout.write("", () => process.exit());
 
 async function dev(): Promise<number> {
-  const project = projectOf();
-  const command = appCommand(passedOn, options.port);
+  const words = commandWords(passedOn);
+  const invocation = readInvocation(words);
+  const { project } = invocation;
+  // Another command may configure its Worker in a different way.
+  if (project.file === null && passedOn.length === 0)
+    throw new Error(
+      `There is no Wrangler configuration in ${process.cwd()}. Run this in your Worker's folder, or create a Worker with the init command. To run the ready-made service, use ${commandText("start")}.`,
+    );
+  const command = appCommand(words, options.port);
   makeDataDir(dataDir);
   checkDataFolder(dataDir);
   const lock = await tryLockFolder(join(dataDir, "app"));
@@ -122,12 +133,14 @@ async function dev(): Promise<number> {
     if (command.isWrangler) await expectFreePort(command, project);
     const sources = readSources(project.dir);
     const requested = STORES.filter((store) => options.with?.split(",").includes(store));
-    const file = variablesFile(project.dir, passedOn);
+    // A file that a killed run has left behind would hide the user's .env files and shell.
+    if (readStack(dataDir) === null) removeDevVars(join(project.dir, ".dev.vars"), null);
+    const file = variablesFile(invocation);
     const environment = await openEnvironment({
       project,
       file,
       dataDir,
-      stores: [...neededStores(sources, project.config), ...requested],
+      stores: [...neededStores(sources, project), ...requested],
       isSingleDatabase: options["single-database"],
       redisPort: options["redis-port"],
       typed,
@@ -137,7 +150,8 @@ async function dev(): Promise<number> {
     try {
       throwIfStopped(stopped);
       const paths = options.mount === null ? mountPaths(sources) : [options.mount];
-      return await runApp(command, { environment, paths, variablesPath: file.path });
+      const env = commandEnvironment(invocation, file, environment.variables);
+      return await runApp(command, { environment, env, paths, variablesPath: file.path });
     } finally {
       clearApp(dataDir);
       await environment.close();
@@ -147,21 +161,9 @@ async function dev(): Promise<number> {
   }
 }
 
-function projectOf(): Project {
-  const path = optionOf(passedOn, "--config", "-c") ?? "";
-  if (/\.(?:toml|jsonc?)$/.test(path) && existsSync(path)) return readProject(path, passedOn);
-  const project = findProject(passedOn);
-  if (project !== null) return project;
-  // Another command may configure its Worker in a different way.
-  if (passedOn.length > 0) return { dir: process.cwd(), config: "", section: "" };
-  throw new Error(
-    `There is no Wrangler configuration in ${process.cwd()}. Run this in your Worker's folder, or create a Worker with the init command. To run the ready-made service, use ${commandText("start")}.`,
-  );
-}
-
 /** Without a fixed port, Wrangler picks a free one itself. */
 async function expectFreePort({ args }: AppCommand, project: Project): Promise<void> {
-  const port = Number(optionOf(args, "--port") ?? configuredPort(project) ?? 0);
+  const port = Number(optionOf(args, "--port") ?? setting(project, "dev", "port") ?? 0);
   if (!port || !(await isTaken(port))) return;
   let free = port + 1;
   while (free < port + FREE_PORT_TRIES && (await isTaken(free))) free += 1;
@@ -175,6 +177,8 @@ async function expectFreePort({ args }: AppCommand, project: Project): Promise<v
 
 interface AppRun {
   readonly environment: AppEnvironment;
+  /** Of the command. */
+  readonly env: NodeJS.ProcessEnv;
   /** Where the tooling mount may be. */
   readonly paths: readonly string[];
   readonly variablesPath: string;
@@ -183,13 +187,19 @@ interface AppRun {
 /** Resolves with the exit code for this process, once the command and its children have ended. */
 async function runApp(
   command: AppCommand,
-  { environment, paths, variablesPath }: AppRun,
+  { environment, env, paths, variablesPath }: AppRun,
 ): Promise<number> {
   const { key, variables } = environment;
   const ended = new AbortController();
   const announce = async (origin: string) => {
     clearTimeout(hint);
-    const { app, problem } = await findMount({ origin, paths, key, stopped: ended.signal });
+    const { app, problem } = await findMount({
+      origin,
+      paths,
+      key,
+      variablesFile: relative(".", variablesPath),
+      stopped: ended.signal,
+    });
     const { link } = await startConsole(app);
     if (ended.signal.aborted || stopped.aborted) return;
     writeApp(dataDir, app);
@@ -220,9 +230,9 @@ async function runApp(
     env: {
       // Its output passes through this process, so it does not see the terminal.
       ...(process.stdout.isTTY && process.stdout.hasColors() ? { FORCE_COLOR: "1" } : {}),
-      ...process.env,
-      ...variables,
-      ...(command.isWrangler ? {} : devVarsIn(variablesPath)),
+      ...env,
+      // As in a package script, so that the project's own `vite` or `cf` is found.
+      PATH: [env["PATH"], join(packageDir(process.cwd()), "node_modules", ".bin")].join(delimiter),
       ...(port === null ? {} : { PORT: String(port) }),
     },
     stopped,

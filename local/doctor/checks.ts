@@ -14,8 +14,8 @@ import { redisState } from "./redis-server.ts";
 
 export interface Finding {
   readonly subject: string;
-  /** `optional`: only the lab needs it. */
-  readonly grade: "fine" | "missing" | "optional";
+  /** `optional`: only the lab needs it. `warning`: the Worker runs, but is not ready for production. */
+  readonly grade: "fine" | "missing" | "warning" | "optional";
   readonly detail: string;
   /** The command that fixes it; `null` when nothing is wrong. */
   readonly fix: string | null;

@@ -7,15 +7,18 @@ import { existsSync } from "node:fs";
 import { enableCompileCache } from "node:module";
 import { basename, resolve } from "node:path";
 import { readCommandLine } from "../command/command-line.ts";
-import { commandText, DATA_DIR, pagePath } from "../command/install-location.ts";
+import { commandText, DATA_DIR, IS_PACKAGE, pagePath, ROOT } from "../command/install-location.ts";
 import { STOP_SIGNALS } from "../command/stop-signals.ts";
 import { withArguments } from "../command/suggest-command.ts";
+import { installParts } from "../package/install-dependencies.ts";
+import { usedMiniflare } from "../package/on-demand-dependencies.ts";
 import { readStack } from "../stack-file.ts";
 import { HOST_OPTION } from "../supervisor/host-forwarding.ts";
 import { whenLauncherGone } from "../supervisor/processes/exit-with-parent.ts";
+import { startAppStores } from "./app-stores.ts";
 import { exitCodeOf, runCommand } from "./run-command.ts";
 import { openRunFolder } from "./run-folder.ts";
-import { startOwnStack, useRunningStack } from "./run-stack.ts";
+import type { Run, StackOfRun } from "./run-stack.ts";
 
 const USAGE = commandText("exec");
 const EXAMPLE = withArguments(USAGE, "-- npm test");
@@ -30,6 +33,10 @@ const { options, passedOn } = readCommandLine(
     options: {
       "own-stack": { kind: "flag", help: "start a stack for this run even if one is running" },
       "single-database": { kind: "flag", help: "like --own-stack, with a single Redis" },
+      "stores-only": {
+        kind: "flag",
+        help: "start only the stores that your Worker's code uses, with a single Redis and no service",
+      },
       host: HOST_OPTION,
       data: {
         kind: "text",
@@ -58,6 +65,11 @@ if (!program) {
   process.exit(EXIT_USAGE);
 }
 
+if (options["stores-only"] && options.host !== null) {
+  say("--stores-only and --host cannot be used together.");
+  process.exit(EXIT_USAGE);
+}
+
 const usersEnvironment = { ...process.env };
 // For the processes of the stack, whose own folder is new each time.
 const { directory } = enableCompileCache();
@@ -76,16 +88,11 @@ try {
 }
 
 async function exec(program: string): Promise<number> {
-  const { host, "single-database": isSingleDatabase } = options;
   const projectDir = resolve(options.data ?? DATA_DIR);
-  const needsOwn = options["own-stack"] || isSingleDatabase || host !== null;
-  const running = needsOwn ? null : readStack(projectDir);
   const folder = await openRunFolder();
   try {
     const run = { name: folder.name, dir: folder.dir, projectDir, stopped, say };
-    const stack = await (running === null
-      ? startOwnStack(run, { host, isSingleDatabase })
-      : useRunningStack(run, running));
+    const stack = await (options["stores-only"] ? startAppStores(run) : wholeStack(run));
     try {
       stopped.throwIfAborted();
       if (existsSync(".dev.vars")) say(devVarsNotice());
@@ -102,6 +109,21 @@ async function exec(program: string): Promise<number> {
   } finally {
     await folder.remove();
   }
+}
+
+async function wholeStack(run: Run): Promise<StackOfRun> {
+  const { host, "single-database": isSingleDatabase } = options;
+  if (IS_PACKAGE) {
+    const runtime = usedMiniflare() === null ? (["miniflare"] as const) : [];
+    await installParts(ROOT, ["redis", "postgres", ...runtime], stopped);
+  }
+  // It imports the packages of those parts.
+  const { startOwnStack, useRunningStack } = await import("./run-stack.ts");
+  const needsOwn = options["own-stack"] || isSingleDatabase || host !== null;
+  const running = needsOwn ? null : readStack(run.projectDir);
+  return running === null
+    ? startOwnStack(run, { host, isSingleDatabase })
+    : useRunningStack(run, running);
 }
 
 function devVarsNotice(): string {

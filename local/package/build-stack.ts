@@ -24,7 +24,7 @@ import { bundleWorker } from "../supervisor/worker/worker-bundle.ts";
 import { COMMANDS, type PackageCommand } from "./commands.ts";
 import { compile, packagesOf } from "./compile.ts";
 import { writeParts } from "./dependency-manifests.ts";
-import { type Build, PARTS } from "./on-demand-dependencies.ts";
+import { type Build, PARTS, PROJECT_PARSERS } from "./on-demand-dependencies.ts";
 
 /** The folder of the package; default: this project. */
 const [PACKAGE = ROOT] = process.argv.slice(2);
@@ -64,10 +64,12 @@ writeFileSync(join(OUT, "build.json"), JSON.stringify(build));
 
 /** In a checkout every import works, so only this shows that a command lacks a part. */
 function checkParts({ name, module, parts, optionalParts = [] }: PackageCommand): void {
-  const started = parts.includes("miniflare") ? PROGRAMS_OF_STACK : [];
+  const started = [...parts, ...optionalParts].includes("miniflare") ? PROGRAMS_OF_STACK : [];
   const files = [module, ...started].map((path) => `${path}.js`);
   const installed = [
     ...USERS_OWN,
+    // A command without parts runs where the package is installed.
+    ...(parts.length === 0 ? PROJECT_PARSERS : []),
     ...[...parts, ...optionalParts].flatMap((part) => PARTS[part].packages),
   ];
   const lost = packagesOf(files, imports).find((one) => !installed.includes(one));

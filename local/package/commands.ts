@@ -20,7 +20,7 @@ export const COMMANDS: readonly PackageCommand[] = [
   {
     name: "init",
     module: "local/package/init/main",
-    summary: "scaffold a Worker with a rate limiter and a lock, and optionally more patterns",
+    summary: "scaffold a Worker, or add the patterns to the one that you have",
     parts: [],
   },
   {
@@ -41,7 +41,8 @@ export const COMMANDS: readonly PackageCommand[] = [
     name: "exec",
     module: "local/exec/main",
     summary: "run a command, such as your tests, against a stack with clean state",
-    parts: STACK,
+    parts: ["libraries", "node"],
+    optionalParts: ["redis", "postgres", "miniflare"],
     keepsEnvironment: true,
   },
   {
@@ -89,7 +90,7 @@ export const COMMANDS: readonly PackageCommand[] = [
   {
     name: "doctor",
     module: "local/doctor",
-    summary: "list what is missing on this machine, and the command that fixes it",
+    summary: "check this machine, and check your Worker for production",
     parts: ["libraries", "node"],
   },
   {
@@ -101,7 +102,7 @@ export const COMMANDS: readonly PackageCommand[] = [
   {
     name: "deploy",
     module: "local/deploy",
-    summary: "deploy the whole service to your Cloudflare account",
+    summary: "deploy the ready-made HTTP service, and not your own Worker, to Cloudflare",
     parts: ["libraries", "node"],
   },
   {

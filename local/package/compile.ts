@@ -5,8 +5,8 @@ import { ROOT } from "../command/install-location.ts";
 
 /** The oldest Node that runs the command itself. */
 const TARGET = "node20";
-/** The function of the first that names sources runs in a checkout only. `init` names those of the user. */
-const NAMES_SOURCES = /^local\/(?:console\/console-files\.js|package\/init\/)/;
+/** The function of the first that names sources runs in a checkout only. The others name those of the user. */
+const NAMES_SOURCES = /^local\/(?:console\/console-files\.js|package\/init\/|project\/)/;
 
 export type Imports = ReadonlyMap<string, readonly string[]>;
 

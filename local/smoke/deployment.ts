@@ -3,6 +3,7 @@ import { createClient } from "../../shared/client/index.ts";
 import type { PatternId } from "../../shared/patterns.ts";
 import type { Manifest } from "../../shared/tooling.ts";
 import { type Address, findTarget, TargetError } from "../command/find-target.ts";
+import { targetFetch } from "../command/target-fetch.ts";
 import type { Database } from "./checks/check.ts";
 
 const DATABASES: readonly Database[] = ["Redis", "Postgres"];
@@ -24,11 +25,12 @@ export async function inspectDeployment(address: Address): Promise<Deployment> {
     const { url, key, mount } = await findTarget(address);
     return mount === null ? await inspectService({ url, key }) : describeMount(url, mount);
   } catch (error) {
-    if (!(error instanceof TargetError) || error.reason === "bad_url") throw error;
+    if (!(error instanceof TargetError) || ["bad_url", "blocked"].includes(error.reason))
+      throw error;
     const found = await inspectService({ ...address, url: error.url ?? address.url });
     if (error.reason !== "no_mount") return found;
     const advice =
-      "not found. A Worker of your own needs one, from edge-kv-patterns/tooling, before its middleware";
+      "not found. A Worker of your own needs one, from edge-kv-patterns/tooling, before its middleware, and in any list in assets.run_worker_first";
     return { ...found, facts: { ...found.facts, "tooling mount": advice } };
   }
 }
@@ -44,7 +46,7 @@ function describeMount(url: string, { patterns, version, databases }: Manifest):
 }
 
 async function inspectService(service: Address): Promise<Deployment> {
-  const { request } = createClient(service);
+  const { request } = createClient({ ...service, fetch: targetFetch });
   const [ready, openApi] = await Promise.all([
     request("GET /health/ready"),
     // The largest response, so the first to exceed the Free plan's CPU time.

@@ -7,6 +7,7 @@ import { readCommandLine } from "../command/command-line.ts";
 import { findService, TARGET_HELP } from "../command/find-service.ts";
 import { commandText } from "../command/install-location.ts";
 import { stopSignal } from "../command/stop-signals.ts";
+import { targetFetch } from "../command/target-fetch.ts";
 import type { StackFile } from "../stack-file.ts";
 import { inspectDeployment } from "./deployment.ts";
 import { NAME, PROBES } from "./probes.ts";
@@ -80,7 +81,7 @@ try {
   const { url, patterns, facts, missing } = await inspectDeployment(service);
   const chosen = options.pattern?.split(",") ?? patterns ?? PATTERNS;
   const outcomes = await runProbes({
-    service: { ...service, url },
+    service: { ...service, url, fetch: targetFetch },
     probes: PROBES.filter(({ pattern }) => chosen.includes(pattern)),
     name,
     // A pattern that was asked for by name is never skipped.

@@ -1,18 +1,19 @@
-/** @module The command `init`. It runs on the user's Node, from 20 on, and needs no dependency. */
+/** @module The command `init`. It runs on the user's Node, from 20 on, and installs nothing. */
 import { resolve } from "node:path";
+import type { PatternId } from "../../../shared/patterns.ts";
 import { nearest, readCommandLine } from "../../command/command-line.ts";
 import { IS_PACKAGE, ROOT } from "../../command/install-location.ts";
-import { type PatternId, TEMPLATES } from "./project-files.ts";
+import { REQUESTS } from "./project-files.ts";
 import { writeProject } from "./write-project.ts";
 
 const EXIT = { failed: 1, usage: 2, byHand: 3 } as const;
-const IDS = Object.keys(TEMPLATES);
+const IDS = Object.keys(REQUESTS);
 
 const { options, operands } = readCommandLine({
   // Without npx: outside a project that has the package, npx would ask a registry for this name.
   usage: "edge-kv-patterns init",
   summary:
-    "Scaffolds a small Worker with a rate limiter, a lock, the tooling mount and a test. It needs no account and no secrets.",
+    "Scaffolds a small Worker with a rate limiter, a lock and the tooling mount, or adds them to an existing one. It needs no account and no secrets.",
   operands: { name: "folder", help: "the project folder (default: the current one)" },
   options: {
     with: {
@@ -22,12 +23,17 @@ const { options, operands } = readCommandLine({
       help: "more patterns, each with a route: --with line-streams,leaderboard",
       problem: (value) => value.split(",").map(wrongPattern).find(Boolean) ?? null,
     },
+    apply: {
+      kind: "flag",
+      help: "also edit existing files: the configuration, package.json and the Worker's entry",
+    },
   },
   more: `Patterns:
 ${IDS.map((id) => `  ${id}`).join("\n")}
 
-Existing files are never changed: the command prints the lines to add instead. Run it again to add a pattern.
-Exit code: 0 done, ${EXIT.failed} failed, ${EXIT.usage} invalid arguments, ${EXIT.byHand} lines must be added by hand.`,
+Without --apply, existing files stay untouched and the changes are only printed. With it, comments and formatting are kept,
+and whatever cannot be edited safely is printed. Run the command again to add a pattern.
+Exit code: 0 done, ${EXIT.failed} failed, ${EXIT.usage} invalid arguments, ${EXIT.byHand} changes are left to make.`,
 });
 
 const [folder = ".", second] = operands;
@@ -42,12 +48,16 @@ else {
     const { said, isComplete } = writeProject({
       folder,
       patterns: (options.with?.split(",") ?? []) as PatternId[],
+      appliesEdits: options.apply,
       packageDir: IS_PACKAGE ? resolve(ROOT, "..", "..") : ROOT,
       nodeVersion: process.versions.node,
     });
     process.stdout.write(said);
     if (!isComplete)
-      fail("\nThe Worker is not complete yet: make the changes above by hand first.", EXIT.byHand);
+      fail(
+        `\nThe Worker is not complete yet: make the changes above first${options.apply ? "" : ", or run this again with --apply"}.`,
+        EXIT.byHand,
+      );
   } catch (error) {
     fail(error instanceof Error ? error.message : String(error), EXIT.failed);
   }

@@ -3,20 +3,14 @@
  * Finds out where this package was installed from. It is on no registry, where its name could be a stranger's: a new project
  * must depend on the same tarball, folder or git address.
  */
-import { existsSync, readFileSync } from "node:fs";
-import { join, resolve, sep } from "node:path";
+import { resolve, sep } from "node:path";
+import { dependencyOf, readManifest } from "../../project/manifest.ts";
 
 export type Source =
   /** A tarball or a folder on this machine. */
   | { readonly kind: "path"; readonly path: string }
   /** What is valid anywhere, such as a git address. */
   | { readonly kind: "address"; readonly address: string };
-
-export interface Manifest {
-  readonly scripts?: Readonly<Record<string, string>>;
-  readonly dependencies?: Readonly<Record<string, string>>;
-  readonly devDependencies?: Readonly<Record<string, string>>;
-}
 
 /**
  * Asks the `package.json` above `node_modules`. npx writes one too, in its cache.
@@ -32,21 +26,4 @@ export function sourceOf(packageDir: string): Source | null {
   if (address === undefined) return null;
   if (!address.startsWith("file:")) return { kind: "address", address };
   return { kind: "path", path: resolve(project, address.slice("file:".length)) };
-}
-
-export function dependencyOf(manifest: Manifest | null, name: string): string | undefined {
-  return manifest?.dependencies?.[name] ?? manifest?.devDependencies?.[name];
-}
-
-/** @throws if the file is there, but is not JSON */
-export function readManifest(folder: string): Manifest | null {
-  const path = join(folder, "package.json");
-  if (!existsSync(path)) return null;
-  try {
-    return { ...JSON.parse(readFileSync(path, "utf8").trimStart()) };
-  } catch (error) {
-    throw new Error(
-      `${path} cannot be read. Fix the file, then run init again: ${(error as Error).message}`,
-    );
-  }
 }

@@ -1,33 +1,24 @@
 /**
  * @module
  * The files that `init` writes. Each pattern is one file of `templates/`, with its routes and its Durable Object, and
- * `src/index.ts` joins them. So a project gets one more pattern by a new file and a few lines.
+ * one module joins them: `src/index.ts` in a new Worker, or `routes.ts` beside an existing one. So a project gets one more pattern by a new file and a few lines.
  */
-import type { PATTERNS } from "../../../shared/patterns.ts";
+import type { PatternId } from "../../../shared/patterns.ts";
 import { TOOLING_PATH } from "../../../shared/tooling.ts";
+import { needsRedis, OBJECTS } from "../../project/app-needs.ts";
 
-export type PatternId = (typeof PATTERNS)[number]["id"];
-
-interface Template {
-  /** The Durable Object that it exports. */
-  readonly object?: string;
-  /** Needs no Redis and no secret. */
-  readonly isAlone?: true;
-  /** A request to try: method and path. */
-  readonly request: `${"GET" | "POST"} /${string}`;
-}
-
-export const TEMPLATES: Readonly<Record<PatternId, Template>> = {
-  "rate-limiting": { object: "LimitCounter", isAlone: true, request: "GET /" },
-  "distributed-lock": { object: "LockServer", isAlone: true, request: "POST /invoices" },
-  "bloom-sstable": { object: "SstableStore", isAlone: true, request: "POST /store/visits/home" },
-  "cache-aside": { request: "GET /report" },
-  "coordinator-ring": { object: "RingCoordinator", request: "POST /ring/visits" },
-  leaderboard: { request: "POST /wins/ada" },
-  "line-streams": { object: "StreamMonitor", request: "POST /orders/mug" },
-  "quorum-consistency": { object: "QuorumKeeper", request: "POST /quorum/visits" },
-  "session-store": { request: "POST /sign-in/ada" },
-  "sharding-replica": { object: "ShardDirectory", request: "POST /shards/visits/home" },
+/** A request to try for each template: method and path. */
+export const REQUESTS: Readonly<Record<PatternId, `${"GET" | "POST"} /${string}`>> = {
+  "rate-limiting": "GET /",
+  "distributed-lock": "POST /invoices",
+  "bloom-sstable": "POST /store/visits/home",
+  "cache-aside": "GET /report",
+  "coordinator-ring": "POST /ring/visits",
+  leaderboard: "POST /wins/ada",
+  "line-streams": "POST /orders/mug",
+  "quorum-consistency": "POST /quorum/visits",
+  "session-store": "POST /sign-in/ada",
+  "sharding-replica": "POST /shards/visits/home",
 };
 
 /** What every project has. */
@@ -38,8 +29,8 @@ export const PORT = 8800;
 
 /** The oldest Node that this wrangler runs on. */
 export const WRANGLER = { range: "^4.173.1", node: "22.19" } as const;
-const NODE_RANGE = "^24.21.0";
-const HONO_RANGE = "^4.12.0";
+export const NODE_RANGE = "^24.21.0";
+export const HONO_RANGE = "^4.12.0";
 
 /** What `npm test` needs. */
 export const TEST_TOOLS = { "@types/node": "^24.19.2", vitest: "^5.1.1" } as const;
@@ -47,10 +38,13 @@ export const TEST_TOOLS = { "@types/node": "^24.19.2", vitest: "^5.1.1" } as con
 export const SCRIPTS = {
   dev: "edge-kv-patterns dev",
   test: "vitest run",
-  testWithRedis: "edge-kv-patterns exec --single-database -- vitest run",
+  testWithRedis: "edge-kv-patterns exec --stores-only -- vitest run",
+  deploy: "edge-kv-patterns doctor -- wrangler deploy",
 } as const;
 
-export const TOOLING_MODULE = "src/tooling.ts";
+/** In an existing Worker the example routes are below this path, so that they replace none of its own. */
+export const EXAMPLES_PATH = `${TOOLING_PATH}-examples`;
+
 export const TEST_MODULE = "test/worker.test.ts";
 
 export const IGNORED = ["node_modules", ".wrangler", ".dev.vars"] as const;
@@ -58,14 +52,8 @@ export const IGNORED = ["node_modules", ".wrangler", ".dev.vars"] as const;
 /** Without it, a fetch of another Worker of the same zone fails with Cloudflare's error 1042. */
 export const PUBLIC_FETCH_FLAG = "global_fetch_strictly_public";
 
-export const IMMEDIATE_UPDATES = '[durable_objects.code_update_strategy]\nmode = "immediate"';
-
-function needsStack(ids: readonly PatternId[]): boolean {
-  return ids.some((id) => !TEMPLATES[id].isAlone);
-}
-
 export function objectsOf(ids: readonly PatternId[]): string[] {
-  return ids.flatMap((id) => TEMPLATES[id].object ?? []);
+  return ids.flatMap((id) => OBJECTS[id] ?? []);
 }
 
 interface NewPackage {
@@ -78,7 +66,7 @@ interface NewPackage {
 }
 
 export function testScript(ids: readonly PatternId[]): string {
-  return needsStack(ids) ? SCRIPTS.testWithRedis : SCRIPTS.test;
+  return ids.some(needsRedis) ? SCRIPTS.testWithRedis : SCRIPTS.test;
 }
 
 export function packageJson({ name, source, ids, needsNode }: NewPackage): string {
@@ -87,7 +75,7 @@ export function packageJson({ name, source, ids, needsNode }: NewPackage): strin
     name,
     private: true,
     type: "module",
-    scripts: { dev: SCRIPTS.dev, test: testScript(ids), deploy: "wrangler deploy" },
+    scripts: { dev: SCRIPTS.dev, test: testScript(ids), deploy: SCRIPTS.deploy },
     dependencies: { "edge-kv-patterns": source, hono: HONO_RANGE },
     devDependencies: { ...TEST_TOOLS, ...node, wrangler: WRANGLER.range },
     // npm warns of install scripts that are not named, or skips them.
@@ -109,9 +97,9 @@ export const TSCONFIG: string = json({
   include: ["src"],
 });
 
-export function wranglerToml(name: string, ids: readonly PatternId[]): string {
+export function wranglerToml(name: string, ids: readonly PatternId[], main: string): string {
   return `name = "${name}"
-main = "src/index.ts"
+main = "${main}"
 compatibility_date = "2026-10-23"
 # Lets the Worker fetch other Workers in your zone or workers.dev account.
 compatibility_flags = ["${PUBLIC_FETCH_FLAG}"]
@@ -121,28 +109,41 @@ compatibility_flags = ["${PUBLIC_FETCH_FLAG}"]
 RATE_LIMIT_STORE = "durable-objects"
 LOCK_STORE = "durable-objects"
 
+# Previews inherit no variables. Without its own INSTANCE, a Preview on production's Redis would consume production's messages.
+[previews.vars]
+INSTANCE = "preview"
+RATE_LIMIT_STORE = "durable-objects"
+LOCK_STORE = "durable-objects"
+
+# Logs errors, but not every invocation: that entry costs more than most calls do.
+[observability]
+enabled = true
+logs.invocation_logs = false
+
 [dev]
 port = ${PORT}
 
+[durable_objects]
+bindings = []
 # By default a busy Durable Object keeps its old code and secrets for up to five minutes after a deploy.
-${IMMEDIATE_UPDATES}
+code_update_strategy = { mode = "immediate" }
 
 ${objectsOf(ids).map(declaration).join("\n\n")}
 `;
 }
 
-export function declaration(object: string): string {
+function declaration(object: string): string {
   return `[exports.${object}]\ntype = "durable-object"\nstorage = "sqlite"`;
 }
 
 export function indexModule(ids: readonly PatternId[]): string {
-  const { imports, exports, routes } = joiningLines(ids, ".");
+  const { imports, routes } = joiningLines(ids, { from: ".", path: "/" });
   return `import { Hono } from "hono";
 ${imports.join("\n")}
 import tooling from "./tooling";
 
 // Durable Objects. wrangler.toml declares each of them.
-${exports.join("\n")}
+${objectExports(ids, ".").join("\n")}
 
 const app = new Hono();
 // Keep this first, so that app-wide middleware does not apply to it.
@@ -150,6 +151,51 @@ app.route("/", tooling);
 ${routes.join("\n")}
 
 export default app;
+`;
+}
+
+/** @param hasMount false if the Worker has a tooling mount of its own */
+export function routesModule(ids: readonly PatternId[], hasMount: boolean): string {
+  const { imports, routes } = joiningLines(ids, { from: ".", path: EXAMPLES_PATH });
+  const ifMount = (line: string) => (hasMount ? [line] : []);
+  return `import type { WorkerHandlers } from "edge-kv-patterns/tooling";
+import { type ExecutionContext, Hono } from "hono";
+${[...imports, ...ifMount('import tooling from "./tooling";')].join("\n")}
+
+export const app = new Hono();
+${[...ifMount('app.route("/", tooling);'), "// These examples are public. Remove their routes before you deploy.", ...routes].join("\n")}
+
+const PATHS = [${[...ifMount(TOOLING_PATH), EXAMPLES_PATH].map((path) => `"${path}/"`).join(", ")}];
+
+/** Serves the routes above. All other requests and handlers stay your Worker's. */
+export function withPatterns<Worker extends object>(worker: Worker): Worker {
+  const own: WorkerHandlers = worker;
+  return {
+    ...worker,
+    fetch(request: Request, env: object, context: ExecutionContext) {
+      const { pathname } = new URL(request.url);
+      if (PATHS.some((path) => \`\${pathname}/\`.startsWith(path))) {
+        return app.fetch(request, env, context);
+      }
+      return own.fetch?.(request, env, context) ?? new Response("Not found", { status: 404 });
+    },
+  };
+}
+`;
+}
+
+/**
+ * It is JavaScript, because the type check of a framework may run before its Worker has been built.
+ *
+ * @param generated the import path of the framework's Worker, or null if the project has only static assets
+ */
+export function wrapperModule(generated: string | null): string {
+  if (generated === null) return "export default {};\n";
+  return `// The framework generates its own Worker, so additions go here.
+import worker from "${generated}";
+
+export * from "${generated}";
+export default worker;
 `;
 }
 
@@ -168,7 +214,7 @@ export default tooling({
 
 export function testModule(configPath: string, ids: readonly PatternId[]): string {
   const requests = ids.map((id) => {
-    const [method, path] = TEMPLATES[id].request.split(" ");
+    const [method, path] = REQUESTS[id].split(" ");
     return `  expect(await statusOf("${method}", "${path}")).toBe(200);`;
   });
   return `import { afterAll, beforeAll, expect, it } from "vitest";
@@ -194,7 +240,7 @@ ${requests.join("\n")}
 `;
 }
 
-export function nameOf(id: PatternId): string {
+export function nameOf(id: string): string {
   return id.replace(/-(.)/g, (_, letter: string) => letter.toUpperCase());
 }
 
@@ -202,18 +248,21 @@ export function patternImport(id: PatternId): string {
   return `import { ${nameOf(id)} } from "edge-kv-patterns/${id}";`;
 }
 
-/** @param from the way from the main module to `src` */
+/** `from` is the import path of the templates' folder, and `path` is where their routes are served. */
 export function joiningLines(
   ids: readonly PatternId[],
-  from: string,
-): Readonly<Record<"imports" | "exports" | "routes", readonly string[]>> {
+  { from, path }: Readonly<Record<"from" | "path", string>>,
+): Readonly<Record<"imports" | "routes", readonly string[]>> {
   return {
     imports: ids.map((id) => `import ${nameOf(id)} from "${from}/${id}";`),
-    exports: ids.flatMap((id) =>
-      objectsOf([id]).map((object) => `export { ${object} } from "${from}/${id}";`),
-    ),
-    routes: ids.map((id) => `app.route("/", ${nameOf(id)});`),
+    routes: ids.map((id) => `app.route("${path}", ${nameOf(id)});`),
   };
+}
+
+export function objectExports(ids: readonly PatternId[], from: string): string[] {
+  return ids.flatMap((id) =>
+    objectsOf([id]).map((name) => `export { ${name} } from "${from}/${id}";`),
+  );
 }
 
 function json(value: object): string {

@@ -1,30 +1,26 @@
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
-import { describe, it, onTestFinished } from "vitest";
+import { readdirSync } from "node:fs";
+import { join } from "node:path";
+import { describe, it } from "vitest";
+import { readProject, setting, storageOf, variable } from "../../project/project.ts";
+import { type Files, projectFolder } from "../../project/test/project-folder.ts";
 import { type InitOptions, writeProject } from "./write-project.ts";
 
 const GIT = "git+https://example.com/kv.git#v1";
 
 /** A folder with these files. The package lies in `npx/`, as npx installs it from `source`. */
-function machine(files: Readonly<Record<string, string>> = {}, source = GIT) {
-  const root = mkdtempSync(join(tmpdir(), "init-"));
-  onTestFinished(() => rmSync(root, { recursive: true }));
+function machine(files: Files = {}, source = GIT) {
   const npx = JSON.stringify({ dependencies: { "edge-kv-patterns": source } });
-  for (const [path, text] of Object.entries({ "npx/package.json": npx, ...files })) {
-    mkdirSync(dirname(join(root, path)), { recursive: true });
-    writeFileSync(join(root, path), text);
-  }
-  const read = (path: string) => readFileSync(join(root, path), "utf8");
+  const { dir: root, read, write } = projectFolder({ "npx/package.json": npx, ...files });
   const init = (options: Partial<InitOptions> = {}) =>
     writeProject({
       folder: join(root, "app"),
       patterns: [],
+      appliesEdits: false,
       packageDir: join(root, "npx", "node_modules", "edge-kv-patterns"),
       nodeVersion: "24.0.0",
       ...options,
     });
-  return { root, init, read, manifest: () => JSON.parse(read("app/package.json")) };
+  return { root, init, read, write, manifest: () => JSON.parse(read("app/package.json")) };
 }
 
 describe("a new project", () => {
@@ -65,7 +61,7 @@ describe("a new project", () => {
 
   it.for([
     ["bloom-sstable", "vitest run"],
-    ["leaderboard", "edge-kv-patterns exec --single-database -- vitest run"],
+    ["leaderboard", "edge-kv-patterns exec --stores-only -- vitest run"],
   ] as const)("with %s runs its test as: %s", ([pattern, test], { expect }) => {
     const { init, manifest } = machine();
     init({ patterns: [pattern] });
@@ -81,85 +77,237 @@ describe("a new project", () => {
     expect(init({ nodeVersion }).said).toContain("\n  npm install\n  npm run dev\n");
     expect("node" in manifest().devDependencies).toBe(isOld);
     const existing = machine({ "app/package.json": "{}" }).init({ nodeVersion });
-    expect(/--save-dev .* node@24/.test(existing.said)).toBe(isOld);
+    expect(/-D .*'node@/.test(existing.said)).toBe(isOld);
   });
 });
 
-describe("a project that is there", () => {
+/** An existing project, by paths within it. */
+function existing(files: Files) {
+  const app = machine(
+    Object.fromEntries(Object.entries(files).map(([path, text]) => [`app/${path}`, text])),
+  );
+  return {
+    init: app.init,
+    apply: (...patterns: InitOptions["patterns"]) => app.init({ appliesEdits: true, patterns }),
+    read: (path: string) => app.read(`app/${path}`),
+    names: (path = "") => readdirSync(join(app.root, "app", path)),
+    config: (name: string, environment?: string) =>
+      readProject(join(app.root, "app", name), environment),
+  };
+}
+
+const DATE = '"compatibility_date": "2026-10-23"';
+const withMain = (main: string) => ({ "wrangler.jsonc": `{ "main": "${main}", ${DATE} }` });
+
+describe("a Vite app", () => {
   const OWN = {
-    "app/package.json": '{"devDependencies":{"wrangler":"4"},"scripts":{"dev":"vite"}}',
-    "app/wrangler.jsonc": '{\n// "migrations": []\n"main": "./worker/main.ts"}',
-    "app/worker/main.ts": "export default {};",
-    "app/src/distributed-lock.ts": "// mine",
-    "app/.gitignore": "node_modules/\n",
+    "package.json":
+      '{"devDependencies":{"wrangler":"4"},"scripts":{"dev":"vite --port 3000","deploy":"vite build && wrangler deploy"}}',
+    "vite.config.ts": 'import { cloudflare } from "@cloudflare/vite-plugin";',
+    "wrangler.jsonc": `{
+  /* "main": "old.js", "migrations": [{ "tag": "v1", "new_sqlite_classes": ["LockServer"] }], */
+  "main": "./worker/main.ts", // ours
+  ${DATE},
+  "assets": { "run_worker_first": ["/api/*"] }
+}`,
+    "worker/main.ts": 'import { app } from "./app";\n\nexport default app;\n',
+    ".gitignore": "node_modules/",
   };
 
-  it("keeps every file, and is told each line that it lacks", ({ expect }) => {
-    const { init, read, root } = machine(OWN);
+  it("keeps every file without --apply, and is shown each change", ({ expect }) => {
+    const { init, read, names } = existing(OWN);
     const { said, isComplete } = init();
     for (const [path, text] of Object.entries(OWN)) expect(read(path)).toBe(text);
-    expect(readdirSync(join(root, "app"))).not.toContain("wrangler.toml");
-    expect(readdirSync(join(root, "app/src"))).not.toContain("index.ts");
+    expect(names().filter((name) => /toml|src|tsconfig/.test(name))).toEqual([]);
     expect(isComplete).toBe(false);
     for (const line of [
-      '"LockServer": { "type": "durable-object", "storage": "sqlite" }',
-      'export { LockServer } from "../src/distributed-lock";',
-      'import tooling from "../src/tooling";',
-      "src/distributed-lock.ts already exists with your own content.",
-      "Add to .gitignore:\n  .wrangler\n  .dev.vars\n",
-      `npm install 'edge-kv-patterns@${GIT}' hono@4\n  npx edge-kv-patterns dev --port 8800\n`,
+      '+    "LockServer": {',
+      '"LOCK_STORE": "durable-objects"',
+      '"bindings": [],',
+      "Add to worker/main.ts, where",
+      '+export { LockServer } from "./kv-patterns/distributed-lock";',
+      "+.wrangler\n  +.dev.vars\n",
+      `npm install 'edge-kv-patterns@${GIT}' 'hono@^4.12.0'\n  npx edge-kv-patterns dev -- npm run dev\n`,
+      "curl -X POST http://localhost:3000/_kv-examples/invoices",
     ])
       expect(said).toContain(line);
   });
 
-  it("is told a migration if it has migrations, and a date if its own is too old", ({ expect }) => {
-    const config = 'compatibility_date = "2025-01-01"\n[[migrations]]\ntag = "v1"\n';
-    const { said } = machine({ "app/wrangler.toml": config }).init();
-    expect(said).toContain('new_sqlite_classes = ["LimitCounter", "LockServer"]');
-    expect(said).not.toContain("[exports.");
-    expect(said).toContain("raise compatibility_date to 2025-11-17");
-  });
-
-  it("is told the settings for a deployment, which a new project has", ({ expect }) => {
-    const settings = ["global_fetch_strictly_public", "code_update_strategy", "RATE_LIMIT_STORE"];
-    const { init, read, root } = machine();
+  it("is complete after --apply, and a second run changes nothing", ({ expect }) => {
+    const { init, apply, read, config } = existing(OWN);
     init();
-    const config = read("app/wrangler.toml");
-    expect(settings.filter((name) => config.includes(name))).toEqual(settings);
-    expect(settings.filter((name) => init().said.includes(name))).toEqual([]);
-    const without = config.replace(new RegExp(`^.*(${settings.join("|")}|mode =).*$`, "gm"), "");
-    writeFileSync(join(root, "app/wrangler.toml"), without);
-    const { said, isComplete } = init();
-    expect(settings.filter((name) => said.includes(name))).toEqual(settings);
-    expect(isComplete).toBe(true);
-    expect(machine(OWN).init().said).toContain('"code_update_strategy": { "mode": "immediate" }');
+    expect(apply("leaderboard")).toMatchObject({
+      isComplete: true,
+      said: expect.stringContaining("Changed wrangler.jsonc:"),
+    });
+    expect(read("wrangler.jsonc")).toContain(OWN["wrangler.jsonc"].split('"assets"')[0]);
+    const project = config("wrangler.jsonc");
+    expect(setting(project, "assets", "run_worker_first")).toEqual([
+      "/api/*",
+      "/_kv/*",
+      "/_kv-examples*",
+    ]);
+    expect(setting(project, "previews", "vars")).toEqual({
+      ...Object(setting(project, "vars")),
+      INSTANCE: "preview",
+    });
+    expect(JSON.parse(read("package.json")).scripts).toEqual({
+      dev: "edge-kv-patterns dev -- vite --port 3000",
+      deploy: "vite build && edge-kv-patterns doctor -- wrangler deploy",
+    });
+    expect(read("worker/main.ts")).toContain("export default withPatterns(app);");
+    expect(read("worker/kv-patterns/routes.ts")).toContain(
+      'app.route("/_kv-examples", leaderboard);',
+    );
+    expect(read("worker/kv-patterns/tooling.ts")).toContain("distributedLock, leaderboard]");
+    expect(apply("leaderboard").said).toMatch(/^No file was changed\./);
   });
+});
 
-  it("needs nothing by hand if it only has the package", ({ expect }) => {
-    const own = { "app/package.json": '{"dependencies":{"edge-kv-patterns":"file:../kv.tgz"}}' };
-    const { said, isComplete } = machine(own).init();
-    expect(isComplete).toBe(true);
-    expect(said).toContain(
-      "npm install hono@4\n  npm install --save-dev wrangler@4 @types/node vitest\n",
+describe("a Worker from 2024", () => {
+  const entry = "import { a } from './a'\n\nexport default {\n  fetch: a,\n}\n";
+  const toml = (date: string) =>
+    `main = "index.js"\ncompatibility_date = "${date}"\n[[migrations]]\ntag = "v1"\n[env.qa]\n`;
+
+  it("keeps its date, and gets a migration and the bindings of each environment", ({ expect }) => {
+    const { apply, read, config } = existing({
+      "wrangler.toml": toml("2024-09-23"),
+      "index.js": entry,
+    });
+    expect(apply().isComplete).toBe(true);
+    const qa = config("wrangler.toml", "qa");
+    expect(setting(qa, "compatibility_date")).toBe("2024-09-23");
+    expect([setting(qa, "exports"), storageOf(qa, "LockServer")]).toEqual([undefined, "sqlite"]);
+    expect(variable(qa, "LOCK_STORE")).toBe("durable-objects");
+    const binding = { name: "LOCK_SERVER", class_name: "LockServer" };
+    for (const objects of [
+      setting(config("wrangler.toml"), "durable_objects"),
+      setting(qa, "durable_objects"),
+      setting(qa, "previews", "durable_objects"),
+    ])
+      expect(Object(objects).bindings).toContainEqual(binding);
+    expect(read("index.js")).toMatch(
+      /'\.\/kv-patterns\/routes'\n\nconst worker = \{\n.*^export default withPatterns\(worker\)$/ms,
     );
   });
 
-  it("is told only what is new, when the command has written it before", ({ expect }) => {
-    const { init, root } = machine();
-    init();
-    writeFileSync(join(root, "app/src/distributed-lock.ts"), "// changed");
-    expect(init().isComplete).toBe(true);
-    const { said } = init({ patterns: ["coordinator-ring"] });
-    expect(said).toContain("Add to the end of wrangler.toml:\n  [exports.RingCoordinator]\n");
-    expect(said).toContain('app.route("/", coordinatorRing);');
-    expect(said).toContain("In src/tooling.ts, add coordinatorRing to the mount's patterns");
-    expect(said).toContain("change the test script in package.json to:\n  edge-kv-patterns exec");
-    expect(said).not.toContain("LockServer");
+  it("is told to raise a date that is too old", ({ expect }) => {
+    const { said, isComplete } = existing({
+      "wrangler.toml": toml("2024-01-01"),
+      "index.js": entry,
+    }).apply();
+    expect(said).toContain("Raise compatibility_date to 2024-04-03");
+    expect(isComplete).toBe(false);
   });
 
-  it("gets a mount with the patterns that it already has", ({ expect }) => {
-    const { init, read } = machine({ "app/src/index.ts": 'import wins from "./leaderboard";' });
-    expect(init().said).toContain('import tooling from "./tooling";');
-    expect(read("app/src/tooling.ts")).toContain("[rateLimiting, distributedLock, leaderboard]");
+  it("gets only settings that its Wrangler knows", ({ expect }) => {
+    const old = { "node_modules/wrangler/package.json": '{"version":"4.21.0"}', "index.js": entry };
+    const { apply, read } = existing({ ...withMain("index.js"), ...old });
+    expect(apply().said).toContain("Update Wrangler to 4.141");
+    expect(read("wrangler.jsonc").match(/migrations|exports|code_update/g)).toEqual(["migrations"]);
+  });
+
+  it("does not have its locks moved out of Redis", ({ expect }) => {
+    const code = `import { patterns } from "edge-kv-patterns";\nkv.lock("a", kv.topic("b"));\n${entry}`;
+    const { apply, read } = existing({ ...withMain("index.js"), "index.js": code });
+    expect(apply().said).toContain('to "redis" if the deployed Worker already has Redis');
+    expect(read("wrangler.jsonc")).not.toContain("LOCK_STORE");
+    expect(read("kv-patterns/tooling.ts")).toContain("lineStreams");
+  });
+});
+
+describe("an entry that cannot be edited", () => {
+  it.for([
+    [".open-next/worker.js", "../.open-next/worker.js"],
+    ["generated/worker.js", "../generated/worker.js"],
+    ["@astrojs/cloudflare/entrypoints/server", "@astrojs/cloudflare/entrypoints/server"],
+  ] as const)("%s is wrapped", ([main, imported], { expect }) => {
+    const built = { "generated/worker.js": "export default {};", ".gitignore": "/generated/\n" };
+    const { apply, read, config } = existing({ ...withMain(main), ...built });
+    expect(apply().isComplete).toBe(true);
+    expect(setting(config("wrangler.jsonc"), "main")).toBe("worker/entry.js");
+    expect(read("worker/entry.js")).toContain(`import worker from "${imported}";`);
+    expect(read("generated/worker.js")).toBe("export default {};");
+    expect(apply().said).toMatch(/^No file was changed\./);
+  });
+
+  it.for([
+    [".svelte-kit/cloudflare/_worker.js", "adapter overwrites"],
+    ["old.js", "need an ES module"],
+  ] as const)("%s gets no classes that it does not export", ([main, advice], { expect }) => {
+    const { apply, read } = existing({
+      ...withMain(main),
+      "old.js": 'addEventListener("fetch", a);',
+    });
+    expect(apply()).toEqual({ isComplete: false, said: expect.stringContaining(advice) });
+    expect(read("wrangler.jsonc")).toContain(main);
+    expect(read("wrangler.jsonc")).not.toContain("LockServer");
+  });
+
+  it("is not wrapped if it is a class", ({ expect }) => {
+    const code = "export default class extends WorkerEntrypoint {}\n";
+    const { apply, read } = existing({ ...withMain("a.ts"), "a.ts": code });
+    expect(apply()).toEqual({ isComplete: false, said: expect.stringContaining("kvRoutes.fetch") });
+    expect(read("a.ts").startsWith(code)).toBe(true);
+  });
+});
+
+it("prints the lines for a cloudflare.config.ts, and writes no other configuration", ({
+  expect,
+}) => {
+  const text = 'export default defineConfig({ worker: { name: "a", entrypoint: "./a.ts" } });';
+  const { apply, read, names } = existing({
+    "cloudflare.config.ts": text,
+    "a.ts": "export default {};",
+    "package.json": "{}",
+  });
+  const { said, isComplete } = apply("leaderboard");
+  expect([isComplete, read("cloudflare.config.ts")]).toEqual([false, text]);
+  expect(said).toContain('LockServer: exports.durableObject({ storage: "sqlite" }),');
+  expect(said).toContain("UPSTASH_REDIS_REST_URL: bindings.secret(),");
+  expect(`${names()} ${read("package.json")}`).not.toContain("wrangler");
+});
+
+describe("a project that init has scaffolded", () => {
+  it("needs nothing by hand if it only had the package", ({ expect }) => {
+    const own = { "package.json": '{"dependencies":{"edge-kv-patterns":"file:../kv.tgz"}}' };
+    const { said, isComplete } = existing(own).init();
+    expect(isComplete).toBe(true);
+    expect(said).toMatch(/npm install 'hono@.*\n {2}npm install -D 'wrangler@.*vitest@/);
+  });
+
+  it("is told the recommended settings only if it lacks them", ({ expect }) => {
+    const settings = ["global_fetch_strictly_public", "code_update_strategy", "RATE_LIMIT_STORE"];
+    const { init, read, write } = machine();
+    init();
+    expect(init().said).toMatch(/^No file was changed\.\n\nNext:/);
+    const lines = new RegExp(`^.*(${settings.join("|")}).*$`, "gm");
+    write("app/wrangler.toml", read("app/wrangler.toml").replace(lines, ""));
+    const { said, isComplete } = init();
+    expect(settings.filter((name) => said.includes(name))).toEqual(settings);
+    expect(isComplete).toBe(true);
+  });
+
+  it("gets only what is new", ({ expect }) => {
+    const { init, read, write, manifest } = machine();
+    init();
+    write("app/src/distributed-lock.ts", `${read("app/src/distributed-lock.ts")}// changed`);
+    const { said } = init({ patterns: ["coordinator-ring"] });
+    expect(said).toContain("+[exports.RingCoordinator]\n");
+    expect(said).toContain("change the test script in package.json to:\n  edge-kv-patterns exec");
+    expect(said).not.toMatch(/\+.*LockServer/);
+    expect(init({ patterns: ["coordinator-ring"], appliesEdits: true }).isComplete).toBe(true);
+    expect(read("app/src/index.ts")).toContain('app.route("/", coordinatorRing);');
+    expect(read("app/src/tooling.ts")).toContain("distributedLock, coordinatorRing]");
+    expect(manifest().scripts.test).toContain("exec --stores-only");
+  });
+
+  it("leaves a file of the user's that has a template's name", ({ expect }) => {
+    const { init, write, read } = machine();
+    init();
+    write("app/src/leaderboard.ts", "// mine");
+    const { said } = init({ patterns: ["leaderboard"], appliesEdits: true });
+    expect(said).toContain("src/leaderboard.ts already exists with your own content.");
+    expect(read("app/src/index.ts")).not.toContain("leaderboard");
   });
 });

@@ -5,15 +5,18 @@ import { mkdir, mkdtemp, readFile, rm, symlink, writeFile } from "node:fs/promis
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { convertV4MiniflareOptions, Miniflare } from "miniflare";
+import { afterAll, beforeAll, describe, expect, inject, it, onTestFinished } from "vitest";
 import { createClient } from "../../../shared/client/index.ts";
 import { PATTERNS } from "../../../shared/patterns.ts";
 import { ROOT } from "../../command/install-location.ts";
 import { QUIET_WRANGLER } from "../../command/shell-environment.ts";
 import { readApp } from "../../dev/app-file.ts";
 import { appInstance } from "../../dev/app-instance.ts";
+import { readProject, setting } from "../../project/project.ts";
 import { childrenOf, commandLines } from "../../supervisor/processes/process-identity.ts";
 import { freeBases } from "../../testing/started-stack.ts";
+import { TSCONFIG } from "../init/project-files.ts";
 import { type InstalledPackage, installPackage } from "./installed-package.ts";
 
 const WITHIN = { timeout: 60_000, interval: 100 };
@@ -136,6 +139,57 @@ describe("the project that init writes", () => {
     expect(await ended).toEqual([137, null]);
     expect([...running("workerd"), ...running("redis")]).toEqual([]);
     expect(existsSync(join(installed.folder, "all", ".dev.vars"))).toBe(false);
+  });
+});
+
+describe("an existing Worker after init --apply", () => {
+  it("keeps its routes, passes its type check, and shares no data with its Preview", async () => {
+    const projectDir = join(installed.folder, "own");
+    await mkdir(projectDir);
+    const config = 'name = "own"\nmain = "index.ts"\ncompatibility_date = "2026-10-23"\n';
+    await writeFile(join(projectDir, "wrangler.toml"), config);
+    const entry =
+      'import { Hono } from "hono";\nexport default new Hono().post("/", (c) => c.text("own"));';
+    await writeFile(join(projectDir, "index.ts"), entry);
+    await writeFile(join(projectDir, "tsconfig.json"), TSCONFIG.replace('"src"', '"."'));
+    await init("own", "--apply", "--with", "leaderboard");
+    await run(tool("tsc"), ["-p", projectDir]).catch(({ stdout }) => expect.unreachable(stdout));
+
+    const project = readProject(join(projectDir, "wrangler.toml"));
+    const { code } = await installed.bundle("own/index.ts");
+    const { INSTANCE: _, ...secrets } = inject("workerBindings");
+    const workers = [setting(project, "vars"), setting(project, "previews", "vars")].map(
+      (vars, at) => ({
+        name: `worker-${at}`,
+        modules: [{ type: "ESModule" as const, path: "index.js", contents: code }],
+        compatibilityDate: "2026-10-23",
+        bindings: { ...secrets, ...Object(vars) },
+      }),
+    );
+    const runtime = new Miniflare(convertV4MiniflareOptions({ workers, cf: false }));
+    onTestFinished(() => runtime.dispose());
+    const post = async (name: string, path: string) =>
+      (
+        await (await runtime.getWorker(name)).fetch(`http://localhost${path}`, { method: "POST" })
+      ).text();
+    expect(await post("worker-0", "/")).toBe("own");
+    const win = `/_kv-examples/wins/${crypto.randomUUID()}`;
+    const scores = [];
+    for (const name of ["worker-0", "worker-0", "worker-1"])
+      scores.push(JSON.parse(await post(name, win)).score);
+    expect(scores).toEqual([1, 2, 1]);
+  });
+});
+
+describe("exec --stores-only", () => {
+  it("starts Redis, but no Postgres, for an app with a leaderboard", async () => {
+    await init("tested", "--with", "leaderboard");
+    const script = `const { UPSTASH_REDIS_REST_URL: url, UPSTASH_REDIS_REST_TOKEN: token, DATABASE_URL } = process.env;
+      fetch(url + "/ping", { headers: { Authorization: "Bearer " + token } })
+        .then(async (reply) => console.log(JSON.stringify([await reply.json(), DATABASE_URL])));`;
+    const args = ["--stores-only", "--", process.execPath, "--eval", script];
+    const { stdout } = await command("tested", "exec/main.ts", ...args);
+    expect(JSON.parse(stdout)).toEqual([{ result: "PONG" }, ""]);
   });
 });
 

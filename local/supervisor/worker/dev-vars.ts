@@ -4,7 +4,7 @@
  *
  * 1. Only lines that a stack wrote, and that nobody has edited since, are ever removed. A header lists their checksums, so
  *    that the next start also recognizes them after a crash.
- * 2. All other bytes stay as they are. A variable that the user sets is not added.
+ * 2. All other bytes stay as they are. A variable that the user sets is not added, unless its value is blank.
  * 3. The file is changed in place, so it keeps its mode, owner and links.
  */
 import { createHash } from "node:crypto";
@@ -45,12 +45,14 @@ export function addDevVars(path: string, bindings: Bindings): AddedDevVars {
   }
 }
 
-/** Leaves the lines of another stack that has taken over the file. Returns notes for the user. */
-export function removeDevVars(path: string, bindings: Bindings): readonly string[] {
+/** Leaves the lines of another stack that has taken over the file, unless `bindings` is null. Returns notes for the user. */
+export function removeDevVars(path: string, bindings: Bindings | null): readonly string[] {
   try {
     const content = fs.statSync(path, { throwIfNoEntry: false })?.isFile() ? read(path) : null;
-    const own = linesOf(bindings).map(checksum);
-    const user = userContent(content, (listed) => listed.every((sum) => own.includes(sum)));
+    const own = bindings && linesOf(bindings).map(checksum);
+    const user = userContent(content, (listed) =>
+      listed.every((sum) => own?.includes(sum) ?? true),
+    );
     if (content === null || user.bom + user.text === content) return [];
     if (user.isAbsent) fs.rmSync(fs.realpathSync(path));
     else write(path, { from: content, to: user.bom + user.text });
@@ -82,22 +84,23 @@ function add(path: string, bindings: Bindings): readonly string[] {
     throw new Error("it has no NAME=value lines. Pass a file such as .dev.vars.");
 
   const userValues = new Map(entries.map(({ name, rawValue }) => [name, unquoted(rawValue)]));
-  const lines = linesOf(bindings, (name) => !userValues.has(name));
+  const lines = linesOf(bindings, (name) => !userValues.get(name));
   const action = isAbsent ? "created this file" : "added lines";
   const header = `# The local stack ${action} and removes its own lines when it stops: ${lines.map(checksum).join(" ")}`;
   const added = lines.length === 0 ? [] : [header, ...lines];
-  // Ours come first: the last line may lack its newline, and of two lines with one name the later one wins.
+  // Of two lines with one name the later one wins. So ours come first, unless they stand in for a blank one.
+  const isLast = Object.keys(bindings).some((name) => userValues.get(name) === "");
   const newline = text.includes("\r\n") ? "\r\n" : "\n";
-  write(path, {
-    from: content,
-    to: user.bom + added.map((line) => line + newline).join("") + text,
-  });
+  const block = added.map((line) => line + newline).join("");
+  const ending = text.endsWith("\n") ? block : newline + added.join(newline);
+  write(path, { from: content, to: user.bom + (isLast ? text + ending : block + text) });
 
   const overridden = Object.entries(bindings)
-    .filter(([name, value]) => (userValues.get(name) ?? value) !== value)
+    .filter(([name, value]) => (userValues.get(name) || value) !== value)
     .map(([name]) => name);
   const notes = skipped.map(
-    ({ line }) => `${path}, line ${line + added.length}, is not NAME=value: wrangler ignores it.`,
+    ({ line }) =>
+      `${path}, line ${line + (isLast ? 0 : added.length)}, is not NAME=value: wrangler ignores it.`,
   );
   if (overridden.length > 0)
     notes.push(
@@ -127,6 +130,8 @@ function userContent(
       for (const sum of listed) pending.add(sum);
       isCreated ||= action === "created this file";
     } else if (!pending.delete(checksum(line))) text += line;
+    // The user's last line had no newline before ours were appended.
+    else if (!line.endsWith("\n")) text = text.replace(/\r?\n$/, "");
   }
   return { bom, text, isAbsent: isCreated && text === "" };
 }

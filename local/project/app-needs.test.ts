@@ -1,6 +1,9 @@
 import { describe, it } from "vitest";
 import { mountPaths, neededStores } from "./app-needs.ts";
+import { unconfiguredProject } from "./project.ts";
 
+const configured = (config: object) => ({ ...unconfiguredProject(import.meta.dirname), config });
+const declaring = (name: string) => configured({ exports: { [name]: { storage: "sqlite" } } });
 const ALL_TEN = 'import { patterns } from "edge-kv-patterns";';
 const from = (entry: string, names = "one") =>
   `import { ${names} } from "edge-kv-patterns/${entry}";`;
@@ -30,7 +33,7 @@ describe("the stores that an app needs", () => {
     [["neon(env.DATABASE_URL)"], ["postgres"]],
     [['export * from "edge-kv-patterns/worker";'], ["redis", "redis-nodes", "postgres"]],
   ])("%j: %j", ([sources, stores], { expect }) => {
-    expect(neededStores(sources, "[exports.LimitCounter]")).toEqual(stores);
+    expect(neededStores(sources, declaring("LimitCounter"))).toEqual(stores);
   });
 
   it.for([
@@ -38,12 +41,16 @@ describe("the stores that an app needs", () => {
     [ALL_TEN, "kv.limiter(policy)"],
     [ALL_TEN, 'kv.rateLimit("api")'],
   ])("include Redis for a limiter without its Durable Object: %j", (sources, { expect }) => {
-    expect(neededStores(sources, "[exports.LockServer]")).toEqual(["redis"]);
-    expect(neededStores(sources, 'new_sqlite_classes = ["LimitCounter"]')).toEqual([]);
+    expect(neededStores(sources, declaring("LockServer"))).toEqual(["redis"]);
+    expect(
+      neededStores(sources, configured({ migrations: [{ new_sqlite_classes: ["LimitCounter"] }] })),
+    ).toEqual([]);
   });
 
   it("include Redis if the configuration selects it", ({ expect }) => {
-    expect(neededStores([], '"RATE_LIMIT_STORE": "redis"')).toEqual(["redis"]);
+    expect(neededStores([], configured({ vars: { RATE_LIMIT_STORE: "redis" } }))).toEqual([
+      "redis",
+    ]);
   });
 });
 

@@ -1,0 +1,168 @@
+/** @module Checks a user's own Worker for production: its configuration, its code and its deployed secrets. */
+import { basename, relative } from "node:path";
+import { commandText } from "../command/install-location.ts";
+import { readSecretsFile } from "../deploy/secrets-file.ts";
+import { listSecrets } from "../deploy/wrangler.ts";
+import {
+  mountPaths,
+  movablePatterns,
+  OBJECTS,
+  requiredSecrets,
+  type Usage,
+  usageOf,
+} from "../project/app-needs.ts";
+import { cfLines } from "../project/cf-config.ts";
+import { CONFIG_CHECKS, type Gap, type Needs } from "../project/config-checks.ts";
+import { describeEdit, diffLines, editConfig } from "../project/config-edit.ts";
+import { optionOf } from "../project/invocation.ts";
+import { hasObject, type Project, usesCf, variable } from "../project/project.ts";
+import { readSources } from "../project/sources.ts";
+import type { Finding } from "./checks.ts";
+
+/** The comment in the sign-in route that `init` writes. */
+const EXAMPLE_SIGN_IN = "// Check the password here.";
+const GENERATED_SECRETS: Readonly<Record<string, string>> = {
+  API_KEYS: "API_KEYS --scopes read,write,admin,operator",
+  SESSION_SECRETS: "SESSION_SECRETS",
+};
+
+/** @param deployArgs the arguments of the deploy that is about to run, or null */
+export async function examineProject(
+  project: Project,
+  deployArgs: readonly string[] | null,
+): Promise<Finding[]> {
+  const sources = readSources(project.dir);
+  const usage = usageOf(sources);
+  const secrets = requiredSecrets(usage, project);
+  const hasRedis = secrets.includes("UPSTASH_REDIS_REST_URL");
+  const needs: Needs = {
+    objects: usage.exportedObjects,
+    movable: movablePatterns(usage.patterns).map((id) => ({
+      id,
+      isInRedis: hasRedis || usage.callsRedis,
+    })),
+    sharesStores: hasRedis,
+    paths: usage.hasMount ? [`${mountPaths(sources)[0]}/*`] : [],
+    secrets: [...secrets, ...(usage.hasMount ? ["API_KEYS"] : [])],
+  };
+  const gaps: (readonly [subject: string, gap: Gap | null])[] = [
+    ...Object.entries(CONFIG_CHECKS).map(([name, check]) => [name, check(project, needs)] as const),
+    ["exported classes", exportsGap(project, usage)],
+    ["tooling mount", mountGap(usage)],
+    ["example routes", examplesGap(sources)],
+    ["secrets", await secretsGap(project, { needed: needs.secrets, deployArgs })],
+  ];
+  return gaps.map(([subject, gap]) =>
+    gap === null
+      ? { subject, grade: "fine", detail: "", fix: null }
+      : {
+          subject,
+          grade: gap.isError ? "missing" : "warning",
+          detail: gap.problem,
+          fix: fixText(project, gap),
+        },
+  );
+}
+
+function fixText(project: Project, { fix }: Gap): string {
+  const { file } = project;
+  if (typeof fix === "string" || file === null) return String(fix);
+  const after = usesCf(project) ? null : editConfig(file, fix);
+  const byHand = usesCf(project) ? cfLines(fix, project.config) : fix.map(describeEdit);
+  const lines = after === null ? byHand : diffLines({ before: file.text, after });
+  return [`change ${basename(file.path)}:`, ...lines].join("\n");
+}
+
+/** Without its class, the limiter uses Redis and a queue works without long polling. */
+function exportsGap(project: Project, { patterns, exportedObjects }: Usage): Gap | null {
+  const missing = patterns
+    .filter((id) => id !== "line-streams")
+    .filter(
+      (id) => id !== "rate-limiting" || variable(project, "RATE_LIMIT_STORE") === "durable-objects",
+    )
+    .flatMap((id) => OBJECTS[id] ?? [])
+    .filter((name) => !exportedObjects.includes(name) && !hasObject(project, name));
+  if (missing.length === 0) return null;
+  return {
+    isError: true,
+    problem: `The code uses patterns whose Durable Objects the Worker does not have: ${missing.join(", ")}.`,
+    fix: `add this to the Worker's entry, then run doctor again:\nexport { ${missing.join(", ")} } from "edge-kv-patterns/durable-objects";`,
+  };
+}
+
+function mountGap({ patterns, hasMount }: Usage): Gap | null {
+  if (hasMount || patterns.length === 0) return null;
+  return {
+    isError: false,
+    problem: "The Worker has no tooling mount, so it cannot be backed up or smoke tested.",
+    fix: 'add app.route("/_kv", tooling({ patterns })) or withTooling, from edge-kv-patterns/tooling',
+  };
+}
+
+function examplesGap(sources: readonly string[]): Gap | null {
+  const isRouted = sources.some((text) => /^app\.route\(.*, sessionStore\)/m.test(text));
+  if (!isRouted || !sources.some((text) => text.includes(EXAMPLE_SIGN_IN))) return null;
+  return {
+    isError: false,
+    problem: "The example route in session-store.ts lets anyone sign in as any user.",
+    fix: "check a password there and delete the comment that asks for it, or remove the route",
+  };
+}
+
+interface SecretsCheck {
+  readonly needed: readonly string[];
+  readonly deployArgs: readonly string[] | null;
+}
+
+async function secretsGap(
+  project: Project,
+  { needed, deployArgs }: SecretsCheck,
+): Promise<Gap | null> {
+  const args = deployArgs ?? [];
+  const file = optionOf(args, "--secrets-file");
+  const uploaded = file === undefined ? {} : (await readSecretsFile(file)).values;
+  const open = needed.filter((name) => !variable(project, name) && !uploaded[name]);
+  const isRequired = (names: readonly string[]) => names.some((name) => name !== "API_KEYS");
+  if (open.length === 0 || (deployArgs !== null && !isRequired(open))) return null;
+  const unchecked = `Not checked: ${open.join(", ")}.`;
+  if (usesCf(project) || args.includes("--dry-run")) {
+    const reason = usesCf(project)
+      ? "doctor lists secrets only through Wrangler"
+      : "A dry run does not query Cloudflare";
+    return {
+      isError: false,
+      problem: `${unchecked} ${reason}.`,
+      fix: "set them before you deploy",
+    };
+  }
+  const config = project.file?.path ?? null;
+  const target = {
+    env: project.environment ?? null,
+    name: optionOf(args, "--name") ?? null,
+    config,
+  };
+  const listed = args.includes("--temporary") ? null : await listSecrets(project.dir, target);
+  if (listed?.kind === "failed") {
+    const reason = listed.said.split("\n").find((line) => line.includes("ERROR")) ?? listed.said;
+    const problem = `${unchecked} Wrangler could not list the Worker's secrets: ${reason.trim()}`;
+    return { isError: deployArgs !== null, problem, fix: "sign in with npx wrangler login" };
+  }
+  const missing = open.filter((name) => listed?.kind !== "listed" || !listed.names.includes(name));
+  if (missing.length === 0) return null;
+  const isDefaultConfig = /^wrangler\.\w+$/.test(relative(".", config ?? ""));
+  const options = [
+    ...(target.env === null ? [] : ["--env", target.env]),
+    ...(target.name === null ? [] : ["--name", target.name]),
+    ...(isDefaultConfig ? [] : ["--config", relative(".", config ?? "")]),
+  ];
+  const commands = missing.map((name) => {
+    const generated = GENERATED_SECRETS[name];
+    const put = ["npx wrangler secret put", name, ...options].join(" ");
+    return generated === undefined ? put : `${commandText("make-secret")} ${generated} | ${put}`;
+  });
+  return {
+    isError: isRequired(missing),
+    problem: `The deployed Worker lacks ${missing.join(", ")}.`,
+    fix: ["run these commands, or deploy with --secrets-file:", ...commands].join("\n"),
+  };
+}

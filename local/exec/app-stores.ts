@@ -1,0 +1,32 @@
+/** @module The stores of `exec --stores-only`: empty ones, but only those that the project's code uses, and no service. */
+
+import { commandText } from "../command/install-location.ts";
+import { startStores } from "../dev/app-stores.ts";
+import { STORE_VARIABLES } from "../dev/app-variables.ts";
+import { neededStores } from "../project/app-needs.ts";
+import { findProject, unconfiguredProject } from "../project/project.ts";
+import { readSources } from "../project/sources.ts";
+import { reserveStackPorts } from "../supervisor/reserved-ports.ts";
+import { workerBindings } from "../supervisor/worker/worker-bindings.ts";
+import type { Run, StackOfRun } from "./run-stack.ts";
+
+export async function startAppStores({ name, dir, stopped, say }: Run): Promise<StackOfRun> {
+  const project = findProject() ?? unconfiguredProject(process.cwd());
+  const needed = neededStores(readSources(project.dir), project);
+  const stores = needed.filter((store) => store !== "redis-nodes");
+  const { bases } = await reserveStackPorts();
+  const { around, stop } = await startStores({
+    dataDir: dir,
+    stores,
+    redisPort: bases.redisPort,
+    typed: { usage: commandText("exec"), argv: [] },
+    stopped,
+    say,
+  });
+  // Empty is the same as unset, and replaces what the user's shell may have for a deployment.
+  const absent = Object.entries(STORE_VARIABLES)
+    .filter(([store]) => !stores.some((one) => one === store))
+    .flatMap(([, names]) => names.map((one) => [one, ""]));
+  const variables = { ...workerBindings(around, name), ...Object.fromEntries(absent) };
+  return { variables: { ...variables, KEY: around.secrets.key }, stop };
+}

@@ -1,0 +1,100 @@
+/** @module The commands that `init` prints last. None has a comment behind it: zsh and cmd would pass its words to npm. */
+import { existsSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { quoted, withArguments } from "../../command/suggest-command.ts";
+import { optionOf, readInvocation, viteConfig } from "../../project/invocation.ts";
+import { dependencyOf } from "../../project/manifest.ts";
+import { setting } from "../../project/project.ts";
+import {
+  appCommandOf,
+  devScript,
+  missingDependencies,
+  type Setup,
+  testScript,
+} from "./package-json.ts";
+import { step } from "./plan.ts";
+import * as files from "./project-files.ts";
+
+interface Run {
+  readonly folder: string;
+  readonly appliesEdits: boolean;
+  readonly nodeVersion: string;
+}
+
+const LOCK_FILES = { pnpm: "pnpm-lock.yaml", yarn: "yarn.lock", bun: "bun.lock" } as const;
+const DEFAULT_PORTS = { wrangler: 8787, vite: 5173, astro: 4321 } as const;
+
+export function nextSteps({ folder, appliesEdits, nodeVersion }: Run, setup: Setup): string[] {
+  const { project, ids, worker, needsNode, hasNewTest } = setup;
+  const hasScripts = appliesEdits || project.manifest === null;
+  const { command, port } = devCommand(setup, hasScripts);
+  const start = [
+    ...(resolve(folder) === resolve() ? [] : [`cd ${quoted(folder)}`]),
+    ...installs(setup, hasScripts),
+    ...(worker.buildOutput === null ? [] : [buildCommand(setup)]),
+    command,
+  ];
+  const requests = ids.map((id) => {
+    const [method, path = ""] = files.REQUESTS[id].split(" ");
+    const url = `http://localhost:${port}${(worker.examplesPath + path).replace(/(?<=.)\/$/, "")}`;
+    return `curl ${method === "GET" ? "" : `-X ${method} `}${url}`;
+  });
+  const test = testScript(setup);
+  const runsScript = hasScripts && project.manifest?.scripts?.["test"] === undefined;
+  return [
+    needsNode &&
+      `Wrangler needs Node ${files.WRANGLER.node} or later, but this is ${nodeVersion}. So the project gets its own Node, from the npm package node@24.`,
+    step("Next:", start),
+    step("Then try:", requests),
+    hasNewTest &&
+      step("To run the test:", [runsScript ? "npm test" : `npx ${files.testScript(ids)}`]),
+    !hasNewTest &&
+      !hasScripts &&
+      test !== undefined &&
+      step("To give your tests a Redis, change the test script in package.json to:", [test]),
+    step(
+      "The example routes are public, so remove or protect them before you deploy. To check the project for production:",
+      ["npx edge-kv-patterns doctor"],
+    ),
+  ].filter((paragraph) => paragraph !== false);
+}
+
+function devCommand(setup: Setup, hasScripts: boolean): { command: string; port: unknown } {
+  const { project } = setup;
+  const { dev } = files.SCRIPTS;
+  const words = appCommandOf(setup);
+  const script = (hasScripts ? devScript(setup) : undefined) ?? project.manifest?.scripts?.["dev"];
+  const command = script?.includes(dev)
+    ? "npm run dev"
+    : [`npx ${dev}`, ...(words === null ? [] : ["--", ...words.map(quoted)])].join(" ");
+  const { host, args } = readInvocation(words ?? [], { cwd: project.dir, env: {} });
+  const ofVite = /\bport:\s*(\d+)/.exec(viteConfig(project.dir))?.[1];
+  const isAstro = dependencyOf(project.manifest, "astro") !== undefined;
+  const port =
+    optionOf(args, "--port") ??
+    (host === "vite" || (host === "cf" && viteConfig(project.dir) !== "")
+      ? (ofVite ?? DEFAULT_PORTS[isAstro ? "astro" : "vite"])
+      : (setting(project, "dev", "port") ?? (words === null ? undefined : DEFAULT_PORTS.wrangler)));
+  if (port !== undefined || project.file === null) return { command, port: port ?? files.PORT };
+  return { command: withArguments(command, `--port ${files.PORT}`), port: files.PORT };
+}
+
+function buildCommand({ project }: Setup): string {
+  const isOpenNext = dependencyOf(project.manifest, "next") !== undefined;
+  return isOpenNext ? "npx opennextjs-cloudflare build" : "npm run build";
+}
+
+/** Unless `package.json` already has everything, the package manager adds what is missing. */
+function installs(setup: Setup, isListed: boolean): string[] {
+  const [manager = "npm"] =
+    Object.entries(LOCK_FILES).find(([, name]) => existsSync(join(setup.project.dir, name))) ?? [];
+  const add = manager === "npm" ? "npm install" : `${manager} add`;
+  const { dependencies, devDependencies } = missingDependencies(setup);
+  const commands = [[add, dependencies] as const, [`${add} -D`, devDependencies] as const].flatMap(
+    ([command, packages]) => {
+      const specs = Object.entries(packages).map(([name, range]) => quoted(`${name}@${range}`));
+      return specs.length === 0 ? [] : [`${command} ${specs.join(" ")}`];
+    },
+  );
+  return isListed || commands.length === 0 ? [`${manager} install`] : commands;
+}

@@ -1,0 +1,94 @@
+/** @module Collects what `init` will write, edit and leave to the user. Nothing touches the disk until the plan is complete. */
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { diffLines, matchLineEndings } from "../../project/config-edit.ts";
+
+interface Edit {
+  readonly before: string;
+  readonly after: string;
+  /** What to print above the diff if the edit is not applied. Null to print nothing then. */
+  readonly heading: string | null;
+  readonly reasons: readonly string[];
+  readonly isRequired: boolean;
+}
+
+interface Step {
+  readonly text: string;
+  readonly isRequired: boolean;
+}
+
+/** Paths are relative to the project's folder, with `/`. */
+export class Plan {
+  readonly folder: string;
+  readonly #newFiles = new Map<string, string | Buffer>();
+  readonly #edits = new Map<string, Edit>();
+  readonly #steps: Step[] = [];
+
+  constructor(folder: string) {
+    this.folder = folder;
+  }
+
+  /** The file as it will be. */
+  read(path: string): string | undefined {
+    const planned = this.#edits.get(path)?.after ?? this.#newFiles.get(path)?.toString();
+    const full = join(this.folder, path);
+    return planned ?? (existsSync(full) ? readFileSync(full, "utf8") : undefined);
+  }
+
+  /** Does nothing if the file exists. */
+  create(path: string, content: string | Buffer): void {
+    if (!existsSync(join(this.folder, path))) this.#newFiles.set(path, content);
+  }
+
+  edit(path: string, text: string, options: Partial<Omit<Edit, "before" | "after">> = {}): void {
+    const current = this.read(path) ?? "";
+    if (text === current) return;
+    if (this.#newFiles.has(path)) return void this.#newFiles.set(path, text);
+    const earlier = this.#edits.get(path);
+    const { heading = `Change ${path}:`, reasons = [], isRequired = true } = options;
+    this.#edits.set(path, {
+      before: earlier?.before ?? current,
+      after: matchLineEndings(current, text),
+      heading: earlier?.heading ?? heading,
+      reasons: [...new Set([...(earlier?.reasons ?? []), ...reasons])],
+      isRequired: isRequired || earlier?.isRequired === true,
+    });
+  }
+
+  /** Something that only the user can do. */
+  leave(text: string, { isRequired = true } = {}): void {
+    if (!this.#steps.some((one) => one.text === text)) this.#steps.push({ text, isRequired });
+  }
+
+  /** Returns the paragraphs to print, and whether the Worker needs no further change. */
+  carryOut(appliesEdits: boolean): { readonly paragraphs: string[]; readonly isComplete: boolean } {
+    for (const [path, content] of this.#newFiles) {
+      mkdirSync(dirname(join(this.folder, path)), { recursive: true });
+      writeFileSync(join(this.folder, path), content, { flag: "wx" });
+    }
+    if (appliesEdits)
+      for (const [path, { after }] of this.#edits) writeFileSync(join(this.folder, path), after);
+    const written = [...this.#newFiles.keys()];
+    const diffs = [...this.#edits].flatMap(([path, edit]) => {
+      const heading = appliesEdits ? `Changed ${path}:` : edit.heading;
+      const reasons = edit.reasons.map((reason) => `Why: ${reason}`);
+      return heading === null ? [] : [step(heading, [...diffLines(edit), ...reasons])];
+    });
+    const left = [...this.#steps, ...(appliesEdits ? [] : this.#edits.values())];
+    const changes = [
+      ...(written.length > 0 ? [step(`Written to ${this.folder}:`, written)] : []),
+      ...diffs,
+    ];
+    return {
+      paragraphs: [
+        ...(changes.length > 0 ? changes : ["No file was changed."]),
+        ...this.#steps.map(({ text }) => text),
+      ],
+      isComplete: !left.some(({ isRequired }) => isRequired),
+    };
+  }
+}
+
+export function step(what: string, lines: readonly string[]): string {
+  return `${what}\n${lines.join("\n").replace(/^/gm, "  ")}`;
+}

@@ -1,0 +1,246 @@
+/** @module Plans the code: a file for each pattern, the tooling mount, and the lines that join them to the Worker's entry. */
+import { readFileSync } from "node:fs";
+import { join, posix } from "node:path";
+import { PATTERNS, type PatternId } from "../../../shared/patterns.ts";
+import { TOOLING_PATH } from "../../../shared/tooling.ts";
+import { mountPaths, OBJECTS, type Usage, usageOf } from "../../project/app-needs.ts";
+import { asText } from "../../project/config-file.ts";
+import { dependencyOf } from "../../project/manifest.ts";
+import { type Project, setting, usesCf } from "../../project/project.ts";
+import { readSources } from "../../project/sources.ts";
+import * as code from "./code-edits.ts";
+import { type Plan, step } from "./plan.ts";
+import * as files from "./project-files.ts";
+
+const TEMPLATES_DIR = join(import.meta.dirname, "templates");
+const NEW_ENTRY = "src/index.ts";
+/** The entry that `init` puts in front of a generated one. */
+const WRAPPER_ENTRY = "worker/entry.js";
+const ASTRO_ENTRY = "@astrojs/cloudflare/entrypoints/server";
+const OUTPUT_FOLDER = /^(?:\.[\w-]+|dist|build|out|node_modules)\//;
+
+export interface WorkerCode {
+  /** The file that exports the Durable Objects. */
+  readonly entry: string;
+  readonly isNew: boolean;
+  /** The framework's own Worker, if the entry wraps a file that must be built first. */
+  readonly buildOutput: string | null;
+  /** False if the user must connect the entry by hand. Until then, declaring its classes would break the Worker. */
+  readonly isConnected: boolean;
+  /** What the Worker used before this run. */
+  readonly usage: Usage;
+  /** Where the example routes are served. Empty for the root. */
+  readonly examplesPath: string;
+  /** Paths that must reach the Worker, as rules for `run_worker_first`. */
+  readonly paths: readonly string[];
+}
+
+/** @throws Error with a message for the user */
+export function planCode(plan: Plan, project: Project, ids: readonly PatternId[]): WorkerCode {
+  const found = findEntry(plan, project);
+  const { entry } = found;
+  const isNew = entry === NEW_ENTRY && plan.read(entry) === undefined;
+  if (isNew) plan.create(entry, files.indexModule(ids));
+  const text = plan.read(entry) ?? "";
+  // A Worker that `init` has scaffolded has the patterns' files in `src`, and routes to them in its entry.
+  const isScaffolded =
+    isNew ||
+    [...PATTERNS.map(({ id }) => id), "tooling"].some(
+      (id) =>
+        code.importsFrom(text, `${importPath(entry, "src")}/${id}`) &&
+        new RegExp(String.raw`\bapp\.route\(["']/["'], ${files.nameOf(id)}\)`).test(text),
+    );
+  const dir = isScaffolded ? "src" : posix.join(posix.dirname(entry), "kv-patterns");
+  const from = importPath(entry, dir);
+  const isImported = isScaffolded || code.importsFrom(text, `${from}/routes`);
+  const sources = readSources(plan.folder, isImported ? undefined : join(plan.folder, dir));
+  const usage = usageOf(sources);
+
+  const added = ids.filter((id) => addTemplate(plan, { path: `${dir}/${id}.ts`, id }));
+  const tooling = `${dir}/tooling.ts`;
+  const hasOwnMount = usage.hasMount && !plan.read(tooling)?.includes("edge-kv-patterns/tooling");
+  const served = [...new Set([...ids, ...usage.patterns])];
+  if (hasOwnMount) extendMount(plan, { path: entry, ids: served, sources });
+  else if (addTemplate(plan, { path: tooling, id: "tooling", text: files.toolingModule(served) }))
+    extendMount(plan, { path: tooling, ids: served, sources });
+
+  const examplesPath = isScaffolded ? "" : files.EXAMPLES_PATH;
+  const routes = isScaffolded ? entry : `${dir}/routes.ts`;
+  const heading = `Add to ${entry}, where the diff shows:`;
+  if (!isScaffolded) plan.create(routes, files.routesModule(added, !hasOwnMount));
+  // The user may have removed the example routes that every project gets.
+  const routed = added.filter((id) => !(files.ALWAYS.includes(id) && usage.patterns.includes(id)));
+  addRoutes(plan, { path: routes, dir, ids: routed, examplesPath, hasMount: !hasOwnMount });
+  const isExported = (name = "") =>
+    code.mentions(text, name) || usage.exportedObjects.includes(name);
+  const exports = files.objectExports(
+    added.filter((id) => !isExported(OBJECTS[id])),
+    from,
+  );
+  const isModule = /^export\b/m.test(text);
+  if (!isModule)
+    plan.leave(
+      `${entry} exports nothing, but Durable Objects need an ES module. Convert it to \`export default { fetch }\`, then run init again.`,
+    );
+  else {
+    if (!isImported) wrapEntry(plan, { entry, from, heading });
+    plan.edit(entry, code.addExports(plan.read(entry) ?? "", exports), { heading });
+  }
+  return {
+    ...found,
+    isNew,
+    isConnected: found.isConnected && isModule,
+    usage,
+    examplesPath,
+    paths: [
+      `${mountPaths(sources)[0] ?? TOOLING_PATH}/*`,
+      ...(isScaffolded ? [] : [`${examplesPath}*`]),
+    ],
+  };
+}
+
+function findEntry(
+  plan: Plan,
+  project: Project,
+): Pick<WorkerCode, "entry" | "buildOutput" | "isConnected"> {
+  const isAstro = dependencyOf(project.manifest, "@astrojs/cloudflare") !== undefined;
+  const configured = asText(setting(project, "main")) ?? (isAstro ? ASTRO_ENTRY : undefined);
+  const main = posix.normalize(configured ?? NEW_ENTRY);
+  const hasOnlyAssets =
+    configured === undefined && !usesCf(project) && setting(project, "assets") !== undefined;
+  if (main.endsWith(".py"))
+    throw new Error(
+      `${main} is a Python Worker. Use the HTTP service from there. Nothing was written.`,
+    );
+  const ignored = (plan.read(".gitignore") ?? "")
+    .split("\n")
+    .map((line) => line.trim().replace(/^\/|\/\**$/g, ""));
+  const isOutput =
+    OUTPUT_FOLDER.test(main) || ignored.some((one) => `${main}/`.startsWith(`${one}/`));
+  const isSource = !isOutput && (main === NEW_ENTRY || plan.read(main) !== undefined);
+  if (isSource && !hasOnlyAssets) {
+    const wrapped = /^import worker from "(\.[^"]+)"/m.exec(plan.read(main) ?? "")?.[1];
+    return {
+      entry: main,
+      buildOutput: (main === WRAPPER_ENTRY && wrapped) || null,
+      isConnected: true,
+    };
+  }
+  const isPackage = !isOutput && !/\.[cm]?[jt]sx?$/.test(main);
+  if (
+    !isOutput &&
+    !isPackage &&
+    !hasOnlyAssets &&
+    setting(project, "build", "command") === undefined
+  )
+    throw new Error(
+      `The Worker's entry ${main} does not exist. Create it, or correct main in the configuration. Nothing was written.`,
+    );
+  const generated = hasOnlyAssets ? null : isPackage ? main : importPath(WRAPPER_ENTRY, main);
+  const existing = plan.read(WRAPPER_ENTRY);
+  if (existing !== undefined && !existing.includes(generated ?? "withPatterns"))
+    throw new Error(
+      `init needs the name ${WRAPPER_ENTRY} for the Worker's entry. Rename that file. Nothing was written.`,
+    );
+  plan.create(WRAPPER_ENTRY, files.wrapperModule(generated));
+  const obstacle = frameworkObstacle(main);
+  if (obstacle !== null) plan.leave(obstacle);
+  const buildOutput = isPackage ? null : generated;
+  return { entry: WRAPPER_ENTRY, buildOutput, isConnected: obstacle === null };
+}
+
+/** These frameworks would overwrite or ignore an entry of ours. */
+function frameworkObstacle(main: string): string | null {
+  const finish = `Then set main to "${WRAPPER_ENTRY}", and run init again.`;
+  if (main.startsWith(".svelte-kit/"))
+    return `SvelteKit's adapter overwrites the file that main names. Copy the Wrangler configuration to another name, and pass that to the adapter: adapter({ config: "site.jsonc" }). ${finish}`;
+  return main.startsWith(".output/")
+    ? `Nitro deploys with a configuration of its own, which ignores main. Set nitro.cloudflare.deployConfig to false. ${finish}`
+    : null;
+}
+
+/** The import path from a module to a file or folder of the project. */
+function importPath(module: string, target: string): string {
+  const path = posix.relative(posix.dirname(module), target);
+  if (path === "") return ".";
+  return path.startsWith("../") || path === ".." ? path : `./${path}`;
+}
+
+/** Returns false if the user has a file of that name that does not use this package. */
+function addTemplate(plan: Plan, file: { path: string; id: string; text?: string }): boolean {
+  const { path, id, text = readFileSync(join(TEMPLATES_DIR, `${id}.ts`), "utf8") } = file;
+  plan.create(path, text);
+  if (plan.read(path)?.includes("edge-kv-patterns")) return true;
+  plan.leave(`${path} already exists with your own content. Rename it, then run init again.`);
+  return false;
+}
+
+interface Mount {
+  /** The file that is expected to call `tooling`. */
+  readonly path: string;
+  readonly ids: readonly PatternId[];
+  readonly sources: readonly string[];
+}
+
+function extendMount(plan: Plan, { path, ids, sources }: Mount): void {
+  const text = plan.read(path) ?? "";
+  const isHere = usageOf([text]).hasMount;
+  const mounts = isHere ? [text] : sources.filter((one) => usageOf([one]).hasMount);
+  const missing = ids.filter(
+    (id) => !mounts.some((one) => code.importsFrom(one, `edge-kv-patterns/${id}`)),
+  );
+  if (missing.length === 0) return;
+  const [names, imports] = [missing.map(files.nameOf), missing.map(files.patternImport)];
+  const isSafe = isHere && !names.some((name) => code.mentions(text, name));
+  const edited = isSafe ? code.addToPatterns(text, names) : null;
+  if (edited !== null) plan.edit(path, code.addImports(edited, imports));
+  else plan.leave(step(`Add ${names.join(", ")} to the patterns of your tooling mount:`, imports));
+}
+
+interface Routes {
+  /** The module with the Hono app. */
+  readonly path: string;
+  readonly dir: string;
+  readonly ids: readonly PatternId[];
+  readonly examplesPath: string;
+  readonly hasMount: boolean;
+}
+
+function addRoutes(plan: Plan, { path, dir, ids, examplesPath, hasMount }: Routes): void {
+  const text = plan.read(path) ?? "";
+  const from = importPath(path, dir);
+  const missing = ids.filter((id) => !code.importsFrom(text, `${from}/${id}`));
+  const { imports, routes } = files.joiningLines(missing, { from, path: examplesPath || "/" });
+  const lacksMount = hasMount && !code.importsFrom(text, `${from}/tooling`);
+  const allImports = [
+    ...imports,
+    ...(lacksMount ? [`import tooling from "${from}/tooling";`] : []),
+  ];
+  const first = lacksMount ? ['app.route("/", tooling);'] : [];
+  const names = [...missing.map(files.nameOf), ...(lacksMount ? ["tooling"] : [])];
+  const routed = names.some((name) => code.mentions(text, name))
+    ? null
+    : code.addRoutes(text, routes);
+  const edited = routed && code.addFirstRoutes(routed, first);
+  const heading = `Add to ${path}, where \`app\` is your Hono app:`;
+  if (edited !== null) plan.edit(path, code.addImports(edited, allImports), { heading });
+  else plan.leave(step(heading, [...allImports, ...first, ...routes]));
+}
+
+function wrapEntry(
+  plan: Plan,
+  { entry, from, heading }: Record<"entry" | "from" | "heading", string>,
+): void {
+  const wrapped = code.wrapDefaultExport(plan.read(entry) ?? "", "withPatterns");
+  if (wrapped !== null) {
+    const edited = code.addImports(wrapped, [`import { withPatterns } from "${from}/routes";`]);
+    plan.edit(entry, edited, { heading });
+    return;
+  }
+  plan.leave(
+    step(`In ${entry}, add this import, and start the fetch handler with the second line:`, [
+      `import { app as kvRoutes } from "${from}/routes";`,
+      `if (new URL(request.url).pathname.startsWith("${TOOLING_PATH}")) return kvRoutes.fetch(request, env, ctx);`,
+    ]),
+  );
+}

@@ -1,0 +1,195 @@
+/**
+ * @module
+ * Infers from an app's source text which patterns and stores it needs, and where its tooling mount is. It searches for names and parses
+ * nothing, so it can miss what a dependency does. `--with` and `--mount` cover that.
+ */
+import { PATTERNS, type PatternId } from "../../shared/patterns.ts";
+import { TOOLING_PATH } from "../../shared/tooling.ts";
+import { hasObject, type Project, variable } from "./project.ts";
+
+/** `redis-nodes` are the independent databases of `REDIS_NODES` and `REDIS_SHARDS`. They imply `redis`. */
+export const STORES = ["redis", "redis-nodes", "postgres"] as const;
+
+export type Store = (typeof STORES)[number];
+
+const call = (names: string) => new RegExp(String.raw`\.(?:${names})\s*[(<]`);
+
+/** A bare `.items` is too common, so a property counts only on the library, or before one of its methods. */
+const property = (name: string) =>
+  new RegExp(
+    [
+      String.raw`\b(?:kv|patterns\([^\n]*?\))\s*\.${name}\b`,
+      String.raw`\.${name}\s*\.(?:get|entry|set|update|delete|typed)\w*\s*[(<]`,
+      String.raw`\{[^{}]*\b${name}\b[^{}]*\}\s*=\s*(?:kv\b|patterns\()`,
+    ].join("|"),
+  );
+
+/** Other libraries have methods with these names too. */
+const ownCall = (name: string) =>
+  new RegExp(String.raw`\b(?:kv|patterns\([^\n]*?\))\s*\.${name}\s*[(<]`);
+
+/** How code that has all ten patterns uses each of them. */
+const USES: Readonly<Record<PatternId, RegExp>> = {
+  "bloom-sstable": ownCall("store"),
+  "cache-aside": new RegExp(`${call("cached|forget").source}|${property("items").source}`),
+  "coordinator-ring": property("ring"),
+  "distributed-lock": ownCall("lock"),
+  leaderboard: call("leaderboard"),
+  "line-streams": call("topic"),
+  "quorum-consistency": property("quorum"),
+  "rate-limiting": call("limiter|rateLimit"),
+  "session-store": call("sessions|sessionUsers"),
+  "sharding-replica": property("shards"),
+};
+
+const ON_NODES: readonly PatternId[] = [
+  "coordinator-ring",
+  "quorum-consistency",
+  "sharding-replica",
+];
+
+/** The Durable Object class of each pattern that has one. */
+export const OBJECTS: Readonly<Partial<Record<PatternId, string>>> = {
+  "rate-limiting": "LimitCounter",
+  "distributed-lock": "LockServer",
+  "bloom-sstable": "SstableStore",
+  "coordinator-ring": "RingCoordinator",
+  "line-streams": "StreamMonitor",
+  "quorum-consistency": "QuorumKeeper",
+  "sharding-replica": "ShardDirectory",
+};
+
+/** The patterns that run in Redis or in Durable Objects, and the variable that decides. */
+export const STORE_SETTINGS = {
+  "rate-limiting": "RATE_LIMIT_STORE",
+  "distributed-lock": "LOCK_STORE",
+} as const;
+
+const IMPORT =
+  /\b(?:import|export)\s+([^;"']*?)\s*from\s*["']edge-kv-patterns(?:\/([\w-]+))?["']|\b(?:import|require)\(\s*["']edge-kv-patterns(?:\/([\w-]+))?["']/g;
+/** Types, and the adapter for better-auth, which uses whatever store it is given. */
+const NEEDS_NOTHING =
+  /^type\s[\s\S]*|\btype\s+\w+(?:\s+as\s+\w+)?|\bsecondaryStorage\b(?:\s+as\s+\w+)?/g;
+
+/** What an app uses of the package. */
+export interface Usage {
+  readonly patterns: readonly PatternId[];
+  /** The Durable Object classes that it exports under their own names. */
+  readonly exportedObjects: readonly string[];
+  /** Whether it uses Redis whatever its settings are. Rate limits and locks depend on those. */
+  readonly needsRedis: boolean;
+  /** Whether it calls Redis without this package. */
+  readonly callsRedis: boolean;
+  /** Whether it uses `kv.items`, which needs Postgres. */
+  readonly hasItems: boolean;
+  readonly hasMount: boolean;
+}
+
+export function usageOf(sources: readonly string[]): Usage {
+  const mentions = (pattern: RegExp) => sources.some((text) => pattern.test(text));
+  const imports = sources.flatMap(importsOf);
+  const isImported = (entry: string) => imports.some((one) => one.entry === entry);
+  const isService = isImported("worker");
+  const hasAllTen = imports.some(
+    ({ entry, names }) => entry === "" && /\bpatterns\b|\*/.test(names),
+  );
+  const patterns = PATTERNS.map(({ id }) => id).filter(
+    (id) =>
+      isService ||
+      isImported(id) ||
+      (id === "line-streams" && isImported("consumers")) ||
+      (hasAllTen && (mentions(USES[id]) || mentions(new RegExp(`[A-Z] /${id}/`)))),
+  );
+  const classes = imports
+    .filter(({ entry }) => entry === "durable-objects")
+    .flatMap(({ names }) => names.match(/(?<!\bas\s+)\b[A-Z]\w+\b(?!\s+as\b)/g) ?? []);
+  const hasConsumers = mentions(/\bStreamMonitor\s*=\s*consumers\b/);
+  return {
+    patterns,
+    exportedObjects: [...new Set([...classes, ...(hasConsumers ? ["StreamMonitor"] : [])])].filter(
+      (name) => mentions(new RegExp(String.raw`\bexport\s+(?:const\s+|\{[^}]*)\b${name}\b`)),
+    ),
+    needsRedis: patterns.some(needsRedis) || isImported("upstash-ratelimit"),
+    callsRedis: mentions(/UPSTASH_REDIS_REST_URL|["']@upstash\/redis\b/),
+    hasItems:
+      isService ||
+      (patterns.includes("cache-aside") &&
+        (mentions(property("items")) || mentions(/\bcacheAside\(|\/cache-aside\/items\b/))),
+    hasMount: isImported("tooling"),
+  };
+}
+
+export function needsRedis(id: PatternId): boolean {
+  return !["rate-limiting", "distributed-lock", "bloom-sstable"].includes(id);
+}
+
+/** Whether the Worker cannot work without the secrets of a Redis. */
+function requiresRedis(usage: Usage, project: Project): boolean {
+  return (
+    usage.needsRedis ||
+    Object.values(STORE_SETTINGS).some((name) => variable(project, name) === "redis") ||
+    (usage.patterns.includes("rate-limiting") && !hasObject(project, "LimitCounter"))
+  );
+}
+
+/** The secrets without which the patterns fail. `API_KEYS` is not among them, because only the tooling mount needs it. */
+export function requiredSecrets(usage: Usage, project: Project): string[] {
+  return [
+    ...(requiresRedis(usage, project)
+      ? ["UPSTASH_REDIS_REST_URL", "UPSTASH_REDIS_REST_TOKEN"]
+      : []),
+    ...(usage.hasItems ? ["DATABASE_URL"] : []),
+    ...(usage.patterns.includes("session-store") ? ["SESSION_SECRETS"] : []),
+  ];
+}
+
+/** Includes the stores that the app calls without this package. */
+export function neededStores(sources: readonly string[], project: Project): Store[] {
+  const mentions = (pattern: RegExp) => sources.some((text) => pattern.test(text));
+  const usage = usageOf(sources);
+  const isNeeded: Readonly<Record<Store, boolean>> = {
+    redis: requiresRedis(usage, project) || usage.callsRedis,
+    "redis-nodes": usage.patterns.some((id) => ON_NODES.includes(id)),
+    postgres: usage.hasItems || mentions(/\bDATABASE_URL\b/),
+  };
+  return STORES.filter((store) => isNeeded[store]);
+}
+
+function importsOf(source: string): { readonly entry: string; readonly names: string }[] {
+  return [...source.matchAll(IMPORT)]
+    .map(([, names = "*", entry, dynamicEntry]) => ({
+      entry: entry ?? dynamicEntry ?? "",
+      names: names.replace(NEEDS_NOTHING, ""),
+    }))
+    .filter(({ names }) => /[\w*]/.test(names));
+}
+
+const PATH = String.raw`["'](\/[^"']+)["']`;
+const MOUNT = new RegExp(
+  String.raw`\.route\(\s*${PATH},\s*tooling\(|\b(?:tooling|withTooling)\([\s\S]*?\bpath:\s*${PATH}`,
+);
+/** The name of the Hono app that has the mount. */
+const OWNER = /\b(\w+)\s*\.route\([^,]+,\s*tooling\(/;
+
+/** Where the mount may be, most likely first. A `basePath` may belong to another app, so each path is also tried without it. */
+export function mountPaths(sources: readonly string[]): string[] {
+  const pathsOf = (call: string) =>
+    sources.flatMap((text) => [...text.matchAll(new RegExp(call, "g"))].map(([, path]) => path));
+  const named = sources
+    .filter((text) => text.includes("edge-kv-patterns/tooling"))
+    .flatMap((text) => {
+      const path = MOUNT.exec(text)?.slice(1).find(Boolean);
+      if (path === undefined) return [];
+      const owner = OWNER.exec(text)?.[1];
+      const parents = owner ? pathsOf(String.raw`\.route\(\s*${PATH},\s*${owner}\s*\)`) : [];
+      return [...pathsOf(String.raw`\.basePath\(\s*${PATH}`), ""].flatMap((base) =>
+        [...parents, ""].map((parent) => `${base}${parent}${path}`.replace(/\/+/g, "/")),
+      );
+    });
+  return [...new Set([...named, TOOLING_PATH])];
+}
+
+/** Those of the patterns that can run in either store. */
+export function movablePatterns(ids: readonly PatternId[]): (keyof typeof STORE_SETTINGS)[] {
+  return (["rate-limiting", "distributed-lock"] as const).filter((id) => ids.includes(id));
+}

@@ -1,0 +1,80 @@
+/** @module Translates between Wrangler's settings and a `cloudflare.config.ts`, which is a program and is never run or edited. */
+import type { ConfigEdit } from "./config-edit.ts";
+import { valueAt } from "./config-file.ts";
+import { withoutComments } from "./sources.ts";
+
+/** Finds only the settings that are written as literals. A computed variable has its own name as its value. */
+export function searchCfConfig(text: string): unknown {
+  const code = withoutComments(text);
+  const literal = (name: string) =>
+    new RegExp(String.raw`\b${name}\s*[:=]\s*["']([^"']+)`).exec(code)?.[1];
+  const calls = (name: string) =>
+    [
+      ...code.matchAll(new RegExp(String.raw`(\w+)["']?:\s*${name}\(\s*(?:["']([^"']*))?`, "g")),
+    ].map(([, key = "", value = key]) => [key, value] as const);
+  const vars = Object.fromEntries(calls("bindings.text"));
+  const object = { type: "durable-object", storage: "sqlite" };
+  const rules = /\brunWorkerFirst:\s*\[([^\]]*)/.exec(text)?.[1];
+  return {
+    name: literal("name"),
+    main: literal("entrypoint") ?? /["']([^"']+)["']\s*with\s*\{[^}]*cf-worker/.exec(code)?.[1],
+    compatibility_date: literal("compatibilityDate"),
+    vars,
+    secrets: { required: calls("bindings.secret").map(([name]) => name) },
+    exports: Object.fromEntries(calls("exports.durableObject").map(([name]) => [name, object])),
+    durable_objects: { bindings: calls("bindings.durableObject").map(([name]) => ({ name })) },
+    assets: { run_worker_first: rules?.match(/!?\/[^"']*/g) ?? undefined },
+    observability: /\bobservability\b/.test(code) ? { enabled: true } : undefined,
+    previews: /\bINSTANCE\b.*\bisPreview\b/.test(code)
+      ? { vars: { ...vars, INSTANCE: "preview" } }
+      : undefined,
+  };
+}
+
+/** The lines that make these edits, under the names of the places where they go. */
+export function cfLines(edits: readonly ConfigEdit[], config: unknown): string[] {
+  const places = new Map<string, string[]>();
+  for (const edit of edits) {
+    const [place, line] = cfLine(edit, config) ?? [];
+    if (place && line) places.set(place, [...(places.get(place) ?? []), line]);
+  }
+  return [
+    '// Import bindings and exports from "cf/config".',
+    ...[...places].flatMap(([place, lines]) => [`// In ${place}:`, ...lines]),
+  ];
+}
+
+function cfLine(
+  { path, value }: ConfigEdit,
+  config: unknown,
+): [place: string, line: string] | null {
+  const [section, key] = path;
+  const json = JSON.stringify(value);
+  switch (section) {
+    case "main":
+      return ["worker", `entrypoint: ${json},`];
+    case "observability":
+      return key === "enabled" ? ["worker", "observability: { enabled: true },"] : null;
+    case "assets":
+      return ["worker.assets.runWorkerFirst", `${json},`];
+    case "exports":
+      return ["worker.exports", `${key}: exports.durableObject({ storage: "sqlite" }),`];
+    case "vars":
+      return ["worker.env", `${key}: bindings.text(${json}),`];
+    case "secrets":
+      return ["worker.env", `${value}: bindings.secret(),`];
+    case "durable_objects": {
+      const target = `worker: "${valueAt(config, "name") ?? "YOUR-WORKER"}", exportName: "${valueAt(value, "class_name")}"`;
+      return ["worker.env", `${valueAt(value, "name")}: bindings.durableObject({ ${target} }),`];
+    }
+    default: {
+      const production = valueAt(config, "vars", "INSTANCE") ?? "main";
+      return path.at(-1) === "INSTANCE"
+        ? [
+            "worker.env, within defineConfig(({ isPreview }) => ({ … }))",
+            `INSTANCE: bindings.text(isPreview ? ${json} : "${production}"),`,
+          ]
+        : null;
+    }
+  }
+}

@@ -1,0 +1,267 @@
+/**
+ * @module
+ * What a Worker's configuration needs for the patterns that it uses. `init` makes the fixes, and `doctor` prints them. Each
+ * check looks at the project's selected environment.
+ */
+import { STORE_SETTINGS } from "./app-needs.ts";
+import type { ConfigEdit } from "./config-edit.ts";
+import { asList, asText, isTable, valueAt } from "./config-file.ts";
+import {
+  bindingName,
+  bindingOf,
+  hasWranglerBefore,
+  type Project,
+  setting,
+  settingPath,
+  storageOf,
+  usesCf,
+  variable,
+} from "./project.ts";
+
+export interface Needs {
+  /** The Durable Object classes to declare. */
+  readonly objects: readonly string[];
+  /** The patterns that could run in either store, and whether they are in Redis as long as no variable decides. */
+  readonly movable: readonly {
+    readonly id: keyof typeof STORE_SETTINGS;
+    readonly isInRedis: boolean;
+  }[];
+  /** Whether it has data in Redis or Postgres, which other Workers can reach too. */
+  readonly sharesStores: boolean;
+  /** Paths whose requests must reach the Worker, as rules for `run_worker_first`. */
+  readonly paths: readonly string[];
+  readonly secrets: readonly string[];
+}
+
+export interface Gap {
+  /** True if calls fail or data is lost without the fix. */
+  readonly isError: boolean;
+  readonly problem: string;
+  /** The fix: edits to the configuration, or else an instruction. */
+  readonly fix: readonly ConfigEdit[] | string;
+}
+
+type Check = (project: Project, needs: Needs) => Gap | null;
+
+/** Durable Objects have had RPC since then. */
+const DATE_MIN = "2024-04-03";
+/** Before it, a Worker does not find a Durable Object without a binding. */
+const DATE_WITHOUT_BINDINGS = "2025-11-17";
+/** The first versions of Wrangler that know these settings. */
+const WRANGLER_SINCE = { exports: "4.107", updateStrategy: "4.141" } as const;
+
+const dateOf = (project: Project) => asText(setting(project, "compatibility_date"));
+
+const compatibilityDate: Check = (project) => {
+  const date = dateOf(project);
+  if (date !== undefined && date >= DATE_MIN) return null;
+  if (date === undefined && usesCf(project)) return null;
+  return {
+    isError: true,
+    problem: `Durable Object calls need a compatibility date of ${DATE_MIN} or later, and this Worker has ${date ?? "none"}.`,
+    fix: `Raise compatibility_date to ${DATE_MIN} or later, and test your own code with it.`,
+  };
+};
+
+const declarations: Check = (project, { objects }) => {
+  const own = objects.filter(
+    (name) => bindingOf(project, name) === undefined || isOwnBinding(project, name),
+  );
+  const missing = own.filter((name) => storageOf(project, name) === undefined);
+  const misdeclared = own.filter((name) => storageOf(project, name) === "other");
+  if (missing.length === 0 && misdeclared.length > 0)
+    return {
+      isError: true,
+      problem: `${misdeclared.join(", ")} must have SQLite storage.`,
+      fix: 'Declare it in new_sqlite_classes, or with storage "sqlite". A class that is already deployed must be deleted first.',
+    };
+  if (missing.length === 0) return null;
+  const migrations = asList(setting(project, "migrations"));
+  // Wrangler rejects `exports` beside `migrations`.
+  const usesMigrations =
+    migrations.length > 0 ||
+    (!usesCf(project) && hasWranglerBefore(project, WRANGLER_SINCE.exports));
+  const migration = { tag: `add-${missing.join("-")}`, new_sqlite_classes: missing };
+  if (migrations.some((one) => valueAt(one, "tag") === migration.tag))
+    migration.tag += `-${migrations.length}`;
+  return {
+    isError: true,
+    problem: `These Durable Objects are not declared: ${missing.join(", ")}.`,
+    fix: usesMigrations
+      ? [{ path: settingPath(project, "migrations"), value: migration, isItem: true }]
+      : missing.map((name) => ({
+          path: [...settingPath(project, "exports"), name],
+          value: { type: "durable-object", storage: "sqlite" },
+        })),
+  };
+};
+
+/** False if the binding leads to a renamed class, or into another Worker. */
+function isOwnBinding(project: Project, className: string): boolean {
+  const binding = bindingOf(project, className);
+  return valueAt(binding, "class_name") === className && !valueAt(binding, "script_name");
+}
+
+/** Edits that add the missing bindings to the `durable_objects` at `path`. */
+function missingBindings(project: Project, { objects }: Needs, path: readonly string[]) {
+  const isFoundWithout =
+    (dateOf(project) ?? DATE_WITHOUT_BINDINGS) >= DATE_WITHOUT_BINDINGS ||
+    asList(setting(project, "compatibility_flags")).includes("enable_ctx_exports");
+  const bound = asList(valueAt(project.config, ...path, "bindings")).map((one) =>
+    valueAt(one, "name"),
+  );
+  return objects
+    .filter(
+      (name) => (name === "MetricsHub" || !isFoundWithout) && !bound.includes(bindingName(name)),
+    )
+    .map(
+      (name): ConfigEdit => ({
+        path: [...path, "bindings"],
+        value: { name: bindingName(name), class_name: name },
+        isItem: true,
+      }),
+    );
+}
+
+const bindings: Check = (project, needs) => {
+  const fix = missingBindings(project, needs, settingPath(project, "durable_objects"));
+  const problem = fix.every(({ value }) => valueAt(value, "class_name") === "MetricsHub")
+    ? "MetricsHub always needs a binding."
+    : `With a compatibility date before ${DATE_WITHOUT_BINDINGS}, each Durable Object needs a binding.`;
+  return fix.length === 0 ? null : { isError: true, problem, fix };
+};
+
+const updateStrategy: Check = (project, { objects }) => {
+  const isChosen = setting(project, "durable_objects", "code_update_strategy") !== undefined;
+  if (isChosen || objects.length === 0 || usesCf(project)) return null;
+  const problem =
+    "After a deploy, busy Durable Objects can keep their old code and secrets for up to five minutes.";
+  if (hasWranglerBefore(project, WRANGLER_SINCE.updateStrategy)) {
+    const fix = `Update Wrangler to ${WRANGLER_SINCE.updateStrategy} or later, then run doctor for the setting that prevents this.`;
+    return { isError: false, problem, fix };
+  }
+  const path = settingPath(project, "durable_objects");
+  // Older versions of Wrangler reject `durable_objects` without `bindings`.
+  const hasBindings = setting(project, "durable_objects", "bindings") !== undefined;
+  const fix = [
+    ...(hasBindings ? [] : [{ path: [...path, "bindings"], value: [] }]),
+    { path: [...path, "code_update_strategy"], value: { mode: "immediate" } },
+  ];
+  return { isError: false, problem, fix };
+};
+
+const storeVariables: Check = (project, { movable }) => {
+  const malformed = Object.values(STORE_SETTINGS).find(
+    (name) => !["redis", "durable-objects", undefined].includes(variable(project, name)),
+  );
+  if (malformed !== undefined) {
+    const problem = `${malformed} has a value that the library rejects.`;
+    return { isError: true, problem, fix: 'Set it to "redis" or "durable-objects".' };
+  }
+  const unset = movable.filter(({ id }) => variable(project, STORE_SETTINGS[id]) === undefined);
+  if (unset.length === 0) return null;
+  const names = unset.map(({ id }) => STORE_SETTINGS[id]).join(" and ");
+  const problem = `Without ${names}, adding or removing Redis moves rate limits and locks to another store, and leaves their state behind.`;
+  if (unset.some(({ isInRedis }) => isInRedis)) {
+    const fix = `Set ${names} in vars: to "redis" if the deployed Worker already has Redis, otherwise to "durable-objects".`;
+    return { isError: false, problem, fix };
+  }
+  const fix = unset.map(({ id }) => ({
+    path: [...settingPath(project, "vars"), STORE_SETTINGS[id]],
+    value: "durable-objects",
+  }));
+  return { isError: false, problem, fix };
+};
+
+/** A Preview inherits neither variables nor bindings, and has its own Durable Objects. */
+const previews: Check = (project, needs) => {
+  const path = settingPath(project, "previews");
+  const ofPreviews = (name: string) => asText(setting(project, "previews", "vars", name));
+  const instance = variable(project, "INSTANCE");
+  const isShared =
+    needs.sharesStores && (ofPreviews("INSTANCE") ?? "main") === (instance ?? "main");
+  const hasPreviews = setting(project, "previews") !== undefined;
+  if (!isShared && !hasPreviews) return null;
+  const values = [
+    ...(isShared ? [["INSTANCE", instance ? `${instance}-preview` : "preview"] as const] : []),
+    ...Object.values(STORE_SETTINGS)
+      .filter((name) => variable(project, name) && !ofPreviews(name))
+      .map((name) => [name, variable(project, name)] as const),
+  ];
+  const fix = [
+    ...values.map(([name, value]) => ({ path: [...path, "vars", name], value })),
+    ...missingBindings(project, needs, [...path, "durable_objects"]),
+  ];
+  if (fix.length === 0) return null;
+  const problem = isShared
+    ? "A Preview with production's Redis secrets would share its data and consume its messages. Previews need their own INSTANCE."
+    : "Previews do not inherit production's variables and bindings.";
+  return { isError: isShared && hasPreviews, problem, fix };
+};
+
+const routing: Check = (project, { paths }) => {
+  const rules = setting(project, "assets", "run_worker_first");
+  if (!Array.isArray(rules)) return null;
+  const ruleFor = (path: string, prefix: "" | "!") =>
+    rules.map(String).find((rule) => {
+      const pattern = rule.replace(/[^\w*]/g, "\\$&").replaceAll("*", ".*");
+      return new RegExp(`^${pattern}$`).test(prefix + path.replace("*", "tooling"));
+    });
+  const excluding = paths.map((path) => ruleFor(path, "!")).find(Boolean);
+  const missing = paths.filter((path) => ruleFor(path, "") === undefined);
+  if (excluding === undefined && missing.length === 0) return null;
+  return {
+    isError: false,
+    problem: `The list in assets.run_worker_first does not send ${paths.join(" and ")} to the Worker, so the console, backups and smoke test may not reach it.`,
+    fix:
+      excluding === undefined
+        ? missing.map((path) => ({
+            path: [...settingPath(project, "assets"), "run_worker_first"],
+            value: path,
+            isItem: true,
+          }))
+        : `Narrow the rule "${excluding}".`,
+  };
+};
+
+const logs: Check = (project) => {
+  const isEnabled =
+    setting(project, "observability", "logs", "enabled") ??
+    setting(project, "observability", "enabled");
+  if (isEnabled === true) return null;
+  const problem = "Workers Logs are off, so errors leave no trace.";
+  if (isEnabled === false) return { isError: false, problem, fix: "Enable logs in observability." };
+  const path = settingPath(project, "observability");
+  // An entry for every invocation costs more than most calls do.
+  const fix = [
+    { path: [...path, "enabled"], value: true },
+    { path: [...path, "logs", "invocation_logs"], value: false },
+  ];
+  return { isError: false, problem, fix };
+};
+
+const declaredSecrets: Check = (project, { secrets }) => {
+  if (!isTable(setting(project, "secrets"))) return null;
+  const declared = asList(setting(project, "secrets", "required"));
+  const missing = secrets.filter((name) => !declared.includes(name) && !variable(project, name));
+  if (missing.length === 0) return null;
+  const path = [...settingPath(project, "secrets"), "required"];
+  return {
+    isError: false,
+    problem: `In local development, the Worker gets only the secrets that it declares, and so not ${missing.join(", ")}.`,
+    fix: missing.map((value) => ({ path, value, isItem: true })),
+  };
+};
+
+/** By subject. A later check sees the fixes of the earlier ones when `init` runs them. */
+export const CONFIG_CHECKS: Readonly<Record<string, Check>> = {
+  "compatibility date": compatibilityDate,
+  "Durable Objects": declarations,
+  bindings,
+  "update strategy": updateStrategy,
+  "store variables": storeVariables,
+  Previews: previews,
+  "mount routing": routing,
+  logs,
+  "declared secrets": declaredSecrets,
+};

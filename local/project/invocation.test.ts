@@ -1,0 +1,70 @@
+import { relative } from "node:path";
+import { describe, it } from "vitest";
+import { ownDevCommand, readInvocation } from "./invocation.ts";
+import { type Files, projectFolder } from "./test/project-folder.ts";
+
+const PLUGIN = 'import { cloudflare } from "@cloudflare/vite-plugin";\n';
+const scripts = (entries: Files) => ({ "package.json": JSON.stringify({ scripts: entries }) });
+
+function invoke(line: string, files: Files) {
+  const { dir } = projectFolder({ "wrangler.toml": "", "api/wrangler.json": "{}", ...files });
+  return { dir, ...readInvocation(line.split(" "), { cwd: dir, env: {} }) };
+}
+
+describe("the project that a command runs", () => {
+  it.for<[string, Files, string]>([
+    ["wrangler dev -c wrangler.toml -c api/wrangler.json", {}, "wrangler wrangler.toml"],
+    ["npx wrangler@4 dev --cwd api -e=qa", {}, "wrangler api/wrangler.json qa"],
+    [
+      "npm run qa",
+      scripts({ qa: "wrangler types && wrangler dev --env qa" }),
+      "wrangler wrangler.toml qa",
+    ],
+    [
+      "npm run a -- --env qa",
+      scripts({ a: "npm run b --", b: "wrangler dev" }),
+      "wrangler wrangler.toml qa",
+    ],
+    [
+      "pnpm qa",
+      scripts({ qa: "cd api; cross-env CLOUDFLARE_ENV='qa' wrangler dev" }),
+      "wrangler api/wrangler.json qa",
+    ],
+    [
+      "yarn both",
+      scripts({ both: 'concurrently "wrangler dev -e qa" "vite"' }),
+      "wrangler wrangler.toml qa",
+    ],
+    [
+      "vite --mode test",
+      { "vite.config.ts": PLUGIN, ".env.test": "CLOUDFLARE_ENV=qa" },
+      "vite wrangler.toml qa",
+    ],
+    [
+      "vite",
+      {
+        "vite.config.js": `${PLUGIN}process.env.CLOUDFLARE_ENV = "qa";\ncloudflare({ auxiliaryWorkers: [{ configPath: "wrangler.toml" }], configPath: "api/wrangler.json" })`,
+      },
+      "vite api/wrangler.json qa",
+    ],
+    ["cf dev", { "cloudflare.config.ts": "" }, "cf cloudflare.config.ts"],
+    ["node server.js --env qa", {}, "null wrangler.toml"],
+  ])("%s", ([line, files, expected], { expect }) => {
+    const { dir, host, project } = invoke(line, files);
+    const found = `${host} ${relative(dir, project.file?.path ?? "")} ${project.environment ?? ""}`;
+    expect(found.trim()).toBe(expected);
+  });
+});
+
+it.for<[Files, string | undefined]>([
+  [scripts({ dev: "next dev" }), undefined],
+  [{ ...scripts({ dev: "vite" }), "vite.config.ts": PLUGIN }, "npm run dev"],
+  [{ ...scripts({ dev: "edge-kv-patterns dev" }), "vite.config.ts": PLUGIN }, "vite"],
+  [{ "cloudflare.config.ts": "" }, "cf dev"],
+])(
+  "dev runs the project's own command if Wrangler cannot serve it: %j",
+  ([files, command], { expect }) => {
+    const { project } = invoke("cloudflare.config.ts" in files ? "cf" : "wrangler", files);
+    expect(ownDevCommand(project)?.join(" ")).toBe(command);
+  },
+);

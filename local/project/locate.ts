@@ -1,0 +1,36 @@
+/** @module Finds the user's own Worker project and its data folder, without reading any file. It imports no package. */
+import { existsSync } from "node:fs";
+import { dirname, join, resolve } from "node:path";
+import { OF_PACKAGE, ROOT } from "../command/install-location.ts";
+
+/** The configuration of the `cf` command. It is a program, so it can be searched but neither parsed nor edited. */
+export const CF_CONFIG = "cloudflare.config.ts";
+
+/** Wrangler's own come first, in the order in which it looks for them. */
+const CONFIGS = ["wrangler.json", "wrangler.jsonc", "wrangler.toml", CF_CONFIG];
+
+export function configIn(folder: string): string | null {
+  return CONFIGS.map((name) => join(folder, name)).find((path) => existsSync(path)) ?? null;
+}
+
+/** Searches upwards, as far as the nearest `package.json`. Null if there is no Worker, or if it is this package's own service. */
+export function findConfig(from: string = process.cwd()): string | null {
+  const path = configIn(from);
+  if (path !== null) return from === ROOT ? null : path;
+  const isTop = dirname(from) === from || existsSync(join(from, "package.json"));
+  return isTop ? null : findConfig(dirname(from));
+}
+
+/** The folder of the nearest `package.json`, or `from` if there is none. */
+export function packageDir(from: string): string {
+  for (let folder = from; ; folder = dirname(folder)) {
+    if (existsSync(join(folder, "package.json"))) return folder;
+    if (dirname(folder) === folder) return from;
+  }
+}
+
+/** The data folder of `dev`. `data` is the value of `--data`. */
+export function appDataDir(data: string | null): string {
+  const config = findConfig();
+  return resolve(data ?? join(config === null ? "." : dirname(config), OF_PACKAGE));
+}

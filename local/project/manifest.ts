@@ -1,0 +1,26 @@
+/** @module Reads a project's `package.json`. It imports no package. */
+import { existsSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+
+export interface Manifest {
+  readonly version?: string;
+  readonly scripts?: Readonly<Record<string, string>>;
+  readonly dependencies?: Readonly<Record<string, string>>;
+  readonly devDependencies?: Readonly<Record<string, string>>;
+}
+
+/** @throws Error with a message for the user, if the file exists but is not JSON */
+export function readManifest(folder: string): Manifest | null {
+  const path = join(folder, "package.json");
+  if (!existsSync(path)) return null;
+  try {
+    return { ...JSON.parse(readFileSync(path, "utf8").trimStart()) };
+  } catch (error) {
+    const reason = error instanceof Error ? error.message : String(error);
+    throw new Error(`${path} is not valid JSON. Fix the file, then try again: ${reason}`);
+  }
+}
+
+export function dependencyOf(manifest: Manifest | null, name: string): string | undefined {
+  return manifest?.dependencies?.[name] ?? manifest?.devDependencies?.[name];
+}

@@ -1,0 +1,54 @@
+import { join } from "node:path";
+import { describe, it } from "vitest";
+import { readProject, setting, variable } from "./project.ts";
+import { projectFolder } from "./test/project-folder.ts";
+
+const TOML = `
+[dev] # port = 1
+port = 8800
+[env.staging]
+vars = { STAGING = "it's #1" }
+[vars]
+TOP = "https://example.com/*" # COMMENT = "*/"
+[env.production.vars]
+PRODUCTION = '#'
+`;
+
+const JSONC = `/**
+ * COMMENT: it's a header
+ */
+{
+  "dev": { /* "port": 1, */ "port": 8800, },
+  "env": {
+    "staging": { "vars": { "STAGING": "\\"#,]" } },
+    "production": { "vars": { "PRODUCTION": "#", "TOP": " ", }, },
+  },
+  "vars": { "TOP": "https://example.com/*", /* "COMMENT": "", */ }, // COMMENT: a secret
+}`;
+
+describe.for([
+  ["wrangler.toml", TOML],
+  ["wrangler.jsonc", JSONC],
+] as const)("%s", ([name, text]) => {
+  it.for([
+    [undefined, "TOP"],
+    ["staging", "STAGING"],
+    ["production", "PRODUCTION"],
+    ["undeclared", "TOP"],
+  ] as const)("in the environment %s sets only %s", ([environment, expected], { expect }) => {
+    const project = readProject(join(projectFolder({ [name]: text }).dir, name), environment);
+    const names = ["TOP", "STAGING", "PRODUCTION", "COMMENT"];
+    expect(names.filter((one) => variable(project, one))).toEqual([expected]);
+    expect(setting(project, "dev", "port")).toBe(8800);
+  });
+});
+
+it.for([
+  ["wrangler.toml", "a = 1\nb", /wrangler\.toml is not valid TOML \(line 2/],
+  ["wrangler.jsonc", '{\n"a": 1\n"b": 2}', /wrangler\.jsonc is not valid JSON \(line 3/],
+  ["package.json", "{,}", /package\.json is not valid JSON/],
+] as const)("a broken %s is named", ([name, text, message], { expect }) => {
+  const { dir } = projectFolder({ "wrangler.toml": "", [name]: text });
+  const config = name === "package.json" ? "wrangler.toml" : name;
+  expect(() => readProject(join(dir, config))).toThrow(message);
+});

@@ -1,0 +1,123 @@
+/** @module The user's own Worker project as Wrangler sees it. Every command reads the project through this module. */
+import { existsSync, readFileSync } from "node:fs";
+import { basename, dirname, join, resolve } from "node:path";
+import { searchCfConfig } from "./cf-config.ts";
+import { asList, asText, isTable, parseConfig, type TextFile, valueAt } from "./config-file.ts";
+import { CF_CONFIG, findConfig, packageDir } from "./locate.ts";
+import { type Manifest, readManifest } from "./manifest.ts";
+
+export interface Project {
+  /** The folder of the configuration. Wrangler reads `.dev.vars` and stores its state there. */
+  readonly dir: string;
+  /** Null if the Worker is configured in a way that is not known here. */
+  readonly file: TextFile | null;
+  /** The whole configuration, in Wrangler's format. */
+  readonly config: unknown;
+  /** The selected environment, which the configuration need not declare. */
+  readonly environment: string | undefined;
+  readonly manifest: Manifest | null;
+}
+
+/** What a named environment does not inherit from the top level. */
+const NOT_INHERITED = ["vars", "secrets", "durable_objects"];
+
+/** The project in the current folder or above it. @throws like `readProject` */
+export function findProject(environment = process.env["CLOUDFLARE_ENV"]): Project | null {
+  const path = findConfig();
+  return path === null ? null : readProject(path, environment || undefined);
+}
+
+/** @throws Error with a message for the user, if the configuration or `package.json` is malformed */
+export function readProject(configPath: string, environment?: string): Project {
+  const path = resolve(configPath);
+  const file = { path, text: readFileSync(path, "utf8") };
+  const config = basename(path) === CF_CONFIG ? searchCfConfig(file.text) : parseConfig(file);
+  return { ...unconfiguredProject(dirname(path)), file, config, environment };
+}
+
+export function unconfiguredProject(dir: string): Project {
+  const manifest = readManifest(packageDir(dir));
+  return { dir, file: null, config: {}, environment: undefined, manifest };
+}
+
+export function usesCf({ file }: Project): boolean {
+  return file !== null && basename(file.path) === CF_CONFIG;
+}
+
+export function environmentNames({ config }: Project): string[] {
+  const environments = valueAt(config, "env");
+  return isTable(environments) ? Object.keys(environments) : [];
+}
+
+/** The keys that lead to a top-level setting, such as `vars`, in the selected environment. */
+export function settingPath(project: Project, name: string): string[] {
+  const { config, environment } = project;
+  if (environment === undefined || !environmentNames(project).includes(environment)) return [name];
+  const own = ["env", environment, name];
+  return NOT_INHERITED.includes(name) || valueAt(config, ...own) !== undefined ? own : [name];
+}
+
+/** The value that applies in the selected environment. */
+export function setting(project: Project, name: string, ...keys: readonly string[]): unknown {
+  return valueAt(project.config, ...settingPath(project, name), ...keys);
+}
+
+/** The value of one of the `vars`. Like the library, it treats a blank one as not set. */
+export function variable(project: Project, name: string): string | undefined {
+  const value = setting(project, "vars", name);
+  return value === undefined || typeof value === "string" ? asText(value) : JSON.stringify(value);
+}
+
+/** The names under which Cloudflare knows the project's Workers, in all environments. */
+export function workerNames(project: Project): string[] {
+  const name = asText(valueAt(project.config, "name"));
+  const named = environmentNames(project).map(
+    (one) => asText(valueAt(project.config, "env", one, "name")) ?? (name && `${name}-${one}`),
+  );
+  return [name, ...named].filter((one) => one !== undefined);
+}
+
+/** How a Durable Object class is declared, through `exports` or `migrations`. Undefined if it is not. */
+export function storageOf(project: Project, className: string): "sqlite" | "other" | undefined {
+  const exported = setting(project, "exports", className);
+  if (exported !== undefined) return valueAt(exported, "storage") === "sqlite" ? "sqlite" : "other";
+  let storage: "sqlite" | "other" | undefined;
+  for (const migration of asList(setting(project, "migrations"))) {
+    const lists = (key: string) =>
+      asList(valueAt(migration, key)).some((one) => (valueAt(one, "to") ?? one) === className);
+    if (lists("deleted_classes")) storage = undefined;
+    if (lists("new_classes")) storage = "other";
+    if (["new_sqlite_classes", "renamed_classes", "transferred_classes"].some(lists))
+      storage = "sqlite";
+  }
+  return storage;
+}
+
+/** `LOCK_SERVER` for `LockServer`. */
+export function bindingName(className: string): string {
+  return className.replace(/(?<=.)(?=[A-Z])/g, "_").toUpperCase();
+}
+
+/** The binding through which the library finds this class, which may have another name or be in another Worker. */
+export function bindingOf(project: Project, className: string): unknown {
+  return asList(setting(project, "durable_objects", "bindings")).find(
+    (binding) => valueAt(binding, "name") === bindingName(className),
+  );
+}
+
+export function hasObject(project: Project, className: string): boolean {
+  return (storageOf(project, className) ?? bindingOf(project, className)) !== undefined;
+}
+
+/** Whether the project's Wrangler is older than `version`. False if it has none yet, because it will get the latest. */
+export function hasWranglerBefore({ dir, manifest }: Project, version: string): boolean {
+  const pinned = /^[\d~].*|^\^3\..*/.exec(manifest?.devDependencies?.["wrangler"] ?? "")?.[0];
+  const found = installedWrangler(dir) ?? pinned?.replace(/^\D|\.x$/g, "");
+  return found?.includes(".") === true && found.localeCompare(version, "en", { numeric: true }) < 0;
+}
+
+function installedWrangler(from: string): string | undefined {
+  const folder = join(from, "node_modules", "wrangler");
+  if (existsSync(folder)) return readManifest(folder)?.version;
+  return dirname(from) === from ? undefined : installedWrangler(dirname(from));
+}

@@ -1,0 +1,18 @@
+/** @module A temporary folder with a user's files, for one test. */
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { onTestFinished } from "vitest";
+
+export type Files = Readonly<Record<string, string>>;
+
+export function projectFolder(files: Files) {
+  const dir = mkdtempSync(join(tmpdir(), "project-"));
+  onTestFinished(() => rmSync(dir, { recursive: true }));
+  const write = (path: string, text: string) => {
+    mkdirSync(dirname(join(dir, path)), { recursive: true });
+    writeFileSync(join(dir, path), text);
+  };
+  for (const [path, text] of Object.entries(files)) write(path, text);
+  return { dir, write, read: (path: string) => readFileSync(join(dir, path), "utf8") };
+}
