@@ -9,7 +9,7 @@
 const COMMON_PATHS: Readonly<Record<string, string>> = {
   "shared/kernel":
     "attempts batching/ bounded-cache deadline encoding/ idempotency isolate-wide once store-calls/ time.ts",
-  "shared/redis": "cached-config keys pipeline reply rest-api script upstash",
+  "shared/redis": "cached-config keys pipeline reply rest-api routing script upstash",
   "shared/config":
     "config.ts databases exported-objects location-hint lock-store main-redis rate-limit-store read-binding redis-stores session-secrets signatures split-variables",
   "shared/client":
