@@ -34,7 +34,12 @@ import {
 import { needsNoBinding } from "../binding-fallback.ts";
 import { type ObjectStores, objectStores } from "../redis-stores.ts";
 import { wakeBy } from "../set-alarm.ts";
-import { type MaintenanceResult, maintainTopic, type WatchedTopic } from "./topic-maintenance.ts";
+import {
+  type MaintenanceResult,
+  maintainTopic,
+  type Unexpired,
+  type WatchedTopic,
+} from "./topic-maintenance.ts";
 import { LOOK_MS_MAX, WaitingPolls } from "./waiting-polls.ts";
 
 /** Deadline of one round of upkeep. */
@@ -47,6 +52,8 @@ const SCHEMA = `
     everyMs INTEGER NOT NULL
   )
 `;
+
+const UNEXPIRED = "unexpired";
 
 type Row = { instance: string; tenant: string; topic: string; everyMs: number };
 
@@ -215,10 +222,13 @@ export class StreamMonitor extends DurableObject<WorkerEnv> implements MonitorOb
     const attempts = { deadline, clock, random: Math.random, sleep };
     try {
       const redis = this.#stores.redisNamed("redis", deadline);
+      const { kv } = this.ctx.storage;
+      const unexpired = kv.get<Unexpired>(UNEXPIRED);
       const done = await maintainTopic(
-        { redis, attempts, newId: () => crypto.randomUUID() },
+        { redis, attempts, unexpired, newId: () => crypto.randomUUID() },
         watched,
       );
+      if (done?.unexpired) kv.put(UNEXPIRED, done.unexpired);
       for (const group of done?.dueGroups ?? []) this.#room.wakeOne(group);
       return done;
     } catch (error) {

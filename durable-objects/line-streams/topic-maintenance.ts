@@ -5,7 +5,7 @@
  *
  * A round may run twice, late or not at all. A dead consumer's messages are redelivered after their visibility timeout anyway,
  * and producers trim too. A round with nothing to do reads the topic's hash and each group's, and runs the trim script if the
- * topic has a limit.
+ * topic has a `maxLength`, or if a message may have outlived its retention.
  *
  * A Worker requests a round when it polls, writes to a topic with `retentionMs`, sets a limit or deletes a group. The next is
  * due when the first live consumer can be dead or a message is too old, but not within 30 s. There is none if nobody is alive and
@@ -54,7 +54,15 @@ export interface WatchedTopic {
   readonly topic: string;
 }
 
+/** Under this topic configuration, no message outlives its retention before `untilMs`. */
+export interface Unexpired {
+  readonly config: string;
+  readonly untilMs: number;
+}
+
 export interface MaintenanceParts {
+  /** What an earlier round has found. */
+  readonly unexpired?: Unexpired | undefined;
   readonly redis: RedisPort;
   readonly attempts: Attempts;
   readonly newId: () => string;
@@ -65,6 +73,8 @@ export interface MaintenanceResult {
   readonly dueGroups: readonly string[];
   /** When the next round will have something to do; null for never. */
   readonly nextInMs: number | null;
+  /** For later rounds, if this one has found out. */
+  readonly unexpired?: Unexpired | undefined;
 }
 
 /** Runs one round; null when the topic does not exist any more. */
@@ -79,6 +89,7 @@ export async function maintainTopic(
   if (config === undefined || topic === null) return null;
   const dueGroups: string[] = [];
   let nextInMs = Number.POSITIVE_INFINITY;
+  let unexpired: Unexpired | undefined;
   try {
     for (const field of fields.keys()) {
       if (!field.startsWith("g ")) continue;
@@ -87,13 +98,19 @@ export async function maintainTopic(
       if (replaced.moved > 0) dueGroups.push(name);
       nextInMs = Math.min(nextInMs, replaced.nextInMs);
     }
-    nextInMs = Math.min(nextInMs, await trimOld(parts, keys, { ...topic, config }));
+    const trimmed = await trimOld(parts, keys, { ...topic, config });
+    nextInMs = Math.min(nextInMs, trimmed.nextInMs);
+    unexpired = trimmed.unexpired;
   } catch (error) {
     if (!isBeyondPlan(error)) throw error;
     // The next round does the rest.
     nextInMs = 0;
   }
-  return { dueGroups, nextInMs: nextInMs === Number.POSITIVE_INFINITY ? null : nextInMs };
+  return {
+    dueGroups,
+    nextInMs: nextInMs === Number.POSITIVE_INFINITY ? null : nextInMs,
+    unexpired,
+  };
 }
 
 /** Moves the messages of dead consumers to live ones, and removes the dead. */
@@ -147,11 +164,16 @@ async function replaceDead(parts: MaintenanceParts, keys: TopicKeys, name: strin
 
 /** Returns when there will be more to trim. */
 async function trimOld(
-  { redis }: MaintenanceParts,
+  { redis, attempts, unexpired }: MaintenanceParts,
   keys: TopicKeys,
   { config, partitions, maxLength, retentionMs }: KnownTopic & { readonly config: string },
-): Promise<number> {
-  if (maxLength === null && retentionMs === null) return Number.POSITIVE_INFINITY;
+): Promise<{ readonly nextInMs: number; readonly unexpired?: Unexpired }> {
+  if (maxLength === null && retentionMs === null) return { nextInMs: Number.POSITIVE_INFINITY };
+  const nowMs = attempts.clock();
+  const roundMs = (retentionMs ?? 0) / ROUNDS_A_RETENTION;
+  if (maxLength === null && unexpired?.config === config && nowMs < unexpired.untilMs) {
+    return { nextInMs: Math.max(unexpired.untilMs - nowMs, roundMs) };
+  }
   const streams = Array.from({ length: partitions }, (_, partition) => keys.stream(partition));
   const trim = () =>
     runTrim(
@@ -162,12 +184,14 @@ async function trimOld(
   let done = await trim();
   for (let trims = 1; done.trimmed >= TRIM_MAX && trims < TRIMS_MAX; trims += 1)
     done = await trim();
-  const { trimmed, tooOldInMs } = done;
-  if (trimmed >= TRIM_MAX) return 0;
+  const { trimmed, tooOldInMs, hadOld } = done;
+  if (trimmed >= TRIM_MAX) return { nextInMs: 0 };
   if (retentionMs === null || (trimmed === 0 && tooOldInMs === null)) {
-    return Number.POSITIVE_INFINITY;
+    return { nextInMs: Number.POSITIVE_INFINITY };
   }
-  return Math.max(tooOldInMs ?? 0, retentionMs / ROUNDS_A_RETENTION);
+  const nextInMs = Math.max(tooOldInMs ?? 0, roundMs);
+  if (hadOld || tooOldInMs === null) return { nextInMs };
+  return { nextInMs, unexpired: { config, untilMs: nowMs + tooOldInMs } };
 }
 
 async function hashOf(
@@ -192,11 +216,11 @@ async function storeNowMs({ redis, attempts }: MaintenanceParts): Promise<number
 const runTrim = defineScript<
   [topic: string, ...streams: string[]],
   [topic: string, lengthMax: number, retentionMs: number, trimMax: number],
-  { readonly trimmed: number; readonly tooOldInMs: number | null }
+  { readonly trimmed: number; readonly tooOldInMs: number | null; readonly hadOld: boolean }
 >(trimmingSource(trimSource), (reply) => {
-  const [kind, trimmed, tooOldInMs] = list(reply);
-  if (kind === "stale") return { trimmed: 0, tooOldInMs: 0 };
+  const [kind, trimmed, tooOldInMs, hadOld] = list(reply);
+  if (kind === "stale") return { trimmed: 0, tooOldInMs: 0, hadOld: true };
   if (kind !== "trimmed") throw new MalformedReply();
   const inMs = integer(tooOldInMs);
-  return { trimmed: integer(trimmed), tooOldInMs: inMs < 0 ? null : inMs };
+  return { trimmed: integer(trimmed), tooOldInMs: inMs < 0 ? null : inMs, hadOld: hadOld === 1 };
 });

@@ -8,8 +8,8 @@
 -- ARGV[3]    retention_ms, or 0
 -- ARGV[4]    approximate maximum of messages to trim
 --
--- Returns { 'trimmed', count, ms until the next message is too old or -1 }, or { 'stale', topic } without any change.
---   Sets no TTL.
+-- Returns { 'trimmed', count, ms until the next message is too old or -1, whether any was too old }, or
+--   { 'stale', topic } without any change. Sets no TTL.
 -- Retry: trims whatever is left.
 --
 -- Needs from trim-floor.lua: behind, floor_of, numbers
@@ -26,6 +26,7 @@ local now = time[1] * 1000 + math.floor(time[2] / 1000)
 local cutoff = now - retention
 local trimmed = 0
 local next_ms = -1
+local has_old = 0
 
 local function trim(stream, excess)
   local floor = floor_of(stream)
@@ -44,8 +45,9 @@ for i = 2, #KEYS do
   local too_old_ms = first and numbers(first[1]) - cutoff or math.huge
   if trimmed < trim_max and (excess > 0 or too_old_ms < 0) then
     trimmed = trimmed + trim(KEYS[i], excess)
+    has_old = 1
   elseif too_old_ms < math.huge and (next_ms < 0 or too_old_ms < next_ms) then
     next_ms = math.max(0, too_old_ms)
   end
 end
-return { 'trimmed', trimmed, next_ms }
+return { 'trimmed', trimmed, next_ms, has_old }

@@ -70,6 +70,8 @@ export interface FetchOptions {
   readonly waitMs: number;
   /** Only of the group with this revision, not of a later one with its name. */
   readonly revision?: string;
+  /** Only while this is the group's stored configuration. */
+  readonly config?: string | undefined;
   /** If the group is calm, the consumer begins to rest (`idle-poll.ts`). */
   readonly mayRest?: boolean;
 }
@@ -130,9 +132,8 @@ export async function lookForMessages(
       groupName,
       attempt,
       async (group): Promise<FetchResult | Stale | Expired> => {
-        if (look.revision !== undefined && look.revision !== group.revision) {
-          return { kind: "no_such_group" };
-        }
+        const { revision = group.revision, config = group.text } = look;
+        if (revision !== group.revision || config !== group.text) return { kind: "no_such_group" };
         isOrdered = group.ordered;
         scheduleMaintenance(access, topic, { of: group, inMs: deadAfterMs(group.visibilityMs) });
         let dueInMs: number | null = null;

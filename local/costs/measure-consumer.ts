@@ -1,7 +1,8 @@
 /**
  * @module
  * Counts what it costs to push a message to a consumer. A webhook stands in for `consumers()`: the same Durable Object
- * delivers to both. The counts depend on when its alarms fire, so they are averages, and no test pins them.
+ * delivers to both. The topic has a retention, whose maintenance counts too. The counts depend on when alarms fire, so they are
+ * averages; `functions/line-streams/test/consumers/cost.redis.test.ts` pins their parts.
  */
 import { once } from "node:events";
 import { createServer } from "node:http";
@@ -55,12 +56,13 @@ async function measureDelivery({ sends, size, each }: Traffic): Promise<Operatio
     tenant: TENANT,
     topic: "orders",
     group: "mails",
+    retentionMs: 86_400_000,
     url: `http://127.0.0.1:${(receiver.address() as AddressInfo).port}/`,
     secret: `whsec_${Buffer.alloc(32, 1).toString("base64")}`,
   };
   const worker = await startCountedWorker(1, { bindings: { WEBHOOKS: JSON.stringify([webhook]) } });
   try {
-    const topic = createClient({ url: worker.url, key: API_KEY }).topic(webhook.topic, {});
+    const topic = createClient({ url: worker.url, key: API_KEY }).topic(webhook.topic);
     // Creates the topic and the group, and loads the scripts.
     await topic.send(0);
     await sleep(WIND_DOWN_MS);

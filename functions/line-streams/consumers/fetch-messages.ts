@@ -9,7 +9,7 @@ import { warnOnce } from "../../../shared/kernel/warn-once.ts";
 import { NotConfigured } from "../../http/problems/not-configured.ts";
 import { type Settlement, settle } from "../acknowledge.ts";
 import type { StreamsAccess } from "../context.ts";
-import { differences, type Group } from "../group-config.ts";
+import { differences, type Group, groupText, parseGroup } from "../group-config.ts";
 import { putGroup, readGroup } from "../groups.ts";
 import { messageText } from "../http/message-json.ts";
 import type { Receipt } from "../identifiers/receipt.ts";
@@ -43,9 +43,22 @@ export interface FetchedBatch {
   readonly hasMore: boolean;
   /** Infinity when none is known to become due. */
   readonly dueInMs: number;
+  /** Once these messages are acknowledged, a fetch would find nothing before `dueInMs`. */
+  readonly isDrained: boolean;
 }
 
+/** Remembers that a definition is in Redis, so that an object that was evicted does not store it again. */
+interface StoredDefinition {
+  /** The settings in the code. */
+  readonly declaration: string;
+  /** The group's configuration in Redis afterwards. */
+  readonly config: string;
+}
+
+const DEFINED = "defined";
+
 export interface SourceHost {
+  readonly storage: SyncKvStorage;
   /** Each with a deadline of its own. */
   access(): StreamsAccess;
   /** Sets an immediate alarm, and resolves when it has fired. */
@@ -62,7 +75,8 @@ export class MessageFetcher {
   #name = 0;
   /** How many names in a row could hold no more. */
   #fullNames = 0;
-  #isDefined = false;
+  /** The configuration that this run has assumed, until its first fetch has confirmed it. */
+  #assumedConfig: string | undefined;
   #isOrdered = false;
   #limit: KeyLimit | null = null;
 
@@ -75,24 +89,30 @@ export class MessageFetcher {
   }
 
   /**
-   * Stores the definition of the group, unless this object has done so. One from `latest` is always stored: if it was deleted,
-   * and recreated only after the send, it would skip the message. So is a topic's number of partitions, which the
+   * Stores the definition of the group, unless this object has done so. A group from `latest` is checked: if it was deleted,
+   * and recreated only after the send, it would skip the message. So is one whose topic has a number of partitions, which the
    * send would otherwise decide. False when there is no topic, and no place for one.
    */
   async define(): Promise<boolean> {
     const { from } = this.declared;
     const mustPrecedeSend =
       from === "latest" || topicOptionsOf(this.declared)?.partitions !== undefined;
-    return (this.#isDefined && !mustPrecedeSend) || (await this.#put()) !== null;
+    const { topic, group } = this.#of;
+    const config = this.#definedConfig();
+    const isStored =
+      config !== undefined &&
+      (!mustPrecedeSend || (await readGroup(this.#host.access(), topic, group))?.text === config);
+    return isStored || (await this.#put()) !== null;
   }
 
-  /** Begins a run. Returns the group as it is stored: somebody may have changed it, or deleted it. Null without a topic. */
+  /** Begins a run. Returns the group as this object last saw it; the first `take` verifies that. Null without a topic. */
   async begin(): Promise<Group | null> {
-    const { topic, group: name } = this.#of;
-    const stored = this.#isDefined ? await readGroup(this.#host.access(), topic, name) : null;
-    if (stored === null && (await readTopic(this.#host.access(), topic)) === null) return null;
-    const group = stored ?? (await this.#put());
+    const config = this.#definedConfig();
+    if (config === undefined && (await readTopic(this.#host.access(), this.#of.topic)) === null)
+      return null;
+    const group = config === undefined ? await this.#put() : parseGroup(config);
     if (group === null) return null;
+    this.#assumedConfig = group.text;
     const { perKey } = this.declared;
     this.#isOrdered = group.ordered;
     // Retained between runs: after a pause it still knows which messages wait for their key.
@@ -120,25 +140,50 @@ export class MessageFetcher {
           : `Raise revision above ${put.group.definitionRevision}`;
       warnOnce(`${topic}.${name} keeps its stored settings. ${advice} to change them.`);
     }
-    this.#isDefined = true;
+    const stored = { declaration: this.#declaration(), config: put.group.text };
+    this.#host.storage.put(DEFINED, stored satisfies StoredDefinition);
     return put.group;
   }
 
-  /** One look, for at most `room` messages. */
-  async take(room: number, isEmptyHanded: boolean): Promise<FetchedBatch> {
+  #declaration(): string {
+    const { declared } = this;
+    const { partitions, maxLength, retentionMs, revision } = topicOptionsOf(declared) ?? {};
+    return [
+      groupText(declared),
+      declared.revision,
+      partitions,
+      maxLength,
+      retentionMs,
+      revision,
+    ].join();
+  }
+
+  /** Undefined if this object has not stored the definition that the code has now. */
+  #definedConfig(): string | undefined {
+    const stored = this.#host.storage.get<StoredDefinition>(DEFINED);
+    return stored?.declaration === this.#declaration() ? stored.config : undefined;
+  }
+
+  /** Fetches at most `room` messages. `changed`: the group is not as `begin` returned it, so the run must start again. */
+  async take(room: number, isEmptyHanded: boolean): Promise<FetchedBatch | "changed"> {
     const { topic, group } = this.#of;
     const max = (await this.#limit?.prepare(room)) ?? room;
     const consumer = this.#name === 0 ? CONSUMER : `${CONSUMER}-${this.#name + 1}`;
-    const look = { topic, group, consumer, max, waitMs: SLEEPS };
+    const look = { topic, group, consumer, max, waitMs: SLEEPS, config: this.#assumedConfig };
     const found = await this.#send((access) =>
       withPlace(access, look, access.attempts, () =>
         lookForMessages(access, look, access.attempts),
       ),
     );
+    if (found.kind === "no_such_group" && look.config !== undefined) {
+      this.#host.storage.delete(DEFINED);
+      return "changed";
+    }
+    this.#assumedConfig = undefined;
     if (found.kind === "too_many_pending" && this.#fullNames < NAMES_MAX) {
       this.#name = (this.#name + 1) % NAMES_MAX;
       this.#fullNames += 1;
-      return { messages: [], hasMore: true, dueInMs: Infinity };
+      return { messages: [], hasMore: true, dueInMs: Infinity, isDrained: false };
     }
     this.#fullNames = 0;
     if (found.kind !== "messages")
@@ -152,6 +197,7 @@ export class MessageFetcher {
       messages: admitted.map((delivery) => this.#messageOf(delivery)),
       hasMore: found.hasMore || admitted.length < found.messages.length,
       dueInMs: found.dueInMs === 0 ? blockedMs : (found.dueInMs ?? Infinity),
+      isDrained: found.isDrained === true && found.dueInMs !== 0,
     };
   }
 

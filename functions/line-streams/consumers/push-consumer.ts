@@ -5,8 +5,9 @@
  * Invariants:
  *
  * 1. An alarm is set throughout a run, so a new object takes over if this one is killed.
- * 2. A run ends only when it holds no message, and a fetch came back empty with no wake-up since. It leaves an alarm for the next
- *    due message and for the end of a scheduled wake-up (`schedule-wakeup.ts`), and none if there is neither.
+ * 2. A run ends only when it holds no message, no wake-up has come since its last fetch, and that fetch was empty or took the
+ *    group's last messages, which are now acknowledged. It leaves an alarm for the next due message and for the end of a
+ *    scheduled wake-up (`schedule-wakeup.ts`), and none if there is neither.
  * 3. No alarm waits for a handler: the run continues in the background. So a slow handler blocks no other message.
  * 4. Every wake-up is followed by an alarm, and no fetch starts in between. Cloudflare allows 16 nested calls between objects and
  *    counts from an object's newest event, so handlers that send to their own topic or to each other would otherwise go one
@@ -57,6 +58,8 @@ export class PushConsumer {
   #stop: AbortController | null = null;
   /** Something has happened since the last look began. */
   #shallLook = true;
+  /** Set while the last fetch is known to have left nothing behind. */
+  #drained: { readonly fetchedAtMs: number; readonly dueAtMs: number } | null = null;
   /** Ends the wait of the run. */
   #goOn = () => {};
   /** Requests that wait for the next alarm. */
@@ -113,6 +116,7 @@ export class PushConsumer {
     try {
       const beganAtMs = this.#deps().clock();
       this.#shallLook = false;
+      this.#drained = null;
       // Undefined if the consumer was removed from the code, or the deployment that adds it has reached the sender first.
       const source = this.#sourceOf(of);
       const pausedUntilMs = source ? this.#pause.untilMs(source.declared) : 0;
@@ -130,9 +134,9 @@ export class PushConsumer {
           const { max } = input.body as { readonly max: number };
           return { data: { messages: await this.#poll(source, max) } };
         }
-        const answer = await call(service, route, input);
-        if (!route.endsWith("/extend")) this.#stir();
-        return answer;
+        // A failed extension can lose a message without a call of `onError`.
+        if (route.endsWith("/extend")) this.#drained = null;
+        return await call(service, route, input);
       };
       const path = { topic: of.topic, group: of.group };
       const { clock, random } = this.#deps();
@@ -155,7 +159,11 @@ export class PushConsumer {
           retryMs: source.declared.retryMs,
           work: (message, signal) => handler.handle(message, signal),
           retry: (message, error) => handler.retry(message, error).then(() => this.#stir()),
-          onError: (error, message) => handler.report(error, message),
+          onError: (error, message) => {
+            this.#stir();
+            handler.report(error, message);
+          },
+          onReleased: () => (this.#drained === null ? this.#stir() : this.#goOn()),
         },
       ).run(stop);
     } catch (error) {
@@ -188,6 +196,12 @@ export class PushConsumer {
       await this.#sleep({ untilMs: pausedUntilMs, failures: 0 });
       return [];
     }
+    if (isEmptyHanded && !this.#shallLook && this.#drained !== null) {
+      const { dueAtMs, fetchedAtMs } = this.#drained;
+      const untilMs = Math.min(dueAtMs, this.#expectedAfter(fetchedAtMs));
+      await this.#sleep({ untilMs, failures: 0 });
+      return [];
+    }
     const wantsLook = !isPaused && (this.#shallLook || isEmptyHanded);
     const room = Math.min(free, budget.room);
     if (!wantsLook || room === 0) {
@@ -200,15 +214,20 @@ export class PushConsumer {
       return [];
     }
     this.#shallLook = false;
-    const lookedAtMs = clock();
+    this.#drained = null;
+    const fetchedAtMs = clock();
     try {
-      const { messages, hasMore, dueInMs } = await source.take(room, isEmptyHanded);
+      const batch = await source.take(room, isEmptyHanded);
+      if (batch === "changed") {
+        await this.#sleep({ untilMs: clock(), failures: this.#stored()?.failures ?? 0 });
+        return [];
+      }
+      const { messages, hasMore, dueInMs, isDrained } = batch;
       this.#shallLook ||= hasMore;
       const dueAtMs = clock() + dueInMs;
-      if (messages.length === 0 && isEmptyHanded && !this.#shallLook) {
-        const untilMs = Math.min(dueAtMs, this.#expectedAfter(lookedAtMs));
-        await this.#sleep({ untilMs, failures: 0 });
-      } else if (dueAtMs < Infinity) await wakeBy(storage, dueAtMs);
+      if (isDrained || (messages.length === 0 && isEmptyHanded))
+        this.#drained = { fetchedAtMs, dueAtMs };
+      if (dueAtMs < Infinity) await wakeBy(storage, dueAtMs);
       return messages;
     } catch (error) {
       await this.#failed(error, isEmptyHanded);
@@ -267,7 +286,9 @@ export class PushConsumer {
     const declared = consumersOf(this.#deps().config, of).find(({ group }) => group === of.group);
     const access = () => accessOf({ deps: this.#deps(), principal: of });
     const nextAlarm = () => this.#nextAlarm();
-    this.#source ??= declared && new MessageFetcher(of, declared, { access, nextAlarm });
+    this.#source ??=
+      declared &&
+      new MessageFetcher(of, declared, { access, nextAlarm, storage: this.#ctx.storage.kv });
     return this.#source;
   }
 

@@ -32,7 +32,7 @@ export interface DeliveredMessage extends MessagePosition {
 export interface PollResult {
   readonly kind: "messages";
   readonly messages: readonly DeliveredMessage[];
-  /** When the next message can be delivered. Null for none, and in a call that cannot wait. */
+  /** When the next message can be delivered. Null for none, in a call that cannot wait, and with messages unless `isDrained`. */
   readonly dueInMs: number | null;
   /** Whether a poll may be waiting for messages of this group. */
   readonly isAwaited: boolean;
@@ -40,6 +40,8 @@ export interface PollResult {
   readonly claimedAtMs: number;
   /** Whether there may be more messages than were returned. */
   readonly hasMore: boolean;
+  /** The group has no other new or unacknowledged message than these. Only determined for a consumer that sleeps. */
+  readonly isDrained?: boolean;
 }
 
 type PollReply =
@@ -78,7 +80,7 @@ export const runPoll = defineScript<
 });
 
 function resultOf(reply: RedisReply): PollReply {
-  const [kind, dueInMs, isAwaited, flat, nowMs, hasMore] = list(reply);
+  const [kind, dueInMs, isAwaited, flat, nowMs, hasMore, isDrained] = list(reply);
   if (kind === "too_many_pending" || kind === "too_many_consumers") return { kind };
   if (kind !== "messages") return staleOrExpired(reply);
   return {
@@ -87,6 +89,7 @@ function resultOf(reply: RedisReply): PollReply {
     isAwaited: integer(isAwaited) === 1,
     claimedAtMs: integer(nowMs),
     hasMore: integer(hasMore) === 1,
+    isDrained: integer(isDrained) === 1,
     messages: rowsOf(list(flat), 5).map(messageOf),
   };
 }

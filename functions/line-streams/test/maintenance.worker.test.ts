@@ -94,6 +94,25 @@ describe("the monitor of a topic", () => {
     expect((await call("GET", `${topic}/stats`)).body.length).toBe(0);
   });
 
+  it("trims a late acknowledged message although another partition has only new ones", async ({
+    expect,
+  }) => {
+    const topic = newName();
+    const hour = 3_600_000;
+    await call("PUT", topic, { body: { partitions: 2, retentionMs: hour } });
+    await call("PUT", `${topic}/groups/g`, { body: { from: "earliest", visibilityMs: 60_000 } });
+    const keys = topicKeys(space, topic);
+    await redis("XADD", keys.stream(0), `${Date.now() - 2 * hour}-0`, "p", "1", "k", "");
+    await redis("XADD", keys.stream(1), "*", "p", "2", "k", "");
+    const { messages } = (await poll(topic)).body;
+    await runRound(topic);
+    expect((await call("GET", `${topic}/stats`)).body.length).toBe(2);
+    const receipts = messages.map(({ receipt }: { receipt: string }) => receipt);
+    await call("POST", `${topic}/groups/g/ack`, { body: { receipts } });
+    await runRound(topic);
+    expect((await call("GET", `${topic}/stats`)).body.length).toBe(1);
+  });
+
   it("trims what only a deleted group still needed", async ({ expect }) => {
     const topic = newName();
     await call("PUT", topic, { body: { partitions: 1, retentionMs: 300 } });

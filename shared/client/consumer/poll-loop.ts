@@ -30,6 +30,8 @@ export interface ConsumerOptions {
   /** Whether it is removed from the group at the end. */
   readonly leaves: boolean;
   readonly onError: (error: unknown, message?: Message) => void;
+  /** Called when a message is no longer held, whatever became of it. */
+  readonly onReleased?: () => void;
   /** Reports and returns a message whose `work` has thrown. Default: `onError`, and a `nack` with exponential backoff. */
   readonly retry?: (message: Message, error: unknown) => Promise<void>;
 }
@@ -163,6 +165,7 @@ export class Consumer {
       // The service takes back what is behind a returned message, so that it cannot overtake it.
       if (isInOrder) isInOrder = await this.#finish(message);
       this.#held.delete(message.receipt);
+      this.#options.onReleased?.();
     }
   }
 

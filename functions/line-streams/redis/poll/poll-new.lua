@@ -3,11 +3,10 @@
 --
 -- Needs from add.lua: new_letters
 -- Needs from poll.lua: consumer, deliveries_max, due_of, failure, free, hand, held_by, held_of, is_ordered, next_due,
---   now, out, parts, repeated, revision, room, skipped, stream_of, told
+--   now, out, parts, repeated, revision, room, skipped, sleeps, stream_of, told
 -- Needs from poll-redeliver.lua: give, open
--- Defines: sleeps
+-- Defines: is_over
 
-local sleeps = ARGV[7] == '-1'
 local is_single = is_ordered and (deliveries_max == 1 or sleeps)
 -- Reads new messages, of as many partitions at once as there is room for.
 while #open > 0 and math.min(room, free) > 0 and skipped < 1000 do

@@ -3,7 +3,7 @@
 --
 -- Needs from add.lua: add_letter
 -- Needs from poll.lua: bytes, consumer, deliveries_max, due_of, free, held_by, held_of, is_ordered, now, parts, room,
---   stream_of
+--   stream_of, was_settled
 -- Defines: give, open
 
 local function forget(i, id, holder)
@@ -113,7 +113,7 @@ end
 
 local open = {}
 for i = 1, #parts do
-  if room > 0 and again(i) then
+  if room > 0 and (was_settled or again(i)) then
     open[#open + 1] = i
   end
 end

@@ -2,15 +2,47 @@
 -- Fragment, step 4 of poll.lua: builds the reply, and tells producers about a consumer that is going to wait.
 --
 -- Needs from add.lua: new_letters
--- Needs from poll.lua: consumer, delayed_ms, due_of, free, group, is_ordered, next_due, now, out, parts, room, skipped
--- Needs from poll-new.lua: sleeps
+-- Needs from poll.lua: consumer, delayed_ms, due_of, failure, free, group, is_ordered, may_have_delayed, next_due, now,
+--   out, parts, room, skipped, sleeps, stream_of, was_settled
+-- Needs from poll-redeliver.lua: open
+-- Needs from poll-new.lua: is_over
 
 local until_ms = tonumber(group[5] or 0)
 local marks = 3 * #parts + 7
-if #out > 0 or ARGV[7] == '0' then
-  return { 'messages', -1, until_ms > now and 1 or 0, out, now, math.min(room, free) <= 0 and 1 or 0, new_letters }
+
+-- Whether the group has no other message than those delivered now. The consumer then need not poll again after it has
+-- acknowledged them.
+local function are_last()
+  if not was_settled or #open > 0 or is_over or failure then
+    return false
+  end
+  if not is_ordered then
+    return true
+  end
+  -- An ordered group has read only the first message of a partition.
+  for i, part in ipairs(parts) do
+    local id = part.unread[1]
+    if id and (#out > 5 or redis.call('XRANGE', stream_of(i), '(' .. id, '+', 'COUNT', 1)[1]) then
+      return false
+    end
+  end
+  return true
 end
-if is_ordered or next_due <= now then
+
+-- Without delayed messages, `delayed_ms` is only the time to look for them again.
+local function has_delayed()
+  return may_have_delayed and redis.call('EXISTS', KEYS[marks - 2]) == 1
+end
+
+if #out > 0 or ARGV[7] == '0' then
+  local is_awaited = until_ms > now and 1 or 0
+  if are_last() then
+    local due_in_ms = has_delayed() and math.max(0, delayed_ms - now) or -1
+    return { 'messages', due_in_ms, is_awaited, out, now, 0, 1, new_letters }
+  end
+  return { 'messages', -1, is_awaited, out, now, math.min(room, free) <= 0 and 1 or 0, 0, new_letters }
+end
+if is_ordered and not was_settled or next_due <= now then
   next_due = math.huge
   for i = 1, #parts do
     local first_ms = redis.call('ZRANGE', due_of(i), 0, 0, 'WITHSCORES')[2]
@@ -19,8 +51,8 @@ if is_ordered or next_due <= now then
     end
   end
 end
--- No wait is longer, but a sleep is. Without delayed messages, `delayed_ms` is only the time to look for them again.
-if sleeps and redis.call('EXISTS', KEYS[marks - 2]) == 1 or not sleeps and delayed_ms <= now + ARGV[16] then
+-- No wait is longer, but a sleep is.
+if sleeps and has_delayed() or not sleeps and delayed_ms <= now + ARGV[16] then
   next_due = math.min(next_due, delayed_ms)
 end
 local wait_ms, wait_ms_max = tonumber(ARGV[7]), tonumber(ARGV[16])
@@ -45,6 +77,7 @@ return {
   1,
   out,
   now,
+  0,
   0,
   new_letters,
 }

@@ -26,16 +26,17 @@
 -- ARGV[17..]    partitions
 --
 -- Returns { 'messages', ms until the next one is due or -1, whether a poll may be waiting,
---   { partition, id, deliveries, key, payload, ... }, now, whether there may be more, ids of new dead letters }; or,
---   without delivering anything, { 'too_many_pending', ids of new dead letters }, { 'too_many_consumers' },
---   { 'stale', group } or { 'expired', now }.
+--   { partition, id, deliveries, key, payload, ... }, now, whether there may be more, whether these are the last ones
+--   (poll-wait.lua), ids of new dead letters }; or, without delivering anything, { 'too_many_pending', ids of new dead
+--   letters }, { 'too_many_consumers' }, { 'stale', group } or { 'expired', now }.
 -- Retry: returns the same messages, as far as its consumer still holds them, and no others.
 --
 -- Needs from pending-limit.lua: PARTITION_PENDING_MAX, pending_counts
 -- Needs from add.lua: new_letters
 -- Needs from append-due.lua: ASIDE, append_due
 -- Defines: bytes, consumer, delayed_ms, deliveries_max, due_of, failure, free, group, hand, held_by, held_of,
---   is_ordered, next_due, now, out, parts, repeated, revision, room, skipped, stream_of, told
+--   is_ordered, may_have_delayed, next_due, now, out, parts, repeated, revision, room, skipped, sleeps, stream_of,
+--   told, was_settled
 
 local QUIET_MS_MAX = 5000
 local consumer = ARGV[5]
@@ -90,7 +91,7 @@ local function repeated(known)
       hand(ARGV[16 + i], id, deliveries, entry[2][4], entry[2][2])
     end
   end
-  return { 'messages', -1, tonumber(group[5] or 0) > now and 1 or 0, out, now, 1, new_letters }
+  return { 'messages', -1, tonumber(group[5] or 0) > now and 1 or 0, out, now, 1, 0, new_letters }
 end
 
 if now > tonumber(ARGV[2]) then
@@ -106,6 +107,21 @@ if (group[2] or 0) + room > PARTITION_PENDING_MAX then -- see pending-limit.lua
   end
 end
 
+-- A consumer that sleeps between polls usually finds that the group has no unacknowledged message. One command shows
+-- that for all partitions, and saves a command for each.
+local sleeps = ARGV[7] == '-1'
+local was_settled = false
+local may_have_delayed = true
+if sleeps and tonumber(group[2] or 0) == 0 and tonumber(partitions) == #ARGV - 16 then
+  local keys = { KEYS[3 * partitions + 5] }
+  for i = 1, #ARGV - 16 do
+    keys[i + 1] = due_of(i)
+  end
+  local found = redis.call('EXISTS', unpack(keys))
+  may_have_delayed = found > 0
+  was_settled = found == 0 or found == 1 and redis.call('EXISTS', keys[1]) == 1
+end
+
 local parts = {}
 local next_due = math.huge
 local tells_quiet = not is_ordered and tonumber(partitions) == #ARGV - 16
@@ -113,7 +129,8 @@ local is_quiet = tells_quiet and ARGV[7] == '0' and tonumber(group[6] or 0) > no
 for i = 1, #ARGV - 16 do
   local part = { ids = {}, dues = {}, records = {}, unread = {}, holders = {}, rows = {}, told = '' }
   parts[i] = part
-  local first = not is_ordered and not is_quiet and redis.call('ZRANGE', due_of(i), 0, room - 1, 'WITHSCORES') or {}
+  local may_be_due = not is_ordered and not is_quiet and not was_settled
+  local first = may_be_due and redis.call('ZRANGE', due_of(i), 0, room - 1, 'WITHSCORES') or {}
   next_due = math.min(next_due, tonumber(first[2] or math.huge))
   for n = 1, #first, 2 do
     if tonumber(first[n + 1]) <= now then

@@ -195,7 +195,7 @@ describe("a consumer in the Worker", () => {
     await until(async () => (await alarm()) === null);
     await call("DELETE", `${name}/groups/g`);
     const { group } = topicKeys({ instance: env.INSTANCE, tenant: "test" }, name).group("g");
-    await redis("SET", group, "no hash, so each look fails");
+    await redis("HSET", group, "config", "malformed, so each fetch fails");
     await topic.send(2);
     await until(() => logged.join().includes("look_failed"));
     await redis("DEL", group);
@@ -209,7 +209,7 @@ describe("a consumer in the Worker", () => {
     await endAnnouncement();
     await until(async () => (await alarm()) === null);
     const { group } = topicKeys({ instance: env.INSTANCE, tenant: "test" }, name).group("g");
-    await redis("SET", group, "no hash, so each poll fails");
+    await redis("HSET", group, "config", "malformed, so each fetch fails");
     const startedAtMs = Date.now();
     await runInDurableObject(object(), (_, { storage }) => {
       storage.kv.put("consumed", { ...storage.kv.get<object>("consumed"), failures: 20 });
@@ -233,6 +233,56 @@ describe("a consumer in the Worker", () => {
     // With other bindings it announces anew, as after a pause.
     await topicIn({ ...env }).send(2);
     await until(() => seen.length === 2);
+  });
+
+  it("takes over the pending and delayed messages of a group that format 9 left", async ({
+    expect,
+  }) => {
+    const { name, topicIn, object, payloads, stats } = consumed({ visibilityMs: 1_000 });
+    const unheard = topicIn(losing("wake"));
+    await unheard.send("pending");
+    const body = { consumer: "worker", max: 1, waitMs: 0 };
+    await call("POST", `${name}/groups/g/poll`, { body });
+    await unheard.send("delayed", { delayMs: 1_200 });
+    await unheard.send("new");
+    await runInDurableObject(object(), (_, { storage }) => storage.kv.delete("defined"));
+    await evictDurableObject(object());
+    await runDurableObjectAlarm(object());
+    await until(async () => payloads().length === 3 && (await stats()).pending === 0);
+    expect(payloads().toSorted()).toEqual(["delayed", "new", "pending"]);
+  });
+
+  it.for([
+    ["changed", "PUT"],
+    ["deleted", "DELETE"],
+  ] as const)("notices after an eviction that its group was %s", async ([, method], { expect }) => {
+    const { name, topic, payloads, object, alarm, endAnnouncement } = consumed();
+    await topic.send(1);
+    await until(() => payloads().length === 1);
+    await endAnnouncement();
+    await until(async () => (await alarm()) === null);
+    const changed = { body: { from: "earliest", visibilityMs: 5_000, maxDeliveries: 3 } };
+    await call(method, `${name}/groups/g`, method === "PUT" ? changed : {});
+    await evictDurableObject(object());
+    await topic.send(2);
+    await until(() => payloads().includes(2));
+    const defined = await runInDurableObject(object(), (_, { storage }) =>
+      storage.kv.get("defined"),
+    );
+    const { group } = topicKeys({ instance: env.INSTANCE, tenant: "test" }, name).group("g");
+    expect(defined).toMatchObject({ config: await redis("HGET", group, "config") });
+  });
+
+  it("stores its definition again when the code has another one", async ({ expect }) => {
+    const { name, topic, topicIn, seen, object, alarm, endAnnouncement } = consumed();
+    await topic.send(1);
+    await until(() => seen.length === 1);
+    await endAnnouncement();
+    await until(async () => (await alarm()) === null);
+    await evictDurableObject(object());
+    consumers({ [name]: { retentionMs: 60_000, g: (message) => seen.push(message) } });
+    await topicIn({ ...env }).send(2);
+    expect((await call("GET", name)).body.retentionMs).toBe(60_000);
   });
 
   it("gets a message of a sender that a deployment has reached before the object", async ({

@@ -1,0 +1,83 @@
+import { build } from "esbuild";
+import { convertV4MiniflareOptions, Miniflare } from "miniflare";
+import { afterAll, beforeAll, describe, it, vi } from "vitest";
+import { commandsOf } from "../../../../local/testing/store-costs.ts";
+import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
+
+const { redis, direct } = useTestStores("redis");
+const PATIENT = { timeout: 20_000, interval: 10 };
+let worker: Miniflare;
+
+beforeAll(async () => {
+  const { outputFiles } = await build({
+    stdin: {
+      contents: 'export { app as default, StreamMonitor } from "./cost-app.ts";',
+      resolveDir: import.meta.dirname,
+    },
+    bundle: true,
+    write: false,
+    format: "esm",
+    conditions: ["workerd", "worker", "browser"],
+    external: ["cloudflare:*", "node:*"],
+    loader: { ".lua": "text", ".sql": "text" },
+  });
+  const app = {
+    name: "app",
+    modules: [
+      { type: "ESModule" as const, path: "index.js", contents: outputFiles[0]?.text ?? "" },
+    ],
+    compatibilityDate: "2026-10-23",
+    bindings: { UPSTASH_REDIS_REST_URL: redis.url, UPSTASH_REDIS_REST_TOKEN: redis.token },
+    durableObjects: { OBJECTS: { className: "StreamMonitor", useSQLite: true } },
+  };
+  const quiet = { cf: false as const, logRequests: false, handleStructuredLogs: () => {} };
+  worker = new Miniflare(convertV4MiniflareOptions({ workers: [app], port: 0, ...quiet }));
+  await worker.ready;
+});
+
+afterAll(() => worker?.dispose());
+
+async function act(path: string) {
+  const response = await worker.dispatchFetch(`http://app/${path}`);
+  return (await response.json()) as { handled: number; isAsleep: boolean };
+}
+
+const untilAsleep = (topic: string, handled = 0) =>
+  vi.waitUntil(async () => {
+    const state = await act(`state/${topic}/work`);
+    return state.isAsleep && state.handled >= handled;
+  }, PATIENT);
+
+async function deliver(topic: string): Promise<void> {
+  const { handled } = await act(`state/${topic}/work`);
+  await act(`send/${topic}`);
+  await untilAsleep(topic, handled + 1);
+}
+
+/** The consumer's last fetch, and the two rounds in which the topic's object sees it fall silent. */
+async function windDown(topic: string): Promise<void> {
+  await act(`evict/${topic}/work`);
+  await act(`ring/${topic}/work`);
+  await untilAsleep(topic);
+  await act(`evict/${topic}`);
+  await act(`ring/${topic}`);
+  await act(`ring/${topic}`);
+  await act(`evict/${topic}/work`);
+}
+
+describe("a message to consumers() on a topic with a retention", () => {
+  it.for([
+    ["unordered", 25],
+    ["ordered", 25],
+  ] as const)("takes the commands in docs/costs.md: %s", async ([topic, delivery], { expect }) => {
+    await deliver(topic);
+    await windDown(topic);
+    // The first send to a partition in a minute also checks, with 3 commands, whether there is something to trim.
+    const counts = new Set<number>();
+    for (let n = 0; n < 12; n += 1) counts.add(await commandsOf(direct, () => deliver(topic)));
+    counts.delete(delivery + 3);
+    expect([...counts]).toEqual([delivery]);
+    expect(await commandsOf(direct, () => windDown(topic))).toBe(11);
+    expect([delivery, delivery + 3]).toContain(await commandsOf(direct, () => deliver(topic)));
+  });
+});
