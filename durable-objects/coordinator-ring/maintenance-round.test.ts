@@ -19,6 +19,8 @@ const clock = () => 1_000_000;
 class RingLeftByD {
   readonly rows: PartitionRow[];
   isDAlive = true;
+  isDFull = false;
+  wanted: readonly string[] = ["a", "b", "d"];
   /** Whether the last round asked for the next one at once. */
   isBusy = true;
   readonly #models = new Map([...NODES, "d"].map((node) => [node, new NodeModel(clock)]));
@@ -76,14 +78,25 @@ class RingLeftByD {
       sweeps: new Map(),
       syncedOf: (row) => row.synced,
       isAlive: (node) => node !== "d" || this.isDAlive,
-      canDelete: (node) => node !== "d" || this.isDAlive,
+      canDelete: (node) => node !== "d" || this.isDAlive || this.isDFull,
       hasTime: () => looks-- > 0,
-      targetFor: () => ({ leader: "a", members: ["a", "b", "d"] }),
+      targetFor: () => ({ leader: "a", members: this.wanted }),
     };
     this.isBusy = await runRound(parts);
     return questions;
   }
 }
+
+describe("a node that is down because it is full", () => {
+  it("is emptied of the partitions that have moved away", async ({ expect }) => {
+    const ring = new RingLeftByD();
+    ring.isDAlive = false;
+    ring.isDFull = true;
+    ring.wanted = NODES;
+    for (let round = 0; round < 50 && ring.isBusy; round += 1) await ring.round();
+    expect(ring.left()).toBe(0);
+  });
+});
 
 describe("a node that rejoins a partition", () => {
   it("is emptied step by step while the other nodes keep working", async ({ expect }) => {

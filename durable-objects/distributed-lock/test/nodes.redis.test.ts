@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
+import { useBareRedis, useDirectRedis } from "../../../local/testing/use-test-stores.ts";
 import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import { spaceKeys } from "../../../shared/protocols/distributed-lock/redis-keys.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
@@ -8,6 +8,7 @@ import { askRedis } from "../redis-node.ts";
 import { ModelNode } from "./model-node.ts";
 
 const redis = useDirectRedis();
+const small = useBareRedis();
 
 let spaces = 0;
 const keysOfNew = () =>
@@ -112,6 +113,20 @@ describe("locks on a node", () => {
     expect(answers.map((answer) => answer?.isDone)).toEqual([undefined, true, true]);
     // A lock counts only on nodes that also know its fencing token.
     expect((await ask(keys.highest))[0]).toBeNull();
+  });
+
+  it("renew and release on a full Redis, also in a batch with a rejected lease", async ({
+    expect,
+  }) => {
+    const keys = keysOfNew();
+    const ask = (...steps: Step[]) => askRedis(small.port, { keys, object: "me" }, steps, 5_000);
+    await ask(stepOf("take", 1));
+    await small.direct.config("SET", "maxmemory", 1);
+    const take = { ...stepOf("take", 2), lock: "b" };
+    await expect(ask(take)).rejects.toMatchObject({ storeCode: "OOM" });
+    expect(await ask(stepOf("keep", 1))).toMatchObject([{ isDone: true }]);
+    expect(await ask(take, stepOf("free", 1))).toMatchObject([null, { isDone: true }]);
+    expect(await small.direct.exists(keys.lock("a"), keys.lock("b"))).toBe(0);
   });
 
   it("interoperate with other Redlock clients", async ({ expect }) => {
