@@ -19,6 +19,9 @@ import type { PartitionRow, Published, RoundParts } from "./round-context.ts";
 import { copyRound } from "./sync-partitions.ts";
 import { sweepAtMs, sweepRound } from "./tombstone-sweep.ts";
 
+/** Partitions whose records are deleted in parallel, so that their calls share requests. */
+const CLEANED_AT_ONCE = 32;
+
 /** Returns whether the next round should follow at once. */
 export async function runRound(parts: RoundParts): Promise<boolean> {
   const hasChanged = await configure(parts);
@@ -29,8 +32,11 @@ export async function runRound(parts: RoundParts): Promise<boolean> {
   );
   if (passes.length > 0) return (await copyRound(parts, passes)) || hasChanged;
   const crowded = found.filter(({ row, step }) => nodesToClean(parts, row, step).length > 0);
-  for (const { row, step } of crowded) {
-    if (parts.hasTime()) await clean(parts, row, nodesToClean(parts, row, step));
+  for (let from = 0; from < crowded.length && parts.hasTime(); from += CLEANED_AT_ONCE) {
+    const batch = crowded.slice(from, from + CLEANED_AT_ONCE);
+    await Promise.all(
+      batch.map(({ row, step }) => clean(parts, row, nodesToClean(parts, row, step))),
+    );
   }
   if (hasChanged || crowded.length > 0) return true;
   const settled = found.flatMap(({ row, step }) => (step.kind === "settled" ? [row] : []));
