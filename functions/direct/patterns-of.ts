@@ -7,6 +7,7 @@
 import type { Service } from "../../shared/client/call.ts";
 import { DEADLINE_MS } from "../../shared/client/limits.ts";
 import { requester } from "../../shared/client/methods/invoke.ts";
+import { checkOptions } from "../../shared/client/methods/unknown-options.ts";
 import type { Kv, PatternMembers, RequestApi } from "../../shared/client/patterns/create-kv.ts";
 import { clock, fetch, random } from "../../shared/client/platform.ts";
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";
@@ -49,6 +50,7 @@ export function patternsOf<Id extends keyof PatternMembers>(
   return (maybeEnv, options) => {
     const env = maybeEnv ?? NO_ENV;
     assertEnv(env, "patterns(env)");
+    checkOptions("patterns", options, ["tenant"]);
     const members =
       options === undefined
         ? (withoutOptions.get(env) ?? membersIn(env, {}))

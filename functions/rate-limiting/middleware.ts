@@ -2,7 +2,9 @@
  * @module
  * The rate limiter as a middleware for any Hono app.
  */
+
 import type { Context, Env, MiddlewareHandler } from "hono";
+import { checkOptions } from "../../shared/client/methods/unknown-options.ts";
 import { assert } from "../../shared/kernel/assert.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import type { AnyEnv } from "../http/hono/any-env.ts";
@@ -126,6 +128,7 @@ export function rateLimit<E extends Env = AnyEnv>(options: RateLimitOptions<E>):
   checkTimeout(timeoutMs);
   const { access = (c) => limiterOf(c.env ?? {}).access(timeoutMs), cost = () => 1 } = options;
   checkCallbacks(options, CALLBACKS);
+  checkOptions("rateLimit", options, ["policies", "timeoutMs", ...CALLBACKS]);
   const policiesOf = policySource(options);
   const charges = new WeakMap<Context, Charge>();
   const counted = new WeakSet<Context>();

@@ -2,7 +2,9 @@
  * @module
  * Sessions for the routes of any Hono app: `session()` reads and stores them, `signInOrThrow()` creates one.
  */
+
 import type { Context, Env, MiddlewareHandler, Next } from "hono";
+import { checkOptions } from "../../shared/client/methods/unknown-options.ts";
 import { isolateWide } from "../../shared/kernel/isolate-wide.ts";
 import type { AnyEnv } from "../http/hono/any-env.ts";
 import { checkCallbacks } from "../http/hono/check-callbacks.ts";
@@ -151,6 +153,7 @@ export function session<E extends SessionEnv>(
   const source = options.access ?? "env";
   const { origins, optional, deadlineMs } = options;
   checkDeadline(options);
+  checkOptions("session", options, ["access", "origins", "optional", "onNoSession"]);
   const letPass: SessionOptions<E>["onNoSession"] = (_, next) => next();
   const onNoSession = options.onNoSession ?? (optional === true ? letPass : undefined);
   checkCallbacks(options, ["access", "onNoSession"]);

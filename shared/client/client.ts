@@ -12,6 +12,7 @@ import type { newHeartbeatThread } from "./heartbeat-thread.ts";
 import { DEADLINE_MS } from "./limits.ts";
 import { dispatcher, requester } from "./methods/invoke.ts";
 import { roundDurations } from "./methods/options.ts";
+import { checkOptions } from "./methods/unknown-options.ts";
 import { type Kv, kvOf } from "./patterns/create-kv.ts";
 import { clock, fetch as globalFetch, random } from "./platform.ts";
 import { type ClientLockOptions, type HeldLock, withLock } from "./with-lock.ts";
@@ -44,6 +45,7 @@ export function clientOf(
   options: ClientOptions,
   heartbeatThreadOf?: typeof newHeartbeatThread,
 ): Client {
+  checkOptions("createClient", options, ["url", "key", "fetch"]);
   const { key, deadlineMs = DEADLINE_MS, fetch = globalFetch } = options;
   const url = addressOf(options.url);
   if (key !== undefined && /^$|[^!-~]/.test(key)) {

@@ -3,6 +3,7 @@ import { Hono } from "hono";
 import { beforeEach, describe, it, vi } from "vitest";
 import { rateLimit } from "../../rate-limiting/index.ts";
 import { fieldJson } from "../../session-store/fields.ts";
+import { session } from "../../session-store/index.ts";
 import { type Kv, patterns, type Values } from "../index.ts";
 import { all, BOARD, newName, POLICY, TRANSPORTS } from "./transports.ts";
 
@@ -77,6 +78,15 @@ describe("an unknown option", () => {
     await store.get("b", options);
     await kv.limiter({ ...POLICY, name }).usage("ann", options);
     expect([logged(`set has no option ${name}`), logged(name)]).toEqual([1, 3]);
+  });
+
+  it("is logged by the middlewares and by `patterns`", ({ expect }) => {
+    const name = newName();
+    const options: object = { [name]: 1 };
+    patterns(env, options);
+    session(options);
+    rateLimit({ policies: [], ...options });
+    expect(logged(name)).toBe(3);
   });
 });
 

@@ -142,6 +142,7 @@ type AnyOptions = KeyOptions &
 
 const READ_OPTIONS = ["read"];
 const WRITE_OPTIONS = ["ttlMs", "held", "ifVersion", "ifAbsent", "idempotencyKey"];
+const DELETE_OPTIONS = ["held", "ifVersion", "idempotencyKey"];
 const UPDATE_OPTIONS = ["ttlMs", "held", "keepTtl", "idempotencyKey", "read"];
 
 /** Adds `typed`, which changes only the type. */
@@ -233,7 +234,7 @@ export function valuesOf(
       return await update(key, change, options);
     },
     async delete(key: string, options?: AnyOptions) {
-      checkOptions("delete", options, WRITE_OPTIONS);
+      checkOptions("delete", options, DELETE_OPTIONS);
       return unwrap(await call("DELETE", key, options));
     },
   } as Values<KeyOptions, ReplicaOptions>;

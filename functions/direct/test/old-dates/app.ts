@@ -1,6 +1,7 @@
 /** @module A Worker that uses the pattern named by the path, and responds with the result or the error's message. */
 import { Hono } from "hono";
 import { rateLimit } from "../../../rate-limiting/index.ts";
+import { Ratelimit, upstashRateLimit } from "../../../rate-limiting/upstash/index.ts";
 import { session, signInOrThrow } from "../../../session-store/index.ts";
 import { type Kv, patterns, type Values } from "../../index.ts";
 
@@ -41,6 +42,11 @@ export const app = new Hono()
     await signInOrThrow(c, { userId: "ann" });
     return c.json((await c.get("session")?.cart.add("pen", 2))?.["pen"]);
   })
+  .post(
+    "/upstash",
+    upstashRateLimit({ limiter: Ratelimit.fixedWindow(5, "1 m"), prefix: "old-dates", timeout: 0 }),
+    (c) => c.json(2),
+  )
   .post("/:use", async (c) => {
     const kv = patterns(c.env, { deadlineMs: 50_000 });
     return c.json(await USES[c.req.param("use")]?.(kv).catch(({ message }) => message));

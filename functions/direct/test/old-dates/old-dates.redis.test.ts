@@ -57,7 +57,8 @@ async function resultsAt(compatibilityDate: string, uses: readonly string[]) {
 }
 
 it("works with every pattern at the oldest compatibility date", async ({ expect }) => {
-  const uses = "store items ring quorum shards lock cached limiter board topic session".split(" ");
+  const uses =
+    "store items ring quorum shards lock cached limiter board topic session upstash".split(" ");
   expect(await resultsAt("2024-04-03", [...uses, "response"])).toEqual({
     ...Object.fromEntries(uses.map((use) => [use, 2])),
     response: expect.stringContaining("cannot hold this Response"),
