@@ -45,7 +45,7 @@ export function nextSteps({ folder, appliesEdits, nodeVersion }: Run, setup: Set
     needsNode &&
       `Wrangler needs Node ${files.WRANGLER.node} or later, but this is ${nodeVersion}. So the project gets its own Node, from the npm package node@24.`,
     step("Next:", start),
-    step("Then try:", requests),
+    requests.length > 0 && step("Then try:", requests),
     hasNewTest &&
       step("To run the test:", [runsScript ? "npm test" : `npx ${files.testScript(ids)}`]),
     !hasNewTest &&

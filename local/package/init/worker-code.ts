@@ -17,7 +17,7 @@ const NEW_ENTRY = "src/index.ts";
 /** The entry that `init` puts in front of a generated one. */
 const WRAPPER_ENTRY = "worker/entry.js";
 const ASTRO_ENTRY = "@astrojs/cloudflare/entrypoints/server";
-const OUTPUT_FOLDER = /^(?:\.[\w-]+|dist|build|out|node_modules)\//;
+const OUTPUT_PATH = /^(?:\.[\w-]+|dist|build|out|node_modules)\/|\b_worker\.js\b/;
 
 export interface WorkerCode {
   /** The file that exports the Durable Objects. */
@@ -29,14 +29,24 @@ export interface WorkerCode {
   readonly isConnected: boolean;
   /** What the Worker used before this run. */
   readonly usage: Usage;
+  /** The patterns that have an example. */
+  readonly ids: readonly PatternId[];
   /** Where the example routes are served. Empty for the root. */
   readonly examplesPath: string;
   /** Paths that must reach the Worker, as rules for `run_worker_first`. */
   readonly paths: readonly string[];
 }
 
-/** @throws Error with a message for the user */
-export function planCode(plan: Plan, project: Project, ids: readonly PatternId[]): WorkerCode {
+/**
+ * @param requested the patterns of `--with`
+ * @throws Error with a message for the user
+ */
+export function planCode(
+  plan: Plan,
+  project: Project,
+  requested: readonly PatternId[],
+): WorkerCode {
+  const ids = [...new Set([...files.ALWAYS, ...requested])];
   const found = findEntry(plan, project);
   const { entry } = found;
   const isNew = entry === NEW_ENTRY && plan.read(entry) === undefined;
@@ -56,21 +66,30 @@ export function planCode(plan: Plan, project: Project, ids: readonly PatternId[]
   const sources = readSources(plan.folder, isImported ? undefined : join(plan.folder, dir));
   const usage = usageOf(sources);
 
-  const added = ids.filter((id) => addTemplate(plan, { path: `${dir}/${id}.ts`, id }));
+  const getsExample = (id: PatternId) => {
+    if (isNew || plan.read(`${dir}/${id}.ts`) !== undefined) return true;
+    // An example could write to the app's own topic or board. One that the user has deleted does not come back.
+    return !usage.patterns.includes(id) && (!isImported || requested.includes(id));
+  };
+  const added = ids.filter(
+    (id) => getsExample(id) && addTemplate(plan, { path: `${dir}/${id}.ts`, id }),
+  );
   const tooling = `${dir}/tooling.ts`;
   const hasOwnMount = usage.hasMount && !plan.read(tooling)?.includes("edge-kv-patterns/tooling");
-  const served = [...new Set([...ids, ...usage.patterns])];
-  if (hasOwnMount) extendMount(plan, { path: entry, ids: served, sources });
-  else if (addTemplate(plan, { path: tooling, id: "tooling", text: files.toolingModule(served) }))
-    extendMount(plan, { path: tooling, ids: served, sources });
+  const served = [...new Set([...added, ...usage.patterns])];
+  const hasMount =
+    !hasOwnMount &&
+    addTemplate(plan, { path: tooling, id: "tooling", text: files.toolingModule(served) });
+  if (hasMount || hasOwnMount)
+    extendMount(plan, { path: hasMount ? tooling : entry, ids: served, sources });
 
   const examplesPath = isScaffolded ? "" : files.EXAMPLES_PATH;
   const routes = isScaffolded ? entry : `${dir}/routes.ts`;
   const heading = `Add to ${entry}, where the diff shows:`;
-  if (!isScaffolded) plan.create(routes, files.routesModule(added, !hasOwnMount));
+  if (!isScaffolded) plan.create(routes, files.routesModule(added, hasMount));
   // The user may have removed the example routes that every project gets.
   const routed = added.filter((id) => !(files.ALWAYS.includes(id) && usage.patterns.includes(id)));
-  addRoutes(plan, { path: routes, dir, ids: routed, examplesPath, hasMount: !hasOwnMount });
+  addRoutes(plan, { path: routes, dir, ids: routed, examplesPath, hasMount });
   const isExported = (name = "") =>
     code.mentions(text, name) || usage.exportedObjects.includes(name);
   const exports = files.objectExports(
@@ -91,6 +110,7 @@ export function planCode(plan: Plan, project: Project, ids: readonly PatternId[]
     isNew,
     isConnected: found.isConnected && isModule,
     usage,
+    ids: added,
     examplesPath,
     paths: [
       `${mountPaths(sources)[0] ?? TOOLING_PATH}/*`,
@@ -115,8 +135,11 @@ function findEntry(
   const ignored = (plan.read(".gitignore") ?? "")
     .split("\n")
     .map((line) => line.trim().replace(/^\/|\/\**$/g, ""));
+  const build = asText(setting(project, "build", "command"));
   const isOutput =
-    OUTPUT_FOLDER.test(main) || ignored.some((one) => `${main}/`.startsWith(`${one}/`));
+    OUTPUT_PATH.test(main) ||
+    /(?:--outfile|-o|>)[= ]*(?:\.\/)?(\S+)/.exec(build ?? "")?.[1] === main ||
+    ignored.some((one) => `${main}/`.startsWith(`${one}/`));
   const isSource = !isOutput && (main === NEW_ENTRY || plan.read(main) !== undefined);
   if (isSource && !hasOnlyAssets) {
     const wrapped = /^import worker from "(\.[^"]+)"/m.exec(plan.read(main) ?? "")?.[1];
@@ -127,12 +150,7 @@ function findEntry(
     };
   }
   const isPackage = !isOutput && !/\.[cm]?[jt]sx?$/.test(main);
-  if (
-    !isOutput &&
-    !isPackage &&
-    !hasOnlyAssets &&
-    setting(project, "build", "command") === undefined
-  )
+  if (!isOutput && !isPackage && !hasOnlyAssets && build === undefined)
     throw new Error(
       `The Worker's entry ${main} does not exist. Create it, or correct main in the configuration. Nothing was written.`,
     );
@@ -143,15 +161,17 @@ function findEntry(
       `init needs the name ${WRAPPER_ENTRY} for the Worker's entry. Rename that file. Nothing was written.`,
     );
   plan.create(WRAPPER_ENTRY, files.wrapperModule(generated));
-  const obstacle = frameworkObstacle(main);
+  const obstacle = obstacleToWrapping(project, main);
   if (obstacle !== null) plan.leave(obstacle);
   const buildOutput = isPackage ? null : generated;
   return { entry: WRAPPER_ENTRY, buildOutput, isConnected: obstacle === null };
 }
 
-/** These frameworks would overwrite or ignore an entry of ours. */
-function frameworkObstacle(main: string): string | null {
+/** What would overwrite, ignore or fail to bundle an entry of ours. */
+function obstacleToWrapping(project: Project, main: string): string | null {
   const finish = `Then set main to "${WRAPPER_ENTRY}", and run init again.`;
+  if (setting(project, "no_bundle") === true)
+    return `${WRAPPER_ENTRY} wraps the output of your build, and Wrangler must bundle it. Remove no_bundle. ${finish}`;
   if (main.startsWith(".svelte-kit/"))
     return `SvelteKit's adapter overwrites the file that main names. Copy the Wrangler configuration to another name, and pass that to the adapter: adapter({ config: "site.jsonc" }). ${finish}`;
   return main.startsWith(".output/")

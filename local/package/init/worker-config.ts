@@ -1,6 +1,5 @@
 /** @module Plans the edits to an existing configuration, at the top level and in every environment. */
 import { basename, posix } from "node:path";
-import type { PatternId } from "../../../shared/patterns.ts";
 import { movablePatterns, needsRedis, requiredSecrets } from "../../project/app-needs.ts";
 import { cfLines } from "../../project/cf-config.ts";
 import { CONFIG_CHECKS, type Gap, type Needs } from "../../project/config-checks.ts";
@@ -11,13 +10,7 @@ import { type Plan, step } from "./plan.ts";
 import { objectsOf, PUBLIC_FETCH_FLAG } from "./project-files.ts";
 import type { WorkerCode } from "./worker-code.ts";
 
-interface Additions {
-  readonly ids: readonly PatternId[];
-  readonly worker: WorkerCode;
-}
-
-export function planConfig(plan: Plan, project: Project, additions: Additions): void {
-  const { worker } = additions;
+export function planConfig(plan: Plan, project: Project, worker: WorkerCode): void {
   const path = basename(project.file?.path ?? "");
   const unapplied: ConfigEdit[] = [];
   let isRequired = false;
@@ -44,7 +37,7 @@ export function planConfig(plan: Plan, project: Project, additions: Additions): 
     for (const check of Object.values(CONFIG_CHECKS)) {
       const gap = check(
         current(),
-        needsOf({ before: { ...project, environment }, project: current() }, additions),
+        needsOf({ before: { ...project, environment }, project: current() }, worker),
       );
       if (gap !== null) close(gap);
     }
@@ -67,9 +60,9 @@ export function planConfig(plan: Plan, project: Project, additions: Additions): 
 
 function needsOf(
   { before, project }: Record<"before" | "project", Project>,
-  { ids, worker }: Additions,
+  worker: WorkerCode,
 ): Needs {
-  const { usage } = worker;
+  const { ids, usage } = worker;
   const after = {
     ...usage,
     patterns: [...ids, ...usage.patterns],
@@ -78,8 +71,8 @@ function needsOf(
   const hadRedis =
     usage.callsRedis || requiredSecrets(usage, before).includes("UPSTASH_REDIS_REST_URL");
   return {
-    objects: worker.isConnected ? objectsOf(ids) : [],
-    movable: movablePatterns(ids).map((id) => ({
+    objects: worker.isConnected ? [...new Set([...objectsOf(ids), ...usage.exportedObjects])] : [],
+    movable: movablePatterns(after.patterns).map((id) => ({
       id,
       isInRedis: usage.patterns.includes(id) && hadRedis,
     })),

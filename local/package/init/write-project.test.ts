@@ -207,10 +207,12 @@ describe("a Worker from 2024", () => {
     expect(read("wrangler.jsonc").match(/migrations|exports|code_update/g)).toEqual(["migrations"]);
   });
 
-  it("does not have its locks moved out of Redis", ({ expect }) => {
+  it("keeps its locks in Redis, and gets no example that writes to its topics", ({ expect }) => {
     const code = `import { patterns } from "edge-kv-patterns";\nkv.lock("a", kv.topic("b"));\n${entry}`;
     const { apply, read } = existing({ ...withMain("index.js"), "index.js": code });
-    expect(apply().said).toContain('to "redis" if the deployed Worker already has Redis');
+    const { said } = apply("line-streams");
+    expect(said).not.toMatch(/line-streams\.ts|StreamMonitor/);
+    expect(said).toContain('to "redis" if the deployed Worker already has Redis');
     expect(read("wrangler.jsonc")).not.toContain("LOCK_STORE");
     expect(read("kv-patterns/tooling.ts")).toContain("lineStreams");
   });

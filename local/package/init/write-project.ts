@@ -36,7 +36,6 @@ export function writeProject(options: InitOptions): InitOutcome {
   const folder = resolve(options.folder);
   if (existsSync(folder) && !statSync(folder).isDirectory())
     throw new Error(`${options.folder} is a file. Pass a folder.`);
-  const ids = [...new Set([...files.ALWAYS, ...options.patterns])];
   const name = workerName(folder);
   const manifest = readManifest(folder);
   const configPath = configIn(folder);
@@ -54,11 +53,12 @@ export function writeProject(options: InitOptions): InitOutcome {
     options.nodeVersion.localeCompare(files.WRANGLER.node, "en", { numeric: true }) < 0 &&
     dependencyOf(manifest, "node") === undefined;
 
+  const worker = planCode(plan, project, options.patterns);
+  const { ids } = worker;
   plan.create("package.json", files.packageJson({ name, source, ids, needsNode }));
-  const worker = planCode(plan, project, ids);
   if (configPath === null)
     plan.create("wrangler.toml", files.wranglerToml(name, ids, worker.entry));
-  else planConfig(plan, project, { ids, worker });
+  else planConfig(plan, project, worker);
   const hasNewTest = worker.isNew && !usesCf(project);
   if (worker.isNew) plan.create("tsconfig.json", files.TSCONFIG);
   if (hasNewTest)
