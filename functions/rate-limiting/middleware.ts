@@ -50,7 +50,7 @@ export interface RateLimitOptions<E extends Env> extends CallerOptions<E> {
   /**
    * How long a request waits for the store before `onError` decides, from 1 to 9,000 ms. By default an `open` policy waits about
    * three times the round-trip time that this isolate has measured: at least 300 ms, at most 1.6 s, and 1.2 s before the first
-   * response. A `closed` policy waits 1.6 s.
+   * response. A `closed` policy waits 1.6 s, and on Cloudflare so do the first checks of an outage.
    *
    * A value below the real round-trip time turns an `open` limiter off, so set it only if latency matters more than the limit.
    */

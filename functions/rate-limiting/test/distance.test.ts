@@ -5,6 +5,7 @@
  */
 import { Hono } from "hono";
 import { describe, it } from "vitest";
+import { TIMEOUT_MAX_MS } from "../../../shared/kernel/store-calls/round-trip-time.ts";
 import { virtualTime } from "../../../shared/kernel/test/virtual-time.ts";
 import { check, checkNamed } from "../check.ts";
 import { rateLimit } from "../middleware.ts";
@@ -232,12 +233,25 @@ describe("a limiter that fails open", () => {
     expect(checks.map(({ result }) => result)).toEqual(Array(5).fill("rejected"));
   });
 
-  it("fails open after 300 ms when a store nearby stops responding, or after `timeoutMs`", async ({
+  // Like Cloudflare's clock, virtual time would hide any computing before the check.
+  it("waits as long as any store may take for the first response that is missing", async ({
     expect,
   }) => {
     const { start, finish, network } = setUp(OPEN, 2);
     await finish(start());
     network.roundTripMs = NEVER;
+    expect(await finish(Promise.all([start(), start(1, 50)]), 5_000)).toEqual(
+      [TIMEOUT_MAX_MS, 50].map((tookMs) => ({ result: "let_pass", tookMs })),
+    );
+  });
+
+  it("fails open after 300 ms once a store nearby has stopped responding, or after `timeoutMs`", async ({
+    expect,
+  }) => {
+    const { start, finish, network } = setUp(OPEN, 2);
+    await finish(start());
+    network.roundTripMs = NEVER;
+    await finish(start(), 5_000);
     expect(await finish(Promise.all([start(), start(1, 50), start(1, 5_000)]), 5_000)).toEqual(
       [300, 50, 5_000].map((tookMs) => ({ result: "let_pass", tookMs })),
     );

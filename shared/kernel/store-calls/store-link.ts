@@ -21,7 +21,7 @@ import type { Deadline } from "../deadline.ts";
 import { type Dependency, isBeyondPlan, UpstreamError, type UpstreamFault } from "../errors.ts";
 import { type After, after, type Clock } from "../time.ts";
 import { TimedOut } from "../timeout.ts";
-import type { Breaker } from "./circuit-breaker.ts";
+import { type Breaker, SILENCE_MS } from "./circuit-breaker.ts";
 import { type RoundTripTime, roundTripEstimator, TIMEOUT_MAX_MS } from "./round-trip-time.ts";
 import { isFrozen, StoreTimer } from "./store-timer.ts";
 
@@ -75,7 +75,7 @@ export function storeLink({ dependency, clock, breaker }: StoreLinkOptions): Sto
   /** Which request got the latest response, and when. */
   let latest = { number: 0, atMs: Number.NEGATIVE_INFINITY };
   let leftOpenUntilMs = Number.NEGATIVE_INFINITY;
-  /** A request has timed out since the latest response. */
+  /** The store has missed a timeout that gave it enough time, and has not responded since. */
   let isSilent = false;
   let hasFrozenClock: boolean | undefined;
 
@@ -141,7 +141,7 @@ export function storeLink({ dependency, clock, breaker }: StoreLinkOptions): Sto
 
       const onTimeout = (wasFair: boolean) => {
         hasTimedOut = true;
-        isSilent ||= wasFair;
+        isSilent ||= wasFair && timeoutMs >= SILENCE_MS;
         const nowMs = clock();
         breaker?.failed("timeout", wasFair ? timeoutMs : 0, nowMs);
         reject(call.failureOf(new TimedOut()));
