@@ -121,7 +121,7 @@ describe("policies that a function chooses", () => {
 
   itOnBoth("fail the request when they are wrong", async ({ expect }) => {
     const { call } = service();
-    const reply = await call({ ...HOURLY, limit: 0 });
+    const reply = await call({ ...HOURLY, limit: -1 });
     expect(reply.status).toBe(500);
     expect(await reply.text()).toContain('`limit` of the policy "plan" must be');
   });
