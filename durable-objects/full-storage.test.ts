@@ -2,6 +2,7 @@
 import { build } from "esbuild";
 import { convertV4MiniflareOptions, Miniflare } from "miniflare";
 import { afterAll, beforeAll, describe, it } from "vitest";
+import { hash32 } from "../shared/kernel/encoding/hash32.ts";
 
 const PATIENT = { timeout: 30_000, interval: 50 };
 
@@ -104,7 +105,8 @@ describe("a Durable Object at its storage limit", () => {
     let reply: Reply = {};
     while (reply.code === undefined) {
       key = crypto.randomUUID().repeat(7);
-      reply = await check(key);
+      // Keys are spread over 32 objects. Filling one of them is enough.
+      if (hash32(`user:${key}`) % 32 === 0) reply = await check(key);
     }
     expect(reply.message).toContain("has reached its storage limit");
     await expect.poll(async () => (await check(key)).code, PATIENT).toBeUndefined();
