@@ -13,8 +13,7 @@ import { runCommand } from "../exec/run-command.ts";
 import { mountPaths, neededStores, STORES } from "../project/app-needs.ts";
 import { optionOf, readInvocation } from "../project/invocation.ts";
 import { appDataDir, packageDir } from "../project/locate.ts";
-import { type Project, setting } from "../project/project.ts";
-import { readSources } from "../project/sources.ts";
+import { type Project, projectSources, setting } from "../project/project.ts";
 import { readStack } from "../stack-file.ts";
 import { checkDataFolder } from "../supervisor/data-folder.ts";
 import { isTaken } from "../supervisor/ports.ts";
@@ -131,7 +130,7 @@ async function dev(): Promise<number> {
   }
   try {
     if (command.isWrangler) await expectFreePort(command, project);
-    const sources = readSources(project.dir);
+    const sources = projectSources(project);
     const requested = STORES.filter((store) => options.with?.split(",").includes(store));
     // A file that a killed run has left behind would hide the user's .env files and shell.
     if (readStack(dataDir) === null) removeDevVars(join(project.dir, ".dev.vars"), null);

@@ -1,5 +1,6 @@
 /** @module Checks a user's own Worker for production: its configuration, its code and its deployed secrets. */
 import { basename, relative } from "node:path";
+import { stripVTControlCharacters } from "node:util";
 import { commandText } from "../command/install-location.ts";
 import { readSecretsFile } from "../deploy/secrets-file.ts";
 import { listSecrets } from "../deploy/wrangler.ts";
@@ -15,8 +16,7 @@ import { cfLines } from "../project/cf-config.ts";
 import { CONFIG_CHECKS, type Gap, type Needs } from "../project/config-checks.ts";
 import { describeEdit, diffLines, editConfig } from "../project/config-edit.ts";
 import { optionOf } from "../project/invocation.ts";
-import { hasObject, type Project, usesCf, variable } from "../project/project.ts";
-import { readSources } from "../project/sources.ts";
+import { hasObject, type Project, projectSources, usesCf, variable } from "../project/project.ts";
 import type { Finding } from "./checks.ts";
 
 /** The comment in the sign-in route that `init` writes. */
@@ -31,7 +31,7 @@ export async function examineProject(
   project: Project,
   deployArgs: readonly string[] | null,
 ): Promise<Finding[]> {
-  const sources = readSources(project.dir);
+  const sources = projectSources(project);
   const usage = usageOf(sources);
   const secrets = requiredSecrets(usage, project);
   const hasRedis = secrets.includes("UPSTASH_REDIS_REST_URL");
@@ -144,7 +144,11 @@ async function secretsGap(
   const listed = args.includes("--temporary") ? null : await listSecrets(project.dir, target);
   if (listed?.kind === "failed") {
     const reason = listed.said.split("\n").find((line) => line.includes("ERROR")) ?? listed.said;
-    const problem = `${unchecked} Wrangler could not list the Worker's secrets: ${reason.trim()}`;
+    const problem = `${unchecked} Wrangler could not list the Worker's secrets: ${stripVTControlCharacters(
+      reason,
+    )
+      .replace(/.*\[ERROR\]/, "")
+      .trim()}`;
     return { isError: deployArgs !== null, problem, fix: "sign in with npx wrangler login" };
   }
   const missing = open.filter((name) => listed?.kind !== "listed" || !listed.names.includes(name));

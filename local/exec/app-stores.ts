@@ -4,15 +4,14 @@ import { commandText } from "../command/install-location.ts";
 import { startStores } from "../dev/app-stores.ts";
 import { STORE_VARIABLES } from "../dev/app-variables.ts";
 import { neededStores } from "../project/app-needs.ts";
-import { findProject, unconfiguredProject } from "../project/project.ts";
-import { readSources } from "../project/sources.ts";
+import { findProject, projectSources, unconfiguredProject } from "../project/project.ts";
 import { reserveStackPorts } from "../supervisor/reserved-ports.ts";
 import { workerBindings } from "../supervisor/worker/worker-bindings.ts";
 import type { Run, StackOfRun } from "./run-stack.ts";
 
 export async function startAppStores({ name, dir, stopped, say }: Run): Promise<StackOfRun> {
   const project = findProject() ?? unconfiguredProject(process.cwd());
-  const needed = neededStores(readSources(project.dir), project);
+  const needed = neededStores(projectSources(project), project);
   const stores = needed.filter((store) => store !== "redis-nodes");
   const { bases } = await reserveStackPorts();
   const { around, stop } = await startStores({

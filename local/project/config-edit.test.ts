@@ -48,6 +48,7 @@ describe("an edit only inserts text", () => {
 it.for([
   ["wrangler.toml", 'vars = "text"'],
   ["wrangler.json", '{ "vars": [] }'],
+  ["wrangler.json", '{ "vars": {}, "vars": {} }'],
 ] as const)("makes no edit that would damage %s", ([path, text], { expect }) => {
   expect(editConfig({ path, text }, [VARIABLE])).toBe(null);
 });

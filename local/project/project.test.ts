@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { describe, it } from "vitest";
-import { readProject, setting, variable } from "./project.ts";
+import { projectSources, readProject, setting, variable } from "./project.ts";
 import { projectFolder } from "./test/project-folder.ts";
 
 const TOML = `
@@ -51,4 +51,10 @@ it.for([
   const { dir } = projectFolder({ "wrangler.toml": "", [name]: text });
   const config = name === "package.json" ? "wrangler.toml" : name;
   expect(() => readProject(join(dir, config))).toThrow(message);
+});
+
+it("finds the code of a configuration that has its own folder", ({ expect }) => {
+  const config = { "deploy/wrangler.toml": 'main = "../src/a.ts"' };
+  const { dir } = projectFolder({ ...config, "package.json": "{}", "src/a.ts": "code" });
+  expect(projectSources(readProject(join(dir, "deploy/wrangler.toml")))).toEqual(["code"]);
 });

@@ -5,6 +5,7 @@ import { searchCfConfig } from "./cf-config.ts";
 import { asList, asText, isTable, parseConfig, type TextFile, valueAt } from "./config-file.ts";
 import { CF_CONFIG, findConfig, packageDir } from "./locate.ts";
 import { type Manifest, readManifest } from "./manifest.ts";
+import { readSources } from "./sources.ts";
 
 export interface Project {
   /** The folder of the configuration. Wrangler reads `.dev.vars` and stores its state there. */
@@ -66,6 +67,12 @@ export function setting(project: Project, name: string, ...keys: readonly string
 export function variable(project: Project, name: string): string | undefined {
   const value = setting(project, "vars", name);
   return value === undefined || typeof value === "string" ? asText(value) : JSON.stringify(value);
+}
+
+/** A configuration may be in a folder of its own, beside the code. */
+export function projectSources(project: Project): string[] {
+  const isBeside = asText(setting(project, "main"))?.startsWith("../") === true;
+  return readSources(isBeside ? packageDir(project.dir) : project.dir);
 }
 
 /** The names under which Cloudflare knows the project's Workers, in all environments. */
