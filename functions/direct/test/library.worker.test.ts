@@ -202,8 +202,11 @@ describe.for(Object.entries(TRANSPORTS))("%s", ([where, transport]) => {
     const check = (onError: "open" | "closed") =>
       away.rateLimit(newName(), { ...POLICY, onError }).check("ada", { deadlineMs: 300 });
     const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
-    expect(await check("open")).toMatchObject({ allowed: true, remaining: 0 });
+    expect(await check("open")).toMatchObject({ allowed: true, remaining: 0, failedOpen: true });
     expect(warn).toHaveBeenCalledOnce();
+    const body = { policy: { ...POLICY, name: "api", onError: "open" }, key: "ada" } as const;
+    const { data } = await away.request("POST /rate-limiting/limiter/check", { body });
+    expect(data).toMatchObject({ allowed: true, failedOpen: true });
     // In a Worker the check travels with its definition, so it may have been counted.
     await expect(check("closed")).rejects.toMatchObject({
       retryable: true,

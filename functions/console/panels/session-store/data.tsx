@@ -56,7 +56,7 @@ function Sessions({ kv, userId }: Pick<DataProps, "kv"> & { readonly userId: str
             )}
           />
           <p class="soft">
-            “Last seen” can lag by up to 15 minutes, or by up to a day for long-lived sessions.
+            “Last seen” can lag by up to 3 minutes, or by up to a day for long-lived sessions.
           </p>
           {sessions.length > 0 && (
             <Command
