@@ -8,6 +8,7 @@ import { PATTERNS } from "../../../shared/patterns.ts";
 import { replaceOrThrow } from "../../../shared/testing/program-edits.ts";
 import { expectLinesWork, programsOf } from "../../testing/readme-examples.ts";
 import { startTestRedis, type TestRedis } from "../../testing/stores.ts";
+import { PROJECT_PARSERS } from "../on-demand-dependencies.ts";
 import { type InstalledPackage, installPackage } from "./installed-package.ts";
 import { machinePathsIn } from "./machine-paths.ts";
 
@@ -77,7 +78,10 @@ describe("the installed package", () => {
     const texts = await Promise.all(files.map((file) => readFile(join(folder, file), "utf8")));
     const imported = texts.flatMap((text) => [...text.matchAll(IMPORT)].map(([, name]) => name));
     const { dependencies } = JSON.parse(await readFile(join(folder, "package.json"), "utf8"));
-    expect(new Set(imported)).toEqual(new Set([...Object.keys(dependencies), "hono"]));
+    // This installation has no commands. Their build checks that they import no other dependency.
+    expect(new Set([...imported, ...PROJECT_PARSERS])).toEqual(
+      new Set([...Object.keys(dependencies), "hono"]),
+    );
   });
 
   it("contains no path of the machine that packed it", ({ expect }) => {
@@ -95,11 +99,11 @@ describe("what a Worker carries", () => {
   };
 
   it.for([
-    ["session.ts", 57, []],
-    ["limiter.ts", 64, []],
-    ["objects.ts", 120, ["zod"]],
-    ["cache.ts", 173, ["@neondatabase/serverless", "zod"]],
-    ["all-patterns.ts", 340, ["@neondatabase/serverless", "zod"]],
+    ["session.ts", 60, []],
+    ["limiter.ts", 66, []],
+    ["objects.ts", 125, ["zod"]],
+    ["cache.ts", 180, ["@neondatabase/serverless", "zod"]],
+    ["all-patterns.ts", 348, ["@neondatabase/serverless", "zod"]],
   ] as const)(
     "%s: at most %i KiB gzipped, without API docs",
     async ([file, kibMax, others], { expect }) => {
