@@ -88,6 +88,18 @@ describe("the sweep", () => {
     expect(ring.nextSweeps()?.[0]).toBeGreaterThan(Date.now() + 3_600_000);
   });
 
+  it("frees expired values on full nodes", async ({ expect, onTestFinished }) => {
+    const ring = await ringOf(2_000);
+    const [expired = ""] = ring.keys;
+    await ring.expire(expired, 1);
+    await ring.removeMarks();
+    await counter.config("SET", "maxmemory", 1);
+    onTestFinished(async () => void (await counter.config("SET", "maxmemory", 0)));
+    await expect(counter.set("probe", 1)).rejects.toThrow("OOM");
+    await ring.sweep();
+    expect(await ring.records()).toEqual(VOTERS.map(() => ring.keys.length - 1));
+  });
+
   it("lists the keys once to find what an earlier release deleted", async ({ expect }) => {
     const ring = await ringOf(60_000);
     expect(ring.keys.length).toBeGreaterThan(200);

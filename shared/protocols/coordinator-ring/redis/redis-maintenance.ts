@@ -102,7 +102,7 @@ export function redisMaintenance(parts: RedisNodes): RingMaintenance {
       ),
     refresh: (node, { partition, epoch, minEpoch = 0, keys, covers }) =>
       runRefresh(
-        redisOf(node),
+        evenIfFull(redisOf(node)),
         [keysOf(node).partition(partition), ...keys.map(keysOf(node).record)],
         [epoch, covers ?? "", minEpoch, ...keys.map(indexMember)],
         options(),
