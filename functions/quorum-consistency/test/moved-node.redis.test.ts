@@ -42,8 +42,10 @@ describe("a database that was replaced under the same id", () => {
   it("is emptied, refilled and votes again when the deploy is undone", async ({ expect }) => {
     const undone = new Fixture(nodes.databases, sql);
     expect(await undone.held("deleted")).toEqual([null, null, "1"]);
-    await undone.settle();
+    await undone.unhurriedRound();
+    expect((await undone.quorum().voters[2]?.look())?.kind).toBe("voting");
     expect(await undone.held("deleted")).toEqual([null, null, null]);
+    await undone.settle();
     expect(await undone.held("created")).toEqual(["1", "1", "1"]);
     nodes.faults.add({ target: "node-1", kind: "refuse" });
     await undone.put("created", "2");
