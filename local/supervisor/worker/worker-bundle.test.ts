@@ -7,7 +7,7 @@ import { copyBundle } from "../../testing/prepared-data.ts";
 import { bundleWorker, removeOtherBundles, sourcesHash } from "./worker-bundle.ts";
 
 /** Cloudflare accepts far more, but each new isolate has to load what there is. */
-const UPLOAD_KIB_MAX = 540;
+const UPLOAD_KIB_MAX = 525;
 
 function project(files: Readonly<Record<string, string>>): string {
   const root = mkdtempSync(join(tmpdir(), "worker-bundle-"));
