@@ -22,6 +22,7 @@ import { articleName, type CartLine, type Lifetime, lifeMsOf, type Session } fro
 import { endOtherSessions, endSession } from "../revoke.ts";
 import { rotateSession } from "../rotate.ts";
 import { updateSession } from "../update.ts";
+import { visibleTenants } from "../tenants.ts";
 import { cookieContextFor, cookieHeaders, migrateCookie } from "./domain-cookie.ts";
 import {
   ADD_ARTICLE,
@@ -52,7 +53,10 @@ export const sessionStoreRoutes = [
     const presented = presentedCookie(call);
     if (adopt && presented === "bad_origin") return refuse(presented);
     // Without a trusted `Origin`, the cookie may be another user's, from the cookie jar of the backend.
-    const replaces = presented === "bad_origin" ? null : presented;
+    const trusted = presented === "bad_origin" ? null : presented;
+    // An API key has no say over another tenant's sessions.
+    const isOwn = trusted && visibleTenants(tenant, legacyOwnerOf(call)).includes(trusted.tenant);
+    const replaces = isOwn ? trusted : null;
     if (replaces !== null) await migrate(call);
     const options = {
       ...body,
