@@ -53,6 +53,11 @@ describe("an unknown option", () => {
 
   it.for<[name: string, ours: string, call: (options: object) => Promise<unknown>]>([
     ["expirationTtl", "ttlMs", (options) => store.set("a", 1, options)],
+    ["expiresInMs", "ttlMs", (options) => store.set("a", 1, options)],
+    ["expiration_ttl", "ttlMs", (options) => store.set("a", 1, options)],
+    ["ttlSec", "ttlMs", (options) => store.set("a", 1, options)],
+    ["timeToLive", "ttlMs", (options) => store.set("a", 1, options)],
+    ["maxAgeMs", "ttlMs", (options) => kv.cached(newName(), () => 1, options)],
     ["NX", "ifAbsent", (options) => store.set("a", 1, options)],
     ["keepTtl", "update", (options) => store.set("a", 1, options)],
     ["ifMatch", "ifVersion", (options) => store.delete("a", options)],
@@ -87,6 +92,31 @@ describe("an unknown option", () => {
     session(options);
     rateLimit({ policies: [], ...options });
     expect(logged(name)).toBe(3);
+  });
+});
+
+describe("a number or a string in place of the options", () => {
+  const kv = TRANSPORTS["in a Worker"]();
+  const store = kv.store(newName());
+
+  it.for(
+    Object.entries<(options: never) => Promise<unknown>>({
+      set: (options) => store.set("a", 1, options),
+      update: (options) => store.update("a", () => 1, options),
+      increment: (options) => store.increment("a", options),
+      cached: (options) => kv.cached(newName(), () => 1, options),
+    }),
+  )("is rejected by %s", async ([, call], { expect }) => {
+    for (const given of [60, "EX"]) {
+      await expect(call(given as never)).rejects.toThrow(`as an object, not a ${typeof given}`);
+    }
+    expect(await store.get("a")).toBeNull();
+  });
+
+  it("is logged by other methods, to which `map` passes an index", async ({ expect }) => {
+    expect(await store.get("a", 1 as never)).toBeNull();
+    await kv.limiter({ ...POLICY, name: newName() }).check("ann", 5 as never);
+    expect(logged("as an object, not a number")).toBe(2);
   });
 });
 

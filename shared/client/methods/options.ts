@@ -3,6 +3,7 @@
  * Prepares the options of a method for its request.
  */
 import type { CallOptions } from "../call-types.ts";
+import { checkOptions } from "./unknown-options.ts";
 
 export interface IdempotentOptions extends CallOptions {
   /** Identifies the write, so that it is applied once however often you retry it. Default: a new key for each call. */
@@ -18,6 +19,7 @@ type Fields<Options> = Omit<Options, keyof IdempotentOptions>;
 export function splitOptions<Options extends IdempotentOptions>(
   options: Options | undefined,
 ): [call: IdempotentOptions, fields: Fields<Options>] {
+  if (typeof options !== "object") checkOptions("A method of kv", options, []);
   const { idempotencyKey, deadlineMs, signal, ...fields } = Object(options);
   return [{ idempotencyKey, deadlineMs, signal }, roundDurations(fields)];
 }

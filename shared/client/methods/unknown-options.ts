@@ -8,7 +8,7 @@ import { KvError } from "../problem.ts";
 
 /** Our options for expiry and conditions, with what other stores call them. Ignoring one would store the wrong thing. */
 const EQUIVALENTS = [
-  ["ttlMs", /^(ttl(ms|seconds)?|[ep]x(at)?|expir(ation(ttl)?|y|es?(in|at)?)|maxage)$/i],
+  ["ttlMs", /^(ttl|expir|max_?age|time_?to_?live|[ep]x(at)?$)/i],
   ["ifAbsent", /^(nx|ifabsent|ifnotexists|onlyifnew|ifnonematch)$/i],
   ["ifVersion", /^(xx|ifversion|ifmatch|ifeq|onlyif(match)?|condition)$/i],
 ] as const;
@@ -28,6 +28,13 @@ export function checkOptions(
   known: readonly string[],
   elsewhere = "",
 ): void {
+  if (options && typeof options !== "object") {
+    const fault = `${method} takes its options as an object, not a ${typeof options}.`;
+    // Other stores take a TTL or an amount here. Elsewhere it may be the index from `keys.map(store.get)`.
+    if (known.includes("ttlMs")) throw badOption(fault);
+    warnOnce(`${fault} The argument is ignored.`);
+    return;
+  }
   const given: Readonly<Record<string, unknown>> = Object(options);
   for (const name of Object.keys(given)) {
     if (known.includes(name) || OF_EVERY_CALL.includes(name)) continue;
