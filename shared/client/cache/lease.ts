@@ -89,7 +89,7 @@ export async function awaitValueOrGrant(
       }
       if (cursor === undefined) return result;
     }
-    if (waitedMs > LONG_WAIT_MS) warnIfMaybeNested(id);
+    if (waitedMs > LONG_WAIT_MS) warnIfMaybeNested();
     const leftMs = (deadlineMs ?? LOAD_MS_MAX) - waitedMs;
     if (leftMs <= 0) return result;
     const earlyMs = exponentialDelayMs(poll, EARLY_POLLS);

@@ -57,11 +57,11 @@ export function loadScope(id: string, cacheName: (() => string) | undefined): Lo
   };
 }
 
-/** For a caller that has waited long for another one's load. */
-export function warnIfMaybeNested(id: string): void {
+/** For a caller that has waited long. Any slow load causes that, so this omits the id, which may be a secret. */
+export function warnIfMaybeNested(): void {
   if (!shared.context?.endsAtAwait) return;
   warnOnce(
-    `kv.cached("${id}") is still waiting for another load. If it was called inside its own loader, remove one of the calls. In a Worker, the flag nodejs_compat lets it detect that.`,
+    "kv.cached is still waiting for another load of the same id. If it was called inside its own loader, remove one of the calls. In a Worker, the flag nodejs_compat lets it detect that.",
   );
 }
 

@@ -21,6 +21,20 @@ const USES: Readonly<Record<string, (kv: Kv) => Promise<unknown>>> = {
   shards: (kv) => countTwice(kv.shards),
   lock: (kv) => kv.lock("outer", (held) => held.lock("inner", () => 2)),
   cached: (kv) => kv.cached("nested", () => kv.cached("nested", () => 2)),
+  async deadlock(kv) {
+    const { warn } = console;
+    const warnings: string[] = [];
+    console.warn = (line) => void warnings.push(line);
+    try {
+      await kv.cached("token:secret", async () => {
+        await Promise.resolve();
+        return await kv.cached("token:secret", () => 2, { deadlineMs: 3_100 });
+      });
+      return warnings;
+    } finally {
+      console.warn = warn;
+    }
+  },
   limiter: async (kv) => (await kv.limiter(POLICY).check("ann", { cost: 3 })).remaining,
   board: async (kv) => (await kv.leaderboard("arena", { mode: "best" }).submit("ann", 2)).score,
   async topic(kv) {

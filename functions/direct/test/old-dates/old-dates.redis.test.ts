@@ -65,6 +65,12 @@ it("works with every pattern at the oldest compatibility date", async ({ expect 
   });
 });
 
+it("logs a long wait for a load without its id, which may be a secret", async ({ expect }) => {
+  const { deadlock } = await resultsAt("2024-04-03", ["deadlock"]);
+  expect(deadlock).toContainEqual(expect.stringContaining("inside its own loader"));
+  expect(String(deadlock)).not.toContain("secret");
+});
+
 it("names the setting before that date", async ({ expect }) => {
   const uses = ["store", "ring", "shards", "lock", "limiter"];
   const error = expect.stringMatching(/^not_configured: .*compatibility_date to 2024-04-03/);
