@@ -5,12 +5,15 @@
  */
 const ENCODER = new TextEncoder();
 
+/** Most entries have the same content type, and a call of the encoder costs more than the rest of an entry. */
+let lastText: { readonly text: string; readonly bytes: Uint8Array } = {
+  text: "",
+  bytes: new Uint8Array(),
+};
+
 export class ByteWriter {
   #bytes: Uint8Array<ArrayBuffer>;
   #size = 0;
-  /** Most entries have the same content type, and a call of the encoder costs more than the rest of an entry. */
-  #lastText = "";
-  #lastTextBytes = new Uint8Array();
 
   constructor(expectedBytes = 1_024) {
     this.#bytes = new Uint8Array(expectedBytes);
@@ -55,12 +58,9 @@ export class ByteWriter {
 
   /** Writes the size of the text, then its UTF-8 bytes. */
   text(value: string): void {
-    if (value !== this.#lastText) {
-      this.#lastText = value;
-      this.#lastTextBytes = new Uint8Array(ENCODER.encode(value));
-    }
-    this.varint(this.#lastTextBytes.length);
-    this.bytes(this.#lastTextBytes);
+    if (value !== lastText.text) lastText = { text: value, bytes: ENCODER.encode(value) };
+    this.varint(lastText.bytes.length);
+    this.bytes(lastText.bytes);
   }
 
   /** What was written so far, from position `from` on. Not a copy. */

@@ -41,6 +41,18 @@ describe("bytes", () => {
     expect(crc32c(new Uint8Array(32).fill(0xff))).toBe(0x62a8ab43);
     expect(crc32c(Uint8Array.from({ length: 32 }, (_, at) => at))).toBe(0x46dd794e);
   });
+
+  it("have the standard check value, also at an odd offset and length", ({ expect }) => {
+    expect(crc32c(new TextEncoder().encode("0123456789").subarray(1))).toBe(0xe3069283);
+  });
+
+  it("keep texts apart that follow each other and have the same length", ({ expect }) => {
+    const texts = ["text/html", "text/html", "text/hcal", "", "text/html"];
+    const writer = new ByteWriter();
+    for (const text of texts) writer.text(text);
+    const reader = new ByteReader(writer.view());
+    expect(texts.map(() => reader.text())).toEqual(texts);
+  });
 });
 
 describe("a table", () => {
