@@ -56,7 +56,8 @@ const CALLS: Record<string, (store: Subject, number: number) => Promise<boolean>
   },
   async write(store, number) {
     const { key, value } = record(number);
-    await store.set(key, value);
+    // A new value: SQLite does not write a row that is unchanged.
+    await store.set(key, `${Math.random()}${value}`.slice(0, VALUE_BYTES));
     return true;
   },
 };
