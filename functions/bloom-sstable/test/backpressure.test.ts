@@ -48,10 +48,10 @@ describe("one writer that awaits each batch", () => {
     for (let at = 0; at < keys.length; at += 2) {
       await store.batch(keys.slice(at, at + 2).map((key) => ({ put: { key, value } })));
     }
-    expect(state.levels.length).toBeGreaterThanOrEqual(4);
     // Slowed down from 10 tables on, and long before the hard stop at 20.
     expect(flushedMost).toBeGreaterThan(10);
     expect(flushedMost).toBeLessThan(18);
+    expect(state.levels.length).toBeGreaterThanOrEqual(4);
     expect((await engine.list("", null, keys.length)).map(([key]) => key)).toEqual(keys.toSorted());
   });
 });
