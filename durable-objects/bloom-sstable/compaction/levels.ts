@@ -66,26 +66,31 @@ export function sizeOfLevel(level: readonly TableMeta[]): number {
   return level.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
 }
 
+/** The size of each level as a multiple of the size at which it is compacted. */
+export function levelFill(levels: Levels, { flushedMax, level1Bytes, growth }: Shape): number[] {
+  const [flushed = [], ...deeper] = levels;
+  return [
+    flushed.length / flushedMax,
+    ...deeper.map((tables, place) => sizeOfLevel(tables) / (level1Bytes * growth ** place)),
+  ];
+}
+
 /**
  * Chooses the next compaction, in the level that exceeds its size the most. Null when no level does. `after` returns
  * the key at which the last compaction of a level ended, so that all tables of a level get their turn.
  */
 export function nextCompaction(
   levels: Levels,
-  { flushedMax, level1Bytes, growth }: Shape,
+  shape: Shape,
   after: (level: number) => string,
 ): Compaction | null {
-  const [flushed = [], ...deeper] = levels;
-  const fill = [
-    flushed.length / flushedMax,
-    ...deeper.map((tables, place) => sizeOfLevel(tables) / (level1Bytes * growth ** place)),
-  ];
+  const fill = levelFill(levels, shape);
   const fullest = Math.max(...fill);
   if (fullest < 1) return null;
   const from = fill.indexOf(fullest);
   const tables = levels[from] ?? [];
   const next = tables.find(({ firstKey }) => firstKey > after(from)) ?? tables[0];
-  return next === undefined ? null : compactionOf(levels, from, from === 0 ? flushed : [next]);
+  return next === undefined ? null : compactionOf(levels, from, from === 0 ? tables : [next]);
 }
 
 /**

@@ -2,7 +2,7 @@
  * @module
  * Backpressure: keeps writers from outrunning flushes and compactions.
  *
- * While level 0 is too large, each write incurs a debt of compaction steps, in proportion to its size and to the backlog.
+ * While a level is far too large, each write incurs a debt of compaction steps, in proportion to its size and to the backlog.
  * The next write waits until those steps are done. So writers settle at the pace of the compactions, whatever the speed
  * of the machine, long before level 0 reaches its limit. A waiting write runs the steps itself, in turn with the alarm,
  * which may be late.
@@ -12,6 +12,7 @@
  */
 import type { After, Sleep } from "../../../shared/kernel/time.ts";
 import { TimedOut, within } from "../../../shared/kernel/timeout.ts";
+import { type Levels, levelFill } from "../compaction/levels.ts";
 import type { StoreRows } from "../rows/store-rows.ts";
 import type { Shape } from "../size-settings.ts";
 import type { StoreState } from "../store-state.ts";
@@ -26,7 +27,13 @@ const FLUSHED_STOP = 20;
 /** The same for data that is in no table yet. The unit is one full memtable, or the log that one memtable may fill. */
 const UNSORTED_SLOW = 2;
 const UNSORTED_STOP = 4;
-/** The debt per written byte, in compacted bytes, at `FLUSHED_STOP`. Well above the write amplification of any store. */
+/**
+ * Writes are also slowed down while a deeper level is between these multiples of its size. Level 0 alone would make the pace
+ * swing: each of its compactions empties it, and leaves the work to the levels below.
+ */
+const FILL_SLOW = 2;
+const FILL_SLOWEST = 12;
+/** The debt per written byte, in compacted bytes, at the largest backlog. Well above the write amplification of any store. */
 const DEBT_PER_BYTE_MAX = 64;
 /** Half the time after which a Worker takes a write for lost, and sends a copy. */
 const WAIT_MS_MAX = 250;
@@ -55,6 +62,8 @@ export class Backpressure {
   #arrivingBytes = 0;
   #stalls = 0;
   #owedSteps = 0;
+  /** Cached, because every write needs it and it takes a pass over all tables. */
+  #deepFill: { readonly levels: Levels; readonly highest: number } = { levels: [], highest: 0 };
   /** The step that the waiting writes share. */
   #step: Promise<unknown> | null = null;
 
@@ -101,7 +110,7 @@ export class Backpressure {
   async #throttle(bytes: number, expiresAtMs: number): Promise<Stalled | null> {
     const { account, shape, clock, sleep, background, onBehind } = this.#parts;
     if (account.pressure() > 0) account.reclaim(clock());
-    if (this.#pressure() <= 0) return null;
+    if (this.#pressure() <= 0 && this.#backlog() <= 0) return null;
     this.#stalls += 1;
     onBehind();
     const hasMemory = this.#arrivingBytes < UNSORTED_STOP * shape.memtableBytes;
@@ -115,7 +124,7 @@ export class Backpressure {
       if (step === "failed") break;
     }
     if (this.#pressure() >= 1) return this.#stalled();
-    const debtBytes = bytes * DEBT_PER_BYTE_MAX * Math.max(0, this.#compactionLag());
+    const debtBytes = bytes * DEBT_PER_BYTE_MAX * this.#backlog();
     // Without a limit, writes during an outage would run up a debt that the backlog cannot account for.
     this.#owedSteps = Math.min(this.#owedSteps, 1) + debtBytes / shape.tableBytes;
     if (account.pressure() > 0) await sleep(account.pressure() * DELAY_MS_MAX);
@@ -148,6 +157,17 @@ export class Backpressure {
   #pressure(): number {
     const flushLag = this.#flushLag(this.#arrivingBytes);
     return Math.max(this.#parts.account.pressure(), this.#compactionLag(), flushLag);
+  }
+
+  /** From 0 while compactions keep up, to 1. */
+  #backlog(): number {
+    const { state, shape } = this.#parts;
+    const { levels } = state;
+    if (this.#deepFill.levels !== levels) {
+      this.#deepFill = { levels, highest: Math.max(0, ...levelFill(levels, shape).slice(1)) };
+    }
+    const deepLag = (this.#deepFill.highest - FILL_SLOW) / (FILL_SLOWEST - FILL_SLOW);
+    return Math.min(1, Math.max(0, this.#compactionLag(), deepLag));
   }
 
   #compactionLag(): number {

@@ -48,9 +48,9 @@ describe("one writer that awaits each batch", () => {
     for (let at = 0; at < keys.length; at += 2) {
       await store.batch(keys.slice(at, at + 2).map((key) => ({ put: { key, value } })));
     }
-    // Slowed down from 10 tables on, and long before the hard stop at 20.
-    expect(flushedMost).toBeGreaterThan(10);
-    expect(flushedMost).toBeLessThan(18);
+    expect(engine.lsm.parts.stalls).toBeGreaterThan(0);
+    // Far from the hard stop at 20.
+    expect(flushedMost).toBeLessThan(15);
     expect(state.levels.length).toBeGreaterThanOrEqual(4);
     expect((await engine.list("", null, keys.length)).map(([key]) => key)).toEqual(keys.toSorted());
   });
