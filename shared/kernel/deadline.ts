@@ -16,7 +16,9 @@ export interface Deadline {
    * Adds a period in which the isolate was too busy to work on the call to `remainingMs`. Overlapping periods count once.
    * `expiresAtMs` stays, because the caller relies on no write taking effect after it.
    */
-  exclude?(stall: { readonly fromMs: number; readonly toMs: number }): void;
+  readonly exclude?:
+    | ((stall: { readonly fromMs: number; readonly toMs: number }) => void)
+    | undefined;
 }
 
 export function deadlineAfter(clock: Clock, ms: number): Deadline {
