@@ -51,8 +51,10 @@ function guarded(refused: (question: string) => void): object {
         get: (stub, method: string) => {
           const question = `${binding}.${method}`;
           if (HARMLESS.has(question)) return (...args: unknown[]) => stub[method]?.(...args);
-          refused(question);
-          return () => Promise.reject(new Error(question));
+          return () => {
+            refused(question);
+            return Promise.reject(new Error(question));
+          };
         },
       });
     return [binding, { getByName }];

@@ -113,7 +113,8 @@ export class Fixture {
     for (const database of this.#databases.values()) {
       const stats = text(await database.port(scope(5_000)).command(["INFO", "commandstats"]));
       for (const [, name, count] of stats.matchAll(/^cmdstat_([^:]+):calls=(\d+)/gm)) {
-        if (name !== "info") calls += Number(count);
+        // The emulator sends `COMMAND GETKEYS` itself.
+        if (name !== "info" && name !== "command|getkeys") calls += Number(count);
       }
     }
     return calls;

@@ -14,7 +14,8 @@ const KEYS_PER_REQUEST = 100;
 /** Responses can have 4 MiB each, and a Worker has six connections. */
 const PARALLEL_REQUESTS = 4;
 
-const DECODER = /* @__PURE__ */ new TextDecoder();
+/** Created on first use, so that the client also loads where there is no `TextDecoder`. */
+let decoder: InstanceType<typeof TextDecoder> | undefined;
 
 export interface ListOptions extends PageOptions {
   /** List only keys that start with this. */
@@ -162,6 +163,7 @@ function entryOf(entry: WireEntry): ListEntry {
 
 function decode(wire: WireValue): unknown {
   if ("value" in wire) return wire.value;
-  const text = DECODER.decode("bytes" in wire ? wire.bytes : fromBase64(wire.valueBase64));
+  decoder ??= new TextDecoder();
+  const text = decoder.decode("bytes" in wire ? wire.bytes : fromBase64(wire.valueBase64));
   return parsed(text, text);
 }

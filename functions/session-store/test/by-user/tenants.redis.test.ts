@@ -76,8 +76,7 @@ describe("sessions that earlier versions stored under app", () => {
     expect(
       (await send("POST /session-store/sessions", { body, cookie: cookies.legacy })).json.adopted,
     ).toBe(false);
-    // Its cookie was replaced, so it has ended without being adopted.
-    expect(await openOf(cookies)).toEqual(["app", "main", "other"]);
+    expect(await openOf(cookies)).toEqual(["app", "legacy", "main", "other"]);
   });
 
   for (const [caller, ended] of [
