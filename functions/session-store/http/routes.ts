@@ -21,8 +21,8 @@ import { readSession } from "../read.ts";
 import { articleName, type CartLine, type Lifetime, lifeMsOf, type Session } from "../record.ts";
 import { endOtherSessions, endSession } from "../revoke.ts";
 import { rotateSession } from "../rotate.ts";
-import { updateSession } from "../update.ts";
 import { visibleTenants } from "../tenants.ts";
+import { updateSession } from "../update.ts";
 import { cookieContextFor, cookieHeaders, migrateCookie } from "./domain-cookie.ts";
 import {
   ADD_ARTICLE,
