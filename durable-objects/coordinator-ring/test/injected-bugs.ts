@@ -84,13 +84,13 @@ class KeepsExpired extends NodeModel {
   }
 }
 
-/** Each node gives a copy the whole time again. */
-class CountsAnew extends NodeModel {
+/** Each node restarts the TTL of a copy. */
+class RestartsTtl extends NodeModel {
   override accept(ask: RecordsAsk) {
-    const anew = (ops: string) =>
+    const extended = (ops: string) =>
       ops.replace(/,expires,(\d+);/, (_, ends) => `,expires,${Number(ends) + 300};`);
     const records = ask.records.map(({ key, record }) => {
-      return { key, record: { ...record, ops: anew(record.ops) } };
+      return { key, record: { ...record, ops: extended(record.ops) } };
     });
     return super.accept({ ...ask, records });
   }
@@ -254,5 +254,5 @@ export const PLANTED_EXPIRY: Readonly<Record<string, Known>> = {
     seed: 140,
     planted: { ...STEPPING_CLOCKS, ...nodeOf(KeepsExpired) },
   },
-  "copies whose time begins anew": { seed: 9, planted: nodeOf(CountsAnew) },
+  "copies whose TTL restarts": { seed: 9, planted: nodeOf(RestartsTtl) },
 };
