@@ -1,7 +1,7 @@
 /** Durable Objects at their storage limit, in a real workerd. Its experimental API lowers the limit from 1 GB. */
-import { build } from "esbuild";
 import { convertV4MiniflareOptions, Miniflare } from "miniflare";
 import { afterAll, beforeAll, describe, it } from "vitest";
+import { bundleSource } from "../local/testing/bundle-source.ts";
 import { hash32 } from "../shared/kernel/encoding/hash32.ts";
 
 const PATIENT = { timeout: 30_000, interval: 50 };
@@ -49,20 +49,10 @@ async function call(...steps: readonly unknown[]): Promise<Reply> {
 }
 
 beforeAll(async () => {
-  const { outputFiles } = await build({
-    stdin: { contents: APP, resolveDir: import.meta.dirname },
-    bundle: true,
-    write: false,
-    format: "esm",
-    conditions: ["workerd", "worker", "browser"],
-    external: ["cloudflare:*", "node:*"],
-    loader: { ".lua": "text", ".sql": "text" },
-  });
+  const contents = await bundleSource(APP, { dir: import.meta.dirname });
   const app = {
     name: "app",
-    modules: [
-      { type: "ESModule" as const, path: "index.js", contents: outputFiles[0]?.text ?? "" },
-    ],
+    modules: [{ type: "ESModule" as const, path: "index.js", contents }],
     compatibilityDate: "2026-10-23",
     compatibilityFlags: ["experimental"],
     durableObjects: {

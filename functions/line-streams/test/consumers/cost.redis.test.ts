@@ -1,6 +1,6 @@
-import { build } from "esbuild";
 import { convertV4MiniflareOptions, Miniflare } from "miniflare";
 import { afterAll, beforeAll, describe, it, vi } from "vitest";
+import { bundleSource } from "../../../../local/testing/bundle-source.ts";
 import { commandsOf } from "../../../../local/testing/store-costs.ts";
 import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
 
@@ -9,23 +9,13 @@ const PATIENT = { timeout: 20_000, interval: 10 };
 let worker: Miniflare;
 
 beforeAll(async () => {
-  const { outputFiles } = await build({
-    stdin: {
-      contents: 'export { app as default, StreamMonitor } from "./cost-app.ts";',
-      resolveDir: import.meta.dirname,
-    },
-    bundle: true,
-    write: false,
-    format: "esm",
-    conditions: ["workerd", "worker", "browser"],
-    external: ["cloudflare:*", "node:*"],
-    loader: { ".lua": "text", ".sql": "text" },
-  });
+  const contents = await bundleSource(
+    'export { app as default, StreamMonitor } from "./cost-app.ts";',
+    { dir: import.meta.dirname },
+  );
   const app = {
     name: "app",
-    modules: [
-      { type: "ESModule" as const, path: "index.js", contents: outputFiles[0]?.text ?? "" },
-    ],
+    modules: [{ type: "ESModule" as const, path: "index.js", contents }],
     compatibilityDate: "2026-10-23",
     bindings: { UPSTASH_REDIS_REST_URL: redis.url, UPSTASH_REDIS_REST_TOKEN: redis.token },
     durableObjects: { OBJECTS: { className: "StreamMonitor", useSQLite: true } },

@@ -7,10 +7,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { json, text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
-import { build } from "esbuild";
 import { Redis } from "ioredis";
 import { convertV4MiniflareOptions, Miniflare } from "miniflare";
 import { afterAll, beforeAll, describe, it, vi } from "vitest";
+import { bundleSource } from "../../../../local/testing/bundle-source.ts";
 import { startTestRedis, type TestRedis } from "../../../../local/testing/stores.ts";
 
 const IS_MEASURING = process.env["MESSAGES"] !== undefined;
@@ -124,19 +124,9 @@ async function start(revision = 1): Promise<void> {
 }
 
 beforeAll(async () => {
-  const { outputFiles } = await build({
-    stdin: {
-      contents: 'export { app as default, StreamMonitor } from "./app.ts";',
-      resolveDir: import.meta.dirname,
-    },
-    bundle: true,
-    write: false,
-    format: "esm",
-    conditions: ["workerd", "worker", "browser"],
-    external: ["cloudflare:*", "node:*"],
-    loader: { ".lua": "text", ".sql": "text" },
+  code = await bundleSource('export { app as default, StreamMonitor } from "./app.ts";', {
+    dir: import.meta.dirname,
   });
-  code = outputFiles[0]?.text ?? "";
   folder = await mkdtemp(join(tmpdir(), "consumers-"));
   redis = await startTestRedis();
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));

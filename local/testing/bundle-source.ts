@@ -1,0 +1,16 @@
+/** @module Bundles a test's own Worker from the checkout's source, for Miniflare. */
+import { build } from "esbuild";
+
+/** Returns one ES module. The imports of `source` are resolved from `dir`. */
+export async function bundleSource(source: string, { dir }: { dir: string }): Promise<string> {
+  const { outputFiles } = await build({
+    stdin: { contents: source, resolveDir: dir },
+    bundle: true,
+    write: false,
+    format: "esm",
+    conditions: ["workerd", "worker", "browser"],
+    external: ["cloudflare:*", "node:*"],
+    loader: { ".lua": "text", ".sql": "text" },
+  });
+  return outputFiles[0]?.text ?? "";
+}
