@@ -9,7 +9,7 @@ import { type Part, runSteps } from "./command/run-steps.ts";
 const ROOT = join(import.meta.dirname, "..");
 const BIN = join(ROOT, "node_modules", ".bin");
 
-/** Both pack the package, and would build it again. */
+/** attw and publint both pack the package. This keeps them from building it again. */
 const AS_BUILT = { npm_config_ignore_scripts: "true" };
 
 const PARTS: readonly Part[] = [

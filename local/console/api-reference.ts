@@ -1,14 +1,14 @@
 /**
  * @module
- * Renders `/openapi.json` and `/docs` at build time. The result is a module that takes the place of
- * `functions/http/openapi/reference.ts`: through `[alias]` in `wrangler.toml`, and in the build of the package. Every build
+ * Renders `/openapi.json` and `/docs` at build time. The result is a module that replaces
+ * `functions/http/openapi/reference.ts`, through `[alias]` in `wrangler.toml` and in the package build. Every build
  * renders it from the current endpoints, so it is not committed and cannot be stale.
  */
 import { mkdir, rename, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { build } from "esbuild";
 
-/** The module to replace, from the project's root. */
+/** The module to replace, relative to the project root. */
 export const REFERENCE_SOURCE = "functions/http/openapi/reference.ts";
 
 const RENDER = `
@@ -22,12 +22,13 @@ export const docs = renderDocs(routes);`;
 type Rendered = Readonly<Record<"openApi" | "docs", string>>;
 
 /**
- * The document is a megabyte, mostly of repeated headers, parameters and problems, and every new isolate loads it. Cut before
- * these fields, it has few distinct pieces. Any other cut gives the same text.
+ * The OpenAPI document is a megabyte of mostly repeated headers, parameters and problems, and every new isolate loads
+ * it. Splitting it before these fields yields few distinct pieces, and each is stored once. The split points affect
+ * only the size, never the resulting text.
  */
 const PIECE_START = /(?="(?:\d{3}|operationId|in|content|headers|properties|required)":)/;
 
-/** The JavaScript of the replacement. */
+/** Returns the source code of the replacement module. */
 export async function prebuiltReference(root: string): Promise<string> {
   const { openApi, docs } = await render(root);
   const pieces = asciiOf(openApi).split(PIECE_START);
@@ -43,13 +44,19 @@ export function renderDocs() {
 `;
 }
 
-/** The same JSON. A single other character would double the string's size in memory, and slow down its encoding. */
+/**
+ * Escapes the non-ASCII characters in JSON. Even one would double the string's size in memory and slow down its
+ * encoding.
+ */
 function asciiOf(json: string): string {
   const escaped = (unit: string) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`;
   return json.replace(/[^ -~]/g, escaped);
 }
 
-/** Writes the replacement where `[alias]` points. In one step, because another build may be reading it. */
+/**
+ * Writes the replacement module to the path in `[alias]`. The write is atomic, because another build may be reading the
+ * file.
+ */
 export async function writePrebuiltReference(root: string): Promise<void> {
   const path = join(root, ".local", "api-reference.js");
   const draft = `${path}.${process.pid}`;

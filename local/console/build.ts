@@ -13,11 +13,11 @@ import { addFaults, buildConsole, FAULTS_VARIABLE, WORKER_ONLY_VARIABLE } from "
 await writePrebuiltReference(ROOT);
 const dir = join(ROOT, ".local", "console");
 if (process.env[WORKER_ONLY_VARIABLE] === undefined) await build();
-// wrangler wants to see the folder.
+// wrangler requires the folder to exist.
 else await mkdir(dir, { recursive: true });
 
 async function build(): Promise<void> {
-  // Only `wrangler dev` may serve pages that break stores: those of the stack whose databases it uses.
+  // Only `wrangler dev` may serve pages that inject faults, and only into the stack whose databases it uses.
   const isDev = process.env["WRANGLER_COMMAND"] === "dev";
   const faultsUrl = isDev
     ? (process.env[FAULTS_VARIABLE] ?? readStack(DATA_DIR)?.faults.url)

@@ -1,12 +1,12 @@
 /**
  * @module
- * Makes the files of the console: what the binding ASSETS serves.
+ * Builds the console's static files, which the ASSETS binding serves.
  *
  * | file | |
  * |---|---|
- * | `index.html`, `docs.html`, `_headers` | the console, the API reference, and the security policy of both |
- * | `llms.txt` | the objects on one page |
- * | `console/` | scripts, style and icon; a panel is loaded when it is opened. `viewer.html` is the page of the `console` command |
+ * | `index.html`, `docs.html`, `_headers` | the console, the API reference, and their security policy |
+ * | `llms.txt` | a one-page summary of the library |
+ * | `console/` | scripts, styles and icon. Panels load on demand. `viewer.html` is the page of the `console` command |
  */
 import { execFile } from "node:child_process";
 import { cp, mkdir, readFile, rm, writeFile } from "node:fs/promises";
@@ -16,23 +16,29 @@ import { promisify } from "node:util";
 const SOURCE = join("functions", "console");
 const TARGET = "es2022";
 
-/** The largest part by far, and the same for a stack and a deployment. */
+/** Swagger UI is by far the largest part of the console, and is identical for a local stack and a deployment. */
 export const SWAGGER_UI = join("console", "swagger-ui");
 
-/** Tells `build.ts` that `wrangler dev` runs over a stack, and where that has its fault endpoint. */
+/**
+ * Environment variable with the URL of the fault endpoint. Set for `build.ts` when `wrangler dev` runs on a local
+ * stack.
+ */
 export const FAULTS_VARIABLE = "CONSOLE_FAULTS_URL";
 
-/** Tells `build.ts` that wrangler only bundles the Worker: the pages of a running `wrangler dev` must stay as they are. */
+/**
+ * Environment variable that makes `build.ts` skip the console. Set when wrangler only bundles the Worker, so that the
+ * pages of a running `wrangler dev` stay untouched.
+ */
 export const WORKER_ONLY_VARIABLE = "CONSOLE_WORKER_ONLY";
 
 export interface ConsoleFiles {
-  /** The folder to make. What was in it is removed. */
+  /** The output folder. Its previous contents are removed. */
   readonly dir: string;
-  /** Whether the pages can break stores (`LOCAL_STACK` in the code). */
+  /** Whether the pages can inject faults into the stores (`LOCAL_STACK` in the console's code). */
   readonly isLocal: boolean;
 }
 
-/** Builds from the sources in `root`. */
+/** Builds the console from the sources in `root`. */
 export async function buildConsole(root: string, { dir, isLocal }: ConsoleFiles): Promise<void> {
   await rm(dir, { recursive: true, force: true });
   await mkdir(dir, { recursive: true });
@@ -74,7 +80,9 @@ export async function buildConsole(root: string, { dir, isLocal }: ConsoleFiles)
   await addPolicy(dir, null);
 }
 
-/** Tells pages that were built for a local stack where its fault endpoint is, and allows them to call it. */
+/**
+ * Adds the URL of the fault endpoint to a console built for a local stack, and allows that URL in the security policy.
+ */
 export async function addFaults(dir: string, faultsUrl: string): Promise<void> {
   const path = join(dir, "index.html");
   const page = await readFile(path, "utf8");

@@ -13,12 +13,12 @@ export interface Reply {
 interface Forwarding {
   readonly target: Target;
   readonly tenant: string | undefined;
-  /** Below the target's base URL, with the query. */
+  /** Path and query string, relative to the target's base URL. */
   readonly path: string;
   readonly signal: AbortSignal;
 }
 
-/** Cookies cross in neither direction: browsers share them between all ports of localhost. */
+/** Cookies are not forwarded in either direction, because browsers share them between all ports of localhost. */
 const REQUEST_HEADERS = /^(?:content-type|idempotency-key|if-match|if-none-match|kv-(?!tenant).*)$/;
 const RESPONSE_HEADERS = /^(?:age|content-type|etag|idempotency-replayed|retry-after|kv-.*)$/;
 
@@ -26,7 +26,7 @@ export async function forward(
   request: IncomingMessage,
   { target, tenant, path, signal }: Forwarding,
 ): Promise<Reply> {
-  // Parsing resolves `..`, which would otherwise take the key to the app's own routes.
+  // Parsing resolves `..`, which could otherwise send the API key to the app's own routes.
   const url = new URL(target.url + path).href;
   if (!target.patterns.some((id) => url.startsWith(`${target.url}/${id}/`))) {
     return problem(404, "not_found", "This path belongs to no pattern that the Worker serves.");
@@ -56,7 +56,7 @@ export async function forward(
 
 async function replyOf(response: Response, target: Target): Promise<Reply> {
   const { status, headers } = response;
-  // Any other response stays here. An error page of the app can quote the request, with its API key.
+  // Forward only the library's own responses. An error page of the app could quote the request, including its API key.
   if (!headers.has("Kv-Request-Id")) {
     await response.body?.cancel();
     const what = headers.has("Location") ? "a redirect, which is not followed" : `status ${status}`;
@@ -70,7 +70,7 @@ async function replyOf(response: Response, target: Target): Promise<Reply> {
   };
 }
 
-/** In the API's format, so that the page shows it like any other error. */
+/** Builds an error response in the API's format, so that the page shows it like any other error. */
 export function problem(status: number, code: string, detail: string): Reply {
   const body = JSON.stringify({ status, code, detail, retryable: false });
   return { status, headers: { "Content-Type": "application/problem+json" }, body };

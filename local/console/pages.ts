@@ -1,4 +1,7 @@
-/** @module The static files of the `console` command. They are held in memory, so no request ever names a file on disk. */
+/**
+ * @module
+ * The console's static files are held in memory, so a request can never name a file on disk.
+ */
 import { mkdtemp, readdir, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { extname, join } from "node:path";
@@ -13,7 +16,7 @@ const CONTENT_TYPES: Readonly<Record<string, string>> = {
   ".svg": "image/svg+xml",
 };
 
-/** By URL path. The package ships them prebuilt; a checkout builds them first. */
+/** Loads the static files, keyed by URL path. The package ships them prebuilt; a checkout builds them first. */
 export async function loadPages(): Promise<ReadonlyMap<string, Reply>> {
   if (IS_PACKAGE) return await readPages(join(ROOT, "console"));
   const dir = await mkdtemp(join(tmpdir(), "console-pages-"));

@@ -1,9 +1,10 @@
 /**
  * @module
- * Makes the moving picture of README.md from the first page of the console, while `npm start` runs. The argument is the data
- * folder of that stack, if it is not `.local`.
+ * Records the animated GIF in README.md from the console's first page, while `npm start` is running. The optional
+ * argument is the stack's data folder (default: `.local`).
  *
- * Each frame is shown for as long as it was on the page. A busy machine makes fewer frames, not a faster film.
+ * Each frame is shown for as long as it was on the page, so a busy machine produces fewer frames rather than a faster
+ * animation.
  */
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -17,7 +18,7 @@ const PATH = join(ROOT, "docs", "console.gif");
 const BYTES_MAX = 1_000_000;
 const FRAME_MS = 125;
 const LAST_FRAME_MS = 1_500;
-/** The timeline fills before the film begins. */
+/** Time for the timeline to fill before the recording starts. */
 const WARM_UP_MS = 14_000;
 const BEFORE_MS = 2_000;
 const AFTER_MS = 2_500;
@@ -38,7 +39,7 @@ if (clip === null)
 let isOver = false;
 const kill = async () => {
   await sleep(BEFORE_MS);
-  // With the keyboard: its ring around the button shows the press.
+  // Use the keyboard, so that the focus ring shows which button is pressed.
   await page.getByRole("button", { name: "Kill a database" }).press("Enter", { delay: FRAME_MS });
   await page.getByText(/is dead\. \d+ confirmed writes, 0\slost/).waitFor();
   await sleep(AFTER_MS);

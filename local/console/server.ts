@@ -18,18 +18,21 @@ import { loadPages } from "./pages.ts";
 export interface ConsoleOptions extends Address {
   /** Default: any free port. */
   readonly port?: number | undefined;
-  /** Default: the API key's own. Any other needs the `operator` scope. */
+  /** The tenant to browse. Defaults to the API key's own; any other requires the `operator` scope. */
   readonly tenant?: string | undefined;
 }
 
 export interface RunningConsole {
-  /** Opens the console, signed in. Whoever has it on this machine can use the API key until `close`. */
+  /**
+   * A signed-in link to the console. Anyone on this machine who has the link can use the API key until `close` is
+   * called.
+   */
   readonly link: string;
   close(): Promise<void>;
 }
 
 const HOST = "127.0.0.1";
-/** Any port, because it may be forwarded over SSH. */
+/** Accepts any port, because the console may be forwarded over SSH. */
 const LOOPBACK_HOST = /^(?:127\.0\.0\.1|localhost)(?::\d+)?$/;
 
 const SECURITY_HEADERS = {
@@ -43,7 +46,9 @@ const SECURITY_HEADERS = {
   "Cache-Control": "no-store",
 };
 
-/** Does not contact the Worker until the page is opened, so the Worker may start later. */
+/**
+ * Starts the console's server. It does not contact the Worker until the page is opened, so the Worker may start later.
+ */
 export async function startConsole({
   port = 0,
   tenant,
@@ -65,7 +70,7 @@ export async function startConsole({
       return problem(401, "unauthorized", detail);
     }
     if (path === CONSOLE_TARGET_PATH) {
-      // Again for each page load: the Worker may have gained a pattern.
+      // Look the target up again on each page load, because a pattern may have been added to the Worker.
       target = await findTarget(address);
       const { url, patterns } = target;
       const mount = target.mount && { ...target.mount, tenant: tenant ?? target.mount.tenant };

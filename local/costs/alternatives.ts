@@ -4,9 +4,9 @@ import type { Meter } from "./prices.ts";
 
 export interface Alternative {
   readonly name: string;
-  /** What it takes instead of each operation of the pattern, in the order of `operationsOf`. */
+  /** The alternative's usage for each operation of the pattern, in the order of `operationsOf`. */
   readonly takes: readonly Readonly<Partial<Record<Meter | "sqlStatements", number>>>[];
-  /** Where the data of a customer is then, and how many times. */
+  /** The number of copies of a customer's data, by storage meter. */
   readonly stored: Readonly<Partial<Record<Meter, number>>>;
   readonly lacks: string;
 }
@@ -28,7 +28,7 @@ export const ALTERNATIVES: Readonly<Record<PatternId, Alternative>> = {
   "session-store": rowsInD1("You handle cookies, expiry and concurrent edits yourself."),
   leaderboard: {
     ...rowsInD1("A rank reads every row above it, and each row is billed."),
-    // The second row is that of the index.
+    // A write also updates one index row.
     takes: [{ d1RowsRead: 10 }, { d1RowsWritten: 2 }],
   },
   "distributed-lock": {
@@ -55,7 +55,7 @@ export const ALTERNATIVES: Readonly<Record<PatternId, Alternative>> = {
   },
   "line-streams": {
     name: "Cloudflare Queues",
-    // A message is written, read and deleted, also in a batch.
+    // Each message is billed for a write, a read and a delete, even in a batch.
     takes: [{ queueOperations: 1 }, { queueOperations: 2 }],
     stored: {},
     lacks: "No ordering, and each message reaches one consumer, not several groups.",

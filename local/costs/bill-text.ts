@@ -16,7 +16,7 @@ import {
 } from "./prices.ts";
 import { type App, ASSUMED, type Takes } from "./usage.ts";
 
-/** @param replaced patterns that give way to their alternatives */
+/** @param replaced the patterns to price as their alternatives */
 export function billText(app: App, measured: Measured, replaced: readonly PatternId[]): string {
   const bill = billOf(app, measured, replaced);
   const parts = [
@@ -123,7 +123,7 @@ function cellsOf({ meter, term, amount, cents, fits }: Line): string[] {
   return [`  ${name}`, number(amount), included, fits ? price : "TOO MUCH", dollars(cents)];
 }
 
-/** Why it is this plan. */
+/** Explains why this plan was chosen. */
 function choiceText({ chosen, offers }: Account): string[] {
   if (!chosen.fits) {
     return [
@@ -217,7 +217,7 @@ function assumptions(app: App, { amounts, operations, setup, lockNodes }: Bill):
   return texts.filter((text) => text !== false);
 }
 
-/** A row of one cell is a sentence, and widens no column. */
+/** Aligns rows in columns. A row with a single cell is free text and does not affect the column widths. */
 function columns(rows: readonly (readonly string[])[], rightAligned: readonly number[]): string[] {
   const widthOf = (column: number) =>
     Math.max(...rows.map((row) => (row.length > 1 ? (row[column]?.length ?? 0) : 0)));

@@ -1,4 +1,7 @@
-/** @module The bill of a month: the cheapest plan of each provider for what an app uses. */
+/**
+ * @module
+ * Computes the monthly bill by choosing each provider's cheapest plan for the app's usage.
+ */
 import type { PatternId } from "../../shared/patterns.ts";
 import type { Measured } from "./measure.ts";
 import { METERS, type Meter, PLANS, type Plan, type Provider, type Term } from "./prices.ts";
@@ -6,23 +9,23 @@ import { type Amounts, type App, type Setup, type Usage, usageOf } from "./usage
 
 export interface Bill extends Usage {
   readonly setup: Setup;
-  /** Of the providers that are needed. */
+  /** Only the providers that the app needs. */
   readonly accounts: readonly Account[];
   readonly cents: number;
-  /** False: an account needs more than the largest plan allows. It is not in `cents`. */
+  /** False if an account exceeds even the largest plan. That account is left out of `cents`. */
   readonly fits: boolean;
 }
 
 export interface Account {
   readonly provider: Provider;
-  /** The provider, and which database it is if there are several. */
+  /** The provider's name, followed by the database if there are several. */
   readonly name: string;
-  /** The cheapest that is large enough; if none is, the largest. */
+  /** The cheapest plan that is large enough, or the largest plan if none is. */
   readonly chosen: Offer;
   readonly offers: readonly Offer[];
 }
 
-/** The month on one plan. */
+/** The monthly cost of an account on one plan. */
 export interface Offer {
   readonly plan: Plan;
   readonly lines: readonly Line[];
@@ -38,13 +41,16 @@ export interface Line {
   readonly fits: boolean;
 }
 
-/** With the limiter and the locks in Redis or in Durable Objects, whichever is cheaper, unless the app has chosen. */
+/**
+ * Computes the bill. Rate limits and locks are priced in Redis or in Durable Objects, whichever is cheaper, unless the
+ * app has chosen a store.
+ */
 export function billOf(app: App, measured: Measured, replaced: readonly PatternId[] = []): Bill {
   const bill = (...withoutRedis: PatternId[]) =>
     billWith(app, { withoutRedis, replaced }, measured);
   const without = bill("rate-limiting", "distributed-lock");
   const mixed = [bill("rate-limiting"), bill("distributed-lock")];
-  // Where it makes no difference, a Worker that has Redis anyway needs no setting.
+  // On a tie, prefer Redis if the Worker uses it anyway, because that needs no setting.
   const needsRedis = without.amounts.redisCommands || without.amounts.redisGb;
   const bills = needsRedis ? [bill(), ...mixed, without] : [without, bill(), ...mixed];
   const allowed = bills.filter(({ setup }) =>
@@ -80,7 +86,7 @@ interface Priced {
   readonly fits: boolean;
 }
 
-/** Of those that cost the same, the first. */
+/** Returns the cheapest option that fits. The first one wins a tie. */
 export const cheapest = <One extends Priced>(all: readonly One[]): One | undefined =>
   all.filter(({ fits }) => fits).sort((a, b) => a.cents - b.cents)[0];
 
@@ -97,7 +103,7 @@ function offerOf(plan: Plan, amounts: Amounts): Offer {
   return { plan, lines, ...sumOf([{ cents: plan.baseUsd * 100, fits: true }, ...lines]) };
 }
 
-/** Computes with the amount as it is printed, and in whole cents, so that a reader gets the same sums. */
+/** Prices one meter. Uses the amount as printed and whole cents, so that a reader can reproduce the sums. */
 function lineOf(meter: Meter, term: Term, exact: number): Line {
   const { per } = METERS[meter];
   const amount = Number(exact.toFixed(per === 1 ? 3 : 0));
@@ -108,15 +114,15 @@ function lineOf(meter: Meter, term: Term, exact: number): Line {
 }
 
 export interface FreeRoom {
-  /** With the same mix of patterns. Null: the stored data alone is too much. */
+  /** The highest traffic that fits, with the same mix of patterns. Null if the stored data alone exceeds the plan. */
   readonly requestsPerDay: number | null;
-  /** What runs out first. */
+  /** The meter whose limit is reached first. */
   readonly meter: Meter;
 }
 
 const REQUESTS_SEARCHED_MAX = 2 ** 40;
 
-/** How much traffic the free plan of a provider carries. Null if no traffic reaches a limit of it. */
+/** Finds how much traffic a provider's free plan allows. Returns null if no amount of traffic exceeds it. */
 export function freeRoom(
   provider: Provider,
   app: App,

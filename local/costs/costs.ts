@@ -1,8 +1,8 @@
 /**
  * @module
- * `npx node local/costs/costs.ts` prints what the patterns cost, by the counts in `counts.json`. With `--update` it counts
- * again first, and writes `counts.json` and the costs in `docs/costs.md`. A test compares both with a new
- * measurement.
+ * `npx node local/costs/costs.ts` prints what the patterns cost, based on the counts in `counts.json`. With `--update`
+ * it measures again first, then rewrites `counts.json` and the costs in `docs/costs.md`. A test compares both with a
+ * fresh measurement.
  *
  * `--consumer` measures the counts of `consumers()` again.
  */
@@ -24,7 +24,7 @@ export interface Page {
   readonly text: string;
 }
 
-/** `docs/costs.md` as it must be with these counts. */
+/** Returns `docs/costs.md` with its generated sections updated from these counts. */
 export function costsPageWith(measured: Measured): Page {
   const path = join(ROOT, "docs", "costs.md");
   const blocks = { advice: adviceText(measured), costs: costsText(measured), logs: logsText() };

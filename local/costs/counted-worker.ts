@@ -1,6 +1,6 @@
 /**
  * @module
- * The deployed Worker on stores of its own, with Durable Objects that count what Cloudflare bills.
+ * Runs the production Worker on private stores, with its Durable Objects instrumented to count what Cloudflare bills.
  */
 import { createHash } from "node:crypto";
 import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
@@ -17,33 +17,36 @@ import { COUNTS_PATH, type ObjectCounts } from "./object-counters.ts";
 export const API_KEY = "costs";
 export const TENANT = "costs";
 
-/** What one operation asks of the accounts. */
+/** The billable usage of one operation. */
 export interface Counts extends ObjectCounts {
   readonly redisRequests: number;
-  /** Those inside scripts included. */
+  /** Includes the commands that scripts run. */
   readonly redisCommands: number;
   readonly sqlStatements: number;
 }
 
 export interface CountedWorker {
   readonly url: string;
-  /** Since the start. */
+  /** Returns the totals since the Worker started. */
   counts(): Promise<Counts>;
   stop(): Promise<void>;
 }
 
 interface CountedWorkerOptions {
-  /** Of the Worker. Default: a free one. */
+  /** The Worker's port. Default: any free port. */
   readonly port?: number | null;
-  /** Where its temporary folder is made. */
+  /** The folder in which to create the Worker's temporary folder. */
   readonly parentDir?: string | null;
-  /** With `object-time.ts`. */
+  /** Whether to also measure Durable Object duration (see `object-time.ts`). */
   readonly isTimed?: boolean;
-  /** Further variables of the Worker. */
+  /** Additional environment variables for the Worker. */
   readonly bindings?: Readonly<Record<string, string>>;
 }
 
-/** @param databases how many Redis databases it has. The first is the main one, and several are its `REDIS_NODES` */
+/**
+ * @param databases the number of Redis databases. The first is the main database. If there are several, they also form
+ * `REDIS_NODES`
+ */
 export async function startCountedWorker(
   databases: number,
   { port = null, parentDir = null, isTimed = false, bindings = {} }: CountedWorkerOptions = {},
@@ -104,7 +107,7 @@ export async function startCountedWorker(
 
 const sum = (counts: readonly number[]): number => counts.reduce((all, one) => all + one, 0);
 
-/** Bundles the Worker once more, with `object-counters.ts` around it. */
+/** Rebundles the Worker, wrapped in `object-counters.ts`. */
 async function addCounting(bundleDir: string, isTimed: boolean): Promise<void> {
   const contents = `
     import * as deployed from "./index.js";

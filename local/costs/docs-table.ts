@@ -59,7 +59,7 @@ export function costRange(operations: Measured[string]): string {
   return [...texts].join(" to ");
 }
 
-/** What a million of one operation cost. */
+/** Returns the price of a million operations, in dollars. */
 export function dollarsOf(counts: OperationCounts): number {
   return PRICES.reduce((sum, price) => sum + price.perMillion * counts[price.count], 0);
 }

@@ -1,7 +1,7 @@
 /**
  * @module
- * `npx node local/costs/idle.ts` measures what waiting costs: one subscription and one polled topic without messages, and a
- * health check each minute. The Worker, Redis and Postgres run on this machine.
+ * `npx node local/costs/idle.ts` measures the cost of an idle deployment: one subscription and one polled topic without
+ * messages, and a health check each minute. The Worker, Redis and Postgres run on this machine.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { createClient } from "../../shared/client/index.ts";
@@ -82,7 +82,7 @@ async function measure(): Promise<void> {
       statements = sqlStatements;
     }
   };
-  // A consumer that fails ends the measurement: it would look cheap.
+  // Stop measuring if a consumer fails, because the result would be misleadingly cheap.
   await Promise.race([watch(), Promise.all(waiters)]);
   const after = await countsOf(worker);
   const minutes = (performance.now() - startedAtMs) / MINUTE_MS;
@@ -125,7 +125,7 @@ async function countsOf({ url, counts }: CountedWorker) {
   return { ...(await counts()), ...times, workerRequests };
 }
 
-/** As a browser does it: connects again when the stream ends. */
+/** Subscribes like a browser, reconnecting whenever the stream ends. */
 async function subscribe(): Promise<void> {
   while (!signal.aborted) {
     const path = "/line-streams/topics/subscribed/groups/idle/subscribe?consumer=page";
@@ -147,7 +147,7 @@ async function checkHealth(): Promise<void> {
   while (!signal.aborted) await Promise.all([get("/health/ready"), pause(MINUTE_MS)]);
 }
 
-/** Reads the reply to its end. */
+/** Sends a GET request and reads the whole response. */
 async function get(path: string): Promise<void> {
   try {
     const headers = { Authorization: `Bearer ${API_KEY}` };

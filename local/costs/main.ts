@@ -1,4 +1,7 @@
-/** @module The command `costs`. It runs on the user's Node, from 20 on, and installs nothing. */
+/**
+ * @module
+ * The `costs` command. It runs on the user's own Node.js (20 or later) and installs nothing.
+ */
 import { createInterface } from "node:readline";
 import { PATTERNS, type PatternId } from "../../shared/patterns.ts";
 import { nearest, parseCommandLine, readCommandLine } from "../command/command-line.ts";
@@ -102,7 +105,7 @@ const given = readCommandLine(COMMAND).options;
 const missing = (Object.keys(QUESTIONS) as PromptedOption[]).filter((name) => given[name] === null);
 const argv = [...process.argv.slice(2), ...(await answersTo(missing))];
 const { customers, requests, patterns, ...options } = readCommandLine(COMMAND, argv).options;
-// The option may be given several times.
+// Validate the combined list, because `--patterns` may be given several times.
 const twice = wrongPatterns(patterns ?? "");
 if (twice !== null) fail(`--patterns ${twice}`);
 if (missing.length > 0) {
@@ -132,7 +135,10 @@ const replaced = (options.instead?.split(",") ?? []).map(
 );
 process.stdout.write(billText({ ...app, stores: projectStores() }, pinnedCounts(), replaced));
 
-/** What the Worker in this folder has chosen. `--service` prices another Worker, and `--lock-nodes` moves the locks. */
+/**
+ * Returns the stores that this folder's Worker has selected. They do not apply with `--service`, which prices another
+ * Worker, and `--lock-nodes` overrides the lock store.
+ */
 function projectStores(): NonNullable<App["stores"]> {
   try {
     const project = options.service ? null : findProject();
@@ -147,7 +153,7 @@ function projectStores(): NonNullable<App["stores"]> {
   }
 }
 
-/** As arguments. Asks again after a wrong answer. */
+/** Prompts for the missing options and returns them as command-line arguments. Prompts again after invalid input. */
 async function answersTo(names: readonly PromptedOption[]): Promise<string[]> {
   if (names.length === 0) return [];
   if (!process.stdin.isTTY || !process.stderr.isTTY) {

@@ -1,8 +1,9 @@
 /**
  * @module
- * Counts what it costs to push a message to a consumer. A webhook stands in for `consumers()`: the same Durable Object
- * delivers to both. The topic has a retention, whose maintenance counts too. The counts depend on when alarms fire, so they are
- * averages; `functions/line-streams/test/consumers/cost.redis.test.ts` pins their parts.
+ * Measures the cost of pushing a message to a consumer. A webhook is used in place of `consumers()`, since the same
+ * Durable Object delivers to both. The topic has a retention period, and trimming is counted too. The counts depend on
+ * when alarms fire, so they are averages; `functions/line-streams/test/consumers/cost.redis.test.ts` pins the
+ * individual steps.
  */
 import { once } from "node:events";
 import { createServer } from "node:http";
@@ -12,7 +13,7 @@ import { createClient } from "../../shared/client/index.ts";
 import { API_KEY, startCountedWorker, TENANT } from "./counted-worker.ts";
 import { eachCount, type Measured, type OperationCounts } from "./measure.ts";
 
-/** The consumer has cleared its last alarm by then. */
+/** Time for an idle consumer to clear its last alarm. */
 const WIND_DOWN_MS = 150_000;
 /** Long enough for each message to be delivered and acknowledged on its own. */
 const GAP_MS = 1_000;
@@ -20,7 +21,11 @@ const SPACED_MESSAGES = 120;
 const BACKLOG_BATCHES = 10;
 const BATCH = 100;
 
-/** `sends`: the counts of line-streams without a consumer, which are subtracted. Takes about seven minutes. */
+/**
+ * Measures delivery, which takes about seven minutes.
+ *
+ * @param sends the counts of line-streams without a consumer, which are subtracted
+ */
 export async function measureConsumer(sends: Measured[string]): Promise<Measured[string]> {
   const [one, many] = [sends["send a message"], sends[`send a message, ${BATCH} at once`]];
   if (!one || !many) throw new Error("Measure the sends of line-streams first.");
@@ -44,7 +49,7 @@ interface Traffic {
   readonly each: OperationCounts;
 }
 
-/** The cost per message, from an idle consumer until it is idle again. */
+/** Measures the cost per message over a full cycle, from an idle consumer until it is idle again. */
 async function measureDelivery({ sends, size, each }: Traffic): Promise<OperationCounts> {
   let delivered = 0;
   const receiver = createServer((request, response) => {

@@ -1,6 +1,6 @@
 /**
  * @module
- * Counts what one operation of each pattern costs, on real stores and with the deployed Worker.
+ * Counts what one operation of each pattern costs, using real stores and the production Worker.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
@@ -15,13 +15,13 @@ export interface OperationCounts extends Counts {
   readonly workerRequests: number;
 }
 
-/** By pattern, then by the name of the operation. */
+/** Counts keyed by pattern, then by operation name. */
 export type Measured = Readonly<Record<string, Readonly<Record<string, OperationCounts>>>>;
 
 /** The first calls fill caches, and send the scripts to Redis. */
 const WARM_UPS = 3;
 const SAMPLES = 7;
-/** Work after a reply is done when nothing has changed for so long. */
+/** Background work after a response is considered finished once the counts have been unchanged for this long. */
 const QUIET_MS = 50;
 
 /** The deployments that are measured, each with the patterns whose cost it changes. */
@@ -50,7 +50,7 @@ export async function measureOperations(): Promise<Measured> {
 
 /** Methods of the library that do more than the plain requests of `operations.ts`. */
 function libraryOperations(pattern: PatternId, kv: Kv): Operation[] {
-  // It also stores a request id, so that a retry gets the same lease.
+  // Unlike a plain request, `kv.lock` also stores a request ID, so that a retry gets the same lease.
   const lock = () => kv.lock("invoices", () => undefined);
   if (pattern === "distributed-lock") return [{ id: "kv-lock", name: "kv.lock", run: lock }];
   if (pattern !== "cache-aside") return [];
@@ -92,7 +92,7 @@ async function measurePattern(
       await operation.run();
     }
     const samples = await samplesOf(operation, counts);
-    // Objects look after their nodes now and then; the median is without that.
+    // Durable Objects run occasional maintenance on their nodes. Taking the median leaves that out.
     measured[operation.name] = eachCount(
       (name) => median(samples.map((one) => one[name])) / (operation.atOnce ?? 1),
     );
@@ -100,7 +100,10 @@ async function measurePattern(
   return measured;
 }
 
-/** Ends early when most of all samples are the same, because the others could not change the median. */
+/**
+ * Samples an operation's counts. Stops early once a majority of `SAMPLES` are equal, because the rest could not change
+ * the median.
+ */
 async function samplesOf(
   { before, run }: Operation,
   counts: () => Promise<OperationCounts>,

@@ -3,10 +3,13 @@
 export const COUNTS_PATH = "/counts-of-objects";
 
 export interface ObjectCounts {
-  /** Calls of objects from outside, and alarms. */
+  /** External calls to Durable Objects, plus alarms. */
   readonly objectRequests: number;
   readonly rowsRead: number;
-  /** An alarm that is set counts as one. A new row counts as two: it is deleted later, and that is a written row too. */
+  /**
+   * Setting an alarm counts as one row. Inserting a row counts as two, because its later deletion is also billed as a
+   * write.
+   */
   readonly rowsWritten: number;
 }
 
@@ -30,14 +33,14 @@ let alarmsSet = 0;
 let rowsAdded = 0;
 let isStorageWatched = false;
 
-/** With those that it inherits. */
+/** Lists the methods of a prototype, including inherited ones. */
 export function methodsOf(prototype: object): string[] {
   if (prototype === Object.prototype) return [];
   const inherited = methodsOf(Object.getPrototypeOf(prototype));
   return [...new Set([...Object.getOwnPropertyNames(prototype), ...inherited])];
 }
 
-/** Takes the exports of the bundle. Returns its Worker, which also tells the counts. */
+/** Instruments the Durable Object classes among the bundle's exports. Returns a Worker that also serves the counts. */
 export function counting(worker: Worker, exports: Readonly<Record<string, unknown>>): Worker {
   for (const objectClass of Object.values(exports)) {
     if (typeof objectClass !== "function") continue;
@@ -62,7 +65,7 @@ function countCalls(prototype: object, name: string): void {
   afterEachCall(prototype, name, (_, { ctx: { storage } }: DurableObject) => {
     objectRequests += 1;
     if (isStorageWatched) return;
-    // The classes of the storage can be reached only through an object. All objects share them.
+    // The storage classes are reachable only through an instance. All objects share them, so patch them once.
     isStorageWatched = true;
     countRows(Object.getPrototypeOf(storage.sql));
     afterEachCall(Object.getPrototypeOf(storage), "setAlarm", () => {
@@ -80,7 +83,8 @@ function countRows(prototype: Sql): void {
     const before = size();
     const cursor = exec.call(this, query, ...values);
     rowsAdded += size() - before;
-    // After the caller has read it. Another request may not touch a cursor that was not read to its end.
+    // Count after the caller has read the cursor, but within this request: another request may not touch a partly read
+    // cursor.
     queueMicrotask(() => {
       rows.read += cursor.rowsRead;
       rows.written += cursor.rowsWritten;

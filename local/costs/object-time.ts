@@ -9,9 +9,9 @@ import { methodsOf } from "./object-counters.ts";
 export const TIMES_PATH = "/times-of-objects";
 
 export interface ObjectTimes {
-  /** Of all objects together. */
+  /** The total billable duration of all objects. */
   readonly objectMs: number;
-  /** How often the runtime has made an object: at first, and again after each hibernation. */
+  /** How many times the runtime has constructed an object, including after each hibernation. */
   readonly objectStarts: number;
 }
 
@@ -19,7 +19,7 @@ interface Worker {
   fetch(request: Request, ...rest: unknown[]): unknown;
 }
 
-/** The time of one object. */
+/** Tracks the billable duration of one object. */
 interface Meter {
   reasons: number;
   sinceMs: number;
@@ -31,7 +31,9 @@ const current = new AsyncLocalStorage<Meter>();
 let endedMs = 0;
 let objectStarts = 0;
 
-/** Takes the exports of the bundle. Returns its Worker, which also tells the times. */
+/**
+ * Instruments the Durable Object classes among the bundle's exports. Returns a Worker that also serves the durations.
+ */
 export function timing(worker: Worker, exports: Readonly<Record<string, unknown>>): Worker {
   for (const objectClass of Object.values(exports)) {
     if (typeof objectClass === "function") timeCalls(objectClass.prototype);
@@ -47,7 +49,7 @@ export function timing(worker: Worker, exports: Readonly<Record<string, unknown>
   };
 }
 
-/** Keeps the meter running until the result is called. */
+/** Keeps the meter running until the returned function is called. */
 function hold(meter: Meter): () => void {
   if (meter.reasons === 0) meter.sinceMs = Date.now();
   meter.reasons += 1;
