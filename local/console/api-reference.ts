@@ -31,7 +31,7 @@ const PIECE_START = /(?="(?:\d{3}|operationId|in|content|headers|properties|requ
 /** Returns the source code of the replacement module. */
 export async function prebuiltReference(root: string): Promise<string> {
   const { openApi, docs } = await render(root);
-  const pieces = asciiOf(openApi).split(PIECE_START);
+  const pieces = escapeNonAscii(openApi).split(PIECE_START);
   const distinct = [...new Set(pieces)];
   const order = pieces.map((piece) => distinct.indexOf(piece));
   return `export function renderOpenApi() {
@@ -48,7 +48,7 @@ export function renderDocs() {
  * Escapes the non-ASCII characters in JSON. Even one would double the string's size in memory and slow down its
  * encoding.
  */
-function asciiOf(json: string): string {
+function escapeNonAscii(json: string): string {
   const escaped = (unit: string) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`;
   return json.replace(/[^ -~]/g, escaped);
 }

@@ -4,13 +4,13 @@ import { buffer } from "node:stream/consumers";
 import { type Target, unreachable } from "../command/find-target.ts";
 import { targetFetch } from "../command/target-fetch.ts";
 
-export interface Reply {
+export interface ConsoleResponse {
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
   readonly body: string | Uint8Array;
 }
 
-interface Forwarding {
+interface ForwardOptions {
   readonly target: Target;
   readonly tenant: string | undefined;
   /** Path and query string, relative to the target's base URL. */
@@ -24,8 +24,8 @@ const RESPONSE_HEADERS = /^(?:age|content-type|etag|idempotency-replayed|retry-a
 
 export async function forward(
   request: IncomingMessage,
-  { target, tenant, path, signal }: Forwarding,
-): Promise<Reply> {
+  { target, tenant, path, signal }: ForwardOptions,
+): Promise<ConsoleResponse> {
   // Parsing resolves `..`, which could otherwise send the API key to the app's own routes.
   const url = new URL(target.url + path).href;
   if (!target.patterns.some((id) => url.startsWith(`${target.url}/${id}/`))) {
@@ -48,13 +48,13 @@ export async function forward(
       redirect: "manual",
       signal,
     });
-    return await replyOf(response, target);
+    return await toConsoleResponse(response, target);
   } catch (error) {
     throw unreachable(url, error);
   }
 }
 
-async function replyOf(response: Response, target: Target): Promise<Reply> {
+async function toConsoleResponse(response: Response, target: Target): Promise<ConsoleResponse> {
   const { status, headers } = response;
   // Forward only the library's own responses. An error page of the app could quote the request, including its API key.
   if (!headers.has("Kv-Request-Id")) {
@@ -71,7 +71,7 @@ async function replyOf(response: Response, target: Target): Promise<Reply> {
 }
 
 /** Builds an error response in the API's format, so that the page shows it like any other error. */
-export function problem(status: number, code: string, detail: string): Reply {
+export function problem(status: number, code: string, detail: string): ConsoleResponse {
   const body = JSON.stringify({ status, code, detail, retryable: false });
   return { status, headers: { "Content-Type": "application/problem+json" }, body };
 }

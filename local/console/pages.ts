@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { extname, join } from "node:path";
 import { IS_PACKAGE, ROOT } from "../command/install-location.ts";
 import { buildConsole } from "./console-files.ts";
-import type { Reply } from "./forward.ts";
+import type { ConsoleResponse } from "./forward.ts";
 
 const CONTENT_TYPES: Readonly<Record<string, string>> = {
   ".css": "text/css; charset=utf-8",
@@ -17,7 +17,7 @@ const CONTENT_TYPES: Readonly<Record<string, string>> = {
 };
 
 /** Loads the static files, keyed by URL path. The package ships them prebuilt; a checkout builds them first. */
-export async function loadPages(): Promise<ReadonlyMap<string, Reply>> {
+export async function loadPages(): Promise<ReadonlyMap<string, ConsoleResponse>> {
   if (IS_PACKAGE) return await readPages(join(ROOT, "console"));
   const dir = await mkdtemp(join(tmpdir(), "console-pages-"));
   try {
@@ -28,8 +28,8 @@ export async function loadPages(): Promise<ReadonlyMap<string, Reply>> {
   }
 }
 
-async function readPages(dir: string): Promise<ReadonlyMap<string, Reply>> {
-  const pages = new Map<string, Reply>();
+async function readPages(dir: string): Promise<ReadonlyMap<string, ConsoleResponse>> {
+  const pages = new Map<string, ConsoleResponse>();
   for (const name of await readdir(join(dir, "console"))) {
     const type = CONTENT_TYPES[extname(name)];
     if (type === undefined) continue;

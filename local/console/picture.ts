@@ -57,15 +57,15 @@ await page.getByRole("button", { name: "Repair everything" }).click();
 await page.getByText("All stores are up").waitFor();
 await browser.close();
 
-let gif = await filmOf(frames);
+let gif = await encodeGif(frames);
 while (gif.length >= BYTES_MAX) {
   frames = frames.filter((_, index) => index % 2 === 0);
-  gif = await filmOf(frames);
+  gif = await encodeGif(frames);
 }
 await writeFile(PATH, gif);
 process.stdout.write(`${PATH}: ${frames.length} frames, ${gif.length} bytes\n`);
 
-function filmOf(shown: typeof frames): Promise<Buffer> {
+function encodeGif(shown: typeof frames): Promise<Buffer> {
   const pngs = shown.map(({ png }) => png);
   const delay = shown.map(({ atMs }, index) =>
     Math.round((shown[index + 1]?.atMs ?? atMs + LAST_FRAME_MS) - atMs),

@@ -12,7 +12,7 @@ import { createServer, type IncomingMessage } from "node:http";
 import type { AddressInfo } from "node:net";
 import { CONSOLE_API_PATH, CONSOLE_TARGET_PATH, type ConsoleTarget } from "../../shared/tooling.ts";
 import { type Address, findTarget, type Target, TargetError } from "../command/find-target.ts";
-import { forward, problem, type Reply } from "./forward.ts";
+import { type ConsoleResponse, forward, problem } from "./forward.ts";
 import { loadPages } from "./pages.ts";
 
 export interface ConsoleOptions extends Address {
@@ -58,7 +58,7 @@ export async function startConsole({
   const token = randomBytes(32).toString("base64url");
   let target: Target | undefined;
 
-  async function handle(request: IncomingMessage, signal: AbortSignal): Promise<Reply> {
+  async function handle(request: IncomingMessage, signal: AbortSignal): Promise<ConsoleResponse> {
     const { url: path = "", method, headers } = request;
     if (!isOwnRequest(request)) {
       return problem(403, "forbidden", "The console accepts requests only from its own page.");

@@ -3,7 +3,14 @@ import { LOGGED_ONE_IN } from "../../shared/config/log-sample.ts";
 import type { PatternId } from "../../shared/patterns.ts";
 import { pagePath } from "../command/install-location.ts";
 import { ALTERNATIVES } from "./alternatives.ts";
-import { type Account, type Bill, billOf, cheapest, freeRoom, type Line } from "./bill.ts";
+import {
+  type Account,
+  type Bill,
+  cheapest,
+  computeBill,
+  findFreeCapacity,
+  type Line,
+} from "./bill.ts";
 import type { Measured } from "./measure.ts";
 import {
   DAYS_A_MONTH,
@@ -18,7 +25,7 @@ import { type App, ASSUMED, type Takes } from "./usage.ts";
 
 /** @param replaced the patterns to price as their alternatives */
 export function billText(app: App, measured: Measured, replaced: readonly PatternId[]): string {
-  const bill = billOf(app, measured, replaced);
+  const bill = computeBill(app, measured, replaced);
   const parts = [
     ["Assumptions", ...assumptions(app, bill).map((text) => `  - ${text}`)],
     operationLines(bill),
@@ -34,19 +41,19 @@ export function billText(app: App, measured: Measured, replaced: readonly Patter
 
 function alternativeLines(app: App, bill: Bill, measured: Measured): string[] {
   const { replaced } = bill.setup;
-  const kept = app.uses.map(({ pattern }) => pattern).filter((one) => !replaced.includes(one));
-  if (kept.length === 0) return [];
+  const remaining = app.uses.map(({ pattern }) => pattern).filter((one) => !replaced.includes(one));
+  if (remaining.length === 0) return [];
   const month = (patterns: readonly PatternId[]) => {
-    const other = billOf(app, measured, [...replaced, ...patterns]);
+    const other = computeBill(app, measured, [...replaced, ...patterns]);
     return `${totalText(other)}${differenceText(bill, other)}`;
   };
   return [
     "Monthly cost with a common alternative (--instead NAME prints its bill)",
-    ...kept.flatMap((pattern) => {
+    ...remaining.flatMap((pattern) => {
       const { name, lacks } = ALTERNATIVES[pattern];
       return [`  ${name} for ${pattern}: ${month([pattern])}`, `    ${lacks}`];
     }),
-    ...(kept.length > 1 ? [`  All of them: ${month(kept)}`] : []),
+    ...(remaining.length > 1 ? [`  All of them: ${month(remaining)}`] : []),
   ];
 }
 
@@ -60,8 +67,8 @@ const number = (value: number) => NUMBER.format(value);
 const dollars = (cents: number) => USD.format(cents / 100);
 
 function totalText({ accounts, cents }: Bill): string {
-  const open = accounts.find(({ chosen }) => !chosen.fits);
-  return `${dollars(cents)}${open ? ` without ${open.name}, whose plans are too small` : ""}`;
+  const oversized = accounts.find(({ chosen }) => !chosen.fits);
+  return `${dollars(cents)}${oversized ? ` without ${oversized.name}, whose plans are too small` : ""}`;
 }
 
 function sumText(bill: Bill): string {
@@ -108,14 +115,14 @@ function accountLines({ accounts }: Bill): string[] {
       [""],
       [`${account.name}, ${plan.name}`, "amount", "included", "beyond that", "cost"],
       ...(plan.baseUsd > 0 ? [["  base price", "", "", "", dollars(plan.baseUsd * 100)]] : []),
-      ...lines.map(cellsOf),
+      ...lines.map(formatLineCells),
       ...choiceText(account).map((text) => [`  ${text}`]),
     ];
   });
   return columns(rows.slice(1), [1, 2, 4]);
 }
 
-function cellsOf({ meter, term, amount, cents, fits }: Line): string[] {
+function formatLineCells({ meter, term, amount, cents, fits }: Line): string[] {
   const { name, per } = METERS[meter];
   const unit = per === 1 ? "each" : `a million${term.isRoundedUp ? ", rounded up" : ""}`;
   const price = term.usd === undefined ? "" : `${USD.format(term.usd)} ${unit}`;
@@ -145,7 +152,7 @@ function choiceText({ chosen, offers }: Account): string[] {
 
 function freeLines(app: App, { accounts, setup }: Bill, measured: Measured): string[] {
   return [...new Set(accounts.map(({ provider }) => provider))].map((provider) => {
-    const room = freeRoom(provider, app, setup, measured);
+    const room = findFreeCapacity(provider, app, setup, measured);
     if (room === null) return `  ${provider}: any number of requests`;
     const atRest =
       room.meter === "redisCommands"

@@ -2,7 +2,7 @@ import { describe, it } from "vitest";
 import type { PatternId } from "../../shared/patterns.ts";
 import { PATTERNS } from "../../shared/patterns.ts";
 import { ALTERNATIVES } from "./alternatives.ts";
-import { type Bill, billOf, freeRoom } from "./bill.ts";
+import { type Bill, computeBill, findFreeCapacity } from "./bill.ts";
 import { billText } from "./bill-text.ts";
 import { pinnedCounts } from "./recorded-counts.ts";
 import type { App } from "./usage.ts";
@@ -41,7 +41,7 @@ describe("the plan of Upstash", () => {
     ["5 GB that are seldom read", 5_000, { customers: 5_000_000 }, "Pay as you go", 1.2 + 1],
     ["12,000 commands a second", 8_640_000, { peak: 30 }, "Fixed 100GB", 800],
   ] as const)("is the cheapest that allows %s", ([, requests, more, name, usd], { expect }) => {
-    const bill = billOf(app(requests, ["session-store"], more), COUNTS);
+    const bill = computeBill(app(requests, ["session-store"], more), COUNTS);
     expect(plans(bill)["Upstash"]).toEqual([name, usd]);
   });
 
@@ -54,7 +54,7 @@ describe("the plan of Upstash", () => {
 
 describe("a month", () => {
   it("at Cloudflare is the base price and what is beyond the included amounts", ({ expect }) => {
-    const bill = billOf(app(11_000_000, ["bloom-sstable"], { writesPercent: 10 }), COUNTS);
+    const bill = computeBill(app(11_000_000, ["bloom-sstable"], { writesPercent: 10 }), COUNTS);
     const charged = bill.accounts[0]?.chosen.lines.filter(({ cents }) => cents > 0);
     expect(charged?.map(({ meter, amount, cents }) => [meter, amount, cents])).toEqual([
       ["workerRequests", 330e6, 320 * 30],
@@ -69,7 +69,7 @@ describe("a month", () => {
 
   it("at Neon is free while Postgres sleeps enough, and has 720 hours at most", ({ expect }) => {
     const neon = (writes: number) =>
-      plans(billOf(app(writes, ["cache-aside"], { writesPercent: 100 }), COUNTS))["Neon"];
+      plans(computeBill(app(writes, ["cache-aside"], { writesPercent: 100 }), COUNTS))["Neon"];
     expect([160, 161, 100_000].map(neon)).toEqual([
       ["Free", 0],
       ["Launch", 10.67],
@@ -79,7 +79,9 @@ describe("a month", () => {
 
   it("has locks and the limiter where they are cheapest", ({ expect }) => {
     const names = (...given: Parameters<typeof app>) =>
-      billOf(app(...given), COUNTS).operations.flatMap(({ name }, at) => (at < 2 ? [name] : []));
+      computeBill(app(...given), COUNTS).operations.flatMap(({ name }, at) =>
+        at < 2 ? [name] : [],
+      );
     expect(names(1_000, ["rate-limiting", "distributed-lock"])).toEqual([
       "check, without Redis",
       "kv.lock, without Redis",
@@ -94,24 +96,26 @@ describe("a month", () => {
   it("of the service has a request for each call, and the calls of the metrics hub", ({
     expect,
   }) => {
-    const { amounts } = billOf(app(30_000, ["leaderboard"], { isService: true }), COUNTS);
+    const { amounts } = computeBill(app(30_000, ["leaderboard"], { isService: true }), COUNTS);
     expect(amounts).toMatchObject({ workerRequests: 900_000, objectRequests: 17_280 * 30 });
   });
 
   it("has fewer commands with batches, and those of a consumer that waits", ({ expect }) => {
-    const { amounts } = billOf(app(10_000, ["line-streams"], { hasBatches: true }), COUNTS);
+    const { amounts } = computeBill(app(10_000, ["line-streams"], { hasBatches: true }), COUNTS);
     expect(amounts.redisCommands).toBeCloseTo(300_000 * 1.22 + 14 * 1_440 * 30);
   });
 
   it("has no Postgres for kv.cached, nor for its alternative", ({ expect }) => {
     const cached = app(100_000, ["cache-aside"], { hasItems: false, writesPercent: 10 });
-    expect(Object.keys(plans(billOf(cached, COUNTS)))).toEqual(["Cloudflare", "Upstash"]);
-    expect(Object.keys(plans(billOf(cached, COUNTS, ["cache-aside"])))).toEqual(["Cloudflare"]);
+    expect(Object.keys(plans(computeBill(cached, COUNTS)))).toEqual(["Cloudflare", "Upstash"]);
+    expect(Object.keys(plans(computeBill(cached, COUNTS, ["cache-aside"])))).toEqual([
+      "Cloudflare",
+    ]);
   });
 
   it("with consumers() has no idle cost, and more per message when they are rare", ({ expect }) => {
     const commands = (perDay: number) => {
-      const { amounts } = billOf(app(perDay, ["line-streams"], { isPolling: false }), COUNTS);
+      const { amounts } = computeBill(app(perDay, ["line-streams"], { isPolling: false }), COUNTS);
       return (amounts.redisCommands ?? 0) / (perDay * 30);
     };
     const measured = (name: string) =>
@@ -124,23 +128,23 @@ describe("a month", () => {
 
   it("with three lock nodes has a plan for each, and only one of them is free", ({ expect }) => {
     // 420,000 commands on each node.
-    expect(plans(billOf(app(2_000, ["distributed-lock"], { hasLockNodes: true }), COUNTS))).toEqual(
-      {
-        Cloudflare: ["Workers Free", 0],
-        Upstash: ["Free", 0],
-        "Upstash (lock node 2)": ["Pay as you go", 0.84],
-        "Upstash (lock node 3)": ["Pay as you go", 0.84],
-      },
-    );
+    expect(
+      plans(computeBill(app(2_000, ["distributed-lock"], { hasLockNodes: true }), COUNTS)),
+    ).toEqual({
+      Cloudflare: ["Workers Free", 0],
+      Upstash: ["Free", 0],
+      "Upstash (lock node 2)": ["Pay as you go", 0.84],
+      "Upstash (lock node 3)": ["Pay as you go", 0.84],
+    });
   });
 
   it("with Cloudflare Queues has three operations for a message, and no Redis", ({ expect }) => {
-    const bill = billOf(app(100_000, ["line-streams"]), COUNTS, ["line-streams"]);
+    const bill = computeBill(app(100_000, ["line-streams"]), COUNTS, ["line-streams"]);
     expect(plans(bill)).toEqual({ Cloudflare: ["Workers Paid", 5 + 8 * 0.4] });
   });
 
   it.for(PATTERNS)("with $id has an alternative for each operation", ({ id }, { expect }) => {
-    const { operations } = billOf(app(1_000, [id]), COUNTS, [id]);
+    const { operations } = computeBill(app(1_000, [id]), COUNTS, [id]);
     expect(operations.map(({ takes }) => takes)).toEqual(ALTERNATIVES[id].takes);
   });
 });
@@ -149,7 +153,7 @@ describe("a free plan", () => {
   it("carries requests up to its first limit, and none if the data is too much", ({ expect }) => {
     const room = (customers: number) => {
       const given = app(50_000, ["session-store"], { customers });
-      return freeRoom("Upstash", given, billOf(given, COUNTS).setup, COUNTS);
+      return findFreeCapacity("Upstash", given, computeBill(given, COUNTS).setup, COUNTS);
     };
     expect(room(256_000)).toEqual({ requestsPerDay: 4_166, meter: "redisCommands" });
     expect(room(257_000)).toEqual({ requestsPerDay: null, meter: "redisGb" });

@@ -45,7 +45,11 @@ export interface Line {
  * Computes the bill. Rate limits and locks are priced in Redis or in Durable Objects, whichever is cheaper, unless the
  * app has chosen a store.
  */
-export function billOf(app: App, measured: Measured, replaced: readonly PatternId[] = []): Bill {
+export function computeBill(
+  app: App,
+  measured: Measured,
+  replaced: readonly PatternId[] = [],
+): Bill {
   const bill = (...withoutRedis: PatternId[]) =>
     billWith(app, { withoutRedis, replaced }, measured);
   const without = bill("rate-limiting", "distributed-lock");
@@ -66,19 +70,19 @@ function billWith(app: App, setup: Setup, measured: Measured): Bill {
   const providers = (Object.keys(PLANS) as Provider[]).map((provider) => ({
     provider,
     name: provider,
-    offers: PLANS[provider].map((plan) => offerOf(plan, usage.amounts)),
+    offers: PLANS[provider].map((plan) => pricePlan(plan, usage.amounts)),
   }));
   // An account has only one free database.
   const lockNodes = usage.lockNodes.map((amounts, at) => ({
     provider: "Upstash" as const,
     name: `Upstash (lock node ${at + 2})`,
-    offers: PLANS.Upstash.slice(1).map((plan) => offerOf(plan, amounts)),
+    offers: PLANS.Upstash.slice(1).map((plan) => pricePlan(plan, amounts)),
   }));
   const accounts = [...providers, ...lockNodes].flatMap((account) => {
     const chosen = cheapest(account.offers) ?? account.offers.at(-1);
     return chosen?.lines.length ? [{ ...account, chosen }] : [];
   });
-  return { ...usage, setup, accounts, ...sumOf(accounts.map(({ chosen }) => chosen)) };
+  return { ...usage, setup, accounts, ...sumPrices(accounts.map(({ chosen }) => chosen)) };
 }
 
 interface Priced {
@@ -87,24 +91,24 @@ interface Priced {
 }
 
 /** Returns the cheapest option that fits. The first one wins a tie. */
-export const cheapest = <One extends Priced>(all: readonly One[]): One | undefined =>
+export const cheapest = <Option extends Priced>(all: readonly Option[]): Option | undefined =>
   all.filter(({ fits }) => fits).sort((a, b) => a.cents - b.cents)[0];
 
-const sumOf = (parts: readonly Priced[]): Priced => ({
+const sumPrices = (parts: readonly Priced[]): Priced => ({
   cents: parts.reduce((sum, { cents, fits }) => sum + (fits ? cents : 0), 0),
   fits: parts.every(({ fits }) => fits),
 });
 
-function offerOf(plan: Plan, amounts: Amounts): Offer {
+function pricePlan(plan: Plan, amounts: Amounts): Offer {
   const lines = (Object.entries(plan.terms) as [Meter, Term][]).flatMap(([meter, term]) => {
     const amount = amounts[meter] ?? 0;
-    return amount > 0 ? [lineOf(meter, term, amount)] : [];
+    return amount > 0 ? [priceMeter(meter, term, amount)] : [];
   });
-  return { plan, lines, ...sumOf([{ cents: plan.baseUsd * 100, fits: true }, ...lines]) };
+  return { plan, lines, ...sumPrices([{ cents: plan.baseUsd * 100, fits: true }, ...lines]) };
 }
 
 /** Prices one meter. Uses the amount as printed and whole cents, so that a reader can reproduce the sums. */
-function lineOf(meter: Meter, term: Term, exact: number): Line {
+function priceMeter(meter: Meter, term: Term, exact: number): Line {
   const { per } = METERS[meter];
   const amount = Number(exact.toFixed(per === 1 ? 3 : 0));
   const { included, usd, max = usd === undefined ? included : Number.POSITIVE_INFINITY } = term;
@@ -113,7 +117,7 @@ function lineOf(meter: Meter, term: Term, exact: number): Line {
   return { meter, term, amount, cents, fits: amount <= max };
 }
 
-export interface FreeRoom {
+export interface FreeCapacity {
   /** The highest traffic that fits, with the same mix of patterns. Null if the stored data alone exceeds the plan. */
   readonly requestsPerDay: number | null;
   /** The meter whose limit is reached first. */
@@ -123,24 +127,26 @@ export interface FreeRoom {
 const REQUESTS_SEARCHED_MAX = 2 ** 40;
 
 /** Finds how much traffic a provider's free plan allows. Returns null if no amount of traffic exceeds it. */
-export function freeRoom(
+export function findFreeCapacity(
   provider: Provider,
   app: App,
   setup: Setup,
   measured: Measured,
-): FreeRoom | null {
+): FreeCapacity | null {
   const exceededAt = (requestsPerDay: number) => {
     const uses = app.uses.map(({ pattern, perDay }) => ({
       pattern,
       perDay: (perDay * requestsPerDay) / app.requestsPerDay,
     }));
     const { amounts } = usageOf({ ...app, requestsPerDay, uses }, setup, measured);
-    return offerOf(PLANS[provider][0], amounts).lines.find(({ fits }) => !fits)?.meter;
+    return pricePlan(PLANS[provider][0], amounts).lines.find(({ fits }) => !fits)?.meter;
   };
-  let carried = -1;
+  let maxRequests = -1;
   for (let step = REQUESTS_SEARCHED_MAX; step >= 1; step /= 2) {
-    if (exceededAt(carried + step) === undefined) carried += step;
+    if (exceededAt(maxRequests + step) === undefined) maxRequests += step;
   }
-  const meter = exceededAt(carried + 1);
-  return meter === undefined ? null : { requestsPerDay: carried < 0 ? null : carried, meter };
+  const meter = exceededAt(maxRequests + 1);
+  return meter === undefined
+    ? null
+    : { requestsPerDay: maxRequests < 0 ? null : maxRequests, meter };
 }

@@ -22,7 +22,7 @@ export function adviceText(measured: Measured): string {
   const messages = (isBatch: boolean) =>
     Object.entries(measured["line-streams"] ?? {})
       .filter(([name]) => !name.includes("consumers()") && name.endsWith("at once") === isBatch)
-      .reduce((sum, [, counts]) => sum + dollarsOf(counts), 0)
+      .reduce((sum, [, counts]) => sum + dollarsPerMillion(counts), 0)
       .toFixed(2);
   return [
     `1. **Choose a fixed Upstash plan** once you exceed ${usd / perMillion} million commands a month. Fixed plans do not charge per command, and commands account for most of the prices below. The smallest costs $${usd} a month and includes ${gb * 1_000} MB of storage, ${trafficGb} GB of bandwidth and ${number(perSecond)} commands per second.`,
@@ -36,7 +36,7 @@ export function logsText(): string {
 
 export function costsText(measured: Measured): string {
   const rows = Object.entries(measured).flatMap(([pattern, operations]) =>
-    Object.entries(operations).map(([operation, counts]) => rowOf(pattern, operation, counts)),
+    Object.entries(operations).map(([operation, counts]) => formatRow(pattern, operation, counts)),
   );
   const sources = Object.entries(SOURCES).map(([name, url]) => `[${name}](${url})`);
   return [
@@ -53,23 +53,23 @@ export function costsText(measured: Measured): string {
 /** The price per million of the pattern's cheapest and most expensive operations. */
 export function costRange(operations: Measured[string]): string {
   const costs = Object.values(operations)
-    .map(dollarsOf)
+    .map(dollarsPerMillion)
     .toSorted((a, b) => a - b);
   const texts = new Set([costs[0], costs.at(-1)].map((cost = 0) => `$${cost.toFixed(2)}`));
   return [...texts].join(" to ");
 }
 
 /** Returns the price of a million operations, in dollars. */
-export function dollarsOf(counts: OperationCounts): number {
+export function dollarsPerMillion(counts: OperationCounts): number {
   return PRICES.reduce((sum, price) => sum + price.perMillion * counts[price.count], 0);
 }
 
-function rowOf(pattern: string, operation: string, counts: OperationCounts): string {
+function formatRow(pattern: string, operation: string, counts: OperationCounts): string {
   const free = PRICES.map(({ name, count, freePerDay }) => ({
     name,
     times: freePerDay / counts[count],
   }));
   const first = free.reduce((least, next) => (next.times < least.times ? next : least));
   const times = number(Math.floor(first.times));
-  return `| ${pattern} | ${operation} | ${number(counts.redisCommands)} | $${dollarsOf(counts).toFixed(2)} | ${times} | ${first.name} |`;
+  return `| ${pattern} | ${operation} | ${number(counts.redisCommands)} | $${dollarsPerMillion(counts).toFixed(2)} | ${times} | ${first.name} |`;
 }

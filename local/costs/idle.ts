@@ -64,7 +64,7 @@ async function measure(): Promise<void> {
       body: { from: "earliest", visibilityMs: 30_000, maxDeliveries: 5 },
     });
   }
-  const before = await countsOf(worker);
+  const before = await readCounts(worker);
   const startedAtMs = performance.now();
   const waiters = Object.entries({ subscription: subscribe, poll, health: checkHealth })
     .filter(([name]) => options.only === null || options.only === name)
@@ -84,7 +84,7 @@ async function measure(): Promise<void> {
   };
   // Stop measuring if a consumer fails, because the result would be misleadingly cheap.
   await Promise.race([watch(), Promise.all(waiters)]);
-  const after = await countsOf(worker);
+  const after = await readCounts(worker);
   const minutes = (performance.now() - startedAtMs) / MINUTE_MS;
   stop.abort();
   await Promise.allSettled(waiters);
@@ -98,29 +98,29 @@ async function measure(): Promise<void> {
     ["Postgres statements", spent("sqlStatements"), 0],
     ["minutes in which Postgres is awake", awakeMinutes, NEON.perHour / 60],
   ];
-  process.stdout.write(tableOf(rows, minutes));
+  process.stdout.write(formatTable(rows, minutes));
 }
 
 type Row = readonly [name: string, count: number, dollarsEach: number];
 
-function tableOf(rows: readonly Row[], minutes: number): string {
-  const aMonth = (count: number) => (count / minutes) * MINUTES_A_MONTH;
-  const shown = (count: number) => count.toLocaleString("en", { maximumFractionDigits: 2 });
-  const sum = rows.reduce((all, [, count, each]) => all + aMonth(count) * each, 0);
+function formatTable(rows: readonly Row[], minutes: number): string {
+  const perMonth = (count: number) => (count / minutes) * MINUTES_A_MONTH;
+  const formatCount = (count: number) => count.toLocaleString("en", { maximumFractionDigits: 2 });
+  const sum = rows.reduce((all, [, count, dollarsEach]) => all + perMonth(count) * dollarsEach, 0);
   const lines = [
-    ["", `in ${shown(minutes)} minutes`, "a minute", "a month", "beyond a plan, that costs"],
+    ["", `in ${formatCount(minutes)} minutes`, "a minute", "a month", "beyond a plan, that costs"],
     Array(5).fill("---"),
-    ...rows.map(([name, count, each]) => [
+    ...rows.map(([name, count, dollarsEach]) => [
       name,
-      ...[count, count / minutes, Math.round(aMonth(count))].map(shown),
-      `$${(aMonth(count) * each).toFixed(2)}`,
+      ...[count, count / minutes, Math.round(perMonth(count))].map(formatCount),
+      `$${(perMonth(count) * dollarsEach).toFixed(2)}`,
     ]),
     ["together", "", "", "", `$${sum.toFixed(2)}`],
   ];
   return lines.map((cells) => `| ${cells.join(" | ")} |\n`).join("");
 }
 
-async function countsOf({ url, counts }: CountedWorker) {
+async function readCounts({ url, counts }: CountedWorker) {
   const times = (await (await fetch(`${url}${TIMES_PATH}`)).json()) as ObjectTimes;
   return { ...(await counts()), ...times, workerRequests };
 }

@@ -44,7 +44,7 @@ const COMMAND = {
       value: "NAME[=N],…",
       isList: true,
       help: "each is used once per request, or N times a day",
-      problem: wrongPatterns,
+      problem: checkPatternList,
     },
     writes: {
       kind: "number",
@@ -103,18 +103,18 @@ type PromptedOption = keyof typeof QUESTIONS;
 
 const given = readCommandLine(COMMAND).options;
 const missing = (Object.keys(QUESTIONS) as PromptedOption[]).filter((name) => given[name] === null);
-const argv = [...process.argv.slice(2), ...(await answersTo(missing))];
+const argv = [...process.argv.slice(2), ...(await promptForOptions(missing))];
 const { customers, requests, patterns, ...options } = readCommandLine(COMMAND, argv).options;
 // Validate the combined list, because `--patterns` may be given several times.
-const twice = wrongPatterns(patterns ?? "");
-if (twice !== null) fail(`--patterns ${twice}`);
+const patternsProblem = checkPatternList(patterns ?? "");
+if (patternsProblem !== null) fail(`--patterns ${patternsProblem}`);
 if (missing.length > 0) {
   process.stdout.write(`\nTo skip the prompts: ${withArguments(USAGE, argv.join(" "))}\n\n`);
 }
 const app = {
   customers: customers ?? 0,
   requestsPerDay: requests ?? 0,
-  uses: entriesOf(patterns ?? "").map(({ name, times }) => ({
+  uses: parsePatternList(patterns ?? "").map(({ name, times }) => ({
     pattern: name as PatternId,
     perDay: Number(times ?? requests),
   })),
@@ -154,7 +154,7 @@ function projectStores(): NonNullable<App["stores"]> {
 }
 
 /** Prompts for the missing options and returns them as command-line arguments. Prompts again after invalid input. */
-async function answersTo(names: readonly PromptedOption[]): Promise<string[]> {
+async function promptForOptions(names: readonly PromptedOption[]): Promise<string[]> {
   if (names.length === 0) return [];
   if (!process.stdin.isTTY || !process.stderr.isTTY) {
     const flags = new Intl.ListFormat("en").format(names.map((name) => `--${name}`));
@@ -162,7 +162,7 @@ async function answersTo(names: readonly PromptedOption[]): Promise<string[]> {
   }
   const terminal = createInterface({ input: process.stdin, output: process.stderr });
   const lines = terminal[Symbol.asyncIterator]();
-  const answers: string[] = [];
+  const args: string[] = [];
   for (const name of names) {
     process.stderr.write(`${QUESTIONS[name]}\n`);
     for (;;) {
@@ -170,29 +170,29 @@ async function answersTo(names: readonly PromptedOption[]): Promise<string[]> {
       const line = await lines.next();
       if (line.done) fail("\nCancelled.");
       const text = line.value.trim().replace(/[\s,]+/g, ",");
-      const answer = /^\d{1,3}(,\d{3})+$/.test(text) ? text.replaceAll(",", "") : text;
-      const outcome = parseCommandLine(COMMAND, [`--${name}=${answer}`]);
+      const input = /^\d{1,3}(,\d{3})+$/.test(text) ? text.replaceAll(",", "") : text;
+      const outcome = parseCommandLine(COMMAND, [`--${name}=${input}`]);
       if (outcome.kind !== "wrong") {
-        answers.push(`--${name}`, answer);
+        args.push(`--${name}`, input);
         break;
       }
       process.stderr.write(`${outcome.message}\n`);
     }
   }
   terminal.close();
-  return answers;
+  return args;
 }
 
-function entriesOf(list: string) {
+function parsePatternList(list: string) {
   return list.split(",").map((entry) => {
     const [name = "", ...rest] = entry.split("=");
     return { name: name.trim(), times: rest.length === 0 ? null : rest.join("=") };
   });
 }
 
-function wrongPatterns(list: string): string | null {
+function checkPatternList(list: string): string | null {
   const seen = new Set<string>();
-  for (const { name, times } of entriesOf(list)) {
+  for (const { name, times } of parsePatternList(list)) {
     if (/^\d+$/.test(name))
       return `has "${name}" as a name. Write numbers without commas: line-streams=1000`;
     if (!IDS.includes(name)) {

@@ -11,7 +11,7 @@ import type { AddressInfo } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { createClient } from "../../shared/client/index.ts";
 import { API_KEY, startCountedWorker, TENANT } from "./counted-worker.ts";
-import { eachCount, type Measured, type OperationCounts } from "./measure.ts";
+import { buildCounts, type Measured, type OperationCounts } from "./measure.ts";
 
 /** Time for an idle consumer to clear its last alarm. */
 const WIND_DOWN_MS = 150_000;
@@ -82,7 +82,7 @@ async function measureDelivery({ sends, size, each }: Traffic): Promise<Operatio
       throw new Error(`${1 + messages} messages were sent, but ${delivered} were delivered.`);
     }
     const after = { ...(await worker.counts()), workerRequests: 0 };
-    return eachCount((name) => {
+    return buildCounts((name) => {
       const perMessage = (after[name] - before[name]) / messages - each[name];
       return Math.max(0, Number(perMessage.toFixed(1)));
     });

@@ -82,7 +82,7 @@ async function measurePattern(
     },
   });
   const operations = [...libraryOperations(pattern, kv), ...OPERATIONS[pattern](counted, "garden")];
-  const counts = async () => ({ ...(await settled(worker)), workerRequests });
+  const counts = async () => ({ ...(await waitForStableCounts(worker)), workerRequests });
   const measured: Record<string, OperationCounts> = {};
   for (const operation of operations) {
     if (operation.name === undefined) continue;
@@ -91,9 +91,9 @@ async function measurePattern(
       await operation.before?.();
       await operation.run();
     }
-    const samples = await samplesOf(operation, counts);
+    const samples = await collectSamples(operation, counts);
     // Durable Objects run occasional maintenance on their nodes. Taking the median leaves that out.
-    measured[operation.name] = eachCount(
+    measured[operation.name] = buildCounts(
       (name) => median(samples.map((one) => one[name])) / (operation.atOnce ?? 1),
     );
   }
@@ -104,7 +104,7 @@ async function measurePattern(
  * Samples an operation's counts. Stops early once a majority of `SAMPLES` are equal, because the rest could not change
  * the median.
  */
-async function samplesOf(
+async function collectSamples(
   { before, run }: Operation,
   counts: () => Promise<OperationCounts>,
 ): Promise<readonly OperationCounts[]> {
@@ -115,7 +115,7 @@ async function samplesOf(
     const start: OperationCounts = last === null || before ? await counts() : last;
     await run();
     const end = await counts();
-    const sample = eachCount((name) => end[name] - start[name]);
+    const sample = buildCounts((name) => end[name] - start[name]);
     samples.push(sample);
     if (samples.filter((one) => isDeepStrictEqual(one, sample)).length > SAMPLES / 2) break;
     last = end;
@@ -123,7 +123,7 @@ async function samplesOf(
   return samples;
 }
 
-async function settled(worker: CountedWorker): Promise<Counts> {
+async function waitForStableCounts(worker: CountedWorker): Promise<Counts> {
   let last = await worker.counts();
   for (;;) {
     await sleep(QUIET_MS);
@@ -133,7 +133,7 @@ async function settled(worker: CountedWorker): Promise<Counts> {
   }
 }
 
-export function eachCount(count: (name: keyof OperationCounts) => number): OperationCounts {
+export function buildCounts(count: (name: keyof OperationCounts) => number): OperationCounts {
   return {
     workerRequests: count("workerRequests"),
     objectRequests: count("objectRequests"),

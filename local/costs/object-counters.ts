@@ -34,9 +34,9 @@ let rowsAdded = 0;
 let isStorageWatched = false;
 
 /** Lists the methods of a prototype, including inherited ones. */
-export function methodsOf(prototype: object): string[] {
+export function listMethods(prototype: object): string[] {
   if (prototype === Object.prototype) return [];
-  const inherited = methodsOf(Object.getPrototypeOf(prototype));
+  const inherited = listMethods(Object.getPrototypeOf(prototype));
   return [...new Set([...Object.getOwnPropertyNames(prototype), ...inherited])];
 }
 
@@ -44,7 +44,7 @@ export function methodsOf(prototype: object): string[] {
 export function counting(worker: Worker, exports: Readonly<Record<string, unknown>>): Worker {
   for (const objectClass of Object.values(exports)) {
     if (typeof objectClass !== "function") continue;
-    for (const name of methodsOf(objectClass.prototype)) {
+    for (const name of listMethods(objectClass.prototype)) {
       if (name !== "constructor") countCalls(objectClass.prototype, name);
     }
   }
@@ -96,12 +96,12 @@ function countRows(prototype: Sql): void {
 function afterEachCall<Result, Self>(
   prototype: object,
   name: string,
-  see: (result: Result, self: Self) => void,
+  observe: (result: Result, self: Self) => void,
 ): void {
   const method = Reflect.get(prototype, name);
   Reflect.set(prototype, name, function (this: Self, ...args: unknown[]) {
     const result = method.apply(this, args);
-    see(result, this);
+    observe(result, this);
     return result;
   });
 }

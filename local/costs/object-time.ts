@@ -4,7 +4,7 @@
  * while it cannot hibernate: during a call, or while one of its timers is pending.
  */
 import { AsyncLocalStorage } from "node:async_hooks";
-import { methodsOf } from "./object-counters.ts";
+import { listMethods } from "./object-counters.ts";
 
 export const TIMES_PATH = "/times-of-objects";
 
@@ -63,7 +63,7 @@ function hold(meter: Meter): () => void {
 }
 
 function timeCalls(prototype: object): void {
-  for (const name of methodsOf(prototype)) {
+  for (const name of listMethods(prototype)) {
     if (name === "constructor") continue;
     const method = Reflect.get(prototype, name);
     Reflect.set(prototype, name, function (this: object, ...args: unknown[]) {

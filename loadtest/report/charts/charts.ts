@@ -7,7 +7,7 @@
  * `npx node loadtest/report.ts loadtest/results/example/run.json --out .local/report`.
  */
 
-import { costRange, dollarsOf } from "../../../local/costs/docs-table.ts";
+import { costRange, dollarsPerMillion } from "../../../local/costs/docs-table.ts";
 import { pinnedCounts } from "../../../local/costs/recorded-counts.ts";
 import { TIERS, type TierId } from "../../protocol/tiers.ts";
 import { callersText, limitText, ms, percent, rateText, whole } from "../../statistics/format.ts";
@@ -129,7 +129,7 @@ function priceChart(patterns: readonly PatternResult[]): Chart {
   const rows = patterns.flatMap(({ pattern: { id } }) => {
     const operations = pinnedCounts()[id];
     if (operations === undefined) return [];
-    const prices = Object.values(operations).map(dollarsOf);
+    const prices = Object.values(operations).map(dollarsPerMillion);
     const ends = [Math.min(...prices), Math.max(...prices)];
     return { name: id, ends, label: costRange(operations) };
   });
