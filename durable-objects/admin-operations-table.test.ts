@@ -4,7 +4,7 @@ import { OperationTable } from "./admin-operations-table.ts";
 
 const operation = (id: string, state: "running" | "done") => ({ id, state, detail: id });
 
-/** Released tables, as a deployment may have them. */
+/** The table schemas of released versions, which existing deployments still have. */
 const STORED = [
   {
     object: "the ring coordinator",

@@ -4,7 +4,7 @@
  */
 import { readRows, type Sql } from "./sql.ts";
 
-/** Older ones are deleted. */
+/** Number of operations to retain. Older operations are deleted. */
 const OPERATIONS_MAX = 100;
 
 interface StoredOperation {
@@ -12,9 +12,9 @@ interface StoredOperation {
   readonly state: "running" | "done" | "failed";
 }
 
-/** Objects that are deployed have these columns under different names. */
+/** Column names are configurable because the deployed Durable Objects use different names. */
 export interface OperationColumns {
-  /** Counts up with each operation. */
+  /** The column that holds each operation's sequence number. */
   readonly order: string;
   readonly json: string;
 }
@@ -36,17 +36,17 @@ export class OperationTable<Operation extends StoredOperation> {
     return this.#read("WHERE id = ?", id)[0] ?? null;
   }
 
-  /** The one that was started last. */
+  /** Returns the most recently started operation. */
   last(): Operation | null {
     return this.#read(`ORDER BY ${this.#columns.order} DESC LIMIT 1`)[0] ?? null;
   }
 
-  /** In the order in which they were started. */
+  /** Returns the running operations, oldest first. */
   running(): readonly Operation[] {
     return this.#read(`ORDER BY ${this.#columns.order}`).filter(({ state }) => state === "running");
   }
 
-  /** Adds the operation, or replaces the one with its id. */
+  /** Inserts the operation, or updates the row with the same ID. */
   save(operation: Operation): void {
     const { order, json } = this.#columns;
     this.#sql.exec(

@@ -1,4 +1,4 @@
-/** Durable Objects at their storage limit, in a real workerd. Its experimental API lowers the limit from 1 GB. */
+/** Tests Durable Objects at their storage limit in a real workerd, whose experimental API can lower the 1 GB limit. */
 import { convertV4MiniflareOptions, Miniflare } from "miniflare";
 import { afterAll, beforeAll, describe, it } from "vitest";
 import { bundleSource } from "../local/testing/bundle-source.ts";

@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
 import { GroupCommitWindow } from "./group-commit-window.ts";
 
-/** A disk that takes as long as the test says. */
+/** A fake disk whose latency the test controls. */
 function disk() {
   let nowMs = 0;
   let takesMs = 0;

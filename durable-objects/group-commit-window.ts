@@ -1,14 +1,18 @@
 /**
  * @module
- * Group commit (DeWitt et al., "Implementation Techniques for Main Memory Database Systems", 1984): writes that arrive within a
- * few milliseconds are stored together, so that they wait for the disk only once. This decides how long the first one waits for
- * others: 1 ms for each other write in the last group, but no longer than the disk takes. So a single writer never waits.
+ * Group commit (DeWitt et al., "Implementation Techniques for Main Memory Database Systems", 1984): writes that arrive
+ * within a few milliseconds are stored together, so that they wait for the disk only once. This module decides how long
+ * the first write waits for others: 1 ms for each additional write in the previous group, capped at the disk latency. A
+ * single writer therefore never waits.
  */
 import type { Clock } from "../shared/kernel/time.ts";
 
 const GATHER_MS_MAX = 6;
 const GATHER_MS_MIN = 1;
-/** How much the estimate grows with each slower write. It falls at once, because a busy process adds to most measurements. */
+/**
+ * How much the latency estimate grows with each slower write. The estimate drops immediately after a faster write,
+ * because a busy process inflates most measurements.
+ */
 const GROWTH_MS = 0.1;
 
 export class GroupCommitWindow {
@@ -17,18 +21,24 @@ export class GroupCommitWindow {
   #diskMs = GATHER_MS_MAX;
   #isMeasuring = false;
 
-  /** @param sync resolves when everything that was stored before the call is on disk. Default: the disk is not measured */
+  /** @param sync resolves when all earlier writes are on disk. If omitted, the disk latency is not measured */
   constructor(sync: (() => Promise<void>) | null = null, clock: Clock = Date.now) {
     this.#sync = sync;
     this.#clock = clock;
   }
 
-  /** @param others how many writes the last group had besides the first */
+  /**
+   * Returns how long the first write of a group should wait.
+   *
+   * @param others the size of the previous group, minus one
+   */
   msFor(others: number): number {
     return Math.min(others, this.#diskMs);
   }
 
-  /** To be called right after something was stored. If nothing was, the disk would look fast. */
+  /**
+   * Measures the disk latency. Call this right after a write: without a pending write, the disk would appear too fast.
+   */
   stored(): void {
     if (this.#sync === null || this.#isMeasuring) return;
     this.#isMeasuring = true;

@@ -16,7 +16,7 @@ it("leaves connections for other databases while one hangs, and closes them all"
   redis.faults.add({ target: "main", command: "INFO", kind: "hang" });
 
   let ended = 0;
-  // `INFO` never shares a request.
+  // `INFO` is never batched, so each command opens a request.
   const hanging = Array.from({ length: 2 * STORE_CALLS_IN_FLIGHT_MAX }, () =>
     port("hanging")
       .command(["INFO"], { timeoutMs: 3_000 })

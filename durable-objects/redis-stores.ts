@@ -19,9 +19,9 @@ import { type RedisDatabase, upstashDatabase } from "../shared/redis/upstash.ts"
 export interface ObjectStores {
   readonly config: ReadStores;
   /**
-   * The database of this name (`redisDatabases`), for work that ends at the deadline.
+   * Returns a client for the named database (see `redisDatabases`), whose calls end at the deadline.
    *
-   * @throws UpstreamError where the deployment does not name it
+   * @throws UpstreamError if the deployment has no such database
    */
   readonly redisNamed: (name: string, deadline: Deadline) => RedisPort;
 }
@@ -29,7 +29,7 @@ export interface ObjectStores {
 export function objectStores(env: WorkerEnv, clock: Clock): ObjectStores {
   const config = readStores({ ...env });
   const databases = new Map(redisDatabases(config).map((database) => [database.name, database]));
-  // Made on first use: an isolate may have thousands of objects, and most of them ask one database.
+  // Clients are created lazily: an isolate may host thousands of objects, and most of them use only one database.
   const clients = new Map<string, { database: RedisDatabase; share: RequestPlaces }>();
   const traffic = storeTraffic(clock);
   return {

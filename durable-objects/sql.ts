@@ -1,11 +1,11 @@
 type SqlValue = string | number | null;
 
-/** What is needed of SQLite; a Durable Object's `storage.sql` has it. */
+/** The subset of a Durable Object's `storage.sql` that this code uses. */
 export interface Sql {
   exec(query: string, ...bindings: readonly SqlValue[]): { toArray(): unknown[] };
 }
 
-/** The rows of a query, whose columns are those of `Row`. */
+/** Runs a query and returns its rows. The caller must ensure that the columns match `Row`. */
 export function readRows<Row>(sql: Sql, query: string, ...bindings: readonly SqlValue[]): Row[] {
   return sql.exec(query, ...bindings).toArray() as Row[];
 }

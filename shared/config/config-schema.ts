@@ -1,6 +1,7 @@
 /**
  * @module
- * The form of each binding. Callers see the messages, so they name the rule and never the value.
+ * Schemas of the bindings. Callers can see the error messages, so a message states the rule and never includes the
+ * value.
  */
 import * as z from "zod";
 import { isOrigin, originsIn } from "./origins.ts";
@@ -21,7 +22,10 @@ const Scopes = z
   .min(1)
   .refine((scopes) => !isMixed(scopes), "either all scopes of a key must name a pattern, or none");
 
-/** Other unknown fields are ignored. Whoever writes this one believes that it limits the key. */
+/**
+ * Unknown fields are normally ignored. A `pattern` or `patterns` field is rejected, because its author would wrongly
+ * assume that it restricts the key.
+ */
 const NoPatterns = z
   .never("to limit a key, name the pattern in each of its scopes, such as leaderboard:read")
   .optional();
@@ -58,12 +62,12 @@ export const Origins = z
     "each must be * or an origin like https://host",
   );
 
-/** Calls from these carry the session cookie, so each must be named. */
+/** Requests from these origins carry the session cookie, so the wildcard is not allowed. */
 export const SessionOrigins = Origins.refine((origins) => !origins.includes("*"), {
   error: "each must be an origin like https://host, and not *",
 });
 
-/** The conditions of the driver, which would put the whole string into its error. */
+/** Applies the driver's own checks up front, because the driver's error would include the whole connection string. */
 function isPostgresUrl(text: string): boolean {
   if (!URL.canParse(text)) return false;
   const { protocol, username, password, hostname, pathname } = new URL(text);

@@ -1,13 +1,12 @@
 /**
  * @module
- * The deployment's configuration: its bindings, read and checked once per isolate.
+ * The deployment's configuration: its bindings, parsed and validated once per isolate.
  *
  * Invariants:
- *
  * 1. A malformed binding does not count as unset: nothing falls back to another store.
- * 2. The message for a malformed binding names the place and the rule, never the value.
+ * 2. The message for a malformed binding states the location and the rule, never the value.
  * 3. Unknown fields are ignored, so that a rollback to an older Worker works with newer secrets. Each known field is
- *    required, so that a misspelt one is noticed.
+ *    required, so that a misspelled field is noticed.
  */
 
 import type * as z from "zod";
@@ -42,22 +41,22 @@ export type Durability = "replicated" | "single-database";
 export interface Config extends StoresConfig, Pick<ReadStores, "isWithoutRedis" | "lockStore"> {
   readonly apiKeys: z.output<typeof ApiKeys> | null;
   readonly databaseUrl: string | null;
-  /** Origins of browsers that may call; `*` is any. */
+  /** Origins that CORS allows. `*` allows any origin. */
   readonly corsOrigins: readonly string[];
   /** Secrets that sign session cookies, newest first. */
   readonly sessionSecrets: readonly [SessionSecret, ...SessionSecret[]] | null;
-  /** Origins of browsers that may call with a session cookie, beside the service's own. */
+  /** Origins that may send requests with a session cookie, in addition to the service's own origin. */
   readonly sessionOrigins: readonly string[];
   readonly allowsLanHttp: boolean;
   readonly cookieDomain: Setting<string>;
   readonly limitStore: LimitStoreChoice;
-  /** Addresses to which line-streams sends messages. */
+  /** Endpoints to which line-streams delivers messages. */
   readonly webhooks: readonly Webhook[];
   readonly durability: Durability;
   readonly faults: ConfigFaults;
 }
 
-/** For each part, why it cannot be used, or null. */
+/** The reason why each setting is unusable, or null if it is usable. */
 export interface ConfigFaults extends StoresFaults {
   readonly apiKeys: SettingFault | null;
   readonly postgres: SettingFault | null;
@@ -67,7 +66,7 @@ export interface ConfigFaults extends StoresFaults {
   readonly webhooks: SettingFault | null;
 }
 
-/** Every setting that cannot be used, whether a deployment needs it or not. */
+/** Lists every unusable setting, whether or not the deployment needs it. */
 export function settingFaults({
   faults,
   limitStore,

@@ -1,7 +1,10 @@
 /** @module `SESSION_COOKIE_DOMAIN`: the domain whose subdomains share the session cookie. */
 import { ruleOf, type Setting, textSetting } from "./read-binding.ts";
 
-/** A leading dot means nothing to browsers, but is customary. The last label rules out IP addresses. */
+/**
+ * Browsers ignore a leading dot, but it is customary. The last label must start with a letter, which rules out IP
+ * addresses.
+ */
 const DOMAIN = /^\.?((?:[a-z0-9-]+\.)+[a-z][a-z0-9-]*)$/;
 
 const CookieDomain = /* @__PURE__ */ ruleOf<string>((value) => {

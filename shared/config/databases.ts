@@ -1,11 +1,11 @@
 /**
  * @module
- * Which nodes and shards a deployment has, and in which Redis database each of them is. Without REDIS_NODES and
- * REDIS_SHARDS they are logical: they share the main database and have different keys.
+ * Maps a deployment's nodes and shards to Redis databases. Without REDIS_NODES and REDIS_SHARDS, the nodes and shards
+ * are logical: they share the main database and use different keys.
  */
 import type { StoresConfig, StoresFaults } from "./redis-stores.ts";
 
-/** One Redis database. Health, faults and log lines use the same name for it. */
+/** A Redis database. Its name appears in health reports, fault rules and logs. */
 export interface NamedDatabase {
   readonly name: string;
   readonly url: string;
@@ -15,7 +15,7 @@ export interface NamedDatabase {
 
 const MAIN = "redis";
 
-/** Every Redis database that is configured: `redis`, `node/…`, `shard/…/primary`, `shard/…/replica/…`. */
+/** Lists all configured Redis databases: `redis`, `node/…`, `shard/…/primary`, `shard/…/replica/…`. */
 export function redisDatabases({ redis, redisNodes, redisShards }: StoresConfig): NamedDatabase[] {
   return [
     ...(redis === null ? [] : [{ name: MAIN, ...redis, isReplica: false }]),
@@ -41,11 +41,11 @@ interface Nodes extends StoresConfig {
   readonly faults: StoresFaults;
 }
 
-/** One of several equal Redis nodes. Its id is in all of its keys (`storeKey`). */
+/** One of several equal Redis nodes. All of its keys contain its ID (see `storeKey`). */
 export interface StoreNode {
   readonly id: string;
   readonly role: "voter" | "spare";
-  /** Name of the database it is in (`redisDatabases`). */
+  /** Name of the database that hosts the node (see `redisDatabases`). */
   readonly database: string;
 }
 
@@ -56,7 +56,10 @@ const LOGICAL_NODES: readonly StoreNode[] = [
   { id: "node-4", role: "spare", database: MAIN },
 ];
 
-/** Null when REDIS_NODES is set but cannot be used: the main database is no substitute then. */
+/**
+ * Returns the nodes, or null if REDIS_NODES is set but unusable. In that case there is no fallback to the main
+ * database.
+ */
 export function storeNodes({
   redisNodes,
   faults,
@@ -70,7 +73,7 @@ export function storeNodes({
 export interface StoreShard {
   readonly id: string;
   readonly primary: string;
-  /** Names of databases; without one, reads go to the primary. */
+  /** The replicas and their database names. If there are none, reads go to the primary. */
   readonly replicas: readonly { readonly id: string; readonly database: string }[];
 }
 
@@ -78,7 +81,7 @@ const LOGICAL_SHARDS: readonly StoreShard[] = ["shard-1", "shard-2", "shard-3", 
   (id) => ({ id, primary: MAIN, replicas: [] }),
 );
 
-/** Null when REDIS_SHARDS is set but cannot be used. */
+/** Returns the shards, or null if REDIS_SHARDS is set but unusable. */
 export function storeShards({
   redisShards,
   faults,

@@ -1,7 +1,7 @@
 /**
  * @module
- * Finds a database that is listed as several nodes, shards or replicas. That works, because each has its own keys, but
- * it provides less than the list suggests.
+ * Detects a database that is listed as several nodes, shards or replicas. Such a setup works, because each entry has
+ * its own keys, but it has less redundancy and capacity than the list suggests.
  */
 import type { StoresConfig } from "./redis-stores.ts";
 
@@ -10,7 +10,10 @@ interface Listed {
   readonly url: string;
 }
 
-/** One warning for each such database. A warning names no URL, because `/health/ready` is public. */
+/**
+ * Returns a warning for each database that is listed more than once. Warnings omit the URL, because `/health/ready` is
+ * public.
+ */
 export function duplicateDatabaseWarnings({ redisNodes, redisShards }: StoresConfig): string[] {
   const servers = (redisShards ?? []).flatMap(({ id, primary, replicas }) => [
     { id, url: primary.url },
@@ -37,7 +40,7 @@ function duplicates(listed: readonly Listed[]): string[] {
   return [...groups.values()].filter((ids) => ids.length > 1).map((ids) => ids.join(" and "));
 }
 
-/** Case and a default port make no difference either. */
+/** Normalizes a URL for comparison: lowercases it, and strips the scheme and any default port. */
 function withoutScheme(url: string): string {
   return url.toLowerCase().replace(/^https?:\/\/([^/]*?)(?::(?:80|443))?(?=\/|$)/, "$1");
 }

@@ -2,8 +2,9 @@
  * @module
  * Finds our Durable Objects among the Worker's exports, so that they need no binding.
  *
- * Each class announces itself when its module is loaded. So the patterns do not import `cloudflare:workers`, which Node
- * cannot. And a bundle without our class has no announcement: a class of the app with the same name is not taken for it.
+ * Each class registers itself when its module loads. This way the patterns avoid importing `cloudflare:workers`, which
+ * Node.js cannot load. Also, a bundle without our class has no registration, so an app's own class of the same name is
+ * never mistaken for ours.
  */
 import { isolateWide } from "../kernel/isolate-wide.ts";
 
@@ -12,19 +13,22 @@ const announced = /* @__PURE__ */ isolateWide(
   () => new Map<string, () => unknown>(),
 );
 
-/** @param find returns what the Worker exports under this name */
+/** @param find returns the Worker's export named `className` */
 export function announce(className: string, find: () => unknown): void {
   announced.set(className, find);
 }
 
-/** The namespace of the class that this binding would bind; undefined unless the Worker exports it, with storage. */
+/**
+ * Returns the exported namespace that replaces `binding`, or undefined unless the Worker exports the class and declares
+ * storage for it.
+ */
 export function exportedNamespace<Namespace>(binding: string): Namespace | undefined {
   const found = announced.get(classOf(binding))?.();
-  // A class that wrangler.toml does not declare is among the exports too, but it is no namespace.
+  // A class that wrangler.toml does not declare is also exported, but not as a namespace.
   return "getByName" in Object(found) ? (found as Namespace) : undefined;
 }
 
-/** `LOCK_SERVER` binds the class `LockServer`. */
+/** Converts a binding name to its class name: `LOCK_SERVER` becomes `LockServer`. */
 export function classOf(binding: string): string {
   return binding
     .toLowerCase()

@@ -1,4 +1,8 @@
-/** @module `LOCATION_HINT`: the region in which Cloudflare creates our Durable Objects. Without it, near their first caller. */
+/**
+ * @module
+ * `LOCATION_HINT`: the region in which Cloudflare creates our Durable Objects. By default, each object is created near
+ * its first caller.
+ */
 import { type Bindings, type Setting, textRule, textSetting } from "./read-binding.ts";
 
 const REGIONS = "wnam|enam|sam|weur|eeur|apac|apac-ne|apac-se|oc|afr|me";

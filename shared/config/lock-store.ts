@@ -1,11 +1,11 @@
 /**
  * @module
- * Where distributed-lock stores its leases. They are always in the Durable Object of their space, and by default also in Redis
- * if there is one. `LOCK_STORE` makes the choice explicit. If it is malformed, or locks use a Redis whose settings are malformed
- * or incomplete, calls fail with 503 `not_configured`.
+ * Where distributed-lock stores its leases. Leases are always stored in the Durable Object of their lock space, and by
+ * default also in Redis if one is configured. `LOCK_STORE` makes the choice explicit. If it is malformed, or locks use
+ * a Redis whose settings are malformed or incomplete, calls fail with 503 `not_configured`.
  *
- * Without Redis, responses have the same fields: `redisKey` names a key that is never written, `redisNodes` is empty, and
- * `Kv-Cost` counts no round trip. A deployment that has no Redis at all sends no `Kv-Durability`.
+ * Without Redis, responses have the same fields: `redisKey` names a key that is never written, `redisNodes` is empty,
+ * and `Kv-Cost` counts no round trip. A deployment that has no Redis at all sends no `Kv-Durability`.
  */
 import { type Bindings, type MalformedSetting, textRule, textSetting } from "./read-binding.ts";
 
@@ -16,7 +16,7 @@ const STORE = textRule({
 
 export type LockStoreChoice = { readonly kind: "redis" | "objects" } | MalformedSetting;
 
-/** Undefined if `LOCK_STORE` is not set. */
+/** Returns undefined if `LOCK_STORE` is not set. */
 export function readLockStore(env: Bindings): LockStoreChoice | undefined {
   const setting = textSetting(env, "LOCK_STORE", STORE);
   if (setting.kind === "unset") return undefined;
@@ -24,7 +24,10 @@ export function readLockStore(env: Bindings): LockStoreChoice | undefined {
   return { kind: setting.value === "redis" ? "redis" : "objects" };
 }
 
-/** The choice that applies. A Redis that is only half configured counts as present: a forgotten token must not move the locks. */
+/**
+ * Returns the effective lock store. A partially configured Redis counts as present, so that a forgotten token cannot
+ * move the locks to another store.
+ */
 export function lockStoreOf(config: {
   readonly lockStore: LockStoreChoice | undefined;
   readonly isWithoutRedis: boolean;

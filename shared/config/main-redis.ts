@@ -1,7 +1,7 @@
 /**
  * @module
- * The main Redis database of a deployment, and the prefix of its keys. Like `read-binding.ts` it does not import zod, because
- * small Workers need nothing else.
+ * Reads the settings of the main Redis database, and the key prefix. Like `read-binding.ts`, this module avoids zod,
+ * because it is all the configuration that small Workers need.
  */
 
 import { PLAIN_NAME, PLAIN_NAME_RULE } from "../kernel/name-rule.ts";
@@ -16,7 +16,7 @@ import {
   textSetting,
 } from "./read-binding.ts";
 
-/** Also the form of an id: it may stand in a path. */
+/** The format of names and IDs, which must be safe to use in a URL path. */
 export const NAME_FORM: TextForm = { form: PLAIN_NAME, message: `it ${PLAIN_NAME_RULE}` };
 
 export const URL_FORM: TextForm = {
@@ -35,9 +35,9 @@ export interface MainRedis {
   /** Prefix of every store key. */
   readonly instance: string;
   readonly redis: { readonly url: string; readonly token: string } | null;
-  /** Its URL or its token is set, well-formed or not. */
+  /** Whether the URL or the token is set, even if malformed. */
   readonly isNamed: boolean;
-  /** For each part, why it cannot be used, or null. */
+  /** The reason why each setting is unusable, or null if it is usable. */
   readonly faults: { readonly instance: SettingFault | null; readonly redis: SettingFault | null };
 }
 
@@ -57,7 +57,7 @@ export function readMainRedis(env: Bindings): MainRedis {
   };
 }
 
-/** As the SDK takes it: the scheme in lower case, and no slash at the end. */
+/** Normalizes a URL for the SDK: lowercases the scheme and strips trailing slashes. */
 export function plainUrl(url: string): string {
   return url.replace(/^https?/i, (scheme) => scheme.toLowerCase()).replace(/\/+$/, "");
 }

@@ -1,16 +1,19 @@
 /**
  * @module
- * Lists of the origins (RFC 6454) whose pages may call.
+ * Allowlists of origins (RFC 6454).
  *
- * `localhost` in a list is every page of this machine, whatever its port. It counts only for a service that runs on the
- * same machine, so it opens nothing on a deployment.
+ * The entry `localhost` matches any loopback origin, on any port. It applies only when the service itself runs on a
+ * loopback address, so it has no effect on a deployed Worker.
  */
 export const LOCALHOST = "localhost";
 
-/** An origin, or a URL that begins with it. URLs of requests are normalized, so a pattern is enough. */
+/**
+ * Matches a loopback origin, or a URL that starts with one. Request URLs are normalized, so a regular expression
+ * suffices.
+ */
 const ON_THIS_MACHINE = /^https?:\/\/(?:localhost|127\.0\.0\.1|\[::1\])(?::\d+)?(?:\/|$)/;
 
-/** Whether the list has the origin of a page that calls `url`. */
+/** Whether the list allows a page from `origin` to call `url`. */
 export function isListed(
   origins: readonly string[],
   { origin, url }: { readonly origin: string; readonly url: string },
@@ -23,7 +26,7 @@ export function isOnThisMachine(url: string): boolean {
   return ON_THIS_MACHINE.test(url);
 }
 
-/** The entries of a list that is separated by commas or spaces, each as browsers send it. */
+/** Splits a list at commas and spaces, and normalizes each origin. */
 export function originsIn(text: string): string[] {
   return text
     .split(/[\s,]+/)
@@ -35,14 +38,18 @@ export function isOrigin(text: string): boolean {
   return text === LOCALHOST || (URL.canParse(text) && new URL(text).origin === text);
 }
 
-/** Lower case, without a slash at the end; a text that is no origin stays as it is. */
+/**
+ * Returns the origin as browsers send it: in lowercase, without a trailing slash. Any other text is returned unchanged.
+ */
 function asBrowsersSendIt(text: string): string {
   if (!URL.canParse(text)) return text;
   const { origin, href } = new URL(text);
   return href === `${origin}/` ? origin : text;
 }
 
-/** Whether session cookies also work over plain http in the local network. For development: the local stack sets it. */
+/**
+ * Whether session cookies also work over plain HTTP on the local network. The local stack enables this for development.
+ */
 export function allowsLanHttp(env: unknown): boolean {
   return String(Object(env).SESSION_LAN_HTTP) === "true";
 }

@@ -19,7 +19,7 @@ const OF_REDIS = [
 ];
 
 export type LimitStoreChoice =
-  /** `isSaid` is false where the choice only follows from whether there is a Redis. */
+  /** `isExplicit` is false if the store is a default, chosen by whether Redis is configured. */
   { readonly kind: "redis" | "objects"; readonly isSaid: boolean } | MalformedSetting;
 
 export function readLimitStore(env: Bindings): LimitStoreChoice {

@@ -1,19 +1,19 @@
 /**
  * @module
- * Reads and checks one binding of a deployment. The message for a malformed one names the place and the rule, never the
- * value: bindings are secrets.
+ * Reads and validates a single binding. Bindings can be secrets, so the message for a malformed binding states the
+ * location and the rule, never the value.
  *
- * Small Workers read their settings with this file too, so it does not import zod.
+ * Small Workers also read their settings with this module, so it does not import zod.
  */
 import { parseJson } from "../kernel/json/parse-json.ts";
 import { partNames } from "./split-variables.ts";
 
-/** The `env` of any Worker: its bindings, secrets and variables, by the names of wrangler.toml. */
+/** The `env` of any Worker: its bindings, secrets and variables, named as in wrangler.toml. */
 export type WorkerEnv = object;
 
 export type Bindings = Readonly<Record<string, unknown>>;
 
-/** The part of a zod schema that checks a value. */
+/** The subset of a zod schema that is needed to validate a value. */
 export interface Rule<Value> {
   safeParse(
     value: unknown,
@@ -27,7 +27,11 @@ interface Issue {
   readonly message: string;
 }
 
-/** @param read returns the data, or what is wrong with the value */
+/**
+ * Builds a `Rule` from a function, without zod.
+ *
+ * @param read returns the parsed data, or a description of the problem
+ */
 export function ruleOf<Value>(
   read: (value: unknown) => { readonly data: Value } | Partial<Issue>,
 ): Rule<Value> {
@@ -43,7 +47,7 @@ export function ruleOf<Value>(
 
 export interface TextForm {
   readonly form: RegExp;
-  /** What it must be, as the end of a sentence. */
+  /** The error message for a mismatch, such as "it must be a list". */
   readonly message: string;
 }
 
@@ -63,7 +67,7 @@ export interface SettingFault {
   readonly kind: "unset" | "malformed";
   /** The variable that is at fault, such as `API_KEYS_2`. */
   readonly name: string;
-  /** For people. It never contains the value. */
+  /** A human-readable description. It never contains the value. */
   readonly sentence: string;
 }
 
@@ -80,12 +84,12 @@ export function given<Value>(setting: Setting<Value>): Value | null {
   return setting.kind === "set" ? setting.value : null;
 }
 
-/** Why an optional setting cannot be used; null when it can, or is not set. */
+/** Returns the fault of an optional setting, or null if the setting is valid or unset. */
 export function optional(setting: Setting<unknown>): SettingFault | null {
   return setting.kind === "malformed" ? setting : null;
 }
 
-/** Why a required setting cannot be used. */
+/** Returns the fault of a required setting, or null if the setting is valid. */
 export function required(setting: Setting<unknown>): SettingFault | null {
   return setting.kind === "unset" ? unsetFault(setting.name) : optional(setting);
 }
@@ -100,7 +104,7 @@ export function textSetting<Value>(
   return pastedAround(name, value) ?? checked(value, schema, placeIn(name));
 }
 
-/** A JSON binding is a text (a secret), or an object (a `[vars]` table). */
+/** Reads a JSON binding, which is either a string (a secret) or an object (a `[vars]` table). */
 export function jsonSetting<Value>(
   env: Bindings,
   name: string,
@@ -123,8 +127,8 @@ const AnyList = ruleOf<readonly unknown[]>((value) =>
 );
 
 /**
- * A JSON list that may continue in other variables (`partNames`). An entry that is the same in two of them counts once,
- * so that it can be moved while the Worker runs.
+ * Reads a JSON list that may be split across several variables (see `partNames`). An entry that appears in two
+ * variables counts once, so that it can be moved without downtime.
  */
 export function jsonListSetting<Value>(
   env: Bindings,
@@ -153,7 +157,7 @@ export function jsonListSetting<Value>(
   );
 }
 
-/** A list separated by spaces that may continue in other variables (`partNames`). */
+/** Reads a space-separated list that may be split across several variables (see `partNames`). */
 export function textListSetting<Value>(
   env: Bindings,
   list: string,
@@ -191,7 +195,10 @@ function checked<Value>(
 
 const QUOTES = ['""', "''", "``", "“”", "„“", "‘’"];
 
-/** What people copy together with a value, from a shell or from a page that shows lines for a `.env` file. */
+/**
+ * Detects text that was accidentally pasted along with a value, from a shell or a `.env` snippet: quotes, `export` or
+ * `NAME=`.
+ */
 function pastedAround(name: string, value: unknown): MalformedSetting | null {
   if (typeof value !== "string") return null;
   const said = (rule: string) =>

@@ -1,6 +1,6 @@
 /**
  * @module
- * The Redis databases that a deployment's bindings name. The Worker and its Durable Objects read the same bindings.
+ * Reads the settings of all Redis databases. The Worker and its Durable Objects read the same bindings.
  */
 import * as z from "zod";
 import { type LockStoreChoice, readLockStore } from "./lock-store.ts";
@@ -20,7 +20,7 @@ const text = ({ form, message }: TextForm): z.ZodString =>
 
 export const Instance: z.ZodString = text(NAME_FORM);
 
-/** One Redis database behind Upstash's REST dialect. */
+/** A Redis database that is accessed through Upstash's REST API. */
 const Database = z.object({
   url: text(URL_FORM).transform(plainUrl),
   token: text(TOKEN_FORM),
@@ -67,14 +67,14 @@ interface NamedAddress extends RedisAddress {
   readonly id: string;
 }
 
-/** For each part, why it cannot be used, or null. */
+/** The reason why each setting is unusable, or null if it is usable. */
 export type StoresFaults = Readonly<Record<keyof StoresConfig, SettingFault | null>>;
 
 export interface ReadStores extends StoresConfig {
   readonly faults: StoresFaults;
-  /** Both REDIS_NODES and REDIS_SHARDS are set, well-formed or not. */
+  /** Whether both REDIS_NODES and REDIS_SHARDS are set, even if malformed. */
   readonly isSpread: boolean;
-  /** No setting of Redis is there at all. One that is malformed, or half of a pair, is there. */
+  /** Whether all Redis settings are absent. False if any is set, even if it is malformed or incomplete. */
   readonly isWithoutRedis: boolean;
   /** `LOCK_STORE`, if it is set. */
   readonly lockStore: LockStoreChoice | undefined;

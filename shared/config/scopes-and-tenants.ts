@@ -1,12 +1,15 @@
-/** @module What API keys and the callers of mounted routes may do, and whose names and keys they use. */
+/**
+ * @module
+ * Scopes define what an API key, or the caller of a mounted route, may do. Tenants define whose data it accesses.
+ */
 import type { PatternId } from "../patterns.ts";
 
-/** To whom names and keys belong where nobody names a tenant, so that programs find what others have stored. */
+/** The default tenant. All entry points use the same default, so that they see each other's data. */
 export const MAIN_TENANT = "main";
 
 /**
- * `read`, `write` and `admin`, which also deletes, are for what belongs to the caller's tenant. What all tenants share, such as
- * nodes and shards, needs `operator`; `operator:read` only looks at it.
+ * `read`, `write` and `admin` (which includes deleting) apply to the data of the caller's tenant. Resources that all
+ * tenants share, such as nodes and shards, require `operator`, or `operator:read` for read-only access.
  */
 export const SCOPES = ["read", "write", "admin", "operator", "operator:read"] as const;
 
@@ -16,14 +19,15 @@ export type Scope = (typeof SCOPES)[number];
 export const TENANT_SCOPES = ["read", "write", "admin"] as const;
 
 /**
- * What an API key can list: `read` applies to all patterns, `leaderboard:read` to one.
+ * A scope of an API key: `read` applies to all patterns, `leaderboard:read` to one.
  *
- * The limit is part of the scope and not a field of its own, because the Worker ignores unknown fields. A misspelled field,
- * or a rollback to a version without it, would silently make the key unlimited. An unknown scope is always an error.
+ * The restriction is part of the scope rather than a separate field, because the Worker ignores unknown fields. A
+ * misspelled field, or a rollback to a version without it, would silently make the key unrestricted. An unknown scope
+ * is always an error.
  */
 export type KeyScope = Scope | `${string}:${(typeof TENANT_SCOPES)[number]}`;
 
-/** Not built from `PATTERNS`: every Worker would then bundle the descriptions of all ten. */
+/** Not derived from `PATTERNS`, because every Worker would then bundle the descriptions of all ten patterns. */
 const PATTERN_SCOPE =
   /^(?:bloom-sstable|cache-aside|coordinator-ring|distributed-lock|leaderboard|line-streams|quorum-consistency|rate-limiting|session-store|sharding-replica):(?:read|write|admin)$/;
 
@@ -38,12 +42,15 @@ export function isPatternId(name: string): name is PatternId {
   return PATTERN_SCOPE.test(`${name}:read`);
 }
 
-/** Whether the scope names a pattern. */
+/** Whether the scope is restricted to one pattern. */
 export function isLimited(scope: string): boolean {
   return !SCOPES.some((unlimited) => unlimited === scope);
 }
 
-/** `["read", "leaderboard:read"]` looks like a limited key, and would read everything. */
+/**
+ * Whether restricted and unrestricted scopes are mixed. Such a list is misleading: `["read", "leaderboard:read"]` looks
+ * restricted, but would allow reading everything.
+ */
 export function isMixed(scopes: readonly string[]): boolean {
   return scopes.some(isLimited) && !scopes.every(isLimited);
 }
@@ -55,13 +62,16 @@ export function hasScope(scopes: ReadonlySet<string>, scope: Scope, operation: s
 
 export const SCOPES_DEFAULT: readonly Scope[] = ["read", "write"];
 
-/** What is enough instead while there is only one tenant, so that nothing belongs to others. */
+/**
+ * Maps each operator scope to the scope that implies it in a single-tenant deployment, where no other tenant can be
+ * affected.
+ */
 export const ENOUGH_FOR_ONE_TENANT: ReadonlyMap<Scope, Scope> = new Map([
   ["operator", "admin"],
   ["operator:read", "read"],
 ]);
 
-/** The scopes with all that they include. */
+/** Returns the given scopes plus all scopes that they imply. */
 export function withIncluded(
   scopes: readonly KeyScope[],
   { isOnlyTenant }: { readonly isOnlyTenant: boolean },

@@ -5,10 +5,13 @@ export interface SessionSecret {
   readonly secret: string;
 }
 
-/** Begins with a letter, because JSON objects list keys that look like integers first, whatever was written first. */
+/**
+ * A key ID starts with a letter, because objects list integer-like keys first, which would change the order of the
+ * secrets.
+ */
 const KID = /^[A-Za-z][A-Za-z0-9_-]{0,31}$/;
 const SECRET = /^[\x21-\x7e]{32,256}$/;
-/** Secrets that are accepted at the same time. */
+/** Maximum number of secrets that are valid at the same time. */
 const SECRETS_MAX = 8;
 
 /** The value of SESSION_SECRETS: the secrets that sign session cookies, newest first. */

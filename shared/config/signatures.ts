@@ -1,6 +1,6 @@
 /**
  * @module
- * Signs texts with a secret of SESSION_SECRETS, so that they can be checked without a store.
+ * Signs strings with a secret from SESSION_SECRETS, so that they can be verified without querying a store.
  */
 import { hmac } from "@noble/hashes/hmac.js";
 import { sha256 } from "@noble/hashes/sha2.js";
@@ -12,12 +12,15 @@ export function secretOf(secrets: readonly SessionSecret[], kid: string): string
   return secrets.find((secret) => secret.kid === kid)?.secret ?? null;
 }
 
-/** HMAC-SHA-256 as base64url. Each text begins with its purpose, so that a MAC for one never fits another. */
+/**
+ * Computes HMAC-SHA-256 as base64url. Callers start `text` with its purpose, so that a MAC for one purpose is never
+ * valid for another.
+ */
 export function mac(secret: string, text: string): string {
   return toBase64Url(hmac(sha256, utf8ToBytes(secret), utf8ToBytes(text)));
 }
 
-/** Compares in constant time, so that its duration does not tell how many characters of a guess are right. */
+/** Compares in constant time, so that timing does not reveal how many characters of a guess are correct. */
 export function isSame(a: string, b: string): boolean {
   if (a.length !== b.length) return false;
   let difference = 0;

@@ -1,13 +1,13 @@
 /**
  * @module
- * Cloudflare takes at most 5 KB in one variable. A longer list continues in further ones, and the Worker reads them
- * together: `API_KEYS`, `API_KEYS_2`, `API_KEYS_3`, …
+ * Cloudflare limits a variable to 5 KB. A longer list is split across numbered variables, which the Worker
+ * concatenates: `API_KEYS`, `API_KEYS_2`, `API_KEYS_3`, …
  */
 
 export const VARIABLE_MAX_BYTES = 5 * 1024;
 const PARTS_MAX = 16;
 
-/** The lists that can continue. */
+/** The lists that may be split across several variables. */
 export const CONTINUED_LISTS: readonly string[] = [
   "API_KEYS",
   "REDIS_NODES",
@@ -17,7 +17,7 @@ export const CONTINUED_LISTS: readonly string[] = [
   "WEBHOOKS",
 ];
 
-/** The variables of a list, in the order in which they are read. */
+/** Returns the names of a list's variables, in the order in which they are read. */
 export function partNames(list: string): readonly string[] {
   return Array.from({ length: PARTS_MAX }, (_, index) =>
     index === 0 ? list : `${list}_${index + 1}`,

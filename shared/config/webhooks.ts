@@ -1,6 +1,7 @@
 /**
  * @module
- * The settings of a consumer that line-streams calls, and WEBHOOKS: the consumers that are addresses.
+ * Settings of the consumers that line-streams pushes messages to: handlers in the app's code, and the HTTP endpoints in
+ * WEBHOOKS.
  */
 import * as z from "zod";
 import { NAME } from "../kernel/name-rule.ts";
@@ -19,9 +20,12 @@ import type { Rule } from "./read-binding.ts";
 import { Instance } from "./redis-stores.ts";
 
 export interface ConsumerSettings {
-  /** Concurrent calls, from 1 to 100. Default: 5. */
+  /** Maximum number of concurrent calls, from 1 to 100. Default: 5. */
   readonly parallel: number;
-  /** Concurrent calls for one key. Messages of other keys overtake those that wait. Default: no limit. */
+  /**
+   * Maximum number of concurrent calls for one key. Messages with other keys overtake the waiting messages. Default: no
+   * limit.
+   */
   readonly perKey?: number | undefined;
   /** Processes the messages of each partition, and so of each key, in order. Default: false. */
   readonly ordered: boolean;
@@ -31,11 +35,11 @@ export interface ConsumerSettings {
   readonly timeoutMs?: number | undefined;
   /** After this many deliveries, a message becomes a dead letter. Default: 10. */
   readonly maxDeliveries: number;
-  /** When a message is redelivered if its consumer has died. Default: 30 s. */
+  /** The delay before a message is redelivered if its consumer has crashed. Default: 30 s. */
   readonly visibilityMs: number;
-  /** Whether a new group receives the messages that the topic already has. Default: `earliest`, it does. */
+  /** Where a new group starts. With `earliest`, it also receives the topic's existing messages. Default: `earliest`. */
   readonly from: "earliest" | "latest";
-  /** Raise it with each change of `ordered`, `maxDeliveries` or `visibilityMs`. Default: 1. */
+  /** Increase this number whenever you change `ordered`, `maxDeliveries` or `visibilityMs`. Default: 1. */
   readonly revision: number;
 }
 
@@ -47,13 +51,13 @@ export interface TopicOptions {
   readonly revision: number;
 }
 
-/** Its `revision` counts for both its group and its topic. */
+/** An entry of WEBHOOKS. Its `revision` applies to both the group and the topic. */
 export interface Webhook extends ConsumerSettings, TopicOptions {
   readonly tenant: string;
   readonly topic: string;
   readonly group: string;
   readonly url: string;
-  /** `whsec_` and the key as base64. */
+  /** The signing secret: `whsec_` followed by the base64-encoded key. */
   readonly secret: string;
   /** During a rotation, requests are signed with this secret too. */
   readonly previousSecret?: string | undefined;
@@ -64,15 +68,15 @@ function between(min: number, max: number) {
   return z.int(rule).min(min, rule).max(max, rule);
 }
 
-/** Rounded up to a whole millisecond. */
+/** A duration, which is rounded up to a whole millisecond. */
 function duration(min: number, max: number) {
   const rule = `it must be a number of milliseconds between ${min} and ${max}`;
   return z.number(rule).min(min, rule).max(max, rule).overwrite(Math.ceil);
 }
 
-/** So many receipts fit into one call. */
+/** Equals the maximum number of receipts in one call. */
 const PARALLEL_MAX = 100;
-/** Cloudflare lets an object wait for six responses at a time, and one must be left for Redis. */
+/** Cloudflare allows a Durable Object six open connections, and one must remain free for Redis. */
 const PARALLEL = 5;
 
 const Name = z
@@ -95,7 +99,7 @@ const consumer = {
   revision: between(1, 1_000_000_000).default(1),
 };
 
-/** A consumer in the code, without its handler. */
+/** Validates a consumer that is declared in code, apart from its handler. */
 export const DeclaredConsumer: Rule<ConsumerSettings> = z.strictObject(consumer);
 
 const topicOptions = {

@@ -1,4 +1,4 @@
-/** Stops on a state that only a bug can produce; callers turn it into a 500, never into a retry. */
+/** Throws on a state that only a bug can produce. Callers respond with a 500 and never retry. */
 export function assert(condition: unknown, message: string): asserts condition {
   if (!condition) throw new AssertionError(message);
 }

@@ -1,11 +1,10 @@
 /**
  * @module
- * Retries: how often a store is called again, and what the caller gets when the outcome stays unknown.
+ * Retries store calls, and decides what the caller receives when the outcome remains unknown.
  *
  * Invariants:
- *
- * 1. All attempts of a write carry the same operation id and the same expiry. So the write takes effect at most once,
- *    whichever of its copies arrive, and whenever.
+ * 1. All attempts of a write carry the same operation ID and the same expiry. The write therefore takes effect at most
+ *    once, no matter which copies arrive or when.
  * 2. After an attempt whose response was lost, a later rejection does not mean "not applied".
  * 3. The outcome `unknown` is reported only after the write has expired: from then on no copy can take effect.
  *
@@ -21,17 +20,17 @@ import type { Clock, Random, Sleep } from "./time.ts";
 export const READ_ATTEMPTS_MAX = 3;
 export const WRITE_ATTEMPTS_MAX = 40;
 
-/** Timeout of the first attempt. Each further one has twice the time, so that a slow store can answer. */
+/** Timeout of the first attempt. It doubles with each retry, so that a slow store has time to respond. */
 const FIRST_TIMEOUT_MS = 500;
 const BACKOFF_FIRST_MS = 10;
 const BACKOFF_MAX_MS = 250;
 
-/** With less than this left until the deadline there is no further attempt. */
+/** No retry starts when less than this time remains before the deadline. */
 export const RETRY_TIME_MIN_MS: number = BACKOFF_MAX_MS;
 
 /**
- * Refusals that no retry helps against: unknown user or database, missing right, a store that takes no writes or nobody, a
- * limit of the store's plan.
+ * Error codes that a retry cannot fix: unknown user or database, missing permission, a read-only or disabled store, or
+ * an exceeded plan limit.
  */
 const PERMANENT = new Set([
   "NOAUTH",
@@ -65,13 +64,13 @@ export interface Attempts {
 
 export interface WriteAttempt {
   readonly timeoutMs: number;
-  /** The store refuses the write when its own clock is past this instant. */
+  /** The store rejects the write once its own clock has passed this time. */
   readonly expiresAtMs: number;
-  /** An earlier attempt may have been applied. */
+  /** Whether an earlier attempt may have been applied. */
   readonly wasAmbiguous: boolean;
 }
 
-/** The store's clock is past the expiry of the write, so it has refused it. */
+/** The store rejected the write, because the write has expired by the store's clock. */
 export interface Expired {
   readonly kind: "expired";
   readonly storeNowMs: number;
@@ -79,14 +78,16 @@ export interface Expired {
 
 export interface Written<Reply> {
   readonly reply: Reply;
-  /** An earlier attempt may have been applied: a refusal in `reply` may be the consequence of it. */
+  /**
+   * Whether an earlier attempt may have been applied. If so, that attempt may be the cause of a rejection in `reply`.
+   */
   readonly wasAmbiguous: boolean;
 }
 
 /**
- * Asks until there is an answer. Only for reads, and for what may be done twice.
+ * Retries until the store replies. Use this only for reads and other idempotent calls.
  *
- * @throws UpstreamError of the last attempt, with outcome `unknown` as soon as one attempt's was
+ * @throws UpstreamError from the last attempt, with outcome `unknown` if any attempt had that outcome
  */
 export async function attemptRead<Reply>(
   attempts: Attempts,
@@ -96,7 +97,7 @@ export async function attemptRead<Reply>(
   for (let attempt = 0; ; attempt += 1) {
     try {
       const leftMs = attempts.deadline.remainingMs();
-      // The last one may take all the time that is left: a busy store answers late.
+      // The last attempt may use all the remaining time, because a busy store responds slowly.
       const isLast = attempt + 1 === READ_ATTEMPTS_MAX;
       return await send(isLast ? leftMs : timeoutOf(attempt, leftMs));
     } catch (error) {
@@ -114,13 +115,15 @@ export async function attemptRead<Reply>(
 }
 
 /**
- * Sends a write until the store says definitely whether it was applied.
+ * Retries a write until the store reports definitively whether it was applied.
  *
- * `send` must carry the same operation id each time. When the store's clock is ahead of the Worker's, the store refuses
- * a fresh write as expired. Then it is sent once more, with an expiry by the store's clock; but not after an attempt
- * that may have been applied, because by that clock the store may have forgotten it and would apply it again.
+ * `send` must use the same operation ID each time. If the store's clock is ahead of the Worker's, the store rejects a
+ * fresh write as expired. The write is then sent once more, with an expiry based on the store's clock. This is skipped
+ * if an earlier attempt may have been applied, because the store may have already forgotten that attempt and would
+ * apply the write twice.
  *
- * @throws UpstreamError with a true `outcome` for all attempts together, and the fault of the last one that had its time
+ * @throws UpstreamError with the combined `outcome` of all attempts, and the fault of the last attempt that the
+ * deadline did not cut short
  */
 export async function attemptWrite<Reply extends { readonly kind: string }>(
   dependency: Dependency,
@@ -159,15 +162,18 @@ export async function attemptWrite<Reply extends { readonly kind: string }>(
 }
 
 /**
- * The timeout for one of several stores that are asked at once. It grows with the time that the call has taken, so that a
- * busy store gets more time instead of more requests.
+ * Returns a function that computes the timeout for each of several stores that are queried in parallel. The timeout
+ * grows with the elapsed time, so that a busy store gets more time instead of more requests.
  */
 export function growingTimeout(clock: Clock, firstMs: number): () => number {
   const startedMs = clock();
   return () => Math.max(firstMs, clock() - startedMs);
 }
 
-/** Whether the deadline ended an attempt early. That says less than why the one before failed. */
+/**
+ * Whether the deadline ended an attempt early. Such an error is less informative than the error of the previous
+ * attempt.
+ */
 export function isCutShort({ fault }: UpstreamError, leftMs: number): boolean {
   return fault === "timeout" && leftMs < FIRST_TIMEOUT_MS;
 }
@@ -176,7 +182,7 @@ function isExpired(reply: { readonly kind: string }): reply is Expired {
   return reply.kind === "expired";
 }
 
-/** Whether asking the same store again now would end the same. */
+/** Whether an immediate retry against the same store would fail in the same way. */
 export function isFinal(error: UpstreamError): boolean {
   return error.fault === "circuit_open" || PERMANENT.has(error.storeCode ?? "");
 }
@@ -185,7 +191,10 @@ function timeoutOf(attempt: number, leftMs: number): number {
   return exponentialDelayMs(Math.min(attempt, 10), { firstMs: FIRST_TIMEOUT_MS, maxMs: leftMs });
 }
 
-/** Equal jitter (Brooker, "Exponential Backoff And Jitter"): callers do not all come back at the same moment. */
+/**
+ * Backs off with equal jitter (Brooker, "Exponential Backoff And Jitter"), so that callers do not all retry at the same
+ * moment.
+ */
 async function pause(
   attempts: Attempts,
   attempt: number,

@@ -1,6 +1,8 @@
 /** @module Capped exponential backoff. Callers add jitter themselves, from their own random source. */
 
-/** Far beyond any cap. It keeps the factor finite, because 0 times Infinity is NaN. */
+/**
+ * Limits the exponent to keep the factor finite, because 0 times Infinity is NaN. Any real cap is reached much earlier.
+ */
 const DOUBLINGS_MAX = 64;
 
 /**

@@ -1,19 +1,19 @@
 /**
  * @module
- * A small cache that may live as long as an isolate, with a maximum of entries and of their age. Never put a promise into
- * it: the platform cancels a promise together with the request that made it. When the clock was set back, entries from its
- * future do not count, because their age is unknown.
+ * A small cache, bounded by entry count and age, that may live as long as the isolate. Never store a promise in it: the
+ * platform cancels a promise together with the request that created it. If the clock moves backwards, entries with a
+ * future timestamp count as expired, because their age is unknown.
  */
 export interface BoundedCacheOptions {
   readonly entriesMax: number;
   readonly ttlMs: number;
-  /** Limits the sum of the sizes that `set` was given. */
+  /** Limit on the sum of the `bytes` arguments passed to `set`. */
   readonly bytesMax?: number;
 }
 
 export interface BoundedCache<Value> {
   get(key: string, nowMs: number): Value | undefined;
-  /** When the cache is full, the oldest entries go. A value larger than `bytesMax` is not stored. */
+  /** Evicts the oldest entries if the cache is full. A value larger than `bytesMax` is not stored. */
   set(key: string, value: Value, nowMs: number, bytes?: number): void;
   delete(key: string): void;
 }

@@ -3,18 +3,18 @@ import type { Clock } from "./time.ts";
 /** A store starts rejecting a write this long before the caller's deadline. */
 export const WRITE_EXPIRY_MARGIN_MS = 100;
 
-/** The most by which stalls extend a call, so that it ends even in an isolate that is always busy. */
+/** Maximum time by which stalls can extend a call, so that the call ends even in an isolate that is always busy. */
 export const STALLED_MS_MAX = 10_000;
 
-/** The instant until which the caller waits for an answer. */
+/** The time at which the caller stops waiting for a result. */
 export interface Deadline {
   /** Milliseconds since 1970 UTC, by the Worker's clock. */
   readonly expiresAtMs: number;
   /** Never negative. */
   remainingMs(): number;
   /**
-   * Adds a period in which the isolate was too busy to work on the call to `remainingMs`. Overlapping periods count once.
-   * `expiresAtMs` stays, because the caller relies on no write taking effect after it.
+   * Extends `remainingMs` by a period in which the isolate was too busy to work on the call. Overlapping periods count
+   * once. `expiresAtMs` does not change, because the caller relies on no write taking effect after it.
    */
   readonly exclude?:
     | ((stall: { readonly fromMs: number; readonly toMs: number }) => void)

@@ -1,11 +1,12 @@
 /**
  * @module
- * Sends the calls that one tick makes to a store in as few requests as its limits allow. A batch is not a transaction.
+ * Combines the calls made in one tick into as few requests as the store's limits allow. A batch is not a transaction.
  *
  * Invariants:
  *
  * 1. A batch never spans Worker requests (`tick.ts`).
- * 2. Each call has its own result, error and timeout. A request is aborted only when none of its calls is waiting any more.
+ * 2. Each call has its own result, error and timeout. A request is aborted only when none of its calls is waiting any
+ *    more.
  * 3. The circuit breaker and the limit on open connections count requests, not calls.
  * 4. The calls of a request settle in one tick, also when they time out, so their next steps share a request again.
  */
@@ -24,9 +25,9 @@ const TIMEOUT_SLACK_MS = 10;
 export interface BatchedStore<Command, Reply> {
   readonly dependency: Dependency;
   readonly link: StoreLink;
-  /** The most that one request may carry now. A larger command is sent alone. */
+  /** The current limits of one request. A command that exceeds `sizeMax` is sent alone. */
   limits(): { readonly commandsMax: number; readonly sizeMax: number };
-  /** In the unit of `sizeMax`. Infinity for a command that must not share a request. */
+  /** Returns a command's size in the unit of `sizeMax`, or Infinity if the command must be sent alone. */
   sizeOf(command: Command): number;
   /**
    * Sends one request, and returns a reply or an error for each command, in order.
@@ -42,9 +43,9 @@ export interface BatchedStore<Command, Reply> {
 export interface CallScope {
   readonly traffic: RequestPlaces;
   readonly deadline: Deadline;
-  /** The timeout if the store is nearby (`store-link.ts`). It starts when the request is sent. */
+  /** The timeout for a nearby store (see `store-link.ts`). It starts when the request is sent. */
   readonly timeoutMs: number;
-  /** The longest wait, however far away the store is. The deadline always applies as well. */
+  /** Upper bound on the timeout, however distant the store is. The deadline always applies as well. */
   readonly timeoutMaxMs?: number | undefined;
   /** See `Timeouts`. */
   readonly failsOpen?: boolean | undefined;
@@ -58,7 +59,10 @@ interface Call<Command, Reply> {
   readonly reject: (error: unknown) => void;
 }
 
-/** Returns a function that sends one command once, and rejects with an `UpstreamError`. It can outlive requests. */
+/**
+ * Returns a function that sends a command without retrying, and rejects with an `UpstreamError` on failure. The
+ * function can be shared across requests.
+ */
 export function batcher<Command, Reply>(
   store: BatchedStore<Command, Reply>,
 ): (command: Command, scope: CallScope) => Promise<Reply> {
@@ -95,7 +99,10 @@ function split<Command, Reply>(
   return batches;
 }
 
-/** Each library call has a count of its own. The first one pays for the request, and all count the round trip. */
+/**
+ * Sends a batch. Each library call has its own traffic counters: the request is charged to the first call, and all
+ * calls count the round trip.
+ */
 function dispatch<Command, Reply>(
   store: BatchedStore<Command, Reply>,
   calls: readonly Call<Command, Reply>[],
@@ -175,15 +182,15 @@ async function exchange<Command, Reply>(
   }
 }
 
-/** The calls that may have to give up before their request does, grouped by similar timeouts. */
+/** Returns the calls that may time out before their request does, grouped by similar timeouts. */
 function shorterTimeouts<Command, Reply>(
   calls: readonly Timed<Command, Reply>[],
   request: Timeouts,
 ): ReadonlyMap<number, readonly Timed<Command, Reply>[]> {
   const ends = calls.map((call) => {
     const { timeoutMs, timeoutMaxMs, failsOpen } = call;
-    // The link extends the request's timeout while it waits for a connection, up to `timeoutMaxMs`.
-    // Its grace period is only for the calls that fail open.
+    // The link extends the request's timeout while it waits for a connection, up to `timeoutMaxMs`. The link's grace
+    // period applies only to calls that fail open.
     const isShorter =
       timeoutMs < request.timeoutMs - TIMEOUT_SLACK_MS || (request.failsOpen && !failsOpen);
     return { call, ms: isShorter ? timeoutMs : timeoutMaxMs };

@@ -1,7 +1,7 @@
 import type { Random, Sleep } from "../time.ts";
 import { shareInTick } from "./tick.ts";
 
-/** By timer, because simulations bring their own. */
+/** Keyed by the `sleep` function, because each simulation has its own. */
 const pauses = new WeakMap<Sleep, ReturnType<typeof shareInTick<void>>>();
 
 /**

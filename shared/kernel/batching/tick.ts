@@ -1,13 +1,14 @@
 /**
  * @module
- * Groups what happens in one tick: the microtasks that run before the event loop continues.
+ * Groups the work of one tick. A tick consists of the microtasks that run before the event loop continues.
  *
- * All I/O of a tick belongs to one request. The runtime drains the microtask queue before it runs another request, and resumes
- * code that awaits another request's promise in a tick of its own. So module-level state that is emptied within the tick
- * never mixes requests. A timer would, and it would also delay a lone call.
+ * All I/O of a tick belongs to one request. The runtime drains the microtask queue before it runs another request, and
+ * resumes code that awaits another request's promise in a tick of its own. Module-level state that is flushed within
+ * the tick therefore never mixes requests. Flushing on a timer would mix them, and would also delay a lone call.
  *
- * A tick may not run to its end: when a request exceeds its CPU limit or is aborted, the runtime discards its microtasks, and
- * the isolate can live on. What that tick has collected must then be dropped, not flushed by the next request.
+ * A tick may not run to its end: when a request exceeds its CPU limit or is aborted, the runtime discards its
+ * microtasks, and the isolate can live on. The items collected in that tick must then be dropped, not flushed by the
+ * next request.
  */
 
 /**
@@ -19,7 +20,10 @@ export const QUIET_MICROTASKS = 100;
 const RESOLVED = Promise.resolve();
 
 interface Member<Item> {
-  /** The items before this one. Only the microtask of the previous member passes them on, so they end with its tick. */
+  /**
+   * The items collected before this member. Only the previous member's microtask passes them on, so they are dropped if
+   * its tick is aborted.
+   */
   earlier: Item[];
   next: Member<Item> | null;
 }
@@ -55,8 +59,8 @@ interface Caller<Result> {
 }
 
 /**
- * Returns a function that runs one `work` for all its callers in a tick that pass the same key, and gives each the result. It
- * runs that of the first caller with the highest priority. Unlike a cached promise, this is safe at module level.
+ * Returns a function that deduplicates work within a tick: callers that pass the same key share one result. Only the
+ * `work` of the first caller with the highest priority runs. Unlike a cached promise, this is safe at module level.
  */
 export function shareInTick<Result>(): (
   key: string,

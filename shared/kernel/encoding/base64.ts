@@ -4,7 +4,7 @@
  * not UTF-8. It adds a third to the size.
  */
 
-/** What a runtime may have built in (ECMAScript, "Uint8Array to/from Base64"); it is ten times faster. */
+/** The native methods of newer runtimes (ECMAScript, "Uint8Array to/from Base64"), which are ten times faster. */
 interface Native {
   readonly prototype: { toBase64?(this: Uint8Array, form?: typeof URL_SAFE): string };
   fromBase64?(text: string, form?: typeof URL_SAFE): Uint8Array<ArrayBuffer>;
@@ -14,7 +14,7 @@ const URL_SAFE = { alphabet: "base64url", omitPadding: true } as const;
 
 const native = Uint8Array as unknown as Native;
 
-/** Arguments of one call, of which engines take a bounded number. */
+/** Bytes per `String.fromCharCode` call, because engines limit the number of arguments. */
 const CHUNK_BYTES = 8_192;
 
 export function toBase64(bytes: Uint8Array): string {
@@ -26,13 +26,13 @@ export function toBase64(bytes: Uint8Array): string {
   return btoa(text);
 }
 
-/** @throws SyntaxError or DOMException when the text is no base64 */
+/** @throws SyntaxError or DOMException if the text is not valid base64 */
 export function fromBase64(text: string): Uint8Array<ArrayBuffer> {
   if (native.fromBase64 !== undefined) return native.fromBase64(text);
   return Uint8Array.from(atob(text), (character) => character.charCodeAt(0));
 }
 
-/** RFC 4648 section 5, without padding: fits into URLs, headers and cookies as it is. */
+/** Encodes as base64url without padding (RFC 4648 section 5), which needs no escaping in URLs, headers and cookies. */
 export function toBase64Url(bytes: Uint8Array): string {
   return (
     native.prototype.toBase64?.call(bytes, URL_SAFE) ??
@@ -40,7 +40,9 @@ export function toBase64Url(bytes: Uint8Array): string {
   );
 }
 
-/** Null for any other text than that of `toBase64Url`. Unused bits of the last character are ignored. */
+/**
+ * Decodes unpadded base64url, or returns null if the text is invalid. Unused bits of the last character are ignored.
+ */
 export function fromBase64Url(text: string): Uint8Array | null {
   if (text.length % 4 === 1 || !/^[\w-]*$/.test(text)) return null;
   return (

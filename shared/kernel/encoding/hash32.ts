@@ -3,7 +3,8 @@
  * A stable, evenly distributed 32-bit string hash. Data placement depends on it, so never change it.
  *
  * FNV-1a over the UTF-8 bytes (Fowler, Noll, Vo; draft-eastlake-fnv), then the finalizer of MurmurHash3, because the
- * low bits of FNV alone follow those of the last byte. Not for secrets: anybody finds two texts alike.
+ * low bits of FNV alone depend too closely on the last byte. The hash is not cryptographic: collisions are easy to
+ * find.
  */
 const FNV_OFFSET = 0x811c9dc5;
 const FNV_PRIME = 0x01000193;
