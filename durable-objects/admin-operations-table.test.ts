@@ -18,8 +18,8 @@ const STORED = [
   },
 ];
 
-describe("the table of operations", () => {
-  it.for(STORED)("opens one that $object has stored", ({ columns, schema }, { expect }) => {
+describe("OperationTable", () => {
+  it.for(STORED)("opens an existing table of $object", ({ columns, schema }, { expect }) => {
     const sql = memorySql();
     sql.exec(`CREATE TABLE operations (${schema})`);
     const insert = `INSERT INTO operations (id, ${columns.json}) VALUES (?, ?)`;
@@ -32,7 +32,7 @@ describe("the table of operations", () => {
     expect(operations.last()).toEqual(operation("c", "running"));
   });
 
-  it("keeps the latest hundred", ({ expect }) => {
+  it("retains the latest 100 operations", ({ expect }) => {
     const operations = new OperationTable(memorySql(), { order: "seq", json: "json" });
     for (let at = 0; at <= 100; at += 1) operations.save(operation(`${at}`, "running"));
     expect(operations.find("0")).toBeNull();

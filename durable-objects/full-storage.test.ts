@@ -68,7 +68,9 @@ beforeAll(async () => {
 afterAll(() => worker?.dispose());
 
 describe("a Durable Object at its storage limit", () => {
-  it("as a store throws store_full, and takes writes again after deletes", async ({ expect }) => {
+  it("makes a store throw store_full, and accepts writes again after deletes", async ({
+    expect,
+  }) => {
     const value = "x".repeat(200_000);
     const store = (method: string, key: string, ...args: unknown[]) =>
       call("store", "files", method, key, ...args, { deadlineMs: 20_000 });
@@ -88,7 +90,9 @@ describe("a Durable Object at its storage limit", () => {
     for (const key of keys) expect((await store("get", key)).result).toBe(value);
   });
 
-  it("as a limiter says so, and recovers when its counters expire", async ({ expect }) => {
+  it("makes a limiter report the limit, and recovers when its counters expire", async ({
+    expect,
+  }) => {
     const policy = { name: "brief", algorithm: "gcra", limit: 1, windowMs: 50 };
     const check = (key: string) => call("limiter", policy, "check", key, { deadlineMs: 20_000 });
     let key = "";

@@ -19,14 +19,14 @@ function disk() {
   return { time, store, syncs: () => syncs };
 }
 
-describe("the time that a write waits for others", () => {
-  it("is 1 ms for each other write, and 6 ms at most", ({ expect }) => {
+describe("the group commit window", () => {
+  it("is 1 ms for each other write, up to 6 ms", ({ expect }) => {
     const time = new GroupCommitWindow();
     time.stored();
     expect([0, 1, 4, 30].map((others) => time.msFor(others))).toEqual([0, 1, 4, 6]);
   });
 
-  it("is no longer than the disk takes", async ({ expect }) => {
+  it("never exceeds the disk latency", async ({ expect }) => {
     const { time, store } = disk();
     await store(3);
     expect([0, 2, 30].map((others) => time.msFor(others))).toEqual([0, 2, 3]);
@@ -45,7 +45,7 @@ describe("the time that a write waits for others", () => {
     expect(time.msFor(30)).toBe(4);
   });
 
-  it("is measured by one write at a time", async ({ expect }) => {
+  it("measures one write at a time", async ({ expect }) => {
     const { time, store, syncs } = disk();
     time.stored();
     time.stored();

@@ -6,7 +6,7 @@ import { objectStores } from "./redis-stores.ts";
 
 const { redis } = useTestStores("redis");
 
-it("leaves connections for other databases while one hangs, and closes them all", async ({
+it("leaves connections free for other databases while one database hangs, and closes them all", async ({
   expect,
 }) => {
   const { url, token } = redis;
