@@ -1,15 +1,15 @@
 /**
  * @module
- * Caches values that callers load themselves, for example from their own tables. Only Redis stores them.
+ * Caches values that callers load themselves, for example from their own tables. These values are stored only in Redis.
  *
  * Invariants:
- *
- * 1. A value is stored only with a grant that its caller got before the load began. An invalidation deletes the value and
- *    all grants (`redis/cache.ts`), so nothing that was loaded before an invalidation is read after it.
- * 2. While the holder of a grant renews its lease, nobody else gets a grant, unless there is an invalidation.
- * 3. A value expires `ttlMs` after its grant: no call that starts later gets it. Callers that were waiting for a slow load
- *    still do, or each of them would repeat the load. For them the entry stays in Redis a little longer. Such an entry has
- *    a `loadMs`, and only its `freshUntilMs` tells whether it has expired.
+ * 1. A value is stored only with a grant that its caller obtained before the load began. An invalidation deletes the
+ *    value and all grants (`redis/cache.ts`), so a value loaded before an invalidation is never read after it.
+ * 2. While the holder of a grant renews its lease, no other caller gets a grant, unless the id is invalidated.
+ * 3. A value expires `ttlMs` after its grant, and calls that start later never receive it. Callers that were already
+ *    waiting for a slow load do receive it, because otherwise each of them would repeat the load. The entry stays in
+ *    Redis a little longer for these callers. Such an entry has a nonzero `loadMs`, and its `freshUntilMs` must be
+ *    checked for expiry.
  */
 import { attemptRead } from "../../shared/kernel/attempts.ts";
 import type { Entry } from "./entry.ts";
@@ -19,20 +19,23 @@ import { dropEntry, fillItem, type Grant, releaseItem } from "./redis/cache.ts";
 import type { ItemRef } from "./redis/keys.ts";
 import { acquireLoaderLease } from "./redis/loader-lease.ts";
 
-/** An entry of a loaded value has no version. This one keeps it from looking like an item that does not exist. */
+/** Placeholder version for loaded values, which have none. A null version would mark the entry as a missing item. */
 const VERSION = "0";
 
-/** A waiting client pauses for a fifth of the time that it has waited, so it polls again within this time after a fill. */
+/**
+ * Time within which every waiting client polls again after a fill. A client pauses for a fifth of the time that it has
+ * already waited.
+ */
 const handoverMs = (loadMs: number) => Math.ceil(loadMs / 4) + 2_000;
 
 export type LoadedResult =
-  /** JSON text, exactly as the caller that loaded it sent it, and the time until it expires. */
+  /** The JSON text exactly as its loader sent it, and its remaining TTL. */
   | { readonly kind: "value"; readonly text: string; readonly ttlMs: number }
-  /** This caller must load it. */
+  /** This caller must load the value. */
   | { readonly kind: "granted"; readonly grant: Grant }
   /** Nothing is cached, and this caller may not store anything. */
   | { readonly kind: "none" }
-  /** Another caller is loading it. Pass `cursor` to the next poll. */
+  /** Another caller is loading the value. Pass `cursor` to the next poll. */
   | { readonly kind: "loading"; readonly cursor: number };
 
 type Loading = Pick<
@@ -48,7 +51,10 @@ export interface LoadedPoll {
   readonly cursor?: number | undefined;
 }
 
-/** Reads the value, or grants the load to one of many callers. Never waits. Usually one request (`lookup.ts`). */
+/**
+ * Returns the cached value, or grants one of the competing callers the right to load it. Never waits, and usually takes
+ * one request (`lookup.ts`).
+ */
 export async function pollLoaded(
   loading: Loading,
   item: ItemRef,
@@ -112,7 +118,7 @@ export async function waitForLoaded(
 export interface LoadedValue {
   readonly grant: Grant;
   readonly text: string;
-  /** Counted from the grant. 0 stores nothing, and lets the next caller load. */
+  /** Measured from the grant. A TTL of 0 stores nothing and lets the next caller load. */
   readonly ttlMs: number;
   /** How long the load took. */
   readonly loadMs: number;

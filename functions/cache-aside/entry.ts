@@ -1,26 +1,26 @@
 /**
  * @module
- * The format of a cached entry: one Redis string with a header line, then the value exactly as the caller sent it.
- * So a hit is sent on without parsing the value.
+ * The format of a cached entry: one Redis string with a header line, then the value exactly as the caller sent it. A
+ * hit can therefore be returned without parsing the value.
  *
- *     1 <version or -> <loaded at, ms> <fresh until, ms> <load took, ms>\n
- *     <JSON text; nothing when the item does not exist>
+ *     1 <version or -> <loaded at, ms> <fresh until, ms> <load took, ms>\n <JSON text; nothing when the item does not
+ *     exist>
  *
  * The leading 1 is the version of the format. Anything else under the key decodes to null, and is replaced like a
  * missing entry.
  */
 export interface Entry {
-  /** Null when there is no such item: that is cached, too. */
+  /** Null if the item does not exist. Absence is cached too. */
   readonly version: string | null;
-  /** JSON text; empty when there is no such item. */
+  /** JSON text, or empty if the item does not exist. */
   readonly value: string;
   readonly loadedAtMs: number;
   readonly freshUntilMs: number;
-  /** How long the query took. Entries that are slow to load are renewed earlier. */
+  /** Duration of the query. Entries that are slow to load are refreshed earlier. */
   readonly loadMs: number;
 }
 
-/** No header is longer: it has five numbers. */
+/** Upper bound on the length of a header, which consists of five numbers. */
 const HEADER_CHARACTERS_MAX = 128;
 const HEADER = /^1 (-|\d{1,19}) (\d{1,16}) (\d{1,16}) (\d{1,16})$/;
 

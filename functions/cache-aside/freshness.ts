@@ -1,19 +1,19 @@
 /**
  * @module
- * How long a cached entry may be served, and which read renews it.
+ * How long a cached entry may be served, and which read refreshes it.
  *
- * Invalidation removes entries that this service has changed. The ages below limit how long a change by anybody else
- * stays unseen:
+ * Invalidation removes entries that this service has changed. The ages below limit how long a change by another program
+ * goes unnoticed:
  *
- *     loaded ── fresh ── [early] ──│── revalidate ──│── last resort ──│ gone
- *                            fresh until        + 30 s            + 5 min
+ *     loaded ── fresh ── [early] ──│── revalidate ──│── last resort ──│ gone fresh until        + 30 s            + 5
+ *     min
  *
- * - early: served. Near the end some reads also renew the entry after their reply, so that it rarely gets stale. The
- *   slower the load, the earlier (XFetch: Vattani, Chierichetti, Lowenstein, VLDB 2015).
- * - revalidate: served stale, and renewed after the reply (RFC 5861 section 3).
- * - last resort: loaded again before the reply. Served stale only if that fails or another read is loading (section 4).
+ * - early: served. Near expiry, some reads also refresh the entry in the background, so that it rarely becomes stale.
+ *   The slower the load, the earlier the refresh (XFetch: Vattani, Chierichetti, Lowenstein, VLDB 2015).
+ * - revalidate: served stale, and refreshed in the background (RFC 5861 section 3).
+ * - last resort: reloaded before responding. Served stale only if that fails or another read is loading (section 4).
  *
- * That an item does not exist is cached for a few seconds, and never served stale.
+ * The absence of an item is cached for a few seconds, and never served stale.
  */
 import type { Random } from "../../shared/kernel/time.ts";
 import type { Entry } from "./entry.ts";
@@ -23,10 +23,10 @@ export const ABSENT_FRESH_MS = 5_000;
 export const REVALIDATE_MS = 30_000;
 export const STALE_IF_ERROR_MS = 300_000;
 
-/** Each entry stays fresh up to this share longer or shorter, so that entries loaded together do not end together. */
+/** Freshness varies randomly by up to this fraction, so that entries loaded together do not expire together. */
 export const JITTER = 0.1;
 
-/** XFetch's beta: above 1 entries are renewed earlier, below 1 later. */
+/** XFetch's beta. Values above 1 refresh entries earlier, values below 1 later. */
 const EARLY_BETA = 1;
 
 export type Freshness = "fresh" | "early" | "revalidate" | "last_resort" | "gone";
@@ -44,9 +44,9 @@ export function freshnessOf(entry: Entry, nowMs: number, random: Random): Freshn
 }
 
 export interface Lifetime {
-  /** How long it is fresh, from the load on. */
+  /** How long the entry is fresh, measured from the load. */
   readonly freshMs: number;
-  /** How long Redis keeps it: until it may no longer be served, even stale. */
+  /** TTL in Redis, which includes the time during which the entry may be served stale. */
   readonly keptMs: number;
 }
 

@@ -8,10 +8,10 @@ import { LOAD_RESERVE_MS, type Loaded, loadedOf, type Reading, type ReadStores }
 import { fillItems, type ItemFilling, type ItemGrant } from "./redis/cache-batch.ts";
 import type { ItemRef } from "./redis/keys.ts";
 
-/** By id. */
+/** Loaded items by id. */
 export type LoadedItems = ReadonlyMap<string, Loaded>;
 
-/** Loads items of one tenant once. */
+/** Loads items of one tenant from Postgres, without retrying. */
 export async function loadAll(
   reading: Pick<
     Reading,
@@ -31,7 +31,10 @@ export async function loadAll(
   );
 }
 
-/** Retries when Postgres cannot be reached. Ends a little before the deadline, so that the reply can still tell of other items. */
+/**
+ * Retries if Postgres is unreachable. Gives up shortly before the deadline, so that the response can still include the
+ * other items.
+ */
 export function loadAllWithRetries(
   reading: Reading,
   items: readonly ItemRef[],
@@ -43,10 +46,13 @@ export function loadAllWithRetries(
   return attemptRead({ ...attempts, deadline }, () => loadAll(reading, items, remainingMs()));
 }
 
-/** What one request to Redis caches at most, unless a single value is longer. Providers limit the size of a request. */
+/**
+ * Maximum total length of the values in one fill request, unless a single value is longer. Providers limit the request
+ * size.
+ */
 const FILL_CHARACTERS_MAX = 2 * 1024 * 1024;
 
-/** Caches what was loaded with these grants: with one request, or more if the values are large. */
+/** Caches the items that were loaded under these grants. Takes one request, or several if the values are large. */
 export async function fillAll(
   { count }: Pick<Reading, "count">,
   { redis, attempts }: ReadStores,

@@ -1,8 +1,9 @@
 /**
  * @module
- * The first request of a read. The lease script reads the entry and, on a miss, takes the lease in the same round trip. But a hit
- * costs two commands that way, and a plain GET only one. So an isolate remembers which entries it expects to be cached, and reads
- * those with GET. A wrong expectation costs a round trip or a command, and never changes a result.
+ * The first request of a read. The lease script reads the entry and, on a miss, takes the lease in the same round trip.
+ * However, a hit through the script costs two commands, whereas a plain GET costs one. Each isolate therefore tracks
+ * the entries that it expects to be cached, and reads them with GET. A wrong expectation costs a round trip or a
+ * command, but never changes the result.
  */
 import type { BoundedCache, BoundedCacheOptions } from "../../shared/kernel/bounded-cache.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
@@ -19,7 +20,7 @@ export const EXPECTED_HITS: BoundedCacheOptions = {
 };
 
 export interface LookingUp extends Pick<Deps, "redis" | "clock"> {
-  /** Until when each entry that this isolate has read or stored stays in Redis, by key. */
+  /** Redis expiry time of each entry that this isolate has read or stored, by key. */
   readonly expectedHits: BoundedCache<number>;
 }
 
@@ -43,7 +44,7 @@ export async function lookUp(
     return { kind: "entry", entry: cached === "unusable" ? null : cached };
   };
   const orGet = (error: unknown) => {
-    // A database that is full or read-only rejects the script, and still serves hits.
+    // A full or read-only database rejects the script, but can still serve hits.
     if (error instanceof UpstreamError && error.fault === "refused") return get();
     throw error;
   };
@@ -55,7 +56,7 @@ export async function lookUp(
   return found;
 }
 
-/** The entry is in Redis now. */
+/** Records that the entry is now in Redis. */
 export function expectHit(
   { clock, expectedHits }: Omit<LookingUp, "redis">,
   item: ItemRef,
@@ -65,7 +66,7 @@ export function expectHit(
   expectedHits.set(dataKey(item), freshUntilMs + staleMs, clock());
 }
 
-/** The item and the loaded value of this id are being invalidated. */
+/** Records that both the item and the loaded value with this id are being invalidated. */
 export function expectMiss(expectedHits: LookingUp["expectedHits"], item: ItemRef): void {
   for (const kind of ["item", "loaded"] as const) expectedHits.delete(dataKey({ ...item, kind }));
 }

@@ -1,33 +1,39 @@
 /**
  * @module
- * Schedules the draining of the outbox (`outbox.ts`): shortly after a response, for all recent writes together. Nothing runs
+ * Schedules outbox runs (`outbox.ts`). A run starts shortly after a response and covers all recent writes. Nothing runs
  * while there are no requests.
  *
- * There are three reasons to drain it: a write was confirmed, a write has left a tombstone, or a read that queried
- * Postgres has seen rows that other writes have left. Two runs may overlap, because everything they do is idempotent.
+ * A run is scheduled when a write is confirmed, when a write leaves a tombstone, or when a read that queried Postgres
+ * finds rows abandoned by other writes. Runs may overlap, because they are idempotent.
  */
 import { type Pending, settle } from "./outbox.ts";
 import type { AfterReply, CacheStores } from "./stores.ts";
 
-/** How long further writes can join. */
+/** Delay before a run, during which further writes can join it. */
 const GATHER_MS = 20;
 
-/** A run whose request was cut off by the platform never happens; after this long another one is planned. */
+/**
+ * After this time another run can be scheduled, in case the platform canceled the request that scheduled the previous
+ * run.
+ */
 const PLAN_KEPT_MS = 5_000;
 
-/** After a failure the isolate waits this long: Redis or Postgres does not answer. */
+/** Backoff after a failed run, which means that Redis or Postgres is unavailable. */
 const PAUSE_MS = 5_000;
 
-/** Beyond this, rows stay for a later run, which invalidates their items once more. */
+/**
+ * Maximum number of confirmed writes per run. Further rows are left for a later run, which invalidates their items
+ * again.
+ */
 const CONFIRMED_MAX = 2_000;
 
-/** What a settler needs of the request after which it runs. */
+/** What the scheduler needs from the request that triggers a run. */
 interface Host extends Pick<CacheStores, "attempts"> {
   readonly afterReply: AfterReply;
 }
 
 export interface Settler {
-  /** Plans a run unless one is planned. `confirmed` is a write whose invalidation Redis has confirmed. */
+  /** Schedules a run unless one is already scheduled. `confirmed` is a write whose invalidation Redis has confirmed. */
   plan(host: Host, instance: string, confirmed?: Pending): void;
 }
 

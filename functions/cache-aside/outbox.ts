@@ -2,11 +2,11 @@
  * @module
  * The outbox: items whose old value may still be in the cache, because Redis has not confirmed its removal.
  *
- * The statement that writes an item also adds the row, so the invalidation is done even if the Worker dies after
+ * The statement that writes an item also adds its outbox row, so the item is invalidated even if the Worker dies after
  * the write: later requests find the row (`outbox-scheduler.ts`). Invariants:
  *
  * 1. A row is deleted only after Redis has confirmed a DEL that began after the write.
- * 2. A row has the version of the newest write of its item, and cannot be deleted for an older one.
+ * 2. A row carries the version of its item's latest write, so confirming an older write cannot delete it.
  */
 import { attemptRead } from "../../shared/kernel/attempts.ts";
 import type { PostgresPort } from "../../shared/postgres/port.ts";
@@ -15,18 +15,18 @@ import { invalidateItems } from "./redis/cache.ts";
 import type { ItemRef } from "./redis/keys.ts";
 import type { CacheStores } from "./stores.ts";
 
-/** How many rows of other writes are settled at once. */
+/** Maximum number of abandoned rows that one run invalidates. */
 const OTHERS_MAX = 200;
 
-/** How many tombstones are deleted at once: more than the writes of a batch leave. */
+/** Maximum number of tombstones that one run deletes. This is more than a batch of writes can leave. */
 const TOMBSTONES_MAX = 2_000;
 
 const DRAIN_ROUNDS_MAX = 250;
 
-/** With less time left before the deadline, no further round begins. */
+/** Minimum time before the deadline that is needed to start another round. */
 const DRAIN_ROUND_MS = 2_000;
 
-/** Counting stops here, so that a large backlog does not make a slow query. */
+/** Counting stops at this limit, so that a large backlog does not slow down the query. */
 const PENDING_COUNTED_MAX = 100_000;
 
 /** A written item whose old value may still be cached. */
@@ -37,7 +37,7 @@ export interface Pending {
 
 type OutboxStores = Pick<CacheStores, "redis" | "postgres" | "attempts">;
 
-/** A row that a write has locked stays: it gets a newer version. */
+/** Skips rows that a write has locked, because they are about to get a newer version. */
 const SETTLE = `WITH done AS (
   SELECT * FROM unnest($2::text[], $3::text[], $4::bigint[]) AS d (tenant, id, version)
 ), settled AS (
@@ -60,14 +60,17 @@ WHERE instance = $1 AND queued_at <= now() - $6 * interval '1 millisecond'
 ORDER BY queued_at LIMIT ${OTHERS_MAX}`;
 
 export interface Settling {
-  /** How old the rows of other writes must be. The requests that wrote younger ones are probably about to confirm them. */
+  /**
+   * Minimum age at which another write's row counts as abandoned. Newer rows are probably about to be confirmed by the
+   * requests that wrote them.
+   */
   readonly settlingMs?: number;
   readonly tombstoneKeptMs?: number;
 }
 
 /**
- * Deletes the rows of writes whose invalidation Redis has confirmed, and old tombstones. Then invalidates some items that
- * other writes have left, and returns these: their rows are to be deleted next.
+ * Deletes old tombstones, and the rows of writes whose invalidation Redis has confirmed. Then invalidates a batch of
+ * items whose rows were abandoned by other writes, and returns that batch so that the next call can delete its rows.
  */
 export async function settle(
   { redis, postgres, attempts }: OutboxStores,
@@ -93,10 +96,7 @@ export async function settle(
   return others;
 }
 
-/**
- * Settles until nothing is left that other writes have left, or the deadline is near. Returns how many items it has
- * invalidated.
- */
+/** Calls `settle` until no abandoned rows remain or the deadline is near. Returns the number of invalidated items. */
 export async function drainOutbox(
   stores: OutboxStores,
   instance: string,

@@ -1,12 +1,11 @@
 /**
  * @module
- * Reads many items through the cache, all with one request to Redis. For those that are not cached there is one more, then one
- * query, and one request that caches what it has found.
+ * Reads many items through the cache with one Redis request. If some are not cached, it also takes one request to lease
+ * them, one query to load them, and one request to cache them.
  *
  * Each item has the guarantees of a single read (`read.ts`). In addition:
- *
- * 1. What this read has loaded is cached before it waits for what others are loading. So nobody waits for it longer than for
- *    a single read.
+ * 1. A read caches the items that it has loaded before it waits for items that other reads are loading. A batch
+ *    therefore never blocks other reads for longer than a single read would.
  * 2. An item that cannot be loaded in time does not hold up the others.
  */
 import { attemptRead } from "../../shared/kernel/attempts.ts";
@@ -35,21 +34,21 @@ import {
 } from "./redis/cache-batch.ts";
 import type { ItemRef } from "./redis/keys.ts";
 
-/** `failed`: nothing is cached, and Postgres did not answer. */
+/** `failed`: the item is not cached, and Postgres is unavailable. */
 export type BatchItemResult = ItemResult | { readonly kind: "failed" };
 
-/** By id. */
+/** Results by item id. */
 export type BatchResults = ReadonlyMap<string, BatchItemResult>;
 
 type Results = Map<string, BatchItemResult>;
 
-/** An item that must be loaded, and what is served if that is not possible. */
+/** An item that must be loaded, with the stale entry to serve if the load fails. */
 interface Missing {
   readonly item: ItemRef;
   readonly stale: Entry | null;
 }
 
-/** Reads different items of one tenant. */
+/** Reads distinct items of one tenant. */
 export async function readItems(
   reading: Reading,
   items: readonly ItemRef[],
@@ -74,7 +73,7 @@ interface Lookup {
   readonly results: Results;
 }
 
-/** Answers what may be served from the cache, and returns the others. */
+/** Adds the entries that can be served from the cache to `results`, and returns the remaining items. */
 async function answerCached(
   reading: Reading,
   { items, cached, results }: Lookup,
@@ -99,7 +98,7 @@ async function answerCached(
   return missing;
 }
 
-/** Answers with what is stale, and returns the items without such an entry. */
+/** Adds the stale entries to `results`, and returns the items that have no stale entry. */
 function answerStale(
   reading: Reading,
   missing: readonly Missing[],
@@ -115,7 +114,10 @@ function answerStale(
 
 type Granted = Missing & ItemGrant;
 
-/** Loads what no other read is loading. Waits for the rest, and after `LEASE_MS` loads that, too. */
+/**
+ * Loads the items that no other read is loading. Waits for the remaining items, and loads them too if they are still
+ * missing after `LEASE_MS`.
+ */
 async function loadOrWait(
   reading: Reading,
   missing: readonly Missing[],
@@ -156,7 +158,10 @@ async function leaseAll(reading: Reading, missing: readonly Missing[], token: st
 
 type Finish = (work: (stores: ReadStores) => Promise<unknown>) => unknown;
 
-/** Does at once what otherwise comes after the reply. When Redis does not do it, other reads wait a little longer. */
+/**
+ * Runs work immediately that would otherwise run after the response. Redis failures are ignored, since they only make
+ * other reads wait a little longer.
+ */
 function atOnce(reading: Reading): Finish {
   return async (work) => {
     try {
@@ -180,7 +185,7 @@ async function loadGranted(
   const items = granted.map(({ item }) => item);
   const needed = granted.filter(({ stale }) => stale === null);
   try {
-    // Half of the time must be enough when all of them can be served stale.
+    // If every item has a stale entry to fall back on, the load gets only half of the remaining time.
     const loaded =
       needed.length > 0
         ? await loadAllWithRetries(reading, items)
@@ -192,12 +197,13 @@ async function loadGranted(
     for (const { id } of answerStale(reading, granted, results)) {
       results.set(id, { kind: "failed" });
     }
-    // Where something stale is served, the grant stays, so that no other read tries until it has run out.
+    // Grants for items that were served stale are not released, so that no other read retries the load until the lease
+    // expires.
     if (needed.length > 0) await finish(({ redis }) => releaseItems(redis, needed));
   }
 }
 
-/** Loads items again after the reply, unless other reads are loading them. */
+/** Refreshes items in the background, except those that other reads are already loading. */
 function renewLater(reading: Reading, items: readonly ItemRef[]): void {
   const token = reading.newId();
   reading.afterReply(async (stores) => {
@@ -215,7 +221,7 @@ function renewLater(reading: Reading, items: readonly ItemRef[]): void {
   });
 }
 
-/** Reads from Postgres without the cache. All are one query, so the gate counts them as one. */
+/** Reads from Postgres, bypassing the cache. The batch is one query, so it counts once against the read limit. */
 async function readDirectly(
   reading: Reading,
   items: readonly ItemRef[],

@@ -1,16 +1,15 @@
 /**
  * @module
- * Reads an item through the cache. A hit is one request (`lookup.ts`). On a miss one read loads the item from Postgres, and the
- * others wait for it.
+ * Reads an item through the cache. A hit takes one request (`lookup.ts`). On a miss, one read loads the item from
+ * Postgres while the others wait.
  *
  * Invariants:
- *
- * 1. A read returns what was in the cache or in Postgres at some moment after the read began. A write removes the old
- *    value from the cache before its 2xx. So a read never returns a value older than an acknowledged write.
- * 2. A read stores a value in the cache only if no invalidation came since it was allowed to load it
- *    (`redis/cache.ts`).
- * 3. Reads work without Redis: they go to Postgres, at most `DIRECT_READS_MAX` of an isolate at once. Cached items
- *    can be read without Postgres, until `STALE_IF_ERROR_MS` after they stopped being fresh.
+ * 1. A read returns a value that was in the cache or in Postgres at some point after the read began. A write removes
+ *    the old value from the cache before it returns a 2xx. A read therefore never returns a value older than an
+ *    acknowledged write.
+ * 2. A read caches a value only if the item has not been invalidated since the read got its grant (`redis/cache.ts`).
+ * 3. Reads work without Redis by querying Postgres, with at most `DIRECT_READS_MAX` concurrent reads per isolate.
+ *    Cached items can be read without Postgres for up to `STALE_IF_ERROR_MS` after they become stale.
  */
 import { attemptRead } from "../../shared/kernel/attempts.ts";
 import { exponentialDelayMs } from "../../shared/kernel/backoff.ts";
@@ -36,14 +35,14 @@ import type { ItemRef } from "./redis/keys.ts";
 import type { Count } from "./stats.ts";
 import type { AfterReply, CacheStores } from "./stores.ts";
 
-/** How many reads of an isolate may go to Postgres at once while Redis does not answer. */
+/** Maximum number of concurrent Postgres reads per isolate while Redis is unavailable. */
 export const DIRECT_READS_MAX = 32;
 const GATE_TRIES_MAX = 20;
 const GATE_PAUSE_MS = 25;
 
 /**
- * Pauses of a read that waits for another one to load the item. They double from the first to the second, and then grow slowly,
- * so that a wait of 10 s takes less than the 50 subrequests of the Workers Free plan.
+ * Backoff of a read that waits for another read to load the item. The pause doubles from `POLL_FIRST_MS` to
+ * `POLL_MAX_MS` and then grows slowly, so that a 10 s wait stays below the 50 subrequests of the Workers Free plan.
  */
 const POLL_FIRST_MS = 40;
 const POLL_MAX_MS = 200;
@@ -58,29 +57,30 @@ export interface Reading extends Pick<Deps, "clock" | "random" | "newId">, ReadS
   readonly afterReply: AfterReply;
   readonly gate: Gate;
   readonly count: (what: Count) => void;
-  /** Finishes invalidations that other requests have left. One for all requests of an isolate. */
+  /** Completes invalidations that other requests have abandoned. Shared by all requests of an isolate. */
   readonly settler?: Settler;
 }
 
 export type ReadStores = Pick<CacheStores, "redis" | "postgres" | "attempts">;
 
 /**
- * - `hit`: from the cache, fresh.
- * - `stale`: from the cache, no longer fresh.
- * - `miss`: this read loaded it from Postgres.
- * - `collapsed`: another read loaded it while this one waited.
- * - `bypass`: this read loaded it from Postgres because Redis did not answer.
+ * Where the result of a read came from:
+ * - `hit`: a fresh cache entry.
+ * - `stale`: a stale cache entry.
+ * - `miss`: this read loaded the item from Postgres.
+ * - `collapsed`: another read loaded the item while this read waited.
+ * - `bypass`: this read loaded the item from Postgres because Redis was unavailable.
  */
 export type Source = "hit" | "stale" | "miss" | "collapsed" | "bypass";
 
 export type ItemResult =
   | { readonly kind: "item"; readonly entry: Entry; readonly source: Source }
-  /** Redis does not answer, and as many reads as allowed already go to Postgres. */
+  /** Redis is unavailable, and the limit of concurrent Postgres reads has been reached. */
   | { readonly kind: "overloaded" }
-  /** Another read is loading the item, and this one ran out of time. */
+  /** This read timed out while another read was loading the item. */
   | { readonly kind: "waited" };
 
-/** Reads an item; one with version null when it does not exist. */
+/** Reads an item. If the item does not exist, the entry's version is null. */
 export async function readItem(reading: Reading, item: ItemRef): Promise<ItemResult> {
   const token = reading.newId();
   const found = await firstLookup(reading, item, token);
@@ -134,9 +134,10 @@ async function firstLookup(
 }
 
 /**
- * One read loads the item. The others wait until it is cached, and after `LEASE_MS` the next one loads it too.
+ * Loads the item, or waits until the read that holds the lease has cached it. After `LEASE_MS`, the next waiting read
+ * loads it too.
  *
- * @param first what the first request has found. An entry there is unusable
+ * @param first the result of the first request. If it is an entry, that entry is unusable
  */
 async function loadOrWait(
   reading: Reading,
@@ -170,7 +171,7 @@ async function loadOrWait(
   }
 }
 
-/** Waits a moment for another read that loads the same. Returns false when there is no time for that. */
+/** Pauses while another read loads the same item. Returns false if there is no time left to wait. */
 export async function waitForOther(
   { attempts, random }: Pick<Reading, "attempts" | "random">,
   poll: number,
@@ -198,7 +199,10 @@ async function loadAndFill(reading: Reading, item: ItemRef, grant: Grant): Promi
   }
 }
 
-/** Loads an old entry again before the reply. If that fails, or another read is loading, returns it stale. */
+/**
+ * Reloads a stale entry before responding. Returns the stale entry if the load fails or another read is already loading
+ * it.
+ */
 async function renewNow(reading: Reading, item: ItemRef, stale: Entry): Promise<ItemResult> {
   const token = reading.newId();
   const timeoutMs = halfOfTimeLeft(reading);
@@ -210,13 +214,13 @@ async function renewNow(reading: Reading, item: ItemRef, stale: Entry): Promise<
     reading.afterReply((stores) => fill(reading, stores, item, { token, grant, ...loaded }));
     return answer(reading, loaded.entry, "miss");
   } catch (error) {
-    // The grant is not released, so that no other read tries until it has run out.
+    // The grant is not released, so that no other read retries the load until the lease expires.
     if (error instanceof UpstreamError) return answer(reading, stale, "stale");
     throw error;
   }
 }
 
-/** Loads the item again after the reply, unless another read is loading it. */
+/** Refreshes the item in the background, unless another read is already loading it. */
 function renewLater(reading: Reading, item: ItemRef): void {
   const token = reading.newId();
   reading.afterReply(async (stores) => {
@@ -244,13 +248,13 @@ async function fill(
   expectHit(reading, item, filling.entry);
 }
 
-/** Reads from Postgres without the cache. The gate limits this, because every read now costs a query. */
+/** Reads from Postgres, bypassing the cache. Concurrency is limited, because every read now costs a query. */
 async function readDirectly(reading: Reading, item: ItemRef): Promise<ItemResult> {
   const loaded = await throughGate(reading, () => loadWithRetries(reading, item));
   return loaded === null ? { kind: "overloaded" } : answer(reading, loaded.entry, "bypass");
 }
 
-/** Runs a query when the gate lets it pass. Null when there was no place for it in time. */
+/** Runs a query once the read limit allows it. Returns null if no slot became free in time. */
 export async function throughGate<Result>(
   { gate, clock, random, attempts }: Reading,
   query: () => Promise<Result>,
@@ -273,13 +277,13 @@ export async function throughGate<Result>(
   return null;
 }
 
-/** Retries when Postgres cannot be reached, but waits for a slow query: another one would not be faster. */
+/** Retries if Postgres is unreachable, but waits for a slow query, since a retry would be no faster. */
 function loadWithRetries(reading: Reading, item: ItemRef): Promise<Loaded> {
   const { attempts } = reading;
   return attemptRead(attempts, () => load(reading, item, attempts.deadline.remainingMs()));
 }
 
-/** Loads the item from Postgres once. */
+/** Loads the item from Postgres, without retrying. */
 async function load(reading: Reading, item: ItemRef, timeoutMs: number): Promise<Loaded> {
   const { postgres, clock, count, settler } = reading;
   const loadedAtMs = clock();
@@ -306,7 +310,10 @@ export function loadedOf(
   return { entry, keptMs };
 }
 
-/** The timeout of a call to Redis. Long, because without Redis every read costs a query; the rest is for Postgres. */
+/**
+ * Timeout of a Redis call. It is generous because bypassing Redis costs a query for every read. The other half of the
+ * time is reserved for Postgres.
+ */
 export function halfOfTimeLeft({ attempts }: Pick<Reading, "attempts">): number {
   return Math.floor(attempts.deadline.remainingMs() / 2);
 }

@@ -1,7 +1,7 @@
 /**
  * @module
- * For projects that have copied this folder and run `cacheAsideJobs` on a schedule. No guarantee depends on the job, because
- * requests drain the outbox themselves. Each run wakes Postgres.
+ * A scheduled job that drains the outbox, for projects that have copied this folder and run `cacheAsideJobs`. No
+ * guarantee depends on it, because requests drain the outbox themselves. Each run wakes Postgres.
  */
 import { drainOutbox } from "./outbox.ts";
 import { installed, installState } from "./postgres/auto-migrate.ts";

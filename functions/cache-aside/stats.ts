@@ -12,11 +12,14 @@ export type Count = (typeof COUNTS)[number];
 export const SUBJECT = "cache-aside";
 
 export interface Stats extends Readonly<Record<Count, number>> {
-  /** Null while Postgres does not answer: the outbox is there. */
+  /** Null while Postgres, which holds the outbox, is unavailable. */
   readonly outboxPending: number | null;
 }
 
-/** Counts what the cache did in this deployment. Does not ask Redis: people need these numbers while Redis is down. */
+/**
+ * Reads this deployment's cache statistics. Does not call Redis, because operators need these numbers during a Redis
+ * outage.
+ */
 export async function readStats(
   { isolate, config }: Pick<Deps, "isolate" | "config">,
   stores: CacheStores,

@@ -1,7 +1,7 @@
 import type { PostgresPort } from "../../shared/postgres/port.ts";
 import type { Stores } from "../runtime/deps.ts";
 
-/** This is the only pattern with Postgres. */
+/** The common stores plus Postgres, which only this pattern uses. */
 export interface CacheStores extends Stores {
   readonly postgres: PostgresPort;
 }

@@ -1,15 +1,15 @@
 /**
  * @module
- * Writes an item to Postgres, then removes its old value from the cache, then replies.
+ * Writes an item to Postgres, removes its old value from the cache, and then responds.
  *
  * Invariants:
- *
- * 1. A 2xx leaves only after Redis has confirmed two things: the old value is removed, and no read that is loading may
- *    store what it has loaded before. Only `async` replies earlier.
- * 2. A write takes effect once or never, however often and late its copies arrive (`edge_kv_items_write_v3`).
- * 3. The invalidation of an applied write is in the outbox until Redis has confirmed it. If this request cannot finish
- *    it, a later one does (`outbox-scheduler.ts`).
- * 4. A deletion that finds no item invalidates, too: an earlier deletion may have failed to.
+ * 1. A 2xx is returned only after Redis has confirmed that the old value is removed and that no read in progress can
+ *    cache a value it loaded earlier. Only `async` responds sooner.
+ * 2. A write takes effect at most once, no matter how often or how late its copies arrive (`edge_kv_items_write_v3`).
+ * 3. The invalidation of an applied write stays in the outbox until Redis has confirmed it. If this request cannot
+ *    complete it, a later request does (`outbox-scheduler.ts`).
+ * 4. A delete invalidates the cache even if the item does not exist, because the invalidation of an earlier delete may
+ *    have failed.
  */
 
 import { attemptRead, attemptWrite } from "../../shared/kernel/attempts.ts";
@@ -29,13 +29,13 @@ import type { AfterReply, CacheStores } from "./stores.ts";
 
 export interface Writing extends WriteStores {
   readonly afterReply: AfterReply;
-  /** One for all requests of an isolate, so that writes settle the outbox together. */
+  /** Shared by all requests of an isolate, so that one outbox run covers many writes. */
   readonly settler?: Settler;
 }
 
 type WriteStores = Pick<CacheStores, "redis" | "postgres" | "attempts">;
 
-/** `strict`: the reply waits for Redis. `async`: it does not, so later reads can return the old value. */
+/** `strict` waits for Redis before responding. `async` does not, so later reads can return the old value. */
 export type Invalidation = "strict" | "async";
 
 type Applied = Extract<ItemWritten, { readonly kind: "written" | "deleted" }>;
@@ -50,8 +50,8 @@ export type WriteOutcome =
   | Exclude<ItemWritten, Applied | { readonly kind: "expired" }>;
 
 /**
- * Costs one round trip to Postgres and one to Redis before the reply. After it there is one to Postgres for all writes of
- * that time.
+ * Takes one round trip to Postgres and one to Redis before responding. Afterwards, one more Postgres round trip is
+ * shared by all recent writes.
  */
 export async function write(
   writing: Writing,
@@ -66,7 +66,7 @@ export async function write(
   const settleLater = () =>
     settler.plan(writing, item.instance, version === null ? undefined : { item, version });
   if (written.kind === "refused") {
-    // An item that does not exist has a tombstone now.
+    // A rejected write to a missing item leaves a tombstone, which must be cleaned up.
     if (version === null) settleLater();
     return written;
   }
@@ -98,7 +98,8 @@ async function applyWrite(
         expiresAtMs,
       });
     });
-    // Also true after a lost response: Postgres knows by the op id whether a copy was applied.
+    // This result is reliable even after a lost response, because Postgres recognizes an applied copy by its operation
+    // ID.
     return reply;
   } catch (error) {
     if (error instanceof UpstreamError && error.outcome === "unknown") {
@@ -108,7 +109,7 @@ async function applyWrite(
   }
 }
 
-/** One attempt. An unconditional delete works on a full database too. */
+/** Sends one attempt. An unconditional delete succeeds even on a full database. */
 const writeOrPurge: typeof writeItem = async (postgres, change, attempt) => {
   try {
     return await writeItem(postgres, change, attempt);
@@ -125,7 +126,10 @@ function invalidate({ redis, attempts }: Pick<CacheStores, "redis" | "attempts">
   return attemptRead(attempts, (timeoutMs) => invalidateItems(redis, [item], timeoutMs));
 }
 
-/** Tries once more when the circuit breaker lets a call through. If that fails, the row in the outbox remains. */
+/**
+ * Retries the invalidation once, when the circuit breaker allows calls again. If that fails too, the outbox row
+ * remains.
+ */
 async function retryLater(stores: WriteStores, item: ItemRef): Promise<void> {
   await stores.attempts.sleep(OPEN_MS);
   await invalidate(stores, item);

@@ -7,10 +7,10 @@ import type { ReplySize } from "../../http/request/reply-memory.ts";
 import type { ItemPage } from "../postgres/item-list.ts";
 import type { BatchItemResult, BatchResults } from "../read-many.ts";
 
-/** The text of an item without its value is shorter. */
+/** Upper bound on the length of an item's JSON, excluding its value. */
 const ITEM_CHARACTERS = 256;
 
-/** @param ids as the caller gave them: each gets its item, in their order */
+/** @param ids the requested ids. The response has one item for each, in the same order */
 export function manyItemsText(ids: readonly string[], found: BatchResults): string {
   let left = JSON_BODY_BYTES_MAX - ids.length * ITEM_CHARACTERS;
   const items = ids.map((id) => {
@@ -35,7 +35,10 @@ function textOf(found: BatchItemResult | undefined): string {
   return found?.kind === "item" ? found.entry.value : "";
 }
 
-/** The texts from the store, those of the entries, and the text and bytes of the reply. */
+/**
+ * Memory for a response. Each value is held four times: in the store's reply, in its entry, and in the response's text
+ * and bytes.
+ */
 export const MGET_SIZE: ReplySize<BatchResults> = {
   copies: 4,
   sizeOf: (found) => [...found.values()].reduce((sum, one) => sum + textOf(one).length, 0),
@@ -48,7 +51,7 @@ export function pageText({ items, next }: ItemPage): string {
   return `{"items":[${texts.join(",")}],"cursor":${JSON.stringify(next)}}`;
 }
 
-/** As for `MGET_SIZE`. */
+/** Memory for a page, estimated in the same way as `MGET_SIZE`. */
 export const PAGE_SIZE: ReplySize<ItemPage> = {
   copies: 4,
   sizeOf: ({ items }) => items.reduce((sum, { value }) => sum + value.length, 0),

@@ -1,4 +1,7 @@
-/** @module The id of a value that callers load. */
+/**
+ * @module
+ * Schema for the id of a value that callers load themselves.
+ */
 import * as z from "zod";
 import { BAD_NAME, EXAMPLE } from "../../http/request/names.ts";
 import {
@@ -7,7 +10,7 @@ import {
   isForeignId,
 } from "../../http/request/utf8-text.ts";
 
-/** How the library sends any other string (`shared/client/cache/stored-id.ts`). */
+/** The escaped form in which the library sends strings that are not valid ids (`shared/client/cache/stored-id.ts`). */
 const ESCAPED = /^[\w.~:@=-]{128}={129}$/;
 
 export const CacheId = z

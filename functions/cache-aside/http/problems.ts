@@ -53,12 +53,12 @@ export const refuse = problemsOf({
   },
 });
 
-/** Says what to do when the tables lack something that a request needs, and could not be changed. */
+/** Converts the error for tables that are outdated and could not be migrated into a problem that explains the fix. */
 export function explainOutdatedTables(error: unknown): Refusal | null {
   return isSchemaMissing(error) ? refuse("postgres_unavailable") : null;
 }
 
-/** @param version of the item that the write made; null when there was nothing to delete */
+/** @param version the item version that the write created, or null if there was nothing to delete */
 export function invalidationPending(call: Call, version: string | null): Refusal {
   const headers = version === null ? {} : { ETag: `"${version}"` };
   if (call.deps.isolate.redis?.rejectsToken()) {

@@ -25,7 +25,10 @@ function createShared() {
 
 const kept = new WeakMap<Config, Shared>();
 
-/** An app may have several databases or instances. Their outboxes must not be mixed. */
+/**
+ * Returns the isolate's state for this configuration. An app may have several databases or instances, whose outboxes
+ * must stay separate.
+ */
 export function sharedOf({ config }: Pick<Deps, "config">): Shared {
   const known = kept.get(config);
   if (known !== undefined) return known;
@@ -34,7 +37,7 @@ export function sharedOf({ config }: Pick<Deps, "config">): Shared {
   return shared;
 }
 
-/** The stores of a request. Postgres creates the tables of the pattern when they are missing. */
+/** Returns a request's stores, with a Postgres port that creates the pattern's tables if they are missing. */
 export function storesOf(deps: Deps, stores: Stores = deps): CacheStores {
   const { attempts, traffic, redis } = stores;
   return { attempts, traffic, redis, postgres: postgresOf(deps, stores) };
@@ -47,7 +50,7 @@ function postgresOf(deps: Deps, stores: Stores): PostgresPort {
   );
 }
 
-/** Gives such stores to work after the reply, too. */
+/** Wraps `deps.afterReply` so that background work also receives the stores from `getCacheStores`. */
 export function afterReplyOf(deps: Deps): AfterReply {
   return (work) => deps.afterReply((stores) => work(storesOf(deps, stores)));
 }
@@ -57,8 +60,8 @@ export function readingOf(deps: Deps): Reading {
 }
 
 /**
- * A class for its getter. In an object literal, a getter would cost each request a hidden class of its own, and that keeps
- * everything the request has made in memory until the next full garbage collection.
+ * A class because of its getter. In an object literal, a getter would give every request its own hidden class, which
+ * retains everything the request allocated until the next full garbage collection.
  */
 class RequestReading implements Reading {
   readonly #deps: Deps;
@@ -87,7 +90,7 @@ class RequestReading implements Reading {
     this.count = (what) => deps.countEvent(SUBJECT, what);
   }
 
-  /** Made when it is first used: a hit does not need it. */
+  /** Created lazily, because a cache hit does not need Postgres. */
   get postgres(): PostgresPort {
     return postgresOf(this.#deps, this.#deps);
   }

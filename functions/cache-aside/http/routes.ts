@@ -84,7 +84,7 @@ function itemOf(call: Call, id: string): ItemRef {
   return { instance: call.deps.config.instance, tenant: call.principal.tenant, id };
 }
 
-/** Runs work that invalidates the ids in Redis, and drops what this isolate remembers of them. */
+/** Runs `work`, which invalidates the ids in Redis, and clears this isolate's in-memory state for them. */
 function invalidating<Result>(call: Call, ids: readonly string[], work: () => Promise<Result>) {
   const { expectedHits } = sharedOf(call.deps);
   for (const id of ids) expectMiss(expectedHits, itemOf(call, id));
@@ -164,7 +164,7 @@ const STATUS = {
   bypass: "fwd=bypass; detail=redis_unavailable",
 } as const satisfies Record<Source, string>;
 
-/** The headers `Age` and `Cache-Status` (RFC 9211). */
+/** Builds the `Age` and `Cache-Status` (RFC 9211) headers. */
 function cachingHeaders(entry: Entry, source: Source, nowMs: number): Record<string, string> {
   const ageS = Math.max(0, Math.floor((nowMs - entry.loadedAtMs) / 1_000));
   const ttlS = source === "bypass" ? 0 : Math.floor((entry.freshUntilMs - nowMs) / 1_000);

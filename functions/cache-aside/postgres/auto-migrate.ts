@@ -1,15 +1,17 @@
 /**
  * @module
- * Creates the tables of the pattern when Postgres says that one is missing, and sends the statement again. So a
- * deployment needs no migration step.
+ * Creates the pattern's tables when Postgres reports that one is missing, then retries the statement. A deployment
+ * therefore needs no migration step.
  *
  * Invariants:
- *
- * 1. A statement is sent again only when Postgres did not know a table or function in it, so nothing was applied.
- * 2. Statements have today's names of the tables. If Postgres does not know them, they are sent with those of an
- *    earlier version, which only tables of this service can match. The isolate remembers which names exist.
- * 3. One request of an isolate applies the schema; the others wait. After a failure no request tries for `PAUSE_MS`.
- * 4. If the tables of an earlier version cannot be migrated, whatever they support keeps working (`loadItem`).
+ * 1. A statement is retried only if it named a table or function that does not exist, in which case nothing was
+ *    applied.
+ * 2. Statements use the current table names. If these do not exist, the statement is retried with the legacy names, and
+ *    is written so that only this service's tables can match it. The isolate caches which names exist.
+ * 3. One request per isolate applies the schema while the others wait. After a failure, no request tries again for
+ *    `PAUSE_MS`.
+ * 4. If the tables of an earlier version cannot be migrated, the operations that they support keep working
+ *    (`loadItem`).
  */
 import type { Attempts } from "../../../shared/kernel/attempts.ts";
 import { jitteredPause } from "../../../shared/kernel/batching/jittered-pause.ts";
@@ -26,10 +28,13 @@ const LOOKS_MAX = 50;
 /** `undefined_table`, `undefined_function` and `undefined_column` (PostgreSQL docs, appendix A). */
 const MISSING = new Set(["42P01", "42883", "42703"]);
 
-/** Names of earlier versions are without it. */
+/** Prefix of the current table and function names. The legacy names have no prefix. */
 const PREFIX = "edge_kv_";
 
-/** The error of a statement that needs a table or function which could not be added. No retry helps soon. */
+/**
+ * Error code for a statement that needs a table or function that could not be created. An immediate retry will not
+ * help.
+ */
 const SCHEMA_MISSING = "KV002";
 
 export function isSchemaMissing(error: unknown): boolean {
@@ -38,12 +43,12 @@ export function isSchemaMissing(error: unknown): boolean {
 
 const STATE = "state";
 
-/** What an isolate knows of the tables. */
+/** An isolate's cached state of the schema. */
 export interface InstallState {
-  /** Whether it is applying the schema or has failed to, remembered for `PAUSE_MS`. */
+  /** Whether a migration is running or has failed. Expires after `PAUSE_MS`. */
   readonly progress: BoundedCache<"running" | "failed">;
   hasEarlierNames: boolean;
-  /** The statements that Postgres has answered. They are constants. */
+  /** Statements that have succeeded before. The set is bounded, because all statements are constants. */
   readonly answered: Set<string>;
 }
 
@@ -56,9 +61,9 @@ export function installState(): InstallState {
 }
 
 /**
- * The same port, which applies the schema when it is missing.
+ * Wraps a Postgres port so that it applies the schema when it is missing.
  *
- * @param onEmptied is called when tables are missing that were there
+ * @param onEmptied called when tables that existed before have disappeared
  */
 export function installed(
   postgres: PostgresPort,

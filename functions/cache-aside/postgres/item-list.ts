@@ -5,17 +5,17 @@
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import type { PostgresPort, PostgresRow } from "../../../shared/postgres/port.ts";
 
-/** Of the values of a page. The first item is there whatever its size. */
+/** Maximum total size of a page's values. The first item is always included, regardless of its size. */
 export const PAGE_BYTES_MAX: number = 4 * 1024 * 1024;
 
 export interface Listing {
   readonly instance: string;
   readonly tenant: string;
   readonly prefix: string;
-  /** The last id of the previous page; empty for the first. */
+  /** The last id of the previous page, or empty for the first page. */
   readonly after: string;
   readonly limit: number;
-  /** A regular expression for the ids that the service takes. */
+  /** A regular expression that matches valid item ids. */
   readonly ids: string;
 }
 
@@ -28,18 +28,21 @@ export interface ListedItem {
 
 export interface ItemPage {
   readonly items: readonly ListedItem[];
-  /** `after` of the next page; null on the last one. */
+  /** The `after` value for the next page, or null on the last page. */
   readonly next: string | null;
 }
 
 /**
- * Other programs can write rows whose ids are no names. No request could ask for these. The outbox is named so that Postgres
- * refuses the statement where a table `items` is somebody else's (`auto-migrate.ts`).
+ * Skips rows with invalid ids, which other programs can write but no request could read. The outbox is referenced so
+ * that the statement fails if a table named `items` belongs to another application (`auto-migrate.ts`).
  */
 const LISTED = `instance = $1 AND tenant = $2 AND deleted_at IS NULL AND starts_with(id, $4) AND id ~ $6
   AND NOT EXISTS (SELECT queued_at FROM edge_kv_items_outbox WHERE false)`;
 
-/** Goes from item to item, so that it reads hardly more values than it returns: a thousand can have 250 MiB. */
+/**
+ * Walks the items one by one, so that it reads at most one value more than it returns. A thousand values could total
+ * 250 MiB.
+ */
 const LIST = `WITH RECURSIVE page AS (
   (SELECT id, value, version, 1 AS place, octet_length(value::text)::bigint AS bytes
     FROM edge_kv_items WHERE ${LISTED} AND id > $3 ORDER BY id LIMIT 1)
@@ -55,7 +58,7 @@ FROM (SELECT *, max(place) OVER () AS last_place FROM page) AS looked_at
 WHERE place <= $5 AND (place = 1 OR bytes <= ${PAGE_BYTES_MAX})
 ORDER BY place`;
 
-/** One query. */
+/** Fetches a page with one query. */
 export async function listItems(
   postgres: PostgresPort,
   { instance, tenant, after, prefix, limit, ids }: Listing,
@@ -75,12 +78,12 @@ function itemOf({ id, version, value }: PostgresRow): ListedItem {
   return { id, version, value };
 }
 
-/** Jumps from tenant to tenant in the primary key. It names the outbox as `LISTED` does. */
+/** Skips from one tenant to the next in the primary key. References the outbox for the same reason as `LISTED`. */
 const TENANTS = `WITH RECURSIVE found(name) AS (SELECT $2::text UNION ALL
 SELECT (SELECT min(tenant) FROM edge_kv_items WHERE instance = $1 AND tenant > name AND deleted_at IS NULL) FROM found WHERE name IS NOT NULL)
 SELECT name FROM found WHERE name <> $2 AND NOT EXISTS (SELECT queued_at FROM edge_kv_items_outbox WHERE false) LIMIT 1000`;
 
-/** The next tenants that have items; none behind the last one. One query. */
+/** Fetches the next page of tenants that have items, with one query. The result is empty after the last tenant. */
 export async function listItemTenants(
   postgres: PostgresPort,
   { instance, after }: Pick<Listing, "instance" | "after">,

@@ -14,7 +14,7 @@ import { isSchemaMissing } from "./auto-migrate.ts";
 
 export interface ItemWrite {
   readonly item: ItemRef;
-  /** JSON text; null deletes. */
+  /** JSON text, or null to delete the item. */
   readonly value: string | null;
   readonly op: Op;
   readonly condition: Precondition;
@@ -25,29 +25,32 @@ export type ItemWritten =
       readonly kind: "written";
       readonly version: string;
       readonly isCreated: boolean;
-      /** Whether this is the answer to an earlier request with the same op id. */
+      /** Whether this is the stored result of an earlier request with the same operation ID. */
       readonly isReplayed: boolean;
     }
   /** `version` is null when there was nothing to delete. */
   | { readonly kind: "deleted"; readonly version: string | null; readonly isReplayed: boolean }
-  /** The condition does not hold. `version` is the item's current one, null when there is no item. */
+  /** The precondition failed. `version` is the item's current version, or null if the item does not exist. */
   | { readonly kind: "refused"; readonly version: string | null; readonly isReplayed: boolean }
   | { readonly kind: "mismatch" }
   | { readonly kind: "expired"; readonly storeNowMs: number };
 
-/** The error of `edge_kv_items_write_v3` when an item has `OPS_MAX` unexpired writes and cannot remember another one. */
+/**
+ * Error code that `edge_kv_items_write_v3` raises when an item already has `OPS_MAX` unexpired writes and cannot record
+ * another.
+ */
 export const TOO_MANY_OPS = "KV001";
 
-/** How many unexpired writes an item remembers, to recognize their repeats. */
+/** Maximum number of unexpired writes that an item records for deduplication. */
 export const OPS_MAX = 64;
 
-/** How long after its expiry an item remembers a write that had an idempotency key. */
+/** How long an item retains the record of a write with an idempotency key after the write has expired. */
 export const REPEATS_KEPT_MS = 60_000;
 
 const WRITE =
   "SELECT kind, at_version, created, replayed, now_ms FROM edge_kv_items_write_v3($1, $2, $3, $4::json, $5, $6, $7, $8, $9, $10)";
 
-/** Sends one attempt of a write. A repeat with the same op id changes nothing and gets the first answer. */
+/** Sends one attempt of a write. A retry with the same operation ID changes nothing and returns the first result. */
 export async function writeItem(
   postgres: PostgresPort,
   { item, value, op, condition }: ItemWrite,
@@ -72,12 +75,13 @@ export async function writeItem(
   return decodeWritten(rows[0]);
 }
 
-/** The error of a statement for which Postgres would have to grow a file (`disk_full`). */
+/** Error code (`disk_full`) for a statement that needs more space than the database has left. */
 export const DISK_FULL = "53100";
 
 /**
- * A row stays while it remembers a write, because a duplicate of that write would resurrect the item. That also keeps a late
- * duplicate of this statement from deleting a newer value. The outbox is named for the same reason as in `item-list.ts`.
+ * Keeps a row that still has unexpired write records, because without them a duplicate write would resurrect the item.
+ * This also prevents a late duplicate of this statement from deleting a newer value. References the outbox for the same
+ * reason as `LISTED` in `item-list.ts`.
  */
 const PURGE = `WITH clock AS (
   SELECT floor(extract(epoch FROM clock_timestamp()) * 1000) AS now_ms
@@ -99,8 +103,8 @@ SELECT now_ms, CASE
 END AS kind FROM clock`;
 
 /**
- * Deletes an item from a full database, which has no room for its tombstone and its row in the outbox. Neon accepts `DELETE`
- * at its size limit, but no `UPDATE`. Null if the item was written too recently.
+ * Deletes an item from a full database, which has no room for a tombstone or an outbox row. At its size limit, Neon
+ * accepts `DELETE` but not `UPDATE`. Returns null if the item was written too recently to be purged.
  */
 export async function purgeItem(
   postgres: PostgresPort,
@@ -130,14 +134,16 @@ function decodeWritten(row: PostgresRow | undefined): ItemWritten {
   throw new UpstreamError({ dependency: "postgres", fault: "garbage", outcome: "unknown" });
 }
 
-/** Older rows of the outbox were left behind; younger ones belong to writes that are probably about to confirm them. */
+/**
+ * Age at which an outbox row counts as abandoned. Newer rows belong to writes that are probably about to confirm them.
+ */
 export const SETTLING_MS = 3_000;
 
 export interface StoredItem {
   readonly version: string;
   /** JSON text, exactly as the caller sent it. */
   readonly value: string;
-  /** Whether there are invalidations that no request has finished (`outbox.ts`). */
+  /** Whether the outbox has abandoned invalidations (`outbox.ts`). */
   readonly isSettlingDue: boolean;
 }
 
@@ -147,10 +153,10 @@ const LOAD = `SELECT id, value, version, EXISTS (
 FROM edge_kv_items
 WHERE instance = $1 AND tenant = $2 AND deleted_at IS NULL`;
 
-/** The cast fails in tables that an earlier version has made. Then `auto-migrate.ts` adds what they lack. */
+/** This cast fails on the schema of an earlier version, which makes `auto-migrate.ts` upgrade it. */
 const FROM_NEW = "'edge_kv_items_new_version()'::regprocedure IS NOT NULL";
 
-/** Loads an item; null when there is none. Tables of an earlier version suffice. */
+/** Loads an item, or returns null if it does not exist. Also works on the tables of an earlier version. */
 export async function loadItem(
   postgres: PostgresPort,
   { instance, tenant, id }: ItemRef,
@@ -161,7 +167,7 @@ export async function loadItem(
   return row === undefined ? null : storedItem(row);
 }
 
-/** Loads items of one tenant with one query. Returns those that exist, by their ids. */
+/** Loads items of one tenant with one query. Returns the existing items by id. */
 export async function loadItems(
   postgres: PostgresPort,
   items: readonly ItemRef[],
@@ -200,7 +206,8 @@ function storedItem({ value, version, due }: PostgresRow): StoredItem {
 }
 
 /**
- * A tombstone remembers the writes of a deleted item. It is kept until no copy of them can be accepted (the longest
- * deadline of 10 s, 4 s by which clocks may differ, and 1 s), and for as long as callers may repeat them.
+ * How long a tombstone, which holds the write records of a deleted item, is retained. This covers the time in which a
+ * copy of a write can still be accepted (the maximum deadline of 10 s, 4 s of clock skew and a 1 s margin), plus the
+ * time in which callers may retry it.
  */
 export const TOMBSTONE_KEPT_MS = 15_000 + REPEATS_KEPT_MS;

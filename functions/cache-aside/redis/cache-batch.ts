@@ -1,7 +1,7 @@
 /**
  * @module
- * The calls of `cache.ts` for many items. Each function sends one request. The scripts are the same: they run once for each
- * item, so the same invariants hold.
+ * Batch versions of the calls in `cache.ts`. Each function sends one request. They run the same scripts once per item,
+ * so the same invariants hold.
  */
 import { evenIfFull } from "../../../shared/redis/even-if-full.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
@@ -45,7 +45,7 @@ export async function dropEntries(
   await redis.command(["DEL", ...items.map(dataKey)], { timeoutMs });
 }
 
-/** A script that runs the body of another one for each item, and returns a list of what that returns. */
+/** Builds a script that runs `source` once per item and returns the list of results. */
 function forEachItem(
   source: string,
   { keys, args }: { readonly keys: number; readonly args: number },
@@ -75,7 +75,7 @@ export interface ItemLeaseRequest extends Pick<LeaseRequest, "mode"> {
   readonly item: ItemRef;
 }
 
-/** Asks for the right to load the items. Safe to send twice. */
+/** Requests the right to load the items. Safe to retry. */
 export function leaseItems(
   redis: RedisPort,
   requests: readonly ItemLeaseRequest[],
@@ -98,7 +98,7 @@ export interface ItemGrant extends Grant {
   readonly item: ItemRef;
 }
 
-/** Gives up grants, so that the next reads do not have to wait. Safe to send twice. */
+/** Releases grants, so that the next reads do not have to wait. Safe to retry. */
 export async function releaseItems(redis: RedisPort, grants: readonly ItemGrant[]): Promise<void> {
   const keys = grants.map(({ item }) => leaseKey(item));
   await runReleases(
@@ -120,7 +120,7 @@ export interface ItemFilling extends Filling {
   readonly item: ItemRef;
 }
 
-/** Stores loaded items in the cache, and returns how many: those whose grant is still valid. Safe to send twice. */
+/** Caches the loaded items whose grant is still valid, and returns their number. Safe to retry. */
 export function fillItems(redis: RedisPort, fillings: readonly ItemFilling[]): Promise<number> {
   return runFills(
     redis,

@@ -2,12 +2,12 @@
  * @module
  * The cache in Redis. Each function sends one request.
  *
- * A read that wants to load an item requests a lease. Redis returns a grant: a number that the read must present to
- * store ("fill") what it has loaded. Invariants that the scripts maintain:
- *
- * 1. An invalidation deletes the entry and all grants. So nothing that was loaded before an invalidation is cached
- *    after it. Redis issues the grants, so a late duplicate of a lease request cannot bring an old grant back.
- * 2. For `LEASE_MS` after a grant no other read gets one. So many reads of a missing item make one query.
+ * A read requests a lease before it loads an item. Redis returns a grant: a number that the read must present to store
+ * ("fill") the loaded value. The scripts maintain these invariants:
+ * 1. An invalidation deletes the entry and all grants, so a value loaded before an invalidation is never cached after
+ *    it. Because Redis issues the grants, a late duplicate of a lease request cannot restore an old grant.
+ * 2. For `LEASE_MS` after a grant, no other read gets a grant. Concurrent reads of a missing item therefore cause only
+ *    one query.
  */
 
 import { evenIfFull } from "../../../shared/redis/even-if-full.ts";
@@ -21,10 +21,13 @@ import { dataKey, type ItemRef, keysOf, leaseKey } from "./keys.ts";
 import leaseSource from "./lease.lua";
 import releaseSource from "./release.lua";
 
-/** How long other reads wait for the one that has a grant. Most loads are faster, and most callers wait longer. */
+/**
+ * How long other reads wait for the holder of a grant. Longer than most loads, and shorter than most callers'
+ * deadlines.
+ */
 export const LEASE_MS = 1_500;
 
-/** How long a grant is valid: callers may load what takes minutes (`custom-loader.ts`). */
+/** How long a grant is valid. Custom loaders may take minutes (`custom-loader.ts`). */
 export const LEASE_KEPT_MS = 300_000;
 
 /** A timeout that is not extended for a distant store, because the read needs the rest of its time for Postgres. */
@@ -32,7 +35,7 @@ export function atMost(timeoutMs: number): RedisCallOptions {
   return { timeoutMs, timeoutMaxMs: timeoutMs };
 }
 
-/** `unusable`: the key holds something else than an entry of this format. */
+/** `unusable`: the key holds something other than an entry in the current format. */
 export type Cached = Entry | "none" | "unusable";
 
 export async function getEntry(
@@ -59,14 +62,14 @@ export type Leased =
   | { readonly kind: "held" };
 
 export interface LeaseRequest {
-  /** Identifies the read. A repeat with the same token gets the same grant. */
+  /** Identifies the read. A retry with the same token gets the same grant. */
   readonly token: string;
   /** `absent`: load only if nothing is cached. `refresh`: load to replace the cached entry. */
   readonly mode: "absent" | "refresh";
   readonly timeoutMs: number;
 }
 
-/** Asks for the right to load the item. Safe to send twice. */
+/** Requests the right to load the item. Safe to retry. */
 export function leaseItem(redis: RedisPort, item: ItemRef, request: LeaseRequest): Promise<Leased> {
   const { token, mode, timeoutMs } = request;
   return runLease(
@@ -103,7 +106,7 @@ export interface Grant {
   readonly grant: string;
 }
 
-/** Gives up a grant, so that the next read does not have to wait. Safe to send twice. */
+/** Releases a grant, so that the next read does not have to wait. Safe to retry. */
 export async function releaseItem(
   redis: RedisPort,
   item: ItemRef,
@@ -119,11 +122,11 @@ const runRelease = defineScript<[lease: string], [token: string, grant: string],
 
 export interface Filling extends Grant {
   readonly entry: Entry;
-  /** How long it is cached, from the moment of the grant on. */
+  /** TTL of the entry in Redis, measured from the grant. */
   readonly keptMs: number;
 }
 
-/** Stores a loaded item in the cache. Returns false if the grant is no longer valid. Safe to send twice. */
+/** Stores a loaded item in the cache. Returns false if the grant is no longer valid. Safe to retry. */
 export async function fillItem(
   redis: RedisPort,
   item: ItemRef,
@@ -144,7 +147,7 @@ const runFill = defineScript<[data: string, lease: string], FillArguments, numbe
   integer,
 );
 
-/** Deletes all that is cached under the ids of the items, and all grants. Safe to send twice. */
+/** Deletes all entries and grants for the ids of these items. Safe to retry. */
 export async function invalidateItems(
   redis: RedisPort,
   items: readonly ItemRef[],
@@ -154,7 +157,7 @@ export async function invalidateItems(
   await redis.command(["DEL", ...keys], timeoutMs === undefined ? {} : { timeoutMs });
 }
 
-/** Does the same, and returns for how many of the ids something was cached or being loaded. */
+/** Like `invalidateItems`, but returns the number of ids that were cached or being loaded. */
 export function invalidateAndCount(
   redis: RedisPort,
   items: readonly ItemRef[],

@@ -1,27 +1,30 @@
 import { storeKey } from "../../../shared/redis/keys.ts";
 
-/** Names an item in both stores. */
+/** Identifies an item in both stores. */
 export interface ItemRef {
   readonly instance: string;
   readonly tenant: string;
   readonly id: string;
-  /** `loaded`: what a caller has loaded from somewhere else (`custom-loader.ts`). It has nothing to do with the item of this id. */
+  /**
+   * `loaded`: a value that a caller has loaded itself (`custom-loader.ts`). It is unrelated to the item with the same
+   * id.
+   */
   readonly kind?: "item" | "loaded";
 }
 
 const PATTERN = "cache-aside";
 
-/** String: the cached entry (`entry.ts`). */
+/** Key of the string that holds the cached entry (`entry.ts`). */
 export function dataKey(item: ItemRef): string {
   return keyOf(item, item.kind === "loaded" ? "loaded" : "data");
 }
 
-/** String: the grants to load the item (`lease.lua`). */
+/** Key of the string that holds the grants to load the item (`lease.lua`). */
 export function leaseKey(item: ItemRef): string {
   return keyOf(item, item.kind === "loaded" ? "loading" : "lease");
 }
 
-/** Everything that Redis has under the id of an item. */
+/** All Redis keys for an item's id. */
 export function keysOf(item: ItemRef): readonly string[] {
   return ["data", "lease", "loaded", "loading"].map((what) => keyOf(item, what));
 }

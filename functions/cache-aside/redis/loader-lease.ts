@@ -10,7 +10,7 @@ import { dataKey, type ItemRef, leaseKey } from "./keys.ts";
 import leaseSource from "./lease.lua";
 import renewSource from "./renew.lua";
 
-/** How long others wait for a loader that sends no heartbeat. */
+/** How long other callers wait for a loader that sends no heartbeat. */
 export const LOADER_LEASE_MS = 3_000;
 /** The longest lease that a heartbeat can request. */
 export const LOADER_LEASE_MS_MAX = 30_000;
@@ -18,12 +18,15 @@ export const LOADER_LEASE_MS_MAX = 30_000;
 export interface LoaderLeaseRequest {
   /** Identifies the caller. A retry with the same token gets the same grant. */
   readonly token: string;
-  /** `loadedAtMs` of an entry that counts as missing, because the caller saw that it has expired. 0 for none. */
+  /**
+   * `loadedAtMs` of an entry that the caller found expired, and that therefore counts as missing. 0 if there is no such
+   * entry.
+   */
   readonly expired: number;
   readonly timeoutMs: number;
 }
 
-/** Returns the entry, or the right to load it, or that another caller is loading. Safe to retry. */
+/** Returns the entry, a grant to load it, or `held` if another caller is loading it. Safe to retry. */
 export function acquireLoaderLease(
   redis: RedisPort,
   item: ItemRef,
@@ -44,7 +47,7 @@ const runLease = defineScript<
 >(leaseSource, leasedOf);
 
 export interface Renewal extends Grant {
-  /** How long others wait from now on. */
+  /** How long other callers wait, starting now. */
   readonly leaseMs: number;
   readonly timeoutMs: number;
 }
