@@ -1,6 +1,6 @@
 /**
  * @module
- * `npm run deploy`: checks the configuration, creates the tables in Postgres if asked to, and runs `wrangler deploy`.
+ * `npm run deploy`: checks the configuration, creates the tables in Postgres if requested, and runs `wrangler deploy`.
  * Nothing is changed anywhere before every check has passed.
  */
 import { neon } from "@neondatabase/serverless";
@@ -93,7 +93,7 @@ Without either, the Worker creates them on first use.
 
 If UPSTASH_EMAIL and UPSTASH_API_KEY are set, the Redis databases are checked for read regions.`,
 });
-// They have the same effect after `--`, so the checks must know.
+// These flags also take effect after `--`, so the checks must detect them there too.
 const isDryRun = options["dry-run"] || passedOn.includes("--dry-run");
 const isTemporary = options.temporary || passedOn.includes("--temporary");
 
@@ -124,7 +124,7 @@ async function deploy(): Promise<number> {
     );
   }
   rejectOwnWorker(project, optionValues(process.argv, "--name"));
-  // As wrangler chooses it.
+  // Same precedence as in wrangler.
   const env = options.env ?? process.env["CLOUDFLARE_ENV"] ?? null;
   if (options.env === null && env) say(`note: this shell's CLOUDFLARE_ENV selects [env.${env}].`);
   const file = path === null ? null : await readSecretsFile(path);
@@ -167,7 +167,7 @@ async function deploy(): Promise<number> {
       }`,
     );
   if (code === 0 && !isDryRun) {
-    // A request to a pattern without its store would raise the alarm.
+    // Smoke-test only the usable patterns, because a request to a pattern without its store would raise the alert.
     const usable = usablePatterns(deployment);
     const only = usable === null ? "" : ` --pattern ${usable.join()}`;
     const smoke = withArguments(commandText("smoke"), `--target URL --key KEY${only}`);
@@ -176,7 +176,7 @@ async function deploy(): Promise<number> {
   return code;
 }
 
-/** `null` when the deployment cannot be checked; the reason has been printed. */
+/** Collects what the checks need. Returns `null`, after printing the reason, if the deployment cannot be checked. */
 async function gather(
   env: string | null,
   file: Readonly<Record<string, string>> | null,

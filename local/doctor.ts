@@ -63,7 +63,7 @@ try {
 async function checkEverything(): Promise<number> {
   if (options.install) {
     await ensureRedisServer(say);
-    // Ctrl-C ends this process together with the build.
+    // The signal is never aborted, because Ctrl-C kills this process along with the k6 build.
     await k6(say, new AbortController().signal).catch((error: Error) => say(error.message));
   }
   const ofMachine = await examine({

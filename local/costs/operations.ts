@@ -20,32 +20,35 @@ import {
 } from "../../shared/client/plain-requests.ts";
 import type { PatternId } from "../../shared/patterns.ts";
 
-/** Sends one request. Throws when it is refused. */
+/** Sends one request, and throws if it is rejected. */
 export type Send = <Data>(
   call: Call<Data>,
 ) => Promise<{ readonly data: Data; header(name: string): string | undefined }>;
 
 export interface Operation {
-  /** Its row of the bench. */
+  /** Identifies the operation's row in the benchmark results. */
   readonly id: string;
-  /** Its row in the table of costs, if it has one. */
+  /** The operation's row in the cost table. Operations without a name are not priced. */
   readonly name?: string;
-  /** Runs once, first. */
+  /** One-time setup, before the first `run`. */
   readonly prepare?: () => Promise<unknown>;
   /** Runs before each `run`, and is not measured. */
   readonly before?: () => Promise<unknown>;
-  /** Throws if an answer is wrong. */
+  /** Performs the operation, and throws if the result is wrong. */
   readonly run: () => Promise<unknown>;
-  /** How many of it one run does. Default 1. */
+  /** The number of operations that one `run` performs. Default: 1. */
   readonly atOnce?: number;
 }
 
 const BATCH = 100;
-/** Then the next key is taken: a caller that writes one key without a pause is refused. */
+/** Writes move on to the next key after this many, because a caller that writes one key continuously is rejected. */
 const WRITES_OF_A_KEY = 50;
 const VALUE = { text: "x".repeat(240) };
 
-/** The operations in the order of the table. They send nothing until they are run. `own` is a name that is not in use. */
+/**
+ * Builds each pattern's operations, in table order. Nothing is sent until they are run. `own` is an unused name for the
+ * keys, boards and topics that they create.
+ */
 export const OPERATIONS: Readonly<Record<PatternId, (send: Send, own: string) => Operation[]>> = {
   "coordinator-ring": (send) =>
     readAndWrite(send, (key) => keyCalls("coordinator-ring", key), ["ring-read", "ring-write"]),
@@ -73,7 +76,7 @@ export const OPERATIONS: Readonly<Record<PatternId, (send: Send, own: string) =>
     const write = (place: number) => send(storeKeyCalls(own, `key-${place}`).put(VALUE));
     return [
       ...readAndWrite(send, (key) => storeKeyCalls(own, key), ["lsm-read", "lsm-write"]),
-      // Writes that arrive together wait for the disk together.
+      // Concurrent writes share one disk flush.
       { id: "lsm-group", run: () => Promise.all(times(32, write)) },
     ];
   },
@@ -174,7 +177,7 @@ function readAndWrite(
   const key = callsOf("color");
   let writes = 0;
   const write = () => send(callsOf(`size-${Math.floor(writes++ / WRITES_OF_A_KEY)}`).put(VALUE));
-  // With it, a replica does not answer before it has the write.
+  // With the `Kv-Session` header, a replica serves the read only once it has the write.
   let headers = {};
   const prepare = async () => {
     const session = (await send(key.put(VALUE))).header("kv-session");

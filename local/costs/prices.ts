@@ -6,7 +6,7 @@
 import { LOGGED_ONE_IN } from "../../shared/config/log-sample.ts";
 import type { OperationCounts } from "./measure.ts";
 
-/** When the pages below said so. */
+/** When the prices were last checked against `SOURCES`. */
 export const PRICES_OF = "December 2026";
 
 export const SOURCES = {
@@ -21,7 +21,7 @@ export const SOURCES = {
 export const DAYS_A_MONTH = 30;
 export const MILLION = 1_000_000;
 
-/** What is counted in a month, or is there all month. A price is for `per` of it. */
+/** The billed quantities: monthly totals, or levels that are held all month. Prices are quoted for `per` units. */
 export const METERS = {
   workerRequests: { name: "Worker requests", per: MILLION },
   cpuMs: { name: "ms of CPU", per: MILLION },
@@ -49,14 +49,14 @@ export const METERS = {
 
 export type Meter = keyof typeof METERS;
 
-/** What a plan says of one meter. */
+/** A plan's allowance and price for one meter. */
 export interface Term {
   readonly included: number;
-  /** For what is beyond that. Without a price, the plan allows no more. */
+  /** The price of usage beyond `included`. Without a price, `included` is a hard limit. */
   readonly usd?: number;
   /** The most that can be bought. */
   readonly max?: number;
-  /** A part of a million costs as much as a whole one. */
+  /** Usage is rounded up to whole millions. */
   readonly isRoundedUp?: true;
 }
 
@@ -71,7 +71,7 @@ const daily = (amount: number): Term => ({ included: amount * DAYS_A_MONTH });
 
 const WORKERS_FREE = {
   workerRequests: daily(100_000),
-  // The limit is 10 ms for each request.
+  // There is no monthly limit, only one of 10 ms per request.
   cpuMs: UNLIMITED,
   logGb: daily(0.5),
   logKeptGb: UNLIMITED,
@@ -141,7 +141,7 @@ const NEON_LAUNCH = {
 
 export type Provider = "Cloudflare" | "Upstash" | "Neon";
 
-/** The free plan first, the largest last. */
+/** Each provider's plans, from the free plan to the largest. */
 export const PLANS: Readonly<Record<Provider, readonly [Plan, ...Plan[]]>> = {
   Cloudflare: [
     { name: "Workers Free", baseUsd: 0, terms: WORKERS_FREE },
@@ -167,24 +167,27 @@ export const PLANS: Readonly<Record<Provider, readonly [Plan, ...Plan[]]>> = {
   ],
 };
 
-/** An entry has the average size that Cloudflare gives for Workers, with all that the platform adds to a line. */
+/**
+ * `entryKb` is the average size that Cloudflare publishes for Workers logs, including the fields that the platform
+ * adds.
+ */
 export const LOGS = { entryKb: 4.84, keptDays: 7 } as const;
 
-/** To write a million entries, and to keep them. */
+/** The cost of writing and retaining a million log entries. */
 export const LOG_ENTRIES_USD: number =
   LOGS.entryKb *
   (WORKERS_PAID.logGb.usd + (WORKERS_PAID.logKeptGb.usd * LOGS.keptDays) / DAYS_A_MONTH);
 
-/** The price of one count of an operation, beyond what is included, and without a fixed plan. */
+/** The pay-as-you-go price of one of an operation's counts, beyond the plan's allowance. */
 export interface Price {
   readonly count: keyof OperationCounts;
-  /** In the table. */
+  /** The label in the cost table. */
   readonly name: string;
   readonly perMillion: number;
   readonly freePerDay: number;
 }
 
-/** A count can have several: a Worker request also has its share of the logs. */
+/** A count can have several prices. For example, a Worker request also bears its share of the logs. */
 export const PRICES: readonly Price[] = [
   ...(["workerRequests", "objectRequests", "rowsRead", "rowsWritten"] as const).map((count) => ({
     count,
@@ -207,13 +210,13 @@ export const PRICES: readonly Price[] = [
   },
 ];
 
-/** Durable Objects also cost the time in which they work, whatever they use of their memory. */
+/** Durable Objects are also billed for active time, at a fixed memory size regardless of actual use. */
 export const OBJECT_TIME = {
   perMillionGbSeconds: WORKERS_PAID.objectGbSeconds.usd,
   gb: 0.128,
 } as const;
 
-/** Neon charges for the time in which the smallest compute is awake, whatever it does. */
+/** Neon bills for the time that the compute is awake, busy or not. This is the smallest size, in compute units. */
 const SMALLEST_CU = 0.25;
 export const NEON = {
   cu: SMALLEST_CU,

@@ -7,7 +7,7 @@ export const COUNTS = join(import.meta.dirname, "counts.json");
 /** Written by `measure-consumer.ts`. */
 export const CONSUMER_COUNTS = join(import.meta.dirname, "consumer-counts.json");
 
-/** What one operation of each pattern costs. */
+/** Reads the recorded counts for one operation of each pattern. */
 export function pinnedCounts(): Measured {
   const counts = JSON.parse(readFileSync(COUNTS, "utf8")) as Measured;
   const consumer = JSON.parse(readFileSync(CONSUMER_COUNTS, "utf8")) as Measured[string];

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Dispatcher } from "undici";
 import type { Send } from "./operations.ts";
 
-/** The ring needs some seconds to begin, and answers 503 until then. */
+/** The ring takes a few seconds to start, and responds with 503 until then. */
 const BUSY_MAX_MS = 30_000;
 const BUSY_PAUSE_MS = 50;
 

@@ -13,44 +13,50 @@ export interface App {
   readonly requestsPerDay: number;
   readonly uses: readonly { readonly pattern: PatternId; readonly perDay: number }[];
   readonly writesPercent: number;
-  /** The busiest second, as a multiple of the average one. */
+  /** Traffic in the busiest second, as a multiple of the average. */
   readonly peak: number;
-  /** Of each customer, in each pattern that keeps data. */
+  /** Data per customer, in each pattern that stores data. */
   readonly storedKb: number;
-  /** Each call is a request to the deployed service. Else the patterns run in the Worker of the app. */
+  /** If true, each call is a request to the deployed service. Otherwise the patterns run in the app's own Worker. */
   readonly isService: boolean;
   readonly hasBatches: boolean;
   /** A program polls for messages. Otherwise `consumers()` delivers them. */
   readonly isPolling: boolean;
   /** cache-aside stores items in Postgres. Otherwise `kv.cached` caches the app's own data. */
   readonly hasItems: boolean;
-  /** Locks take a majority of three Redis databases. */
+  /** Locks use a majority of three Redis databases. */
   readonly hasLockNodes: boolean;
-  /** Where the project keeps its limits and locks. Of those that are not named, the cheaper store is priced. */
+  /**
+   * The stores that the project has chosen for rate limits and locks. A pattern that is not listed is priced in the
+   * cheaper store.
+   */
   readonly stores?: Readonly<Partial<Record<PatternId, "redis" | "durable-objects">>>;
 }
 
-/** How the app is built. */
+/** The variant of the app that is being priced. */
 export interface Setup {
   readonly withoutRedis: readonly PatternId[];
-  /** These give way to their alternatives. */
+  /** Patterns that are priced as their alternatives. */
   readonly replaced: readonly PatternId[];
 }
 
 export const ASSUMED = {
-  /** The most that a request of any pattern took in `loadtest/results/example`. */
+  /** The highest CPU time per request of any pattern in `loadtest/results/example`. */
   cpuMs: 2.8,
   objectMs: 10,
-  /** Of a request to Redis and its reply, or of a message in a batch. With tiny values, 0.4 to 1.1 KB were measured. */
+  /**
+   * Bandwidth of one Redis request and its reply, or of one message in a batch. Measured at 0.4 to 1.1 KB with tiny
+   * values.
+   */
   redisKb: 1,
   cachedPercent: 90,
-  /** After so long without a message, `consumers()` has gone idle. */
+  /** `consumers()` goes idle after this long without a message. */
   consumerIdleMinutes: 2,
-  /** One isolate sends its counts to the metrics hub every 5 s at most. */
+  /** An isolate sends its counters to the metrics hub at most once every 5 s. */
   hubCallsPerDayMax: 17_280,
 } as const;
 
-/** One consumer that polls all day, by the minute: the most that `idle.ts --only poll` measured. */
+/** The per-minute usage of one consumer that polls all day: the highest that `idle.ts --only poll` has measured. */
 const WAITING: UsedOperation = {
   pattern: "line-streams",
   name: "wait for a minute",
@@ -59,7 +65,10 @@ const WAITING: UsedOperation = {
   takes: { redisCommands: 14, redisRequests: 3, objectRequests: 18, rowsWritten: 4 },
 };
 
-/** Where the data of a customer is, and how many times. Locks, counts and messages do not stay. */
+/**
+ * The number of copies of a customer's data, by storage meter. Locks, rate-limit counters and messages are transient,
+ * so they are not listed.
+ */
 const STORED: Readonly<Partial<Record<PatternId, Readonly<Partial<Record<Meter, number>>>>>> = {
   "coordinator-ring": { redisGb: 3 },
   "quorum-consistency": { redisGb: 3 },
@@ -70,14 +79,14 @@ const STORED: Readonly<Partial<Record<PatternId, Readonly<Partial<Record<Meter, 
   "bloom-sstable": { objectGb: 1 },
 };
 
-/** What one operation takes of the stores. */
+/** The store usage of one operation. */
 export type Takes = Readonly<Partial<Record<Meter | "sqlStatements" | "redisRequests", number>>>;
 
 export interface UsedOperation {
   readonly pattern: PatternId;
   readonly name: string;
   readonly perDay: number;
-  /** Calls of the pattern. In a batch it is a part of one. */
+  /** Calls to the pattern per operation. Fractional when operations are batched. */
   readonly calls: number;
   readonly takes: Takes;
 }
@@ -87,7 +96,7 @@ export type Amounts = Readonly<Partial<Record<Meter, number>>>;
 export interface Usage {
   readonly operations: readonly UsedOperation[];
   readonly amounts: Amounts;
-  /** Of each lock node beside the main database. */
+  /** The usage of each lock node other than the main database. */
   readonly lockNodes: readonly Amounts[];
 }
 
@@ -113,7 +122,7 @@ export function usageOf(app: App, setup: Setup, measured: Measured): Usage {
   const isWaiting = app.isPolling && app.uses.some(({ pattern }) => pattern === WAITING.pattern);
   if (isWaiting && alternativeOf(WAITING.pattern, setup) === null) operations.push(WAITING);
 
-  // The main database is one of the lock nodes, and each of them runs the same commands.
+  // The main database is one of the lock nodes, and all three run the same commands.
   const onNodes = operations.filter(({ name }) => name.endsWith(THREE_NODES)).map(perLockNode);
   const onMain = operations.map((one) => (one.name.endsWith(THREE_NODES) ? perLockNode(one) : one));
   const onEachNode = workOf(app, onNodes);
@@ -139,7 +148,7 @@ function perLockNode(operation: UsedOperation): UsedOperation {
 const alternativeOf = (pattern: PatternId, { replaced }: Setup): Alternative | null =>
   replaced.includes(pattern) ? ALTERNATIVES[pattern] : null;
 
-/** The measured operations that one use of a pattern is made of, and how often each occurs in it. */
+/** Breaks one use of a pattern down into measured operations, each with its frequency per use. */
 function operationsOf(
   { pattern, perDay }: App["uses"][number],
   { writesPercent, hasBatches, isPolling, hasItems, hasLockNodes }: App,
@@ -179,7 +188,7 @@ function operationsOf(
     case "line-streams": {
       const send = [`send a message${batch}`, 1] as const;
       if (isPolling || isReplaced) return [send, [`receive and acknowledge one${batch}`, 1]];
-      // Of messages that arrive at random times, this share finds the consumer idle.
+      // The share of randomly arriving messages that find the consumer idle.
       const afterPause = Math.exp((-perDay * ASSUMED.consumerIdleMinutes) / 1_440);
       return [
         send,

@@ -1,4 +1,7 @@
-/** @module The values of bindings that are known on this machine, and where each of them is from. */
+/**
+ * @module
+ * The values of bindings that are known on this machine, each with its source.
+ */
 import { CONTINUED_LISTS, partNames } from "../../shared/config/split-variables.ts";
 
 export type Source = "secrets file" | "wrangler.toml" | "shell";
@@ -10,7 +13,7 @@ export interface KnownValue {
 
 export type KnownValues = Readonly<Record<string, KnownValue>>;
 
-/** Bindings that make sense only together: nothing is checked that is half from the shell. */
+/** Bindings that only make sense together. A group is taken from the shell either entirely or not at all. */
 const GROUPS: readonly (readonly string[])[] = [
   ["UPSTASH_REDIS_REST_URL", "UPSTASH_REDIS_REST_TOKEN"],
   ["DATABASE_URL"],
@@ -18,7 +21,10 @@ const GROUPS: readonly (readonly string[])[] = [
   ...CONTINUED_LISTS.map(partNames),
 ];
 
-/** The secrets file counts more than `[vars]`. Values of the shell are checked where nothing else is known. */
+/**
+ * Merges the known values. The secrets file takes precedence over `[vars]`, and the shell is used only for bindings
+ * that neither sets.
+ */
 export function knownValues({
   file,
   vars,
@@ -41,7 +47,7 @@ export function knownValues({
   ]);
 }
 
-/** `API_KEYS` of `API_KEYS_2`; any other name is its own list. */
+/** Returns the list that a variable is part of: `API_KEYS` for `API_KEYS_2`. Any other name is returned unchanged. */
 export function listOf(name: string): string {
   return CONTINUED_LISTS.find((list) => partNames(list).includes(name)) ?? name;
 }

@@ -1,9 +1,13 @@
-/** @module Detects `deploy` options on the wrong side of a `--`. */
+/**
+ * @module
+ * Checks the arguments of `deploy`: options on the wrong side of a `--`, and a name that would replace the user's own
+ * Worker.
+ */
 
 /**
- * In `npm run deploy --dry-run`, npm takes the option for its own and runs the script without it. That would be a real deploy.
+ * In `npm run deploy --dry-run`, npm consumes the option and runs the script without it, which would be a real deploy.
  *
- * @param absent the options of the command that it did not receive
+ * @param absent the command's options that it did not receive
  */
 export function rejectOptionsTakenByNpm(absent: readonly string[], env: NodeJS.ProcessEnv): void {
   const taken = absent.find((name) => {
@@ -16,10 +20,10 @@ export function rejectOptionsTakenByNpm(absent: readonly string[], env: NodeJS.P
   );
 }
 
-/** They decide what is deployed, so the checks depend on them. */
+/** These options select what is deployed, so the checks depend on them. */
 const CHECKED = ["--env", "-e", "--name", "--secrets-file"];
 
-/** `passedOn`: the arguments for wrangler. */
+/** @param passedOn the arguments for wrangler */
 export function uncheckedOptionNotes(passedOn: readonly string[]): readonly string[] {
   return CHECKED.filter((name) => passedOn.some((one) => one.split("=")[0] === name)).map(
     (name) =>

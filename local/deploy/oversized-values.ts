@@ -1,8 +1,8 @@
 /**
  * @module
- * Detects values over Cloudflare's size limit. A long list continues in further variables
- * (`shared/config/split-variables.ts`), and a leftover one is dangerous: an API key removed from the file would stay
- * valid in it.
+ * Detects values over Cloudflare's size limit. A long list continues in numbered variables
+ * (`shared/config/split-variables.ts`), and a leftover part is dangerous: an API key that was removed from the file
+ * could stay valid there.
  */
 import {
   CONTINUED_LISTS,
@@ -27,7 +27,7 @@ export function longValues({ known }: Pick<Deployment, "known">): readonly Probl
   });
 }
 
-/** Parts of a list that stay at Cloudflare while the secrets file replaces an earlier part. */
+/** Finds parts of a list that would remain at Cloudflare while the secrets file replaces an earlier part. */
 export function forgottenParts(
   deployment: Pick<Deployment, "env" | "name" | "secrets" | "known">,
 ): readonly Problem[] {

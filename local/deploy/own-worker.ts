@@ -1,12 +1,15 @@
-/** @module Keeps `deploy`, which uploads this package's service, from replacing the Worker of the project that it runs in. */
 import { basename } from "node:path";
 import { type Project, usesCf, workerNames } from "../project/project.ts";
 
-/** @throws Error if one of `names` is the project's own Worker, in any of its environments */
+/**
+ * Keeps `deploy`, which uploads this package's service, from replacing the Worker of the project that it runs in.
+ *
+ * @throws Error if one of `names` is the project's own Worker, in any of its environments
+ */
 export function rejectOwnWorker(project: Project | null, names: readonly string[]): void {
   if (project?.file == null) return;
   const { file } = project;
-  // In a program, the name may be in a constant.
+  // If the configuration is code, the name may be in a constant.
   const isInCode = (name: string) => usesCf(project) && file.text.split(/["'`]/).includes(name);
   const own = names.find((name) => workerNames(project).includes(name) || isInCode(name));
   if (own === undefined) return;

@@ -1,9 +1,9 @@
 /**
  * @module
- * Checks a deployment before anything is uploaded, and names for each problem the command that fixes it.
+ * Checks a deployment before anything is uploaded, and reports each problem with the command that fixes it.
  *
- * Cloudflare does not show the values of secrets. A secret that is set there counts as present; its value is checked
- * only if it is also known here.
+ * Cloudflare does not reveal the values of secrets. A secret that is set there counts as present, and its value is
+ * checked only if it is also known locally.
  */
 import * as z from "zod";
 import { given, jsonListSetting, type SettingFault } from "../../shared/config/read-binding.ts";
@@ -14,15 +14,15 @@ import { commandText } from "../command/install-location.ts";
 import { type KnownValues, textsOf } from "./binding-values.ts";
 
 export interface Deployment {
-  /** `[env.<name>]` of the configuration, or `null` for the top level. */
+  /** The `[env.<name>]` to deploy, or `null` for the top level. */
   readonly env: string | null;
-  /** The name of the Worker, if it is not that in `wrangler.toml`. */
+  /** The Worker's name, if it differs from the one in `wrangler.toml`. */
   readonly name?: string | null;
-  /** Names of the secrets that are set at Cloudflare; `null` if unknown, so that none counts as missing. */
+  /** Names of the secrets that are set at Cloudflare. `null` if unknown, in which case none is reported as missing. */
   readonly secrets: readonly string[] | null;
-  /** It goes to a temporary account, which gets its secrets from the secrets file. */
+  /** Whether this deploys to a temporary account, which has only the secrets of the secrets file. */
   readonly isTemporary?: boolean;
-  /** What this deploy uploads, and what else is known here. */
+  /** The values that this deploy uploads, and any others that are known locally. */
   readonly known: KnownValues;
   /** Names of the bindings at the top level, and in this environment, which does not inherit them. */
   readonly bindings: { readonly topLevel: readonly string[]; readonly own: readonly string[] };
@@ -47,7 +47,7 @@ const LOCAL_HOSTS: readonly RegExp[] = [
   /^\[(::1?|f[cd][0-9a-f]{2}:.*|fe80:.*)\]$/,
 ];
 
-/** `judge` is the Worker's own check of its bindings, so that the texts are those that callers would see. */
+/** @param findFaults the Worker's own validation of its bindings, so that the messages match what callers would see */
 export function deploymentProblems(
   deployment: Deployment,
   judge: (values: Readonly<Record<string, string>>) => readonly SettingFault[],
@@ -61,7 +61,7 @@ export function deploymentProblems(
   ];
 }
 
-/** What the deployment does not promise. No reason not to deploy. */
+/** Lists limitations of the deployment. They do not block it. */
 export function deploymentNotes(deployment: Deployment): readonly string[] {
   return [
     ...omittedStoreNotes(deployment),
@@ -70,13 +70,16 @@ export function deploymentNotes(deployment: Deployment): readonly string[] {
   ];
 }
 
-/** Secrets that could not be looked at, because Cloudflare was not queried. */
+/** Lists the secrets that could not be checked because Cloudflare was not queried. */
 export function uncheckedSecrets({ secrets, known }: Deployment): readonly string[] {
   if (secrets !== null) return [];
   return MAIN_SECRETS.filter((name) => partNames(name).every((part) => known[part] === undefined));
 }
 
-/** The patterns that work with the stores of this deployment; `null` if all do, as far as is known. */
+/**
+ * Lists the patterns that work with this deployment's stores. Returns `null` if all of them do, or if the secrets are
+ * unknown.
+ */
 export function usablePatterns(deployment: Deployment): readonly PatternId[] | null {
   if (deployment.secrets === null) return null;
   if (!hasRedis(deployment)) return ["distributed-lock", "rate-limiting", "bloom-sstable"];
@@ -120,7 +123,7 @@ function hasRedis(deployment: Deployment): boolean {
   return [...MAIN_REDIS, "REDIS_NODES", "REDIS_SHARDS"].some((name) => isSet(deployment, name));
 }
 
-/** At Cloudflare after this deploy; a list in any of its parts. */
+/** Whether the binding will be set at Cloudflare after this deploy. A list is set if any of its parts is. */
 function isSet({ secrets, known }: Deployment, name: string): boolean {
   return partNames(name).some((part) => {
     const { value = "", source = "shell" } = known[part] ?? {};
@@ -128,7 +131,7 @@ function isSet({ secrets, known }: Deployment, name: string): boolean {
   });
 }
 
-/** `npx wrangler secret …` for the Worker of this deployment; `put` asks for the value. */
+/** Builds the `npx wrangler secret …` command for this deployment's Worker. `put` prompts for the value. */
 export function secretCommand(
   { env, name: worker = null }: Pick<Deployment, "env" | "name">,
   action: "put" | "delete",
@@ -138,7 +141,10 @@ export function secretCommand(
   return `npx wrangler secret ${action} ${name}${target}`;
 }
 
-/** Where to correct a value that is known. No command that makes a new one: it would replace all keys or secrets there are. */
+/**
+ * Explains where to correct a known value. Never suggests generating a new one, which would replace all existing keys
+ * or secrets.
+ */
 export function correction(deployment: Deployment, name: string): string {
   const source = deployment.known[name]?.source ?? "shell";
   if (source === "secrets file") return "correct it in the secrets file";
@@ -146,7 +152,7 @@ export function correction(deployment: Deployment, name: string): string {
   return `this ${name} comes from your shell. If it is meant for the Worker, correct it and upload the whole value: ${secretCommand(deployment, "put", name)}. Otherwise: unset ${name}`;
 }
 
-/** How to set a missing secret, with the command that makes its value if there is one. */
+/** Explains how to set a missing secret, including the command that generates its value if there is one. */
 function firstValueFix(deployment: Deployment, name: string): string {
   const isMade = name === "API_KEYS" || name === "SESSION_SECRETS";
   const make = `${commandText("make-secret")} ${name}`;
@@ -166,7 +172,10 @@ export const MAIN_SECRETS: readonly string[] = [
   "SESSION_SECRETS",
 ];
 
-/** A deployment may leave out Postgres, and Redis as a whole. Sessions and tickets need Redis, and so does their secret. */
+/**
+ * A deployment may omit Postgres, and may omit Redis entirely. `SESSION_SECRETS` is required only with Redis, because
+ * sessions and tickets need Redis.
+ */
 function isRequired(deployment: Deployment, name: string): boolean {
   return name === "API_KEYS" || (name !== "DATABASE_URL" && hasRedis(deployment));
 }
@@ -182,7 +191,7 @@ function missingSecrets(deployment: Deployment): readonly Problem[] {
       return secrets === null ? [] : [unset];
     }
     if (!isEmpty || !secrets?.includes(name)) return [];
-    // A blank line of a template must not disconnect a store that is in use.
+    // An empty value left over from a template must not disconnect a store that is in use.
     const remove = secretCommand(deployment, "delete", name);
     return [{ ...empty, fix: `${empty.fix}. To deploy without it, first run: ${remove}` }];
   });
@@ -204,7 +213,7 @@ function malformedValues(
 ): readonly Problem[] {
   const { known } = deployment;
   return judge(textsOf(known)).flatMap((fault) => {
-    // The fault of a whole list has the name of its first part.
+    // A fault in a list as a whole is reported under the name of its first part.
     const name = partNames(fault.name).find((one) => (known[one]?.value ?? "") !== "");
     if (name === undefined) return [];
     return [{ what: fault.sentence, fix: correction(deployment, name) }];
@@ -226,7 +235,7 @@ function localValues(deployment: Deployment): readonly Problem[] {
 }
 
 function voterProblems(deployment: Deployment): readonly Problem[] {
-  // Null if there is none, or if it is malformed, which the Worker's own check reports.
+  // Null if REDIS_NODES is unset or malformed. The Worker's own validation reports the latter.
   const { redisNodes: nodes } = readStores(textsOf(deployment.known));
   if (nodes === null) return [];
   const fix = correction(deployment, "REDIS_NODES");
@@ -246,7 +255,7 @@ function voterProblems(deployment: Deployment): readonly Problem[] {
   return problems;
 }
 
-/** The hosts of all URLs in a value: a URL, or JSON that contains some. */
+/** Returns the hosts of all URLs in a value, which is either a URL or JSON that contains URLs. */
 function urlsIn(value: string): readonly string[] {
   const urls = value.match(/[a-z]+:\/\/[^\s"']+/gi) ?? [];
   return urls.flatMap((url) => (URL.canParse(url) ? [new URL(url).hostname] : []));

@@ -7,12 +7,12 @@ function freePerDay(count: Price["count"]): string {
   return Math.floor(free).toLocaleString("en-US");
 }
 
-/** Of the first plan that costs something when nobody uses it. */
+/** The base price of the provider's first plan that has one. */
 function lowestBase(provider: Provider): string {
   return `$${PLANS[provider].find(({ baseUsd }) => baseUsd > 0)?.baseUsd ?? 0}`;
 }
 
-/** The accounts with their prices, and the secrets. */
+/** Describes the required accounts, their prices and the secrets. */
 export function neededText(): string {
   return `A deployment of all ten patterns needs three accounts. When idle, each costs $0 a month on its free plan (prices as of ${PRICES_OF}).
 

@@ -1,14 +1,14 @@
 /**
  * @module
- * Checks that every Redis whose address and token are known here answers. With UPSTASH_EMAIL and UPSTASH_API_KEY it
- * also asks the Upstash account for databases with read regions: a read in another region may be stale, which the
- * patterns must never see.
+ * Checks that every Redis database whose URL and token are known locally responds. With UPSTASH_EMAIL and
+ * UPSTASH_API_KEY, it also queries the Upstash account for databases with read regions: a read in another region may be
+ * stale, which the patterns cannot tolerate.
  */
 import { readStores } from "../../shared/config/redis-stores.ts";
 import type { Problem } from "./preflight.ts";
 
 export interface RedisDatabase {
-  /** For people: `REDIS_NODES node-1`. */
+  /** A label for messages, such as `REDIS_NODES node-1`. */
   readonly name: string;
   readonly url: string;
   readonly token: string;
@@ -17,7 +17,7 @@ export interface RedisDatabase {
 const TIMEOUT_MS = 5000;
 const ACCOUNT_API_URL = "https://api.upstash.com";
 
-/** Every Redis that the values name. Malformed values are skipped here; `preflight.ts` reports them. */
+/** Lists the configured Redis databases. Malformed values are skipped, because `preflight.ts` reports them. */
 export function redisDatabases(values: Readonly<Record<string, string>>): readonly RedisDatabase[] {
   const { redis, redisNodes, redisShards } = readStores(values);
   return [
@@ -27,7 +27,7 @@ export function redisDatabases(values: Readonly<Record<string, string>>): readon
   ];
 }
 
-/** Databases that do not answer PING with their token. */
+/** Reports the databases that do not respond to a PING with their token. */
 export async function silentDatabases(
   databases: readonly RedisDatabase[],
 ): Promise<readonly Problem[]> {
@@ -43,11 +43,11 @@ export async function silentDatabases(
 export interface Account {
   readonly email: string;
   readonly apiKey: string;
-  /** Of the Upstash developer API; another one in tests. */
+  /** Base URL of the Upstash developer API. Overridden in tests. */
   readonly apiUrl?: string;
 }
 
-/** Databases of the account that have read regions. Voters and the main database must have none. */
+/** Reports the account's databases that have read regions. Voters and the main database must have none. */
 export async function databasesWithReadRegions(
   databases: readonly RedisDatabase[],
   { email, apiKey, apiUrl = ACCOUNT_API_URL }: Account,
@@ -88,7 +88,7 @@ interface OwnedDatabase {
   readonly read_regions?: readonly string[];
 }
 
-/** What is wrong, or `null`. The text never contains the token. */
+/** Returns a description of the failure, or `null` on success. The text never contains the token. */
 async function ping({ url, token }: RedisDatabase): Promise<string | null> {
   try {
     const response = await fetch(`${url}/ping`, {

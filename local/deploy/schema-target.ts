@@ -1,7 +1,7 @@
 /**
  * @module
- * Decides in which database a deploy creates the tables: the one in the secrets file, or with `--apply-schema` the one
- * in the environment. Never in the latter without being asked: it may belong to another project.
+ * Decides in which database a deploy creates the tables: the one in the secrets file or, with `--apply-schema`, the one
+ * in the environment. The latter requires the flag because it may belong to another project.
  */
 
 export type SchemaTarget =
@@ -12,7 +12,9 @@ export type SchemaTarget =
   | { readonly kind: "unknown" }
   | { readonly kind: "none" };
 
-/** `fromFile` and `known`: DATABASE_URL of the secrets file, and of everything that is known. */
+/**
+ * `fromFile` is the DATABASE_URL in the secrets file. `known` is the DATABASE_URL from any source, including the shell.
+ */
 export function schemaTarget({
   fromFile,
   known,

@@ -1,8 +1,8 @@
 /**
  * @module
- * The file of `npm run deploy -- --secrets-file`: a JSON object, or lines as in `.dev.vars`. What is read here is what is
- * checked and uploaded: variables of the shell do not replace its values, and `$` is a character like any other.
- * Whatever part of the file is not uploaded causes an error or a note.
+ * Reads the file given to `npm run deploy -- --secrets-file`: a JSON object, or lines as in `.dev.vars`. The values are
+ * checked and uploaded exactly as read: shell variables do not override them, and `$` has no special meaning. Any part
+ * of the file that is not uploaded causes an error or a note.
  */
 import { parseJson } from "../../shared/kernel/json/parse-json.ts";
 import { type EnvEntry, scanEnvFile } from "../command/env-file.ts";
@@ -12,13 +12,13 @@ import { parseDevVars } from "./wrangler.ts";
 export interface SecretsFile {
   readonly path: string;
   readonly values: Readonly<Record<string, string>>;
-  /** What the author of the file may not expect. Without values. */
+  /** Warnings about anything that the file's author may not expect. They never contain values. */
   readonly notes: readonly string[];
 }
 
 type Contents = Omit<SecretsFile, "path">;
 
-/** Throws with a sentence for users. */
+/** @throws Error with a user-facing message if the file cannot be used */
 export async function readSecretsFile(path: string): Promise<SecretsFile> {
   const text = readTextFile(path);
   const isJson = text.trimStart().startsWith("{");
@@ -38,7 +38,7 @@ export async function readSecretsFile(path: string): Promise<SecretsFile> {
   };
 }
 
-/** Values that are not text are uploaded as JSON. */
+/** Values that are not strings are uploaded as JSON. */
 function readJson(text: string, path: string): Contents {
   const parsed = parseJson(text);
   if (parsed.kind === "malformed") throw new Error(`${path} ${parsed.fault}.`);
@@ -59,7 +59,7 @@ function readJson(text: string, path: string): Contents {
   };
 }
 
-/** Of valid JSON, with the duplicates that `JSON.parse` drops. */
+/** Lists the top-level keys of valid JSON, including the duplicates that `JSON.parse` drops. */
 function topLevelKeys(json: string): readonly string[] {
   const keys: string[] = [];
   let depth = 0;
@@ -75,7 +75,7 @@ const FOREIGN_COMMENT = /^(\/\/\s|;)/;
 
 async function readLines(text: string, path: string): Promise<Contents> {
   const { entries, skipped } = scanEnvFile(text);
-  // A line may be a secret, so only its number is printed.
+  // A line may contain a secret, so only its number is printed.
   const errors = skipped
     .filter((line) => !FOREIGN_COMMENT.test(line.text))
     .map((line) => `${path}, line ${line.line}, cannot be read: ${syntaxAdvice(line.text)}`);
@@ -120,7 +120,7 @@ function duplicates(names: readonly string[]): readonly string[] {
   return [...repeated].map((name) => `${name} is set more than once. Only the last value is used.`);
 }
 
-/** What shells and other readers of such files replace. */
+/** Syntax that shells and other dotenv parsers would expand. */
 const REFERENCE = /\$\{\w+\}|\\\$/;
 
 const literalReference = (name: string): string =>

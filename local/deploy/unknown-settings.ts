@@ -1,7 +1,7 @@
 /**
  * @module
- * Detects secrets and `WEBHOOKS` fields that the Worker does not read. It ignores them so that a rollback works with
- * newer secrets, which leaves the deploy as the only place to catch a typo.
+ * Detects secrets and `WEBHOOKS` fields that the Worker does not read. The Worker ignores unknown names so that a
+ * rollback works with newer secrets, which leaves the deploy as the only place to catch a typo.
  */
 import * as z from "zod";
 import { given, jsonSetting } from "../../shared/config/read-binding.ts";
@@ -20,11 +20,11 @@ const SETTINGS = [
   "LOCATION_HINT",
 ];
 
-/** A name that differs more may be there on purpose. */
+/** A name with more edits than this may be intentional. */
 const TYPO_EDITS_MAX = 2;
 
 export interface UnknownName extends Problem {
-  /** It stops the deploy. Any other name gets a note. */
+  /** A typo stops the deploy. Any other unknown name only gets a note. */
   readonly isTypo: boolean;
 }
 
@@ -37,7 +37,7 @@ function unknownSecrets({ known, secrets }: Deployment): readonly UnknownName[] 
   return strangers(names, SETTINGS).map(({ name, hint, isTypo }) => ({
     what: `The Worker does not read a secret named ${name}.${hint}`,
     fix: "correct it in the secrets file, or remove it",
-    // One that Cloudflare has already was deployed with this file before.
+    // If Cloudflare already has the secret, it was deployed before and is not treated as a typo.
     isTypo: isTypo && !secrets?.includes(name),
   }));
 }
@@ -57,7 +57,7 @@ function unknownWebhookFields(deployment: Deployment): readonly UnknownName[] {
   });
 }
 
-/** The names that are not right, each with the nearest right one that is not among them. */
+/** Finds the names that are not valid, each with a hint at the nearest valid name that is not already in use. */
 function strangers(names: readonly string[], right: readonly string[]) {
   const absent = right.filter((name) => !names.includes(name));
   const lower = absent.map((name) => name.toLowerCase());

@@ -1,4 +1,7 @@
-/** @module What a deploy needs from wrangler: the configuration, the names of the secrets, the upload. */
+/**
+ * @module
+ * Wraps wrangler for a deploy: reads the configuration, lists the secrets and uploads the Worker.
+ */
 import { spawn } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -11,11 +14,11 @@ export interface WorkerConfig {
   readonly name: string;
   /** `[vars]`, as text. */
   readonly vars: Readonly<Record<string, string>>;
-  /** Names of every binding but variables and secrets. */
+  /** Names of all bindings except variables and secrets. */
   readonly bindings: readonly string[];
   /** Whether a deploy leaves busy Durable Objects on their old code and secrets for a while, as it does by default. */
   readonly defersObjectUpdates: boolean;
-  /** The `[env.<name>]` there are. */
+  /** Names of the declared `[env.<name>]` sections. */
   readonly environments: readonly string[];
 }
 
@@ -25,20 +28,20 @@ export type SecretList =
   | { readonly kind: "new" }
   | { readonly kind: "failed"; readonly said: string };
 
-/** Which Worker of the account is meant. */
+/** Identifies a Worker in the account. */
 export interface Target {
   /** `[env.<name>]`, or `null` for the top level. */
   readonly env: string | null;
-  /** In place of the name in `wrangler.toml`. */
+  /** Overrides the name in `wrangler.toml`. */
   readonly name?: string | null;
-  /** The configuration of a user's own Worker. */
+  /** Path to the configuration of a user's own Worker. */
   readonly config?: string | null;
 }
 
-/** Without `node@24`, npm on Node 20 takes an old wrangler, or one that does not start. */
+/** Without `node@24`, npm on Node 20 installs an old wrangler, or one that does not start. */
 const INSTALL = "npm install -D node@24 wrangler@latest";
 
-/** A package uses the wrangler of the project in which the user typed the command. */
+/** The installed package uses the wrangler of the project in which the command was run. */
 async function loadWrangler(): Promise<typeof import("wrangler")> {
   if (!IS_PACKAGE) return import("wrangler");
   let path: string;
@@ -53,7 +56,7 @@ async function loadWrangler(): Promise<typeof import("wrangler")> {
 export async function readWorkerConfig(root: string, env: string | null): Promise<WorkerConfig> {
   const { unstable_readConfig } = await loadWrangler();
   const config = unstable_readConfig(
-    // Empty is the top level, whatever CLOUDFLARE_ENV says.
+    // An empty string selects the top level, regardless of CLOUDFLARE_ENV.
     { config: join(root, "wrangler.toml"), env: env ?? "" },
     { hideWarnings: true },
   );
@@ -105,7 +108,7 @@ export async function listSecrets(root: string, target: Target): Promise<SecretL
     : { kind: "failed", said };
 }
 
-/** Reads lines exactly as wrangler reads `.dev.vars`: by letting it do so. */
+/** Parses text with wrangler's own `.dev.vars` reader, so that the two cannot disagree. */
 export async function parseDevVars(text: string): Promise<Readonly<Record<string, string>>> {
   const { unstable_getVarsForDev } = await loadWrangler();
   return inPrivateFolder((folder) => {
@@ -120,15 +123,15 @@ export async function parseDevVars(text: string): Promise<Readonly<Record<string
 }
 
 export interface Upload extends Target {
-  /** For `[placement]`. */
+  /** The region to set in `[placement]`. */
   readonly region?: string | null;
   readonly secrets: Readonly<Record<string, string>> | null;
   readonly args: readonly string[];
 }
 
 /**
- * Returns wrangler's exit code. The secrets go as JSON: in lines, wrangler would replace `$NAME`, and prefer variables of
- * the shell that have the name of a secret.
+ * Runs `wrangler deploy` and returns its exit code. Secrets are passed as JSON, because in the dotenv format wrangler
+ * would expand `$NAME` and let shell variables override them.
  */
 export async function upload(root: string, options: Upload): Promise<number> {
   const { secrets, args, region = null } = options;
@@ -143,7 +146,10 @@ export async function upload(root: string, options: Upload): Promise<number> {
   });
 }
 
-/** Wrangler has no option for the placement. So it gets a copy of its file, in the same folder because of the paths in it. */
+/**
+ * Wrangler has no flag for placement, so this deploys from an amended copy of `wrangler.toml`. The copy is in the same
+ * folder, so that relative paths still resolve.
+ */
 async function uploadPlaced(root: string, region: string, options: Upload): Promise<number> {
   const config = readFileSync(join(root, "wrangler.toml"), "utf8");
   if (/^\[(.*\.)?placement\]/m.test(config))
@@ -163,7 +169,7 @@ async function uploadPlaced(root: string, region: string, options: Upload): Prom
   }
 }
 
-/** Only this user can read the folder. It is removed at the end. */
+/** Runs `use` in a temporary folder that only the current user can read, and removes the folder afterwards. */
 async function inPrivateFolder<Result>(
   use: (folder: string) => Promise<Result> | Result,
 ): Promise<Result> {
@@ -194,7 +200,7 @@ function wrangler(
   args: readonly string[],
   output: "captured" | "shown",
 ): Promise<Ended> {
-  // `--env` says which environment is meant.
+  // Drop CLOUDFLARE_ENV, so that only `--env` selects the environment.
   const { PATH = "", CLOUDFLARE_ENV: _, ...environment } = process.env;
   const child = spawn("wrangler", args, {
     cwd: root,
@@ -206,7 +212,7 @@ function wrangler(
       WRANGLER_HIDE_BANNER: "true",
     },
   });
-  // This process stays until wrangler has ended, because it has files to remove.
+  // Forward the signal and wait for wrangler to exit, because this process still has files to remove.
   const stop = () => void child.kill("SIGTERM");
   for (const name of STOP_SIGNALS) process.on(name, stop);
   let stdout = "";
