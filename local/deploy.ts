@@ -10,9 +10,9 @@ import type { SettingFault } from "../shared/config/read-binding.ts";
 import { readCommandLine } from "./command/command-line.ts";
 import { commandText, IS_PACKAGE, ROOT } from "./command/install-location.ts";
 import { withArguments } from "./command/suggest-command.ts";
-import { knownValues, textsOf } from "./deploy/binding-values.ts";
+import { knownValues, toPlainValues } from "./deploy/binding-values.ts";
 import { rejectOptionsTakenByNpm, uncheckedOptionNotes } from "./deploy/misplaced-options.ts";
-import { forgottenParts, longValues } from "./deploy/oversized-values.ts";
+import { leftoverParts, oversizedValues } from "./deploy/oversized-values.ts";
 import { rejectOwnWorker } from "./deploy/own-worker.ts";
 import {
   type Deployment,
@@ -25,8 +25,8 @@ import {
 import { neededText } from "./deploy/prerequisites.ts";
 import {
   databasesWithReadRegions,
+  findUnreachableDatabases,
   redisDatabases,
-  silentDatabases,
 } from "./deploy/redis-account.ts";
 import { databaseName, type SchemaTarget, schemaTarget } from "./deploy/schema-target.ts";
 import { readSecretsFile } from "./deploy/secrets-file.ts";
@@ -129,7 +129,7 @@ async function deploy(): Promise<number> {
   if (options.env === null && env) say(`note: this shell's CLOUDFLARE_ENV selects [env.${env}].`);
   const file = path === null ? null : await readSecretsFile(path);
   for (const note of file?.notes ?? []) say(`note: ${note}`);
-  const deployment = await gather(env || null, file?.values ?? null);
+  const deployment = await loadDeployment(env || null, file?.values ?? null);
   if (deployment === null) return 1;
   const target: SchemaTarget = isDryRun
     ? { kind: "none" }
@@ -177,14 +177,14 @@ async function deploy(): Promise<number> {
 }
 
 /** Collects what the checks need. Returns `null`, after printing the reason, if the deployment cannot be checked. */
-async function gather(
+async function loadDeployment(
   env: string | null,
   file: Readonly<Record<string, string>> | null,
 ): Promise<Deployment | null> {
   const topLevel = await readWorkerConfig(ROOT, null);
   if (env !== null && !topLevel.environments.includes(env)) {
-    const there = topLevel.environments.join(", ") || "none";
-    process.stderr.write(`wrangler.toml has no [env.${env}]. Its environments: ${there}.\n`);
+    const declared = topLevel.environments.join(", ") || "none";
+    process.stderr.write(`wrangler.toml has no [env.${env}]. Its environments: ${declared}.\n`);
     return null;
   }
   const own = env === null ? topLevel : await readWorkerConfig(ROOT, env);
@@ -197,20 +197,22 @@ async function gather(
       `note: busy Durable Objects keep their old code and secrets for a while after this deploy. To update them at once, add to wrangler.toml: [${env === null ? "" : `env.${env}.`}durable_objects.code_update_strategy] with mode = "immediate"`,
     );
   // `secret list --temporary` would create the account, and accept its terms without the prompt that the upload shows.
-  const set = isDryRun || isTemporary ? null : await listSecrets(ROOT, { env, name: options.name });
-  if (set?.kind === "failed") {
+  const secretList =
+    isDryRun || isTemporary ? null : await listSecrets(ROOT, { env, name: options.name });
+  if (secretList?.kind === "failed") {
     process.stderr.write(
-      `${set.said}\nThe Worker's secrets could not be listed. Check that you are signed in.\n\n${neededText()}`,
+      `${secretList.said}\nThe Worker's secrets could not be listed. Check that you are signed in.\n\n${neededText()}`,
     );
     return null;
   }
-  if (set?.kind === "new") say(`The Worker ${options.name ?? own.name} is not deployed yet.`);
-  const isNew = set?.kind === "new" || (isTemporary && file !== null);
+  if (secretList?.kind === "new")
+    say(`The Worker ${options.name ?? own.name} is not deployed yet.`);
+  const isNew = secretList?.kind === "new" || (isTemporary && file !== null);
   return {
     env,
     name: options.name,
     isTemporary,
-    secrets: set?.kind === "listed" ? set.names : isNew ? [] : null,
+    secrets: secretList?.kind === "listed" ? secretList.names : isNew ? [] : null,
     known: knownValues({ file: file ?? {}, vars: own.vars, shell: process.env }),
     bindings: { topLevel: topLevel.bindings, own: own.bindings },
   };
@@ -219,15 +221,15 @@ async function gather(
 async function findProblems(deployment: Deployment): Promise<readonly Problem[]> {
   const problems = [
     ...unknownNames(deployment).filter(({ isTypo }) => isTypo),
-    ...longValues(deployment),
-    ...forgottenParts(deployment),
+    ...oversizedValues(deployment),
+    ...leftoverParts(deployment),
     ...deploymentProblems(deployment, configFaults),
   ];
   if (isDryRun || problems.length > 0) return problems;
-  const databases = redisDatabases(textsOf(deployment.known));
+  const databases = redisDatabases(toPlainValues(deployment.known));
   const { UPSTASH_EMAIL: email, UPSTASH_API_KEY: apiKey } = process.env;
   return [
-    ...(await silentDatabases(databases)),
+    ...(await findUnreachableDatabases(databases)),
     ...(email === undefined || apiKey === undefined
       ? []
       : await databasesWithReadRegions(databases, { email, apiKey })),

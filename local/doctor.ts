@@ -66,25 +66,25 @@ async function checkEverything(): Promise<number> {
     // The signal is never aborted, because Ctrl-C kills this process along with the k6 build.
     await k6(say, new AbortController().signal).catch((error: Error) => say(error.message));
   }
-  const ofMachine = await examine({
+  const machineFindings = await examine({
     dataDir: resolve(options.data ?? DATA_DIR),
     bases: { port: options.port, redisPort: options["redis-port"] },
     argv: argv.filter((argument) => argument !== "--install"),
   });
-  print(ofMachine);
+  print(machineFindings);
   const project = findProject(options.env ?? undefined);
-  if (project === null) return isMissing(ofMachine) ? 1 : 0;
+  if (project === null) return isMissing(machineFindings) ? 1 : 0;
   const others = environmentNames(project);
   if (options.env !== null && !others.includes(options.env))
     throw new Error(
-      `${titleOf(project)} is not declared. The environments are: ${others.join(", ") || "none"}.`,
+      `${describeProject(project)} is not declared. The environments are: ${others.join(", ") || "none"}.`,
     );
-  const ofProject = await examineProject(project, null);
-  say(`\nFor production, ${titleOf(project)}:`);
-  print(ofProject);
+  const projectFindings = await examineProject(project, null);
+  say(`\nFor production, ${describeProject(project)}:`);
+  print(projectFindings);
   if (project.environment === undefined && others.length > 0)
     say(`\nTo check another environment, pass --env: ${others.join(", ")}.`);
-  return isMissing([...ofMachine, ...ofProject]) ? 1 : 0;
+  return isMissing([...machineFindings, ...projectFindings]) ? 1 : 0;
 }
 
 async function checkAndDeploy(): Promise<number> {
@@ -97,14 +97,14 @@ async function checkAndDeploy(): Promise<number> {
   print(findings.filter(({ grade }) => grade !== "fine"));
   if (isMissing(findings))
     throw new Error(
-      `Not deployed: ${titleOf(project)}. To skip these checks, run npx ${passedOn.join(" ")}`,
+      `Not deployed: ${describeProject(project)}. To skip these checks, run npx ${passedOn.join(" ")}`,
     );
   const { status, error } = spawnSync(program, args, { env, stdio: "inherit" });
   if (error !== undefined) throw new Error(`${program} could not be run: ${error.message}`);
   return status ?? 1;
 }
 
-function titleOf({ file, environment }: Project): string {
+function describeProject({ file, environment }: Project): string {
   const path = relative(".", file?.path ?? "");
   return environment === undefined ? path : `the environment ${environment} of ${path}`;
 }

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { Agent } from "undici";
 import { RunStoppedError, throwIfStopped } from "../../local/command/stop-signals.ts";
 import { OPERATIONS, type Operation, type Send } from "../../local/costs/operations.ts";
-import { sender } from "../../local/costs/send-operations.ts";
+import { createSender } from "../../local/costs/send-operations.ts";
 import { PATTERNS, type PatternId } from "../../shared/patterns.ts";
 import { startOwnStack } from "../runner/stack/own-stack.ts";
 import { bundleOf, type Stores, startWorker, type Version } from "./builds.ts";
@@ -92,7 +92,7 @@ export async function compareBundles(
       throwIfStopped(signal);
       const worker = await startWorker(bundles[side], stack).catch(failed(`the ${side} version`));
       stops.push(worker.stop);
-      const send = sender(agent, { url: worker.url, key: stack.key });
+      const send = createSender(agent, { url: worker.url, key: stack.key });
       const named: Send = (call) => send(call).catch(failed(`the ${side} version`));
       return ({ id, pattern }: Row) =>
         OPERATIONS[pattern](named, worker.instance).find((one) => one.id === id) as Operation;

@@ -1,7 +1,7 @@
 /** @module Recommends a pattern for each use case. Measurements decide between patterns that serve the same one. */
 
 import { costRange } from "../../local/costs/docs-table.ts";
-import { pinnedCounts } from "../../local/costs/recorded-counts.ts";
+import { readRecordedCounts } from "../../local/costs/recorded-counts.ts";
 import type { PatternId } from "../../shared/patterns.ts";
 import { callersText, rateText, timeText } from "../statistics/format.ts";
 import { type Estimate, isCertainlyBetter } from "../statistics/interval.ts";
@@ -78,5 +78,5 @@ export const figureNames = (patterns: readonly PatternResult[]): string[] => [
 export const figuresOf = ({ pattern, response: [light], capacity }: PatternResult): string[] => [
   light === undefined ? "–" : timeText(light.meanMs.value),
   capacity?.perSecond ? rateText(capacity.perSecond.value) : "–",
-  costRange(pinnedCounts()[pattern.id] ?? {}),
+  costRange(readRecordedCounts()[pattern.id] ?? {}),
 ];

@@ -7,7 +7,7 @@
  */
 import type { OperationCounts } from "../../local/costs/measure.ts";
 import { OBJECT_TIME, PRICES } from "../../local/costs/prices.ts";
-import { pinnedCounts } from "../../local/costs/recorded-counts.ts";
+import { readRecordedCounts } from "../../local/costs/recorded-counts.ts";
 import type { PatternId } from "../../shared/patterns.ts";
 import type { MeasuredPattern, Session } from "../run-file/schema.ts";
 import { sumOf } from "./load-numbers.ts";
@@ -76,7 +76,7 @@ export function usdPerMillion(
   sessions: readonly Session[],
   responseMs: number,
 ): number | null {
-  const pinned = pinnedCounts()[id] ?? {};
+  const pinned = readRecordedCounts()[id] ?? {};
   const counted = countedCommands(sessions);
   let usd = 0;
   for (const [place, operation] of operations.entries()) {

@@ -19,9 +19,9 @@ import {
   METERS,
   NEON,
   OBJECT_TIME,
-  PRICES_OF,
+  PRICES_AS_OF,
 } from "./prices.ts";
-import { type App, ASSUMED, type Takes } from "./usage.ts";
+import { type App, ASSUMED, type OperationUsage } from "./usage.ts";
 
 /** @param replaced the patterns to price as their alternatives */
 export function billText(app: App, measured: Measured, replaced: readonly PatternId[]): string {
@@ -33,7 +33,9 @@ export function billText(app: App, measured: Measured, replaced: readonly Patter
     [sumText(bill)],
     ["What the free plans allow with this mix of patterns", ...freeLines(app, bill, measured)],
     alternativeLines(app, bill, measured),
-    [`Prices as of ${PRICES_OF}, before tax. Sources and idle costs: ${pagePath("docs/costs.md")}`],
+    [
+      `Prices as of ${PRICES_AS_OF}, before tax. Sources and idle costs: ${pagePath("docs/costs.md")}`,
+    ],
   ];
   const texts = parts.filter((lines) => lines.length > 0).map((lines) => lines.join("\n"));
   return `${texts.join("\n\n")}\n`;
@@ -91,7 +93,7 @@ function operationLines({ operations, setup }: Bill): string[] {
       const label = setup.replaced.includes(pattern)
         ? `${ALTERNATIVES[pattern].name}: ${name.replace(", without Redis", "")}`
         : `${pattern}: ${name}`;
-      return [`  ${label}`, number(perDay), number(calls), takesText(takes)];
+      return [`  ${label}`, number(perDay), number(calls), operationUsageText(takes)];
     });
   return columns([["Operations", "a day", "calls", "each takes"], ...rows], [1, 2]);
 }
@@ -102,8 +104,10 @@ const COUNTED = {
   sqlStatements: { name: "SQL statements" },
 };
 
-function takesText(takes: Takes): string {
-  const counts = (Object.entries(takes) as [keyof Takes, number][]).filter(([, count]) => count);
+function operationUsageText(takes: OperationUsage): string {
+  const counts = (Object.entries(takes) as [keyof OperationUsage, number][]).filter(
+    ([, count]) => count,
+  );
   const texts = counts.map(([what, count]) => `${COUNTED[what].name}: ${count}`);
   return texts.join(", ") || "nothing billable";
 }

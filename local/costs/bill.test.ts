@@ -4,10 +4,10 @@ import { PATTERNS } from "../../shared/patterns.ts";
 import { ALTERNATIVES } from "./alternatives.ts";
 import { type Bill, computeBill, findFreeCapacity } from "./bill.ts";
 import { billText } from "./bill-text.ts";
-import { pinnedCounts } from "./recorded-counts.ts";
+import { readRecordedCounts } from "./recorded-counts.ts";
 import type { App } from "./usage.ts";
 
-const COUNTS = pinnedCounts();
+const COUNTS = readRecordedCounts();
 
 /** Each request reads each of the patterns once. */
 const app = (requestsPerDay: number, patterns: PatternId[], more: Partial<App> = {}): App => ({

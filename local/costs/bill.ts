@@ -5,7 +5,7 @@
 import type { PatternId } from "../../shared/patterns.ts";
 import type { Measured } from "./measure.ts";
 import { METERS, type Meter, PLANS, type Plan, type Provider, type Term } from "./prices.ts";
-import { type Amounts, type App, type Setup, type Usage, usageOf } from "./usage.ts";
+import { type Amounts, type App, estimateUsage, type Setup, type Usage } from "./usage.ts";
 
 export interface Bill extends Usage {
   readonly setup: Setup;
@@ -66,7 +66,7 @@ export function computeBill(
 }
 
 function billWith(app: App, setup: Setup, measured: Measured): Bill {
-  const usage = usageOf(app, setup, measured);
+  const usage = estimateUsage(app, setup, measured);
   const providers = (Object.keys(PLANS) as Provider[]).map((provider) => ({
     provider,
     name: provider,
@@ -138,7 +138,7 @@ export function findFreeCapacity(
       pattern,
       perDay: (perDay * requestsPerDay) / app.requestsPerDay,
     }));
-    const { amounts } = usageOf({ ...app, requestsPerDay, uses }, setup, measured);
+    const { amounts } = estimateUsage({ ...app, requestsPerDay, uses }, setup, measured);
     return pricePlan(PLANS[provider][0], amounts).lines.find(({ fits }) => !fits)?.meter;
   };
   let maxRequests = -1;

@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { describe, it } from "vitest";
 import { costsPageWith } from "./costs.ts";
 import { measureOperations } from "./measure.ts";
-import { COUNTS, pinnedCounts } from "./recorded-counts.ts";
+import { COUNTS, readRecordedCounts } from "./recorded-counts.ts";
 
 describe("what an operation costs", () => {
   it("is what counts.json says; `npx node local/costs/costs.ts --update` writes it", async ({
@@ -12,7 +12,7 @@ describe("what an operation costs", () => {
   });
 
   it("is what the pages say", ({ expect }) => {
-    const { path, text } = costsPageWith(pinnedCounts());
+    const { path, text } = costsPageWith(readRecordedCounts());
     expect(readFileSync(path, "utf8"), path).toBe(text);
   });
 });

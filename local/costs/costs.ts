@@ -14,7 +14,7 @@ import { ROOT } from "../command/install-location.ts";
 import { adviceText, costsText, logsText } from "./docs-table.ts";
 import { type Measured, measureOperations } from "./measure.ts";
 import { measureConsumer } from "./measure-consumer.ts";
-import { CONSUMER_COUNTS, COUNTS, pinnedCounts } from "./recorded-counts.ts";
+import { CONSUMER_COUNTS, COUNTS, readRecordedCounts } from "./recorded-counts.ts";
 
 const block = (name: string) =>
   new RegExp(`(?<=<!-- ${name} -->\\n\\n).*?(?=\\n\\n<!-- end of ${name} -->)`, "s");
@@ -48,11 +48,11 @@ if (import.meta.main) {
     writeFileSync(path, `${JSON.stringify(counts, null, 2)}\n`);
   if (options.update) record(COUNTS, await measureOperations());
   if (options.consumer) {
-    record(CONSUMER_COUNTS, await measureConsumer(pinnedCounts()["line-streams"] ?? {}));
+    record(CONSUMER_COUNTS, await measureConsumer(readRecordedCounts()["line-streams"] ?? {}));
   }
   if (options.update || options.consumer) {
-    const { path, text } = costsPageWith(pinnedCounts());
+    const { path, text } = costsPageWith(readRecordedCounts());
     writeFileSync(path, text);
   }
-  process.stdout.write(`${costsText(pinnedCounts())}\n`);
+  process.stdout.write(`${costsText(readRecordedCounts())}\n`);
 }

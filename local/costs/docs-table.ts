@@ -8,7 +8,7 @@ import {
   LOGS,
   NEON,
   PRICES,
-  PRICES_OF,
+  PRICES_AS_OF,
   SOURCES,
 } from "./prices.ts";
 
@@ -46,7 +46,7 @@ export function costsText(measured: Measured): string {
     "",
     `Neon bills Postgres by compute time rather than by query, and suspends it after ${NEON.sleepsAfterMinutes} idle minutes. The smallest compute costs $${(NEON.perHour * HOURS_A_MONTH).toFixed(0)} if it runs all month. The free plan covers ${Math.floor(NEON.freeHoursPerDay)} hours a day.`,
     "",
-    `Prices are as of ${PRICES_OF}. Sources: ${sources.join(", ")}.`,
+    `Prices are as of ${PRICES_AS_OF}. Sources: ${sources.join(", ")}.`,
   ].join("\n");
 }
 

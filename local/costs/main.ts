@@ -10,7 +10,7 @@ import { withArguments } from "../command/suggest-command.ts";
 import { movablePatterns, STORE_SETTINGS } from "../project/app-needs.ts";
 import { findProject, variable } from "../project/project.ts";
 import { billText } from "./bill-text.ts";
-import { pinnedCounts } from "./recorded-counts.ts";
+import { readRecordedCounts } from "./recorded-counts.ts";
 import type { App } from "./usage.ts";
 
 const EXIT_USAGE = 2;
@@ -133,7 +133,7 @@ const replaced = (options.instead?.split(",") ?? []).map(
     used.find((pattern) => pattern === name) ??
     fail(`--instead names "${name}", which is not one of your patterns: ${used.join(", ")}.`),
 );
-process.stdout.write(billText({ ...app, stores: projectStores() }, pinnedCounts(), replaced));
+process.stdout.write(billText({ ...app, stores: projectStores() }, readRecordedCounts(), replaced));
 
 /**
  * Returns the stores that this folder's Worker has selected. They do not apply with `--service`, which prices another

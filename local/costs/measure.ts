@@ -9,7 +9,7 @@ import { createClient, type Kv } from "../../shared/client/index.ts";
 import { PATTERNS, type PatternId } from "../../shared/patterns.ts";
 import { API_KEY, type CountedWorker, type Counts, startCountedWorker } from "./counted-worker.ts";
 import { OPERATIONS, type Operation, type Send } from "./operations.ts";
-import { sender } from "./send-operations.ts";
+import { createSender } from "./send-operations.ts";
 
 export interface OperationCounts extends Counts {
   readonly workerRequests: number;
@@ -68,7 +68,7 @@ async function measurePattern(
   pattern: PatternId,
 ): Promise<Record<string, OperationCounts>> {
   let workerRequests = 0;
-  const send = sender(getGlobalDispatcher(), { url: worker.url, key: API_KEY });
+  const send = createSender(getGlobalDispatcher(), { url: worker.url, key: API_KEY });
   const counted: Send = (call) => {
     workerRequests += 1;
     return send(call);

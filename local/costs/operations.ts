@@ -42,7 +42,7 @@ export interface Operation {
 
 const BATCH = 100;
 /** Writes move on to the next key after this many, because a caller that writes one key continuously is rejected. */
-const WRITES_OF_A_KEY = 50;
+const WRITES_PER_KEY = 50;
 const VALUE = { text: "x".repeat(240) };
 
 /**
@@ -60,11 +60,11 @@ export const OPERATIONS: Readonly<Record<PatternId, (send: Send, own: string) =>
     ]),
 
   "sharding-replica"(send, own) {
-    const keys = times(20, (place) => `${own}-${place}`);
+    const keys = times(20, (index) => `${own}-${index}`);
     const items = keys.map((key) => ({ key, valueBase64: btoa(VALUE.text) }));
     const mget = async () => {
       const { data } = await send(batchCalls.mget({ keys }, { read: "primary" }));
-      must(data.items.filter(({ status }) => status === 200).length, keys.length);
+      expectResult(data.items.filter(({ status }) => status === 200).length, keys.length);
     };
     return [
       ...readAndWrite(send, (key) => keyCalls("sharding-replica", key), ["shard-get", "shard-put"]),
@@ -73,7 +73,7 @@ export const OPERATIONS: Readonly<Record<PatternId, (send: Send, own: string) =>
   },
 
   "bloom-sstable"(send, own) {
-    const write = (place: number) => send(storeKeyCalls(own, `key-${place}`).put(VALUE));
+    const write = (index: number) => send(storeKeyCalls(own, `key-${index}`).put(VALUE));
     return [
       ...readAndWrite(send, (key) => storeKeyCalls(own, key), ["lsm-read", "lsm-write"]),
       // Concurrent writes share one disk flush.
@@ -82,8 +82,8 @@ export const OPERATIONS: Readonly<Record<PatternId, (send: Send, own: string) =>
   },
 
   "distributed-lock"(send, own) {
-    const [turns, kept] = [lockCalls(own, "hose"), lockCalls(own, "spade")];
-    const acquire = async (lock: typeof turns) => {
+    const [cycledLock, heldLock] = [lockCalls(own, "hose"), lockCalls(own, "spade")];
+    const acquire = async (lock: typeof cycledLock) => {
       const { data } = await send(lock.acquire({ owner: "ann", ttlMs: 60_000 }));
       return { lease: data.lease };
     };
@@ -92,22 +92,22 @@ export const OPERATIONS: Readonly<Record<PatternId, (send: Send, own: string) =>
       {
         id: "lock-turn",
         name: "acquire and release",
-        run: async () => send(turns.release(await acquire(turns))),
+        run: async () => send(cycledLock.release(await acquire(cycledLock))),
       },
       {
         id: "lock-extend",
         name: "extend a lease",
         prepare: async () => {
-          held = await acquire(kept);
+          held = await acquire(heldLock);
         },
-        run: () => send(kept.heartbeat(held)),
+        run: () => send(heldLock.heartbeat(held)),
       },
     ];
   },
 
   "cache-aside"(send, own) {
     const write = () => send(itemCalls(own).put(VALUE));
-    const read = async () => must((await send(itemCalls(own).get())).data, VALUE);
+    const read = async () => expectResult((await send(itemCalls(own).get())).data, VALUE);
     return [
       { id: "cache-hit", name: "read, cached", prepare: write, run: read },
       { id: "cache-miss", name: "read, not cached", before: write, run: read },
@@ -136,7 +136,8 @@ export const OPERATIONS: Readonly<Record<PatternId, (send: Send, own: string) =>
       const { header } = await send(sessionCalls.begin({ userId, data }));
       cookie = header("set-cookie")?.split(";", 1)[0] ?? "";
     };
-    const read = async () => must((await send({ ...sessionCalls.read(), cookie })).data.data, data);
+    const read = async () =>
+      expectResult((await send({ ...sessionCalls.read(), cookie })).data.data, data);
     const put = () => send({ ...cartCalls("pen").put({ quantity: (count++ % 9) + 1 }), cookie });
     const edit = () => send({ ...sessionCalls.edit({ set: { count: count++ } }), cookie });
     return [
@@ -154,9 +155,9 @@ export const OPERATIONS: Readonly<Record<PatternId, (send: Send, own: string) =>
       await send(board.submitAll({ scores }));
     };
     let score = BATCH;
-    const top = async () => must((await send(board.top())).data.entries.length, 10);
+    const top = async () => expectResult((await send(board.top())).data.entries.length, 10);
     const submit = async () =>
-      must((await send(board.submit({ member: "ann", score: score++ }))).data.rank, 1);
+      expectResult((await send(board.submit({ member: "ann", score: score++ }))).data.rank, 1);
     return [
       { id: "leaderboard-top", name: "read the top 10", prepare, run: top },
       { id: "leaderboard-submit", name: "submit a score", prepare, run: submit },
@@ -171,19 +172,19 @@ export const OPERATIONS: Readonly<Record<PatternId, (send: Send, own: string) =>
 
 function readAndWrite(
   send: Send,
-  callsOf: (key: string) => ValueCalls,
+  callsForKey: (key: string) => ValueCalls,
   [readId, writeId]: [string, string],
 ) {
-  const key = callsOf("color");
+  const key = callsForKey("color");
   let writes = 0;
-  const write = () => send(callsOf(`size-${Math.floor(writes++ / WRITES_OF_A_KEY)}`).put(VALUE));
+  const write = () => send(callsForKey(`size-${Math.floor(writes++ / WRITES_PER_KEY)}`).put(VALUE));
   // With the `Kv-Session` header, a replica serves the read only once it has the write.
   let headers = {};
   const prepare = async () => {
     const session = (await send(key.put(VALUE))).header("kv-session");
     if (session !== undefined) headers = { "Kv-Session": session };
   };
-  const read = async () => must((await send({ ...key.get(), headers })).data, VALUE);
+  const read = async () => expectResult((await send({ ...key.get(), headers })).data, VALUE);
   return [
     { id: readId, name: "read", prepare, run: read },
     { id: writeId, name: "write", run: write },
@@ -201,7 +202,7 @@ function sendAndReceive(send: Send, name: string, atOnce: number): Operation[] {
   const produce = () => send(topic.send(body));
   const receive = async () => {
     const { messages } = (await send(group.poll({ consumer: "bob", max: atOnce, waitMs: 0 }))).data;
-    must(messages.length, atOnce);
+    expectResult(messages.length, atOnce);
     await send(group.ack({ receipts: messages.map(({ receipt }) => receipt) }));
   };
   const [id, many] = atOnce === 1 ? ["", ""] : [`-${atOnce}`, `, ${atOnce} at once`];
@@ -218,10 +219,10 @@ function sendAndReceive(send: Send, name: string, atOnce: number): Operation[] {
   ];
 }
 
-const times = <Each>(count: number, each: (place: number) => Each): Each[] =>
-  Array.from({ length: count }, (_, place) => each(place));
+const times = <Item>(count: number, each: (index: number) => Item): Item[] =>
+  Array.from({ length: count }, (_, index) => each(index));
 
-function must(found: unknown, expected: unknown): void {
+function expectResult(found: unknown, expected: unknown): void {
   if (isDeepStrictEqual(found, expected)) return;
   throw new Error(
     `A measured operation returned ${JSON.stringify(found)} instead of ${JSON.stringify(expected)}. Fix the operation or its expected result in local/costs/operations.ts.`,

@@ -7,7 +7,7 @@ import { LOGGED_ONE_IN } from "../../shared/config/log-sample.ts";
 import type { OperationCounts } from "./measure.ts";
 
 /** When the prices were last checked against `SOURCES`. */
-export const PRICES_OF = "December 2026";
+export const PRICES_AS_OF = "December 2026";
 
 export const SOURCES = {
   Workers: "https://developers.cloudflare.com/workers/platform/pricing/",

@@ -8,7 +8,7 @@ export const COUNTS = join(import.meta.dirname, "counts.json");
 export const CONSUMER_COUNTS = join(import.meta.dirname, "consumer-counts.json");
 
 /** Reads the recorded counts for one operation of each pattern. */
-export function pinnedCounts(): Measured {
+export function readRecordedCounts(): Measured {
   const counts = JSON.parse(readFileSync(COUNTS, "utf8")) as Measured;
   const consumer = JSON.parse(readFileSync(CONSUMER_COUNTS, "utf8")) as Measured[string];
   return { ...counts, "line-streams": { ...counts["line-streams"], ...consumer } };

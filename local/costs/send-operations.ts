@@ -8,7 +8,10 @@ const BUSY_MAX_MS = 30_000;
 const BUSY_PAUSE_MS = 50;
 
 /** Uses undici directly, because `fetch` needs far more CPU time. */
-export function sender(dispatcher: Dispatcher, { url, key }: { url: string; key: string }): Send {
+export function createSender(
+  dispatcher: Dispatcher,
+  { url, key }: { url: string; key: string },
+): Send {
   return async ({ method, path, body, headers, cookie }) => {
     const endsAtMs = performance.now() + BUSY_MAX_MS;
     const request = {
@@ -23,16 +26,16 @@ export function sender(dispatcher: Dispatcher, { url, key }: { url: string; key:
       body: body === undefined ? null : JSON.stringify(body),
     };
     for (;;) {
-      const reply = await dispatcher.request(request);
-      const text = await reply.body.text();
-      if (reply.statusCode < 300) {
+      const response = await dispatcher.request(request);
+      const text = await response.body.text();
+      if (response.statusCode < 300) {
         return {
           data: JSON.parse(text || "null"),
-          header: (name) => reply.headers[name]?.toString(),
+          header: (name) => response.headers[name]?.toString(),
         };
       }
-      if (reply.statusCode !== 503 || performance.now() > endsAtMs) {
-        throw new Error(`${method} ${path} answered ${reply.statusCode}: ${text}`);
+      if (response.statusCode !== 503 || performance.now() > endsAtMs) {
+        throw new Error(`${method} ${path} answered ${response.statusCode}: ${text}`);
       }
       await sleep(BUSY_PAUSE_MS);
     }

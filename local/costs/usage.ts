@@ -80,7 +80,9 @@ const STORED: Readonly<Partial<Record<PatternId, Readonly<Partial<Record<Meter, 
 };
 
 /** The store usage of one operation. */
-export type Takes = Readonly<Partial<Record<Meter | "sqlStatements" | "redisRequests", number>>>;
+export type OperationUsage = Readonly<
+  Partial<Record<Meter | "sqlStatements" | "redisRequests", number>>
+>;
 
 export interface UsedOperation {
   readonly pattern: PatternId;
@@ -88,7 +90,7 @@ export interface UsedOperation {
   readonly perDay: number;
   /** Calls to the pattern per operation. Fractional when operations are batched. */
   readonly calls: number;
-  readonly takes: Takes;
+  readonly takes: OperationUsage;
 }
 
 export type Amounts = Readonly<Partial<Record<Meter, number>>>;
@@ -100,35 +102,37 @@ export interface Usage {
   readonly lockNodes: readonly Amounts[];
 }
 
-export function usageOf(app: App, setup: Setup, measured: Measured): Usage {
+export function estimateUsage(app: App, setup: Setup, measured: Measured): Usage {
   const operations = app.uses.flatMap(({ pattern, perDay }) =>
-    operationsOf({ pattern, perDay }, app, setup).map(([name, share], place): UsedOperation => {
-      const counts = measured[pattern]?.[name];
-      if (counts === undefined)
-        throw new Error(
-          `counts.json has no "${name}" for ${pattern}. Update it: npx node local/costs/costs.ts --update`,
-        );
-      const { workerRequests: calls, ...own } = counts;
-      const takes = alternativeOf(pattern, setup)?.takes[place] ?? own;
-      return {
-        pattern,
-        name,
-        perDay: perDay * share,
-        calls,
-        takes: app.hasItems ? takes : { ...takes, sqlStatements: 0 },
-      };
-    }),
+    listOperationShares({ pattern, perDay }, app, setup).map(
+      ([name, share], index): UsedOperation => {
+        const counts = measured[pattern]?.[name];
+        if (counts === undefined)
+          throw new Error(
+            `counts.json has no "${name}" for ${pattern}. Update it: npx node local/costs/costs.ts --update`,
+          );
+        const { workerRequests: calls, ...own } = counts;
+        const takes = findAlternative(pattern, setup)?.takes[index] ?? own;
+        return {
+          pattern,
+          name,
+          perDay: perDay * share,
+          calls,
+          takes: app.hasItems ? takes : { ...takes, sqlStatements: 0 },
+        };
+      },
+    ),
   );
   const isWaiting = app.isPolling && app.uses.some(({ pattern }) => pattern === WAITING.pattern);
-  if (isWaiting && alternativeOf(WAITING.pattern, setup) === null) operations.push(WAITING);
+  if (isWaiting && findAlternative(WAITING.pattern, setup) === null) operations.push(WAITING);
 
   // The main database is one of the lock nodes, and all three run the same commands.
   const onNodes = operations.filter(({ name }) => name.endsWith(THREE_NODES)).map(perLockNode);
   const onMain = operations.map((one) => (one.name.endsWith(THREE_NODES) ? perLockNode(one) : one));
-  const onEachNode = workOf(app, onNodes);
+  const onEachNode = estimateWork(app, onNodes);
   return {
     operations,
-    amounts: { ...workOf(app, onMain), ...storedOf(app, setup) },
+    amounts: { ...estimateWork(app, onMain), ...estimateStorage(app, setup) },
     lockNodes: onNodes.length === 0 ? [] : [onEachNode, onEachNode],
   };
 }
@@ -145,11 +149,11 @@ function perLockNode(operation: UsedOperation): UsedOperation {
   return { ...operation, takes };
 }
 
-const alternativeOf = (pattern: PatternId, { replaced }: Setup): Alternative | null =>
+const findAlternative = (pattern: PatternId, { replaced }: Setup): Alternative | null =>
   replaced.includes(pattern) ? ALTERNATIVES[pattern] : null;
 
 /** Breaks one use of a pattern down into measured operations, each with its frequency per use. */
-function operationsOf(
+function listOperationShares(
   { pattern, perDay }: App["uses"][number],
   { writesPercent, hasBatches, isPolling, hasItems, hasLockNodes }: App,
   { withoutRedis, replaced }: Setup,
@@ -201,9 +205,9 @@ function operationsOf(
 
 const SECONDS_A_MONTH = DAYS_A_MONTH * 86_400;
 
-function workOf(app: App, operations: readonly UsedOperation[]): Amounts {
-  const monthly = (each: (operation: UsedOperation) => number) =>
-    DAYS_A_MONTH * operations.reduce((sum, one) => sum + one.perDay * each(one), 0);
+function estimateWork(app: App, operations: readonly UsedOperation[]): Amounts {
+  const monthly = (perOperation: (operation: UsedOperation) => number) =>
+    DAYS_A_MONTH * operations.reduce((sum, one) => sum + one.perDay * perOperation(one), 0);
   const taken = (meter: Meter) => monthly(({ takes }) => takes[meter] ?? 0);
   const workerRequests = app.isService
     ? monthly(({ calls }) => calls)
@@ -231,10 +235,10 @@ function workOf(app: App, operations: readonly UsedOperation[]): Amounts {
   };
 }
 
-function storedOf({ uses, customers, storedKb, hasItems }: App, setup: Setup): Amounts {
+function estimateStorage({ uses, customers, storedKb, hasItems }: App, setup: Setup): Amounts {
   const stored: Partial<Record<Meter, number>> = {};
   for (const { pattern } of uses) {
-    const copies = alternativeOf(pattern, setup)?.stored ?? STORED[pattern] ?? {};
+    const copies = findAlternative(pattern, setup)?.stored ?? STORED[pattern] ?? {};
     for (const [meter, times] of Object.entries(copies) as [Meter, number][]) {
       stored[meter] = (stored[meter] ?? 0) + (times * customers * storedKb) / MILLION;
     }

@@ -34,29 +34,29 @@ export function knownValues({
   readonly vars: Readonly<Record<string, string>>;
   readonly shell: NodeJS.ProcessEnv;
 }): KnownValues {
-  const ofShell = GROUPS.filter((group) => !group.some((name) => name in file || name in vars))
+  const fromShell = GROUPS.filter((group) => !group.some((name) => name in file || name in vars))
     .flat()
     .flatMap((name) => {
       const value = shell[name] ?? "";
       return value === "" ? [] : [[name, { value, source: "shell" }] as const];
     });
   return Object.fromEntries<KnownValue>([
-    ...ofShell,
-    ...from("wrangler.toml", vars),
-    ...from("secrets file", file),
+    ...fromShell,
+    ...tagWithSource("wrangler.toml", vars),
+    ...tagWithSource("secrets file", file),
   ]);
 }
 
 /** Returns the list that a variable is part of: `API_KEYS` for `API_KEYS_2`. Any other name is returned unchanged. */
-export function listOf(name: string): string {
+export function baseListName(name: string): string {
   return CONTINUED_LISTS.find((list) => partNames(list).includes(name)) ?? name;
 }
 
-export function textsOf(known: KnownValues): Readonly<Record<string, string>> {
+export function toPlainValues(known: KnownValues): Readonly<Record<string, string>> {
   return Object.fromEntries(Object.entries(known).map(([name, { value }]) => [name, value]));
 }
 
-function from(
+function tagWithSource(
   source: Source,
   values: Readonly<Record<string, string>>,
 ): readonly (readonly [string, KnownValue])[] {

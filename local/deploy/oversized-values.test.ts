@@ -1,15 +1,17 @@
 import { describe, it } from "vitest";
 import { VARIABLE_MAX_BYTES } from "../../shared/config/split-variables.ts";
 import type { KnownValue } from "./binding-values.ts";
-import { forgottenParts, longValues } from "./oversized-values.ts";
+import { leftoverParts, oversizedValues } from "./oversized-values.ts";
 
 const ofFile = (value: string): KnownValue => ({ value, source: "secrets file" });
 const LONG = ofFile("x".repeat(VARIABLE_MAX_BYTES + 1));
 
 describe("a value that is longer than Cloudflare takes", () => {
   it("is refused with its size, in bytes", ({ expect }) => {
-    expect(longValues({ known: { API_KEYS: ofFile("x".repeat(VARIABLE_MAX_BYTES)) } })).toEqual([]);
-    const [problem] = longValues({ known: { OTHER: ofFile("é".repeat(2_561)) } });
+    expect(
+      oversizedValues({ known: { API_KEYS: ofFile("x".repeat(VARIABLE_MAX_BYTES)) } }),
+    ).toEqual([]);
+    const [problem] = oversizedValues({ known: { OTHER: ofFile("é".repeat(2_561)) } });
     expect(problem?.what).toBe(
       "OTHER is 5122 bytes long, but Cloudflare allows at most 5120 per variable",
     );
@@ -19,9 +21,9 @@ describe("a value that is longer than Cloudflare takes", () => {
   it.for(["API_KEYS", "REDIS_NODES", "REDIS_SHARDS", "CORS_ORIGINS", "SESSION_ORIGINS"])(
     "continues in the next variable that is free: %s",
     (list, { expect }) => {
-      const [first] = longValues({ known: { [list]: LONG } });
+      const [first] = oversizedValues({ known: { [list]: LONG } });
       expect(first?.fix).toContain(`to ${list}_2`);
-      const [second] = longValues({ known: { [list]: ofFile("[]"), [`${list}_2`]: LONG } });
+      const [second] = oversizedValues({ known: { [list]: ofFile("[]"), [`${list}_2`]: LONG } });
       expect(second?.fix).toContain(`to ${list}_3`);
     },
   );
@@ -29,7 +31,7 @@ describe("a value that is longer than Cloudflare takes", () => {
 
 describe("a further variable of a list", () => {
   const forgotten = (secrets: readonly string[], names: readonly string[]) =>
-    forgottenParts({
+    leftoverParts({
       env: "staging",
       secrets,
       known: Object.fromEntries(names.map((name) => [name, ofFile("[]")])),

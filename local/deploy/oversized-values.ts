@@ -9,14 +9,14 @@ import {
   partNames,
   VARIABLE_MAX_BYTES,
 } from "../../shared/config/split-variables.ts";
-import { listOf } from "./binding-values.ts";
+import { baseListName } from "./binding-values.ts";
 import { type Deployment, type Problem, secretCommand } from "./preflight.ts";
 
-export function longValues({ known }: Pick<Deployment, "known">): readonly Problem[] {
+export function oversizedValues({ known }: Pick<Deployment, "known">): readonly Problem[] {
   return Object.entries(known).flatMap(([name, { value }]) => {
     const sizeBytes = Buffer.byteLength(value);
     if (sizeBytes <= VARIABLE_MAX_BYTES) return [];
-    const list = listOf(name);
+    const list = baseListName(name);
     const next = partNames(list).find((part) => (known[part]?.value ?? "") === "");
     const fix =
       CONTINUED_LISTS.includes(list) && next !== undefined
@@ -28,7 +28,7 @@ export function longValues({ known }: Pick<Deployment, "known">): readonly Probl
 }
 
 /** Finds parts of a list that would remain at Cloudflare while the secrets file replaces an earlier part. */
-export function forgottenParts(
+export function leftoverParts(
   deployment: Pick<Deployment, "env" | "name" | "secrets" | "known">,
 ): readonly Problem[] {
   const { secrets, known } = deployment;
@@ -36,10 +36,10 @@ export function forgottenParts(
     const names = partNames(list);
     const first = names.findIndex((name) => known[name]?.source === "secrets file");
     if (first === -1) return [];
-    const forgotten = names
+    const leftover = names
       .slice(first)
       .filter((name) => secrets?.includes(name) && known[name] === undefined);
-    return forgotten.map((name) => ({
+    return leftover.map((name) => ({
       what: `${name} is still set at Cloudflare, and the Worker reads it together with ${names[first]} from the secrets file`,
       fix: `add ${name} to the file, or delete it: ${secretCommand(deployment, "delete", name)}`,
     }));

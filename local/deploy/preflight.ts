@@ -11,7 +11,7 @@ import { readStores } from "../../shared/config/redis-stores.ts";
 import { partNames } from "../../shared/config/split-variables.ts";
 import { PATTERNS, type PatternId } from "../../shared/patterns.ts";
 import { commandText } from "../command/install-location.ts";
-import { type KnownValues, textsOf } from "./binding-values.ts";
+import { type KnownValues, toPlainValues } from "./binding-values.ts";
 
 export interface Deployment {
   /** The `[env.<name>]` to deploy, or `null` for the top level. */
@@ -50,12 +50,12 @@ const LOCAL_HOSTS: readonly RegExp[] = [
 /** @param findFaults the Worker's own validation of its bindings, so that the messages match what callers would see */
 export function deploymentProblems(
   deployment: Deployment,
-  judge: (values: Readonly<Record<string, string>>) => readonly SettingFault[],
+  findFaults: (values: Readonly<Record<string, string>>) => readonly SettingFault[],
 ): readonly Problem[] {
   return [
     ...missingSecrets(deployment),
     ...missingBindings(deployment),
-    ...malformedValues(deployment, judge),
+    ...malformedValues(deployment, findFaults),
     ...localValues(deployment),
     ...voterProblems(deployment),
   ];
@@ -90,7 +90,7 @@ export function usablePatterns(deployment: Deployment): readonly PatternId[] | n
 const Keys = z.array(z.object({ tenant: z.string(), scopes: z.array(z.string()) }));
 
 function operatorNotes({ known }: Deployment): readonly string[] {
-  const keys = given(jsonListSetting(textsOf(known), "API_KEYS", Keys)) ?? [];
+  const keys = given(jsonListSetting(toPlainValues(known), "API_KEYS", Keys)) ?? [];
   const tenants = new Set(keys.map(({ tenant }) => tenant));
   if (tenants.size < 2 || keys.some(({ scopes }) => scopes.includes("operator"))) return [];
   return [
@@ -145,7 +145,7 @@ export function secretCommand(
  * Explains where to correct a known value. Never suggests generating a new one, which would replace all existing keys
  * or secrets.
  */
-export function correction(deployment: Deployment, name: string): string {
+export function correctionHint(deployment: Deployment, name: string): string {
   const source = deployment.known[name]?.source ?? "shell";
   if (source === "secrets file") return "correct it in the secrets file";
   if (source === "wrangler.toml") return "correct it in wrangler.toml";
@@ -154,12 +154,12 @@ export function correction(deployment: Deployment, name: string): string {
 
 /** Explains how to set a missing secret, including the command that generates its value if there is one. */
 function firstValueFix(deployment: Deployment, name: string): string {
-  const isMade = name === "API_KEYS" || name === "SESSION_SECRETS";
+  const canGenerate = name === "API_KEYS" || name === "SESSION_SECRETS";
   const make = `${commandText("make-secret")} ${name}`;
   if (deployment.isTemporary)
-    return `add it to the secrets file${isMade ? `. To generate a value: ${make}` : ""}`;
+    return `add it to the secrets file${canGenerate ? `. To generate a value: ${make}` : ""}`;
   const put = secretCommand(deployment, "put", name);
-  return isMade ? `${make} | ${put}` : put;
+  return canGenerate ? `${make} | ${put}` : put;
 }
 
 const MAIN_REDIS = ["UPSTASH_REDIS_REST_URL", "UPSTASH_REDIS_REST_TOKEN"];
@@ -184,7 +184,7 @@ function missingSecrets(deployment: Deployment): readonly Problem[] {
   const { secrets, known } = deployment;
   return MAIN_SECRETS.filter((name) => !isSet(deployment, name)).flatMap((name) => {
     const isEmpty = known[name]?.value.trim() === "";
-    const empty = { what: `${name} is empty`, fix: correction(deployment, name) };
+    const empty = { what: `${name} is empty`, fix: correctionHint(deployment, name) };
     if (isRequired(deployment, name)) {
       if (isEmpty) return [empty];
       const unset = { what: `${name} is not set`, fix: firstValueFix(deployment, name) };
@@ -209,14 +209,14 @@ function missingBindings({ env, bindings }: Deployment): readonly Problem[] {
 
 function malformedValues(
   deployment: Deployment,
-  judge: (values: Readonly<Record<string, string>>) => readonly SettingFault[],
+  findFaults: (values: Readonly<Record<string, string>>) => readonly SettingFault[],
 ): readonly Problem[] {
   const { known } = deployment;
-  return judge(textsOf(known)).flatMap((fault) => {
+  return findFaults(toPlainValues(known)).flatMap((fault) => {
     // A fault in a list as a whole is reported under the name of its first part.
     const name = partNames(fault.name).find((one) => (known[one]?.value ?? "") !== "");
     if (name === undefined) return [];
-    return [{ what: fault.sentence, fix: correction(deployment, name) }];
+    return [{ what: fault.sentence, fix: correctionHint(deployment, name) }];
   });
 }
 
@@ -228,7 +228,7 @@ function localValues(deployment: Deployment): readonly Problem[] {
     return [
       {
         what: `${name} points to this machine or its network (${host}), which Cloudflare cannot reach`,
-        fix: correction(deployment, name),
+        fix: correctionHint(deployment, name),
       },
     ];
   });
@@ -236,9 +236,9 @@ function localValues(deployment: Deployment): readonly Problem[] {
 
 function voterProblems(deployment: Deployment): readonly Problem[] {
   // Null if REDIS_NODES is unset or malformed. The Worker's own validation reports the latter.
-  const { redisNodes: nodes } = readStores(textsOf(deployment.known));
+  const { redisNodes: nodes } = readStores(toPlainValues(deployment.known));
   if (nodes === null) return [];
-  const fix = correction(deployment, "REDIS_NODES");
+  const fix = correctionHint(deployment, "REDIS_NODES");
   const problems: Problem[] = [];
   const voters = nodes.filter(({ role }) => role === "voter");
   if (voters.length !== VOTERS) {

@@ -1,6 +1,6 @@
 /** @module The accounts and secrets that a first deployment needs. */
 import { commandText, pagePath } from "../command/install-location.ts";
-import { NEON, PLANS, PRICES, PRICES_OF, type Price, type Provider } from "../costs/prices.ts";
+import { NEON, PLANS, PRICES, PRICES_AS_OF, type Price, type Provider } from "../costs/prices.ts";
 
 function freePerDay(count: Price["count"]): string {
   const free = PRICES.find((price) => price.count === count)?.freePerDay ?? 0;
@@ -14,7 +14,7 @@ function lowestBase(provider: Provider): string {
 
 /** Describes the required accounts, their prices and the secrets. */
 export function neededText(): string {
-  return `A deployment of all ten patterns needs three accounts. When idle, each costs $0 a month on its free plan (prices as of ${PRICES_OF}).
+  return `A deployment of all ten patterns needs three accounts. When idle, each costs $0 a month on its free plan (prices as of ${PRICES_AS_OF}).
 
 1. Cloudflare. To sign in: npx wrangler login
    Free: ${freePerDay("workerRequests")} requests a day. The paid plan costs ${lowestBase("Cloudflare")} a month, even when idle.

@@ -1,7 +1,11 @@
 import { createServer, type RequestListener } from "node:http";
 import type { AddressInfo } from "node:net";
 import { describe, it, onTestFinished } from "vitest";
-import { databasesWithReadRegions, redisDatabases, silentDatabases } from "./redis-account.ts";
+import {
+  databasesWithReadRegions,
+  findUnreachableDatabases,
+  redisDatabases,
+} from "./redis-account.ts";
 
 async function serve(listener: RequestListener): Promise<string> {
   const server = createServer(listener).listen(0, "127.0.0.1");
@@ -33,7 +37,7 @@ describe("the databases of a deployment", () => {
       response.writeHead(isRight ? 200 : 401).end();
     });
     const hangsUp = await serve(({ socket }) => void socket.destroy());
-    const problems = await silentDatabases([
+    const problems = await findUnreachableDatabases([
       { name: "one", url, token: "right" },
       { name: "two", url, token: "secret-wrong" },
       { name: "three", url: hangsUp, token: "secret" },

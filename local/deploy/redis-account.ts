@@ -28,11 +28,11 @@ export function redisDatabases(values: Readonly<Record<string, string>>): readon
 }
 
 /** Reports the databases that do not respond to a PING with their token. */
-export async function silentDatabases(
+export async function findUnreachableDatabases(
   databases: readonly RedisDatabase[],
 ): Promise<readonly Problem[]> {
-  const answers = await Promise.all(databases.map(ping));
-  return answers.flatMap((fault, index) => {
+  const failures = await Promise.all(databases.map(ping));
+  return failures.flatMap((fault, index) => {
     const name = databases[index]?.name ?? "";
     return fault === null
       ? []

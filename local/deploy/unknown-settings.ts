@@ -8,8 +8,8 @@ import { given, jsonSetting } from "../../shared/config/read-binding.ts";
 import { CONTINUED_LISTS, partNames } from "../../shared/config/split-variables.ts";
 import { WEBHOOK_FIELDS } from "../../shared/config/webhooks.ts";
 import { editDistance, nearest } from "../command/command-line.ts";
-import { textsOf } from "./binding-values.ts";
-import { correction, type Deployment, MAIN_SECRETS, type Problem } from "./preflight.ts";
+import { toPlainValues } from "./binding-values.ts";
+import { correctionHint, type Deployment, MAIN_SECRETS, type Problem } from "./preflight.ts";
 
 const SETTINGS = [
   ...MAIN_SECRETS,
@@ -34,7 +34,7 @@ export function unknownNames(deployment: Deployment): readonly UnknownName[] {
 
 function unknownSecrets({ known, secrets }: Deployment): readonly UnknownName[] {
   const names = Object.keys(known).filter((name) => known[name]?.source === "secrets file");
-  return strangers(names, SETTINGS).map(({ name, hint, isTypo }) => ({
+  return findUnknown(names, SETTINGS).map(({ name, hint, isTypo }) => ({
     what: `The Worker does not read a secret named ${name}.${hint}`,
     fix: "correct it in the secrets file, or remove it",
     // If Cloudflare already has the secret, it was deployed before and is not treated as a typo.
@@ -42,15 +42,15 @@ function unknownSecrets({ known, secrets }: Deployment): readonly UnknownName[] 
   }));
 }
 
-const Entries = z.array(z.record(z.string(), z.unknown()));
+const WebhookList = z.array(z.record(z.string(), z.unknown()));
 
 function unknownWebhookFields(deployment: Deployment): readonly UnknownName[] {
   return partNames("WEBHOOKS").flatMap((part) => {
-    const entries = given(jsonSetting(textsOf(deployment.known), part, Entries)) ?? [];
+    const entries = given(jsonSetting(toPlainValues(deployment.known), part, WebhookList)) ?? [];
     return entries.flatMap((entry, index) =>
-      strangers(Object.keys(entry), WEBHOOK_FIELDS).map(({ name, hint, isTypo }) => ({
+      findUnknown(Object.keys(entry), WEBHOOK_FIELDS).map(({ name, hint, isTypo }) => ({
         what: `${part}.${index} has the field ${name}, which the Worker does not read.${hint}`,
-        fix: correction(deployment, part),
+        fix: correctionHint(deployment, part),
         isTypo,
       })),
     );
@@ -58,11 +58,11 @@ function unknownWebhookFields(deployment: Deployment): readonly UnknownName[] {
 }
 
 /** Finds the names that are not valid, each with a hint at the nearest valid name that is not already in use. */
-function strangers(names: readonly string[], right: readonly string[]) {
-  const absent = right.filter((name) => !names.includes(name));
+function findUnknown(names: readonly string[], valid: readonly string[]) {
+  const absent = valid.filter((name) => !names.includes(name));
   const lower = absent.map((name) => name.toLowerCase());
   return names
-    .filter((name) => !right.includes(name))
+    .filter((name) => !valid.includes(name))
     .map((name) => {
       const near = nearest(name.toLowerCase(), lower);
       if (near === null) return { name, hint: "", isTypo: false };

@@ -135,7 +135,7 @@ export interface Upload extends Target {
  */
 export async function upload(root: string, options: Upload): Promise<number> {
   const { secrets, args, region = null } = options;
-  if (region !== null) return uploadPlaced(root, region, options);
+  if (region !== null) return uploadWithPlacement(root, region, options);
   const deploy = async (given: readonly string[]) =>
     (await wrangler(root, ["deploy", ...targetArgs(options), ...given, ...args], "shown")).code;
   if (secrets === null) return deploy([]);
@@ -150,7 +150,7 @@ export async function upload(root: string, options: Upload): Promise<number> {
  * Wrangler has no flag for placement, so this deploys from an amended copy of `wrangler.toml`. The copy is in the same
  * folder, so that relative paths still resolve.
  */
-async function uploadPlaced(root: string, region: string, options: Upload): Promise<number> {
+async function uploadWithPlacement(root: string, region: string, options: Upload): Promise<number> {
   const config = readFileSync(join(root, "wrangler.toml"), "utf8");
   if (/^\[(.*\.)?placement\]/m.test(config))
     throw new Error(
@@ -189,7 +189,7 @@ function targetArgs({ env, name = null, config = null }: Target): readonly strin
 
 const STOP_SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
-interface Ended {
+interface WranglerResult {
   readonly code: number;
   readonly stdout: string;
   readonly stderr: string;
@@ -199,7 +199,7 @@ function wrangler(
   root: string,
   args: readonly string[],
   output: "captured" | "shown",
-): Promise<Ended> {
+): Promise<WranglerResult> {
   // Drop CLOUDFLARE_ENV, so that only `--env` selects the environment.
   const { PATH = "", CLOUDFLARE_ENV: _, ...environment } = process.env;
   const child = spawn("wrangler", args, {
@@ -223,7 +223,7 @@ function wrangler(
   child.stderr?.on("data", (chunk: Buffer) => {
     stderr += chunk.toString();
   });
-  const ended = new Promise<Ended>((resolve) => {
+  const ended = new Promise<WranglerResult>((resolve) => {
     child.once("error", (error) => resolve({ code: 1, stdout, stderr: error.message }));
     child.once("close", (code) => resolve({ code: code ?? 1, stdout, stderr }));
   });

@@ -8,7 +8,7 @@
  */
 
 import { costRange, dollarsPerMillion } from "../../../local/costs/docs-table.ts";
-import { pinnedCounts } from "../../../local/costs/recorded-counts.ts";
+import { readRecordedCounts } from "../../../local/costs/recorded-counts.ts";
 import { TIERS, type TierId } from "../../protocol/tiers.ts";
 import { callersText, limitText, ms, percent, rateText, whole } from "../../statistics/format.ts";
 import type { Estimate } from "../../statistics/interval.ts";
@@ -127,7 +127,7 @@ const estimateRow = (estimate: Estimate, text: (value: number) => string) => ({
 /** It has no reference figures. */
 function priceChart(patterns: readonly PatternResult[]): Chart {
   const rows = patterns.flatMap(({ pattern: { id } }) => {
-    const operations = pinnedCounts()[id];
+    const operations = readRecordedCounts()[id];
     if (operations === undefined) return [];
     const prices = Object.values(operations).map(dollarsPerMillion);
     const ends = [Math.min(...prices), Math.max(...prices)];
