@@ -11,9 +11,12 @@ import { readCommandLine } from "./command/command-line.ts";
 import { commandText, IS_PACKAGE, ROOT } from "./command/install-location.ts";
 import { withArguments } from "./command/suggest-command.ts";
 import { knownValues, toPlainValues } from "./deploy/binding-values.ts";
-import { rejectOptionsTakenByNpm, uncheckedOptionNotes } from "./deploy/misplaced-options.ts";
+import {
+  rejectOptionsTakenByNpm,
+  rejectOwnWorker,
+  uncheckedOptionNotes,
+} from "./deploy/misplaced-options.ts";
 import { leftoverParts, oversizedValues } from "./deploy/oversized-values.ts";
-import { rejectOwnWorker } from "./deploy/own-worker.ts";
 import {
   type Deployment,
   deploymentNotes,

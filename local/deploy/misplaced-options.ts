@@ -3,6 +3,8 @@
  * Checks the arguments of `deploy`: options on the wrong side of a `--`, and a name that would replace the user's own
  * Worker.
  */
+import { basename } from "node:path";
+import { type Project, usesCf, workerNames } from "../project/project.ts";
 
 /**
  * In `npm run deploy --dry-run`, npm consumes the option and runs the script without it, which would be a real deploy.
@@ -28,5 +30,22 @@ export function uncheckedOptionNotes(passedOn: readonly string[]): readonly stri
   return CHECKED.filter((name) => passedOn.some((one) => one.split("=")[0] === name)).map(
     (name) =>
       `${name} after -- goes to wrangler only, so the checks ignore it. Put it before the --.`,
+  );
+}
+
+/**
+ * Keeps `deploy`, which uploads this package's service, from replacing the Worker of the project that it runs in.
+ *
+ * @throws Error if one of `names` is the project's own Worker, in any of its environments
+ */
+export function rejectOwnWorker(project: Project | null, names: readonly string[]): void {
+  if (project?.file == null) return;
+  const { file } = project;
+  // If the configuration is code, the name may be in a constant.
+  const isInCode = (name: string) => usesCf(project) && file.text.split(/["'`]/).includes(name);
+  const own = names.find((name) => workerNames(project).includes(name) || isInCode(name));
+  if (own === undefined) return;
+  throw new Error(
+    `${own} is your own Worker (${basename(file.path)}), and this command would replace it with the edge-kv-patterns HTTP service. To deploy your Worker, run your deploy script or npx ${usesCf(project) ? "cf" : "wrangler"} deploy. To deploy the service beside it, pass another --name.`,
   );
 }

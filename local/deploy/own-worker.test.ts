@@ -4,7 +4,7 @@ import { promisify } from "node:util";
 import { it } from "vitest";
 import { readProject } from "../project/project.ts";
 import { projectFolder } from "../project/test/project-folder.ts";
-import { rejectOwnWorker } from "./own-worker.ts";
+import { rejectOwnWorker } from "./misplaced-options.ts";
 
 const CONFIG = 'name = "shop"\n[env.qa]\n[env.live]\nname = "store"\n';
 
