@@ -10,12 +10,12 @@ import type { SettingFault } from "../shared/config/read-binding.ts";
 import { readCommandLine } from "./command/command-line.ts";
 import { commandText, IS_PACKAGE, ROOT } from "./command/install-location.ts";
 import { withArguments } from "./command/suggest-command.ts";
-import { knownValues, toPlainValues } from "./deploy/binding-values.ts";
 import {
   rejectOptionsTakenByNpm,
   rejectOwnWorker,
   uncheckedOptionNotes,
-} from "./deploy/misplaced-options.ts";
+} from "./deploy/argument-checks.ts";
+import { knownValues, toPlainValues } from "./deploy/binding-values.ts";
 import { leftoverParts, oversizedValues } from "./deploy/oversized-values.ts";
 import {
   type Deployment,

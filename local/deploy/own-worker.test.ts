@@ -4,7 +4,7 @@ import { promisify } from "node:util";
 import { it } from "vitest";
 import { readProject } from "../project/project.ts";
 import { projectFolder } from "../project/test/project-folder.ts";
-import { rejectOwnWorker } from "./misplaced-options.ts";
+import { rejectOwnWorker } from "./argument-checks.ts";
 
 const CONFIG = 'name = "shop"\n[env.qa]\n[env.live]\nname = "store"\n';
 
